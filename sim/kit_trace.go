@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/sim/picture"
 	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/picture"
 )
 
 // explain returns the text of a failure, with the path of a picture of the history if there is one.

@@ -35,11 +35,11 @@ var elsewhere = map[string][]suite{
 	"ferry":            {worlds("lanes")},
 	"sim/internal/kit": {{"sim", nil}},
 
-	"internal/sim/explore": {worlds("fold")},
-	"internal/sim/lanes":   {worlds("lanes")},
-	"internal/sim/logs":    {worlds("logs")},
-	"internal/sim/store":   {worlds("fold")},
-	"internal/sim/world":   {worlds("fold")},
+	"sim/internal/explore": {worlds("fold")},
+	"sim/internal/lanes":   {worlds("lanes")},
+	"sim/internal/logs":    {worlds("logs")},
+	"sim/internal/store":   {worlds("fold")},
+	"sim/internal/world":   {worlds("fold")},
 }
 
 // worlds are the tests of simulated worlds, with few histories.

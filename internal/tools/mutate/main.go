@@ -49,8 +49,8 @@ import (
 var mutated = []string{
 	"schedule", "failure", "fold", "projected", "ferry", "backends/codec", "backends/memory", "backends/durable",
 	"backends", "backends/durable/group", "backends/sqlite", "backends/postgres", "observe/otelferry", "backends/sheets",
-	"sim", "sim/internal/kit", "internal/sim/explore", "internal/sim/lanes", "internal/sim/logs",
-	"internal/sim/store", "internal/sim/world",
+	"sim", "sim/internal/kit", "sim/internal/explore", "sim/internal/lanes", "sim/internal/logs",
+	"sim/internal/store", "sim/internal/world",
 }
 
 // options are what the command line chooses.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/internal/sim/explore"
 	"github.com/goferry/goferry/schedule"
+	"github.com/goferry/goferry/sim/internal/explore"
 )
 
 // never is the schedule of calls that are not retried.

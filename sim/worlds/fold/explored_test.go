@@ -6,8 +6,8 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 var tables = flag.Bool("sim.tables", false, "with -sim.full: write what was explored into the documentation, which is compared otherwise")

@@ -9,10 +9,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/gallery"
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/gallery"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // The simulation is only worth what its harness is. These tests are about the harness itself.

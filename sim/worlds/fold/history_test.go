@@ -9,10 +9,10 @@ import (
 	"github.com/anishathalye/porcupine"
 	"pgregory.net/rapid"
 
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/store"
-	"github.com/goferry/goferry/internal/sim/world"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/store"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // TestLinearizable checks whole histories against the order of real time, which the laws of states

@@ -6,10 +6,10 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/gallery"
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/store"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/gallery"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/store"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 var full = flag.Bool("sim.full", false, "explore the larger instances as well")

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/store"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/store"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // A broken law is drawn with everything that led to it.

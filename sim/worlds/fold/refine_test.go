@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/store"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/store"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // TestRefinesSpecification holds the code against the specifications in formal: whatever it makes

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/gallery"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/gallery"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // TestScenarios has the situations that the two writes are there for, each by a script.

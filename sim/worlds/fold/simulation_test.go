@@ -5,10 +5,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/store"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/store"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // TestProjectedWriterSimulation makes random histories of several processes and sweepers with a

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/gallery"
-	"github.com/goferry/goferry/internal/sim/store"
-	"github.com/goferry/goferry/internal/sim/world"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/gallery"
+	"github.com/goferry/goferry/sim/internal/store"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // TestSwitchedOff replays the counterexamples.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/lanes"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/lanes"
 )
 
 // instances are small worlds. Each is explored with every interleaving within its limits.

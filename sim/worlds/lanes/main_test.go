@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry/internal/sim/harness"
+	"github.com/goferry/goferry/sim/internal/harness"
 )
 
 const ms = time.Millisecond

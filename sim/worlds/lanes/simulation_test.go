@@ -7,10 +7,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/lanes"
-	"github.com/goferry/goferry/internal/sim/store"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/lanes"
+	"github.com/goferry/goferry/sim/internal/store"
 )
 
 // TestLanesSimulation makes random histories of two processes with lanes over one store: misrouted

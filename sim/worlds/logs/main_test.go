@@ -5,8 +5,8 @@ package logs_test
 import (
 	"testing"
 
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/logs"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/logs"
 )
 
 func TestMain(m *testing.M) { harness.Main(m, 10_000) }

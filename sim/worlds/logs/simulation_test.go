@@ -5,9 +5,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/goferry/goferry/internal/sim/explore"
-	"github.com/goferry/goferry/internal/sim/harness"
-	"github.com/goferry/goferry/internal/sim/logs"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/harness"
+	"github.com/goferry/goferry/sim/internal/logs"
 )
 
 // TestLogSimulation makes random histories of several writers and sweepers, some of which know only
