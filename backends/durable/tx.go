@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/projected"
 )
 
 // TxEngine is a [LogEngine] whose transactions also write what a function of its users writes. tx
@@ -27,10 +26,8 @@ type TxEngine interface {
 	MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error)
 }
 
-var _ projected.TxStore[string, int, string, int] = (*LogStore[string, int, string, int])(nil)
-
 // CommitWith is Commit, and shows the new entries in a view, in the same transaction: it is for
-// [projected.InTx].
+// [github.com/goferry/goferry/projected.InTx].
 func (s *LogStore[K, S, ID, T]) CommitWith(
 	ctx context.Context, key K, read, next backends.Log[S, ID, T], view string, write func(ctx context.Context, tx any) error,
 ) (none backends.Log[S, ID, T], err error) {
@@ -45,7 +42,7 @@ func (s *LogStore[K, S, ID, T]) CommitWith(
 }
 
 // MoveWith is Move, and writes what the view shows then, in the same transaction: it is for
-// [projected.InTx].
+// [github.com/goferry/goferry/projected.InTx].
 func (s *LogStore[K, S, ID, T]) MoveWith(
 	ctx context.Context, key K, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error,
 ) (none backends.Mark, err error) {

@@ -14,6 +14,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+var _ projected.TxStore[string, int, string, int] = (*durable.LogStore[string, int, string, int])(nil)
+
 // txMaps is an engine whose transactions take lines.
 type txMaps struct {
 	*logMaps
