@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry/internal/mishap"
+	"github.com/goferry/goferry/internal/testenv/mishap"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/mishap"
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/mishap"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 // The disk of a server gets full twice. When its tables cannot grow, it refuses writes until there

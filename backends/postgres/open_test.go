@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 func TestConfigIsChecked(t *testing.T) {

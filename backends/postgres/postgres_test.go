@@ -15,7 +15,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 // server is the server for all tests except those that stop or damage theirs. admin is a pool that

@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/mishap"
+	"github.com/goferry/goferry/internal/testenv/mishap"
 	"github.com/goferry/goferry/schedule"
 )
 

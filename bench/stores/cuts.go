@@ -15,8 +15,8 @@ import (
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/backends/postgres"
-	"github.com/goferry/goferry/internal/pgserver"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // remote is a store that is connected to its servers through proxies.

@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/backends/sqlite"
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 	"github.com/goferry/goferry/projected"
 )
 

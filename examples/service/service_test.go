@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/examples/service/internal/clients"
-	"github.com/goferry/goferry/internal/mishap"
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/mishap"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/internal/storetest"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // load has writers that write until they are stopped, and the entries that were acknowledged.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // The model is for the history of one key. Its state is the identity of the newest entry, or "" if

@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/backends/internal/storetest"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // common is the cluster for all tests that do not stop nodes. Each test has its own prefix.

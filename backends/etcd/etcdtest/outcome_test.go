@@ -18,7 +18,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/internal/storetest"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/mishap"
+	"github.com/goferry/goferry/internal/testenv/mishap"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim"

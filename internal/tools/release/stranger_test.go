@@ -18,7 +18,7 @@ import (
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
 
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 const core = "github.com/goferry/goferry"

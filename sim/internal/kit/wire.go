@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // Wire is a store whose client reaches its server through a proxy, and another handle of the same

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // TestJudge has what a call with a fault on its connection returned, and whether it had written. Before

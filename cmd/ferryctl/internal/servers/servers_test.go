@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/cmd/ferryctl/ctl"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/script"
-	"github.com/goferry/goferry/internal/pgserver"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 func TestMain(m *testing.M) {

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/goferry/goferry/internal/proxy"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/goferry/goferry/internal/mishap"
+	"github.com/goferry/goferry/internal/testenv/mishap"
 )
 
 // child is the environment variable that makes the binary of the test another process. That process
