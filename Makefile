@@ -39,13 +39,13 @@ sim: ## every interleaving of larger worlds, and over a million random histories
 
 tables: ## write the generated parts of docs/ (five minutes)
 	go test -count=1 -timeout=20m -p 1 -run 'TestExplore|TestPartialHeal' ./sim/worlds/fold ./sim/worlds/logs -args -sim.full -sim.tables
-	go run ./mutants -docs
+	go -C internal/tools run ./mutants -docs
 
 mutants: ## switch every rule off, one at a time: a test must go red for each
-	go run ./mutants
+	go -C internal/tools run ./mutants
 
 mutants-due: ## a fifth of them, that of DAY
-	go run ./mutants -due $(DAY)
+	go -C internal/tools run ./mutants -due $(DAY)
 
 mutants-all: ## mutants by general rules, of all packages, or of PKG="fold ferry" (hours; it can be interrupted)
 	go -C internal/tools run ./mutate "$(CURDIR)" $(PKG)

@@ -7,7 +7,7 @@
 //
 // A mutant is the code with one slip: a condition is negated or off by one, a statement or a branch
 // is left out, a zero value is returned, two operands or arguments are swapped, or a constant is
-// changed. The folder mutants/ has others, which were written by hand to switch one rule off.
+// changed. The targeted mutants, each of which switches one rule off, are in ../mutants.
 //
 // All mutants of a package are in one test binary, and an environment variable switches one of them
 // on. Each test runs once without a mutant, to learn which places it reaches. Then a mutant is

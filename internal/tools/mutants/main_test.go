@@ -1,0 +1,188 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const repository = "../../.."
+
+func all(t *testing.T) []mutant {
+	t.Helper()
+	mutants, err := load("testdata", regexp.MustCompile(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return mutants
+}
+
+// Every mutant applies to the code.
+func TestMutantsApply(t *testing.T) {
+	t.Parallel()
+	mutants := all(t)
+	if len(mutants) < 50 {
+		t.Errorf("got %d mutants: some are missing", len(mutants))
+	}
+	for _, m := range mutants {
+		if _, err := m.overlay(repository, t.TempDir()); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+}
+
+// In five days every mutant is due once.
+func TestDue(t *testing.T) {
+	t.Parallel()
+	mutants := all(t)
+	times := map[string]int{}
+	for _, date := range []string{"2026-02-27", "2026-02-28", "2026-03-01", "2026-03-02", "2026-03-03"} {
+		due, err := dueOn(date, mutants)
+		if err != nil || len(due) < len(mutants)/5 {
+			t.Errorf("%s: got %d mutants, %v, want a fifth of %d", date, len(due), err, len(mutants))
+		}
+		for _, m := range due {
+			times[m.name]++
+		}
+	}
+	for _, m := range mutants {
+		if times[m.name] != 1 {
+			t.Errorf("%s was due %d times, want once", m.name, times[m.name])
+		}
+	}
+	if _, err := dueOn("today", mutants); err == nil {
+		t.Error("a date that is none: got no error")
+	}
+}
+
+// The generated parts of the documentation are up to date.
+func TestDocumentation(t *testing.T) {
+	t.Parallel()
+	pages, err := documents(repository, all(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for page, want := range pages {
+		if got, err := os.ReadFile(filepath.Join(repository, page)); string(got) != want {
+			t.Errorf("%s is out of date (%v): run go -C internal/tools run ./mutants -docs", page, err)
+		}
+	}
+}
+
+// A law needs a test and a mutant, and a mutant needs a law.
+func TestLawsAreCovered(t *testing.T) {
+	t.Parallel()
+	tested := t.TempDir()
+	text := "package one\n\n// L2 in its comment.\nfunc TestL1Rule() {}\n"
+	if err := os.WriteFile(filepath.Join(tested, "one_test.go"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const page = "| L1 | one | rule | reason |\n| L2 | two | rule | reason |\n"
+	both := []mutant{{name: "m", law: "L1"}, {name: "n", law: "L2"}}
+	tests := []struct {
+		root    string
+		mutants []mutant
+		want    string
+	}{
+		{tested, both, "<nil>"},
+		{tested, both[:1], "L2 has 1 tests and 0 mutants, and needs one of each"},
+		{t.TempDir(), both, "L1 has 0 tests and 1 mutants, and needs one of each"},
+		{tested, append(both, mutant{name: "o", law: "L3"}), `o: its law is "L3", which docs/laws.md does not have`},
+	}
+	for _, tt := range tests {
+		if _, err := lawsOf(tt.root, page, tt.mutants); fmt.Sprint(err) != tt.want {
+			t.Errorf("got %v, want %s", err, tt.want)
+		}
+	}
+}
+
+func TestParse(t *testing.T) {
+	t.Parallel()
+	good := "what: rule\nsays: TestX\ntest: ./x -run Y\n@@ a.go\n-old\n+new\n"
+	m, err := parse("m", good)
+	if err != nil || m.edits[0] != (edit{"a.go", "old\n", "new\n"}) || len(m.test) != 3 {
+		t.Errorf("got %+v, %v", m, err)
+	}
+	for _, bad := range []string{
+		"", "what: rule\nsays: TestX\ntest: x\n", "nobody: x\n" + good, good + "neither\n", strings.Replace(good, "says: TestX\n", "", 1),
+		strings.Replace(good, "TestX", "FAIL", 1),
+	} {
+		if _, err := parse("m", bad); err == nil {
+			t.Errorf("%q was parsed", bad)
+		}
+	}
+}
+
+// A mutant is killed only by the test that it names, not by another one and not by the time limit.
+func TestHeard(t *testing.T) {
+	t.Parallel()
+	const (
+		failed = "--- FAIL: TestOne (0.00s)\n    one_test.go:7: law \"one\" broken: two\nFAIL\n"
+		late   = "panic: test timed out after 5s\n\trunning tests:\n\t\tTestOne/sub (5s)\n\ngoroutine 7 [running]:\none.TestOne(0x1)\n"
+	)
+	tests := []struct {
+		says, output string
+		want         bool
+	}{
+		{"TestOne", failed, true},
+		{"TestOn", failed, false},
+		{"TestTwo", failed, false},
+		{`law "one" broken`, failed, true},
+		{`law "two" broken`, failed, false},
+		{"TestOne hangs", failed, false},
+		{"TestOne", late, false},
+		{"TestOne hangs", late, true},
+		{"TestTwo hangs", late, false},
+		{`law "one" broken`, late, false},
+	}
+	for _, tt := range tests {
+		if got := (mutant{says: tt.says}).heard(tt.output); got != tt.want {
+			t.Errorf("%s: got %v, want %v in\n%s", tt.says, got, tt.want, tt.output)
+		}
+	}
+}
+
+// A mutant that changes nothing is not killed, and neither is one whose tests fail without it.
+func TestKillAll(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod": "module one\n",
+		"one.go": "package one\n\n// one is one.\nfunc one() int { return 1 }\n",
+		"one_test.go": "package one\n\nimport \"testing\"\n\nfunc TestOne(t *testing.T) {\n\tif one() != 1 {\n\t\tt.Fail()\n\t}\n}\n\n" +
+			"func TestRed(t *testing.T) { t.Fail() }\n",
+	} {
+		if err := os.WriteFile(filepath.Join(root, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tests := []struct{ name, test, old, new, want string }{
+		{"a rule", "TestOne", "return 1", "return 2", "<nil>"},
+		{"a comment", "TestOne", "is one", "is 1", "a comment: ALIVE: the tests pass"},
+		{"red anyway", "TestRed", "return 1", "return 2", "red anyway: NOT JUDGED: its tests fail without it"},
+		{"nonsense", "TestOne", "return 1", "return", "nonsense: NOT JUDGED: it does not compile"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			m := mutant{name: tt.name, says: tt.test, test: []string{".", "-run", tt.test}, edits: []edit{{"one.go", tt.old, tt.new}}}
+			if got := fmt.Sprint(killAll([]mutant{m}, root, false, 1)); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// A mutant that no longer applies is an error.
+func TestStaleMutant(t *testing.T) {
+	t.Parallel()
+	for _, old := range []string{"not in the file\n", "}\n"} {
+		m := mutant{edits: []edit{{"internal/tools/mutants/main.go", old, ""}}}
+		if _, err := m.overlay(repository, t.TempDir()); err == nil || !strings.Contains(err.Error(), "no longer applies") {
+			t.Errorf("%q: got %v", old, err)
+		}
+	}
+}
