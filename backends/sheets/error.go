@@ -147,6 +147,12 @@ func (e *Error) Is(target error) bool {
 	return ok && *t == Error{Code: e.Code}
 }
 
+// Reasons to read again.
+var (
+	errBehind = errors.New("sheets: the read is older than what is known")
+	errMoved  = errors.New("sheets: another commit came between two reads")
+)
+
 // errorOf returns err as an *Error.
 func errorOf(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {

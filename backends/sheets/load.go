@@ -14,12 +14,6 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Reasons to read again.
-var (
-	errBehind = errors.New("sheets: the read is older than what is known")
-	errMoved  = errors.New("sheets: another commit came between two reads")
-)
-
 var (
 	// lagging is for a read that is older than what is known. If it lasts, the fence went back.
 	lagging = schedule.Exponential(250 * time.Millisecond).Capped(5 * time.Second).UpTo(60 * time.Second)

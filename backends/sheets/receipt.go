@@ -1,12 +1,5 @@
 package sheets
 
-import (
-	"context"
-	"time"
-
-	"github.com/goferry/goferry/schedule"
-)
-
 // Receipt says that a transaction is in the queue. Receipts come from [Queue.Submit],
 // [Queue.EnqueueTasks] and [Queue.Lookup].
 type Receipt struct {
@@ -18,51 +11,6 @@ type Receipt struct {
 	Verdict Verdict
 
 	queue *Queue
-}
-
-// Wait blocks until the transaction has its verdict, ctx ends, or the spreadsheet cannot be read for
-// two minutes. It reads at growing intervals of up to ten seconds, and does not apply anything: some
-// process must do that. It returns the zero Verdict if the queue no longer holds the transaction.
-func (r Receipt) Wait(ctx context.Context) (Verdict, error) {
-	if r.Verdict.Final() {
-		return r.Verdict, nil
-	}
-	if r.queue == nil {
-		return r.Verdict, &Error{Code: CodeConfiguration, Transaction: r.TransactionID, Detail: "the receipt does not come from a queue"}
-	}
-	waits := schedule.Exponential(500 * time.Millisecond).Capped(10 * time.Second).Jittered().Start()
-	for {
-		st, err := r.queue.readWhole(ctx, 0)
-		if err != nil {
-			return r.Verdict, err
-		}
-		facts := st.index.transaction(r.TransactionID)
-		if len(facts) == 0 {
-			return Verdict{}, nil
-		}
-		if v := verdictOf(facts); v.Final() {
-			return v, nil
-		}
-		delay, _ := waits.Next(nil)
-		if err := schedule.Sleep(ctx, delay); err != nil {
-			return r.Verdict, err
-		}
-	}
-}
-
-// Lookup returns the receipt of a transaction that any process has enqueued, with what is known of it
-// now. Its Verdict is the zero one if the queue does not hold the transaction: then it was never
-// enqueued, or [Queue.Cleanup] has removed it.
-func (q *Queue) Lookup(ctx context.Context, transactionID string) (Receipt, error) {
-	st, err := q.readWhole(ctx, q.clock.Add(1))
-	if err != nil {
-		return Receipt{}, err
-	}
-	r := Receipt{TransactionID: transactionID, queue: q}
-	if facts := st.index.transaction(transactionID); len(facts) > 0 {
-		r.Sequence, r.Verdict = facts[0].sequence, verdictOf(facts)
-	}
-	return r, nil
 }
 
 // Verdict is what became of a transaction.

@@ -11,6 +11,16 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
+// tableRef names a table, the title of its canonical sheet, and the header of its key column. keys
+// has the keys of the rows that are needed, in order. visible says that it is the visible sheet.
+type tableRef struct {
+	name, title, keyHeader string
+	keys                   []string
+	visible                bool
+}
+
+func (r tableRef) same(other tableRef) bool { return r.name == other.name }
+
 // table is a canonical sheet as it will be after the groups that were applied to it in memory. It
 // holds the keys and versions of all rows, or of those that a pass needs and their neighbours, and
 // the other fields only if its view shows them.

@@ -11,14 +11,6 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// tableRef names a table, the title of its canonical sheet, and the header of its key column. keys
-// has the keys of the rows that are needed, in order. visible says that it is the visible sheet.
-type tableRef struct {
-	name, title, keyHeader string
-	keys                   []string
-	visible                bool
-}
-
 // refs returns what groups need of the tables. It leaves out tables that are not set up.
 func (q *Queue) refs(meta *metaSheet, groups []*group) []tableRef {
 	byName := map[string]*tableRef{}
@@ -104,8 +96,6 @@ func (q *Queue) needTables(ctx context.Context, st *state, refs []tableRef) (*st
 	}
 	return nil, nil, errMoved
 }
-
-func (r tableRef) same(other tableRef) bool { return r.name == other.name }
 
 // readAt reads ranges as the commit of st left them. It returns errMoved if there is a newer one.
 func (q *Queue) readAt(ctx context.Context, st *state, ranges []string) (*grid.View, error) {
