@@ -9,7 +9,8 @@ type Lag struct {
 	// parked.
 	Pending int64
 	// Age is for how long it has, for the key that has waited longest, and 0 if there is none. For
-	// a view of logs that is the time since its last step forward, unless it has left out entries.
+	// a view of logs it is an upper bound, because entries have no timestamps: it falls only when the
+	// view reaches the end of the log as a projection read it, and no skipped entry awaits a retry.
 	//
 	// PostgreSQL measures it with the clock of the server. Elsewhere it is the time since the
 	// commit, by the clocks of the process that committed and of this one, and never negative. A key
@@ -18,4 +19,7 @@ type Lag struct {
 	// Parked is the number of keys that were given up: of which the view lacks something that no
 	// sweeper tries to show any more.
 	Parked int64
+	// Entries is the backlog of a view of logs: how many entries of the pending keys it lacks,
+	// including skipped ones. It is 0 for records.
+	Entries int64
 }

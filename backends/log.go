@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/goferry/goferry/failure"
 )
@@ -38,6 +39,9 @@ type Mark struct {
 	// Fence is the mark's own: a commit does not change it, and a move of another view's mark
 	// neither.
 	Fence Fence
+	// Stall is the last recorded reason why the view cannot get past the offset Shown. It is empty
+	// if there is none, and as soon as Shown changes.
+	Stall string
 }
 
 // Left is an entry that a view has left out, because its row was refused for good.
@@ -56,6 +60,22 @@ type Move struct {
 	// Done are the places of entries that were left out, and are in the view now. Others are
 	// ignored.
 	Done []int64
+	// Stall, unless it is empty, becomes the Stall of the next mark.
+	Stall string
+	// Age is the longest that the entries from Shown on can have waited. The store lowers the age of
+	// the key (see [Lag]) to it, and never raises it.
+	Age time.Duration
+}
+
+// KeepAge is the Age of a [Move] that leaves the age of the key unchanged.
+const KeepAge = 100 * 365 * 24 * time.Hour
+
+// StallAfter returns the Stall of the mark that results from applying m to read. It is for stores.
+func (m Move) StallAfter(read Mark) string {
+	if m.Stall == "" && m.Shown == read.Shown {
+		return read.Stall
+	}
+	return m.Stall
 }
 
 // Check returns why a view with the mark read cannot make this move. It is for stores.
@@ -289,6 +309,7 @@ type LogStore[K comparable, S any, ID comparable, T any] interface {
 	Behind(ctx context.Context, view string) iter.Seq2[K, error]
 
 	// Lag returns how late view is, and of how many keys it lacks only entries that are parked.
+	// Keys that an unfinished Register has not reached count as pending since it began.
 	Lag(ctx context.Context, view string) (Lag, error)
 
 	// Register has the store keep a mark of view for every key from now on, whoever commits to it.

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	// ErrNotSweeping is the error of [Sweeper.Health] while Run is not running.
+	// ErrNotSweeping is the error of [Sweeper.Health] and [Sweeper.Live] while Run is not running.
 	ErrNotSweeping = errors.New("projected: the sweeper is not running")
 	// ErrLate is the error of [Health] if a view has been late for too long.
 	ErrLate = errors.New("projected: the view is late")
@@ -27,6 +27,9 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 		now, err := lag(ctx)
 		if err == nil && now.Age > maxAge {
 			err = fmt.Errorf("%w: %d keys are pending, one of them for %v", ErrLate, now.Pending, now.Age.Round(time.Millisecond))
+			if now.Entries > 0 {
+				err = fmt.Errorf("%w; the backlog is %d entries", err, now.Entries)
+			}
 		}
 		return err
 	}
@@ -34,7 +37,8 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 
 // Health returns why the sweeper is not doing its work, or nil: it is not running, has not finished
 // a listing yet, the latest listing has failed, or a visit or a listing takes longer than Timeout.
-// It may be called at any time.
+// It may be called at any time. It fails during a store outage, so use it for alerts, and
+// [Sweeper.Live] for a liveness probe.
 func (s *Sweeper[K, ID]) Health() error {
 	r := s.current.Load()
 	if r == nil {
@@ -47,5 +51,29 @@ func (s *Sweeper[K, ID]) Health() error {
 	}
 	return r.outcome
 }
+
+// Live is a liveness probe: it fails only for what a restart can fix. That is when Run is not
+// running, or when a visit or a listing has ignored the end of its context for a minute. A store or
+// a view that is down or slow does not fail it. Live does no I/O and may be called at any time.
+func (s *Sweeper[K, ID]) Live() error {
+	r := s.current.Load()
+	if r == nil {
+		return ErrNotSweeping
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.heard.IsZero() && time.Since(r.heard)-r.allowed > hungAfter {
+		return errors.New("projected: the listing of the sweeper ignores the end of its context")
+	}
+	for _, since := range r.running {
+		if time.Since(since)-r.Timeout > hungAfter {
+			return errors.New("projected: a visit of the sweeper ignores the end of its context")
+		}
+	}
+	return nil
+}
+
+// hungAfter is how long a function may outlive its context before [Sweeper.Live] fails.
+const hungAfter = time.Minute
 
 var errNoRound = errors.New("projected: the sweeper has not finished a listing yet")

@@ -55,6 +55,7 @@ type sweep[K, ID comparable] struct {
 	rounds  int             // guarded by mu; the number of listings begun
 	found   Round           // guarded by mu; what the latest listing has found so far
 	heard   time.Time       // guarded by mu; when the listing last yielded a key, zero if none is under way
+	allowed time.Duration   // guarded by mu; how long after heard the contexts of the round have ended
 	outcome error           // guarded by mu; of the latest listing that has ended
 	hookErr error           // guarded by mu; the last panic of a hook, until it is reported
 }
@@ -106,7 +107,7 @@ func (s *Sweeper[K, ID]) start(ctx context.Context) *sweep[K, ID] {
 func (r *sweep[K, ID]) round() time.Duration {
 	r.mu.Lock()
 	r.rounds++
-	r.found, r.heard = Round{}, time.Now()
+	r.found, r.heard, r.allowed = Round{}, time.Now(), r.patience+r.Timeout
 	r.mu.Unlock()
 	var asked time.Duration
 	var err error

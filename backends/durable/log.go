@@ -76,8 +76,9 @@ type LogEngine interface {
 	// that is behind.
 	Progress(ctx context.Context, view string) (behind, logs int64, err error)
 
-	// LagOf is Lag for the marks of a view that are behind. A move sets their age back to 0, unless
-	// the view had left out entries before that are not parked.
+	// LagOf is Lag for the marks of a view that are behind. A move lowers their age to its Age,
+	// unless the view had left out entries before that are not parked. Logs that an unfinished
+	// Register has not reached count as pending since it began.
 	LagOf(ctx context.Context, view string) (backends.Lag, error)
 
 	// Drop makes the view unknown first, so that nobody makes new marks of it, and then deletes its

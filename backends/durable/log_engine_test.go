@@ -148,8 +148,8 @@ func (m *logMaps) MoveMark(_ context.Context, key string, read backends.Mark, mo
 		case move.Shown > int64(len(log.entries)):
 			return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: beyond the log", backends.ErrInvalid)}
 		}
-		if !log.waits(read.View) {
-			log.since[read.View] = time.Now()
+		if !log.waits(read.View) && move.Age < time.Since(log.since[read.View]) {
+			log.since[read.View] = time.Now().Add(-move.Age)
 		}
 		left := slices.DeleteFunc(log.left[read.View], func(l backends.Left) bool {
 			return slices.Contains(move.Done, l.Pos) || slices.ContainsFunc(move.Left, func(again backends.Left) bool { return again.Pos == l.Pos })
@@ -161,7 +161,7 @@ func (m *logMaps) MoveMark(_ context.Context, key string, read backends.Mark, mo
 		}
 		slices.SortFunc(left, func(a, b backends.Left) int { return cmp.Compare(a.Pos, b.Pos) })
 		log.left[read.View] = left
-		moved = m.mark(log, backends.Mark{View: read.View, First: read.First, Shown: move.Shown})
+		moved = m.mark(log, backends.Mark{View: read.View, First: read.First, Shown: move.Shown, Stall: move.StallAfter(read)})
 		return nil
 	})
 	return moved, err
@@ -198,6 +198,7 @@ func (m *logMaps) LagOf(_ context.Context, view string) (lag backends.Lag, err e
 				lag.Parked++
 			case log.marks[view].Behind:
 				lag.Pending, lag.Age = lag.Pending+1, max(lag.Age, time.Since(log.since[view]))
+				lag.Entries += int64(len(log.entries)+log.marks[view].Left) - log.marks[view].Shown
 			}
 		}
 		return nil

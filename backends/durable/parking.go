@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/internal/repair"
 )
 
 var (
@@ -96,7 +97,7 @@ func parked[K comparable](keys iter.Seq2[K, error], of func(K) (*backends.Refusa
 // refused it. It does not look at the body, so this build need not be able to decode it. It returns
 // nil if key is not parked, or the store does not hold it, and has done nothing then.
 func (t *table[K, B]) Unpark(ctx context.Context, key K) error {
-	return unpark(ctx, func() error {
+	return retryConflicts(ctx, func() error {
 		text, err := t.begin(ctx, "unpark", key)
 		if err != nil {
 			return err
@@ -109,9 +110,8 @@ func (t *table[K, B]) Unpark(ctx context.Context, key K) error {
 	})
 }
 
-// unpark calls try until no other write comes between. A commit lists the key again, so there are
-// hardly ever many tries.
-func unpark(ctx context.Context, try func() error) error {
+// retryConflicts calls try until no other write comes between.
+func retryConflicts(ctx context.Context, try func() error) error {
 	err := try()
 	for errors.Is(err, backends.ErrConflict) && ctx.Err() == nil {
 		err = try()
@@ -137,27 +137,52 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 // left them out. It does not look at state and entries, so this build need not be able to decode
 // them. It returns nil if none is parked, and has done nothing then.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
-	return unpark(ctx, func() error {
-		text, err := begin(ctx, "unpark", s.keys, key)
-		if err != nil {
-			return err
-		}
-		return named(ctx, "unpark", key, s.unpark(ctx, text, view))
+	return s.repair(ctx, "unpark", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
+		return repair.Unpark(mark, left, length), nil
 	})
 }
 
-func (s *LogStore[K, S, ID, T]) unpark(ctx context.Context, key, view string) error {
+// Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
+// The log and other views keep it. The entry must be skipped, parked, or the one at which the view
+// is stalled (see [backends.Mark]). Any other is refused with [backends.ErrInvalid].
+func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
+	return s.repair(ctx, "discard", key, view, func(mark backends.Mark, left []backends.Left, _ int64) (*backends.Move, error) {
+		return repair.Discard(mark, left, pos)
+	})
+}
+
+// repairPlan returns the move that an operator has asked for, nil if there is nothing to do.
+type repairPlan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
+
+// repair applies plan to the checkpoint of view, without decoding the state or any entry.
+func (s *LogStore[K, S, ID, T]) repair(ctx context.Context, op string, key K, view string, plan repairPlan) error {
+	return retryConflicts(ctx, func() error {
+		text, err := begin(ctx, op, s.keys, key)
+		if err != nil {
+			return err
+		}
+		return named(ctx, op, key, s.repairOnce(ctx, text, view, plan))
+	})
+}
+
+func (s *LogStore[K, S, ID, T]) repairOnce(ctx context.Context, key, view string, plan repairPlan) error {
 	log, err := s.engine.ReadLog(ctx, key, nil)
-	i := slices.IndexFunc(log.Marks, func(m backends.Mark) bool { return m.View == view && m.Left > 0 })
-	if err != nil || i < 0 {
+	if err != nil {
 		return err
 	}
-	mark := log.Marks[i]
-	left, err := s.engine.Left(ctx, key, view) // After the mark: if that is the same when it is moved, so are these.
-	again := backends.Reopen(left)
-	if err != nil || len(again) == 0 {
-		return err
+	mark, _ := backends.Log[S, ID, T]{Marks: log.Marks}.Mark(view)
+	var left []backends.Left
+	if mark.Left > 0 { // Read after the mark: if that is the same when it is moved, so are these.
+		if left, err = s.engine.Left(ctx, key, view); err != nil {
+			return err
+		}
 	}
-	_, err = s.engine.MoveMark(ctx, key, mark, backends.Move{Shown: mark.Shown, Left: again})
+	move, err := plan(mark, left, log.Len)
+	if err != nil {
+		return &backends.Error{Class: backends.ErrRefused, Err: err}
+	}
+	if move != nil {
+		_, err = s.engine.MoveMark(ctx, key, mark, *move)
+	}
 	return err
 }

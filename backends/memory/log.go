@@ -32,7 +32,7 @@ type log[S any, ID comparable, T any] struct {
 	places  map[ID]int64                       // of all entries
 	marks   []backends.Mark                    // one for each view, in the order of views
 	left    map[string]map[int64]backends.Left // by view and place
-	since   map[string]time.Time               // by view: when it last was not behind, or took a step forward
+	since   map[string]time.Time               // by view: what its age is counted from
 }
 
 func (l *log[S, ID, T]) length() int64 { return l.first + int64(len(l.entries)) }
@@ -194,9 +194,10 @@ func (s *LogStore[K, S, ID, T]) Move(ctx context.Context, key K, read backends.M
 
 // move is Move for a mark that is there. s.mu is held.
 func (s *LogStore[K, S, ID, T]) move(held *log[S, ID, T], mark *backends.Mark, move backends.Move) {
-	if !held.waits(mark.View) {
-		held.since[mark.View] = time.Now()
+	if !held.waits(mark.View) && move.Age < time.Since(held.since[mark.View]) {
+		held.since[mark.View] = time.Now().Add(-move.Age)
 	}
+	mark.Stall = move.StallAfter(*mark)
 	mark.Shown, mark.Left, mark.Fence = move.Shown, held.leave(mark.View, move), s.next()
 	mark.Behind = mark.Shown < held.length() || mark.Left > 0
 }
@@ -297,7 +298,7 @@ func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var parked int64
+	var parked, entries int64
 	var times []time.Time
 	for _, held := range s.logs {
 		switch mark := held.mark(view); {
@@ -306,10 +307,11 @@ func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.
 			parked++
 		default:
 			times = append(times, held.since[view])
+			entries += held.length() - mark.Shown + int64(mark.Left)
 		}
 	}
 	lag := lagOf(slices.Values(times))
-	lag.Parked = parked
+	lag.Parked, lag.Entries = parked, entries
 	return lag, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/internal/repair"
 )
 
 var (
@@ -106,13 +107,36 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	held := s.logs[key]
-	if held == nil {
-		return nil
-	}
-	again := backends.Reopen(slices.Collect(maps.Values(held.left[view])))
-	if mark := held.mark(view); mark != nil && len(again) > 0 {
-		s.move(held, mark, backends.Move{Shown: mark.Shown, Left: again})
+	held, mark, left := s.checkpoint(key, view)
+	if move := repair.Unpark(*mark, left, held.length()); move != nil {
+		s.move(held, mark, *move)
 	}
 	return nil
+}
+
+// Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
+// The log and other views keep it. The entry must be skipped, parked, or the one at which the view
+// is stalled (see [backends.Mark]). Any other is refused with [backends.ErrInvalid].
+func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
+	if err := backends.Ended(ctx, "discard", key); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	held, mark, left := s.checkpoint(key, view)
+	move, err := repair.Discard(*mark, left, pos)
+	if err == nil {
+		s.move(held, mark, *move)
+	}
+	return refusedFor("discard", key, err)
+}
+
+// checkpoint returns the log of key, with the mark and the skipped entries of view. All are empty
+// if the key or the view is unknown. s.mu is held.
+func (s *LogStore[K, S, ID, T]) checkpoint(key K, view string) (*log[S, ID, T], *backends.Mark, []backends.Left) {
+	held := s.logs[key]
+	if held == nil || held.mark(view) == nil {
+		return &log[S, ID, T]{}, &backends.Mark{}, nil
+	}
+	return held, held.mark(view), slices.Collect(maps.Values(held.left[view]))
 }

@@ -1,0 +1,34 @@
+// Package repair computes the checkpoint moves behind the Unpark and Discard of the log stores.
+package repair
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// Unpark returns the move that reopens the parked entries among left, in a log of this length. It
+// returns nil if there are none.
+func Unpark(mark backends.Mark, left []backends.Left, length int64) *backends.Move {
+	move := &backends.Move{Shown: mark.Shown, Left: backends.Reopen(left)}
+	if len(move.Left) == 0 {
+		return nil
+	}
+	if mark.Shown < length { // Newer entries are waiting already.
+		move.Age = backends.KeepAge
+	}
+	return move
+}
+
+// Discard returns the move that drops the entry at pos from a view. The entry must have failed, so
+// that a mistyped or repeated command cannot drop a healthy one.
+func Discard(mark backends.Mark, left []backends.Left, pos int64) (*backends.Move, error) {
+	switch {
+	case slices.ContainsFunc(left, func(l backends.Left) bool { return l.Pos == pos }):
+		return &backends.Move{Shown: mark.Shown, Done: []int64{pos}, Age: backends.KeepAge}, nil
+	case pos == mark.Shown && mark.Stall != "":
+		return &backends.Move{Shown: pos + 1, Age: backends.KeepAge}, nil
+	}
+	return nil, fmt.Errorf("%w: the view has no skipped, parked or blocking entry at offset %d", backends.ErrInvalid, pos)
+}
