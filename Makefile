@@ -7,14 +7,18 @@ SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/flee
 MODULES  := $(PURE) $(SERVICES) bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 
-# How many random histories each simulation makes in check, and under the race detector.
+# The packages of the module $m, without the simulators, which have targets of their own.
+PACKAGES = $$(go -C $$m list -e ./... | grep -vE '/sim/(internal|worlds)/')
+
+# How many random histories each simulation makes in sim-all, and under the race detector.
 HISTORIES := 400000
 RACED     := 40000
 
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo test race sim tables mutants mutants-due mutants-all mutants-sample formal services clients release release-test check lint bench tidy
+.PHONY: help all demo install test race long sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
+.PHONY: formal formal-large services clients api pin release release-test check check-all lint bench tidy
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -25,17 +29,32 @@ demo: ## run the main job: writers, an outage of the view, and its recovery
 	@echo "building the demo (a minute or two the first time)"
 	go -C examples run ./projectedwrites
 
-test: ## the tests of every module that needs nothing but Go
-	@set -e; for m in $(PURE) bench; do echo "== $$m"; go -C $$m test ./...; done
+install: ## put ferryctl and sheetsq in GOBIN (by default ~/go/bin)
+	go -C cmd/ferryctl install .
+	go -C backends/sheets install ./cmd/sheetsq
 
-race: ## the same tests under the race detector
-	@set -e; for m in $(PURE); do echo "== $$m"; go -C $$m test -race -timeout=20m ./...; done
+test: ## the quick tests of every module that needs nothing but Go
+	@set -e; for m in $(PURE) bench; do echo "== $$m"; go -C $$m test -short $(PACKAGES); done
+	go -C internal/tools test ./mutants
 
-sim: ## every interleaving of larger worlds, and over a million random histories
+race: ## their full tests, kill tests included, under the race detector
+	@set -e; for m in $(PURE); do echo "== $$m"; go -C $$m test -race -timeout=20m $(PACKAGES); done
+
+long: ## their tests that are too slow for the race detector: long_test.go and sim_test.go
+	@set -e; for m in backends/sheets backends/sqlite; do echo "== $$m"; go -C $$m test -timeout=20m \
+		-run "^($$(git grep -hoE '^func Test[[:alnum:]]+' -- "$$m/*long_test.go" "$$m/*sim_test.go" | cut -c6- | paste -sd '|' -))$$" ./...; done
+
+sim: ## the simulators: every interleaving of small scenarios, and random histories
+	go test -timeout=20m ./sim/internal/... ./sim/worlds/...
+
+sim-race: ## the simulators under the race detector
+	go test -timeout=20m -race ./sim/internal/... ./sim/worlds/lanes
+	go test -timeout=20m -race ./sim/worlds/fold ./sim/worlds/logs -args -sim.histories=$(RACED)
+
+sim-all: ## every interleaving of larger scenarios, and over a million random histories
 	go test -count=1 -timeout=20m -v -run 'TestExplore|TestPartialHeal|Simulation|TestRefines' ./sim/worlds/fold -args -sim.full -sim.histories=$(HISTORIES)
 	@# A history of a log takes five times as long.
 	go test -count=1 -timeout=20m -v -run 'TestExplore|Simulation' ./sim/worlds/logs -args -sim.full -sim.histories=$$(($(HISTORIES) / 4))
-	go test -count=1 -timeout=20m -race -run Simulation ./sim/worlds/fold ./sim/worlds/logs -args -sim.histories=$(RACED)
 
 tables: ## write the generated parts of docs/ (five minutes)
 	go test -count=1 -timeout=20m -p 1 -run 'TestExplore|TestPartialHeal' ./sim/worlds/fold ./sim/worlds/logs -args -sim.full -sim.tables
@@ -53,8 +72,11 @@ mutants-all: ## mutants by general rules, of all packages, or of PKG="fold ferry
 mutants-sample: ## those of one package that DAY chooses, for two minutes
 	go -C internal/tools run ./mutate -sample $(DAY) "$(CURDIR)"
 
-formal: ## every interleaving of the specifications, with TLC (needs java and python3)
-	formal/run
+formal: ## model-check the small configurations of the specifications with TLC (needs java and python3)
+	formal/run -fast
+
+formal-large: ## the remaining configurations
+	formal/run -large
 
 services: ## the tests of the stores that are servers, under the race detector (needs PostgreSQL's programs, PgBouncer and strace)
 	@set -e; for m in $(filter-out backends/etcd/etcdtest,$(SERVICES)); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip TestLongLog ./...; done
@@ -72,13 +94,21 @@ clients: .cache/python/installed ## gspread and Google's client for Python again
 	.cache/python/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
+api: ## programs of every release still compile
+	go -C internal/tools run ./api "$(CURDIR)"
+
+pin: ## commit go.mod files that require the current code of their sibling modules
+	go -C internal/tools run ./release "$(CURDIR)" -pin
+
 release: ## commit and tag a release of every module, VERSION=v0.1.0, and publish nothing
 	go -C internal/tools run ./release "$(CURDIR)" "$(VERSION)"
 
-release-test: ## strangers get the modules of a release, and run their examples
-	go -C internal/tools test -count=1 -timeout=20m ./...
+release-test: ## install every module from git and from a release, and test the other tools
+	go -C internal/tools test -count=1 -timeout=20m $$(go -C internal/tools list ./... | grep -v '/mutants$$')
 
-check: lint test race sim mutants-due mutants-sample formal services clients release-test ## everything, but only a part of the mutants
+check: lint api race long sim formal services clients release-test ## what CI runs after make test
+
+check-all: test check sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
 
 lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 	@files=$$(git ls-files '*.go' | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi

@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # The test of releases looks for the last one.
+          fetch-depth: 0 # The API check and the install tests read earlier commits.
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
