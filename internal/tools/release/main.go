@@ -5,7 +5,10 @@
 //
 // It changes every go.mod so that it requires this version of the other modules, moves the
 // unreleased changes in CHANGELOG.md under the version, commits, and makes the tags. It publishes
-// nothing. It prints the command that does. See docs/releasing.md.
+// nothing. It prints the command that does.
+//
+// Between releases, "make pin" makes the modules require each other's current commits, so that they
+// install without tags. See docs/releasing.md.
 package main
 
 import (
@@ -27,8 +30,15 @@ import (
 
 func main() {
 	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: release ROOT VERSION")
+		fmt.Fprintln(os.Stderr, "usage: release ROOT VERSION|-pin")
 		os.Exit(2)
+	}
+	if os.Args[2] == "-pin" {
+		if err := repository(os.Args[1]).pin(); err != nil {
+			fmt.Fprintln(os.Stderr, "pin:", err)
+			os.Exit(1)
+		}
+		return
 	}
 	push, err := repository(os.Args[1]).release(os.Args[2], time.Now())
 	if err != nil {
@@ -53,7 +63,11 @@ func (r repository) release(version string, now time.Time) (push string, err err
 	if err := r.moveChanges(version, now); err != nil {
 		return "", err
 	}
-	if err := r.commit(mods, version); err != nil {
+	versions := map[string]string{}
+	for _, m := range mods {
+		versions[m.path()] = version
+	}
+	if err := r.commit(mods, versions, "Release "+version); err != nil {
 		return "", fmt.Errorf("%w\nThe tree was clean before: git restore . undoes the changes", err)
 	}
 	tags, err := r.tag(mods, version)
@@ -80,8 +94,9 @@ func (r repository) checkVersion(version string) error {
 }
 
 // lastVersion returns the newest version for which a module has a tag, or "" if there is none.
-func (r repository) lastVersion() (last string, err error) {
-	tags, err := r.run("", "git", "tag")
+// filter has arguments of git tag --list.
+func (r repository) lastVersion(filter ...string) (last string, err error) {
+	tags, err := r.run("", "git", append([]string{"tag", "--list"}, filter...)...)
 	for _, tag := range strings.Fields(tags) {
 		if v := path.Base(tag); semver.Compare(v, last) > 0 {
 			last = v
@@ -108,10 +123,10 @@ func checkModules(mods []mod, version string) error {
 	return errors.Join(all...)
 }
 
-// commit changes every module to require this version of the others, and commits that.
-func (r repository) commit(mods []mod, version string) error {
+// commit changes every module to require these versions, by module path, and commits that.
+func (r repository) commit(mods []mod, versions map[string]string, message string) error {
 	for _, m := range mods {
-		if err := m.require(mods, version); err != nil {
+		if err := m.require(versions); err != nil {
 			return err
 		}
 	}
@@ -120,7 +135,7 @@ func (r repository) commit(mods []mod, version string) error {
 			return err
 		}
 	}
-	_, err := r.run("", "git", "commit", "--all", "--message=Release "+version)
+	_, err := r.run("", "git", "commit", "--all", "--message="+message)
 	return err
 }
 

@@ -70,10 +70,23 @@ func (m mod) siblings(mods []mod) (paths []string) {
 	return paths
 }
 
-// require changes the go.mod of m to require this version of its siblings. The replace lines stay,
+// required returns the version of a module that m requires, or "" if it requires none.
+func (m mod) required(path string) string {
+	for _, required := range m.file.Require {
+		if required.Mod.Path == path {
+			return required.Mod.Version
+		}
+	}
+	return ""
+}
+
+// require changes the go.mod of m to require these versions of its siblings. The replace lines stay,
 // because without them the module could not be tidied or built before its siblings are published.
-func (m mod) require(mods []mod, version string) error {
-	for _, path := range m.siblings(mods) {
+func (m mod) require(versions map[string]string) error {
+	for path, version := range versions {
+		if m.required(path) == "" {
+			continue
+		}
 		if err := m.file.AddRequire(path, version); err != nil {
 			return err
 		}

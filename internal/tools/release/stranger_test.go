@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -50,35 +49,26 @@ func TestStrangers(t *testing.T) {
 
 // stranger runs the examples of a module with this version of the core.
 func stranger(t *testing.T, env []string, m module.Version, version string) {
-	dir := t.TempDir()
-	goTool := func(args ...string) string {
-		t.Helper()
-		cmd := exec.Command("go", args...)
-		cmd.Dir, cmd.Env = dir, env
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", cmd, err, out)
-		}
-		return strings.TrimSpace(string(out))
-	}
-
-	goTool("mod", "init", "example.com/stranger")
-	goTool("get", m.String())
+	u := newUser(t, env)
+	u.goTool("get", m.String())
 	if m.Version != version {
-		goTool("get", core+"@"+version)
+		u.goTool("get", core+"@"+version)
 	}
-	if got := goTool("list", "-m", core); got != core+" "+version {
+	if got := u.goTool("list", "-m", core); got != core+" "+version {
 		t.Errorf("%s comes with %s, want %s", m, got, version)
 	}
 	if strings.Contains(m.Path, "/cmd/") { // A command has no examples: it is built.
-		goTool("get", "-tool", m.String())
-		goTool("mod", "tidy")
-		goTool("build", "-o", os.DevNull, m.Path)
+		u.goTool("get", "-tool", m.String())
+		u.goTool("mod", "tidy")
+		u.goTool("build", "-o", os.DevNull, m.Path)
 		return
 	}
-	copyExamples(t, goTool("list", "-m", "-f", "{{.Dir}}", m.Path), dir)
-	goTool("mod", "tidy")
-	t.Log(goTool("test", "./..."))
+	copyExamples(t, u.goTool("list", "-m", "-f", "{{.Dir}}", m.Path), u.dir)
+	u.goTool("mod", "tidy")
+	t.Log(u.goTool("test", "-vet=off", "./..."))
+	if m.Path == core+"/backends/sqlite" && m.Version == version {
+		u.writesToSQLite()
+	}
 }
 
 // copyExamples copies each example_test.go, but those of internal packages, which strangers cannot
@@ -110,8 +100,7 @@ func write(name string, text []byte) error {
 }
 
 // environment returns the environment of a new user: an empty module cache, a proxy with the
-// modules of these tags, and a database. Other modules come from the module cache of this machine
-// if it has them.
+// modules of these tags, and a database.
 func environment(t *testing.T, r repository, tags []string) []string {
 	t.Helper()
 	proxy := t.TempDir()
@@ -129,15 +118,7 @@ func environment(t *testing.T, r repository, tags []string) []string {
 			t.Error(err)
 		}
 	})
-	return append(os.Environ(),
-		"DATABASE_URL="+server.ConnString("postgres"),
-		"GOMODCACHE="+t.TempDir(),
-		"GOPROXY=file://"+proxy+",file://"+must(t, r, "go", "env", "GOMODCACHE")+"/cache/download,"+must(t, r, "go", "env", "GOPROXY"),
-		"GOSUMDB=off", // The checksum database does not have these versions.
-		"GOFLAGS=-modcacherw"+ // So that the module cache can be removed,
-			" -trimpath", // and so that the next run can use what was built, although its module cache is in another folder.
-		"GOWORK=off",
-	)
+	return append(emptyModuleCache(t, r, "file://"+proxy), "DATABASE_URL="+server.ConnString("postgres"))
 }
 
 // publish writes the module of a tag to a folder that has the layout of a module proxy.

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/module"
+
+	"github.com/goferry/goferry/internal/modules"
+)
+
+// pin makes every module require the current code of its siblings, and commits that. A commit
+// cannot name itself, so each level of dependencies takes one commit.
+func (r repository) pin() error {
+	if err := r.checkClean(); err != nil {
+		return err
+	}
+	mods, err := r.modules()
+	if err != nil {
+		return err
+	}
+	for stale := r.stale(mods); len(stale) > 0; stale = r.stale(mods) {
+		versions := map[string]string{}
+		for _, m := range stale {
+			if len(m.siblings(stale)) > 0 {
+				continue // Its own go.mod changes in this round.
+			}
+			if versions[m.path()], err = r.pseudoVersion(m); err != nil {
+				return err
+			}
+		}
+		const message = "Pin sibling modules\n\nUsers' builds ignore replace lines, so go.mod must name the code that was tested."
+		if err := r.commit(mods, versions, message); err != nil {
+			return err
+		}
+		if mods, err = r.modules(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stale returns the modules of which a published module requires other code than that of HEAD.
+func (r repository) stale(mods []mod) (stale []mod) {
+	for _, m := range mods {
+		if slices.ContainsFunc(mods, func(user mod) bool {
+			version := user.required(m.path())
+			return version != "" && modules.Published(user.path()) && !r.isCurrent(m, version, mods)
+		}) {
+			stale = append(stale, m)
+		}
+	}
+	return stale
+}
+
+var (
+	sourceFile = regexp.MustCompile(`\.(go|sql|html|mod)$`)
+	testFile   = regexp.MustCompile(`_test\.go$|(^|/)testdata/`)
+)
+
+// isCurrent reports whether a version of m is in the history of HEAD and builds the same code.
+func (r repository) isCurrent(m mod, version string, mods []mod) bool {
+	revision, err := module.PseudoVersionRev(version)
+	if err != nil {
+		revision = "refs/tags/" + path.Join(m.dir, version)
+	}
+	if _, err := r.run("", "git", "merge-base", "--is-ancestor", revision, "HEAD"); err != nil {
+		return false
+	}
+	changed, err := r.run("", "git", "diff", "--name-only", "--no-renames", revision, "HEAD")
+	return err == nil && !slices.ContainsFunc(strings.Split(changed, "\n"), func(file string) bool {
+		return sourceFile.MatchString(file) && !testFile.MatchString(file) && moduleDir(file, mods) == m.dir
+	})
+}
+
+// moduleDir returns the folder of the module that a file belongs to.
+func moduleDir(file string, mods []mod) string {
+	dir := path.Dir(file)
+	for dir != "." && !slices.ContainsFunc(mods, func(m mod) bool { return m.dir == dir }) {
+		dir = path.Dir(dir)
+	}
+	return dir
+}
+
+// pseudoVersion returns the version of m at HEAD. It sorts after the last release of m.
+func (r repository) pseudoVersion(m mod) (string, error) {
+	last, err := r.lastVersion("--merged=HEAD", path.Join(m.dir, "v*"))
+	if err != nil {
+		return "", err
+	}
+	head, err := r.run("", "git", "log", "-1", "--no-show-signature", "--format=%ct %H")
+	if err != nil {
+		return "", err
+	}
+	var seconds int64
+	var hash string
+	if _, err := fmt.Sscan(head, &seconds, &hash); err != nil {
+		return "", fmt.Errorf("git log printed %q: %w", head, err)
+	}
+	return module.PseudoVersion("", last, time.Unix(seconds, 0), hash[:12]), nil
+}

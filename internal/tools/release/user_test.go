@@ -1,0 +1,60 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// user is a module outside the checkout.
+type user struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+func newUser(t *testing.T, env []string) user {
+	t.Helper()
+	u := user{t, t.TempDir(), env}
+	u.goTool("mod", "init", "example.com/user")
+	return u
+}
+
+// goTool runs the go command in the module, and returns its output.
+func (u user) goTool(args ...string) string {
+	u.t.Helper()
+	cmd := exec.Command("go", args...)
+	cmd.Dir, cmd.Env = u.dir, u.env
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		u.t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// writesToSQLite runs testdata/ledger in the module, with the fixtures of the installed version.
+func (u user) writesToSQLite() {
+	u.t.Helper()
+	if err := os.CopyFS(filepath.Join(u.dir, "ledger"), os.DirFS("testdata/ledger")); err != nil {
+		u.t.Fatal(err)
+	}
+	installed := u.goTool("list", "-m", "-f", "{{.Dir}}", core+"/backends/sqlite")
+	u.t.Log(u.goTool("test", "-vet=off", "-v", "./ledger", "-fixtures", filepath.Join(installed, "testdata")))
+}
+
+// emptyModuleCache returns an environment with an empty module cache. Modules come from these
+// proxies, then from the module cache of this machine, then from its usual proxy.
+func emptyModuleCache(t *testing.T, r repository, proxies ...string) []string {
+	t.Helper()
+	proxies = append(proxies, "file://"+must(t, r, "go", "env", "GOMODCACHE")+"/cache/download", must(t, r, "go", "env", "GOPROXY"))
+	return append(os.Environ(),
+		"GOMODCACHE="+t.TempDir(),
+		"GOPROXY="+strings.Join(proxies, ","),
+		"GOSUMDB=off", // The checksum database does not have these versions.
+		"GOFLAGS=-modcacherw"+ // So that the module cache can be removed,
+			" -trimpath", // and so that the next run can use what was built, although its module cache is in another folder.
+		"GOWORK=off",
+	)
+}
