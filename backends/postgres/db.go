@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -38,9 +41,29 @@ type Config struct {
 	Writers int
 	// MaxGroup bounds the number of writes that share one statement. Default 128.
 	MaxGroup int
+	// MaxViewConns bounds the connections that run functions of projected.InTx views at once. Keep
+	// it below the size of the pool; if several DBs share a pool, keep their sum below it. Default:
+	// three quarters of the pool, and at least 1.
+	MaxViewConns int
+	// LockTimeout is how long the transaction of such a view waits for a lock, and a commit for one
+	// of those connections. After that the entries are committed without the view. Default 1 s.
+	LockTimeout time.Duration
+	// IdleTxTimeout is how long the server waits for the next statement of a transaction before it
+	// ends the session, which releases the locks of a frozen process. Keep it above the 5 s that a
+	// view function may take. Default 10 s.
+	IdleTxTimeout time.Duration
+	// LegacyKind is the kind that [Migrate] gives the records of release 38d6b10, which had no
+	// kinds, and the kind that [New] and [NewRows] use. Changing it after the migration moves
+	// nothing. Default [DefaultKind].
+	LegacyKind string
 
 	_ struct{}
 }
+
+// maxTimeout is the largest timeout that PostgreSQL accepts.
+const maxTimeout = math.MaxInt32 * time.Millisecond
+
+var kindOrEmpty = regexp.MustCompile(`^[\w.-]{0,64}$`)
 
 func (c Config) withDefaults() (Config, error) {
 	switch {
@@ -54,7 +77,18 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("Config.Writers is negative: %d", c.Writers)
 	case c.MaxGroup < 0:
 		return c, fmt.Errorf("Config.MaxGroup is negative: %d", c.MaxGroup)
+	case c.MaxViewConns < 0:
+		return c, fmt.Errorf("Config.MaxViewConns is negative: %d", c.MaxViewConns)
+	case c.LockTimeout < 0 || c.LockTimeout > maxTimeout:
+		return c, fmt.Errorf("Config.LockTimeout is not between 0 and %v: %v", maxTimeout, c.LockTimeout)
+	case c.IdleTxTimeout < 0 || c.IdleTxTimeout > maxTimeout:
+		return c, fmt.Errorf("Config.IdleTxTimeout is not between 0 and %v: %v", maxTimeout, c.IdleTxTimeout)
+	case !kindOrEmpty.MatchString(c.LegacyKind):
+		return c, fmt.Errorf("Config.LegacyKind is not 1 to 64 ASCII letters, digits, dashes, dots and underscores: %q", c.LegacyKind)
 	}
+	c.LockTimeout = cmp.Or(c.LockTimeout, time.Second)
+	c.IdleTxTimeout = cmp.Or(c.IdleTxTimeout, 10*time.Second)
+	c.LegacyKind = cmp.Or(c.LegacyKind, DefaultKind)
 	c.Schema = cmp.Or(c.Schema, "goferry")
 	c.Writers = cmp.Or(c.Writers, 2)
 	c.MaxGroup = cmp.Or(c.MaxGroup, 128)
@@ -73,6 +107,10 @@ type DB struct {
 	sql    queries
 	closed atomic.Bool
 	stats  stats
+	config Config
+
+	slots       *viewSlots
+	unconfirmed unconfirmed
 
 	// There is one group for each sort of write, because only writes of the same sort can share a
 	// statement.
@@ -81,6 +119,7 @@ type DB struct {
 	puts             *group.Group[*putOp]
 	newLogs, appends *group.Group[*logOp]
 	moves            *group.Group[*moveOp]
+	barriers         *group.Group[struct{}]
 }
 
 // Open makes a DB that uses the connections of pool. It fails with [ErrSchema] if the tables are
@@ -98,7 +137,9 @@ func Open(ctx context.Context, pool *pgxpool.Pool, config Config) (*DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("postgres: open schema %s: %w", config.Schema, err)
 	}
-	d := &DB{pool: pool, sql: newQueries(config.Schema)}
+	d := &DB{pool: pool, sql: newQueries(config.Schema), config: config}
+	d.slots = &viewSlots{used: make(chan struct{}, cmp.Or(config.MaxViewConns, int(pool.Stat().MaxConns())*3/4, 1))}
+	d.barriers = group.New(1, config.MaxGroup, d.commitBarrier)
 	d.creates = group.New(config.Writers, config.MaxGroup, d.create)
 	d.updates = group.New(config.Writers, config.MaxGroup, d.update)
 	d.settles = group.New(config.Writers, config.MaxGroup, d.settle)
@@ -124,6 +165,7 @@ func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	case err != nil:
 		return err
 	case standby:
+		pool.Reset() // The next Open may find the primary.
 		return fmt.Errorf("%w: the server is a standby", ErrUnsafe)
 	case config.Durability == Full && fsync == "off":
 		return fmt.Errorf("%w: the server has fsync off", ErrUnsafe)
@@ -131,6 +173,9 @@ func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 		return fmt.Errorf("%w: the server has synchronous_commit off", ErrUnsafe)
 	case pooled && pool.Config().ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeDescribeExec:
 		return fmt.Errorf("%w: behind a pooler, pgx's query mode %q may run what another client has prepared", ErrUnsafe, pgx.QueryExecModeDescribeExec)
+	}
+	if err := checkServer(ctx, pool); err != nil {
+		return err
 	}
 	return checkSchema(ctx, pool, config.Schema)
 }
@@ -147,6 +192,7 @@ func (d *DB) Close() error {
 	all.Go(d.newLogs.Close)
 	all.Go(d.appends.Close)
 	all.Go(d.moves.Close)
+	all.Go(d.barriers.Close)
 	all.Wait()
 	return nil
 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -73,16 +74,19 @@ func write[T sized](ctx context.Context, e engine, g *group.Group[T], op T, key 
 }
 
 func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
-	var standby bool
+	var standby, replicated bool
 	var fence *int64
 	var behind *bool
 	var record durable.StoredRecord
 	err := e.check(key)
 	if err == nil {
-		err = e.pool.QueryRow(ctx, e.sql.read, e.kind, key).Scan(&standby, &fence, &behind, &record.Refusal, &record.Body)
+		err = e.pool.QueryRow(ctx, e.sql.read, e.kind, key).Scan(&standby, &replicated, &fence, &behind, &record.Refusal, &record.Body)
 	}
 	if err == nil && standby {
-		err = ErrStandby
+		err = e.leaveStandby()
+	}
+	if err == nil && replicated && fence != nil {
+		err = e.confirmRecord(ctx, key)
 	}
 	if err != nil || fence == nil {
 		return durable.StoredRecord{}, classed(ctx, err)
@@ -98,6 +102,10 @@ func (e engine) Commit(ctx context.Context, key string, fence backends.Fence, ne
 		group = e.creates
 	}
 	if err := write(ctx, e, group, op, key, nil); err != nil {
+		if errors.Is(err, backends.ErrUnknown) {
+			commits, _ := e.unconfirmed.of(key)
+			commits.Add(1)
+		}
 		return durable.StoredRecord{}, err // Not op.record: if ctx has ended, the group may still be setting it.
 	}
 	return op.record, nil
@@ -204,7 +212,7 @@ func (e engine) lag(ctx context.Context, sql string, view ...string) (lag backen
 		err = e.pool.QueryRow(ctx, sql, args...).Scan(&standby, &lag.Pending, &seconds, &lag.Parked)
 	}
 	if err == nil && standby {
-		err = ErrStandby
+		err = e.leaveStandby()
 	}
 	if err != nil {
 		return backends.Lag{}, classed(ctx, err)
@@ -242,7 +250,7 @@ func table[T any](ctx context.Context, e engine, columns func(*T) []any, sql str
 			return nil, classed(ctx, err)
 		}
 		if standby {
-			return nil, classed(ctx, ErrStandby)
+			return nil, classed(ctx, e.leaveStandby())
 		}
 		if found {
 			all = append(all, row)

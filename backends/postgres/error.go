@@ -1,9 +1,11 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -43,7 +45,7 @@ func classed(ctx context.Context, err error) error {
 		err = ErrClosed
 	}
 	if ctx.Err() != nil || !isRefusal(err) {
-		return &backends.Error{Class: backends.ErrUnknown, Err: err}
+		return &backends.Error{Class: backends.ErrUnknown, Err: redact(err)}
 	}
 	return &backends.Error{Class: backends.ErrRefused, Err: cause(err)}
 }
@@ -59,8 +61,8 @@ func isRefusal(err error) bool {
 // isDefinite reports whether the server has undone the statement. If it has ended the session, that
 // may have been after the COMMIT.
 func isDefinite(said *pgconn.PgError) bool {
-	switch {
-	case said.Severity == "FATAL", said.Severity == "PANIC":
+	switch severity := cmp.Or(said.SeverityUnlocalized, said.Severity); {
+	case severity == "FATAL", severity == "PANIC":
 		return false
 	case strings.HasPrefix(said.Code, "08"): // Connections.
 		return false
@@ -78,10 +80,58 @@ func isDefinite(said *pgconn.PgError) bool {
 func cause(err error) error {
 	said, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
-	case ok && (strings.HasPrefix(said.Code, "22") || strings.HasPrefix(said.Code, "23")): // Data exceptions, and constraints.
-		return fmt.Errorf("%w: %w", backends.ErrInvalid, err)
-	case ok && strings.HasPrefix(said.Code, "54"): // Program limits.
-		return fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
+	case !ok || isOutage(said):
+	case hasCode(said, "22", "23"): // Data exceptions, and constraints.
+		return fmt.Errorf("%w: %w", backends.ErrInvalid, redact(err))
+	case hasCode(said, "54"): // Program limits.
+		return fmt.Errorf("%w: %w", backends.ErrTooLarge, redact(err))
 	}
-	return err
+	return redact(err)
 }
+
+// isOutage reports the errors that have the class of bad data, but would hit every write.
+func isOutage(said *pgconn.PgError) bool {
+	return said.Code == "2200H" || // A sequence is exhausted.
+		said.Routine == "GetNewTransactionId" || said.Routine == "GetNewMultiXactId" || // Wraparound protection.
+		said.File == "guc.c" // A SET with a wrong value, such as a role that does not exist.
+}
+
+// viewCause is cause for the error of a view function, whose tables have more ways to reject a row.
+func viewCause(err error) error {
+	said, ok := errors.AsType[*pgconn.PgError](err)
+	switch text := err.Error(); {
+	case strings.Contains(text, "cannot find encode plan"): // The Go type is wrong, for every row.
+	case encodeFailure.MatchString(text), ok && rejectsRow(said):
+		return fmt.Errorf("%w: %w", backends.ErrInvalid, redact(err))
+	case ok && said.Code == "57014" && said.Routine == "ProcessInterrupts": // statement_timeout: fewer rows may fit.
+		return fmt.Errorf("%w: %w", context.DeadlineExceeded, redact(err))
+	}
+	return cause(err)
+}
+
+func rejectsRow(said *pgconn.PgError) bool {
+	switch {
+	case isRaised(said): // A trigger reports an outage by choosing one of these classes.
+		return !hasCode(said, "08", "25", "28", "40", "42", "53", "55", "57", "58", "XX")
+	case said.Code == "42501": // A row security policy, as opposed to a missing privilege.
+		return said.Routine == "ExecWithCheckOptions"
+	case said.Code == "42601": // A malformed text search value, as opposed to a malformed statement.
+		return said.File == "tsquery.c" || said.File == "tsvector_parser.c"
+	}
+	// CASE not found, cardinality, triggered data change, WITH CHECK OPTION, and PL/pgSQL.
+	return hasCode(said, "20", "21", "27", "44", "P0")
+}
+
+// isRaised reports whether the error comes from a RAISE, whose author chose its code and message.
+func isRaised(said *pgconn.PgError) bool { return said.Routine == "exec_stmt_raise" }
+
+func hasCode(said *pgconn.PgError, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(said.Code, prefix) })
+}
+
+func isState(err error, code string) bool {
+	said, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && said.Code == code
+}
+
+func isLockTimeout(err error) bool { return isState(err, "55P03") }

@@ -45,6 +45,8 @@ func TestClasses(t *testing.T) {
 		{"crash shutdown", said("57P02"), backends.ErrUnknown, nil},
 		{"cannot connect now", said("57P03"), backends.ErrUnknown, nil},
 		{"any other end of the session", &pgconn.PgError{Severity: "FATAL", Code: "57P05"}, backends.ErrUnknown, nil},
+		{"translated severity", &pgconn.PgError{Severity: "ВАЖНО", SeverityUnlocalized: "FATAL", Code: "57P05"}, backends.ErrUnknown, nil},
+		{"wraparound", &pgconn.PgError{Code: "54000", Routine: "GetNewTransactionId"}, backends.ErrRefused, nil},
 		{"panic", &pgconn.PgError{Severity: "PANIC", Code: "XX000"}, backends.ErrUnknown, nil},
 		{"end of the stream", io.ErrUnexpectedEOF, backends.ErrUnknown, nil},
 		{"deadline", context.DeadlineExceeded, backends.ErrUnknown, nil},

@@ -83,7 +83,7 @@ func (d *DB) In(sql string) string {
 
 // MigrateFiles is Migrate with other files.
 func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files fs.FS) error {
-	return migrate(ctx, pool, schema, files)
+	return migrate(ctx, pool, Config{Schema: schema}, files)
 }
 
 // Statement is a statement of the store, with arguments and the name of the index that it should

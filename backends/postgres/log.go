@@ -3,13 +3,11 @@ package postgres
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -17,7 +15,7 @@ import (
 )
 
 func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
-	var standby bool
+	var standby, replicated bool
 	var fence, first, length *int64
 	var log durable.StoredLog
 	var views, found []string
@@ -27,10 +25,13 @@ func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.
 	err := e.check(append(ids, key)...)
 	if err == nil {
 		err = e.pool.QueryRow(ctx, e.sql.log, e.kind, key, ids).
-			Scan(&standby, &fence, &first, &length, &log.State, &views, &fences, &firsts, &shown, &missed, &behind, &places, &found, &bodies)
+			Scan(&standby, &replicated, &fence, &first, &length, &log.State, &views, &fences, &firsts, &shown, &missed, &behind, &places, &found, &bodies)
 	}
 	if err == nil && standby {
-		err = ErrStandby
+		err = e.leaveStandby()
+	}
+	if err == nil && replicated && len(found) > 0 {
+		err = e.confirm(ctx) // The caller is about to acknowledge these entries.
 	}
 	if err != nil || fence == nil {
 		return durable.StoredLog{}, classed(ctx, err)
@@ -335,7 +336,7 @@ func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 
 // committed is err, or why the server found an identity for the second time.
 func committed(err error) error {
-	if said, ok := errors.AsType[*pgconn.PgError](err); ok && said.Code == "23505" {
+	if isState(err, "23505") {
 		return fmt.Errorf("%w: %w", backends.ErrCommitted, err)
 	}
 	return err

@@ -5,7 +5,7 @@ import "strings"
 // logQueries are the statements for logs. What is said of [queries] holds for them.
 type logQueries struct {
 	lockViews, createLogs, appendToLogs, markBehind, moveMarks string
-	showAdded, lockMark                                        string
+	showAdded, lockLogAt, lockMark                             string
 	leaveOut                                                   string
 	lockOutLogs, register, makeMarks                           string
 	drop, dropSome                                             string
@@ -84,12 +84,16 @@ SELECT n, name, fence, first, shown, missed, missed > 0 OR shown < len FROM op J
 JOIN SCHEMA.log_view ON log_view.id = view WHERE name IS NOT NULL`),
 
 		// kind, key, view, the length before. It moves a mark to the end of a log that the
-		// statement before it has written.
+		// statement before it has written. After a conflict that row is not of this transaction,
+		// and the mark stays unlocked.
 		showAdded: r.Replace(`
 UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), shown = len, behind = ` + waits + `
 FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind)
-WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.log = log.id AND view = log_view.id AND shown = $4::bigint`),
+WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.log = log.id AND view = log_view.id AND shown = $4::bigint
+	AND age(log.xmin) = 0`),
 
+		// kind, key, length
+		lockLogAt: r.Replace(`SELECT FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text AND len = $3::bigint FOR SHARE`),
 		// kind, key, view, fence. It locks the mark alone: commits go on.
 		lockMark: r.Replace(`
 SELECT FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind) JOIN SCHEMA.mark ON log = log.id AND view = log_view.id
@@ -234,7 +238,7 @@ SELECT id FROM gone`),
 		// looked up on its own, since the planner may take many of them for a reason to read the
 		// whole log.
 		log: r.Replace(`
-SELECT pg_is_in_recovery(), log.fence, log.first, len, state, mark.*, found.*
+SELECT pg_is_in_recovery(), ` + synchronous + `, log.fence, log.first, len, state, mark.*, found.*
 FROM (SELECT) AS always LEFT JOIN SCHEMA.log ON kind = $1::text AND key = $2::text
 LEFT JOIN LATERAL (
 	SELECT array_agg(name), array_agg(fence), array_agg(first), array_agg(shown), array_agg(missed), array_agg(behind OR missed > 0)

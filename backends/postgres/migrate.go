@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/schedule"
 )
 
 // ErrSchema is the error of [Open] and [Migrate] for tables whose version does not fit this build,
@@ -17,25 +20,47 @@ var ErrSchema = errors.New("the schema is not the one this build needs")
 
 // Migrations has the files that make and change the tables. It is for those who do not use
 // [Migrate], but a tool of their own. The tool must apply each file once, in the order of their
-// names, each in a transaction, and with the schema as the first in search_path.
+// names, each in a transaction, and with the schema as the first in search_path. The setting
+// goferry.legacy_kind stands for Config.LegacyKind.
 //
 //go:embed migrations/*.sql
 var Migrations embed.FS
 
 // schemaVersion is the number of files in Migrations.
-const schemaVersion = 1
+const schemaVersion = 2
+
+// DefaultKind is the default of Config.LegacyKind.
+const DefaultKind = "default"
+
+// minServer is the oldest major version of PostgreSQL that has all the SQL of this package.
+const minServer = 12
+
+// migrationLockTimeout bounds how long writes queue behind a migration that waits for a table. It
+// is below the default deadlock_timeout, so that a deadlock costs the migration and not a write.
+const migrationLockTimeout = 500 * time.Millisecond
 
 // Migrate makes the schema and its tables, or brings them up to date, in one transaction. Any
 // number of processes may call it at once: one does it, and the others wait for that. If the tables
 // have a later version, Migrate fails with [ErrSchema].
 //
-// The role of the pool needs the right to create tables in the schema and, if there is no schema
-// yet, the right to create one. The role that calls [Open] needs neither.
+// While a table that must change is locked, as by a backup, Migrate retries until ctx ends, and
+// writes continue between its attempts. Processes of release 38d6b10 must be stopped first.
+//
+// The role of the pool must own the tables. It needs the right to create tables in the schema and,
+// if there is no schema yet, the right to create one. The role that calls [Open] needs none of this.
 func Migrate(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	config, err := config.withDefaults()
 	if err == nil {
 		files, _ := fs.Sub(Migrations, "migrations")
-		err = migrate(ctx, pool, config.Schema, files)
+		err = migrate(ctx, pool, config, files)
+		for isLockTimeout(err) {
+			schedule.Sleep(ctx, 2*migrationLockTimeout)
+			if ctx.Err() != nil {
+				err = fmt.Errorf("%w: %w", ctx.Err(), err)
+				break
+			}
+			err = migrate(ctx, pool, config, files)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("postgres: migrate schema %s: %w", config.Schema, err)
@@ -43,12 +68,19 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	return nil
 }
 
-func migrate(ctx context.Context, pool *pgxpool.Pool, schema string, files fs.FS) error {
+func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS) error {
+	schema := config.Schema
 	names, err := fs.Glob(files, "*.sql")
 	if err != nil {
 		return err
 	}
 	return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		if err := checkServer(ctx, tx); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(ctx, setTimeouts(0, config.IdleTxTimeout)); err != nil {
+			return err
+		}
 		// Without this lock, two processes that create the schema at once could fail because it
 		// exists, even with IF NOT EXISTS.
 		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended($1::text, 0))", "goferry "+schema); err != nil {
@@ -59,12 +91,14 @@ func migrate(ctx context.Context, pool *pgxpool.Pool, schema string, files fs.FS
 			return err
 		}
 		if version > len(names) {
-			return fmt.Errorf("%w: it has version %d, not %d", ErrSchema, version, len(names))
+			return versionError(version, len(names))
 		}
 		if err := createSchema(ctx, tx, schema); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, "SET LOCAL search_path TO "+quoted(schema)); err != nil {
+		_, err = tx.Exec(ctx, `SELECT set_config('search_path', $1, true), set_config('goferry.legacy_kind', $2, true), set_config('lock_timeout', $3, true)`,
+			quoted(schema), config.LegacyKind, migrationLockTimeout.String())
+		if err != nil {
 			return err
 		}
 		return apply(ctx, tx, files, names[version:])
@@ -99,16 +133,31 @@ func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string) error {
 func checkSchema(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	version, err := readVersion(ctx, pool, schema)
 	if err == nil && version != schemaVersion {
-		return fmt.Errorf("%w: it has version %d, not %d", ErrSchema, version, schemaVersion)
+		return versionError(version, schemaVersion)
+	}
+	return err
+}
+
+func versionError(got, want int) error {
+	remedy := "call Migrate"
+	if got > want {
+		remedy = "a newer release has migrated it; upgrade this program"
+	}
+	return fmt.Errorf("%w: it has version %d, not %d: %s", ErrSchema, got, want, remedy)
+}
+
+func checkServer(ctx context.Context, db Tx) error {
+	var major int
+	err := db.QueryRow(ctx, `SELECT current_setting('server_version_num')::int / 10000`, pgx.QueryExecModeExec).Scan(&major)
+	if err == nil && major < minServer {
+		return fmt.Errorf("the server is PostgreSQL %d, and %d or later is required", major, minServer)
 	}
 	return err
 }
 
 // readVersion returns the version of the tables, or 0 if there are none. It reads the catalog with
 // a query, because the result of to_regclass may be from before the wait for the lock.
-func readVersion(ctx context.Context, db interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}, schema string) (version int, err error) {
+func readVersion(ctx context.Context, db Tx, schema string) (version int, err error) {
 	var exists bool
 	err = db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
 		WHERE nspname = $1::text AND relname = 'schema_version')`, schema).Scan(&exists)

@@ -31,6 +31,10 @@ func TestConfigIsChecked(t *testing.T) {
 		{postgres.Config{Durability: 2}, "Config.Durability"},
 		{postgres.Config{Writers: -1}, "Config.Writers"},
 		{postgres.Config{MaxGroup: -1}, "Config.MaxGroup"},
+		{postgres.Config{MaxViewConns: -1}, "Config.MaxViewConns"},
+		{postgres.Config{LockTimeout: -1}, "Config.LockTimeout"},
+		{postgres.Config{IdleTxTimeout: 1 << 62}, "Config.IdleTxTimeout"},
+		{postgres.Config{LegacyKind: "a b"}, "Config.LegacyKind"},
 		{postgres.Config{Schema: "a'b"}, "Config.Schema"},
 		{postgres.Config{Schema: "a\x00b"}, "Config.Schema"},
 		{postgres.Config{Schema: strings.Repeat("é", 32)}, "Config.Schema"},
@@ -126,7 +130,7 @@ func TestNewerSchema(t *testing.T) {
 	run(t, pool, fmt.Sprintf("UPDATE %q.schema_version SET version = 99", config.Schema))
 	_, openErr := postgres.Open(t.Context(), pool, config)
 	for _, err := range []error{openErr, postgres.Migrate(t.Context(), pool, config)} {
-		if !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), "version 99, not 1") {
+		if !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), "version 99, not 2: a newer release") {
 			t.Errorf("got %v, want ErrSchema with both versions", err)
 		}
 	}
@@ -159,13 +163,10 @@ func TestLaterMigrations(t *testing.T) {
 	pool := newPool(t, server.ConnString("postgres"), nil)
 	config := newSchema(t)
 	wantSchema(t, pool, config)
-	today, err := postgres.Migrations.ReadFile("migrations/0001_store.sql")
-	if err != nil {
-		t.Fatal(err)
-	}
+	run(t, pool, fmt.Sprintf("UPDATE %q.schema_version SET version = 1", config.Schema))
 	const raise = "UPDATE schema_version SET version = version + 1;"
 	files := fstest.MapFS{
-		"0001_store.sql": {Data: today},
+		"0001_store.sql": {},
 		"0002_extra.sql": {Data: []byte("ALTER TABLE record ADD COLUMN extra text; UPDATE record SET extra = key;" + raise)},
 		"0003_fails.sql": {Data: []byte("CREATE TABLE half (x int); INSERT INTO nowhere VALUES (1);" + raise)},
 	}

@@ -129,7 +129,7 @@ SELECT 1::bigint FROM held`),
 		// whether the server is a standby. There is always at least one row, or a standby that
 		// lacks a key would not be noticed.
 		read: r.Replace(`
-SELECT pg_is_in_recovery(), fence, behind, coalesce(refusal, ''), body
+SELECT pg_is_in_recovery(), ` + synchronous + `, fence, behind, coalesce(refusal, ''), body
 FROM (SELECT) AS always LEFT JOIN SCHEMA.record ON kind = $1::text AND key = $2::text`),
 		view: r.Replace(`
 SELECT pg_is_in_recovery(), view

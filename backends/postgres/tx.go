@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -16,6 +18,10 @@ import (
 // Tx is the transaction of a view made by projected.InTx, without its end. It is not for several
 // goroutines, and not for later. A statement that fails is the end of it: nothing is written then,
 // whatever the function returns.
+//
+// The function may use SET LOCAL, including SET LOCAL ROLE. Transactions of different keys run
+// concurrently at READ COMMITTED: to read and then modify a row that keys share, lock it with
+// SELECT ... FOR UPDATE.
 type Tx interface {
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
@@ -35,11 +41,11 @@ func (e engine) CommitLogWith(
 	if err := e.checkWrite(key, op.size(), append(op.ids(), view)); err != nil {
 		return 0, nil, classed(ctx, err)
 	}
-	err := e.alone(ctx, func(conn *pgx.Conn) error {
+	err := e.withView(ctx, view, e.config.LockTimeout, func(conn *pgx.Conn) error {
 		errs := []error{&backends.Error{Class: backends.ErrConflict}}
 		store := e.storeLogs([]*logOp{op}, errs)
 		show := statement{sql: e.sql.showAdded, args: []any{e.kind, key, view, added[0].Pos}}
-		first := slices.Concat([]statement{{sql: begin}}, slices.Insert(store, len(store)-1, show))
+		first := slices.Concat(e.beginInteractive(), slices.Insert(store, len(store)-1, show))
 		err := committed(send(ctx, conn, first...))
 		if err = cmp.Or(err, errs[0]); err != nil {
 			return err
@@ -48,13 +54,15 @@ func (e engine) CommitLogWith(
 		if !slices.ContainsFunc(op.marks, func(m backends.Mark) bool { return m.Shown > added[0].Pos }) {
 			return nil // The view lacks other entries, and gets all of them later.
 		}
-		return run(ctx, conn, write)
+		return e.run(ctx, conn, view, write)
 	})
 	return op.fence, op.marks, err
 }
 
-// MoveMarkWith locks the mark first, so that of two that show the same entries the second writes
-// none. The log is locked only when write has done its work: commits do not wait for that.
+// MoveMarkWith locks the mark before write runs, so that of two that project the same entries the
+// second writes none. Commits lock the log and then the marks that are at its end, so such a mark
+// is locked in that order here too. Commits never lock a mark with a backlog: its log stays free
+// until write has returned, and they do not wait for a catch-up.
 func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error) {
 	op := &moveOp{place: place{e.kind, key}, read: read, mark: backends.Mark{View: read.View, Shown: move.Shown}}
 	errs := []error{&backends.Error{Class: backends.ErrConflict}}
@@ -62,22 +70,58 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 	if err != nil {
 		return backends.Mark{}, classed(ctx, err)
 	}
-	err = e.alone(ctx, func(conn *pgx.Conn) error {
+	err = e.withView(ctx, read.View, maxTimeout, func(conn *pgx.Conn) error {
 		held := false
 		lock := statement{e.sql.lockMark, []any{e.kind, key, read.View, int64(read.Fence)}, func(pgx.Rows) error {
 			held = true
 			return nil
 		}}
-		if err := send(ctx, conn, statement{sql: begin}, lock); err != nil || !held {
+		var role string
+		first := append(e.beginInteractive(),
+			statement{sql: "SELECT current_setting('role')", each: func(rows pgx.Rows) error { return rows.Scan(&role) }},
+			statement{sql: e.sql.lockLogAt, args: []any{e.kind, key, read.Shown}},
+			lock)
+		if err := send(ctx, conn, first...); err != nil || !held {
 			return cmp.Or(err, errs[0])
 		}
-		if err := run(ctx, conn, write); err != nil {
+		if err := e.run(ctx, conn, read.View, write); err != nil {
 			return err
+		}
+		// This cannot share a round trip with store: pgx would prepare that under the view's role.
+		restoreRole := statement{sql: "SELECT set_config('role', $1::text, true)", args: []any{role}}
+		if err := send(ctx, conn, statement{sql: checkDeferred}, restoreRole); err != nil {
+			return &backends.Error{Class: backends.ErrRefused, Err: viewCause(err)}
 		}
 		err := send(ctx, conn, store)
 		return cmp.Or(err, errs[0])
 	})
 	return op.mark, err
+}
+
+// beginInteractive begins a transaction of several round trips. The server enforces its timeouts,
+// because a process that is frozen or cut off cannot.
+func (d *DB) beginInteractive() []statement {
+	return []statement{{sql: begin}, {sql: setTimeouts(d.config.LockTimeout, d.config.IdleTxTimeout)}}
+}
+
+// setTimeouts returns a statement that sets the timeouts of a transaction. Zero disables one.
+func setTimeouts(lock, idle time.Duration) string {
+	const roundUp = time.Millisecond - 1
+	return fmt.Sprintf("SELECT set_config('lock_timeout', '%d', true), set_config('idle_in_transaction_session_timeout', '%d', true)",
+		(lock + roundUp).Milliseconds(), (idle + roundUp).Milliseconds())
+}
+
+// checkDeferred runs deferred constraints and triggers before the COMMIT, where their error would
+// be an unknown outcome.
+const checkDeferred = "SET CONSTRAINTS ALL IMMEDIATE"
+
+// withView is alone for a transaction that runs a view function, once a slot is free.
+func (e engine) withView(ctx context.Context, view string, wait time.Duration, f func(*pgx.Conn) error) error {
+	if err := e.slots.acquire(ctx, viewName{e.kind, view}, wait); err != nil {
+		return classed(ctx, &notSentError{err})
+	}
+	defer e.slots.release()
+	return e.alone(ctx, f)
 }
 
 // alone runs f, which begins a transaction, and then commits that.
@@ -87,12 +131,12 @@ func (e engine) alone(ctx context.Context, f func(*pgx.Conn) error) error {
 		if err := f(conn); err != nil {
 			return err
 		}
-		return send(ctx, conn, statement{sql: commit})
+		return send(ctx, conn, statement{sql: checkDeferred}, statement{sql: commit})
 	}))
 }
 
 // run runs write. If that fails nothing is written, because there will be no COMMIT.
-func run(ctx context.Context, conn *pgx.Conn, write func(ctx context.Context, tx any) error) error {
+func (e engine) run(ctx context.Context, conn *pgx.Conn, view string, write func(ctx context.Context, tx any) error) error {
 	err := write(ctx, Tx(conn))
 	server := conn.PgConn()
 	switch {
@@ -102,6 +146,8 @@ func run(ctx context.Context, conn *pgx.Conn, write func(ctx context.Context, tx
 		err = errors.New("the function of a view ignored a statement that failed, or left its rows open")
 	case err == nil:
 		return nil
+	case isLockTimeout(err):
+		e.slots.shed(viewName{e.kind, view})
 	}
-	return &backends.Error{Class: backends.ErrRefused, Err: cause(err)}
+	return &backends.Error{Class: backends.ErrRefused, Err: viewCause(err)}
 }

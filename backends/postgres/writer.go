@@ -200,7 +200,7 @@ func apart[T any](ctx context.Context, ops []T, statement func(context.Context, 
 	return errs
 }
 
-// statement is one of a transaction, and what to do with each row that it returns.
+// statement is one of a transaction, and what to do with each row that it returns, if anything.
 type statement struct {
 	sql  string
 	args []any
@@ -231,23 +231,34 @@ func (d *DB) connected(ctx context.Context, f func(*pgx.Conn) error) error {
 	if err != nil && !conn.Conn().IsClosed() && conn.Conn().PgConn().TxStatus() != 'I' {
 		conn.Exec(ctx, "ROLLBACK")
 	}
+	if isState(err, "25006") { // Read-only transaction: see leaveStandby.
+		d.pool.Reset()
+	}
 	return err
 }
 
-// send runs statements in one round trip.
+// send runs statements in one round trip. If the last is a COMMIT and the server got that far, the
+// outcome is unknown whatever the error says: a cancellation can be reported after the commit.
 func send(ctx context.Context, conn *pgx.Conn, statements ...statement) error {
-	batch := &pgx.Batch{}
+	batch, completed := &pgx.Batch{}, 0
 	for _, s := range statements {
 		batch.Queue(s.sql, s.args...).Query(func(rows pgx.Rows) error {
-			for rows.Next() {
+			for s.each != nil && rows.Next() {
 				if err := s.each(rows); err != nil {
 					return err
 				}
 			}
-			return nil // Close finds the error of rows.
+			if rows.Close(); rows.Err() == nil {
+				completed++
+			}
+			return rows.Err()
 		})
 	}
-	return conn.SendBatch(ctx, batch).Close()
+	err := conn.SendBatch(ctx, batch).Close()
+	if last := len(statements) - 1; err != nil && statements[last].sql == commit && completed >= last {
+		return &backends.Error{Class: backends.ErrUnknown, Err: redact(err)}
+	}
+	return err
 }
 
 // notSentError is an error that came before anything was sent.

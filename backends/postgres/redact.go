@@ -1,0 +1,70 @@
+package postgres
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// redactedError has a text without row values. errors.As still finds the driver's error in it.
+type redactedError struct {
+	text string
+	err  error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.err }
+
+// encodeFailure matches pgx's error for a value that does not fit its column, which has no type.
+// In a CopyFrom it even comes back from the server, as the reason for a cancellation.
+var encodeFailure = regexp.MustCompile(`(?s)unable to encode .* into (?:text|binary) format for ([\w ]+) \(OID \d+\)`)
+
+// redact removes the values that PostgreSQL and pgx quote in their errors, because the text is
+// logged and stored. It keeps the context that a view has put before the driver's error.
+func redact(err error) error {
+	var quoting, safe string
+	if match := encodeFailure.FindStringSubmatch(err.Error()); match != nil {
+		quoting, safe = match[0], "unable to encode a value as "+match[1]
+	} else if scan, ok := errors.AsType[pgx.ScanArgError](err); ok {
+		quoting, safe = scan.Error(), fmt.Sprintf("unable to scan column %d", scan.ColumnIndex)
+	} else if said, ok := errors.AsType[*pgconn.PgError](err); ok {
+		quoting, safe = said.Error(), describe(said)
+	} else {
+		return err
+	}
+	if before, _, found := strings.Cut(err.Error(), quoting); found {
+		safe = before + safe
+	}
+	return &redactedError{safe, err}
+}
+
+// describe returns the server's message if its class only names objects, and otherwise the name of
+// the condition. Constraint violations have their values in the detail, which is never printed.
+func describe(said *pgconn.PgError) string {
+	const syntaxError = "42601" // Quotes the statement, or a text search value.
+	if !isRaised(said) && said.Code != syntaxError &&
+		hasCode(said, "08", "0A", "21", "23", "25", "26", "28", "3D", "3F", "40", "42", "44", "53", "54", "55", "57", "58") {
+		return said.Error()
+	}
+	return fmt.Sprintf("%s: %s; the message is in the server's log (SQLSTATE %s)",
+		said.Severity, cmp.Or(conditions[said.Code], "statement failed"), said.Code)
+}
+
+// conditions names the common SQLSTATEs among those whose messages may quote values.
+var conditions = map[string]string{
+	"22001": "value too long",
+	"22003": "number out of range",
+	"22007": "invalid date or time",
+	"22008": "date or time out of range",
+	"22012": "division by zero",
+	"22021": "invalid byte sequence",
+	"22P02": "invalid input syntax",
+	"22P05": "untranslatable character",
+	"42601": "syntax error",
+	"P0001": "a function raised an exception",
+}
