@@ -258,7 +258,7 @@ func (q *Queue) loadOnce(ctx context.Context) (*state, error) {
 			return nil, err
 		}
 	}
-	st, err := q.loadWarm(ctx, last)
+	st, err := q.loadWarm(ctx, last, q.client.Read)
 	if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind != grid.Denied && ctx.Err() == nil {
 		q.forget() // A range is gone. The next survey finds out which sheet is missing.
 		return nil, errMoved
@@ -267,7 +267,7 @@ func (q *Queue) loadOnce(ctx context.Context) (*state, error) {
 }
 
 // loadWarm reads the fence row, the meta sheet and the rows that may have changed since last.
-func (q *Queue) loadWarm(ctx context.Context, last *state) (*state, error) {
+func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Context, ...string) (*grid.View, error)) (*state, error) {
 	// The next commits write below the rows of the last one. That may be above what people had written
 	// there when last was read: it may be gone, or another process has not seen it yet.
 	from := max(2, min(last.head(), last.tail, int(last.fence.Tail)))
@@ -276,7 +276,7 @@ func (q *Queue) loadWarm(ctx context.Context, last *state) (*state, error) {
 		ranges = append(ranges, grid.Rows(queueTitle, int(f.CheckedFrom), int(f.CheckedTo), len(queueHeader)))
 	}
 	sent := q.clock.Add(1)
-	view, err := q.client.Read(ctx, ranges...)
+	view, err := read(ctx, ranges...)
 	if err != nil {
 		return nil, err
 	}
