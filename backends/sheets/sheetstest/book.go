@@ -1,15 +1,28 @@
 package sheetstest
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
 	"google.golang.org/api/sheets/v4"
 )
 
-// Formula is a cell's formula, with its leading "=". Formulas are kept, never computed: their
-// effective value is the error #NAME?.
+// Formula is a cell's formula, with its leading "=". A HYPERLINK of two literal texts evaluates to
+// its label. Other formulas are not computed: their effective value is the error #NAME?.
 type Formula string
+
+var hyperlink = regexp.MustCompile(`^=HYPERLINK\("[^"]*", *"([^"]*)"\)$`)
+
+// computed returns the label of a hyperlink, and any other value unchanged.
+func computed(v any) any {
+	if f, ok := v.(Formula); ok {
+		if m := hyperlink.FindStringSubmatch(string(f)); m != nil {
+			return m[1]
+		}
+	}
+	return v
+}
 
 // book is a spreadsheet at one moment. A published book never changes, so readers, stale reads and
 // the next batch share it without a lock.
@@ -100,9 +113,10 @@ func (t *tab) lastRow() int {
 // batch was applied, and dropped otherwise.
 type draft struct {
 	book
-	traits traits
-	limit  int64
-	random func() int64
+	traits  traits
+	account string
+	limit   int64
+	random  func() int64
 	// arrival is the book that the service saw when the request came in: where an append looks for
 	// the end of its table.
 	arrival *book

@@ -18,6 +18,8 @@ type apiError struct {
 	beyondGrid bool
 	// detail explains the message to those who read the details of errors.
 	detail string
+	// reason is the machine-readable cause in the details.
+	reason string
 	// unmodelled names what this server cannot do, unlike the service.
 	unmodelled string
 }
@@ -32,6 +34,11 @@ func (e *apiError) body() []byte {
 			"fieldViolations": []any{map[string]any{"description": e.detail}},
 		}}
 	}
+	if e.reason != "" {
+		inner["details"] = []any{map[string]any{
+			"@type": "type.googleapis.com/google.rpc.ErrorInfo", "domain": "googleapis.com", "reason": e.reason,
+		}}
+	}
 	b, err := json.Marshal(map[string]any{"error": inner})
 	if err != nil {
 		panic(err) // Strings and an int always encode.
@@ -42,6 +49,11 @@ func (e *apiError) body() []byte {
 // invalid is a refusal whose status the service does not document.
 func invalid(format string, args ...any) *apiError {
 	return &apiError{code: http.StatusBadRequest, status: "INVALID_ARGUMENT", message: fmt.Sprintf(format, args...)}
+}
+
+// denied is a 403.
+func denied(reason, message string) *apiError {
+	return &apiError{code: http.StatusForbidden, status: "PERMISSION_DENIED", message: message, reason: reason, firm: true}
 }
 
 // firmly is a refusal that is known to be a 400.

@@ -1,6 +1,8 @@
 package sheetstest
 
-import "time"
+import (
+	"time"
+)
 
 // Op is a method of the service.
 type Op string
@@ -84,7 +86,17 @@ const (
 	HangApplied Kind = "hang applied"
 )
 
-// Kinds lists every kind, None first, for tests that draw one.
+// Mistakes in the setup, as users of the live service report them. They apply nothing.
+const (
+	// APIDisabled replies with the 403 of a project that has not enabled the Sheets API.
+	APIDisabled Kind = "API disabled"
+	// WrongScope replies with the 403 of a token without the spreadsheets scope.
+	WrongScope Kind = "wrong scope"
+	// OfficeFile replies with the 400 of an uploaded xlsx file.
+	OfficeFile Kind = "Office file"
+)
+
+// Kinds lists every kind except the mistakes in the setup, None first, for tests that draw one.
 func Kinds() []Kind {
 	return []Kind{
 		None, TooManyRequests, Internal, Unavailable, BadGateway, Unauthenticated, Forbidden, Late,

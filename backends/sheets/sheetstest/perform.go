@@ -89,6 +89,9 @@ var refusals = map[Kind]answer{
 	BadGateway:      {code: http.StatusBadGateway, body: []byte(page), html: true},
 	Unauthenticated: refusal(401, "UNAUTHENTICATED", "Request had invalid authentication credentials."),
 	Forbidden:       refusal(403, "PERMISSION_DENIED", "The caller does not have permission"),
+	APIDisabled:     denied("SERVICE_DISABLED", "Google Sheets API has not been used in project 1 before or it is disabled.").answer(),
+	WrongScope:      denied("ACCESS_TOKEN_SCOPE_INSUFFICIENT", "Request had insufficient authentication scopes.").answer(),
+	OfficeFile:      refusal(400, "FAILED_PRECONDITION", "This operation is not supported for this document"),
 }
 
 func refusal(code int, status, message string) answer {

@@ -21,12 +21,17 @@ func addProtectedRange(d *draft, req *sheets.AddProtectedRangeRequest) (*sheets.
 		return nil, err
 	case p.WarningOnly && p.Editors != nil:
 		return nil, firmly("ProtectedRange is warningOnly. Editors cannot be set on it.")
+	case d.account != "" && p.Editors != nil && !slices.Contains(p.Editors.Users, d.account):
+		return nil, firmly("You can't remove yourself as an editor.")
 	case wholeSheet(&p) && slices.ContainsFunc(t.protected, wholeSheet):
 		return nil, firmly("Sheet \"%s\" already has sheet protection.", t.title)
 	case p.ProtectedRangeId == 0:
 		p.ProtectedRangeId = d.unusedProtection()
 	case d.protectedBy(p.ProtectedRangeId) != nil:
 		return nil, invalid("A protected range with id %d already exists.", p.ProtectedRangeId)
+	}
+	if d.account != "" && p.Editors == nil && !p.WarningOnly {
+		p.Editors = &sheets.Editors{Users: []string{d.account}}
 	}
 	p.RequestingUserCanEdit = true // The account that protects a range may edit it.
 	t.protected = append(t.protected, &p)

@@ -130,8 +130,8 @@ func render(value any) *sheets.CellData {
 	if value == nil {
 		return &sheets.CellData{}
 	}
-	data := &sheets.CellData{UserEnteredValue: extended(value), EffectiveValue: extended(value), FormattedValue: formatted(value)}
-	if _, ok := value.(Formula); ok {
+	data := &sheets.CellData{UserEnteredValue: extended(value), EffectiveValue: extended(computed(value)), FormattedValue: formatted(value)}
+	if _, ok := computed(value).(Formula); ok {
 		data.EffectiveValue = &sheets.ExtendedValue{ErrorValue: &sheets.ErrorValue{Type: "NAME", Message: "Formulas are not computed."}}
 	}
 	return data
@@ -154,7 +154,7 @@ func extended(v any) *sheets.ExtendedValue {
 
 // formatted is the value as a person sees it under the default format.
 func formatted(v any) string {
-	switch v := v.(type) {
+	switch v := computed(v).(type) {
 	case string:
 		return v
 	case float64:

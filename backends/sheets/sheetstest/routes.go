@@ -233,6 +233,9 @@ func decodeCreate(sent *input, a *action) error {
 }
 
 func (d *draft) create(req *createBody) (any, error) {
+	if strings.HasSuffix(d.account, "gserviceaccount.com") {
+		return nil, denied("", "The caller does not have permission")
+	}
 	d.title = "Untitled spreadsheet"
 	if req.Properties != nil && req.Properties.Title != "" {
 		d.title = req.Properties.Title

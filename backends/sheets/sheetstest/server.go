@@ -34,6 +34,11 @@ type Options struct {
 	// 429. Default off.
 	Quota bool
 
+	// Account is the email address of the client. If it is set, the editors of a protected range
+	// must include it, and default to it. A service account, whose address ends in
+	// gserviceaccount.com, cannot create spreadsheets. Default none: neither rule applies.
+	Account string
+
 	// Faults decides what goes wrong with a call; see [Server.SetFaults].
 	Faults func(Call) Fault
 
@@ -47,6 +52,7 @@ type Server struct {
 	tb       interface{ Errorf(string, ...any) }
 	maxCells int64
 	quotaOn  bool
+	account  string
 	ids      atomic.Uint32
 
 	mu       sync.Mutex // Never held while a fault sleeps or a hook runs.
@@ -67,6 +73,7 @@ func New(opts Options) *Server {
 		tb:       opts.TB,
 		maxCells: opts.MaxCells,
 		quotaOn:  opts.Quota,
+		account:  opts.Account,
 		faults:   opts.Faults,
 		shelves:  map[string]*shelf{},
 		injected: map[Op]map[int]Fault{},

@@ -113,7 +113,7 @@ func (s *Server) base(id string) *book {
 // draft copies a book for writing.
 func (s *Server) draft(b *book) *draft {
 	d := &draft{
-		book: *b, traits: s.traits, limit: s.maxCells, random: s.random, owned: map[*tab]bool{},
+		book: *b, traits: s.traits, account: s.account, limit: s.maxCells, random: s.random, owned: map[*tab]bool{},
 	}
 	d.tabs = slices.Clone(b.tabs)
 	return d
