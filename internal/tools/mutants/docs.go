@@ -13,52 +13,48 @@ import (
 	"strings"
 )
 
-// The generated parts of the documentation begin below these headings. They end with the page, or
-// where the part begins that make sim writes.
+// The generated table lies between two headings of tablesPage.
 const (
 	lawsPage   = "docs/laws.md"
-	lawsBegin  = "## Tests and mutants\n"
 	tablesPage = "docs/verification-tables.md"
-	rulesBegin = "## Rules switched off\n"
-	rulesEnd   = "## What was explored\n"
+	tableBegin = "## Tests and mutants\n"
+	tableEnd   = "## What was explored\n"
 )
 
-// law is a row of the table in docs/laws.md, with links to its tests and mutants.
+// law is a row of docs/laws.md, with links to its tests and the names of its mutants.
 type law struct {
-	number, name   string
+	number         string
 	tests, mutants []string
 }
 
-// documents returns the new text of the pages with generated parts, by their paths.
-func documents(root string, mutants []mutant) (map[string]string, error) {
-	pages := map[string]string{lawsPage: "", tablesPage: ""}
-	for page := range pages {
-		text, err := os.ReadFile(filepath.Join(root, page))
-		if err != nil {
-			return nil, err
-		}
-		pages[page] = string(text)
-	}
-	laws, err := lawsOf(root, pages[lawsPage], mutants)
+// document returns the up-to-date text of tablesPage.
+func document(root string, mutants []mutant) (string, error) {
+	definitions, err := os.ReadFile(filepath.Join(root, lawsPage))
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	head, _, _ := strings.Cut(pages[lawsPage], lawsBegin)
-	pages[lawsPage] = head + lawsBegin + lawList(laws)
-	head, rest, _ := strings.Cut(pages[tablesPage], rulesBegin)
-	_, tail, _ := strings.Cut(rest, rulesEnd)
-	pages[tablesPage] = head + rulesBegin + table(mutants) + "\n" + rulesEnd + tail
-	return pages, nil
+	laws, err := lawsOf(root, string(definitions), mutants)
+	if err != nil {
+		return "", err
+	}
+	page, err := os.ReadFile(filepath.Join(root, tablesPage))
+	if err != nil {
+		return "", err
+	}
+	head, rest, _ := strings.Cut(string(page), tableBegin)
+	_, tail, found := strings.Cut(rest, tableEnd)
+	if !found {
+		return "", fmt.Errorf("%s needs the headings %q and %q", tablesPage, tableBegin, tableEnd)
+	}
+	return head + tableBegin + table(laws) + "\n" + tableEnd + tail, nil
 }
 
-func writeDocuments(root string, mutants []mutant) error {
-	pages, err := documents(root, mutants)
-	for page, text := range pages {
-		if err := os.WriteFile(filepath.Join(root, page), []byte(text), 0o600); err != nil {
-			return err
-		}
+func writeDocument(root string, mutants []mutant) error {
+	text, err := document(root, mutants)
+	if err != nil {
+		return err
 	}
-	return err
+	return os.WriteFile(filepath.Join(root, tablesPage), []byte(text), 0o600)
 }
 
 // lawsOf returns the laws of the page. It fails if a law has no test or no mutant, or if a mutant
@@ -66,8 +62,8 @@ func writeDocuments(root string, mutants []mutant) error {
 func lawsOf(root, page string, mutants []mutant) ([]*law, error) {
 	var laws []*law
 	byNumber := map[string]*law{}
-	for _, row := range regexp.MustCompile(`(?m)^\| (L\d+) \| ([^|]+) \|`).FindAllStringSubmatch(page, -1) {
-		l := &law{number: row[1], name: row[2]}
+	for _, row := range regexp.MustCompile(`(?m)^\| (L\d+) \|`).FindAllStringSubmatch(page, -1) {
+		l := &law{number: row[1]}
 		laws, byNumber[l.number] = append(laws, l), l
 	}
 	for _, m := range mutants {
@@ -75,7 +71,7 @@ func lawsOf(root, page string, mutants []mutant) ([]*law, error) {
 		if l == nil {
 			return nil, fmt.Errorf("%s: its law is %q, which %s does not have", m.name, m.law, lawsPage)
 		}
-		l.mutants = append(l.mutants, "`"+m.name+"`")
+		l.mutants = append(l.mutants, m.name)
 	}
 	err := eachTest(root, func(file, test string, numbers []string) {
 		for _, number := range numbers {
@@ -119,22 +115,14 @@ func eachTest(root string, f func(file, test string, laws []string)) error {
 	})
 }
 
-func lawList(laws []*law) string {
+// table counts the tests and mutants of each law, and links to one test, preferably one named after it.
+func table(laws []*law) string {
 	var b strings.Builder
-	b.WriteString("\nWritten by `go -C internal/tools run ./mutants -docs`. What each mutant switches off stands in [Verification in tables](verification-tables.md).\n")
+	b.WriteString("\nTests cite a [guarantee](laws.md) in their name or comment. The [mutant archives](../internal/tools/mutants/testdata) say which rule\n" +
+		"each mutant disables and which test kills it.\n\n| Guarantee | Mutants | Tests | Example |\n| --- | ---: | ---: | --- |\n")
 	for _, l := range laws {
-		fmt.Fprintf(&b, "\n**%s, %s**\n\n", l.number, l.name)
-		fmt.Fprintf(&b, "- Tests: %s\n- Mutants: %s\n", strings.Join(l.tests, ", "), strings.Join(l.mutants, ", "))
-	}
-	return b.String()
-}
-
-// table returns the table of mutants: what each switches off, and which test notices it.
-func table(mutants []mutant) string {
-	var b strings.Builder
-	b.WriteString("\n| mutant | law | the rule that is switched off | what notices |\n| --- | --- | --- | --- |\n")
-	for _, m := range mutants {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m.name, m.law, m.what, m.says)
+		named := slices.IndexFunc(l.tests, func(link string) bool { return strings.HasPrefix(link, "[Test"+l.number) })
+		fmt.Fprintf(&b, "| %s | %d | %d | %s |\n", l.number, len(l.mutants), len(l.tests), l.tests[max(named, 0)])
 	}
 	return b.String()
 }

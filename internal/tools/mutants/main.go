@@ -5,7 +5,7 @@
 //	go -C internal/tools run ./mutants -run REGEXP those whose name matches
 //	go -C internal/tools run ./mutants -due DATE   a fifth of them: each is due every five days
 //	go -C internal/tools run ./mutants -v          with the output of the tests
-//	go -C internal/tools run ./mutants -docs       runs no tests, but writes the lists of mutants and laws in the documentation
+//	go -C internal/tools run ./mutants -docs       runs no tests, but updates docs/verification-tables.md
 //
 // A mutant is a section "-- NAME --" of the archive testdata/PACKAGE.txtar. It has lines of the form
 // "key: value", and after them its edits:
@@ -94,7 +94,7 @@ func run(only, due string, verbose, docs bool, parallel int) error {
 		return fmt.Errorf("no mutant matches %q", only)
 	}
 	if docs {
-		return writeDocuments(root, mutants)
+		return writeDocument(root, mutants)
 	}
 	return killAll(mutants, root, verbose, parallel)
 }

@@ -61,14 +61,12 @@ func TestDue(t *testing.T) {
 // The generated parts of the documentation are up to date.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
-	pages, err := documents(repository, all(t))
+	want, err := document(repository, all(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for page, want := range pages {
-		if got, err := os.ReadFile(filepath.Join(repository, page)); string(got) != want {
-			t.Errorf("%s is out of date (%v): run go -C internal/tools run ./mutants -docs", page, err)
-		}
+	if got, err := os.ReadFile(filepath.Join(repository, tablesPage)); string(got) != want {
+		t.Errorf("%s is out of date (%v): run go -C internal/tools run ./mutants -docs", tablesPage, err)
 	}
 }
 
