@@ -19,7 +19,6 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -89,32 +88,25 @@ func errorsOf(file *ast.File) (names []string) {
 // samples are errors as a call of a ferry returns them, or as Submit does if the input is not sent,
 // under their names in errors.md.
 var samples = map[string]error{
-	"ferry.ErrOverloaded":          &ferry.BoundError{Bound: ferry.MaxQueued},
-	"ferry.BoundError":             &ferry.BoundError{Bound: ferry.MaxQueuedPerKey},
-	"ferry.ErrClosed":              ferry.ErrClosed,
-	"ferry.ErrKey":                 ferry.ErrKey,
-	"ferry.ErrWeight":              ferry.ErrWeight,
-	"ferry.ErrReentrant":           ferry.ErrReentrant,
-	"ferry.ErrStillOut":            ferry.ErrStillOut,
-	"ferry.ErrGoexit":              ferry.ErrGoexit,
-	"ferry.CountError":             &ferry.CountError{Got: 1, Want: 2},
-	"failure.PanicError":           &failure.PanicError{Value: "boom"},
-	"context.Canceled":             context.Canceled,
-	"context.DeadlineExceeded":     context.DeadlineExceeded,
-	"backends.ErrConflict":         &backends.Error{Op: "commit", Key: "k", Class: backends.ErrConflict},
-	"backends.ErrRefused":          &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused},
-	"backends.ErrUnknown":          &backends.Error{Op: "commit", Key: "k", Class: backends.ErrUnknown},
-	"backends.ErrTooLarge":         &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrTooLarge},
-	"backends.ErrInvalid":          &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrInvalid},
-	"backends.ErrCommitted":        &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrCommitted},
-	"backends.ErrUndecodable":      &backends.Error{Op: "read", Key: "k", Class: backends.ErrRefused, Err: backends.ErrUndecodable},
-	"projected.ErrBehind":          projected.ErrBehind,
-	"projected.ErrLeftOut":         projected.ErrLeftOut,
-	"projected.ErrParked":          projected.ErrParked,
-	"projected.CountError":         &projected.CountError{Key: "k", Got: 1, Want: 2},
-	"projected.ErrNoCause":         projected.ErrNoCause,
-	"projected.ErrStillProjecting": projected.ErrStillProjecting,
-	"projected.ErrGoexit":          projected.ErrGoexit,
+	"ferry.ErrOverloaded":      &ferry.BoundError{Bound: ferry.MaxQueued},
+	"ferry.BoundError":         &ferry.BoundError{Bound: ferry.MaxQueuedPerKey},
+	"ferry.ErrClosed":          ferry.ErrClosed,
+	"ferry.ErrKey":             ferry.ErrKey,
+	"ferry.ErrWeight":          ferry.ErrWeight,
+	"ferry.ErrReentrant":       ferry.ErrReentrant,
+	"ferry.ErrStillOut":        ferry.ErrStillOut,
+	"ferry.ErrGoexit":          ferry.ErrGoexit,
+	"ferry.CountError":         &ferry.CountError{Got: 1, Want: 2},
+	"failure.PanicError":       &failure.PanicError{Value: "boom"},
+	"context.Canceled":         context.Canceled,
+	"context.DeadlineExceeded": context.DeadlineExceeded,
+	"backends.ErrConflict":     &backends.Error{Op: "commit", Key: "k", Class: backends.ErrConflict},
+	"backends.ErrRefused":      &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused},
+	"backends.ErrUnknown":      &backends.Error{Op: "commit", Key: "k", Class: backends.ErrUnknown},
+	"backends.ErrTooLarge":     &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrTooLarge},
+	"backends.ErrInvalid":      &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrInvalid},
+	"backends.ErrCommitted":    &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrCommitted},
+	"backends.ErrUndecodable":  &backends.Error{Op: "read", Key: "k", Class: backends.ErrRefused, Err: backends.ErrUndecodable},
 }
 
 // row is a line of a table in errors.md that names an error.
@@ -123,7 +115,7 @@ type row struct{ name, written, again string }
 func rows(t *testing.T) []row {
 	t.Helper()
 	var rows []row
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+\\.[A-Za-z]+)` \\| ([^|]+) \\| ([^|]+) \\|").FindAllStringSubmatch(read(t, "errors.md"), -1) {
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+\\.[A-Za-z]+)` \\| ([^|\n]+) \\| ([^|\n]+) \\|").FindAllStringSubmatch(read(t, "errors.md"), -1) {
 		rows = append(rows, row{m[1], m[2], m[3]})
 	}
 	return rows
@@ -219,7 +211,7 @@ func TestDocumentedLoops(t *testing.T) {
 	_, loop, _ := strings.Cut(source, "{submit}\n\n")
 	loop, _, _ = strings.Cut(loop, "\treturn outcome, err")
 	loop = strings.ReplaceAll("\n"+loop, "\n\t", "\n")
-	for file, margin := range map[string]string{"errors.md": "", "../README.md": "", "../ferry/doc.go": "//\t"} {
+	for file, margin := range map[string]string{"retries.md": "", "../ferry/doc.go": "//\t"} {
 		if want := strings.TrimSuffix(strings.ReplaceAll(loop, "\n", "\n"+margin), margin); !strings.Contains(read(t, file), want) {
 			t.Errorf("%s does not show the loop:%s", file, want)
 		}

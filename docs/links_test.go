@@ -11,9 +11,10 @@ import (
 )
 
 var (
-	code   = regexp.MustCompile("(?s)```.*?```")
-	link   = regexp.MustCompile(`\]\(([\w./-]+)(#[^)]*)?\)`) // not those to other hosts
-	target = regexp.MustCompile("`make ([a-z-]+)")
+	code        = regexp.MustCompile("(?s)```.*?```")
+	link        = regexp.MustCompile(`\]\(([\w./-]+)(#[^)]*)?\)`) // not those to other hosts
+	target      = regexp.MustCompile("(?:`|\n)make ([a-z-]+)(?:`| +[#A-Z])")
+	punctuation = regexp.MustCompile(`[^\w -]`)
 )
 
 // Each link of a document leads to a file, and each command of make that it names is there.
@@ -33,11 +34,14 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 		text := code.ReplaceAllString(read(t, path), "")
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			seen++
-			if _, err := os.Stat(filepath.Join(filepath.Dir(path), m[1])); err != nil {
+			file := filepath.Join(filepath.Dir(path), m[1])
+			if _, err := os.Stat(file); err != nil {
 				t.Errorf("%s: %v", path, err)
+			} else if m[2] != "" && filepath.Ext(file) == ".md" && !hasAnchor(read(t, file), m[2][1:]) {
+				t.Errorf("%s: %s has no anchor %s", path, m[1], m[2])
 			}
 		}
-		for _, m := range target.FindAllStringSubmatch(text, -1) {
+		for _, m := range target.FindAllStringSubmatch(read(t, path), -1) {
 			if !strings.Contains(makefile, "\n"+m[1]+":") {
 				t.Errorf("%s names make %s, which the Makefile does not have", path, m[1])
 			}
@@ -47,6 +51,16 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 	if err != nil || seen < 50 {
 		t.Errorf("saw %d links: %v", seen, err)
 	}
+}
+
+// hasAnchor reports whether a page has an explicit anchor, or a heading from which GitHub derives it.
+func hasAnchor(page, anchor string) bool {
+	for line := range strings.Lines(strings.ToLower(page)) {
+		if strings.HasPrefix(line, "#") && strings.ReplaceAll(punctuation.ReplaceAllString(line, ""), " ", "-") == "-"+anchor {
+			return true
+		}
+	}
+	return strings.Contains(page, `<a id="`+anchor+`">`)
 }
 
 // The list of decisions has each of them.

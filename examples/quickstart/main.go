@@ -18,32 +18,33 @@ type Entry struct {
 	Cents       int
 }
 
-func (e Entry) Ident() string { return e.ID }
+func (e Entry) Ident() string { return e.ID } // The idempotency key, unique within an account.
 func (e Entry) Key() string   { return e.Account }
 
-// Store keeps the balance of each account, and its entries one by one.
+// Store holds a balance and an append-only log for each account.
 type Store = backends.LogStore[string, int, string, Entry]
 
-// add returns what a new entry changes.
-func add(balance int, e Entry, position int64) (next int, stored Entry, result int64, accepted bool) {
-	return balance + e.Cents, e, position, true
+// add applies a new entry.
+func add(balance int, e Entry, offset int64) (next int, stored Entry, result int64, accepted bool) {
+	return balance + e.Cents, e, offset, true
 }
 
-// again returns the result for an entry that the account has already.
-func again(e backends.At[string, Entry]) (result int64) { return e.Pos }
+// duplicate returns the result for an entry that is already in the log.
+func duplicate(e backends.At[string, Entry]) int64 { return e.Pos }
 
-var statement sync.Map // The view: one row for each entry.
+var statement sync.Map // The view: one row per account and ID.
 
-func show(_ Store, _ context.Context, _ string, rows []backends.At[string, Entry]) []error {
+// put may receive a row more than once, so it must be idempotent.
+func put(_ Store, _ context.Context, account string, rows []backends.At[string, Entry]) []error {
 	for _, row := range rows {
-		statement.LoadOrStore(row.ID, row.Entry)
+		statement.LoadOrStore([2]string{account, row.ID}, row.Entry)
 	}
 	return make([]error, len(rows))
 }
 
-var write = projected.OnLogs(Entry.Ident, add, again,
+var write = projected.OnLogs(Entry.Ident, add, duplicate,
 	schedule.Exponential(10*time.Millisecond).Capped(200*time.Millisecond).Jittered().And(schedule.Recurs(10)),
-	projected.Tail("statement", show))
+	projected.Tail("statement", put))
 
 func main() {
 	ctx := context.Background()

@@ -2,10 +2,10 @@ package main
 
 import (
 	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/backends/memory"
 )
 
 func Example() {
@@ -13,32 +13,24 @@ func Example() {
 	// Output: projected 0 <nil>
 }
 
-// The README shows this program without its imports, without any other difference.
-func TestREADMEShowsTheProgram(t *testing.T) {
+func TestAccountsMayShareAnID(t *testing.T) {
 	t.Parallel()
-	source := read(t, "main.go")
-	_, program, _ := strings.Cut(source, ")\n\n")
-	if !strings.Contains(read(t, "../../README.md"), "```go\n"+program+"```\n") {
-		t.Error("the README does not show main.go from its first type on")
+	call := write.Provide(memory.NewLogOf[Store]()).Call
+	for _, account := range []string{"alice", "bob"} {
+		want := Entry{ID: "e1", Account: account, Cents: 5}
+		if _, err := call(t.Context(), account, []Entry{want}); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := statement.Load([2]string{account, "e1"}); got != want {
+			t.Errorf("got row %v, want %v", got, want)
+		}
 	}
 }
 
-// Every make command in the README is a target of the Makefile.
-func TestREADMECommands(t *testing.T) {
+func TestREADMEShowsTheProgram(t *testing.T) {
 	t.Parallel()
-	makefile := read(t, "../../Makefile")
-	named := regexp.MustCompile("`make ([a-z]+)`").FindAllStringSubmatch(read(t, "../../README.md"), -1)
-	var targets []string
-	for _, m := range named {
-		targets = append(targets, m[1])
-		if !strings.Contains(makefile, "\n"+m[1]+":") {
-			t.Errorf("the README names make %s, which is no target", m[1])
-		}
-	}
-	for _, want := range []string{"demo", "test"} {
-		if !slices.Contains(targets, want) {
-			t.Errorf("the README does not name make %s", want)
-		}
+	if !strings.Contains(read(t, "../../README.md"), "```go\n"+read(t, "main.go")+"```\n") {
+		t.Error("the README does not show all of main.go")
 	}
 }
 

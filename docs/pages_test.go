@@ -9,20 +9,25 @@ import (
 	"testing"
 )
 
-// Every link to a word leads to the line that explains it.
-func TestWords(t *testing.T) {
+// The metrics reference lists exactly the instruments that otelferry creates.
+func TestMetricsAreDocumented(t *testing.T) {
 	t.Parallel()
-	words, seen := read(t, "words.md"), 0
-	for _, page := range pages(t) {
-		for _, word := range regexp.MustCompile(`words\.md#([^)]+)\)`).FindAllStringSubmatch(read(t, page), -1) {
-			seen++
-			if !strings.Contains(words, `<a id="`+word[1]+`"></a>`) {
-				t.Errorf("%s links to the word %q, which words.md does not have", page, word[1])
-			}
+	var source strings.Builder
+	for _, file := range files(t, ".go") {
+		if filepath.Base(filepath.Dir(file)) == "otelferry" && !strings.HasSuffix(file, "_test.go") {
+			source.WriteString(read(t, file))
 		}
 	}
-	if seen == 0 {
-		t.Error("no page links to a word")
+	names := func(pattern, text string) (found []string) {
+		for _, m := range regexp.MustCompile(pattern+`(goferry\.[a-z_.]+)`).FindAllStringSubmatch(text, -1) {
+			found = append(found, m[1])
+		}
+		slices.Sort(found)
+		return slices.Compact(found)
+	}
+	got, want := names("(?m)^\\| `", read(t, "metrics.md")), names(`\bi\.\w+\("`, source.String())
+	if len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("metrics.md lists %v, want %v", got, want)
 	}
 }
 
