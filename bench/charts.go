@@ -55,7 +55,7 @@ func (r *results) draw(gains []gain) error {
 			}
 			r.files[fmt.Sprintf("benchmarks-%s-%s.svg", c.name, theme)] = svg
 		}
-		r.Text(`<picture><source media="(prefers-color-scheme: dark)" srcset="benchmarks-%[1]s-dark.svg"><img src="benchmarks-%[1]s-light.svg" alt="%[2]s by what a call of the store takes, with even and with hot keys"></picture>
+		r.Text(`<picture><source media="(prefers-color-scheme: dark)" srcset="benchmarks-%[1]s-dark.svg"><img src="benchmarks-%[1]s-light.svg" alt="%[2]s by store latency, for uniform and skewed keys"></picture>
 `,
 			c.name, c.title)
 	}

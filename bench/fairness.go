@@ -10,9 +10,8 @@ import (
 	"github.com/goferry/goferry/bench/internal/peer"
 )
 
-const fairnessText = `At most 4 calls at once, of 1 ms each. Each hot key has 64 callers who submit all the time; the rates are theirs. 50 cold keys have one caller
-each, who pauses for 50 ms after each entry; served is the share of what they would submit if each of their calls went out at once. The goroutines per
-key make their calls first come, first served, and take their entries when it is their turn.
+const fairnessText = `Four concurrent store calls of 1 ms. Each hot key has 64 busy callers, whose throughput is shown. Each of 50 cold keys has one caller that waits
+50 ms between entries; "served" is their throughput relative to no queueing.
 `
 
 const (

@@ -13,8 +13,7 @@ import (
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-const footprintText = `What is left of a key that is no longer used: each was submitted once, to a store without cost. Heap and stacks are compared with those before, after
-garbage collection.
+const footprintText = `Heap and stack retained per idle key, after one Submit and garbage collection.
 `
 
 func footprint(r *results, s scale) error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/goferry/goferry/bench/internal/report"
@@ -55,7 +56,7 @@ var goals = []goal{
 	{"pipelines", "ProjectedWrite: ns an input beyond the loop by hand", atMost, 15},
 }
 
-// judge adds the goals of a section to its text, and returns how many were missed.
+// judge prints the goals of a section and returns how many were missed. They are not part of the page.
 func (r *results) judge(section string, all []goal) (missed int) {
 	var rows [][]string
 	for _, g := range all {
@@ -74,7 +75,7 @@ func (r *results) judge(section string, all []goal) (missed int) {
 		rows = append(rows, []string{g.figure, string(g.is) + " " + report.Number(g.bound), report.Number(got), verdict})
 	}
 	if len(rows) > 0 {
-		r.Table("", []string{"Goal", "", "measured", ""}, rows)
+		fmt.Fprintln(r.Show, report.Table([]string{"Goal", "", "measured", ""}, rows))
 	}
 	return missed
 }

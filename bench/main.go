@@ -38,8 +38,8 @@ type section struct {
 }
 
 var sections = []section{
-	{"throughput", "What you gain", throughput},
-	{"fairness", "Cold keys beside hot ones", fairness},
+	{"throughput", "Throughput and latency", throughput},
+	{"fairness", "Fairness", fairness},
 	{"outage", "Outages", outage},
 	{"writes", "Projected writes", writes},
 	{"pipelines", "Pipelines", pipelines},
@@ -161,9 +161,9 @@ func merged(old, text string) string {
 func head() string {
 	return fmt.Sprintf(`# Benchmarks
 
-goferry beside libraries and hand-written code that do the same, in one process and in turns: medians over rounds, and ratios within a
-round. The stores only sleep; [Benchmarks of the stores](benchmarks-stores.md) has real ones. goferry runs as in a service: with contexts that
-can be cancelled, an observer, and its bounds. The peers are in bench/internal/peer, with %s.
+goferry and its alternatives, run alternately in one process; figures are medians of five rounds. The stores only sleep: see also
+[real stores](benchmarks-stores.md) and [Sheets](benchmarks-sheets.md). goferry runs with cancellable contexts, an observer and
+queue limits. The peers are in bench/internal/peer, with %s.
 %[2]smake bench%[2]s writes this page.
 `, program.Versions("google.golang.org/api", "gocloud.dev", "github.com/failsafe-go/failsafe-go"), "`")
 }

@@ -62,9 +62,11 @@ func TestJudge(t *testing.T) {
 		{map[string]float64{"a": math.NaN()}, 2},
 	}
 	for _, tt := range tests {
+		var printed strings.Builder
 		r := &results{figures: tt.figures}
-		if missed := r.judge("s", of); missed != tt.missed || strings.Count(r.Body(), "missed") != missed {
-			t.Errorf("%v: got %d goals missed, want %d:\n%s", tt.figures, missed, tt.missed, r.Body())
+		r.Show = &printed
+		if missed := r.judge("s", of); missed != tt.missed || strings.Count(printed.String(), "missed") != missed {
+			t.Errorf("%v: got %d goals missed, want %d:\n%s", tt.figures, missed, tt.missed, &printed)
 		}
 	}
 }

@@ -57,8 +57,8 @@ func timeAll(all []operation, s scale) [][]timing {
 	return got
 }
 
-const operationsText = `A lone caller's Submit to a store without cost: the way to another goroutine and back, which a round trip over two channels takes at least.
-Spans are sampled, made and linked to those of their callers, but not exported.
+const operationsText = `One caller's Submit to a no-op store. A channel round trip is the lower bound for handing work to another goroutine. Spans are created
+but not exported.
 `
 
 func operations(r *results, s scale) error {

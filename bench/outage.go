@@ -16,8 +16,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-const outageText = `20 healthy keys, whose reads and commits take 5 ms and whose callers pause for 25 ms after each entry, beside keys that fail at once and get an
-entry a second each. A failed call tries again up to five times, 50 ms later and then twice as long each time; 64 may be at work at once.
+const outageText = `20 healthy keys (5 ms per read or commit, 25 ms between entries) share 64 slots with failing keys that each get one entry per second.
+Failures are retried five times, with exponential backoff from 50 ms.
 `
 
 // trouble is one workload of the section outage.

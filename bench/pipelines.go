@@ -159,8 +159,8 @@ func (p pair) operations(ctx context.Context, n int) []operation {
 	}
 }
 
-const pipelinesText = `A batch through FoldWrite and ProjectedWrite, to a store that does nothing, beside a loop by hand that retries the same failures and returns
-the same: nanoseconds of the thread's CPU time for each batch. The step looks for a replay among the last eight entries.
+const pipelinesText = `CPU nanoseconds per batch on a no-op store, compared with an equivalent plain loop ("by hand"). The step deduplicates against the last
+eight entries.
 `
 
 func pipelines(r *results, s scale) error {

@@ -115,14 +115,12 @@ func throughput(r *results, s scale) error {
 	return nil
 }
 
-const gainText = `Entries per second, and the time that 99 of 100 callers wait at most, by what a call of the store takes. 256 callers write to 10,000 keys, each of them
-one entry at a time. Of hot keys, one takes a fifth of all entries. The batching peers are a batcher, a bundler and a goroutine per key. What is not
-in figures: callers of goferry may leave, its bounds hold, and idle keys cost nothing.
+const gainText = `Entries per second and p99 latency, by store latency. 256 callers each submit one entry at a time to 10,000 keys. "Even" keys are uniform;
+"hot" keys are Zipf-distributed, with a fifth of the load on one. The batching peers are Go CDK's batcher, Google's bundler and a goroutine per key.
 `
 
-const throughputText = `In detail, with the CPU time of the process for each entry, callers and store included, and how long the store's calls really took. A sleep of
-100 µs takes ten times as long on idle cores, so rates with calls of 100 µs compare only where the calls took the same. Nobody has a bound on calls
-here. "16 goferries" share the keys and have no lock in common.
+const throughputText = `CPU time below includes callers and store. "Call" is the measured store latency: a 100 µs sleep takes ten times as long on idle cores, so compare
+only rows where it is similar. Concurrency is unlimited. "16 goferries" shards the keys over independent ferries.
 `
 
 // run measures one round.

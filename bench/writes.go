@@ -20,13 +20,12 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-const writesText = `Callers write through ferries and a ProjectedWrite into the memory backend, each of whose calls takes a millisecond there and back. A batch, which
-is a call in this table, makes three of them: read, commit, project. After each round the store held every acknowledged entry once.
+const writesText = `Ferry and ProjectedWrite on the memory store, with simulated network latency. A "call" here is a whole batch: read, commit and projection, each
+delayed by a millisecond. Every round checks that each acknowledged entry is stored once.
 `
 
-const crowdText = `Several processes write to one key, with 128 callers in all. The fence of the store keeps them apart: a write that comes second is tried again after
-a new read, as often as the schedule of the pipeline says. Its delays are 10 ms, then twice as long each time, with jitter. A failed call is one whose
-tries have all come second; its callers submit again, which counts towards their p99.
+const crowdText = `Below, 128 callers in several processes write one key under three retry schedules, all with jittered exponential backoff from 10 ms.
+"Failed" batches exhausted their retries on conflicts; p99 includes resubmitting them.
 `
 
 // visit is one workload of the section writes.

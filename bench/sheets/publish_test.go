@@ -14,11 +14,8 @@ import (
 
 var write = flag.Bool("write", false, "write the tables, with date and commit, to the documentation")
 
-// The files that have tables of this package, relative to the root of the repository.
-const (
-	benchmarks = "docs/benchmarks-sheets.md"
-	readme     = "backends/sheets/README.md"
-)
+// benchmarks is the page with the tables, relative to the root of the repository.
+const benchmarks = "docs/benchmarks-sheets.md"
 
 var (
 	documents sync.Mutex // held by who writes to one of the files

@@ -257,19 +257,14 @@ func TestTables(t *testing.T) {
 
 func TestReport(t *testing.T) {
 	t.Parallel()
-	var table, short strings.Builder // The short one is that of the README.
+	var table strings.Builder
 	fmt.Fprintln(&table, "| callers | scenario | reads | writes | calls per task | virtual s | ms per task | KB |")
 	fmt.Fprintln(&table, "| ---: | --- | ---: | ---: | ---: | ---: | ---: | ---: |")
-	fmt.Fprintln(&short, "| 64 callers | reads | writes | calls per task | virtual s |")
-	fmt.Fprintln(&short, "| --- | ---: | ---: | ---: | ---: |")
 	for _, n := range numbers(t, "callers", *callers) {
 		for _, s := range scenarios {
 			got := inBubble(t, func(b book, measure func(func()) figures) { s.run(b, orders(n), measure) })
 			fmt.Fprintf(&table, "| %d | %s | %d | %d | %.3f | %.1f | %.0f | %d |\n", n, s.name, got.reads, got.writes,
 				float64(got.reads+got.writes)/float64(n), got.seconds, 1000*got.seconds/float64(n), got.bytes/1024)
-			if n == 64 {
-				fmt.Fprintf(&short, "| %s | %d | %d | %.3f | %.1f |\n", s.name, got.reads, got.writes, float64(got.reads+got.writes)/float64(n), got.seconds)
-			}
 			// The first caller may have a batch of its own, so there are up to two batches with two
 			// writes each. There is no read.
 			if s.name == "submit, steady state" && (got.writes > 4 || got.reads > 0) {
@@ -278,7 +273,4 @@ func TestReport(t *testing.T) {
 		}
 	}
 	publish(t, benchmarks, table.String())
-	if strings.Contains(*callers, "64") {
-		publish(t, readme, short.String())
-	}
 }

@@ -6,21 +6,41 @@ import (
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-// acceptance returns the section that compares the figures of the stores with their goals.
+// acceptance compares the figures with their goals. It is printed, and not part of the page.
 func acceptance(all []measured) string {
+	return acceptanceText + goalTable(all, func(_ measured, g goal) (string, bool) { return g.String(), true }) + decidedText + decided(all)
+}
+
+// disturbances returns a table of the figures that belong to no cell.
+func disturbances(all []measured) string {
+	return goalTable(all, func(m measured, g goal) (string, bool) {
+		_, ok := m.Others[g.What]
+		if g.Skipped != "" {
+			return "skipped: " + g.Skipped, ok
+		}
+		return g.show(g.Got), ok
+	})
+}
+
+// goalTable has a column per engine, and a row per goal that format accepts.
+func goalTable(all []measured, format func(measured, goal) (text string, ok bool)) string {
 	header, table := []string{""}, [][]string(nil)
 	for column, m := range all {
 		header = append(header, m.title)
 		for _, g := range m.Goals {
+			text, ok := format(m, g)
+			if !ok {
+				continue
+			}
 			at := slices.IndexFunc(table, func(row []string) bool { return row[0] == g.What })
 			if at < 0 {
 				at = len(table)
 				table = append(table, append([]string{g.What}, make([]string, len(all))...))
 			}
-			table[at][1+column] = g.String()
+			table[at][1+column] = text
 		}
 	}
-	return acceptanceText + report.Table(header, table) + decidedText + decided(all)
+	return report.Table(header, table)
 }
 
 const acceptanceText = `

@@ -145,9 +145,9 @@ func document(ctx context.Context, show io.Writer, dir string, chosen []engine, 
 		failed = errors.Join(failed, m.wrong())
 	}
 	compare(r, all)
-	accepted := acceptance(all)
-	fmt.Fprintln(show, accepted)
-	return head(run, sync, s.cuts) + accepted + "\n" + r.Body(), all, failed
+	r.Text("**Disk and network**\n\n%s", disturbances(all))
+	fmt.Fprintln(show, acceptance(all))
+	return head(run, sync, s.cuts) + "\n" + r.Body(), all, failed
 }
 
 // measure starts the engine, runs its cells in turns, and stops it.

@@ -306,7 +306,7 @@ func TestDocument(t *testing.T) {
 	if fmt.Sprint(err) != "missing: unexpected EOF" || len(all) != 1 {
 		t.Errorf("got %d engines and %v, want one and the other's error", len(all), err)
 	}
-	for _, want := range []string{"# Benchmarks of the stores\n", "\n## Acceptance\n", "| doubled ", "**Memory**", "| hot8 lanes", "**Side by side**"} {
+	for _, want := range []string{"# Store benchmarks\n", "**Disk and network**", "| doubled ", "**Memory**", "| hot8 lanes", "**Side by side**"} {
 		if !strings.Contains(doc, want) {
 			t.Errorf("got a document without %q:\n%s", want, doc)
 		}
@@ -316,7 +316,18 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// The tests that the document names exist.
+// The page gets the figures that no cell has, without their goals.
+func TestDisturbances(t *testing.T) {
+	t.Parallel()
+	m := measured{title: "A", Others: map[string]other{syncsAlone: {Got: 2}}}
+	m.Goals = aims{syncs: 1}.judge(m)
+	got := disturbances([]measured{m})
+	if strings.Count(got, "\n") != 3 || !strings.HasSuffix(got, "| "+syncsAlone+" | 2.00 |\n") {
+		t.Errorf("want one row, with the number of syncs:\n%s", got)
+	}
+}
+
+// The tests that the report names exist.
 func TestDecided(t *testing.T) {
 	t.Parallel()
 	folders := map[string][]string{
