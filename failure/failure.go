@@ -1,7 +1,7 @@
-// Package failure finds out what an error says about the operation that failed: whether anything
-// was written, whether another write came first, whether trying again can succeed, and when.
+// Package failure classifies errors: whether anything was written, whether there was a conflict,
+// and whether and when to retry.
 //
-// Errors say so by methods, so the errors of a store need not import this package:
+// Classification uses methods, so a store's errors need not import this package:
 //
 //	NotWritten() bool            whether nothing was written, and nothing will be
 //	Conflict() bool              whether another write came first
@@ -11,15 +11,12 @@
 //	Culprit() int                which input is at fault
 //	FailedKey() any              the key that the text of the error names
 //
-// The errors of this module have these methods, and its packages look for them in the errors of the
-// user's functions. Whoever submits an input needs [IsPermanent] above all: if it returns false,
-// the same input may be submitted again.
+// goferry's errors implement these methods, and its packages look for them in yours. Most callers
+// need only [IsPermanent]: if it returns false, the input may be resubmitted.
 //
-// If an error has a method, what that returns also holds for the errors that it wraps. So an error
-// can correct what it wraps. A conflict, for example, says that nothing was written; an error
-// around it that knows of an earlier write with an unknown outcome says the opposite, and that
-// counts. If an error does not have the method, the errors that it wraps are asked. When several
-// were joined, it depends on the function how their answers are combined.
+// The outermost error that has a method decides. For example, a conflict means that nothing was
+// written, but a wrapper that knows of an earlier unknown outcome overrides that. Each function
+// documents how it combines joined errors.
 package failure
 
 import (

@@ -1,44 +1,38 @@
-// Package fold writes batches of inputs to a store that takes one conditional write per key.
+// Package fold implements batched read-modify-write with optimistic concurrency control.
 //
-// A [FoldWrite] reads the record of a key, folds the inputs of a batch into it one after the other,
-// and writes the result once, fenced on the record that was read. When the write does not come
-// through it reads again and folds the same inputs into what it finds.
+// A [FoldWrite] reads a key's record, applies a reducer (the step) to each input of a batch, and
+// writes the result with one compare-and-swap on the record's version token (its fence). If that
+// fails, it retries from a fresh read.
 //
 //	var write = fold.New[*StoreError](Entry.Ident, Store.Read, step, Store.Write,
 //		schedule.Exponential(10*time.Millisecond).Capped(200*time.Millisecond).Jittered().And(schedule.Recurs(10)))
 //
 //	answers, err := write.Provide(store).Call(ctx, key, entries)
 //
-// The functions take the environment first, where a method has its receiver. So the method
-// expressions of a store, such as Store.Read, fit as they are, and one package-level variable
-// serves every store. Call has the type of function that a ferry calls.
+// The read and write functions take the store first, so method expressions such as Store.Read fit
+// and one package-level variable serves every store. Call can be a ferry's batch function.
 //
-// # Once
+// # Idempotency
 //
-// An entry is applied once, however often it is submitted, as long as Step finds in the record what
-// was applied before. A record that must not grow with every entry keeps the last ones: see
-// [Recent]. If the reply to a write is lost, the next read shows whether it was applied. Nothing is
-// kept in memory between calls, so any process can go on where another one stopped.
+// The step must detect duplicates from the record; FoldWrite does not compare IDs. If it does, an
+// input is applied once despite resubmissions and lost replies. [Recent] provides a bounded
+// deduplication window. Nothing is kept in memory between calls.
+//
+// # Results
+//
+// Result n is the step's output for input n in the attempt that was stored. The step sees inputs in
+// order, each with the changes made by earlier ones, so it also detects duplicates within a batch.
 //
 // # Cost
 //
-// An attempt is one read and at most one write. There is no write if no input changes the record,
-// as with replays. A FoldWrite starts no goroutine. The package imports only the standard library
-// and small packages of this module.
-//
-// # Answers
-//
-// The n-th answer is what Step returned for the n-th input, in the attempt whose record was stored.
-// Step is called for the inputs in their order and sees what it did for earlier ones of the batch.
-// Identities are not compared here: if two inputs of a batch have the same one, Step finds the
-// first in the record.
+// An attempt is one read and at most one write; an unchanged record is not written. A FoldWrite
+// starts no goroutine.
 //
 // # Failures
 //
-// A typed failure, which is an error that is or wraps an E, is retried as the schedule says, unless
-// it is permanent: see [failure.IsPermanent]. Any other error is a defect and ends the call, and so
-// do panics of the user's functions and the end of the context. With E = error every error is a
-// typed failure.
+// An error that is or wraps an E (a typed failure) is retried on the schedule, unless
+// [failure.IsPermanent] reports true. Any other error (a defect), a panic or cancellation ends the
+// call. With E = error, every error is a typed failure.
 //
-// A call that fails returns an [*Error], which says whether it is known that nothing was written.
+// A failed call returns an [*Error], which says whether anything may have been written.
 package fold

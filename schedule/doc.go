@@ -1,64 +1,53 @@
-// Package schedule decides whether and when to run something again, and runs it.
+// Package schedule provides composable retry and repetition policies.
 //
-// A [Schedule] is built from a few small ones and then followed by [Retry] or [Repeat]:
+// Build a [Schedule] and pass it to [Retry] or [Repeat]:
 //
 //	policy := schedule.Exponential(10 * time.Millisecond).Capped(time.Second).Jittered().And(schedule.Recurs(5))
 //	user, err := schedule.Retry(ctx, policy, fetchUser)
 //
-// A method changes what stands before it, and nothing behind it. Jittered().Capped(d) never waits
-// longer than d. Capped(d).Jittered() still spreads the delays that were capped, around d.
-// Capped(d).JitteredBetween(0.5, 1) does both.
+// A method applies to everything before it. Jittered().Capped(d) never exceeds d;
+// Capped(d).Jittered() spreads capped delays around d; Capped(d).JitteredBetween(0.5, 1) spreads
+// them without exceeding d.
 //
-// The schedules behave as those of ZIO 2 with the same names, but have no outputs. There are three
-// differences. A [Schedule.Repeated] that would begin anew for ever without going on ends instead.
-// A negative delay is zero. A [Run] that has ended does not go on again.
+// Schedules behave like their ZIO 2 namesakes, without outputs and with three differences: a
+// [Schedule.Repeated] that would restart endlessly without progress stops, negative delays become
+// zero, and a finished [Run] stays finished.
 //
-// # Values
+// # Concurrency
 //
-// A Schedule is immutable and may be kept in a package-level variable. Two runs of one Schedule
-// never affect each other, even at the same time. All runs call the functions that were given to
-// While, Until, Delayed, Tap and [WhileFailure], so these must allow concurrent calls if the
-// schedule is used concurrently. The zero value is [Stop].
-//
-// # Delays
-//
-// Delays are never negative. A delay that would be longer than the largest [time.Duration] is that
-// duration.
+// A Schedule is immutable, and its runs are independent. Callbacks given to While, Until, Delayed,
+// Tap and [WhileFailure] are shared by all runs, so they must be safe for concurrent use if the
+// schedule is shared. The zero value is [Stop].
 //
 // # Time
 //
-// The time of a run begins with its first step, which is the end of the first run of the function.
-// [Fixed], [Windowed], [Schedule.UpTo], [Schedule.Within] and [Schedule.ResetAfter] count from
-// there. Behind [Schedule.Then] or inside [Schedule.Repeated] they count from the step on which
-// they begin. Time is monotonic. In a testing/synctest bubble it is that of the bubble.
+// Delays saturate at the largest [time.Duration]. Jitter is uniform, independent for each delay,
+// and lock-free.
 //
-// # Jitter
+// A run's clock starts when the first attempt ends. [Fixed], [Windowed], [Schedule.UpTo],
+// [Schedule.Within] and [Schedule.ResetAfter] count from there or, after [Schedule.Then] and inside
+// [Schedule.Repeated], from their own first step. The clock is monotonic and works with
+// testing/synctest.
 //
-// Jitter is uniform, and drawn anew for each step of each run. That takes no lock, so concurrent
-// runs do not slow each other down.
-//
-// # Contexts
-//
-// When a context ends, a wait ends at once and there is no further run. The error then has the last
-// failure as well as that of the context: see [Retry].
+// Cancellation interrupts a wait and prevents further attempts. The error then wraps both the last
+// failure and the context's error.
 //
 // # Panics
 //
-// A bad argument is a fault of the program: the function that gets it panics, with a message that
-// names the argument. Panics of the functions that a schedule is given, and of what it runs, are
+// Invalid arguments panic with a message that names them. Panics in callbacks and operations are
 // not recovered.
 //
 // # Index
 //
 //   - Counts: [Stop], [Once], [Recurs], [Forever].
-//   - Delays: [Spaced], [Linear], [Exponential], [ExponentialFactor], [Fibonacci], [Durations].
-//   - Grids: [Fixed], [Windowed].
-//   - Two schedules: [Schedule.And], [Schedule.Or], [Schedule.Then].
-//   - Beginning anew: [Schedule.Repeated], [Schedule.ResetAfter].
-//   - Limits of time: [Schedule.UpTo], [Schedule.Within].
+//   - Backoff: [Spaced], [Linear], [Exponential], [ExponentialFactor], [Fibonacci], [Durations].
+//   - Fixed rate: [Fixed], [Windowed].
+//   - Combining: [Schedule.And], [Schedule.Or], [Schedule.Then].
+//   - Restarting: [Schedule.Repeated], [Schedule.ResetAfter].
+//   - Time limits: [Schedule.UpTo], [Schedule.Within].
 //   - Errors: [Schedule.While], [Schedule.Until], [WhileFailure], [Schedule.Tap].
-//   - Changed delays: [Schedule.Jittered], [Schedule.JitteredBetween], [Schedule.Capped],
+//   - Adjusting delays: [Schedule.Jittered], [Schedule.JitteredBetween], [Schedule.Capped],
 //     [Schedule.AddDelay], [Schedule.Delayed].
-//   - Following one: [Retry], [RetryFailures], [Repeat], [Schedule.Start] and [Run.Next], [Sleep].
-//   - In a call that holds a slot: [Pause], [Holding].
+//   - Running: [Retry], [RetryFailures], [Repeat], [Schedule.Start] and [Run.Next], [Sleep].
+//   - Inside a ferry's batch: [Pause], [Holding].
 package schedule

@@ -1,9 +1,9 @@
-// Package sim tests a store of your own: whether it does what packages fold and projected need.
+// Package sim is a conformance suite for custom stores and steps.
 //
-// A [Kit] calls the real store, through the FoldWrite or ProjectedWrite that you use it with.
-// [ForViewStore], [ForRowStore] and [ForLogStore] make a Kit for a store with the methods of the
-// backends package. For any other store use [ForProjected] if its view has one object per record,
-// [ForRows] if it has one row per entry, and [ForFold] if there is no view.
+// A [Kit] drives a real store through a pipeline while injecting faults. Use [ForViewStore],
+// [ForRowStore] or [ForLogStore] for a store that implements an interface of package backends.
+// Otherwise pass your pipeline to [ForProjected] (one view object per record), [ForRows] (one row
+// per entry) or [ForFold] (no view).
 //
 //	func TestStore(t *testing.T) {
 //		kit := sim.ForProjected(write)
@@ -15,8 +15,8 @@
 //		kit.Test(t)
 //	}
 //
-// If the store breaks a law, the test names the law, says what to fix, and shows what happened.
+// A failure names the broken invariant ("law"), suggests a fix and prints the history.
 //
-// [Kit.Play] makes a single history of a [Scenario]. A [Script] chooses what happens in it, such as
-// a lost reply or a crash. A [StepKit], made by [ForStep], tests a step without a store.
+// [Kit.Play] runs one history of a [Scenario], with faults chosen by a [Script]. [ForStep] returns
+// a [StepKit], which property-tests a step without a store.
 package sim

@@ -1,10 +1,8 @@
-// Package sheets keeps a durable, fenced write queue in an ordinary Google spreadsheet, and applies
-// it to tables in the same file: exactly once, in order, from any number of processes.
+// Package sheets keeps a durable write queue in a Google spreadsheet and applies it to tables in
+// the same file: exactly once, in order, from any number of processes. It has been tested only
+// against a fake, never the live service; see Assumptions.
 //
-// A spreadsheet has no locks and no conditional writes. This package makes every write one atomic
-// batch that lands only as the successor of the commit that its writer has read; see "The fence"
-// below. A [Transaction] is committed to the queue first and then projected onto the tables, as
-// package projected describes it.
+// A [Transaction] is first committed to the queue, then applied to the tables:
 //
 //	queue := sheets.Open(service, spreadsheetID, sheets.Config{Tables: []sheets.Table{
 //		{Name: "Users", Key: "id", Columns: []string{"id", "name"}},
@@ -14,116 +12,85 @@
 //		sheets.Insert("t-1/1", "Users", "id", sheets.Row{"id": "u1", "name": "Ann", "_version": 1}),
 //	}})
 //
-// Package tables, in this module, does the same with Go structs.
+// Package tables offers the same for Go structs.
 //
-// # Writing
+// # Operations
 //
-// [Queue.Submit] commits and applies; transactions of concurrent callers become one append and one
-// apply, two writes and no reads a batch. [Queue.EnqueueTasks] only commits, and
-// [Queue.ProcessTaskQueue] or the faster [Queue.ProcessTaskQueueBulk] apply later. [Queue.Run] is
-// the sweeper, which finishes what other processes left, [Queue.Resume] does that once, and
-// [Receipt.Wait] waits for a verdict.
+//   - Write: [Queue.Submit] commits and applies, batching concurrent callers. [Queue.EnqueueTasks]
+//     only commits, and [Receipt.Wait] waits for the final status.
+//   - Apply: [Queue.ProcessTaskQueue] or the faster [Queue.ProcessTaskQueueBulk]. [Queue.Run]
+//     finishes other processes' work in the background, and [Queue.Resume] does so once.
+//   - Read: [Queue.ReadCanonical], [Queue.Lookup], [Queue.ReadTaskQueueStatus], [Queue.Tables].
+//   - Maintain: [Queue.SyncProjection] updates a visible sheet, and [Queue.Cleanup] removes old
+//     rows.
+//   - Repair: [Queue.Examine] reports damage, [Queue.Reset] retries a failed transaction,
+//     [Queue.Discard] abandons it, and [Queue.RepairFence] replaces a broken fence.
 //
-// # Reading and repairing
+// # Guarantees
 //
-// [Queue.ReadCanonical] reads a table, [Queue.Lookup] finds a transaction by its id, and
-// [Queue.ReadTaskQueueStatus] counts what is in the queue. [Queue.Examine] says what people have
-// broken, and [Queue.Tables] lists the tables. [Queue.SyncProjection] brings a visible sheet up to
-// date. [Queue.Reset] runs a failed transaction again, and [Queue.Discard] gives it up.
-// [Queue.Cleanup] removes old rows, and [Queue.RepairFence] replaces a broken fence.
+// An acknowledged transaction is applied once, atomically across tables and in sequence order, or
+// it fails with a [Code] and has no effect. This holds despite lost responses, delayed or
+// duplicated requests, crashes and clock skew.
 //
-// # What is promised
+// A failed transaction does not block later ones. One that is incomplete, claimed by another
+// process or awaiting a retry does. Throttling, outages and a full spreadsheet only delay a
+// transaction. But since it could itself be crashing its processor, it fails after thirty
+// consecutive abandoned claims, which takes at least two hours.
 //
-// Every acknowledged transaction is applied exactly once, in the order of its sequence, or it fails
-// with a [Code] and has no effect. All of its tasks are applied together, across tables. That holds
-// when responses are lost, when batches arrive late or twice, when processes crash, and when clocks
-// are wrong.
+// Task IDs are idempotency keys until [Queue.Cleanup] removes their rows. After an unknown outcome,
+// resubmit the same transaction from any process. Redacted tasks without a fingerprint are matched
+// by ID alone.
 //
-// A transaction that fails changes nothing, and the later ones go on without it. One that cannot
-// run yet holds back every later one, because order comes first: when one of its rows is missing,
-// when another process has claimed it, or when its last attempt is to be repeated.
+// # Manual edits
 //
-// No transaction fails because the service is throttled or away, or because the spreadsheet is full:
-// it waits. But nothing tells a process that could not write from one that the transaction itself
-// has ended, by the memory that it needs for example. So it fails when thirty processes in a row have
-// claimed it without finishing, which takes at least two hours.
+// Users may sort and rename visible sheets, and add columns and keyless rows. Edits to a table's
+// cells are not read back: [Queue.SyncProjection] overwrites them and deletes rows with unknown
+// keys. If rows move during a sync, table cells are repaired, but a user's note or row may be
+// overwritten; recover it from the version history.
 //
-// The queue recognises a task by its id for as long as [Queue.Cleanup] keeps its row. So after an
-// unknown outcome submit the same transaction again, from this process or another one: it gets the
-// sequence that it had. After the retention it would be a new transaction. Tasks whose payloads
-// another kind of writer redacted, before there were fingerprints, are recognised by their id
-// alone.
+// Editing an internal sheet is unsafe between a batch's read and write, a window of up to two
+// seconds that is usually open under load. Moved rows can cause a lost or duplicated transaction,
+// which is later counted in Tampered or Holes of [QueueStatus]. A key overtyped in a hidden table
+// may go unnoticed for a thousand tasks or more, during which an insert can duplicate it.
 //
-// # Edits by people
+// A corrupted queue row fails only its own transaction. A row manually set to done counts as done.
+// Use [Queue.Reset] rather than setting a row to pending.
 //
-// People may edit the visible sheets at any time: sort them, rename them, and add columns of their
-// own, and rows without a key. The cells of a table only show what the internal sheets hold. What
-// people change there is not read: [Queue.SyncProjection] overwrites it, and deletes a row whose key
-// is not in the table, also if somebody has just typed it.
+// # Concurrency control
 //
-// If somebody inserts, deletes or sorts rows of a visible sheet in the moment of a sync, it mends the
-// cells of the table. But it may have overwritten or deleted a note or a row of people in the place of
-// another one. The version history has it.
+// Sheets has no conditional writes. Instead, commits are numbered, and each atomic batch creates a
+// developer metadata entry whose ID derives from its number. The service rejects duplicate IDs, so
+// at most one batch per number is applied. This is the queue's fence.
 //
-// An edit of an internal sheet is safe unless it falls between the read of a batch and its write.
-// Under load that is often: a batch then uses the response of the one before instead of a read,
-// which is up to two seconds old. Such an edit can move rows away from where the batch writes, so
-// that a transaction is lost or applied twice. The queue notices that afterwards, counts it in
-// Tampered or Holes of [QueueStatus], and goes on.
+// After an ambiguous response the same bytes are resent. A batch counts as rejected only once an
+// empty probe has taken its number, because an earlier copy could still be in flight.
 //
-// A process remembers where the keys of a table are, and looks at the rows that it needs. It
-// notices a key that somebody typed over another one of a hidden table only when it reads all of
-// them again, which is after a thousand tasks or more. Until then an insert of that key can make a
-// second row.
+// # Assumptions
 //
-// A person who spoils a row of the queue makes its transaction fail, and no other. A row that was
-// set to done by hand counts as done. One that was set from failed to pending by hand is seen by
-// processes that read old rows later; use [Queue.Reset] instead.
+// Safety depends on three properties of the service, of which only the last is documented: a
+// spreadsheet's batches are applied serially, each response is a consistent snapshot, and a
+// metadata ID cannot be created twice. It does not depend on fresh reads, error messages, or
+// whether a write that got a 429 or 500 was applied.
 //
-// # The fence
+// # Fairness and timeouts
 //
-// Commits are numbered. Each batch creates the developer metadata entry whose id belongs to its
-// number, and the service refuses a batch whose id is in use. So at most one batch of each number is
-// ever applied, however late it arrives.
+// A process runs its operations in FIFO order. After a commit it yields two seconds for each
+// competing writer it has observed. Reads do not wait for writers.
 //
-// When a response does not prove what became of a batch, the same bytes are sent again. When the
-// service refuses a batch, an earlier copy of it may still be under way. So it counts as refused
-// only after an empty batch, a probe, has taken its number.
-//
-// # What is assumed
-//
-// The package relies on three things, and no option turns them off: the service applies the batches
-// of one spreadsheet one after the other; one response shows one moment; and the service refuses to
-// create a metadata id for the second time. Only the last one is documented.
-//
-// It does not rely on fresh reads, on the texts of errors, on what a 429 or a 500 means for a
-// write, or on how lengths are counted: the tests try both readings of each (package sheetstest).
-// None of this was tried against the live service.
-//
-// # Many callers and processes
-//
-// The operations of a process take turns, in the order in which they were called. A process that has
-// committed leaves two seconds to each other one that it has met, so that all of them get on: with
-// eight busy processes an operation takes some 15 seconds. Reads wait for no writer.
-//
-// An operation that gets nowhere for two minutes gives up, because the service is throttled or away,
-// or because others are always first. That includes all of its retries. [Queue.Submit] has a minute
-// more to apply what it has stored, and may first have to wait for the batch before its own. An
-// operation of many commits, such as [Queue.ProcessTaskQueueBulk] or [Queue.Initialize], has the two
-// minutes for each, and so have [Queue.Examine] and [Receipt.Wait] for each read. The context bounds
-// everything.
+// An operation fails after two minutes without progress, retries included; longer operations get
+// that much per commit or read. [Queue.Submit] has another minute to apply its transaction, and may
+// first wait for the preceding batch. The context bounds everything.
 //
 // # Limits
 //
-// A cell holds 50,000 characters, and so does a payload; a transaction fits one request of 1.8 MB.
-// The quota is usually 60 reads and 60 writes a minute and user: that is 30 batches a minute of up
-// to 256 transactions each. Do not let another kind of writer process the same queue at the same
-// time.
+// A cell or payload holds 50,000 characters, and a transaction must fit in a 1.8 MB request. The
+// usual quota of 60 writes per minute allows 30 batches of up to 256 transactions. No other
+// software may process the same queue concurrently.
 //
 // # Security
 //
-// Whoever can open the file can read the payloads of transactions that wait or have failed, also in
-// hidden sheets and in the version history. Payloads are redacted when a transaction is done, by
-// [Queue.Discard], and by [Queue.Cleanup]. Errors and the queue's error columns hold ids, titles
-// and words of this package, never payloads, key values, or texts of the service.
+// Anyone who can open the file can read the payloads of waiting and failed transactions, including
+// in hidden sheets and the version history. Payloads are redacted on completion, [Queue.Discard]
+// and [Queue.Cleanup]. Errors contain IDs and sheet titles, never payloads, key values or service
+// messages.
 package sheets

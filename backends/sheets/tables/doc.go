@@ -1,4 +1,4 @@
-// Package tables keeps Go structs in the tables of a Google spreadsheet, on top of the write queue
+// Package tables maps Go structs to the tables of a Google spreadsheet, on top of the write queue
 // of package sheets.
 //
 //	type User struct {
@@ -16,23 +16,20 @@
 //
 // # Structs
 //
-// The tag of the embedded [Model] names the table, and those of the other fields their columns. A
-// field without a tag has the column of its name, and one with the tag "-" has none. After the
-// header may follow
+// The tag of the embedded [Model] names the table, and field tags name columns. An untagged field
+// uses its own name, and "-" omits it. Options follow the column name:
 //
-//   - key: the field tells the rows apart. Every struct has one such field.
-//   - optional: the zero value is a blank cell. A column that is added later must be optional,
-//     unless it is text, because the rows have no value for it.
+//   - key: the primary key. Each struct has exactly one.
+//   - optional: a blank cell is the zero value. Non-text columns that are added later need this.
 //
-// A field is a string, a bool, an integer, a float, or a type that implements
-// [encoding.TextMarshaler] and [encoding.TextUnmarshaler], such as time.Time, which is kept as ISO
-// text. The fields of embedded structs count as fields. A value that a cell cannot hold, such as an
-// integer beyond 2^53, is refused before anything is written. [Of] and [Schema] panic if a struct
-// cannot be kept.
+// Fields may be strings, bools, integers, floats, or types such as time.Time that implement
+// [encoding.TextMarshaler] and [encoding.TextUnmarshaler]. Embedded structs are flattened. A value
+// that no cell can hold, such as an integer beyond 2^53, is rejected before anything is written.
+// [Of] and [Schema] panic on unsupported structs.
 //
 // # Transactions
 //
-// [DB.Transact] applies what its function writes to all tables or to none:
+// [DB.Transact] applies its function's writes atomically across tables:
 //
 //	err := db.Transact(ctx, func(tx *tables.Tx) error {
 //		ann, err := users.In(tx).Find(ctx, "ann@example.com")
@@ -43,29 +40,26 @@
 //		return errors.Join(users.In(tx).Update(ctx, ann), orders.In(tx).Insert(ctx, &Order{Number: 7}))
 //	})
 //
-// Several writes of one row become one: an update after an insert is part of the insert, a deletion
-// after an insert leaves nothing to do, and an insert or an update after a deletion is an update.
+// Writes to the same row are merged: insert then update is an insert, insert then delete is
+// nothing, and delete then insert or update is an update.
 //
-// An object knows the version of its row. It is written only if the row is still at that version;
-// otherwise the error is a [*ConflictError], and nothing was written. So no transaction overwrites
-// what its process has not seen. After a conflict call Transact again, if its function reads what it
-// changes.
+// Concurrency control is optimistic. An object is written only if its row still has the version
+// that was read; otherwise nothing is written and the error is a [*ConflictError]. Call Transact
+// again with a function that rereads the row.
 //
-// Two things are not noticed: that a row has changed which the transaction only reads, and that a
-// row was deleted and inserted again, because its versions then begin anew.
+// Two conflicts are not detected: changes to rows that the transaction only reads (write skew), and
+// a row that was deleted and reinserted, because its version restarts.
 //
 // # Reads
 //
-// Reads return rows that were applied, never what is only queued. They come from a cache of up to 5
-// seconds ([CacheFor]), in which a write through the same [DB] empties the table. So a process sees
-// its own writes at once, and those of others a little later. [Table.AtLeast] reads what a certain
-// transaction has written, and [Table.FindPending] what is only queued.
+// Reads return applied rows only, cached for up to 5 seconds ([CacheFor]). A write through the same
+// [DB] invalidates the table's cache, so a process reads its own writes. [Table.AtLeast] reads the
+// effects of a given transaction, and [Table.FindPending] reads queued writes.
 //
-// A read that the cache cannot answer reads the whole table. This package is for tables that people
-// would open, of some thousands of rows.
+// A cache miss reads the whole table, so this package suits tables of a few thousand rows.
 //
 // # Errors
 //
-// Errors are those of this package, or an [*sheets.Error]. That of a cell that does not fit names
-// the sheet, the row and the column. No error's text holds a key or a value.
+// Errors are this package's or an [*sheets.Error]. Decoding errors name the sheet, row and column.
+// Messages never contain keys or values.
 package tables
