@@ -22,6 +22,8 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"serve and write logs":  serving(writeLogs),
 	"serve and write shown": serving(writeShown),
 	"write long":            childLongLog,
+	"migrate":               childMigrate,
+	"freeze":                childFreeze,
 }
 
 // child returns a command that runs one of children in another process.

@@ -28,7 +28,7 @@ func (d *DB) Kinds(ctx context.Context) ([]string, error) {
 			err = d.pool.QueryRow(ctx, d.sql.nextKind, last).Scan(&standby, &next)
 		}
 		if err == nil && standby {
-			err = ErrStandby
+			err = d.leaveStandby()
 		}
 		if err != nil {
 			return nil, fmt.Errorf("postgres: kinds: %w", classed(ctx, err))
@@ -69,7 +69,7 @@ func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence
 	}
 	err := e.alone(ctx, func(conn *pgx.Conn) error {
 		errs := []error{&backends.Error{Class: backends.ErrConflict}}
-		store := slices.Concat([]statement{{sql: begin}}, e.storeLogs([]*logOp{op}, errs))
+		store := slices.Concat(e.beginInteractive(), e.storeLogs([]*logOp{op}, errs))
 		err := committed(send(ctx, conn, store...))
 		if err = cmp.Or(err, errs[0]); err != nil {
 			return err

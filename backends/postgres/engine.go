@@ -209,7 +209,7 @@ func (e engine) lag(ctx context.Context, sql string, view ...string) (lag backen
 	}
 	err = e.check(view...)
 	if err == nil {
-		err = e.pool.QueryRow(ctx, sql, args...).Scan(&standby, &lag.Pending, &seconds, &lag.Parked)
+		err = e.pool.QueryRow(ctx, sql, args...).Scan(&standby, &lag.Pending, &seconds, &lag.Parked, &lag.Entries)
 	}
 	if err == nil && standby {
 		err = e.leaveStandby()

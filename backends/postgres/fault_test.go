@@ -232,6 +232,21 @@ func TestStandby(t *testing.T) {
 	if _, err := postgres.Open(t.Context(), pool, config); !errors.Is(err, postgres.ErrUnsafe) {
 		t.Errorf("open: got %v, want ErrUnsafe", err)
 	}
+
+	// Once the address leads to a primary again, one call fails at most.
+	s := kinds[0].Of(db)
+	for name, call := range map[string]func() error{
+		"read":  func() error { _, err := s.Read(t.Context(), "k"); return err },
+		"write": func() error { _, err := s.Commit(t.Context(), "new", none(), none()); return err },
+	} {
+		failedOver.Store(true)
+		pool.Reset()
+		err := pool.AcquireFunc(t.Context(), func(*pgxpool.Conn) error { return pool.Ping(t.Context()) })
+		failedOver.Store(false)
+		if first, second := call(), call(); err != nil || first == nil || second != nil {
+			t.Errorf("%s with two connections to the standby (%v): got %v, then %v, want only the first to fail", name, err, first, second)
+		}
+	}
 }
 
 // An administrator ends the session during a write. The outcome is unknown, because that could have

@@ -18,14 +18,14 @@ func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.
 	var standby, replicated bool
 	var fence, first, length *int64
 	var log durable.StoredLog
-	var views, found []string
+	var views, stalls, found []string
 	var fences, firsts, shown, missed, places []int64
 	var behind []bool
 	var bodies [][]byte
 	err := e.check(append(ids, key)...)
 	if err == nil {
 		err = e.pool.QueryRow(ctx, e.sql.log, e.kind, key, ids).
-			Scan(&standby, &replicated, &fence, &first, &length, &log.State, &views, &fences, &firsts, &shown, &missed, &behind, &places, &found, &bodies)
+			Scan(&standby, &replicated, &fence, &first, &length, &log.State, &views, &fences, &firsts, &shown, &missed, &behind, &stalls, &places, &found, &bodies)
 	}
 	if err == nil && standby {
 		err = e.leaveStandby()
@@ -40,6 +40,7 @@ func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.
 	for i, view := range views {
 		log.Marks = append(log.Marks, backends.Mark{
 			View: view, Shown: shown[i], First: firsts[i], Left: int(missed[i]), Behind: behind[i], Fence: backends.Fence(fences[i]),
+			Stall: stalls[i],
 		})
 	}
 	for i, id := range found {
@@ -65,8 +66,8 @@ func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]dura
 }
 
 func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
-	op, err := &moveOp{place: place{e.kind, key}, read: read, mark: backends.Mark{View: read.View, Shown: move.Shown}}, error(nil)
-	if len(move.Left)+len(move.Done) == 0 {
+	op, err := e.newMove(key, read, move), error(nil)
+	if isPlain(move) {
 		err = write(ctx, e, e.moves, op, key, []string{read.View})
 	} else {
 		err = e.moveAlone(ctx, op, move)
@@ -77,7 +78,10 @@ func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 	return op.mark, nil
 }
 
-// moveAlone is for moves that leave entries out, or show some that were: they are rare.
+// isPlain reports whether a move only advances the checkpoint, and so can share a statement.
+func isPlain(move backends.Move) bool { return len(move.Left)+len(move.Done) == 0 && move.Stall == "" }
+
+// moveAlone is for the other moves, which are rare.
 func (e engine) moveAlone(ctx context.Context, op *moveOp, move backends.Move) error {
 	errs := []error{&backends.Error{Class: backends.ErrConflict}}
 	s, err := e.oneMove(ctx, op, move, errs)
@@ -99,11 +103,12 @@ func (e engine) oneMove(ctx context.Context, op *moveOp, move backends.Move, err
 		tries, causes, parked = append(tries, int32(left.Tries)), append(causes, left.Cause), append(parked, left.Parked)
 	}
 	s := e.moveStatement(ctx, []*moveOp{op}, errs)
-	if len(move.Left)+len(move.Done) > 0 {
+	if !isPlain(move) {
 		s.sql = e.sql.leaveOut
-		s.args = []any{e.kind, op.key, op.read.View, int64(op.read.Fence), move.Shown, orNone(move.Done), orNone(places), orNone(since), orNone(tries), orNone(causes), orNone(parked)}
+		s.args = []any{e.kind, op.key, op.read.View, int64(op.read.Fence), move.Shown, orNone(move.Done), orNone(places), orNone(since), orNone(tries), orNone(causes), orNone(parked),
+			move.Age.Seconds(), move.Stall}
 	}
-	return s, e.checkWrite(op.key, op.size(), append(causes, op.read.View))
+	return s, e.checkWrite(op.key, op.size(), append(causes, op.read.View, move.Stall))
 }
 
 // orNone returns all, which is never NULL in the database.
@@ -321,7 +326,7 @@ func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 	flag := statement{d.sql.markBehind, []any{kinds, keys}, func(rows pgx.Rows) error {
 		var n int64
 		var mark backends.Mark
-		if err := rows.Scan(&n, &mark.View, &mark.Fence, &mark.First, &mark.Shown, &mark.Left, &mark.Behind); err != nil {
+		if err := rows.Scan(&n, &mark.View, &mark.Fence, &mark.First, &mark.Shown, &mark.Left, &mark.Behind, &mark.Stall); err != nil {
 			return err
 		}
 		ops[n-1].marks = append(ops[n-1].marks, mark)
@@ -346,6 +351,11 @@ func committed(err error) error {
 type moveOp struct {
 	place
 	read, mark backends.Mark
+	age        time.Duration
+}
+
+func (e engine) newMove(key string, read backends.Mark, move backends.Move) *moveOp {
+	return &moveOp{place{e.kind, key}, read, backends.Mark{View: read.View, Shown: move.Shown, Stall: move.StallAfter(read)}, move.Age}
 }
 
 func (op *moveOp) size() int { return len(op.read.View) }
@@ -361,11 +371,13 @@ func (d *DB) moveMarks(ctx context.Context, batch []*moveOp) []error {
 func (d *DB) moveStatement(ctx context.Context, ops []*moveOp, errs []error) statement {
 	var kinds, keys, views []string
 	var fences, shown []int64
+	var ages []float64
 	for _, op := range ops {
 		kinds, keys, views = append(kinds, op.kind), append(keys, op.key), append(views, op.read.View)
 		fences, shown = append(fences, int64(op.read.Fence)), append(shown, op.mark.Shown)
+		ages = append(ages, op.age.Seconds())
 	}
-	return statement{d.sql.moveMarks, []any{kinds, keys, views, fences, shown}, func(rows pgx.Rows) error {
+	return statement{d.sql.moveMarks, []any{kinds, keys, views, fences, shown, ages}, func(rows pgx.Rows) error {
 		var n int64
 		var fence, missed *int64
 		var behind *bool

@@ -19,6 +19,9 @@ type logQueries struct {
 // waits says whether a mark has left out entries that are not parked.
 const waits = `(mark.missed > 0 AND EXISTS (SELECT FROM SCHEMA.left_out WHERE left_out.log = mark.log AND left_out.view = mark.view AND NOT parked))`
 
+// stall is the cause that is stored for the current offset of a mark.
+const stall = `CASE WHEN stall_at = shown THEN stall ELSE '' END`
+
 func newLogQueries(r *strings.Replacer) logQueries {
 	// kinds, keys, fences, states, numbers of entries; and the entries: their operation, places,
 	// ids, bodies. Stored are the logs that were written, with the operation of each.
@@ -80,7 +83,7 @@ WITH op AS (
 ), flagged AS (
 	UPDATE SCHEMA.mark SET behind = true, since = now() FROM op WHERE log = op.id AND NOT behind AND shown < len
 )
-SELECT n, name, fence, first, shown, missed, missed > 0 OR shown < len FROM op JOIN SCHEMA.mark ON log = op.id
+SELECT n, name, fence, first, shown, missed, missed > 0 OR shown < len, ` + stall + ` FROM op JOIN SCHEMA.mark ON log = op.id
 JOIN SCHEMA.log_view ON log_view.id = view WHERE name IS NOT NULL`),
 
 		// kind, key, view, the length before. It moves a mark to the end of a log that the
@@ -99,30 +102,31 @@ WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.log = log.
 SELECT FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind) JOIN SCHEMA.mark ON log = log.id AND view = log_view.id
 WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.fence = $4::bigint FOR NO KEY UPDATE OF mark`),
 
-		// kinds, keys, views, fences, shown. The log is locked before its length is compared, so
+		// kinds, keys, views, fences, shown, ages in seconds.
+		// The log is locked before its length is compared, so
 		// that no commit can add to it until the mark is stored. There is no fence for a mark that
 		// would be beyond the log.
 		moveMarks: r.Replace(`
 WITH op AS (
-	SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[], $5::bigint[])
-	WITH ORDINALITY AS op (kind, key, name, fence, shown, n)
+	SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::float8[])
+	WITH ORDINALITY AS op (kind, key, name, fence, shown, age, n)
 ), held AS MATERIALIZED (
-	SELECT n, log, view, op.fence, op.shown, len
+	SELECT n, log, view, op.fence, op.shown, age, len
 	FROM SCHEMA.log JOIN op USING (kind, key) JOIN SCHEMA.log_view USING (kind, name)
 	JOIN SCHEMA.mark ON log = log.id AND view = log_view.id AND mark.fence = op.fence
 	ORDER BY kind, key, view FOR SHARE OF log FOR NO KEY UPDATE OF mark
 ), moved AS (
 	UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), shown = held.shown, behind = held.shown < len OR ` + waits + `,
-		since = CASE WHEN ` + waits + ` THEN since ELSE now() END
+		since = CASE WHEN ` + waits + ` THEN since ELSE greatest(since, now() - make_interval(secs => age)) END
 	FROM held WHERE mark.log = held.log AND mark.view = held.view AND mark.fence = held.fence AND held.shown <= len
 	RETURNING n, mark.fence, missed, behind OR missed > 0 AS behind
 )
 SELECT n, moved.fence, missed, behind FROM held LEFT JOIN moved USING (n) WHERE moved.n IS NOT NULL OR shown > len`),
 
 		// kind, key, view, fence, shown, places that are in the view now; and of those that are
-		// left out: places, since, tries, causes, whether they are parked. It is moveMarks for one
-		// mark, and counts what was left out before, because it does not see what it changes
-		// itself. What was trimmed is not left out any more.
+		// left out: places, since, tries, causes, whether they are parked; then age and stall. It is
+		// moveMarks for one mark, and counts what was left out before, because it does not see what
+		// it changes itself. What was trimmed is not left out any more.
 		leaveOut: r.Replace(`
 WITH held AS MATERIALIZED (
 	SELECT mark.log, mark.view, log.first, len FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind) JOIN SCHEMA.mark ON log = log.id AND view = log_view.id
@@ -143,7 +147,8 @@ WITH held AS MATERIALIZED (
 	ON CONFLICT (log, view, pos) DO UPDATE SET since = excluded.since, tries = excluded.tries, cause = excluded.cause, parked = excluded.parked
 ), moved AS (
 	UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), shown = $5::bigint, missed = fits.missed, behind = waiting > 0 OR $5::bigint < len,
-		since = CASE WHEN ` + waits + ` THEN since ELSE now() END
+		since = CASE WHEN ` + waits + ` THEN since ELSE greatest(since, now() - make_interval(secs => $12::float8)) END,
+		stall = coalesce(nullif($13::text, ''), stall), stall_at = CASE WHEN $13::text = '' THEN stall_at ELSE $5::bigint END
 	FROM fits WHERE mark.log = fits.log AND mark.view = fits.view
 	RETURNING mark.fence, mark.missed, behind OR mark.missed > 0 AS behind
 )
@@ -241,7 +246,8 @@ SELECT id FROM gone`),
 SELECT pg_is_in_recovery(), ` + synchronous + `, log.fence, log.first, len, state, mark.*, found.*
 FROM (SELECT) AS always LEFT JOIN SCHEMA.log ON kind = $1::text AND key = $2::text
 LEFT JOIN LATERAL (
-	SELECT array_agg(name), array_agg(fence), array_agg(first), array_agg(shown), array_agg(missed), array_agg(behind OR missed > 0)
+	SELECT array_agg(name), array_agg(fence), array_agg(first), array_agg(shown), array_agg(missed), array_agg(behind OR missed > 0),
+		array_agg(` + stall + `)
 	FROM SCHEMA.mark JOIN SCHEMA.log_view ON log_view.id = view WHERE mark.log = log.id AND name IS NOT NULL
 ) AS mark ON true
 LEFT JOIN LATERAL (
@@ -275,13 +281,22 @@ WHERE kind = $1::text AND key IS NOT NULL`),
 SELECT pg_is_in_recovery(), key FROM (SELECT) AS always LEFT JOIN (
 	SELECT key FROM SCHEMA.log WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int
 ) AS page ON true ORDER BY key`),
-		// kind, view
+		// kind, view. The logs from next on have no mark yet, unless they are newer than the view.
 		lagOf: r.Replace(`
-SELECT pg_is_in_recovery(), count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8, (
-	SELECT count(*) FROM SCHEMA.mark WHERE NOT behind AND missed > 0 AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text)
+WITH asked AS MATERIALIZED (
+	SELECT id, next, registered FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text
+), pending AS (
+	SELECT since, len - shown + missed AS entries FROM SCHEMA.mark JOIN SCHEMA.log ON log.id = log
+	WHERE behind AND key IS NOT NULL AND view = (SELECT id FROM asked)
+	UNION ALL
+	SELECT (SELECT registered FROM asked), len - first FROM SCHEMA.log
+	WHERE (SELECT next IS NOT NULL FROM asked) AND kind = $1::text AND key >= (SELECT next FROM asked)
+	AND NOT EXISTS (SELECT FROM SCHEMA.mark WHERE mark.log = log.id AND view = (SELECT id FROM asked))
 )
-FROM SCHEMA.mark JOIN SCHEMA.log ON log.id = log
-WHERE behind AND key IS NOT NULL AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text)`),
+SELECT pg_is_in_recovery(), count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
+	(SELECT count(*) FROM SCHEMA.mark WHERE NOT behind AND missed > 0 AND view = (SELECT id FROM asked)),
+	coalesce(sum(entries), 0)::bigint
+FROM pending`),
 
 		// kind, from
 		views: r.Replace(`

@@ -27,7 +27,7 @@ var ErrSchema = errors.New("the schema is not the one this build needs")
 var Migrations embed.FS
 
 // schemaVersion is the number of files in Migrations.
-const schemaVersion = 2
+const schemaVersion = 3
 
 // DefaultKind is the default of Config.LegacyKind.
 const DefaultKind = "default"

@@ -130,7 +130,7 @@ func TestNewerSchema(t *testing.T) {
 	run(t, pool, fmt.Sprintf("UPDATE %q.schema_version SET version = 99", config.Schema))
 	_, openErr := postgres.Open(t.Context(), pool, config)
 	for _, err := range []error{openErr, postgres.Migrate(t.Context(), pool, config)} {
-		if !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), "version 99, not 2: a newer release") {
+		if !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), "version 99, not 3: a newer release") {
 			t.Errorf("got %v, want ErrSchema with both versions", err)
 		}
 	}

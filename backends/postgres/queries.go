@@ -155,7 +155,7 @@ SELECT pg_is_in_recovery(), key FROM (SELECT) AS always LEFT JOIN (
 		// kind
 		lag: r.Replace(`
 SELECT pg_is_in_recovery(), count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
-	(SELECT count(*) FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text)
+	(SELECT count(*) FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text), 0::bigint
 FROM SCHEMA.record WHERE behind AND kind = $1::text`),
 		// kind, key, fence, view
 		putView: r.Replace(`

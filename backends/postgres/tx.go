@@ -64,7 +64,7 @@ func (e engine) CommitLogWith(
 // is locked in that order here too. Commits never lock a mark with a backlog: its log stays free
 // until write has returned, and they do not wait for a catch-up.
 func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error) {
-	op := &moveOp{place: place{e.kind, key}, read: read, mark: backends.Mark{View: read.View, Shown: move.Shown}}
+	op := e.newMove(key, read, move)
 	errs := []error{&backends.Error{Class: backends.ErrConflict}}
 	store, err := e.oneMove(ctx, op, move, errs)
 	if err != nil {
