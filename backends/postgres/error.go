@@ -113,6 +113,8 @@ func rejectsRow(said *pgconn.PgError) bool {
 	switch {
 	case isRaised(said): // A trigger reports an outage by choosing one of these classes.
 		return !hasCode(said, "08", "25", "28", "40", "42", "53", "55", "57", "58", "XX")
+	case said.Code == "08P01": // A NUL in a value, which ends the statement in the simple protocol.
+		return said.Routine == "pq_getmsgend"
 	case said.Code == "42501": // A row security policy, as opposed to a missing privilege.
 		return said.Routine == "ExecWithCheckOptions"
 	case said.Code == "42601": // A malformed text search value, as opposed to a malformed statement.

@@ -27,6 +27,9 @@ var encodeFailure = regexp.MustCompile(`(?s)unable to encode .* into (?:text|bin
 // redact removes the values that PostgreSQL and pgx quote in their errors, because the text is
 // logged and stored. It keeps the context that a view has put before the driver's error.
 func redact(err error) error {
+	if isUnsent(err) {
+		return err // It has no values, and may list the errors of several hosts.
+	}
 	var quoting, safe string
 	if match := encodeFailure.FindStringSubmatch(err.Error()); match != nil {
 		quoting, safe = match[0], "unable to encode a value as "+match[1]
