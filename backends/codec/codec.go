@@ -1,17 +1,17 @@
-// Package codec encodes keys and bodies for durable stores, and decodes them.
+// Package codec encodes and decodes the keys and values of durable stores.
 //
 // # Keys
 //
-// Equal keys must have the same text, and different keys different texts, or two keys would share a
-// record. [Text] takes only types for which this holds. [Checked] makes sure of it for a codec of
-// your own, by decoding each key that it encodes.
+// Equal keys must encode to the same text and different keys to different texts; otherwise two keys
+// would share a record. [Text] accepts only types with this property. [Checked] enforces it for a
+// custom codec by decoding every key that it encodes.
 //
-// # Bodies
+// # Values
 //
-// [JSON] refuses types and values of which encoding/json would leave something out. It also refuses
-// a stored body with a field that the type does not have, because the next write would drop that
-// field: during an upgrade, processes of the old release would erase what those of the new one
-// wrote.
+// [JSON] rejects types and values for which encoding/json would silently lose data, such as
+// unexported fields, invalid UTF-8 or a large integer in an any. It also rejects a stored value with
+// an unknown field: during a rolling upgrade, an old process would otherwise erase that field on
+// its next write.
 package codec
 
 import (

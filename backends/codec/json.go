@@ -24,7 +24,8 @@ import (
 // Encode returns an error for text that is not UTF-8, which encoding/json would replace; for floats
 // that are infinite or not a number; and for an any that holds a value of a type which JSON
 // refuses. What an any holds is read back as encoding/json decodes it, numbers as float64, for
-// example. Decode returns an error for unknown fields, and for anything that follows the value.
+// example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
+// Decode returns an error for unknown fields, and for anything that follows the value.
 func JSON[T any]() Codec[T, []byte] {
 	t := reflect.TypeFor[T]()
 	shape := newShape()
@@ -264,6 +265,9 @@ func checkHeld(v reflect.Value, path string) error {
 		held := v.Elem()
 		if v.Kind() == reflect.Interface {
 			if err := newShape().check(place{held.Type(), false}, path); err != nil {
+				return err
+			}
+			if err := checkNumbers(held.Interface(), path); err != nil {
 				return err
 			}
 		}

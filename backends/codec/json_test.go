@@ -232,10 +232,10 @@ func TestL37JSONCodecRefusesValues(t *testing.T) {
 	}
 }
 
-// What an any holds is read back as encoding/json decodes it, which may be less exact.
+// What an any holds is read back as encoding/json decodes it, which may be as another type.
 func TestL37JSONCodecTakesWhatAnAnyHolds(t *testing.T) {
 	t.Parallel()
-	for _, v := range []any{uint64(math.MaxUint64), time.Unix(7, 0)} {
+	for _, v := range []any{uint64(math.MaxUint32), time.Unix(7, 0)} {
 		if err := encodes(v); err != nil {
 			t.Errorf("%v: got %v", v, err)
 		}
