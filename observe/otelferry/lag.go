@@ -1,35 +1,61 @@
 package otelferry
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"time"
 
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/goferry/goferry/backends"
 )
 
-// Lag reports how late a view is, and how many keys are parked, whenever metrics are collected. lag
-// is that of the store, such as durable.Store.Lag. It asks the store each time, so one process is
-// enough, and it needs no sweeper. Give every view a name among the attributes of cfg. While lag
-// fails nothing is reported, and the meter provider handles the error. To stop the reports,
-// unregister the registration. The error is that of a meter that refuses an instrument.
+// lagTimeout is below Prometheus's default scrape timeout of 10 seconds even for several views,
+// whose callbacks run one after another.
+const lagTimeout = 2 * time.Second
+
+// Lag reports a view's lag, backlog and parked keys whenever metrics are collected. lag is that of
+// the store, such as durable.Store.Lag. It queries the store each time, so one process is enough,
+// and it needs no sweeper. Name each view in the attributes of cfg.
+//
+// lag must return when its context expires, after [Config].LagTimeout. If it fails, the error goes
+// to [otel.Handle] and only this view's metrics are omitted.
+//
+// To stop the reports, unregister the registration. The error is that of a meter that rejects an
+// instrument.
 func Lag(cfg Config, lag func(context.Context) (backends.Lag, error)) (metric.Registration, error) {
 	i := instruments{meter: cfg.meter()}
 	pending := i.sum("goferry.view.pending", "{key}", "Keys of which the view lacks something.")
 	parked := i.sum("goferry.view.parked", "{key}", "Keys of which the view lacks something that was given up.")
+	backlog := i.sum("goferry.view.backlog", "{entry}", "Log entries of pending keys that are not projected yet.")
 	age := i.oldest("goferry.view.lag", "How long the oldest of them has been pending.")
 	if err := i.err(); err != nil {
 		return nil, err
 	}
 	attributes := cfg.with()
 	return i.meter.RegisterCallback(func(ctx context.Context, o metric.Observer) error {
+		ctx, cancel := context.WithTimeout(ctx, cfg.lagLimit(ctx))
+		defer cancel()
 		now, err := lag(ctx)
 		if err != nil {
-			return err
+			otel.Handle(fmt.Errorf("otelferry: view lag: %w", err))
+			return nil // After an error the SDK would export none of the application's metrics.
 		}
 		o.ObserveInt64(pending, now.Pending, attributes)
 		o.ObserveInt64(parked, now.Parked, attributes)
+		o.ObserveInt64(backlog, now.Entries, attributes)
 		o.ObserveFloat64(age, now.Age.Seconds(), attributes)
 		return nil
-	}, pending, parked, age)
+	}, pending, parked, backlog, age)
+}
+
+// lagLimit leaves time for the rest of the collection, which the SDK drops if ctx expires.
+func (c Config) lagLimit(ctx context.Context) time.Duration {
+	limit := cmp.Or(c.LagTimeout, lagTimeout)
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	return limit
 }

@@ -1,8 +1,7 @@
-// Package otelferry reports what a ferry and a sweeper do to OpenTelemetry, in metrics and spans.
+// Package otelferry exports OpenTelemetry metrics and traces for ferries, sweepers and views.
 //
-// [Observer] returns an observer for a ferry, [Gauges] reports its queues and lanes whenever
-// metrics are collected, [Sweeps] counts what a sweeper does, and [Lag] asks a store how late its
-// views are. A [Config] says where they report to:
+// [Observer] instruments a ferry's batches, [Gauges] reports its queues, [Sweeps] instruments a
+// sweeper, and [Lag] reports the lag of a view. A [Config] selects the providers and attributes:
 //
 //	cfg := otelferry.Config{Attributes: []attribute.KeyValue{attribute.String("goferry.name", "orders")}}
 //	observer, err := otelferry.Observer(cfg)
@@ -14,51 +13,51 @@
 // # Metrics
 //
 // Times are in seconds. The metrics of calls, retries and visits that failed have the attribute
-// error.type. It is "split" for a call whose inputs were sent again in parts.
+// error.type. It is "split" for a call whose batch was bisected.
 //
 //	goferry.batch.size           histogram, {input}   inputs of each call
 //	goferry.batch.wait           histogram, s         how long the first input of each call had been waiting
 //	goferry.batch.duration       histogram, s         how long each call took
-//	goferry.refusals             counter, {input}     inputs refused, by goferry.bound
+//	goferry.refusals             counter, {input}     inputs rejected, by goferry.bound
 //	goferry.retries              counter, {retry}     retries in calls, by the error.type of the run that failed
 //	goferry.batch.overdue        counter, {batch}     calls that had not returned when their callers stopped waiting
 //	goferry.batch.in_flight      sum, {batch}         calls that have not returned
-//	goferry.batch.pausing        sum, {batch}         calls that wait for their next try
+//	goferry.batch.pausing        sum, {batch}         calls in backoff
 //	goferry.batch.oldest         gauge, s             how long the oldest call in flight has been running
 //	goferry.queue.size           sum, {input}         inputs accepted and not yet handed to a call
 //	goferry.queue.weight         sum, 1               their weight
 //	goferry.queue.oldest_wait    gauge, s             how long the oldest of them has been queued
-//	goferry.queue.waiting        sum, {caller}        callers that wait for room
+//	goferry.queue.waiting        sum, {caller}        callers blocked by backpressure
 //	goferry.lane.count           sum, {lane}          keys with something waiting, queued or in flight
-//	goferry.view.pending         sum, {key}           keys of which the view lacks something
+//	goferry.view.pending         sum, {key}           keys that are committed but not fully projected
 //	goferry.view.lag             gauge, s             how long the oldest of them has been pending
-//	goferry.view.parked          sum, {key}           keys of which the view lacks something that was given up
+//	goferry.view.parked          sum, {key}           parked (dead-lettered) keys
+//	goferry.view.backlog         sum, {entry}         log entries of pending keys that are not projected yet
 //	goferry.sweeper.visits       counter, {visit}     by goferry.sweeper.result: done, pending, raced or failed
-//	goferry.sweeper.rounds       counter, {round}     listings of the pending keys
-//	goferry.sweeper.pending      gauge, {key}         pending keys in the latest complete listing
-//	goferry.sweeper.backing_off  gauge, {key}         those of them that were not visited because they had failed
-//	goferry.sweeper.stuck        gauge, {operation}   visits and listings that take longer than its Timeout
+//	goferry.sweeper.rounds       counter, {round}     scans of the pending keys
+//	goferry.sweeper.pending      gauge, {key}         pending keys in the latest complete scan
+//	goferry.sweeper.backing_off  gauge, {key}         pending keys in backoff after a failure
+//	goferry.sweeper.stuck        gauge, {operation}   visits and scans that exceed its Timeout
 //	goferry.sweeper.oldest_stuck gauge, s             how long the oldest of them has taken
 //
-// A visit has the result raced if another write came first. This happens, for example, if the
-// sweeper visits a key between a commit and its projection.
-//
-// Refused inputs are counted by [Observer], so they are not among the [Gauges].
+// A visit is a sweeper's attempt to project one pending key. Its result is raced if a concurrent
+// write came first. Rejected inputs are counted by [Observer], not by [Gauges].
 //
 // # Spans
 //
-// Each batch has a span ferry.batch. It begins a trace of its own, because the batch may have
-// several callers, and it has a link to the span of each caller, which a sampler can see. The
-// context of the call has this span, so that the spans of the store's client are below it.
+// Each batch has a root span, ferry.batch, with a link to the span of each of its callers. Samplers
+// can see the links. The call's context carries the span, so the store client's spans are its
+// children.
 //
 // # Privacy
 //
-// Inputs, outputs and the texts of errors are never reported. Of an error only the kind is
-// reported: see [Config].Kind. Keys are reported on spans if [Config].Keys is set, and never on
-// metrics.
+// Metrics and spans never contain inputs, outputs or error messages, only an error's type: see
+// [Config].Kind. Keys appear on spans if [Config].Keys is set, and never on metrics.
 package otelferry
 
 import (
+	"time"
+
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
@@ -84,6 +83,9 @@ type Config struct {
 	// conflict, refused or unknown, and _OTHER for all other errors. Kind may be called
 	// concurrently.
 	Kind func(error) string
+	// LagTimeout bounds each query of [Lag], which also takes at most half of the time that the
+	// collection has left. The default is 2 seconds.
+	LagTimeout time.Duration
 
 	_ struct{}
 }

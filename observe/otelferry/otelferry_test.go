@@ -500,17 +500,12 @@ func (r refusing) refuse(name string) error {
 func TestLag(t *testing.T) {
 	t.Parallel()
 	l := listen()
-	lag, failure := backends.Lag{Pending: 3, Age: 1500 * time.Millisecond, Parked: 2}, error(nil)
-	gauges, err := otelferry.Lag(l.Config, func(context.Context) (backends.Lag, error) { return lag, failure })
+	lag := backends.Lag{Pending: 3, Age: 1500 * time.Millisecond, Parked: 2, Entries: 7}
+	gauges, err := otelferry.Lag(l.Config, func(context.Context) (backends.Lag, error) { return lag, nil })
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.want(t, map[string]string{"goferry.view.pending": "3", "goferry.view.lag": "1.5", "goferry.view.parked": "2"})
-	failure = errBad
-	var all metricdata.ResourceMetrics
-	if err := l.reader.Collect(t.Context(), &all); !errors.Is(err, errBad) || len(all.ScopeMetrics) > 0 {
-		t.Errorf("the store is down: got %v, %v, want its error and no metrics", all.ScopeMetrics, err)
-	}
+	l.want(t, map[string]string{"goferry.view.pending": "3", "goferry.view.lag": "1.5", "goferry.view.parked": "2", "goferry.view.backlog": "7"})
 	if err := gauges.Unregister(); err != nil {
 		t.Error(err)
 	}
