@@ -28,27 +28,30 @@ type Line struct {
 	Balance int64 `json:"balance"`
 }
 
-// Booked is the result of a posting: its line, or a refusal, of which nothing is kept.
+// Booked is the result of a posting, and its log entry. Rejections are stored too: otherwise a retry
+// or a delayed commit could book a posting after the client was told that it was rejected.
 type Booked struct {
 	Line
-	Refused string
+	Refused string `json:"refused,omitempty"`
 }
 
-// Logs keep the balance of each account, and its lines one by one.
-type Logs = backends.LogStore[string, int64, string, Line]
+// Logs keep the state of each account, and the result of each posting.
+type Logs = backends.LogStore[string, Account, string, Booked]
 
-// book refuses to overdraw an account.
-func book(balance int64, p Posting, number int64) (next int64, line Line, result Booked, accepted bool) {
-	next = balance + p.Cents
-	if next < 0 {
-		return balance, line, Booked{Refused: "the account would be overdrawn"}, false
+// book rejects a posting that would overdraw the account. It appends an entry either way.
+func book(a Account, p Posting, offset int64) (next Account, entry, result Booked, store bool) {
+	if a.Balance+p.Cents < 0 {
+		a.Rejected++
+		result = Booked{Line{Posting: p}, "the account would be overdrawn"}
+	} else {
+		a.Balance += p.Cents
+		result = Booked{Line: Line{p, offset - a.Rejected, a.Balance}}
 	}
-	line = Line{p, number, next}
-	return next, line, Booked{Line: line}, true
+	return a, result, result, true
 }
 
-// booked returns the result for a posting that was booked before.
-func booked(at backends.At[string, Line]) Booked { return Booked{Line: at.Entry} }
+// booked returns the stored result for a repeated idempotency key.
+func booked(at backends.At[string, Booked]) Booked { return at.Entry }
 
 var (
 	retry     = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
@@ -58,7 +61,7 @@ var (
 
 // show writes the lines to the table that clients read, all or none. Those that are there already
 // stay.
-func (s Store) show(ctx context.Context, account string, lines []backends.At[string, Line]) []error {
+func (s Store) show(ctx context.Context, account string, lines []backends.At[string, Booked]) []error {
 	tx, err := s.View.BeginTx(ctx, nil)
 	if err != nil {
 		return slices.Repeat([]error{err}, len(lines))
@@ -66,6 +69,9 @@ func (s Store) show(ctx context.Context, account string, lines []backends.At[str
 	defer tx.Rollback() // Does nothing after Commit.
 	for i := 0; i < len(lines) && err == nil; i++ {
 		line := lines[i].Entry
+		if line.Refused != "" {
+			continue
+		}
 		_, err = tx.ExecContext(ctx, `INSERT INTO statement_line (account, number, id, cents, balance, text)
 			VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING`, account, line.Number, line.ID, line.Cents, line.Balance, line.Text)
 	}

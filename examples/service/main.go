@@ -1,11 +1,15 @@
-// Service books postings of accounts over HTTP. Any number of instances may serve one database. A
-// posting that was answered is never lost and never booked twice, whatever is killed.
+// Service books account postings over HTTP. Any number of instances can share one database. An
+// acknowledged posting survives crashes and is booked exactly once, and an idempotency key always
+// gets the same result, including a rejection.
 //
 //	go run . -store sqlite:accounts.db
 //	curl -H 'Idempotency-Key: 1' -d '{"cents": 500}' localhost:8080/accounts/alice/entries
 //	go run ./load -clients 200 -for 30s
 //
-// Its tests: go test -run /sqlite, and /postgres, which needs PostgreSQL's programs.
+// Use /healthz as the liveness probe: it stays healthy during a database outage. /readyz checks the
+// database.
+//
+// Test it with go test -run /sqlite, or -run /postgres if PostgreSQL is installed.
 package main
 
 import (
@@ -87,7 +91,7 @@ func run(ctx context.Context) (err error) {
 		return out, err
 	}
 	recent, _ := lru.New[[2]string, Booked](10_000) // It fails only for sizes below 1.
-	mux := (&service{store, submit, accounts.Await, lag, sweeper.Health, recent}).routes()
+	mux := (&service{store, submit, accounts.Await, lag, sweeper.Live, recent}).routes()
 	mux.Handle("GET /metrics", promhttp.Handler())
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	listener, err := net.Listen("tcp", *listen)

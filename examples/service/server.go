@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"net/http"
@@ -49,16 +50,14 @@ func (s *service) routes() *http.ServeMux {
 }
 
 // post books a posting: 200 when the statement shows it, and 202 when it is booked and the
-// statement is late.
+// statement is late. A rejection, 422, is final for its Idempotency-Key.
 func (s *service) post(w http.ResponseWriter, r *http.Request) {
-	var p Posting
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&p)
-	p.Account, p.ID = r.PathValue("account"), r.Header.Get("Idempotency-Key") // Whatever the body says.
+	p, err := readPosting(w, r)
 	if _, long := errors.AsType[*http.MaxBytesError](err); long {
 		reply(w, http.StatusRequestEntityTooLarge, "the body is too large")
 		return
-	} else if err != nil || p.ID == "" {
-		reply(w, http.StatusBadRequest, "the body must be a posting, and the header Idempotency-Key must be there")
+	} else if err != nil {
+		reply(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	known := [2]string{p.Account, p.ID}
@@ -69,15 +68,15 @@ func (s *service) post(w http.ResponseWriter, r *http.Request) {
 			fail(w, err)
 			return
 		}
-		if result, shown = out.Result, out.Status == projected.Projected; shown && result.Refused == "" {
+		if result, shown = out.Result, out.Status == projected.Projected; shown {
 			s.recent.Add(known, result)
 		}
 	}
 	switch {
-	case result.Refused != "":
-		reply(w, http.StatusUnprocessableEntity, result.Refused)
 	case result.Posting != p:
 		reply(w, http.StatusConflict, "this Idempotency-Key belongs to another posting")
+	case result.Refused != "":
+		reply(w, http.StatusUnprocessableEntity, result.Refused)
 	case shown:
 		reply(w, http.StatusOK, result.Line)
 	default:
@@ -86,13 +85,31 @@ func (s *service) post(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// readPosting takes the account and the ID from the path and the header, whatever the body says.
+func readPosting(w http.ResponseWriter, r *http.Request) (Posting, error) {
+	var body struct {
+		Cents *int64 `json:"cents"`
+		Text  string `json:"text"`
+	}
+	id := r.Header.Get("Idempotency-Key")
+	switch err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&body); {
+	case err != nil:
+		return Posting{}, fmt.Errorf("the body must be a posting: %w", err)
+	case body.Cents == nil:
+		return Posting{}, errors.New("the field cents is missing or null")
+	case id == "":
+		return Posting{}, errors.New("the header Idempotency-Key is missing")
+	}
+	return Posting{r.PathValue("account"), id, *body.Cents, body.Text}, nil
+}
+
 // look says how far a posting is. It waits for the statement for as long as the client asks, as in
 // ?wait=5s, and half a minute at most.
 func (s *service) look(w http.ResponseWriter, r *http.Request) {
 	wait, _ := time.ParseDuration(r.FormValue("wait")) // Without one it waits a second.
 	ctx, cancel := context.WithTimeout(r.Context(), min(max(wait, time.Second), 30*time.Second))
 	defer cancel()
-	switch status, err := s.await(ctx, r.PathValue("account"), r.PathValue("id")); {
+	switch status, err := s.status(ctx, r.PathValue("account"), r.PathValue("id")); {
 	case err != nil:
 		fail(w, err)
 	case status == projected.Unknown:
@@ -100,6 +117,18 @@ func (s *service) look(w http.ResponseWriter, r *http.Request) {
 	default:
 		reply(w, http.StatusOK, map[string]string{"status": status.String()})
 	}
+}
+
+// status waits until a posting is projected. A rejected posting is unknown: it was never booked.
+func (s *service) status(ctx context.Context, account, id string) (projected.Status, error) {
+	log, err := s.store.ReadFor(ctx, account, []string{id})
+	if err != nil {
+		return projected.Unknown, err
+	}
+	if at, ok := log.Find(id); !ok || at.Entry.Refused != "" {
+		return projected.Unknown, nil
+	}
+	return s.await(ctx, account, id)
 }
 
 // list returns the last hundred lines of the statement, or those before the line with a number, as

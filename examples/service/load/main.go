@@ -1,5 +1,5 @@
-// Load is many clients of the service. It says what they were told and how long it took, and checks
-// that the statements have every posting that was acknowledged, once. If not it exits with 1.
+// Load runs concurrent clients against the service and reports response codes and latency. It exits
+// with 1 unless every acknowledged posting appears in its statement exactly once.
 //
 //	go run ./load -clients 200 -rate 1000 -for 30s
 package main

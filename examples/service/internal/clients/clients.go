@@ -1,5 +1,5 @@
-// Package clients is many clients of the service at once. In the end they check that everything
-// they were told is true.
+// Package clients generates concurrent load on the service, then checks that every acknowledged
+// posting appears in its statement exactly once.
 package clients
 
 import (
