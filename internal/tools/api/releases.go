@@ -1,0 +1,60 @@
+package main
+
+import "strings"
+
+// release is a commit whose API must keep working.
+type release struct {
+	commit     string
+	exceptions exceptions
+	// examples runs the release's example_test.go files, except those in the directories of
+	// skipExamples, which use an exception.
+	examples     bool
+	skipExamples []string
+}
+
+// releases gets one more commit after each release.
+var releases = []release{
+	{
+		commit:       "38d6b10af63ee01457d8843b51d7c69b198bca14",
+		exceptions:   redefined,
+		examples:     true,
+		skipExamples: []string{"backends/durable", "sim", "sim/lanes"},
+	},
+	{commit: "b655c3ea56381236e0f6e102f4e5f9ae69707a97"},
+}
+
+// redefined holds the names of 38d6b10 that b655c3e defines differently, and those built on them. No
+// code can satisfy both releases. Do not add to it: deprecate a name instead of changing it.
+var redefined = exceptions{
+	"backends":         {"RowStore.ProjectRows"},
+	"backends/durable": {"Engine.Lag", "Engine.List", "Engine.Refuse", "Engine.RemoveRows", "Engine.Rows"},
+	"ferry":            {"HotKey", "Stats.Hottest"},
+	"fold":             {"FoldWrite.Run"},
+	"projected":        {"Round"},
+
+	// Scenario, Script and the simulator built on them.
+	"sim": {
+		"Acknowledged", "Broken", "Bytes", "Call", "Cancelled", "Checker", "Chooser", "ChooserFunc", "Contained",
+		"Cost", "Coverage", "Deepen", "Delay", "Ends", "EveryFault", "Evidence", "Explore", "FailRead", "Faults",
+		"Finished", "Follows", "Fresh", "Grows", "HonestMarker", "Input", "Law", "Layout", "Limits", "LogOnly",
+		"Look", "Lose", "Made", "Mistakes", "NewChecker", "NoFault", "Once", "Option", "Order", "Outage", "Outcome",
+		"Panic", "Process", "Refuse", "Rejected", "Replay", "Report", "Resume", "Rows", "Run", "Scenario.Broken",
+		"Scenario.Layout", "Scenario.Limits", "Scenario.Mistakes", "Scenario.Name", "Scenario.Processes",
+		"Scenario.Store", "Script", "Scripted", "Search", "State", "Step", "Submit", "Succeeds", "Trace", "Truth",
+		"Unbounded", "Violation", "WholeRecord",
+	},
+	"sim/gallery": {wholePackage},
+	"sim/lanes":   {wholePackage},
+}
+
+// reworded turns error messages of 38d6b10 into those of b655c3e, which quotes keys. It is applied to
+// the expected output of the examples, never to their code.
+var reworded = strings.NewReplacer(
+	" acc-1: conflict", ` "acc-1": conflict`,
+	" k: refused", ` "k": refused`,
+	" k: outcome unknown", ` "k": outcome unknown`,
+	"ferry: key alice", `ferry: key "alice"`,
+	"ferry: key carol", `ferry: key "carol"`,
+	"fold: write tea", `fold: write "tea"`,
+	"is stored as something else than itself", "would not be read back as it is",
+)
