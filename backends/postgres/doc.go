@@ -1,4 +1,4 @@
-// Package postgres stores records, logs and their views in PostgreSQL.
+// Package postgres stores records, logs and their views in PostgreSQL 12 or later.
 //
 // [Migrate] creates the tables and [Open] wraps a pgx pool. [DB.Kind] returns the engine of one
 // namespace, from which package durable builds a typed store:
@@ -35,8 +35,8 @@
 //
 // A write fails with [backends.ErrRefused] if nothing was sent or the server rejected the
 // statement, for example on a full disk. The outcome is unknown after cancellation, a lost
-// connection, or an error that may follow COMMIT: SQLSTATE 57P01 to 57P03, class 08, 40003 and any
-// FATAL. A shared statement is cancelled once all its callers have cancelled.
+// connection, any error during COMMIT, or one that may follow it: SQLSTATE 57P01 to 57P03, class
+// 08, 40003 and any FATAL. A shared statement is cancelled once all its callers have cancelled.
 //
 // Two causes are permanent:
 //
@@ -44,17 +44,35 @@
 //   - [backends.ErrTooLarge]: key and ID over 2,600 bytes together, a write over 128 MiB, or class
 //     54.
 //
+// An InTx view also skips an entry for classes 20, 21, 27, 44 and P0, a row security violation, or
+// a value that does not fit its column. So does a RAISE, unless its class is 08, 25, 28, 40, 42,
+// 53, 55, 57, 58 or XX: raise ERRCODE '55000' to report an outage. Other errors stall the view and
+// skip nothing, including an exhausted sequence, wraparound protection, a bad SET and a wrong Go
+// type.
+//
+// Server messages that may quote values are replaced by their SQLSTATE; errors.As still finds the
+// full *pgconn.PgError.
+//
 // # Durability
 //
 // Open fails with [ErrUnsafe] on a standby and, unless [Relaxed], if fsync or synchronous_commit is
 // off. Later connections are not checked for these settings, but reads and scans that reach a
 // standby fail with [ErrStandby]. Failover to an asynchronous standby can lose acknowledged writes.
 //
+// With a synchronous standby, a duplicate is acknowledged only once the standby has the original;
+// for records, only in the process whose commit was interrupted. To stop a session that waits for
+// the standby, use pg_terminate_backend: pg_cancel_backend makes the server report success.
+//
 // # Connection pool
 //
 // You configure the pool. Each of seven write types uses up to Config.Writers connections; a read,
 // delete, scan page or InTx write uses one. A connection to an unresponsive server is closed when
-// its callers cancel, and pgx may count it against the pool for 15 more seconds.
+// its callers cancel, and pgx may count it against the pool for 15 more seconds. A reply from a
+// standby resets the pool.
+//
+// InTx views use at most Config.MaxViewConns connections, under Config.LockTimeout and
+// Config.IdleTxTimeout, so a blocked view does not stop commits. But a process that freezes during
+// a large transfer keeps its locks until its connection closes.
 //
 // Every pgx query mode works on a direct connection. Behind a transaction pooler such as PgBouncer,
 // set default_query_exec_mode:
@@ -67,13 +85,13 @@
 //
 // # Schema
 //
-// Records use the tables record and view_row; logs use log, entry, mark and log_view. Keys are text
-// in byte order. Bodies are bytea: read them with convert_from(body, 'UTF8')::jsonb. [Migrations]
-// provides the files for your own migration tool.
+// Records use the tables record and view_row; logs use log, entry, log_view, mark and left_out.
+// Keys are text in byte order. Bodies are bytea: read them with convert_from(body, 'UTF8')::jsonb.
+// [Migrations] provides the files for your own migration tool.
 //
 // # Test coverage
 //
-// Tests run a real server and cover killed writers and servers, lost requests and replies,
+// Tests run PostgreSQL 15 and cover killed writers and servers, lost requests and replies,
 // cancelled commits, PgBouncer and failover. Where the machine permits, they fill the disk and
 // simulate power cuts. Torn blocks, hosted servers, other poolers and CockroachDB are untested.
 package postgres
