@@ -9,7 +9,7 @@ type Lag struct {
 	// parked.
 	Pending int64
 	// Age is for how long it has, for the key that has waited longest, and 0 if there is none. For
-	// a view of logs it is an upper bound, because entries have no timestamps: it falls only when the
+	// a view of logs it is an estimate, because entries have no timestamps: it falls only when the
 	// view reaches the end of the log as a projection read it, and no skipped entry awaits a retry.
 	//
 	// PostgreSQL measures it with the clock of the server. Elsewhere it is the time since the

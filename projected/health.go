@@ -1,6 +1,7 @@
 package projected
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,8 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 }
 
 // Health returns why the sweeper is not doing its work, or nil: it is not running, has not finished
-// a listing yet, the latest listing has failed, or a visit or a listing takes longer than Timeout.
+// a listing yet, the latest listing has failed, it lists the keys of the wrong view, or a
+// visit or a listing takes longer than Timeout.
 // It may be called at any time. It fails during a store outage, so use it for alerts, and
 // [Sweeper.Live] for a liveness probe.
 func (s *Sweeper[K, ID]) Health() error {
@@ -49,7 +51,7 @@ func (s *Sweeper[K, ID]) Health() error {
 	if stuck := r.stuck(); len(stuck) > 0 {
 		return fmt.Errorf("projected: %d visits or listings of the sweeper are stuck, one for %v", len(stuck), time.Since(stuck[0].Since).Round(time.Millisecond))
 	}
-	return r.outcome
+	return cmp.Or(r.wiring.mistake(), r.outcome)
 }
 
 // Live is a liveness probe: it fails only for what a restart can fix. That is when Run is not

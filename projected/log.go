@@ -8,10 +8,12 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/isolate"
 )
 
 // ErrBehind means that a view has come further, and still lacks entries: one call or visit does
@@ -28,6 +30,9 @@ var ErrBehind = errors.New("projected: the view does not show this entry yet")
 // sweeper finds nothing of it before: call Register when the program starts if entries may be there
 // already. The view gets those that the store still has. Of one that was trimmed before,
 // [Projected] says only that nothing is to come.
+//
+// The function of a view gets a deep copy of its rows or state, which it may modify and keep. Only
+// map keys and what unexported fields refer to stay shared, and must not be modified.
 type LogView[R any, K comparable, ID comparable, L any] struct {
 	// Name is the name of the view in the store.
 	Name string
@@ -50,7 +55,31 @@ type LogView[R any, K comparable, ID comparable, L any] struct {
 	// Lag returns how late the view is, and how many keys are parked.
 	Lag func(env R, ctx context.Context) (backends.Lag, error)
 
-	_ struct{}
+	members []string                                                               // the names of the views that [Views] has joined
+	strict  func(env R, ctx context.Context, key K, log L) (Projection[ID], error) // Project, in strict order
+	_       struct{}
+}
+
+// Strict returns v in strict order: an entry that fails, even permanently, holds back the later
+// entries of its key, and nothing is skipped or parked. Sweepers retry it until it succeeds or an
+// operator calls the Discard of the store. Commits and other keys are not affected.
+//
+// The put of a strict [Tail] must stop at the first row that fails, and return an error for that row
+// and all after it. Entries that were skipped before the view became strict are still retried.
+//
+// Strict panics unless v was made by Tail or [InTx].
+func (v LogView[R, K, ID, L]) Strict() LogView[R, K, ID, L] {
+	if v.strict == nil {
+		panic(fmt.Sprintf("projected: Strict: the view %q was not made by Tail or InTx", v.Name))
+	}
+	v.Project = v.strict
+	return v
+}
+
+// copied returns a copy of value for the function of a view.
+func copied[T any](value T) T {
+	value, _ = isolate.Copy(value)
+	return value
 }
 
 // StateView returns a view with one object for each key, made of the state of its log: name is its
@@ -67,33 +96,31 @@ func StateView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID compara
 		panic("projected: StateView: put is nil")
 	}
 	view := logView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], at *position) (cause, err error) {
-		if err := put(env, ctx, key, log.State, log.Len); err != nil {
-			return err, nil
-		}
-		at.Mark, err = env.Move(ctx, key, at.Mark, backends.Move{Shown: log.Len})
-		return nil, err
+		return at.attempt(ctx, func() (cause, err error) {
+			if err := put(env, ctx, key, copied(log.State), log.Len); err != nil {
+				return err, nil
+			}
+			return nil, at.save(ctx, backends.Move{Shown: log.Len})
+		})
 	})
 	view.Restore = func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], _ []ID) (Projection[ID], error) {
-		return nil, put(env, ctx, key, log.State, log.Len)
+		return nil, put(env, ctx, key, copied(log.State), log.Len)
 	}
 	return view
 }
 
-// position is how far a projection has come.
-type position struct {
-	backends.Mark
-	left map[int64]error // why entries before Shown are not in the view, by their places: those of the call at least
-}
+// showLog brings a view up to date, and its position with it. cause is why the view still lacks
+// entries, and err that this is not known.
+type showLog[R any, K comparable, L any] = func(env R, ctx context.Context, key K, log L, at *position) (cause, err error)
 
-// logView makes a view of show, which brings the view up to date, and its position with it. Its
-// cause is why the view still lacks entries, and its err that this is not known.
+// logView makes a view of show.
 func logView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
-	name string,
-	show func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], at *position) (cause, err error),
+	name string, show showLog[R, K, backends.Log[S, ID, T]],
 ) LogView[R, K, ID, backends.Log[S, ID, T]] {
 	if name == "" {
 		panic("projected: a view of logs needs a name")
 	}
+	var noStalls atomic.Bool
 	return LogView[R, K, ID, backends.Log[S, ID, T]]{
 		Name:     name,
 		Register: func(env R, ctx context.Context) error { return env.Register(ctx, name) },
@@ -107,7 +134,14 @@ func logView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 			if err != nil || mark.Left == 0 && mark.Shown >= log.Len {
 				return nil, err
 			}
-			own, at := log.Own(), position{mark, map[int64]error{}}
+			own := log.Own()
+			at := position{
+				Mark: mark, left: map[int64]error{}, length: log.Len, began: time.Now(), noStalls: &noStalls,
+				inputs: len(own), backlog: mark.Shown < log.Len-int64(len(log.Added())),
+				move: func(ctx context.Context, read backends.Mark, next backends.Move) (backends.Mark, error) {
+					return env.Move(ctx, key, read, next)
+				},
+			}
 			if mark.Left > 0 && slices.ContainsFunc(own, func(e backends.At[ID, T]) bool { return e.Pos < mark.Shown }) {
 				if _, err := findLeft(env, ctx, key, &at); err != nil {
 					return nil, err
@@ -144,8 +178,11 @@ func logView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 			}
 			return Projected, nil
 		},
-		PendingKeys: func(env R, ctx context.Context) iter.Seq2[K, error] { return env.Behind(ctx, name) },
-		Lag:         func(env R, ctx context.Context) (backends.Lag, error) { return env.Lag(ctx, name) },
+		PendingKeys: func(env R, ctx context.Context) iter.Seq2[K, error] {
+			noteListing(ctx, name)
+			return env.Behind(ctx, name)
+		},
+		Lag: func(env R, ctx context.Context) (backends.Lag, error) { return env.Lag(ctx, name) },
 	}
 }
 
@@ -170,19 +207,18 @@ func markOf[K comparable, S any, ID comparable, T any](
 
 // Views joins views of the same logs into one that is complete when all of them are. Each moves by
 // itself, in the order given, and one that fails holds up no other. A cause names its view. Only
-// the first may be written in the transaction of a commit: see [InTx]. Views panics without views.
+// the first may be written in the transaction of a commit: see [InTx]. Views panics without views,
+// and if two have the same name, because they would share one checkpoint.
 //
 // A view that callers need not wait for is left out, and has a sweeper of its own.
 func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID, L]) LogView[R, K, ID, L] {
 	if len(views) == 0 {
 		panic("projected: Views: there are no views")
 	}
-	var all []string
-	for _, v := range views {
-		all = append(all, v.Name)
-	}
+	all := distinctNames(views)
 	return LogView[R, K, ID, L]{
-		Name: strings.Join(all, ", "),
+		Name:    strings.Join(all, ", "),
+		members: all,
 		Register: func(env R, ctx context.Context) error {
 			for _, v := range views {
 				if err := v.Register(env, ctx); err != nil {
@@ -242,11 +278,27 @@ func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID,
 			for _, v := range views {
 				lag, failed := v.Lag(env, ctx)
 				all.Pending, all.Age, all.Parked = all.Pending+lag.Pending, max(all.Age, lag.Age), all.Parked+lag.Parked
+				all.Entries += lag.Entries
 				err = errors.Join(err, failed)
 			}
 			return all, err
 		},
 	}
+}
+
+// distinctNames returns the names of views, nested ones included. It panics if one occurs twice.
+func distinctNames[R any, K comparable, ID comparable, L any](views []LogView[R, K, ID, L]) (all []string) {
+	for _, v := range views {
+		if all = append(all, v.members...); v.members == nil {
+			all = append(all, v.Name)
+		}
+	}
+	for i, name := range all {
+		if name != "" && slices.Contains(all[:i], name) {
+			panic(fmt.Sprintf("projected: Views: two views are named %q", name))
+		}
+	}
+	return all
 }
 
 // projectAlone is Project of the first of so many views that share the time of ctx: one that hangs

@@ -62,11 +62,26 @@ func refusedAgain(r backends.Refusal, err error) backends.Refusal {
 	if r.Since.IsZero() {
 		r.Since = time.Now()
 	}
-	text := err.Error()
-	text = strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
-	r.Cause = strings.ReplaceAll(text, "\x00", "") // Not every database stores it.
+	r.Cause = causeText(err)
 	r.Tries++
 	return r
+}
+
+// sqlError is an error of a PostgreSQL driver.
+type sqlError interface {
+	error
+	SQLState() string
+}
+
+// causeText returns the text of err as it is stored. The messages of SQL data exceptions and of
+// RAISE quote the values of rows, so only their code is kept.
+func causeText(err error) string {
+	text := err.Error()
+	if e, ok := errors.AsType[sqlError](err); ok && (strings.HasPrefix(e.SQLState(), "22") || strings.HasPrefix(e.SQLState(), "P0")) {
+		text = strings.ReplaceAll(text, e.Error(), "SQLSTATE "+e.SQLState())
+	}
+	text = strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
+	return strings.ReplaceAll(text, "\x00", "") // Not every database stores it.
 }
 
 // parkKey is the key of the Park in the context of a visit.

@@ -62,6 +62,7 @@ type ProjectedWrite[R any, E error, K comparable, I any, ID comparable, S, O any
 	parking parking[R, K, S] // See Parking.
 
 	watch *watch[K] // That of all copies. It is nil if no function of this package made the value.
+	turns *turns[K] // Likewise, and nil unless the records are logs.
 	_     struct{}
 }
 
@@ -73,6 +74,9 @@ func New[R any, E error, K comparable, I any, ID comparable, S, O any](
 	project func(R, context.Context, K, S) (Projection[ID], error),
 ) ProjectedWrite[R, E, K, I, ID, S, O] {
 	w := ProjectedWrite[R, E, K, I, ID, S, O]{Fold: fold, Pending: pending, Project: project, watch: &watch[K]{waiting: map[place[K]][]chan struct{}{}}}
+	if _, ok := any((*S)(nil)).(checkpointed); ok {
+		w.turns = &turns[K]{queues: map[place[K]][]*turn{}}
+	}
 	w.mustBeWhole()
 	return w
 }
@@ -129,7 +133,8 @@ func (w ProjectedWrite[R, E, K, I, ID, S, O]) Provide(env R) Provided[E, K, I, I
 
 // Call commits inputs to the record of key, projects the record, and returns an outcome for each
 // input: the n-th belongs to the n-th input. It blocks until the projection has succeeded or is not
-// retried any more. When ctx ends it returns as soon as the functions of the store do.
+// retried any more. When ctx ends it returns as soon as the functions of the store do. After a
+// deadline, a view of logs still saves its checkpoint, with a timeout of one second.
 //
 // It fails only if the commit is not known to have happened, with the [*fold.Error] of the commit.
 // After that every input has an outcome, [Projected] or [Committed], whatever becomes of the
@@ -169,12 +174,14 @@ type bound[R any, E error, K comparable, I any, ID comparable, S, O any] struct 
 
 func bind[R any, E error, K comparable, I any, ID comparable, S, O any](w ProjectedWrite[R, E, K, I, ID, S, O], env R) *bound[R, E, K, I, ID, S, O] {
 	if !reflect.ValueOf(env).Comparable() {
-		w.watch = nil
+		w.watch, w.turns = nil, nil
 	}
 	return &bound[R, E, K, I, ID, S, O]{w: w, env: env, store: env}
 }
 
 func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []I) ([]Outcome[E, O], error) {
+	earlier, leave := b.w.turns.take(ctx, b.place(key), nil)
+	defer leave()
 	var record S
 	outs, err := b.commit(ctx, key, inputs, &record)
 	if err != nil {
@@ -184,7 +191,7 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 		teller.Tell(b.committed(inputs, outs))
 		defer teller.Tell(nil)
 	}
-	left, cause := b.project(ctx, key, &record)
+	left, cause := b.projectInTurn(ctx, key, inputs, &record, earlier)
 	if isFailure[E](ctx, cause) && !b.wasRefused(&record) {
 		left, cause = b.resume(ctx, key, inputs)
 	}
@@ -251,8 +258,7 @@ func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, inputs [
 	if err := b.w.Fold.ReadAgain(b.env, ctx, key, inputs, &record); err != nil {
 		return nil, err
 	}
-	left, err := b.project(ctx, key, &record)
-	return left, b.counted(ctx, key, &record, left, err)
+	return b.project(ctx, key, &record)
 }
 
 // resume is visit with retries, for a call with inputs or for [Provided.Resume]. If a function of the

@@ -34,6 +34,9 @@ func (s *Sweeper[K, ID]) Run(ctx context.Context) error {
 		pause := r.round()
 		r.reporting(func() { err = schedule.Sleep(ctx, pause) })
 	}
+	r.mu.Lock() // A concurrent Wake has started its visit by now, or will start none.
+	r.stopped = true
+	r.mu.Unlock()
 	r.reporting(r.visits.Wait)
 	return err
 }
@@ -47,6 +50,7 @@ type sweep[K, ID comparable] struct {
 	patience       time.Duration // how long the next listing may go without yielding a key
 	pace           *pace.Pace
 	visits         sync.WaitGroup
+	wiring         wiring
 
 	mu      sync.Mutex
 	keys    map[K]*entry    // guarded by mu; from the listing of a key until it is known not to be pending
@@ -57,12 +61,14 @@ type sweep[K, ID comparable] struct {
 	heard   time.Time       // guarded by mu; when the listing last yielded a key, zero if none is under way
 	allowed time.Duration   // guarded by mu; how long after heard the contexts of the round have ended
 	outcome error           // guarded by mu; of the latest listing that has ended
+	stopped bool            // guarded by mu; Run only waits for the last visits
 	hookErr error           // guarded by mu; the last panic of a hook, until it is reported
 }
 
 // entry is what a sweep remembers of a key.
 type entry struct {
 	active  bool          // it is in due or running
+	woken   bool          // Wake has asked for a visit that has not begun yet
 	until   time.Time     // it is not visited before then
 	backoff *schedule.Run // nil before the first failure
 	listed  int           // the number of the last listing that yielded it
@@ -148,7 +154,7 @@ func (r *sweep[K, ID]) listing() (first error) {
 		silence.Stop()
 		cancel(nil)
 	}()
-	for key, err := range r.list(ctx) {
+	for key, err := range r.list(context.WithValue(ctx, wiringKey{}, &r.wiring)) {
 		if err == nil {
 			silence.Reset(patience)
 			err = r.note(key)
@@ -191,22 +197,43 @@ func (r *sweep[K, ID]) note(key K) (err error) {
 	if key != key {
 		return fmt.Errorf("projected: pending key%s is not equal to itself", failure.Key(key, nil))
 	}
-	e := r.keys[key]
-	if e == nil {
-		e = &entry{}
-		r.keys[key] = e
-	}
+	e := r.entryOf(key)
 	e.listed = r.rounds
 	switch {
 	case e.active:
 	case now.Before(e.until):
 		r.found.BackingOff++
 	default:
-		e.active = true
-		r.due = append(r.due, key)
-		r.fillPlaces()
+		r.enqueue(key, e)
 	}
 	return nil
+}
+
+// wake is [Sweeper.Wake]. r.mu is held.
+func (r *sweep[K, ID]) wake(key K) {
+	if r.stopped {
+		return
+	}
+	e := r.entryOf(key)
+	e.listed = r.rounds // A listing in progress may have passed the key before its commit.
+	if e.woken = !time.Now().Before(e.until); e.woken && !e.active {
+		r.enqueue(key, e)
+	}
+}
+
+// entryOf returns the entry of key, which it adds if necessary. r.mu is held.
+func (r *sweep[K, ID]) entryOf(key K) *entry {
+	if r.keys[key] == nil {
+		r.keys[key] = &entry{}
+	}
+	return r.keys[key]
+}
+
+// enqueue has key visited as soon as Concurrency allows. r.mu is held.
+func (r *sweep[K, ID]) enqueue(key K, e *entry) {
+	e.active = true
+	r.due = append(r.due, key)
+	r.fillPlaces()
 }
 
 // forget drops what is known of keys that are not pending any more, because somebody else has
@@ -216,7 +243,7 @@ func (r *sweep[K, ID]) note(key K) (err error) {
 func (r *sweep[K, ID]) forget(complete bool) {
 	for key, e := range r.keys {
 		_, running := r.running[key]
-		absent := complete && e.listed != r.rounds && !running
+		absent := complete && e.listed != r.rounds && !running && !e.woken
 		if absent || !e.active && time.Since(e.until) > r.MaxBackoff {
 			delete(r.keys, key)
 		}
@@ -301,7 +328,7 @@ func (r *sweep[K, ID]) fillPlaces() {
 	for len(r.running) < r.Concurrency && len(r.due) > 0 && r.ctx.Err() == nil {
 		key := r.due[0]
 		r.due = r.due[1:]
-		r.running[key] = time.Now()
+		r.running[key], r.keys[key].woken = time.Now(), false
 		r.visits.Go(func() { r.visitOne(key) })
 	}
 }
@@ -314,7 +341,7 @@ func (r *sweep[K, ID]) visitOne(key K) {
 	var asked time.Duration
 	var raced bool
 	err := contained(func() (err error) {
-		left, err = r.visit(context.WithValue(context.WithValue(ctx, paceKey{}, r.pace), parkKey{}, r.Park), key)
+		left, err = r.visit(context.WithValue(context.WithValue(ctx, paceKey{}, r.pace), parkKey{}, r.Park), key, &r.wiring)
 		asked, raced = toWait(left, err), failure.IsConflict(err) || errors.Is(err, ErrBehind)
 		return err
 	})
@@ -374,6 +401,9 @@ func (r *sweep[K, ID]) visited(key K, done, raced bool, asked time.Duration) {
 		}
 		delay, _ := e.backoff.Next(nil)
 		e.until = time.Now().Add(max(delay, asked))
+	}
+	if e.woken {
+		r.wake(key)
 	}
 	r.fillPlaces()
 }

@@ -31,7 +31,9 @@ var ErrGoexit = failure.New("projected: the store called runtime.Goexit")
 // unless Park says when to give it up. Then every round counts it.
 //
 // A visit may find a key between its commit and its projection, and be too late to project it. Then
-// [failure.IsConflict] is true for its error, and the key does not back off.
+// [failure.IsConflict] is true for its error, and the key does not back off. On logs, the visits and
+// the calls of one ProjectedWrite with the same comparable environment take turns instead, so
+// without faults one process delivers each entry once.
 //
 // No failure ends a sweeper. Errors, panics and calls of runtime.Goexit in a visit or a listing are
 // reported, and there is another try in a later round. Only the end of the context of [Sweeper.Run]
@@ -78,7 +80,7 @@ type Sweeper[K, ID comparable] struct {
 	// for it.
 	OnRound func(round Round, err error)
 
-	visit func(context.Context, K) (Projection[ID], error)
+	visit func(context.Context, K, *wiring) (Projection[ID], error)
 	list  func(context.Context) iter.Seq2[K, error]
 	lag   func(context.Context) (backends.Lag, error) // nil if the store keeps no refusals
 
@@ -122,7 +124,8 @@ type Stuck struct {
 //
 // pendingKeys lists the keys whose records are pending, by a query of the store. It may read page
 // by page while it yields, but each call must begin with the first page. If it cannot read a part
-// of the list it may yield an error, and then go on or end.
+// of the list it may yield an error, and then go on or end. If it lists the keys of a [LogView] that
+// write does not project, the visits and [Sweeper.Health] report that.
 func NewSweeper[R any, E error, K comparable, I any, ID comparable, S, O any](
 	write ProjectedWrite[R, E, K, I, ID, S, O],
 	env R,
@@ -139,10 +142,23 @@ func NewSweeper[R any, E error, K comparable, I any, ID comparable, S, O any](
 	}
 	return &Sweeper[K, ID]{
 		lag:   lag,
-		visit: func(ctx context.Context, key K) (Projection[ID], error) { return b.visit(ctx, key, nil) },
+		visit: b.visitInTurn,
 		list:  func(ctx context.Context) iter.Seq2[K, error] { return pendingKeys(env, ctx) },
 
 		current: &atomic.Pointer[sweep[K, ID]]{},
+	}
+}
+
+// Wake has key visited without waiting for the next listing, regardless of Share. Call it after a
+// commit to start a background view at once. If the key is being visited, another visit follows.
+//
+// Wake never blocks and may be called concurrently. It does nothing while the key backs off after a
+// failure, or while Run is not running: a later listing finds the key.
+func (s *Sweeper[K, ID]) Wake(key K) {
+	if r := s.current.Load(); r != nil && key == key {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.wake(key)
 	}
 }
 

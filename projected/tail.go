@@ -38,7 +38,10 @@ const (
 // their [Park] says when to give it up. After any other error the view waits. So put must not call
 // an error permanent that has nothing to do with the row, such as a missing table. The beginning of
 // its text is kept in the store, so it should not contain what the entry says. Once 1,000 entries
-// of a key are left out, the view waits for those too.
+// of a key are left out, the view waits for those too. [LogView.Strict] leaves out nothing.
+//
+// put gets up to 256 rows. After a repeated failure it gets one, and then twice as many after each
+// success. Rows that it has written before a failure or a deadline are not delivered again.
 //
 // Tail panics if name is empty or put is nil.
 func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
@@ -49,7 +52,7 @@ func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, 
 		panic("projected: Tail: put is nil")
 	}
 	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
-		errs := put(p.env, ctx, p.key, rows)
+		errs := put(p.env, ctx, p.key, copied(rows))
 		if len(errs) != len(rows) {
 			return nil, &CountError{Key: p.key, Got: len(errs), Want: len(rows)}
 		}
@@ -59,7 +62,7 @@ func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, 
 		return nil, p.move(ctx, rows[0].Pos, next)
 	})
 	view.Restore = func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID) (Projection[ID], error) {
-		return putAll(ctx, key, ids, entriesOf(log, ids), pageSize, func(rows []backends.At[ID, T]) []error { return put(env, ctx, key, rows) })
+		return putAll(ctx, key, ids, entriesOf(log, ids), pageSize, func(rows []backends.At[ID, T]) []error { return put(env, ctx, key, copied(rows)) })
 	}
 	return view
 }
@@ -75,11 +78,12 @@ func entriesOf[S any, ID comparable, T any](log backends.Log[S, ID, T], ids []ID
 
 // entryProjection is one projection of a view that shows the entries of a log one by one.
 type entryProjection[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
-	env  R
-	key  K
-	log  backends.Log[S, ID, T]
-	at   *position
-	show showRows[R, K, S, ID, T]
+	env      R
+	key      K
+	log      backends.Log[S, ID, T]
+	at       *position
+	show     showRows[R, K, S, ID, T]
+	mayLeave int // how many entries of the log may be left out, 0 in strict order
 }
 
 // showRows writes the rows of some entries, and makes the move that says so. If the view refuses
@@ -91,64 +95,86 @@ type showRows[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparab
 func entryView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	name string, show showRows[R, K, S, ID, T],
 ) LogView[R, K, ID, backends.Log[S, ID, T]] {
-	return logView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], at *position) (cause, err error) {
-		p := entryProjection[R, K, S, ID, T]{env, key, log, at, show}
-		if len(log.Own()) > 0 {
-			return p.showPages(ctx, callPages)
-		}
-		cause, err = p.showPages(ctx, visitPages)
-		if err != nil || at.Left == 0 {
-			return cause, err
-		}
-		return cmp.Or(cause, p.showLeft(ctx)), nil
-	})
+	leaving := func(most int) LogView[R, K, ID, backends.Log[S, ID, T]] {
+		return logView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], at *position) (cause, err error) {
+			return entryProjection[R, K, S, ID, T]{env, key, log, at, show, most}.run(ctx)
+		})
+	}
+	view := leaving(maxLeft)
+	view.strict = leaving(0).Project
+	return view
+}
+
+// run is the [showLog] of the view. Only visits retry entries that were left out.
+func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err error) {
+	budget := visitPages * pageSize
+	if p.at.inputs > 0 { // A call that has read the log again has to read its own entries too.
+		budget = callPages*pageSize + p.at.inputs - len(p.log.Added())
+	}
+	cause, err = p.at.attempt(ctx, func() (cause, err error) { return p.showPages(ctx, budget) })
+	if err != nil || p.at.inputs > 0 || p.at.Left == 0 {
+		return cause, err
+	}
+	return cmp.Or(cause, p.showLeft(ctx)), nil
 }
 
 // showPages writes the rows of the entries that the view does not show yet, page by page: those
-// that the call has added, and so many pages of others.
-func (p entryProjection[R, K, S, ID, T]) showPages(ctx context.Context, pages int) (cause, err error) {
-	for size := pageSize; p.at.Shown < p.log.Len && cause == nil; {
-		rows, own, err := p.page(ctx, p.at.Shown, size)
+// that the call has added, and about budget others.
+func (p entryProjection[R, K, S, ID, T]) showPages(ctx context.Context, budget int) (cause, err error) {
+	for from, pages := p.at.Shown, newPager(p.at.Stall != ""); p.at.Shown < p.log.Len; {
+		if p.at.Shown > from && (ctx.Err() != nil || p.at.inputs == 0 && hurryOf(ctx).Err() != nil) {
+			return errors.Join(ErrBehind, ctx.Err()), nil
+		}
+		rows, own, err := p.page(ctx, p.at.Shown, pages.size)
 		switch {
+		case errors.Is(err, backends.ErrUndecodable):
+			return err, nil
 		case err != nil:
 			return nil, err
-		case !own && pages <= 0:
+		case !own && budget <= 0:
 			return ErrBehind, nil
 		}
 		if err := inPace(ctx, len(rows)); err != nil {
 			return err, nil
 		}
 		refused, err := p.show(p, ctx, rows, backends.Move{Shown: p.at.Shown + int64(len(rows))})
-		if err != nil {
+		switch {
+		case err != nil:
 			return nil, err
-		}
-		if len(refused) > 1 && !slices.ContainsFunc(refused, func(err error) bool { return !failure.IsPermanent(err) }) {
-			size = len(rows) / 2 // One row may be the reason why all were refused: find it.
+		case refused == nil:
+			budget -= len(rows)
+		case pages.bisect(refused):
 			continue
-		}
-		if refused != nil {
-			var next backends.Move
-			if next, cause = p.at.after(refused); next.Shown > p.at.Shown {
-				if err := p.move(ctx, p.at.Shown, next); err != nil {
-					return nil, err
-				}
+		default:
+			budget -= pageSize // Failures are expensive, however small the page.
+			cause, err := p.savePart(ctx, refused)
+			if err != nil || cause != nil && (ctx.Err() != nil || !pages.shrink(len(rows), cause)) {
+				return cause, err
 			}
 		}
-		size = min(2*size, pageSize)
-		pages--
+		pages.grow()
 	}
-	return cause, nil
+	return nil, nil
+}
+
+// savePart advances the checkpoint as far as a page with failed rows allows.
+func (p entryProjection[R, K, S, ID, T]) savePart(ctx context.Context, refused []error) (cause, err error) {
+	next, cause := p.at.after(refused, p.mayLeave)
+	if next.Shown > p.at.Shown {
+		err = p.at.save(ctx, next)
+	}
+	return cause, err
 }
 
 // after returns the move that a put allows which has returned errs for the next rows, and why it
 // does not go beyond them all. A row is left out only if others of the put succeeded, or if it was
 // alone: during an outage a store may refuse everything.
-func (p *position) after(errs []error) (next backends.Move, cause error) {
+func (p *position) after(errs []error, mayLeave int) (next backends.Move, cause error) {
 	next.Shown = p.Shown
 	works := len(errs) == 1 || slices.Contains(errs, nil)
 	for _, err := range errs {
 		if err != nil {
-			if !works || !failure.IsPermanent(err) || p.Left+len(next.Left) >= maxLeft {
+			if !works || !failure.IsPermanent(err) || p.Left+len(next.Left) >= mayLeave {
 				return next, err
 			}
 			p.left[next.Shown] = err
@@ -216,19 +242,15 @@ func (p entryProjection[R, K, S, ID, T]) showAgain(ctx context.Context, left bac
 }
 
 func (p entryProjection[R, K, S, ID, T]) move(ctx context.Context, pos int64, next backends.Move) error {
-	return p.moveBy(ctx, pos, next, func(next backends.Move) (backends.Mark, error) { return p.env.Move(ctx, p.key, p.at.Mark, next) })
+	return p.moveBy(ctx, pos, next, func(next backends.Move) error { return p.at.save(ctx, next) })
 }
 
 // moveBy makes a move by do, which says what came of the entry at pos, and maybe of others after
 // it. If that was left out before, it stays true when others have moved the mark meanwhile, as the
 // calls of a busy key do all the time: then the move is made again, unless they have shown it.
-func (p entryProjection[R, K, S, ID, T]) moveBy(ctx context.Context, pos int64, next backends.Move, do func(backends.Move) (backends.Mark, error)) error {
+func (p entryProjection[R, K, S, ID, T]) moveBy(ctx context.Context, pos int64, next backends.Move, do func(backends.Move) error) error {
 	for tries := 10; ; tries-- {
-		moved, err := do(next)
-		if err == nil {
-			p.at.Mark = moved
-			return nil
-		}
+		err := do(next)
 		if tries == 0 || pos >= p.at.Shown || !failure.IsConflict(err) {
 			return err
 		}
@@ -264,6 +286,9 @@ func (p entryProjection[R, K, S, ID, T]) page(ctx context.Context, from int64, s
 	}
 	until := min(from+int64(size), before)
 	for at, err := range p.env.Entries(ctx, p.key, from, until) {
+		if len(rows) > 0 && rows[0].Pos == from && errors.Is(err, backends.ErrUndecodable) {
+			return rows, false, nil // The next page begins with that entry, and fails.
+		}
 		if err != nil {
 			return nil, false, err
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/isolate"
 )
 
 // TxStore is a store of logs that runs functions of its users in its transactions. tx is what the
@@ -47,7 +48,8 @@ const showTime = 5 * time.Second
 // the one at fault is alone. That one is left out, as a [Tail] leaves out a row. When sweepers try
 // it again and show takes it, the store forgets in the same transaction that it was left out. What
 // the database refuses because of the data, such as a row that breaks a constraint, is a permanent
-// error. Entries that take too long are halved as well, but never left out.
+// error. Entries that take too long are halved as well, but never left out. [LogView.Strict] leaves
+// out nothing.
 //
 // InTx panics if name is empty or show is nil.
 func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
@@ -65,12 +67,23 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 			}
 			ctx, cancel := inTime(ctx)
 			defer cancel()
-			return contained(func() error { return show(env, ctx, typed, key, rows) })
+			return contained(func() error {
+				rows, err := isolated(ctx, rows)
+				if err != nil {
+					return err
+				}
+				// The decoder is for these rows, not for those of a pipeline that show calls.
+				return show(env, context.WithValue(ctx, isolate.DecodeKey{}, nil), typed, key, rows)
+			})
 		}
 	}
 	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
-		err := p.moveBy(ctx, rows[0].Pos, next, func(next backends.Move) (backends.Mark, error) {
-			return p.env.MoveWith(ctx, p.key, p.at.Mark, next, write(p.env, p.key, rows))
+		err := p.moveBy(ctx, rows[0].Pos, next, func(next backends.Move) error {
+			moved, err := p.env.MoveWith(ctx, p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows))
+			if err == nil {
+				p.at.Mark = moved
+			}
+			return err
 		})
 		if !isRefused(err) {
 			return nil, err
@@ -87,7 +100,7 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 			return nil, nil
 		}
 		// The mark stays where it is. Its fence keeps the rows from being written twice.
-		_, err := env.MoveWith(ctx, key, mark, backends.Move{Shown: mark.Shown}, write(env, key, rows))
+		_, err := env.MoveWith(ctx, key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows))
 		return nil, err
 	}
 	view.Commit = func(env R, ctx context.Context, key K, read, next backends.Log[S, ID, T]) (backends.Log[S, ID, T], error) {
@@ -101,6 +114,16 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 		return env.Commit(ctx, key, read, next)
 	}
 	return view
+}
+
+// isolated returns a copy of rows. If a commit fails they are encoded again, so in its transaction
+// the copy must share nothing with them.
+func isolated[Row any](ctx context.Context, rows []Row) ([]Row, error) {
+	rows, complete := isolate.Copy(rows)
+	if decode, ok := ctx.Value(isolate.DecodeKey{}).(func() ([]Row, error)); ok && !complete {
+		return decode()
+	}
+	return rows, nil
 }
 
 // inTime returns a context for a function of a view. It leaves half of the time to what comes

@@ -1,10 +1,12 @@
 package durable
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/isolate"
 )
 
 // TxEngine is a [LogEngine] whose transactions also write what a function of its users writes. tx
@@ -37,8 +39,24 @@ func (s *LogStore[K, S, ID, T]) CommitWith(
 	}
 	return s.commit(ctx, key, read, next,
 		func(ctx context.Context, key string, fence backends.Fence, state []byte, added []StoredEntry) (backends.Fence, []backends.Mark, error) {
-			return engine.CommitLogWith(ctx, key, fence, state, added, view, write)
+			return engine.CommitLogWith(ctx, key, fence, state, added, view, func(ctx context.Context, tx any) error {
+				decode := func() ([]backends.At[ID, T], error) { return s.decodeCopies(added) }
+				return write(context.WithValue(ctx, isolate.DecodeKey{}, decode), tx)
+			})
 		})
+}
+
+// decodeCopies decodes entries that are about to be stored. A codec may keep the bytes that it is
+// given, so it gets a copy.
+func (s *LogStore[K, S, ID, T]) decodeCopies(added []StoredEntry) (rows []backends.At[ID, T], err error) {
+	rows = make([]backends.At[ID, T], len(added))
+	for i, entry := range added {
+		entry.Body = bytes.Clone(entry.Body)
+		if rows[i], err = s.decode(entry); err != nil {
+			return nil, err
+		}
+	}
+	return rows, nil
 }
 
 // MoveWith is Move, and writes what the view shows then, in the same transaction: it is for

@@ -61,6 +61,9 @@ func (h *history) check() {
 	}
 	for _, m := range h.log.Marks {
 		h.marked += fmt.Sprintf(" %s %d", m.View, m.Shown)
+		if m.Stall != "" {
+			h.marked += " stalled by " + m.Stall
+		}
 		before, _ := was.Mark(m.View)
 		left := h.leftOut(m)
 		if shows := h.shows(m.View, left); m.Shown > shows && strings.Contains(h.refused, h.log.State[shows:shows+1]) {
@@ -180,13 +183,7 @@ func (h *history) cost(p *process) (ops int) {
 			project += 2 // One put and one move.
 			continue
 		}
-		project += missing + added // The rows.
-		if missing > 0 {
-			project += 2 // The entries are read, and the mark moves.
-		}
-		if added > 0 {
-			project++ // It moves once more.
-		}
+		project += missing + added + pageCost(missing, added, mark.Stall != "")
 	}
 	switch {
 	case added > 0:
@@ -224,4 +221,20 @@ func (h *history) returned(p *process, inputs string, outs []outcome, err error)
 	if !c.disturbed && (!shown || c.ops != c.expected) {
 		h.broke(Cost, "%s: a call that nobody disturbed took %d operations and not %d, and returned %v, %v", p.Name, c.ops, c.expected, outs, err)
 	}
+}
+
+// pageCost returns the operations of a view's pages, apart from their rows. After a stall the pages
+// begin with one entry, and double.
+func pageCost(missing, added int, stalled bool) (ops int) {
+	size := missing + added
+	if stalled {
+		size = 1
+	}
+	for ; missing > 0; missing, size = missing-size, 2*size {
+		ops += 2 // The entries are read, and the mark moves.
+	}
+	for ; added > 0; added, size = added-size, 2*size {
+		ops++ // The call has these entries already.
+	}
+	return ops
 }

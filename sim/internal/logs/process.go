@@ -164,12 +164,15 @@ func (p *process) Move(ctx context.Context, _ string, read backends.Mark, next b
 			text += " for ever"
 		}
 	}
+	if next.Stall != "" {
+		text += " stalled"
+	}
 	for _, pos := range next.Done {
 		text += fmt.Sprint(" with ", pos)
 	}
 	return ask(p, ctx, text, true, func() (backends.Mark, error) {
 		moved, err := p.h.store.Move(always, key, read, next)
-		if now, _ := p.h.log.Mark(read.View); err != nil && now.Shown <= read.Shown && read.Left == 0 {
+		if now, _ := p.h.log.Mark(read.View); err != nil && now.Shown <= read.Shown && read.Left == 0 && now.Stall == "" {
 			p.h.broke(Forward, "the mark of %q, which is still at %d, does not move: %v", read.View, now.Shown, err)
 		}
 		return moved, err

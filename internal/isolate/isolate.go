@@ -1,0 +1,150 @@
+// Package isolate copies the values that are passed to views, so that a view which modifies its
+// arguments affects neither the log nor another view.
+package isolate
+
+import (
+	"reflect"
+	"sync"
+	"time"
+)
+
+// DecodeKey is a context key. In the transaction of a commit, a durable store sets it to a
+// func() ([]backends.At[ID, T], error) that decodes the new entries from their stored form. That
+// isolates the entries that [Copy] cannot.
+type DecodeKey struct{}
+
+// Copy returns a deep copy of value, and reports whether it is complete. Map keys, channels,
+// functions and what unexported fields refer to stay shared: only their own package knows whether
+// they can be copied.
+func Copy[T any](value T) (_ T, complete bool) {
+	var c copier
+	c.detach(reflect.ValueOf(&value).Elem())
+	return value, !c.shared
+}
+
+type copier struct {
+	copies map[reference]reflect.Value // so that cycles end
+	shared bool
+}
+
+// reference identifies a pointer, a map or a slice.
+type reference struct {
+	typ     reflect.Type
+	address uintptr
+	length  int
+}
+
+// detach replaces everything that v refers to with a copy.
+func (c *copier) detach(v reflect.Value) {
+	switch kind := v.Kind(); {
+	case isFlat(v.Type()):
+	case kind == reflect.Struct:
+		for i := range v.NumField() {
+			c.detach(v.Field(i))
+		}
+	case kind == reflect.Array:
+		c.detachElements(v)
+	case v.IsNil():
+	case !v.CanSet():
+		c.shared = true
+	case kind == reflect.Interface:
+		v.Set(c.copyOf(v.Elem()))
+	case kind == reflect.Slice, kind == reflect.Map, kind == reflect.Pointer && !isOpaque(v.Type().Elem()):
+		c.detachReference(v)
+	default:
+		c.shared = true
+	}
+}
+
+func (c *copier) detachElements(v reflect.Value) {
+	for i := range v.Len() {
+		c.detach(v.Index(i))
+	}
+}
+
+func (c *copier) copyOf(v reflect.Value) reflect.Value {
+	fresh := reflect.New(v.Type()).Elem()
+	fresh.Set(v)
+	c.detach(fresh)
+	return fresh
+}
+
+func (c *copier) detachReference(v reflect.Value) {
+	ref := reference{typ: v.Type(), address: v.Pointer()}
+	if v.Kind() == reflect.Slice {
+		ref.length = v.Len()
+	}
+	fresh, seen := c.copies[ref]
+	switch {
+	case seen:
+	case v.Kind() == reflect.Pointer:
+		fresh = c.remember(ref, reflect.New(ref.typ.Elem()))
+		fresh.Elem().Set(v.Elem())
+		c.detach(fresh.Elem())
+	case v.Kind() == reflect.Slice:
+		fresh = reflect.MakeSlice(ref.typ, ref.length, ref.length)
+		reflect.Copy(fresh, v)
+		if !isFlat(ref.typ.Elem()) {
+			c.detachElements(c.remember(ref, fresh))
+		}
+	default:
+		fresh = c.remember(ref, reflect.MakeMapWithSize(ref.typ, v.Len()))
+		c.shared = c.shared || !isFlat(ref.typ.Key())
+		for key, element := range v.Seq2() {
+			fresh.SetMapIndex(key, c.copyOf(element))
+		}
+	}
+	v.Set(fresh)
+}
+
+func (c *copier) remember(ref reference, fresh reflect.Value) reflect.Value {
+	if c.copies == nil {
+		c.copies = map[reference]reflect.Value{}
+	}
+	c.copies[ref] = fresh
+	return fresh
+}
+
+var timeType = reflect.TypeFor[time.Time]()
+
+// isOpaque reports whether t is a struct with only unexported fields. Its address may be its
+// identity, as for a sentinel error or a mutex.
+func isOpaque(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || t == timeType {
+		return false
+	}
+	for field := range t.Fields() {
+		if field.IsExported() || field.Anonymous {
+			return false
+		}
+	}
+	return true
+}
+
+// flatStructs caches isFlat by struct type.
+var flatStructs sync.Map
+
+// isFlat reports whether assigning a value of type t shares no mutable memory.
+func isFlat(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer:
+		return false
+	case reflect.Array:
+		return isFlat(t.Elem())
+	case reflect.Struct:
+		return t == timeType || isFlatStruct(t)
+	}
+	return true
+}
+
+func isFlatStruct(t reflect.Type) bool {
+	if flat, ok := flatStructs.Load(t); ok {
+		return flat.(bool)
+	}
+	flat := true
+	for i := range t.NumField() {
+		flat = flat && isFlat(t.Field(i).Type)
+	}
+	flatStructs.Store(t, flat)
+	return flat
+}

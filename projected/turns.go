@@ -1,0 +1,126 @@
+package projected
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+)
+
+// turns keeps the calls and the sweeper visits of one process from delivering the same entries of a
+// log. It only avoids duplicates: safety rests on the fences, and a call waits only after its commit.
+type turns[K comparable] struct {
+	mu     sync.Mutex
+	queues map[place[K]][]*turn // guarded by mu; in order of arrival
+}
+
+// turn is a call or a visit in progress.
+type turn struct {
+	done    chan struct{}
+	expires time.Time // Others stop waiting then, so a function that hangs does not block the key.
+	hurry   func()    // asks a visit to stop after its current page; nil for a call
+}
+
+// checkpointed is a record that is a [backends.Log].
+type checkpointed interface {
+	Mark(view string) (backends.Mark, bool)
+}
+
+// take queues a turn, and returns the earlier ones that it must wait for. Calls do not wait for
+// each other: that is the job of a lane.
+func (t *turns[K]) take(ctx context.Context, at place[K], hurry func()) (earlier []*turn, leave func()) {
+	if t == nil || at != at {
+		return nil, noTurn
+	}
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(hungAfter)
+	}
+	mine := &turn{done: make(chan struct{}), expires: deadline.Add(saveTime), hurry: hurry}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, other := range t.queues[at] {
+		if hurry != nil || other.hurry != nil {
+			earlier = append(earlier, other)
+		}
+	}
+	t.queues[at] = append(t.queues[at], mine)
+	return earlier, func() { t.leave(at, mine) }
+}
+
+// noTurn is not a literal, which in a generic function would allocate.
+func noTurn() {}
+
+func (t *turns[K]) leave(at place[K], mine *turn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	close(mine.done)
+	t.queues[at] = slices.DeleteFunc(t.queues[at], func(other *turn) bool { return other == mine })
+	if len(t.queues[at]) == 0 {
+		delete(t.queues, at)
+	}
+}
+
+// waitFor reports whether the earlier turns have ended or expired before ctx did.
+func waitFor(ctx context.Context, earlier []*turn) bool {
+	for _, other := range earlier {
+		if other.hurry != nil {
+			other.hurry()
+		}
+		select {
+		case <-other.done:
+		case <-time.After(time.Until(other.expires)):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// hurryKey is the key, in the context of a visit, of a context that ends when another turn waits.
+type hurryKey struct{}
+
+func hurryOf(ctx context.Context) context.Context {
+	if hurried, ok := ctx.Value(hurryKey{}).(context.Context); ok {
+		return hurried
+	}
+	return ctx
+}
+
+// visitInTurn is the visit of a sweeper. It reads the key only after earlier calls have finished.
+func (b *bound[R, E, K, I, ID, S, O]) visitInTurn(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
+	hurried, hurry := context.WithCancel(ctx)
+	defer hurry()
+	earlier, leave := b.w.turns.take(ctx, b.place(key), hurry)
+	defer leave()
+	if !waitFor(ctx, earlier) {
+		return nil, ErrBehind
+	}
+	var record S
+	if err := b.w.Fold.ReadAgain(b.env, ctx, key, nil, &record); err != nil {
+		return nil, err
+	}
+	left, err := b.project(context.WithValue(ctx, hurryKey{}, hurried), key, &record)
+	if log, ok := any(&record).(checkpointed); ok && !b.w.Pending(record) {
+		return nil, wired.check(log)
+	}
+	return left, b.counted(ctx, key, &record, left, err)
+}
+
+// projectInTurn is the projection of a call. After a visit the checkpoints in record may be stale,
+// so it reads them again.
+func (b *bound[R, E, K, I, ID, S, O]) projectInTurn(ctx context.Context, key K, inputs []I, record *S, earlier []*turn) (left Projection[ID], err error) {
+	defer failure.Recover(&err)
+	if len(earlier) == 0 || !b.w.Pending(*record) {
+		return b.project(ctx, key, record)
+	}
+	patience, cancel := inTime(ctx)
+	defer cancel()
+	if !waitFor(patience, earlier) {
+		return nil, ErrBehind
+	}
+	return b.visit(ctx, key, inputs)
+}
