@@ -1,10 +1,9 @@
-// Package backends is the contract of stores that FoldWrite and ProjectedWrite write through.
+// Package backends defines the store interfaces that FoldWrite and ProjectedWrite write through.
 //
-// A store keeps one [Record] per key and takes conditional writes to it. Three interfaces say what
-// it offers: a [Store] reads and commits records, a [ViewStore] also has a view of one object per
-// record, and a [RowStore] a view of one row per entry. Their method expressions are the functions
-// that fold.New, projected.New and projected.Rows ask for. So a pipeline is written once for an
-// interface, and runs on any store that implements it:
+// A [Store] holds one [Record] per key and supports compare-and-swap. A [ViewStore] adds one view
+// object per record, and a [RowStore] one view row per entry. A [LogStore] holds append-only logs
+// instead. Pipelines are built from these interfaces' method expressions, so they run on any
+// implementation:
 //
 //	type Store = backends.ViewStore[string, Account]
 //
@@ -16,29 +15,26 @@
 //
 // # Fences
 //
-// Every write that a store accepts gives the record a new fence, also if it changes only the
-// marker. No fence is ever used for a key twice, not even if the key is deleted and created again.
-// So a write that compares the fence knows that body and marker are both as they were read.
+// A [Fence] is a version token. Every write changes it, even one that only clears the pending
+// marker, and a key never reuses one, even after deletion. An equal fence therefore means that body
+// and marker are unchanged.
 //
 // # Outcomes
 //
-// A write has one of three outcomes. It happened, and there is no error. It did not happen, and
-// will not: the error is an [ErrConflict] or an [ErrRefused]. Or it may have happened, or may still
-// happen: the error is an [ErrUnknown]. A store that cannot tell returns ErrUnknown, as when the
-// context ends while a write is under way.
+// A write succeeds, definitely fails ([ErrConflict] or [ErrRefused]), or has an unknown outcome
+// ([ErrUnknown]): it may have happened or may still happen. A store in doubt, as after cancellation
+// during a write, must return ErrUnknown.
 //
-// A write that will never succeed is refused with a permanent cause: [ErrTooLarge], [ErrInvalid],
-// [ErrUndecodable] or one of the store's own. It is not retried, and a ferry sends the inputs of
-// its batch again in parts, so that all but the refused ones are stored. The failure package has
-// the methods by which errors say such things.
+// A write that can never succeed has a permanent cause, such as [ErrTooLarge], [ErrInvalid] or
+// [ErrUndecodable], and is not retried. A ferry splits the batch so that valid inputs are still
+// stored. See package failure.
 //
 // # Records
 //
-// The zero Record stands for a key that the store does not hold, and is not pending. Records that a
-// store returns may share memory, the spare capacity of slices included. So a step makes new slices
-// and maps, and never appends in place. To read a record that this build cannot decode is an
-// [ErrUndecodable], which names its key. The record stays as it is, and other keys are not
-// affected.
+// The zero Record represents an absent key and is not pending. Returned records may share memory,
+// including spare slice capacity, so a step must copy slices and maps before changing them. Reading
+// a record that this build cannot decode returns [ErrUndecodable]; the record is left intact and
+// other keys are unaffected.
 package backends
 
 import (

@@ -5,6 +5,8 @@ package backends
 type Comparison[ID comparable] struct {
 	// Entries is how many entries of the source were compared.
 	Entries int
+	// Trimmed is how many entries could not be compared because the log has trimmed them.
+	Trimmed int
 	// Late has the entries that the view does not show yet. They are pending, and nothing is wrong.
 	Late []ID
 	// Missing has those that the view should show and does not.

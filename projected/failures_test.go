@@ -402,7 +402,7 @@ func TestWhatAViewOfLogsSays(t *testing.T) {
 	log, err := store.ReadFor(t.Context(), "k", []string{"0"})
 	must(err)
 	f.on = each("left", errRow)
-	for _, view := range []projected.LogView[*shelf, string, string, txLog]{onShelf, projected.Views(onShelf, total)} {
+	for _, view := range []projected.LogView[*shelf, string, string, txLog]{onShelf, projected.Views(onShelf, projected.Tail("second", (*shelf).put))} {
 		if got, err := view.Find(s, t.Context(), "k", log, "0"); got == shown || !errors.Is(err, errRow) {
 			t.Errorf("%s: got %v, %v, want the error of the store", view.Name, got, err)
 		}

@@ -96,3 +96,32 @@ func TestSweeperHealth(t *testing.T) {
 		want("after Run", false, projected.ErrNotSweeping.Error())
 	})
 }
+
+func TestLiveIgnoresOutages(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		wait func(context.Context)
+		live bool
+	}{
+		"refused":             {func(context.Context) {}, true},
+		"unreachable":         {func(ctx context.Context) { <-ctx.Done() }, true},
+		"ignores its context": {func(context.Context) { time.Sleep(time.Hour) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onEmptyShelf(t, func(t *testing.T, s *shelf) {
+				sweeper := projected.NewSweeper(stock, s, func(_ *shelf, ctx context.Context) iter.Seq2[string, error] {
+					tt.wait(ctx)
+					return func(yield func(string, error) bool) { yield("", errors.New("down")) }
+				})
+				if err := sweeper.Live(); !errors.Is(err, projected.ErrNotSweeping) {
+					t.Errorf("before Run: got %v, want ErrNotSweeping", err)
+				}
+				defer sweep(t, sweeper)()
+				time.Sleep(14 * time.Minute)
+				if live, health := sweeper.Live(), sweeper.Health(); (live == nil) != tt.live || health == nil {
+					t.Errorf("got Live %v and Health %v, want live %v and unhealthy", live, health, tt.live)
+				}
+			})
+		})
+	}
+}

@@ -203,7 +203,7 @@ func TestL51ShownOrLeftOut(t *testing.T) {
 				return errRow
 			}
 			return throttled
-		}, 0, 0},
+		}, 1, 1}, // After a stall the first row is put alone, and rejected.
 	}
 	for _, tt := range tests {
 		for _, way := range []string{"each row", "all or none", "in transactions", "a store that fails"} {

@@ -1,25 +1,23 @@
-// Package durable makes stores from an [Engine], which keeps texts and bytes in a database.
+// Package durable builds typed stores on an [Engine], a database's byte-level interface.
 //
-// [Store] has a view of one object per record, [RowStore] a view of one row per entry. They keep
-// the whole contract of the backends package over any engine that keeps its own, and they are the
-// same types for every database: a pipeline written for one runs on the others. [LogStore] keeps
-// logs over a [LogEngine].
+// [Store] has one view object per record, [RowStore] one view row per entry, and [LogStore] keeps
+// logs on a [LogEngine]. They implement the interfaces of package backends and are the same types
+// for every database.
 //
 //	store := durable.New[string](db.Kind("accounts"), totals)
 //
 // # Encoding
 //
-// Keys are stored as text: strings as they are, and integers in decimal. Bodies, views and rows are
-// stored as JSON. [New] and [NewRows] panic for a type of which something would get lost. A value
-// that would not be read back as it is fails with [backends.ErrInvalid], and nothing is written.
-// The codec package has the details. [NewWith] and [NewRowsWith] take codecs of your own.
+// Keys are stored as text, and bodies, views and rows as JSON; see package codec. [New] and
+// [NewRows] panic on a type that would lose data. A value that would not round-trip fails with
+// [backends.ErrInvalid] before anything is written. [NewWith] and [NewRowsWith] take custom codecs.
 //
-// A record is read and written whole: keep it small, or keep a log.
+// A record is read and written whole: keep it small, or use a log.
 //
-// # User functions
+// # Callbacks
 //
-// The functions that make views and rows, and the codecs, run in the caller's goroutine before
-// anything is sent to the database. If one panics, nothing is written.
+// Codecs and the functions that derive views and rows run on the caller's goroutine before anything
+// is sent. If one panics, nothing is written.
 package durable
 
 import (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/internal/repair"
+	"github.com/goferry/goferry/backends/internal/redrive"
 )
 
 var (
@@ -137,8 +137,8 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 // left them out. It does not look at state and entries, so this build need not be able to decode
 // them. It returns nil if none is parked, and has done nothing then.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
-	return s.repair(ctx, "unpark", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
-		return repair.Unpark(mark, left, length), nil
+	return s.redrive(ctx, "unpark", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
+		return redrive.Unpark(mark, left, length), nil
 	})
 }
 
@@ -146,26 +146,26 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 // The log and other views keep it. The entry must be skipped, parked, or the one at which the view
 // is stalled (see [backends.Mark]). Any other is refused with [backends.ErrInvalid].
 func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
-	return s.repair(ctx, "discard", key, view, func(mark backends.Mark, left []backends.Left, _ int64) (*backends.Move, error) {
-		return repair.Discard(mark, left, pos)
+	return s.redrive(ctx, "discard", key, view, func(mark backends.Mark, left []backends.Left, _ int64) (*backends.Move, error) {
+		return redrive.Discard(mark, left, pos)
 	})
 }
 
-// repairPlan returns the move that an operator has asked for, nil if there is nothing to do.
-type repairPlan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
+// redrivePlan returns the move that an operator has asked for, nil if there is nothing to do.
+type redrivePlan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
 
-// repair applies plan to the checkpoint of view, without decoding the state or any entry.
-func (s *LogStore[K, S, ID, T]) repair(ctx context.Context, op string, key K, view string, plan repairPlan) error {
+// redrive applies plan to the checkpoint of view, without decoding the state or any entry.
+func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrivePlan) error {
 	return retryConflicts(ctx, func() error {
 		text, err := begin(ctx, op, s.keys, key)
 		if err != nil {
 			return err
 		}
-		return named(ctx, op, key, s.repairOnce(ctx, text, view, plan))
+		return named(ctx, op, key, s.redriveOnce(ctx, text, view, plan))
 	})
 }
 
-func (s *LogStore[K, S, ID, T]) repairOnce(ctx context.Context, key, view string, plan repairPlan) error {
+func (s *LogStore[K, S, ID, T]) redriveOnce(ctx context.Context, key, view string, plan redrivePlan) error {
 	log, err := s.engine.ReadLog(ctx, key, nil)
 	if err != nil {
 		return err

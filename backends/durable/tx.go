@@ -69,7 +69,7 @@ func (s *LogStore[K, S, ID, T]) MoveWith(
 		return none, err
 	}
 	return s.move(ctx, key, read, move, func(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
-		return engine.MoveMarkWith(ctx, key, read, move, write)
+		return moveOrRepair(ctx, engine, key, read, move, write)
 	})
 }
 

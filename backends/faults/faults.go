@@ -1,36 +1,30 @@
-// Package faults wraps any store of the backends package so that its calls fail as those of real
-// stores do. Calls can be throttled or slow, their replies can be lost, writes can be applied late,
-// the store can be down, and the calling process can crash.
+// Package faults injects faults into any store of package backends: throttling, latency, lost
+// replies, delayed writes, outages and crashes.
 //
-// A [Plan] says what goes wrong, [New] starts it, and [View], [Rows] or [Logs] wraps a store with
-// it:
+// [New] starts a [Plan], and [View], [Rows] or [Logs] wraps a store with it:
 //
 //	f := faults.New(faults.Plan{Seed: 1, Put: faults.Mix{Throttle: faults.Rate{N: 1, M: 9}}})
 //	store := faults.Rows(f, memory.NewRows[string](Log.Rows, Row.Ident))
 //
-// A test that needs a fault at a certain moment switches it: [Faults.Break] and [Faults.Heal] begin
-// and end an outage, [Faults.Crash] and [Faults.Restart] stop and start the process, and
-// [Faults.Land] carries out the late writes. A Faults stands between one process and its store. To
-// test two processes on one store, wrap the store twice, each time with a Faults of its own.
+// For exact timing, [Faults.Break] and [Faults.Heal] control an outage, [Faults.Crash] and
+// [Faults.Restart] simulate a crash, and [Faults.Land] applies delayed writes. A Faults represents
+// one process; to simulate two, wrap the store once for each.
 //
 // # Errors
 //
-// The errors are [*backends.Error]s, and their class is always right. A call that failed with
-// [backends.ErrRefused] was not carried out, and never will be. If the reply was lost or the write
-// is late, the class is [backends.ErrUnknown]. The causes are the errors of this package. A call
-// without a fault returns what the store returns.
+// Injected errors are correctly classified [*backends.Error] values whose causes are this package's
+// errors. A call that returns [backends.ErrRefused] is never executed. Lost replies and delayed
+// writes return [backends.ErrUnknown].
 //
 // # Reproducibility
 //
-// Each operation has random numbers of its own, which depend on the plan's seed, and its calls use
-// them in their order. So the n-th call of an operation has the same faults in every run. A single
-// goroutine therefore always sees the same. If several goroutines call at once, it depends on their
-// order which of them gets which fault.
+// Each operation has its own random sequence derived from the seed, so its nth call gets the same
+// fault in every run. With concurrent callers, scheduling decides which one that is.
 //
 // # Concurrency
 //
-// Everything may be used by any number of goroutines at once. No lock is held while the store or
-// the hook runs, or during a latency.
+// Everything is safe for concurrent use. No lock is held during store calls, hooks or injected
+// latency.
 package faults
 
 import (

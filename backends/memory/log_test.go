@@ -33,7 +33,7 @@ func TestLateViewIsBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		for view, want := range map[string]backends.Lag{"early": {}, "late": {Pending: 1, Age: time.Minute}} {
+		for view, want := range map[string]backends.Lag{"early": {}, "late": {Pending: 1, Entries: 1, Age: time.Minute}} {
 			lag, err := logs.Lag(ctx, view)
 			behind, of, failed := logs.Progress(ctx, view)
 			if err != nil || failed != nil || lag != want || behind != want.Pending || of != 1 {

@@ -1,32 +1,22 @@
-// Package memory keeps records and their views in memory, for tests, demonstrations and models of
-// other stores.
+// Package memory stores records, logs and their views in memory, for tests and demos.
 //
-// [Store] has a view of one object per record, [RowStore] a view of one row per entry. They keep
-// the whole contract of the backends package. They are not durable. To make their calls fail, wrap
-// them with the faults package.
+// [Store] has one view object per record, [RowStore] one view row per entry, and [LogStore] keeps
+// logs. They implement the interfaces of package backends, without durability. Use package faults
+// to inject failures.
 //
 // # Concurrency
 //
-// Every method may be called by any number of goroutines at once. Each call is atomic, and blocks
-// only for the short time for which others hold the store's lock. A listing copies the keys under
-// the lock, and yields them without it. No lock is held while one of your functions runs, so it may
-// use the store itself. If it panics, the store stays as it was.
+// Methods are atomic and safe for concurrent use. Scans iterate over a snapshot of the keys. No
+// lock is held during callbacks, so they may use the store, and a panic leaves it unchanged.
 //
-// # Sharing
+// Values are not copied: callers share the stored slices and maps. Treat them as immutable, and
+// never append in place. Fences come from one counter per store and are never reused.
 //
-// Bodies, views and rows are not copied: all callers get the same slices and maps that were stored.
-// Treat them as immutable. A step makes new slices and maps, and never appends in place.
+// # Errors
 //
-// # Fences
-//
-// All keys of a store take their fences from one counter, so that a key never gets an old fence
-// again, not even after it was deleted.
-//
-// # Failures
-//
-// Errors are [*backends.Error]s. A write fails with [backends.ErrConflict] if the store no longer
-// holds the record that was read. If the context has ended before a call, the call does nothing and
-// fails with [backends.ErrUnknown], as it would with any store.
+// Errors are [*backends.Error] values. A stale write fails with [backends.ErrConflict]. A call
+// whose context is already done does nothing, but reports [backends.ErrUnknown] as other stores
+// would.
 package memory
 
 import (

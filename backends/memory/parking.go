@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/internal/repair"
+	"github.com/goferry/goferry/backends/internal/redrive"
 )
 
 var (
@@ -108,7 +108,7 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held, mark, left := s.checkpoint(key, view)
-	if move := repair.Unpark(*mark, left, held.length()); move != nil {
+	if move := redrive.Unpark(*mark, left, held.length()); move != nil {
 		s.move(held, mark, *move)
 	}
 	return nil
@@ -124,7 +124,7 @@ func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string,
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held, mark, left := s.checkpoint(key, view)
-	move, err := repair.Discard(*mark, left, pos)
+	move, err := redrive.Discard(*mark, left, pos)
 	if err == nil {
 		s.move(held, mark, *move)
 	}

@@ -84,12 +84,12 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		{"Identities", func() error { _, err := e.Identities(ctx, "l", 0, end); return err }},
 		{"Views", func() error { _, err := e.Views(ctx); return err }},
 		{"MoveMark", func() error {
-			_, err := e.MoveMark(ctx, "l", log.Marks[0], backends.Move{Shown: end, Left: []backends.Left{{Pos: 2}}})
+			_, err := e.MoveMark(ctx, "l", log.Marks[0], backends.Move{Shown: end, Stall: "down", Left: []backends.Left{{Pos: 2}}})
 			return err
 		}},
 		{"Left", func() error { _, err := e.Left(ctx, "l", "v"); return err }},
 		{"MoveMark to what was left out", func() error {
-			_, err := e.MoveMark(ctx, "l", log.Marks[0], backends.Move{Shown: end, Done: []int64{2}})
+			_, err := e.MoveMark(ctx, "l", log.Marks[0], backends.Move{Shown: end, Stall: "down", Done: []int64{2}})
 			return err
 		}},
 		{"MoveMarkWith", func() error {

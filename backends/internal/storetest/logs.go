@@ -27,6 +27,7 @@ type Ledger interface {
 	Delete(ctx context.Context, key string, read LedgerLog) error
 	Parked(ctx context.Context, view string) iter.Seq2[backends.Parked[string], error]
 	Unpark(ctx context.Context, key, view string) error
+	Discard(ctx context.Context, key, view string, pos int64) error
 }
 
 // LedgerLog is a log of a [Ledger].
@@ -45,6 +46,13 @@ func Logs(t *testing.T, open func() Ledger) {
 		"left out":                        leftOut,
 		"dropped views":                   droppedViews,
 		"late views":                      lateViews,
+		"stalls":                          stalls,
+		"backlogs":                        backlogs,
+		"repairs":                         repairs,
+		"slow view":                       slowTail,
+		"strict view":                     strictTail,
+		"mutating view":                   mutatingTail,
+		"blocked view":                    blockedTail,
 		"parked entries":                  parkedEntries,
 		"a view beside a writer":          viewBesideWriter,
 		"trimmed":                         trimmed,

@@ -1,5 +1,5 @@
-// Package repair computes the checkpoint moves behind the Unpark and Discard of the log stores.
-package repair
+// Package redrive computes the checkpoint moves behind the Unpark and Discard of the log stores.
+package redrive
 
 import (
 	"fmt"
