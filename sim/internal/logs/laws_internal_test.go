@@ -240,7 +240,7 @@ func TestHistoryLaws(t *testing.T) {
 // TestAuditedLaw audits a log whose view has lost a row.
 func TestAuditedLaw(t *testing.T) {
 	t.Parallel()
-	for lost, want := range map[string]string{"": "", "a": `audits tell the truth: auditor: an audit says that {Entries:2 Late:[] Missing:[a] Different:[] Orphaned:[]}`} {
+	for lost, want := range map[string]string{"": "", "a": `audits tell the truth: auditor: an audit says that {Entries:2 Trimmed:0 Late:[] Missing:[a] Different:[] Orphaned:[]}`} {
 		h := newHistory(Scenario{}, explore.Coverage{})
 		run := func(spec Process) {
 			p := h.start(spec)
@@ -277,19 +277,19 @@ func TestTrace(t *testing.T) {
 	h.trace.steps = h.trace.steps[:10]
 	h.broke(Once, "%q is twice", "a")
 	const want = `
-#   step                     error                        log and marks      views
+#   step                     error                        log and marks                                             views
 1   w read                   <nil>
-2   w commit +ab reply lost  commit +ab: outcome unknown  ab rows 0 state 0  map[rows: state:]
-3   w read                   <nil>                        ab rows 0 state 0  map[rows: state:]
-4   w entries 0-2            <nil>                        ab rows 0 state 0  map[rows: state:]
-5   w put rows a delayed     put rows a: outcome unknown  ab rows 0 state 0  map[rows: state:]
-6   put rows a lands         <nil>                        ab rows 0 state 0  map[rows:a state:]
-7   views are mended         <nil>                        ab rows 0 state 0  map[rows:a state:]
-8   w put rows b             <nil>                        ab rows 0 state 0  map[rows:ab state:]
-9   w put state ab           <nil>                        ab rows 0 state 0  map[rows:ab state:ab]
-10  w move state 0-2         <nil>                        ab rows 0 state 2  map[rows:ab state:ab]
+2   w commit +ab reply lost  commit +ab: outcome unknown  ab rows 0 state 0                                         map[rows: state:]
+3   w read                   <nil>                        ab rows 0 state 0                                         map[rows: state:]
+4   w entries 0-2            <nil>                        ab rows 0 state 0                                         map[rows: state:]
+5   w put rows a delayed     put rows a: outcome unknown  ab rows 0 state 0                                         map[rows: state:]
+6   put rows a lands         <nil>                        ab rows 0 state 0                                         map[rows:a state:]
+7   views are mended         <nil>                        ab rows 0 state 0                                         map[rows:a state:]
+8   w put rows b             <nil>                        ab rows 0 state 0                                         map[rows:ab state:]
+9   w move rows 0-0 stalled  <nil>                        ab rows 0 stalled by put rows a: outcome unknown state 0  map[rows:ab state:]
+10  w put state ab           <nil>                        ab rows 0 stalled by put rows a: outcome unknown state 0  map[rows:ab state:ab]
 sim: law "once per identity" broken: "a" is twice
-schedule: []int{0, 4, 0, 0, 5, 2, 2, 0, 0, 0}
+schedule: []int{0, 4, 0, 0, 5, 2, 2, 0, 0, 0, 0}
 `
 	if got := "\n" + h.trace.String(); got != want {
 		t.Errorf("got%s\nwant%s", got, want)
