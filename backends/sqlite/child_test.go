@@ -25,13 +25,15 @@ const childMode = "GOFERRY_SQLITE_CHILD"
 
 // children has the functions that tests run in other processes. Their first argument is the file.
 var children = map[string]func(ctx context.Context, args []string) error{
-	"increment":   childIncrement,
-	"file limit":  childFileLimit,
-	"read only":   childReadOnly,
-	"write views": writeForever(viewKit, newViews),
-	"write rows":  writeForever(rowKit, newNameRows),
-	"write logs":  writeForever(logKit, newNameLogs),
-	"write long":  childLongLog,
+	"increment":     childIncrement,
+	"file limit":    childFileLimit,
+	"read only":     childReadOnly,
+	"write views":   writeForever(viewKit, newViews),
+	"write rows":    writeForever(rowKit, newNameRows),
+	"write logs":    writeForever(logKit, newNameLogs),
+	"write long":    childLongLog,
+	"open":          childOpen,
+	"die migrating": childDieMigrating,
 }
 
 func TestMain(m *testing.M) {

@@ -27,13 +27,14 @@ type connector struct {
 	driver.Connector
 	synchronous int64
 	busyTimeout int64
+	foreignKeys bool
 }
 
 func newConnector(path string, config Config, readOnly bool) (driver.Connector, error) {
 	if path == "" {
 		return nil, errors.New("the path is empty")
 	}
-	c := connector{synchronous: 2, busyTimeout: config.BusyTimeout.Milliseconds()}
+	c := connector{synchronous: 2, busyTimeout: config.BusyTimeout.Milliseconds(), foreignKeys: config.ForeignKeys}
 	if config.Durability == Relaxed {
 		c.synchronous = 1
 	}
@@ -66,6 +67,9 @@ func (c connector) settings(readOnly bool) url.Values {
 		// On macOS fsync alone does not write to the disk. On other systems these settings have no
 		// effect.
 		"_pragma": {"fullfsync(1)", "checkpoint_fullfsync(1)"},
+	}
+	if c.foreignKeys {
+		settings.Add("_pragma", "foreign_keys(1)")
 	}
 	if readOnly {
 		settings.Set("_query_only", "1")

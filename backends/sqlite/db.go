@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,11 +40,22 @@ type Config struct {
 	// MaxGroup bounds the number of writes that share one transaction. Default 256.
 	MaxGroup int
 	// Existing has [Open] fail where it would make a file or change its schema, with an
-	// [fs.ErrNotExist] if there is no file.
+	// [fs.ErrNotExist] if there is no file. A file of release b655c3e opens with the schema that it
+	// has, which does not record why a view stalls.
 	Existing bool
+	// ForeignKeys enforces the foreign keys of your own tables in the statements of a [Tx]. A
+	// violation, immediate or deferred, is a permanent error of the entry that caused it. Off by
+	// default, as in SQLite.
+	ForeignKeys bool
+	// LegacyKind is the kind into which [Open] migrates a file of release 38d6b10, which had no
+	// kinds, and the kind that [New] and [NewRows] use. Changing it after the migration moves
+	// nothing. Default [DefaultKind].
+	LegacyKind string
 
 	_ struct{}
 }
+
+var optionalKind = regexp.MustCompile(`^[A-Za-z0-9._-]{0,64}$`)
 
 func (c Config) withDefaults() (Config, error) {
 	switch {
@@ -55,7 +67,10 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("Config.Readers is negative: %d", c.Readers)
 	case c.MaxGroup < 0:
 		return c, fmt.Errorf("Config.MaxGroup is negative: %d", c.MaxGroup)
+	case !optionalKind.MatchString(c.LegacyKind):
+		return c, fmt.Errorf("Config.LegacyKind is not 1 to 64 letters, digits, dashes, dots or underscores: %q", c.LegacyKind)
 	}
+	c.LegacyKind = cmp.Or(c.LegacyKind, DefaultKind)
 	c.BusyTimeout = cmp.Or(c.BusyTimeout, 5*time.Second)
 	c.Readers = cmp.Or(c.Readers, 4)
 	c.MaxGroup = cmp.Or(c.MaxGroup, 256)
@@ -72,6 +87,7 @@ type DB struct {
 
 	write, read statements
 	maxRow      int // The largest row that SQLite stores, in bytes.
+	legacyKind  string
 
 	closed  atomic.Bool
 	closing sync.Mutex
@@ -110,7 +126,7 @@ func open(ctx context.Context, path string, config Config) (*DB, error) {
 			return nil, err
 		}
 	}
-	d := &DB{writer: sql.OpenDB(writing), readers: sql.OpenDB(reading)}
+	d := &DB{writer: sql.OpenDB(writing), readers: sql.OpenDB(reading), legacyKind: config.LegacyKind}
 	d.writer.SetMaxOpenConns(1)
 	d.readers.SetMaxOpenConns(config.Readers)
 	d.readers.SetMaxIdleConns(config.Readers)
@@ -122,13 +138,26 @@ func open(ctx context.Context, path string, config Config) (*DB, error) {
 }
 
 func (d *DB) prepare(ctx context.Context, config Config) error {
-	if err := retryBusy(ctx, config.BusyTimeout, func() error { return migrate(ctx, d.writer, migrations) }); err != nil {
+	var version int
+	err := retryBusy(ctx, config.BusyTimeout, func() (err error) {
+		version, err = schemaVersion(ctx, d.writer)
+		if err != nil || config.Existing && version == 1 {
+			return err
+		}
+		err = d.migrate(ctx, config)
+		if version == 1 && code(err) == codes.SQLITE_READONLY {
+			return nil // A read-only file, such as a backup, stays readable.
+		}
+		version = len(migrations)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	if err := d.write.prepare(ctx, d.writer, writeSQL); err != nil {
+	if err := d.write.prepare(ctx, d.writer, writeSQL, version); err != nil {
 		return err
 	}
-	if err := d.read.prepare(ctx, d.readers, readSQL); err != nil {
+	if err := d.read.prepare(ctx, d.readers, readSQL, version); err != nil {
 		return err
 	}
 	conn, err := d.writer.Conn(ctx)
@@ -137,6 +166,20 @@ func (d *DB) prepare(ctx context.Context, config Config) error {
 	}
 	d.maxRow, err = sqlite3.Limit(conn, codes.SQLITE_LIMIT_LENGTH, -1) // -1 does not change the limit.
 	return errors.Join(err, conn.Close())
+}
+
+// migrate updates the schema with foreign keys off, so that dropping a table cannot cascade into
+// the application's tables.
+func (d *DB) migrate(ctx context.Context, config Config) (err error) {
+	if config.ForeignKeys {
+		if _, err := d.writer.ExecContext(ctx, "PRAGMA foreign_keys = OFF"); err != nil {
+			return err
+		}
+	}
+	if err = migrate(ctx, d.writer, migrations, config.LegacyKind); err == nil && config.ForeignKeys {
+		_, err = d.writer.ExecContext(ctx, "PRAGMA foreign_keys = ON")
+	}
+	return err
 }
 
 // Close refuses further operations, waits for the transaction that is running, and closes the file.

@@ -119,6 +119,7 @@ func (p *plain) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
 // The plain store passes the kit of the sim package.
 func TestPlainStore(t *testing.T) {
 	t.Parallel()
+	slow(t)
 	kit := sim.ForViewStore(openPlain, (*plain).View)
 	kit.Key = sim.AnyText // Its columns are text.
 	kit.Input = func(_ string, n int) string { return sim.AnyText(n) }
@@ -132,6 +133,7 @@ func TestPlainStore(t *testing.T) {
 // is. It runs the test until then, because transactions may not meet when the machine is busy.
 func TestKitSeesDeferredTransactions(t *testing.T) {
 	t.Parallel()
+	slow(t)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.count=1000", "-test.failfast", "-test.run=^TestPlainStore$/^at_once:_acknowledged_increments_add_up$")
 	cmd.Env = append(os.Environ(), deferred+"=1")
 	out, err := cmd.CombinedOutput()

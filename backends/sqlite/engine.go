@@ -187,7 +187,7 @@ func (e engine) Lag(ctx context.Context) (backends.Lag, error) { return e.lag(ct
 
 func (e engine) lag(ctx context.Context, stmt statement, args ...any) (lag backends.Lag, err error) {
 	var since int64
-	err = e.read[stmt].QueryRowContext(ctx, args...).Scan(&lag.Pending, &since, &lag.Parked)
+	err = e.read[stmt].QueryRowContext(ctx, args...).Scan(&lag.Pending, &since, &lag.Parked, &lag.Entries)
 	if err == nil && lag.Pending > 0 {
 		lag.Age = max(0, time.Since(time.UnixMilli(since)))
 	}

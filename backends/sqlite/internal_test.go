@@ -356,14 +356,14 @@ func TestMigrations(t *testing.T) {
 	ctx := t.Context()
 	next := append(slices.Clone(migrations), "ALTER TABLE record ADD COLUMN extra TEXT", "UPDATE record SET extra = key")
 	broken := append(slices.Clone(next), "CREATE TABLE half (x); INSERT INTO nowhere VALUES (1)")
-	if err := migrate(ctx, db.writer, broken); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("migration to version %d", len(broken))) {
+	if err := migrate(ctx, db.writer, broken, DefaultKind); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("migration to version %d", len(broken))) {
 		t.Errorf("got %v, want the migration that failed", err)
 	}
 	if version, err := schemaVersion(ctx, db.writer); version != len(migrations) || err != nil {
 		t.Errorf("after a failed migration: got version %d, %v, want %d", version, err, len(migrations))
 	}
 	for range 2 {
-		if err := migrate(ctx, db.writer, next); err != nil {
+		if err := migrate(ctx, db.writer, next, DefaultKind); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -374,7 +374,7 @@ func TestMigrations(t *testing.T) {
 	if record, err := newLog(db).Read(ctx, "k"); record.Body != "kept" || err != nil {
 		t.Errorf("got %+v, %v, want it kept", record, err)
 	}
-	if err := migrate(ctx, db.writer, migrations); !errors.Is(err, ErrNewerSchema) {
+	if err := migrate(ctx, db.writer, migrations, DefaultKind); !errors.Is(err, ErrNewerSchema) {
 		t.Errorf("got %v, want ErrNewerSchema", err)
 	}
 }
@@ -407,7 +407,7 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{selectBehind, []any{"test", "", page}, "SEARCH record USING COVERING INDEX record_behind (kind=? AND key>?)"},
 		{selectParked, []any{"test", "", page}, "SEARCH record USING INDEX record_parked (kind=? AND key>?)"},
 		{selectLag, []any{"test"}, "SEARCH record USING INDEX record_parked (kind=?)"},
-		{selectLagOf, []any{"test", "view"}, "SEARCH mark USING INDEX mark_parked (view=?)"},
+		{selectLagOf, []any{"test", "view", 1}, "SEARCH mark USING INDEX mark_parked (view=?)"},
 		{selectParkedView, []any{"test", "view", 0, page}, "SEARCH mark USING INDEX mark_parked (view=? AND log>?); "},
 		{selectKeys, []any{"test", "", page}, "SEARCH record USING COVERING INDEX sqlite_autoindex_record_1 (kind=? AND key>?)"},
 		{selectRecord, []any{"test", "k"}, "SEARCH record USING INDEX sqlite_autoindex_record_1 (kind=? AND key=?)"},
@@ -428,7 +428,8 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{removeBodies, []any{1, 2, 3}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{deleteEntries, []any{1, 2, 3}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{deletedLog, []any{"test"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},
-		{selectLagOf, []any{"test", "view"}, "SEARCH mark USING COVERING INDEX mark_behind (view=?)"},
+		{selectLagOf, []any{"test", "view", 1}, "SEARCH mark USING INDEX mark_behind (view=?)"},
+		{selectLagOf, []any{"test", "view", 1}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
 		{selectLag, []any{"test"}, "SEARCH record USING COVERING INDEX record_behind (kind=?)"},
 		{selectProgress, []any{"test", "view"}, "SEARCH mark USING PRIMARY KEY (log=? AND view=?) LEFT-JOIN"},
 	}

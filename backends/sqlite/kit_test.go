@@ -2,6 +2,7 @@ package sqlite_test
 
 import (
 	"context"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -78,6 +79,9 @@ func tell[R comparable, S any](f files[R], k *kit[R, S], part string) *kit[R, S]
 		f.opened[store].db.Close()
 		return f.at(t, f.opened[store].path)
 	}
+	if flag.Parsed() && testing.Short() { // Children parse no flags.
+		return k // Without kills, power cuts and failing syncs.
+	}
 	k.Child = sim.Child[R]{
 		Start:     func(t *testing.T, dir string) *exec.Cmd { return child(t, part, fileIn(dir)) },
 		Open:      func(t *testing.T, dir string) R { return f.at(t, fileIn(dir)) },
@@ -122,6 +126,7 @@ func writeForever[R, S any](kit func() *kit[R, S], of func(*sqlite.DB) R) func(c
 // Another process runs TestKit for stores that do not sync every write. It must fail.
 func TestKitSeesMissingSyncs(t *testing.T) {
 	t.Parallel()
+	slow(t)
 	for _, part := range []string{"power_cuts", "slow_syncs", "failing_syncs"} {
 		t.Run(part, func(t *testing.T) {
 			t.Parallel()

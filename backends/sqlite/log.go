@@ -43,7 +43,7 @@ func (e engine) ReadLog(ctx context.Context, key string, ids []string) (log dura
 }
 
 func markColumns(m *backends.Mark) []any {
-	return []any{&m.View, &m.Fence, &m.First, &m.Shown, &m.Left, &m.Behind}
+	return []any{&m.View, &m.Fence, &m.First, &m.Shown, &m.Left, &m.Behind, &m.Stall}
 }
 
 func entryColumns(entry *durable.StoredEntry) []any {
@@ -132,11 +132,11 @@ func (e engine) moveMark(ctx context.Context, key string, read backends.Mark, mo
 	for _, left := range move.Left {
 		size = max(size, len(left.Cause))
 	}
-	moved := backends.Mark{View: read.View, First: read.First, Shown: move.Shown}
+	moved := backends.Mark{View: read.View, First: read.First, Shown: move.Shown, Stall: move.StallAfter(read)}
 	err := e.do(ctx, key, size, func(tx *tx) error {
 		var log, view int64
 		var beyond bool
-		err := tx.answer(moveMark, []any{move.Shown, e.kind, key, read.View, int64(read.Fence), now()}, &log, &view, &moved.Fence, &moved.Left, &moved.Behind, &beyond)
+		err := tx.answer(moveMark, []any{move.Shown, e.kind, key, read.View, int64(read.Fence), now() - move.Age.Milliseconds()}, &log, &view, &moved.Fence, &moved.Left, &moved.Behind, &beyond)
 		switch {
 		case err != nil:
 			return err
@@ -147,6 +147,11 @@ func (e engine) moveMark(ctx context.Context, key string, read backends.Mark, mo
 				return err
 			}
 			if err := tx.answer(countLeftOut, []any{log, view}, &moved.Left, &moved.Behind); err != nil {
+				return err
+			}
+		}
+		if move.Stall != "" {
+			if _, err := tx.changed(putStall, log, view, move.Shown, move.Stall); err != nil {
 				return err
 			}
 		}
@@ -245,7 +250,7 @@ func (e engine) inPages(ctx context.Context, name string, some func(*tx) (done b
 // registerSome reports whether all logs have the mark of the view now.
 func (t *tx) registerSome(kind, view string) (done bool, err error) {
 	var id int64
-	if err := t.answer(insertView, []any{kind, view}, &id); err != nil {
+	if err := t.answer(insertView, []any{kind, view, now()}, &id); err != nil {
 		return false, err
 	}
 	if _, err := t.changed(makeSomeMarks, id, marksAtOnce, now()); err != nil {
@@ -288,7 +293,7 @@ func (t *tx) dropSome(kind string) (done bool, err error) {
 }
 
 func (e engine) LagOf(ctx context.Context, view string) (backends.Lag, error) {
-	return e.lag(ctx, selectLagOf, e.kind, view)
+	return e.lag(ctx, selectLagOf, e.kind, view, now())
 }
 
 func (e engine) Progress(ctx context.Context, view string) (behind, logs int64, err error) {

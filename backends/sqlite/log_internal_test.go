@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -125,6 +126,12 @@ func TestRegisterGoesOn(t *testing.T) {
 	}
 	if errs := db.commit(t.Context(), []write{stopped}); errs[0] != nil {
 		t.Fatal(errs[0])
+	}
+	if _, err := db.writer.Exec("UPDATE log_view SET registered = registered - 3600000"); err != nil {
+		t.Fatal(err)
+	}
+	if lag, err := e.LagOf(t.Context(), "view"); lag.Pending != logs || lag.Entries != logs || lag.Age < time.Hour || err != nil {
+		t.Errorf("an hour after the interruption: got %+v, %v, want %d keys and entries of that age", lag, err, logs)
 	}
 	for range 2 {
 		before := db.Stats().Transactions

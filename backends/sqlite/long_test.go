@@ -14,6 +14,7 @@ import (
 
 func TestLongLog(t *testing.T) {
 	t.Parallel()
+	slow(t)
 	storetest.LongLog(t, 100_000, sim.Child[storetest.Database]{
 		Start:     func(t *testing.T, dir string) *exec.Cmd { return child(t, "write long", fileIn(dir)) },
 		Open:      func(t *testing.T, dir string) storetest.Database { return open(t, fileIn(dir), kitConfig()).Kind },

@@ -49,6 +49,7 @@ func TestConfigIsChecked(t *testing.T) {
 		{sqlite.Config{BusyTimeout: -1}, "Config.BusyTimeout"},
 		{sqlite.Config{Readers: -1}, "Config.Readers"},
 		{sqlite.Config{MaxGroup: -1}, "Config.MaxGroup"},
+		{sqlite.Config{LegacyKind: "a/b"}, "Config.LegacyKind"},
 	}
 	for _, tt := range tests {
 		db, err := sqlite.Open(t.Context(), newFile(t), tt.config)
@@ -85,7 +86,7 @@ func TestOpenFails(t *testing.T) {
 		{"not a database", noFile, t.Context(), nil, "not a database"},
 		{"tables of another program", foreign, t.Context(), sqlite.ErrForeignFile, ""},
 		{"the version of another program", numbered, t.Context(), sqlite.ErrForeignFile, ""},
-		{"a newer schema", newer, t.Context(), sqlite.ErrNewerSchema, "version 99, not 1"},
+		{"a newer schema", newer, t.Context(), sqlite.ErrNewerSchema, "version 99, not 2"},
 		{"an ended context", newFile(t), ended, context.Canceled, ""},
 	}
 	for _, tt := range tests {
@@ -120,7 +121,7 @@ func TestOpenExisting(t *testing.T) {
 		says string
 	}{
 		{missing, fs.ErrNotExist, ""},
-		{empty, nil, "its schema has version 0, not 1"},
+		{empty, nil, "its schema has version 0, not 2"},
 		{foreign, sqlite.ErrForeignFile, ""},
 	}
 	for _, tt := range tests {

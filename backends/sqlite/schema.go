@@ -62,6 +62,10 @@ const applicationID = 0x676f6672
 // A log_view without a name has been dropped: its marks are being deleted. Its next is the first
 // key of which a log may still lack the mark of a view that is being registered, or have that of a
 // dropped one, NULL when none does.
+//
+// Version 2 adds when a view's registration began, and why a view cannot get past the offset pos.
+// A stall counts only while the checkpoint is at pos, so nothing has to clear it. It is not a column
+// of mark, because processes of version 1 keep running and insert marks without naming the columns.
 var migrations = []string{`
 CREATE TABLE record (
 	id      INTEGER NOT NULL PRIMARY KEY,
@@ -153,11 +157,24 @@ CREATE TRIGGER log_deleted AFTER UPDATE OF key ON log WHEN NEW.key IS NULL BEGIN
 		ON CONFLICT (kind) DO UPDATE SET fence = max(fence, excluded.fence);
 	DELETE FROM mark WHERE log = OLD.id;
 END;
+`, `
+CREATE TABLE mark_stall (
+	log   INTEGER NOT NULL,
+	view  INTEGER NOT NULL,
+	pos   INTEGER NOT NULL,
+	cause TEXT    NOT NULL,
+	PRIMARY KEY (log, view)
+) STRICT, WITHOUT ROWID;
+CREATE TRIGGER mark_stall_deleted AFTER DELETE ON mark BEGIN
+	DELETE FROM mark_stall WHERE log = OLD.log AND view = OLD.view;
+END;
+ALTER TABLE log_view ADD COLUMN registered INTEGER;
+UPDATE log_view SET registered = unixepoch() * 1000;
 `}
 
 // migrate brings the schema up to date in one transaction. If it is up to date already, migrate
 // takes no lock.
-func migrate(ctx context.Context, db *sql.DB, steps []string) error {
+func migrate(ctx context.Context, db *sql.DB, steps []string, legacyKind string) error {
 	if version, err := schemaVersion(ctx, db); err != nil || version == len(steps) {
 		return err
 	}
@@ -173,6 +190,12 @@ func migrate(ctx context.Context, db *sql.DB, steps []string) error {
 	if version > len(steps) {
 		return fmt.Errorf("%w: version %d, not %d", ErrNewerSchema, version, len(steps))
 	}
+	if version == legacyVersion {
+		if err := migrateLegacy(ctx, tx, legacyKind); err != nil {
+			return err
+		}
+		version = 1
+	}
 	for i, step := range steps[version:] {
 		if _, err := tx.ExecContext(ctx, step); err != nil {
 			return fmt.Errorf("migration to version %d: %w", version+i+1, err)
@@ -184,8 +207,8 @@ func migrate(ctx context.Context, db *sql.DB, steps []string) error {
 	return tx.Commit()
 }
 
-// checkExisting fails unless path has a file of this version. It changes nothing, not even the
-// journal mode, which a [connector] would set in a file of another program.
+// checkExisting fails unless path has a file that needs no migration. It changes nothing, not even
+// the journal mode, which a [connector] would set in a file of another program.
 func checkExisting(ctx context.Context, path string, config Config) error {
 	if _, err := os.Stat(path); err != nil {
 		return err
@@ -201,22 +224,31 @@ func checkExisting(ctx context.Context, path string, config Config) error {
 	db := sql.OpenDB(plain)
 	defer db.Close()
 	version, err := schemaVersion(ctx, db)
-	if err == nil && version < len(migrations) {
-		err = fmt.Errorf("its schema has version %d, not %d", version, len(migrations))
+	switch {
+	case err != nil:
+		return err
+	case version == legacyVersion:
+		return errors.New("it has the schema of release 38d6b10: to migrate it, open it once without Config.Existing")
+	case version == 0:
+		return fmt.Errorf("its schema has version %d, not %d", version, len(migrations))
 	}
-	return err
+	return nil
 }
 
 func schemaVersion(ctx context.Context, db interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }) (int, error) {
 	var application, version, objects int
-	err := db.QueryRowContext(ctx, `SELECT a.application_id, v.user_version, (SELECT count(*) FROM sqlite_schema)
-		FROM pragma_application_id a, pragma_user_version v`).Scan(&application, &version, &objects)
+	var hasKinds bool
+	err := db.QueryRowContext(ctx, `SELECT a.application_id, v.user_version, (SELECT count(*) FROM sqlite_schema),
+			EXISTS (SELECT 1 FROM pragma_table_info('record') WHERE name = 'kind')
+		FROM pragma_application_id a, pragma_user_version v`).Scan(&application, &version, &objects, &hasKinds)
 	switch {
 	case err != nil:
 		return 0, err
-	case application == applicationID:
+	case application == applicationID && version == 1 && !hasKinds:
+		return legacyVersion, nil
+	case application == applicationID && version >= 0:
 		return version, nil
 	case application == 0 && version == 0 && objects == 0:
 		return 0, nil // A new file.

@@ -32,6 +32,14 @@ func open(t *testing.T, path string, config sqlite.Config) *sqlite.DB {
 	return db
 }
 
+// slow skips a test under -short.
+func slow(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: runs without -short")
+	}
+}
+
 func newFile(t *testing.T) string { return filepath.Join(t.TempDir(), "store.db") }
 
 func TestStore(t *testing.T) {

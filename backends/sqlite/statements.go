@@ -33,6 +33,7 @@ const (
 	markBehind
 	selectMarks
 	moveMark
+	putStall
 	leaveOut
 	notLeftOut
 	countLeftOut
@@ -108,10 +109,11 @@ var writeSQL = map[statement]string{
 	makeMarks: `INSERT INTO mark SELECT log.id, v.id, (v.id << 40) + fence, 0, 0, 0, 1, ?2 FROM log CROSS JOIN log_view v USING (kind) WHERE log.id = ?1 AND name IS NOT NULL`,
 	// A mark that is behind already is not written.
 	markBehind:  `UPDATE mark SET behind = 1, since = ?2 WHERE log = ?1 AND behind = 0`,
-	selectMarks: `SELECT name, fence, first, shown, missed, behind OR missed > 0 FROM mark JOIN log_view v ON v.id = view WHERE log = ? AND name IS NOT NULL`,
-	moveMark: `UPDATE mark SET fence = fence + 1, shown = ?1, since = iif(` + waits + `, since, ?6), behind = ?1 < (SELECT len FROM log WHERE log.id = mark.log) OR ` + waits + `
+	selectMarks: `SELECT name, fence, first, shown, missed, behind OR missed > 0, ` + stall + ` FROM mark JOIN log_view v ON v.id = view WHERE log = ? AND name IS NOT NULL`,
+	moveMark: `UPDATE mark SET fence = fence + 1, shown = ?1, since = iif(` + waits + `, since, max(since, ?6)), behind = ?1 < (SELECT len FROM log WHERE log.id = mark.log) OR ` + waits + `
 		WHERE log = (SELECT id FROM log WHERE kind = ?2 AND key = ?3) AND view = (SELECT id FROM log_view WHERE kind = ?2 AND name = ?4) AND fence = ?5
 		RETURNING log, view, fence, missed, behind OR missed > 0, shown > (SELECT len FROM log WHERE log.id = mark.log)`,
+	putStall: `REPLACE INTO mark_stall (log, view, pos, cause) VALUES (?, ?, ?, ?)`,
 	leaveOut: `REPLACE INTO left_out (log, view, pos, since, tries, cause, parked) SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7
 		WHERE ?3 >= (SELECT first FROM log WHERE id = ?1)`,
 	notLeftOut: `DELETE FROM left_out WHERE log = ? AND view = ? AND pos = ?`,
@@ -121,7 +123,7 @@ var writeSQL = map[statement]string{
 	showAdded: `UPDATE mark SET fence = fence + 1, shown = (SELECT len FROM log WHERE id = ?1), behind = ` + waits + `
 		WHERE log = ?1 AND view = (SELECT id FROM log_view WHERE kind = ?2 AND name = ?3) AND shown = ?4`,
 
-	insertView: `INSERT INTO log_view (kind, name, next) VALUES (?, ?, '') ON CONFLICT (kind, name) DO UPDATE SET name = name RETURNING id`,
+	insertView: `INSERT INTO log_view (kind, name, next, registered) VALUES (?, ?, '', ?) ON CONFLICT (kind, name) DO UPDATE SET name = name RETURNING id`,
 	makeSomeMarks: `INSERT INTO mark SELECT log.id, v.id, (v.id << 40) + fence, first, first, 0, 1, ?3 FROM log_view v CROSS JOIN log
 		WHERE v.id = ?1 AND log.kind = v.kind AND key >= next ORDER BY key LIMIT ?2 ON CONFLICT (log, view) DO NOTHING`,
 	dropView:    `UPDATE log_view SET name = NULL, next = '' WHERE kind = ? AND name = ?`,
@@ -152,6 +154,9 @@ var writeSQL = map[statement]string{
 // waits says whether a mark has left out entries that are not parked.
 const waits = `(missed > 0 AND EXISTS (SELECT 1 FROM left_out l WHERE l.log = mark.log AND l.view = mark.view AND parked = 0))`
 
+// stall is why a mark cannot advance, or the empty string.
+const stall = `coalesce((SELECT cause FROM mark_stall s WHERE s.log = mark.log AND s.view = mark.view AND s.pos = mark.shown), '')`
+
 // insertSQL returns the statement that inserts so many rows of one key. That is much faster than a
 // statement for each row.
 func insertSQL(rows int) string {
@@ -173,14 +178,14 @@ var readSQL = map[statement]string{
 	selectRows:    `SELECT id, body FROM row WHERE kind = ? AND key = ? ORDER BY seq`,
 	selectPresent: `SELECT id FROM row WHERE kind = ? AND key = ? AND id IN (?` + strings.Repeat(", ?", presentAtOnce-1) + `)`,
 	selectKeys:    `SELECT key FROM record WHERE kind = ? AND key >= ? ORDER BY key LIMIT ?`,
-	selectLag: `SELECT count(*), coalesce(min(since), 0), (SELECT count(*) FROM record WHERE behind = 0 AND refusal IS NOT NULL AND kind = ?1)
+	selectLag: `SELECT count(*), coalesce(min(since), 0), (SELECT count(*) FROM record WHERE behind = 0 AND refusal IS NOT NULL AND kind = ?1), 0
 		FROM record WHERE behind = 1 AND kind = ?1`,
 	selectBehind: `SELECT key FROM record WHERE behind = 1 AND kind = ? AND key >= ? ORDER BY key LIMIT ?`,
 	selectParked: `SELECT key FROM record WHERE behind = 0 AND refusal IS NOT NULL AND kind = ? AND key >= ? ORDER BY key LIMIT ?`,
 
 	// One statement, so that a mark and the length of its log are those of one moment.
 	selectLog: `SELECT log.id, log.fence, log.first, len, state,
-			coalesce(name, ''), iif(name IS NULL, 0, mark.fence), coalesce(mark.first, 0), coalesce(shown, 0), coalesce(missed, 0), coalesce(behind OR missed > 0, 0)
+			coalesce(name, ''), iif(name IS NULL, 0, mark.fence), coalesce(mark.first, 0), coalesce(shown, 0), coalesce(missed, 0), coalesce(behind OR missed > 0, 0), ` + stall + `
 		FROM log LEFT JOIN mark ON mark.log = log.id LEFT JOIN log_view v ON v.id = view WHERE log.kind = ? AND key = ?`,
 	// A join in this order, since SQLite takes id IN (...) for dearer than reading all entries of
 	// the log. It may have been trimmed since it was read.
@@ -196,9 +201,14 @@ var readSQL = map[statement]string{
 	selectProgress: `SELECT count(*) FILTER (WHERE behind IS NOT 0 OR missed > 0), count(*)
 		FROM log LEFT JOIN mark ON log = log.id AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2) WHERE log.kind = ?1 AND key IS NOT NULL`,
 	selectLogKeys: `SELECT key FROM log WHERE kind = ? AND key >= ? ORDER BY key LIMIT ?`,
-	selectLagOf: `SELECT count(*), coalesce(min(since), 0),
-			(SELECT count(*) FROM mark WHERE behind = 0 AND missed > 0 AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2))
-		FROM mark JOIN log ON log.id = log WHERE behind = 1 AND key IS NOT NULL AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2)`,
+	// The second part has the logs that an unfinished registration has not reached.
+	selectLagOf: `SELECT count(*), coalesce(min(since), ?3),
+			(SELECT count(*) FROM mark WHERE behind = 0 AND missed > 0 AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2)),
+			coalesce(sum(entries), 0)
+		FROM (SELECT since, len - shown + missed AS entries
+			FROM mark JOIN log ON log.id = log WHERE behind = 1 AND key IS NOT NULL AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2)
+			UNION ALL SELECT v.registered, len - first FROM log_view v CROSS JOIN log
+			WHERE v.kind = ?1 AND name = ?2 AND log.kind = ?1 AND key >= next AND NOT EXISTS (SELECT 1 FROM mark WHERE mark.log = log.id AND view = v.id))`,
 	selectViews: `SELECT name FROM log_view WHERE kind = ? AND name IS NOT NULL ORDER BY name`,
 	selectIdentities: `SELECT pos, entry.id, NULL, pos < first FROM log CROSS JOIN entry ON log = log.id
 		WHERE kind = ? AND key = ? AND pos >= ? AND pos < ? ORDER BY pos LIMIT ?`,
@@ -210,11 +220,23 @@ var readSQL = map[statement]string{
 		SELECT min(kind) FROM log_view WHERE kind > ?1)`,
 }
 
+// forVersion1 adapts the statements to a file that may not be migrated from version 1. It has no
+// place for stalls and registration times.
+var forVersion1 = strings.NewReplacer(
+	stall, `''`,
+	writeSQL[putStall], `SELECT 1`,
+	`v.registered`, `NULL`,
+	`, registered) VALUES (?, ?, '', ?)`, `) VALUES (?, ?, '')`,
+)
+
 type statements map[statement]*sql.Stmt
 
-func (s *statements) prepare(ctx context.Context, db *sql.DB, queries map[statement]string) error {
+func (s *statements) prepare(ctx context.Context, db *sql.DB, queries map[statement]string, version int) error {
 	*s = statements{}
 	for name, query := range queries {
+		if version == 1 {
+			query = forVersion1.Replace(query)
+		}
 		stmt, err := db.PrepareContext(ctx, query)
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	codes "modernc.org/sqlite/lib"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 )
 
@@ -24,6 +25,7 @@ var errConflict = errors.New("conflict")
 // tx is the open transaction.
 type tx struct {
 	*sql.Tx
+	conn  *sql.Conn
 	stmts statements
 	stats *stats
 }
@@ -129,11 +131,16 @@ func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err e
 	if d.stopped != nil {
 		return -1, d.stopped
 	}
-	begun, err := d.writer.Begin()
+	conn, err := d.writer.Conn(context.Background())
 	if err != nil {
 		return -1, err
 	}
-	t := &tx{Tx: begun, stmts: d.write, stats: &d.stats}
+	defer conn.Close()
+	begun, err := conn.BeginTx(context.Background(), nil)
+	if err != nil {
+		return -1, err
+	}
+	t := &tx{Tx: begun, conn: conn, stmts: d.write, stats: &d.stats}
 	for n, i := range left {
 		errs[i] = group[i](t)
 		if errs[i] != nil && !errors.Is(errs[i], errConflict) {
@@ -147,6 +154,9 @@ func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err e
 		return 0, nil
 	case isBusy(err):
 		return -1, err // The driver has rolled it back.
+	case code(err) == codes.SQLITE_CONSTRAINT:
+		// Deferred constraints are checked before anything is written, so the disk is fine.
+		return -1, &backends.Error{Class: backends.ErrRefused, Err: err}
 	case code(err) == codes.SQLITE_FULL:
 		// The log could not grow, so nothing was synced, and the next transaction writes over what
 		// this one has left there.

@@ -1,0 +1,47 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+)
+
+// DefaultKind is the kind that receives the records of a file written before kinds existed
+// (release 38d6b10), unless Config.LegacyKind names another.
+const DefaultKind = "default"
+
+// legacyVersion stands for the schema of release 38d6b10. Its files record version 1, like those of
+// b655c3e, and are recognized by a record table without a kind column.
+const legacyVersion = -1
+
+// renameLegacy frees the names of the old tables. The pragma keeps SQLite from redirecting the
+// application's SQL views to the renamed tables, which are about to be dropped.
+const renameLegacy = `
+PRAGMA legacy_alter_table = ON;
+DROP INDEX record_behind;
+ALTER TABLE record RENAME TO goferry_legacy_record;
+ALTER TABLE row RENAME TO goferry_legacy_row;
+ALTER TABLE deleted RENAME TO goferry_legacy_deleted;
+PRAGMA legacy_alter_table = OFF;
+`
+
+// copyLegacy moves the data into the kind ?1, with markers pending since ?2. Old fences began at 1,
+// so adding the same offset to all of them keeps their order and repeats none.
+const copyLegacy = `
+INSERT INTO record (id, kind, key, fence, behind, since, body)
+	SELECT rowid, ?1, key, fence + (1 << 47), behind, ?2, body FROM goferry_legacy_record;
+INSERT INTO view (record, body) SELECT rowid, view FROM goferry_legacy_record WHERE view IS NOT NULL;
+DROP TABLE goferry_legacy_record;
+INSERT INTO row (seq, kind, key, id, body) SELECT seq, ?1, key, id, body FROM goferry_legacy_row;
+DROP TABLE goferry_legacy_row;
+INSERT INTO deleted (kind, fence) SELECT ?1, fence + (1 << 47) FROM goferry_legacy_deleted;
+DROP TABLE goferry_legacy_deleted;
+`
+
+// migrateLegacy brings a file from legacyVersion to version 1.
+func migrateLegacy(ctx context.Context, tx *sql.Tx, kind string) error {
+	if _, err := tx.ExecContext(ctx, renameLegacy+migrations[0]+copyLegacy, kind, now()); err != nil {
+		return fmt.Errorf("migration from release 38d6b10: %w", err)
+	}
+	return nil
+}
