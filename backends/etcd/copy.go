@@ -30,14 +30,14 @@ func (d *DB) Kinds(ctx context.Context) ([]string, error) {
 		next := answer.Responses[0].GetResponseRange().Kvs
 		if len(next) == 0 {
 			slices.Sort(kinds)
-			return kinds, nil
+			return slices.Compact(kinds), nil
 		}
 		key := string(next[0].Key)
 		from = key + "\x00"
 		if name := folder.FindStringSubmatch(key[len(d.config.Prefix):]); name != nil {
 			from = clientv3.GetPrefixRangeEnd(d.config.Prefix + name[1] + "/")
-			if name[1] != "" && name[2] != "" { // Otherwise another program has written it.
-				kinds = append(kinds, name[1])
+			if name[1] != "" && name[2] != "" || d.format.adopts(name[1]) { // Otherwise another program has written it.
+				kinds = append(kinds, d.format.kindOf(name[1]))
 			}
 		}
 	}

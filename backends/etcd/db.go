@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -32,9 +34,18 @@ type Config struct {
 	// MaxRequestBytes must be the --max-request-bytes of the servers, or less. Default 1.5 MiB, as
 	// that of the servers.
 	MaxRequestBytes int
+	// LegacyKind is the kind that gets the records of release 38d6b10, which had no kinds, and the
+	// kind that [New] and [NewRows] use. The first [Open] that finds such records stores the name;
+	// a later one that names another kind fails. Default: the stored name, or [DefaultKind].
+	LegacyKind string
+	// Existing keeps [Open] from storing the format version and LegacyKind. It is for tools that
+	// inspect the data of an application.
+	Existing bool
 
 	_ struct{}
 }
+
+var optionalKind = regexp.MustCompile(`^[A-Za-z0-9._-]{0,64}$`)
 
 func (c Config) withDefaults() (Config, error) {
 	switch {
@@ -44,6 +55,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("Config.MaxTxnOps is less than 8: %d", c.MaxTxnOps)
 	case c.MaxRequestBytes < 0:
 		return c, fmt.Errorf("Config.MaxRequestBytes is negative: %d", c.MaxRequestBytes)
+	case !optionalKind.MatchString(c.LegacyKind):
+		return c, fmt.Errorf("Config.LegacyKind is not 1 to 64 letters, digits, dashes, dots or underscores: %q", c.LegacyKind)
 	}
 	c.Prefix = cmp.Or(c.Prefix, "goferry/")
 	c.Timeout = cmp.Or(c.Timeout, 3*time.Second)
@@ -100,6 +113,7 @@ func clientDefaults(client clientv3.Config, config Config) (clientv3.Config, err
 type DB struct {
 	client *clientv3.Client
 	config Config
+	format format // Set by Open.
 	closed atomic.Bool
 }
 
@@ -112,6 +126,9 @@ type DB struct {
 // have replied, but not much longer than the first of them takes, and for config.Timeout at most.
 // If client has a user name it logs in first, for up to client.DialTimeout. Call [DB.Close] in the
 // end.
+//
+// Open then reads the format version of the prefix, or stores it if there is none, for which the
+// cluster needs a leader. It fails with [ErrNewerSchema] if a later release has written the keys.
 func Open(ctx context.Context, client clientv3.Config, config Config) (*DB, error) {
 	d, err := open(ctx, client, config)
 	if err != nil {
@@ -137,6 +154,9 @@ func open(ctx context.Context, client clientv3.Config, config Config) (*DB, erro
 	if err := d.verify(ctx); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
+	if err := d.loadFormat(ctx); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
 	return d, nil
 }
 
@@ -155,6 +175,8 @@ func (d *DB) verify(ctx context.Context) error {
 	for i, endpoint := range endpoints {
 		all.Go(func() {
 			switch status, err := d.client.Status(ctx, endpoint); {
+			case errors.Is(err, rpctypes.ErrPermissionDenied):
+				hurry() // etcd 3.6 tells only root. The releases of 3.5 that are too old tell every user.
 			case err != nil:
 				silent[i] = fmt.Errorf("%s: %w", endpoint, err)
 			case versionNumber(status.Version) < minVersion:
@@ -207,7 +229,7 @@ func (d *DB) Close() error {
 const tries = 3
 
 // txn runs a transaction that does ops if all comparisons in held are true, and fails with a
-// conflict otherwise. All requests to the cluster go through it, except those of Open.
+// conflict otherwise. All requests to the cluster go through it, except those of verify.
 //
 // The client sends nothing twice. If a token has expired, it gets a new one, and returns an error.
 // Then txn sends the transaction again. That is safe, because the server has refused the first one.

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -23,7 +24,7 @@ import (
 // underscores.
 func (d *DB) Kind(name string) durable.Engine {
 	durable.CheckKind(name)
-	return engine{d, d.config.Prefix + name}
+	return engine{d, d.config.Prefix + d.format.pathOf(name)}
 }
 
 // engine is the DB for the stores of one kind. Its keys in etcd begin with path. Names are escaped,
@@ -42,10 +43,10 @@ type engine struct {
 
 var _ durable.Engine = engine{}
 
-func (e engine) record(key string) string  { return e.path + "/r/" + url.PathEscape(key) }
-func (e engine) marker(key string) string  { return e.path + "/p/" + url.PathEscape(key) }
-func (e engine) refusal(key string) string { return e.path + "/x/" + url.PathEscape(key) }
-func (e engine) view(key string) string    { return e.path + "/v/" + url.PathEscape(key) }
+func (e engine) record(key string) string  { return e.path + "r/" + url.PathEscape(key) }
+func (e engine) marker(key string) string  { return e.path + "p/" + url.PathEscape(key) }
+func (e engine) refusal(key string) string { return e.path + "x/" + url.PathEscape(key) }
+func (e engine) view(key string) string    { return e.path + "v/" + url.PathEscape(key) }
 func (e engine) row(key, id string) string { return e.view(key) + "/" + url.PathEscape(id) }
 
 func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
@@ -161,7 +162,8 @@ func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
 		}
 		for _, marker := range markers {
 			lag.Pending++
-			if since, err := strconv.ParseInt(string(marker.Value), 10, 64); err == nil {
+			since, _ := strconv.ParseInt(string(marker.Value), 10, 64) // Those of release 38d6b10 are empty.
+			if since = cmp.Or(since, e.format.Adopted); since != 0 {
 				lag.Age = max(lag.Age, time.Since(time.UnixMilli(since)))
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
@@ -33,13 +34,37 @@ func answering(txn func(*etcdserverpb.TxnRequest) error) clientv3.Config {
 			for range asked.Success {
 				reply.Responses = append(reply.Responses, nothing)
 			}
+			if string(asked.Success[0].GetRequestRange().GetKey()) == "goferry/format" {
+				reply.Responses[0] = currentFormat
+				return nil
+			}
 			return txn(asked)
 		}
 		return nil
 	}
 	return clientv3.Config{
 		Endpoints: []string{"127.0.0.1:1"}, Username: "u", Password: "p",
-		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(answer)},
+		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(answer), etcd.Offline},
+	}
+}
+
+var currentFormat = &etcdserverpb.ResponseOp{Response: &etcdserverpb.ResponseOp_ResponseRange{
+	ResponseRange: &etcdserverpb.RangeResponse{Kvs: []*mvccpb.KeyValue{{Value: []byte(`{"version":1}`)}}},
+}}
+
+// With authentication, etcd 3.6 reports its status only to root.
+func TestOpenWithoutRoot(t *testing.T) {
+	t.Parallel()
+	deny := func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		if _, ok := request.(*etcdserverpb.StatusRequest); ok {
+			return rpctypes.ErrGRPCPermissionDenied
+		}
+		return invoke(ctx, method, request, reply, conn, opts...)
+	}
+	client := answering(func(*etcdserverpb.TxnRequest) error { return nil })
+	client.DialOptions = slices.Insert(client.DialOptions, 0, grpc.WithChainUnaryInterceptor(deny))
+	if _, err := newEngine(t, client).Read(t.Context(), "k"); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"pgregory.net/rapid"
@@ -17,6 +19,9 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 )
+
+// Offline keeps a test's client from connecting to whatever may listen at its endpoints.
+var Offline = grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed })
 
 // Only errors that a server returns without having applied the write are refusals. The test has all
 // errors as clientv3 returns them.
@@ -112,6 +117,7 @@ func TestNobodyThere(t *testing.T) {
 	t.Parallel()
 	endpoints := []string{"127.0.0.1:1", "127.0.0.1:2"}
 	for _, client := range []clientv3.Config{{Endpoints: endpoints}, {Endpoints: endpoints, Username: "root", Password: "secret"}} {
+		client.DialOptions = []grpc.DialOption{Offline}
 		_, err := Open(t.Context(), client, Config{Timeout: 50 * time.Millisecond})
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want the end of the timeout", err)
@@ -126,7 +132,7 @@ func TestNobodyThere(t *testing.T) {
 
 func TestClosed(t *testing.T) {
 	t.Parallel()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:1"}})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:1"}, DialOptions: []grpc.DialOption{Offline}})
 	if err != nil {
 		t.Fatal(err)
 	}

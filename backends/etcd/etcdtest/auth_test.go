@@ -18,10 +18,9 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 )
 
-// The token of a user expires, and a server refuses it. No call fails.
-func TestExpiredTokens(t *testing.T) {
-	t.Parallel()
-	cluster := start(t, etcdtest.Config{TokenTTL: time.Second})
+// enableAuth turns authentication on, and returns the client configuration of root.
+func enableAuth(t *testing.T, cluster *etcdtest.Cluster) clientv3.Config {
+	t.Helper()
 	user := clientv3.Config{Endpoints: cluster.Endpoints(), Username: "root", Password: "secret"}
 	admin := rawClient(t, clientv3.Config{Endpoints: cluster.Endpoints()})
 	_, userErr := admin.UserAdd(t.Context(), user.Username, user.Password)
@@ -31,7 +30,38 @@ func TestExpiredTokens(t *testing.T) {
 	if err := errors.Join(userErr, roleErr, grantErr, enableErr); err != nil {
 		t.Fatal(err)
 	}
-	admin = rawClient(t, user)
+	return user
+}
+
+// Users who cannot write or even read the format key could open earlier releases, and still can.
+func TestRestrictedUsers(t *testing.T) {
+	t.Parallel()
+	user := enableAuth(t, start(t, etcdtest.Config{Nodes: 1}))
+	ctx, admin := t.Context(), rawClient(t, user)
+	for prefix, right := range map[string]clientv3.PermissionType{
+		"goferry/":      clientv3.PermissionType(clientv3.PermRead),
+		"goferry/test/": clientv3.PermissionType(clientv3.PermReadWrite),
+	} {
+		user.Username, user.DialTimeout = prefix, storetest.Patience
+		_, userErr := admin.UserAdd(ctx, prefix, user.Password)
+		_, roleErr := admin.RoleAdd(ctx, prefix)
+		_, rightErr := admin.RoleGrantPermission(ctx, prefix, prefix, clientv3.GetPrefixRangeEnd(prefix), right)
+		_, grantErr := admin.UserGrantRole(ctx, prefix, prefix)
+		if err := errors.Join(userErr, roleErr, rightErr, grantErr); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := newRows(openWith(t, user, etcd.Config{Timeout: storetest.Patience})).Read(ctx, "k"); err != nil {
+			t.Errorf("with access to %s: %v", prefix, err)
+		}
+	}
+}
+
+// The token of a user expires, and a server refuses it. No call fails.
+func TestExpiredTokens(t *testing.T) {
+	t.Parallel()
+	cluster := start(t, etcdtest.Config{TokenTTL: time.Second})
+	user := enableAuth(t, cluster)
+	admin := rawClient(t, user)
 	var refused atomic.Int64
 	user.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
 		func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {

@@ -225,14 +225,18 @@ func (c *Cluster) Kill(node int) {
 	}
 }
 
-// Close stops all nodes and releases their ports, so they cannot be started again. Close may be
-// called more than once.
-func (c *Cluster) Close() {
+func (c *Cluster) killAll() {
 	var all sync.WaitGroup
 	for n := range c.nodes {
 		all.Go(func() { c.Kill(n) })
 	}
 	all.Wait()
+}
+
+// Close stops all nodes and releases their ports, so they cannot be started again. Close may be
+// called more than once.
+func (c *Cluster) Close() {
+	c.killAll()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, release := range c.reserved {

@@ -71,6 +71,9 @@ func TestHistory(t *testing.T) {
 			if got := porcupine.CheckOperationsTimeout(register, h.calls, storetest.Patience); got != porcupine.Ok {
 				t.Errorf("%d calls: got %v, want a history that one order explains", len(h.calls), got)
 			}
+			if cuts.Load() == 0 {
+				t.Error("no connection was cut, so the history shows nothing about faults")
+			}
 			t.Logf("%d calls, %d of unknown outcome, %d cuts", len(h.calls), h.unknown, cuts.Load())
 		})
 	}

@@ -44,6 +44,7 @@ func TestLayout(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
+		"format", `{"version":1}`,
 		"rows/p/l", "since",
 		"rows/r/k", `{"Entries":[{"ID":"a/b","N":1},{"ID":"c","N":2}]}`,
 		"rows/r/l", `{"Entries":null}`,
@@ -61,10 +62,10 @@ func TestLayout(t *testing.T) {
 	for _, kv := range held.Kvs {
 		got = append(got, string(kv.Key[len(prefix):]), string(kv.Value))
 	}
-	if since, err := strconv.ParseInt(got[1], 10, 64); err != nil || time.Since(time.UnixMilli(since)) > storetest.Patience {
-		t.Errorf("got the marker %q, want the time of its commit in milliseconds", got[1])
+	if since, err := strconv.ParseInt(got[3], 10, 64); err != nil || time.Since(time.UnixMilli(since)) > storetest.Patience {
+		t.Errorf("got the marker %q, want the time of its commit in milliseconds", got[3])
 	}
-	got[1] = "since"
+	got[3] = "since"
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -1,0 +1,45 @@
+package etcd
+
+import (
+	"cmp"
+	"iter"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// ErrTooLarge is the cause of a write that does not fit into one request.
+//
+// Deprecated: Use [backends.ErrTooLarge].
+var ErrTooLarge = backends.ErrTooLarge
+
+// Store keeps records with a view of one object each.
+//
+// Deprecated: Use [durable.Store].
+type Store[K comparable, B, V any] = durable.Store[K, B, V]
+
+// RowStore keeps records with a view of rows.
+//
+// Deprecated: Use [durable.RowStore].
+type RowStore[K comparable, B any, ID comparable, Row any] = durable.RowStore[K, B, ID, Row]
+
+// New returns a store of the kind Config.LegacyKind.
+//
+// Deprecated: Use [durable.New] with [DB.Kind].
+func New[K comparable, B, V any](db *DB, view func(body B) V) *Store[K, B, V] {
+	return durable.NewDeferred[K](legacyEngine(db), view)
+}
+
+// NewRows returns a row store of the kind Config.LegacyKind.
+//
+// Deprecated: Use [durable.NewRows] with [DB.Kind].
+func NewRows[K comparable, B any, ID comparable, Row any](db *DB, of func(body B) iter.Seq2[ID, Row], id func(row Row) ID) *RowStore[K, B, ID, Row] {
+	return durable.NewRowsDeferred[K](legacyEngine(db), of, id)
+}
+
+func legacyEngine(db *DB) durable.Engine {
+	if db == nil {
+		return nil // The constructors of durable report it.
+	}
+	return db.Kind(cmp.Or(db.format.LegacyKind, db.config.LegacyKind, DefaultKind))
+}
