@@ -16,3 +16,4 @@ func TestInput(t *testing.T)      { demotest.Input(t, "the view", build) }
 func TestKilled(t *testing.T)     { demotest.Killed(t) }
 func TestTemporary(t *testing.T)  { demotest.Temporary(t) }
 func TestBadOptions(t *testing.T) { demotest.BadOptions(t, "the view", build) }
+func TestUpgrade(t *testing.T)    { demotest.Upgrade(t, "testdata/38d6b10.sql") }

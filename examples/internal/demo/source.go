@@ -3,6 +3,7 @@ package demo
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"os"
+	"unicode/utf8"
 
 	"github.com/goferry/goferry/examples/internal/ledger"
 )
@@ -57,6 +59,7 @@ func lines(r io.Reader) iter.Seq2[ledger.Entry, error] {
 		in := bufio.NewReader(r)
 		for number := 1; ; number++ {
 			line, err := in.ReadBytes('\n')
+			line = bytes.TrimPrefix(line, []byte("\ufeff")) // Windows editors write a byte order mark.
 			if line = bytes.TrimSpace(line); len(line) > 0 {
 				entry, bad := decode(line)
 				if bad != nil {
@@ -78,7 +81,13 @@ func lines(r io.Reader) iter.Seq2[ledger.Entry, error] {
 
 func decode(line []byte) (ledger.Entry, error) {
 	var entry ledger.Entry
-	if err := json.Unmarshal(line, &entry); err != nil {
+	if !utf8.Valid(line) { // encoding/json would replace the bytes, and so merge different IDs.
+		return entry, errors.New("not UTF-8: save the file with that encoding")
+	}
+	var amount struct {
+		Cents *int64 `json:"cents"`
+	}
+	if err := cmp.Or(json.Unmarshal(line, &entry), json.Unmarshal(line, &amount)); err != nil {
 		return entry, explain(err)
 	}
 	switch {
@@ -86,6 +95,8 @@ func decode(line []byte) (ledger.Entry, error) {
 		return entry, errors.New("the field id is missing or empty")
 	case entry.Account == "":
 		return entry, errors.New("the field account is missing or empty")
+	case amount.Cents == nil:
+		return entry, errors.New("the field cents is missing or null")
 	}
 	return entry, nil
 }
@@ -93,6 +104,9 @@ func decode(line []byte) (ledger.Entry, error) {
 // explain says what is wrong with a line without quoting it.
 func explain(err error) error {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if e.Field == "" {
+			return errors.New("not a JSON object")
+		}
 		return fmt.Errorf("the field %s cannot be a %s", e.Field, e.Value)
 	}
 	if e, ok := errors.AsType[*json.SyntaxError](err); ok {

@@ -66,7 +66,10 @@ func OpenView(ctx context.Context, name string) (disk ViewDisk, end func() error
 	if err != nil {
 		return nil, nil, err
 	}
-	return durable.New[string](db.Kind("accounts"), ledger.Account.State), end, nil
+	return durable.NewWith(db.Kind("accounts"), ledger.Account.State, durable.Codecs[string, ledger.Account, ledger.Statement]{
+		Bodies: upgrading(oldAccount.upgrade),
+		Views:  upgrading(oldStatement.upgrade),
+	}), end, nil
 }
 
 // OpenRows opens what the flag -store names, and returns how to close it.
@@ -78,7 +81,9 @@ func OpenRows(ctx context.Context, name string) (disk RowDisk, end func() error,
 	if err != nil {
 		return nil, nil, err
 	}
-	return durable.NewRows[string](db.Kind("accounts"), ledger.Account.Rows, ledger.Entry.Ident), end, nil
+	return durable.NewRowsWith(db.Kind("accounts"), ledger.Account.Rows, ledger.Entry.Ident, durable.RowCodecs[string, ledger.Account, string, ledger.Entry]{
+		Bodies: upgrading(oldAccount.upgradeWithRows),
+	}), end, nil
 }
 
 // OpenLogs opens what the flag -store names, and returns how to close it.
@@ -93,10 +98,14 @@ func OpenLogs(ctx context.Context, name string) (disk *LogDisk, end func() error
 	if err != nil {
 		return nil, nil, err
 	}
-	return &LogDisk{
+	disk = &LogDisk{
 		Logs:  durable.NewLogOf[ledger.Logs](db.Kind("accounts")),
 		Views: durable.NewRows[string](db.Kind("views"), noRows, ledger.Entry.Ident),
-	}, end, nil
+	}
+	if err := disk.importRecords(ctx, db.Kind("accounts")); err != nil {
+		return nil, nil, errors.Join(err, end())
+	}
+	return disk, end, nil
 }
 
 // noRows are the rows that are made of a statement: those of the view are made of the log.
@@ -120,7 +129,7 @@ func openFile(ctx context.Context, name string) (db *sqlite.DB, end func() error
 	if !ok || path == "" {
 		return nil, nil, fmt.Errorf("-store %s: want sqlite, sqlite:FILE or memory", name)
 	}
-	db, err = sqlite.Open(ctx, path, sqlite.Config{})
+	db, err = sqlite.Open(ctx, path, sqlite.Config{LegacyKind: "accounts"})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -29,6 +29,8 @@ type Account struct {
 	Recent    fold.Recent[string, Receipt] `json:"recent"`
 	// New has the entries that may have no row yet. It is empty if the view is a statement.
 	New []Entry `json:"new,omitempty"`
+	// Imported has the receipts of the entries given to [Import]. It never changes.
+	Imported map[string]Receipt `json:"imported,omitempty"`
 }
 
 // Window is how many entries an account recognizes when they are submitted again.
@@ -60,10 +62,24 @@ func Book(a Account, entry Entry) (Account, Answer, bool) {
 	if receipt, ok := a.Recent.Find(entry.ID); ok {
 		return a, Answer{receipt, true}, false
 	}
+	if receipt, ok := a.Imported[entry.ID]; ok {
+		return a, Answer{receipt, true}, false
+	}
 	receipt := Receipt{a.Statement.Entries, entry.Cents}
 	a.Statement = a.Statement.add(entry.Cents)
 	a.Recent = a.Recent.Add(entry.ID, receipt, Window)
 	return a, Answer{receipt, false}, true
+}
+
+// Import returns an account that has booked entries and recognizes all of them, even beyond the
+// [Window], as the accounts of the first release did.
+func Import(entries []Entry) Account {
+	a := Account{Imported: make(map[string]Receipt, len(entries))}
+	for number, entry := range entries {
+		a.Imported[entry.ID] = Receipt{number, entry.Cents}
+		a.Statement = a.Statement.add(entry.Cents)
+	}
+	return a
 }
 
 // BookRow is Book for a view of one row per entry.

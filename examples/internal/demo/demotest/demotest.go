@@ -129,20 +129,26 @@ func wantFound(t *testing.T, broken string, build Build, spoil func(*demo.Parts)
 // Input checks that entries are read as JSON lines, that a bad line is told by its number, and that
 // the others are written.
 func Input(t *testing.T, broken string, build Build) {
-	stdin := `{"id":"1","account":"a","cents":5}
+	stdin := "\ufeff" + `{"id":"1","account":"a","cents":5}
 {"id":"2","account":"b","cents":"secret"}
 
 {"id":"3","account":"a"
 {"id":"","account":"a"}
 {"id":"5"}
-{"id":"6","account":"a","cents":-5}`
+{"id":"6","account":"a","cents":0}
+{"id":"7","account":"a","amount":500}
+{"id":"8","account":"a","cents":null}
+[]
+{"account":"a","cents":1,"id":"` + "\xe9" + `"}`
 	code, stdout, stderr := run(t, broken, build, stdin, "-input", "-")
 	if code != 2 {
 		t.Errorf("got exit code %d, want 2:\n%s", code, stderr)
 	}
 	wantMatches(t, stdout, `^ok: 1 accounts, each view equal to its record; 2 entries, each once$`)
 	wantMatches(t, stderr, `^line 2: the field cents cannot be a string$`, `^line 4: not JSON from its byte \d+ on$`,
-		`^line 5: the field id is missing or empty$`, `^line 6: the field account is missing or empty$`, `^4 lines were left out$`)
+		`^line 5: the field id is missing or empty$`, `^line 6: the field account is missing or empty$`,
+		`^line 8: the field cents is missing or null$`, `^line 9: the field cents is missing or null$`,
+		`^line 10: not a JSON object$`, `^line 11: not UTF-8`, `^8 lines were left out$`)
 	if strings.Contains(stderr, "secret") {
 		t.Errorf("a line is quoted:\n%s", stderr)
 	}

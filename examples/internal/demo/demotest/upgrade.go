@@ -1,0 +1,36 @@
+package demotest
+
+import (
+	"database/sql"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// Upgrade checks that an example continues with the file in a dump. An earlier release wrote it
+// with -seed 1 -keys 2 -entries 6.
+func Upgrade(t *testing.T, dump string) {
+	script, err := os.ReadFile(dump)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "ledger")
+	db, err := sql.Open("sqlite", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = db.ExecContext(t.Context(), string(script))
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	// No entries, then four new ones, then the old ones again, which are duplicates.
+	for _, step := range []struct{ seed, entries, total string }{{"1", "0", "6"}, {"2", "4", "10"}, {"1", "6", "10"}} {
+		args := []string{"-store", "sqlite:" + path, "-keys", "2", "-outage", "0", "-seed", step.seed, "-entries", step.entries}
+		out, err := example(t, args).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v:\n%s", err, out)
+		}
+		wantMatches(t, string(out), `^ok: 2 accounts, .*; `+step.total+` entries, each once$`)
+	}
+}
