@@ -1,31 +1,36 @@
-// Package audit compares views with their sources, and mends them.
+// Package audit compares views (read models) with their sources and repairs them.
 //
-// A view can lose a row or show a wrong one: somebody has edited its table, restored an old backup, or
-// released a put with a mistake. No marker tells of that, so no sweeper mends it. [View.Verify] finds
-// it, and [View.Rebuild] writes what is missing:
+// A manual edit, a restored backup or a faulty projection can leave a view with missing or wrong rows.
+// The store still considers such a view up to date, so no sweeper repairs it. [View.Verify] finds the
+// damage, and [View.Rebuild] writes what is missing:
 //
 //	balances := audit.WholeRecord(store)
 //	found, err := balances.Verify(ctx, store.Keys(ctx))
 //	fmt.Println(found, err) // 1200 keys with 1200 entries: 3 late, 1 missing, 0 different, 0 orphaned <nil>
 //
-// [WholeRecord] and [Rows] are for the views of records, [Entries] and [State] for those of logs.
-// [Orphans] also finds rows without an entry in the view of a log.
+// Use [WholeRecord] or [Rows] for a view of records, and [Entries] or [State] for a view of logs.
+// [Orphans] also finds rows that have no log entry. Trimmed entries cannot be compared;
+// [Summary].Trimmed counts them.
 //
-// # Beside writers
+// # Concurrency
 //
-// Both may run at any time, beside writers, projections and sweepers, and in several processes. What a
-// concurrent commit or projection explains is never reported as wrong. What is pending is late, and not
-// wrong: a sweeper finishes it.
+// Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
+// caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
+// a sweeper will project it. A damaged record that changes during every attempt to compare it is
+// reported as failed; logs do not have this limit.
 //
-// # What is mended
+// Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
+// inside a state or entry are shared with the store and must not be modified.
 //
-// Rebuild writes missing rows, and replaces objects. It truncates nothing and moves no mark, so readers
-// see the view get better all the time. A row that exists is never rewritten. If the rows of a log have
-// changed their form, make a view of a new name, and let the readers change over: examples/migration
-// shows how. If a single row is wrong, delete it, and Rebuild writes it again.
+// # Repairs
 //
-// Orphans stay unless [View.RemoveOrphans] is set. Never set it for records that forget their entries by
-// [backends.StepForgetting]: their view has the only copy of these, and all of them look like orphans.
+// Rebuild writes missing rows and replaces wrong objects. It neither truncates a view nor rewinds a
+// checkpoint, so the view stays readable. It never rewrites an existing row: delete a wrong row, and
+// Rebuild writes it again. To change the format of all rows, backfill a view with a new name and switch
+// readers to it, as examples/migration does.
+//
+// Orphans are kept unless [View.RemoveOrphans] is set. Never set it for records that use
+// [backends.StepForgetting]: the view holds the only copy of their entries, and all look like orphans.
 package audit
 
 import (
@@ -33,6 +38,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -167,7 +173,7 @@ func (w *walk[K, ID]) visit(ctx context.Context, key K) error {
 				return err
 			}
 			begun = true
-			w.note(Summary{Entries: part.Entries}, nil)
+			w.note(Summary{Entries: part.Entries, Trimmed: part.Trimmed}, nil)
 			w.settle(ctx, key, Late, part.Late, nil)
 			w.settle(ctx, key, Missing, part.Missing, w.Write)
 			w.settle(ctx, key, Different, part.Different, w.Replace)
@@ -190,7 +196,7 @@ func (w *walk[K, ID]) settle(ctx context.Context, key K, verdict Verdict, ids []
 	}
 	if mends && err == nil {
 		err = retry(ctx, again, func(ctx context.Context) (err error) {
-			left, err = mend(ctx, key, ids)
+			left, err = mend(ctx, key, slices.Clone(ids))
 			return err
 		})
 	}

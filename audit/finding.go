@@ -70,6 +70,9 @@ type Summary struct {
 	Late, Missing, Different, Orphaned int
 	// Mended is how many of these are as they should be now.
 	Mended int
+	// Trimmed is how many entries could not be compared because their log has trimmed them. They
+	// are not included in Entries.
+	Trimmed int
 }
 
 // Wrong returns how many entries are still wrong. Those that are late are not.
@@ -79,7 +82,7 @@ func (s Summary) plus(t Summary) Summary {
 	return Summary{
 		s.Keys + t.Keys, s.Entries + t.Entries, s.Failed + t.Failed,
 		s.Late + t.Late, s.Missing + t.Missing, s.Different + t.Different, s.Orphaned + t.Orphaned,
-		s.Mended + t.Mended,
+		s.Mended + t.Mended, s.Trimmed + t.Trimmed,
 	}
 }
 
@@ -88,6 +91,9 @@ func (s Summary) String() string {
 	text := fmt.Sprintf("%d keys with %d entries: %d late, %d missing, %d different, %d orphaned", s.Keys, s.Entries, s.Late, s.Missing, s.Different, s.Orphaned)
 	if s.Mended > 0 {
 		text += fmt.Sprintf(", %d mended", s.Mended)
+	}
+	if s.Trimmed > 0 {
+		text += fmt.Sprintf("; %d trimmed entries not checked", s.Trimmed)
 	}
 	if s.Failed > 0 {
 		text += fmt.Sprintf("; %d keys failed", s.Failed)

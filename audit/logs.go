@@ -2,7 +2,6 @@ package audit
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"slices"
 
@@ -21,6 +20,10 @@ const pageSize = 256
 //
 // What a view of [projected.InTx] writes beside the rows, such as sums, is not compared, and would be
 // written again with a row: keep those in a view of their own.
+//
+// If commits keep advancing the checkpoint of such a view, Rebuild locks it and calls find again
+// before it writes a page. Commits wait for that call (on SQLite, those of every key), so find must
+// only read, and must return soon after its context ends.
 //
 // Entries panics if find is nil, or if view was made by [projected.Views]: take these one by one.
 func Entries[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
@@ -58,9 +61,12 @@ func (l entries[R, K, S, ID, T]) compare(ctx context.Context, key K) iter.Seq2[b
 		}
 		mark, _ := log.Mark(l.view.Name)
 		left, err := l.left(ctx, key, mark)
+		counted := int64(0) // Entries before this offset were reported as compared or trimmed.
 		for from := log.First; from < log.Len && err == nil; from += pageSize {
 			var part backends.Comparison[ID]
-			part, err = l.page(ctx, key, from, min(from+pageSize, log.Len), mark, left)
+			to := min(from+pageSize, log.Len)
+			part, err = l.page(ctx, key, from, to, mark, left)
+			part.Trimmed, counted = int(to-counted)-part.Entries, to
 			if err == nil && !yield(part, nil) {
 				return
 			}
@@ -98,7 +104,7 @@ func (l entries[R, K, S, ID, T]) page(ctx context.Context, key K, from, to int64
 	if len(page) == 0 {
 		return part, nil
 	}
-	shown, err := l.find(l.store, ctx, key, page)
+	shown, err := l.find(l.store, ctx, key, slices.Clone(page))
 	if err != nil {
 		return part, err
 	}
@@ -124,129 +130,6 @@ func (l entries[R, K, S, ID, T]) page(ctx context.Context, key K, from, to int64
 		err = changed(key)
 	}
 	return part, err
-}
-
-var errGone = failure.New("audit: the log does not have the entry any more")
-
-// write has the view write the rows of these entries that are missing still. Those that it has left out
-// are tried again by sweepers alone.
-func (l entries[R, K, S, ID, T]) write(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
-	log, err := l.store.ReadFor(ctx, key, ids)
-	if err != nil {
-		return nil, err
-	}
-	mark, _ := log.Mark(l.view.Name)
-	leftOut, err := l.left(ctx, key, mark)
-	if err != nil {
-		return nil, err
-	}
-	gone := map[ID]error{}
-	var held []backends.At[ID, T]
-	for _, id := range ids {
-		at, ok := log.Find(id)
-		switch {
-		case !ok || at.Trimmed:
-			gone[id] = errGone
-		case !leftOut[at.Pos]:
-			held = append(held, at)
-		}
-	}
-	if len(held) == 0 {
-		return gone, nil
-	}
-	// After the mark was read: a view that writes with the mark writes nothing if that has moved since.
-	shown, err := l.find(l.store, ctx, key, held)
-	if err != nil {
-		return nil, err
-	}
-	var missing []ID
-	for _, at := range held {
-		if _, there := shown[at.ID]; !there {
-			missing = append(missing, at.ID)
-		}
-	}
-	if len(missing) == 0 {
-		return gone, nil
-	}
-	left, err := l.view.Restore(l.store, ctx, key, log, missing)
-	if len(missing) > 1 && failure.IsPermanent(err) {
-		return l.writeEach(ctx, key, missing, gone)
-	}
-	for id, cause := range left {
-		gone[id] = cause
-	}
-	return gone, err
-}
-
-// writeEach writes rows that were refused together one by one, so that only the one at fault fails.
-func (l entries[R, K, S, ID, T]) writeEach(ctx context.Context, key K, ids []ID, left map[ID]error) (map[ID]error, error) {
-	for _, id := range ids {
-		of, err := l.write(ctx, key, []ID{id})
-		if err != nil && !failure.IsPermanent(err) {
-			return nil, err
-		}
-		if err = errors.Join(err, of[id]); err != nil {
-			left[id] = err
-		}
-	}
-	return left, nil
-}
-
-// State is for a view with one object for each log, made by [projected.StateView]. find returns the
-// version of the object, 0 if there is none, and whether it shows state. Rebuild writes it by the put of
-// the view, which leaves a higher version alone: if the version itself is wrong, delete the object first.
-//
-// State panics if find is nil, or if view was made by [projected.Views].
-func State[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
-	store R, view projected.LogView[R, K, ID, backends.Log[S, ID, T]],
-	find func(env R, ctx context.Context, key K, state S) (version int64, same bool, err error),
-) View[K, K] {
-	mustBeSingle("State", view.Name, view.Restore == nil, find == nil)
-	write := func(ctx context.Context, key K, _ []K) (map[K]error, error) {
-		log, err := store.Read(ctx, key)
-		if err != nil || log.Len == 0 {
-			return nil, err
-		}
-		_, err = view.Restore(store, ctx, key, log, nil)
-		return nil, err
-	}
-	look := func(ctx context.Context, key K) (found backends.Comparison[K], err error) {
-		log, err := store.Read(ctx, key)
-		if err != nil {
-			return found, err
-		}
-		version, same, err := find(store, ctx, key, log.State)
-		if err != nil {
-			return found, err
-		}
-		mark, _ := log.Mark(view.Name)
-		found.Entries = int(min(log.Len, 1))
-		switch all := []K{key}; {
-		case log.Len == 0 && version > 0:
-			found.Orphaned = all
-		case version == log.Len && (same || version == 0):
-		case version < log.Len && version >= mark.Shown:
-			found.Late = all
-		case version == 0:
-			found.Missing = all
-		default:
-			found.Different = all
-		}
-		if found.IsRight() {
-			return found, nil
-		}
-		now, err := store.Read(ctx, key)
-		if err == nil && now.Fence != log.Fence {
-			err = changed(key)
-		}
-		return found, err
-	}
-	return View[K, K]{
-		Compare: func(ctx context.Context, key K) iter.Seq2[backends.Comparison[K], error] {
-			return func(yield func(backends.Comparison[K], error) bool) { yield(look(ctx, key)) }
-		},
-		Write: write, Replace: write,
-	}
 }
 
 // Orphans returns view, made by [Entries], such that it also finds rows without an entry in the log.

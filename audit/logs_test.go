@@ -112,8 +112,8 @@ func TestLateIsNotWrong(t *testing.T) {
 			}
 			return s.find(ctx, key, entries)
 		})
-		one(t, trims.Verify, "1 keys with 361 entries: 3 late, 0 missing, 0 different, 0 orphaned")
-		one(t, view.Verify, "1 keys with 105 entries: 3 late, 0 missing, 0 different, 0 orphaned")
+		one(t, trims.Verify, "1 keys with 361 entries: 3 late, 0 missing, 0 different, 0 orphaned; 244 trimmed entries not checked")
+		one(t, view.Verify, "1 keys with 105 entries: 3 late, 0 missing, 0 different, 0 orphaned; 500 trimmed entries not checked")
 
 		// The view is dropped with its rows while it is compared, and then the log is deleted.
 		drops := audit.Entries(store, statement, func(s logs, ctx context.Context, key string, entries []at) (map[string]bool, error) {
@@ -121,7 +121,7 @@ func TestLateIsNotWrong(t *testing.T) {
 			clear(store.rows["k"])
 			return s.find(ctx, key, entries)
 		})
-		one(t, drops.Verify, "1 keys with 105 entries: 105 late, 0 missing, 0 different, 0 orphaned")
+		one(t, drops.Verify, "1 keys with 105 entries: 105 late, 0 missing, 0 different, 0 orphaned; 500 trimmed entries not checked")
 		read, err := held.Read(t.Context(), "k")
 		must(errors.Join(err, held.Delete(t.Context(), "k", read)))
 		one(t, view.Verify, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 0 orphaned")

@@ -1,0 +1,35 @@
+package postgres
+
+import (
+	"context"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// renewMark locks a checkpoint and gives it a new fence: kind, key, view.
+const renewMark = `
+UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence') FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind)
+WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.log = log.id AND view = log_view.id RETURNING true`
+
+// RepairView runs write while the checkpoint of view is locked. It never locks the log, so it cannot
+// deadlock with a commit.
+func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error {
+	if err := e.check(key, view); err != nil {
+		return classed(ctx, err)
+	}
+	query := strings.ReplaceAll(renewMark, "SCHEMA", quoted(e.config.Schema))
+	return e.withView(ctx, view, maxTimeout, func(conn *pgx.Conn) error {
+		held := false
+		lock := statement{query, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
+		if err := send(ctx, conn, append(e.beginInteractive(), lock)...); err != nil {
+			return err
+		}
+		if !held {
+			return &backends.Error{Class: backends.ErrConflict}
+		}
+		return e.run(ctx, conn, view, write)
+	})
+}
