@@ -80,13 +80,20 @@ func Update(id, sheet, keyHeader string, expected float64, row Row) Task {
 // Delete returns the task that removes a row. It fails with [CodeConflict] unless the row is at
 // version expected. Give all fields of the row as last seen: if another kind of writer is
 // interrupted while it applies the task, they show whether the row is still the same.
+// If they do not fit a cell together, the task holds only the key.
 func Delete(id, sheet, keyHeader string, expected float64, row Row) Task {
-	return newTask(id, OpDelete, sheet, keyHeader, row, &expected,
-		map[string]any{"expectedVersion": expected, "rowToDelete": row})
+	task := func(row Row) Task {
+		return newTask(id, OpDelete, sheet, keyHeader, row, &expected,
+			map[string]any{"expectedVersion": expected, "rowToDelete": row})
+	}
+	if whole := task(row); length(whole.Payload) <= maxCell {
+		return whole
+	}
+	return task(Row{keyHeader: row[keyHeader]})
 }
 
 func newTask(id string, op Operation, sheet, keyHeader string, row Row, expected *float64, payload any) Task {
-	text, _ := json.Marshal(payload) // Nothing if it has no JSON form. The check at the enqueueing then names the task.
+	text := encodePayload(payload) // Nothing if it has no JSON form. The check at the enqueueing then names the task.
 	for name, v := range row {
 		s, _ := v.(string)
 		if !utf8.ValidString(name) || !utf8.ValidString(s) {
@@ -98,6 +105,20 @@ func newTask(id string, op Operation, sheet, keyHeader string, row Row, expected
 		ID: id, Operation: op, Sheet: sheet, KeyHeader: keyHeader, KeyValue: key,
 		ExpectedVersion: expected, Payload: string(text),
 	}
+}
+
+// encodePayload returns the JSON of a payload. It escapes <, > and & if the result fits a cell,
+// because stored fingerprints cover those bytes.
+func encodePayload(payload any) []byte {
+	text, _ := json.Marshal(payload)
+	if length(string(text)) <= maxCell {
+		return text
+	}
+	var plain bytes.Buffer
+	enc := json.NewEncoder(&plain)
+	enc.SetEscapeHTML(false)
+	_ = enc.Encode(payload) // Marshal has accepted it.
+	return bytes.TrimSpace(plain.Bytes())
 }
 
 // number returns the float64 that JSON makes of a number, and any other value as it is.
