@@ -55,6 +55,7 @@ func (q *Queue) makeRoom(ctx context.Context, st *state) (*state, error) {
 	}
 	next := *st
 	next.fence = rolled
+	protector{queue: q, st: &next, rolled: true}.run(ctx)
 	return &next, nil
 }
 
@@ -130,7 +131,7 @@ func (q *Queue) failed(st *state, err error) error {
 		q.mu.Lock()
 		q.rivals = max(q.rivals, st.fence.Number+1) // Somebody has that number.
 		q.lost++
-		q.gap = time.Now().Add(rand.N(max(1, q.others()) * slot / (q.lost + 1)))
+		q.gap = time.Now().Add(rand.N(q.gapFor(max(1, q.others())) / (q.lost + 1)))
 		q.mu.Unlock()
 	}
 	return errorOf(err)

@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -66,8 +67,8 @@ const (
 	// CodeUnknownOutcome: the write may have happened, or may still. Submit the same transaction
 	// again.
 	CodeUnknownOutcome Code = "unknown_outcome"
-	// CodeConfiguration: the account has no access, there is no such spreadsheet, it is not
-	// initialised, or an option is not valid.
+	// CodeConfiguration: the credentials, the project, the spreadsheet or an option is not set up
+	// correctly, or a newer release wrote the spreadsheet. The Detail names the remedy.
 	CodeConfiguration Code = "configuration"
 )
 
@@ -160,8 +161,12 @@ func errorOf(err error) *Error {
 	}
 	failure, failed := errors.AsType[*grid.Failure](err)
 	var cause error // Stays nil without a failure: a nil *Failure in it would be an error.
+	var why, because string
 	if failed {
-		cause = failure
+		cause, why = failure, failure.Cause
+	}
+	if why != "" {
+		because = ": " + why
 	}
 	switch {
 	case errors.Is(err, fence.ErrConflict):
@@ -173,9 +178,9 @@ func errorOf(err error) *Error {
 	case errors.Is(err, fence.ErrLost):
 		return &Error{Code: CodeInternalError, Detail: "the service failed each time", Err: fence.ErrLost}
 	case errors.Is(err, fence.ErrDenied):
-		return &Error{Code: CodeConfiguration, Detail: "no access, or no such spreadsheet", Err: cause}
+		return &Error{Code: CodeConfiguration, Detail: cmp.Or(why, "no access, or no such spreadsheet"), Err: cause}
 	case errors.Is(err, fence.ErrUnknown):
-		return &Error{Code: CodeUnknownOutcome, Detail: "the write may have happened, or may still", Err: cause}
+		return &Error{Code: CodeUnknownOutcome, Detail: "the write may have happened, or may still" + because, Err: cause}
 	case errors.Is(err, fence.ErrMissing), errors.Is(err, fence.ErrUnreadable):
 		return &Error{Code: CodeFenceBroken, Sheet: fence.Title, Detail: "the fence is gone or was edited; call RepairFence"}
 	case errors.Is(err, fence.ErrCopied):
@@ -183,9 +188,9 @@ func errorOf(err error) *Error {
 	case errors.Is(err, fence.ErrForeign):
 		return &Error{Code: CodeSystemSheetNameCollision, Sheet: fence.Title, Detail: "another sheet, or a metadata entry, has its title or id"}
 	case failed && failure.Kind == grid.Denied:
-		return &Error{Code: CodeConfiguration, Detail: "no access, or no such spreadsheet", Err: cause}
+		return &Error{Code: CodeConfiguration, Detail: cmp.Or(why, "no access, or no such spreadsheet"), Err: cause}
 	case failed:
-		return &Error{Code: CodeInternalError, Detail: "a read failed", Err: cause}
+		return &Error{Code: CodeInternalError, Detail: "a read failed" + because, Err: cause}
 	}
 	return &Error{Code: CodeInternalError, Err: err}
 }

@@ -192,6 +192,9 @@ func (e *examination) tables(ctx context.Context) error {
 		return err
 	}
 	meta := decodeMeta(tab)
+	if err := meta.checkFormat(); err != nil {
+		return err
+	}
 	used := map[string]bool{}
 	for _, name := range meta.logicals() {
 		sheets, invalid := meta.mapping(name)

@@ -19,6 +19,7 @@ import (
 // [TestSimulation] has many short histories. Here faults meet what earlier ones have left.
 func TestOneLongHistory(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := &simulation{
 			world: newWorld(t, sheetstest.Options{TB: t, Quota: true}), seen: &sync.Map{},

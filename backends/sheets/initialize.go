@@ -2,9 +2,7 @@ package sheets
 
 import (
 	"context"
-	"log/slog"
-
-	sheetsv4 "google.golang.org/api/sheets/v4"
+	"maps"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -44,66 +42,43 @@ func (q *Queue) Initialize(ctx context.Context) error {
 			}
 		}
 	}
-	if err := q.turn(ctx, q.hideInternal); err != nil {
+	var st *state
+	err := q.turn(ctx, func(ctx context.Context) (err error) {
+		st, err = q.storeSettings(ctx)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	if err := q.turn(ctx, q.protectInternal); err != nil {
-		slog.WarnContext(ctx, "sheets: the internal sheets are not protected", "spreadsheet", q.id, "error", err)
-	}
+	protector{queue: q, st: st}.run(ctx)
 	return ctx.Err()
 }
 
-// hideInternal hides the internal sheets that somebody has shown.
-func (q *Queue) hideInternal(ctx context.Context) error {
-	return q.editInternal(ctx, func(tab *grid.Tab) *sheetsv4.Request {
-		if tab.Hidden || q.config.ShowInternal {
-			return nil
-		}
-		return grid.Hide(tab.ID)
-	})
-}
-
-// protectInternal protects the internal sheets that are not protected. That is a commit of its own,
-// because not every account may do it, and the queue works without.
-func (q *Queue) protectInternal(ctx context.Context) error {
-	protect := grid.Protection{Editors: q.config.Editors, WarningOnly: q.config.WarnOnly}
-	return q.editInternal(ctx, func(tab *grid.Tab) *sheetsv4.Request {
-		if tab.Guarded {
-			return nil
-		}
-		return protect.Protect(tab.ID)
-	})
-}
-
-// editInternal commits the requests that edit returns for the internal sheets, if there are any.
-func (q *Queue) editInternal(ctx context.Context, edit func(*grid.Tab) *sheetsv4.Request) error {
+// storeSettings records the format version and the protection policy, and hides the internal sheets.
+// It commits only if something changes, and returns the resulting state.
+func (q *Queue) storeSettings(ctx context.Context) (*state, error) {
 	st, err := q.read(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	view, err := q.client.Tabs(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	internal := []string{fence.Title, metaTitle, queueTitle}
-	for _, name := range st.meta.logicals() {
-		if sheets, _ := st.meta.mapping(name); sheets != nil {
-			internal = append(internal, sheets.Canonical)
+	ch := change{meta: map[string]string{formatKey: jsonText(format{formatVersion})}}
+	if q.config.WarnOnly || len(q.config.Editors) > 0 {
+		ch.meta[protectionKey] = jsonText(grid.Protection{Editors: q.config.Editors, WarningOnly: q.config.WarnOnly})
+	}
+	maps.DeleteFunc(ch.meta, func(key, text string) bool { return st.meta.rows[key].text == text })
+	for _, title := range append(st.meta.internalTitles(), fence.Title) {
+		if tab := view.Tabs[title]; tab != nil && !tab.Hidden && !q.config.ShowInternal {
+			ch.requests = append(ch.requests, grid.Hide(tab.ID))
 		}
 	}
-	var requests []*sheetsv4.Request
-	for _, title := range internal {
-		if tab := view.Tabs[title]; tab != nil {
-			if r := edit(tab); r != nil {
-				requests = append(requests, r)
-			}
-		}
+	if len(ch.meta)+len(ch.requests) == 0 {
+		return st, nil
 	}
-	if len(requests) == 0 {
-		return nil
-	}
-	_, err = q.commit(ctx, st, change{requests: requests})
-	return err
+	return q.commit(ctx, st, ch)
 }
 
 // tidyRows completes the rows of other writers: a replay of their tasks is found by the fingerprints,

@@ -134,7 +134,8 @@ func (q *Queue) metaRemains(ctx context.Context, tab *grid.Tab) (*metaSheet, []*
 	if err != nil {
 		return nil, nil, err
 	}
-	return decodeMeta(shown.Tabs[metaTitle]), nil, nil
+	meta := decodeMeta(shown.Tabs[metaTitle])
+	return meta, nil, meta.checkFormat()
 }
 
 // queueRemains returns what the rows of the queue say, and the requests that make its sheet or

@@ -115,7 +115,7 @@ func (q *Queue) newest(ctx context.Context, good func(*state) bool) (st *state, 
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, errPatience)
 	defer cancel()
 	if q.reads.Acquire(ctx, 1) != nil {
-		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx)})
+		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.Throttling()})
 	}
 	defer q.reads.Release(1)
 	if st := known(); st != nil {
@@ -349,11 +349,16 @@ func (s *state) finish() {
 // stateOf reads the fence row, the meta sheet and the size of the queue's grid from a view. It
 // returns errBehind if the view is older than what this process, or the meta sheet, knows.
 func (q *Queue) stateOf(view *grid.View) (*state, error) {
+	meta, queue := view.Tabs[metaTitle], view.Tabs[queueTitle]
+	if meta != nil { // First, because a newer format may have another fence row.
+		if err := decodeMeta(meta).checkFormat(); err != nil {
+			return nil, err
+		}
+	}
 	f, err := q.fence.Decode(view)
 	if err != nil {
 		return nil, err
 	}
-	meta, queue := view.Tabs[metaTitle], view.Tabs[queueTitle]
 	if meta == nil || queue == nil {
 		return nil, errMoved
 	}

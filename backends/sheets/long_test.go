@@ -36,6 +36,7 @@ func (w world) history(n int) {
 // A warm pass reads as much with 50,000 done rows as with 10.
 func TestWarmPassesReadTheSameWhateverIsDone(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	bytes, cpu := map[int]int64{}, map[int]time.Duration{}
 	for _, n := range []int{10, 1_000, 50_000} {
 		one(t, func(w world) {
@@ -111,6 +112,7 @@ func TestSubmitsCostTheSameWhateverTheTableHolds(t *testing.T) {
 // A cleanup divides itself by what one request may hold.
 func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	one(t, func(w world) {
 		q := w.start()
 		const n = 12_000
@@ -157,6 +159,7 @@ func processorTime(t *testing.T) time.Duration {
 // After a thousand commits the fence moves to a new sheet. No caller notices.
 func TestManyCommitsRollTheFence(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	one(t, func(w world) {
 		a, b := w.start(), w.process()
 		const rounds = 1050
@@ -184,6 +187,7 @@ func TestManyCommitsRollTheFence(t *testing.T) {
 // that has failed it reads the ids of all others, and a first submit also what tells a replay.
 func TestNewProcessesReadWhatTheyNeed(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	operations := []struct {
 		name   string
 		perRow int64 // At most so many bytes for each row of the queue.

@@ -16,10 +16,12 @@ import (
 // The keys of the meta sheet. The last three are followed by the name of a table. Rows with other
 // keys are left alone.
 const (
-	fenceKey     = "fence"
-	mappingKey   = "sheetMapping:"
-	migrationKey = "projectionMigration:"
-	stateKey     = "projectionState:"
+	fenceKey      = "fence"
+	formatKey     = "format"
+	protectionKey = "protection"
+	mappingKey    = "sheetMapping:"
+	migrationKey  = "projectionMigration:"
+	stateKey      = "projectionState:"
 )
 
 // metaSheet is the meta sheet. Each of its rows has a key and a JSON text.
@@ -78,6 +80,26 @@ func grownBy(gridRows, at, n int) int {
 		return gridRows
 	}
 	return max(gridRows, at) + n
+}
+
+// format is the row that records the version of the layout. A spreadsheet without it has version 1.
+type format struct {
+	Version int `json:"version"`
+}
+
+const formatVersion = 1
+
+// checkFormat returns an error if a newer release wrote the spreadsheet.
+func (m *metaSheet) checkFormat() error {
+	var f format
+	if _, invalid := m.load(formatKey, &f); invalid != nil {
+		return invalid
+	}
+	if f.Version > formatVersion {
+		return &Error{Code: CodeConfiguration, Detail: fmt.Sprintf(
+			"the spreadsheet has format version %d, and this release supports up to %d; upgrade the program", f.Version, formatVersion)}
+	}
+	return nil
 }
 
 // sheetMapping is the row that says which sheets belong to a table.
@@ -222,6 +244,17 @@ func (m *metaSheet) logicals() []string {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// internalTitles returns the titles of the internal sheets, except those of the fence.
+func (m *metaSheet) internalTitles() []string {
+	internal := []string{metaTitle, queueTitle}
+	for _, name := range m.logicals() {
+		if sheets, _ := m.mapping(name); sheets != nil {
+			internal = append(internal, sheets.Canonical)
+		}
+	}
+	return internal
 }
 
 func jsonText(v any) string {

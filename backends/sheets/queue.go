@@ -29,7 +29,9 @@ type Config struct {
 	// Sync says who brings the visible sheets up to date. Default [SyncOff].
 	Sync Sync
 	// Editors are the email addresses that may edit the protected internal sheets, besides the
-	// owner. Default none.
+	// owner and the account that protects them. [Queue.Initialize] stores Editors and WarnOnly in the
+	// spreadsheet, where they apply to every process. It adds editors and never removes one.
+	// Default: what is stored.
 	Editors []string
 	// WarnOnly protects the internal sheets by a warning only. It is for processes that run under
 	// several accounts, because a protected sheet admits only its editors.
@@ -39,6 +41,10 @@ type Config struct {
 	// Ferry bounds [Queue.Submit]. Two defaults are the queue's own: MaxWeight is what a request
 	// holds, in bytes, and BatchTimeout is three minutes.
 	Ferry ferry.Config
+	// Fence is ignored.
+	//
+	// Deprecated: There is one fence.
+	Fence FenceKind
 	_     struct{}
 }
 
@@ -109,7 +115,7 @@ func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	q := &Queue{
 		id: id, config: config, client: client, mine: map[int64][]string{}, met: map[string]time.Time{},
 		turns: semaphore.NewWeighted(1), reads: semaphore.NewWeighted(1),
-		fence: fence.New(client, grid.Protection{Editors: config.Editors, WarningOnly: config.WarnOnly}),
+		fence: fence.New(client),
 	}
 	q.fence.Look = func(ctx context.Context) (fence.State, error) {
 		st, err := q.fresh(ctx)

@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -97,7 +98,7 @@ func noting(ctx context.Context) (context.Context, *bool) {
 // take blocks until it is the caller's turn. The caller has to release q.turns.
 func (q *Queue) take(ctx context.Context) error {
 	if q.turns.Acquire(ctx, 1) != nil {
-		return &Error{Code: CodeConflict, Detail: "other operations of this process came first all the time", Err: context.Cause(ctx)}
+		return &Error{Code: CodeConflict, Detail: cmp.Or(q.client.Throttling(), "other operations of this process came first all the time"), Err: context.Cause(ctx)}
 	}
 	return nil
 }
@@ -109,7 +110,7 @@ func (q *Queue) take(ctx context.Context) error {
 func (q *Queue) giveWay(ctx context.Context) error {
 	q.mu.Lock()
 	gap := time.Until(q.gap)
-	if gap < -slot { // There was nothing to do.
+	if gap < -q.gapFor(1) { // There was nothing to do.
 		q.rested = time.Now()
 	}
 	q.mu.Unlock()
@@ -126,10 +127,17 @@ func (q *Queue) leaveGap() {
 	if others == 0 && time.Since(q.rested) > greed {
 		others = 1
 	}
-	q.gap = time.Now().Add(others * slot)
+	q.gap = time.Now().Add(q.gapFor(others))
 	if others > 0 {
 		q.rested = q.gap
 	}
+}
+
+// gapFor returns how long to leave the queue to other processes. With a slow service a slot grows to
+// fit the calls of a sync, but not so far that this process runs out of patience.
+func (q *Queue) gapFor(others time.Duration) time.Duration {
+	const calls = 6
+	return max(others*slot, min(others*calls*q.client.Latency(), patience/4))
 }
 
 // others returns how many other processes have committed lately. q.mu is held.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // TestRoomForOthers has how long a process stays away from the queue after a turn.
@@ -29,7 +30,7 @@ func TestRoomForOthers(t *testing.T) {
 	for _, tt := range tests {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Hour)
-			q := &Queue{met: map[string]time.Time{}, rested: time.Now().Add(-tt.busy)}
+			q := &Queue{client: &grid.Client{}, met: map[string]time.Time{}, rested: time.Now().Add(-tt.busy)}
 			for i, ago := range tt.met {
 				q.met[fmt.Sprint(i)] = time.Now().Add(-ago)
 			}
@@ -54,7 +55,7 @@ func TestIdleTimeIsRoomForOthers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for idle, want := range map[time.Duration]bool{slot: false, slot + 1: true} {
-			q := &Queue{gap: time.Now()}
+			q := &Queue{client: &grid.Client{}, gap: time.Now()}
 			time.Sleep(idle)
 			if err := q.giveWay(t.Context()); err != nil || q.rested.Equal(time.Now()) != want {
 				t.Errorf("after %v: %v, and it has rested at %v", idle, err, q.rested)
@@ -67,7 +68,7 @@ func TestIdleTimeIsRoomForOthers(t *testing.T) {
 func TestLosersComeBackSooner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		q := &Queue{met: map[string]time.Time{"a": time.Now(), "b": time.Now()}}
+		q := &Queue{client: &grid.Client{}, met: map[string]time.Time{"a": time.Now(), "b": time.Now()}}
 		for lost := time.Duration(1); lost <= 5; lost++ {
 			err := q.failed(&state{fence: fence.State{Number: 7}}, fence.ErrConflict)
 			if gap := time.Until(q.gap); gap < 0 || gap >= 2*slot/(lost+1) || q.lost != lost || q.rivals != 8 || errorOf(err).Code != CodeConflict {

@@ -346,6 +346,7 @@ func TestUnknownColumnsAreRefused(t *testing.T) {
 // A first sync of 10,000 rows takes two commits.
 func TestSyncWritesRows(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	one(t, func(w world) {
 		table := sheets.Table{Name: "Big", Key: "id", Columns: []string{"id", "a", "b", "c", "d"}}
 		q := w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{table} })

@@ -241,3 +241,17 @@ type ctx = context.Context
 func withCancel(w world) (context.Context, func()) {
 	return context.WithCancel(w.Context())
 }
+
+func (w world) wantError(err error, code sheets.Code, text string) {
+	w.Helper()
+	if w.wantCode(err, code); !strings.Contains(err.Error(), text) {
+		w.Errorf("got %v, want it to say %q", err, text)
+	}
+}
+
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow")
+	}
+}

@@ -62,7 +62,7 @@ func (d *draft) metadataID(asked int64) (int64, error) {
 	inUse := func(id int64) bool {
 		return slices.ContainsFunc(d.metadata, func(e *entry) bool { return e.id == id })
 	}
-	if asked != 0 && inUse(asked) {
+	if asked != 0 && inUse(asked) && !d.traits.reusesIDs {
 		return 0, firmly("%s", d.traits.duplicateID)
 	}
 	if asked == 0 {

@@ -39,6 +39,7 @@ type traits struct {
 	throttleAfterApply bool
 	badRequestIs500    bool
 	duplicateID        string
+	reusesIDs          bool
 	growsOnUpdate      bool
 	readsBeyondGrid    bool
 }
@@ -54,8 +55,9 @@ func utf16Units(s string) int {
 
 func (p Profile) traits() traits {
 	switch p {
-	case P1:
+	case P1, P3:
 		return traits{
+			reusesIDs:   p == P3,
 			length:      utf16Units,
 			duplicateID: "Developer metadata with this id already exists.",
 		}

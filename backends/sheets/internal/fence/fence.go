@@ -22,7 +22,6 @@ import (
 // of processes may have one.
 type Fence struct {
 	client    *grid.Client
-	protect   grid.Protection
 	writer    string // the beginning of its tokens
 	rollAfter int64  // commits
 
@@ -32,8 +31,8 @@ type Fence struct {
 }
 
 // New returns the fence of the client's spreadsheet. It sends nothing.
-func New(client *grid.Client, protect grid.Protection) *Fence {
-	return &Fence{client: client, protect: protect, writer: newToken("")[:writerSize], rollAfter: rollAfter}
+func New(client *grid.Client) *Fence {
+	return &Fence{client: client, writer: newToken("")[:writerSize], rollAfter: rollAfter}
 }
 
 // The errors of a commit.
@@ -190,11 +189,14 @@ func (f *Fence) Settle(ctx context.Context, from State, token string) (Outcome, 
 }
 
 // Full reports whether [Fence.Roll] must come before the next commit.
-func (f *Fence) Full(s State) bool { return s.Number+1-s.BlockFirst >= f.rollAfter }
+func (f *Fence) Full(s State) bool { return s.swap || s.Number+1-s.BlockFirst >= f.rollAfter }
 
 // Roll moves the fence to a new sheet with a new block of ids, in a commit of its own, and returns
-// the state after it.
+// the state after it. The new sheet is not protected.
 func (f *Fence) Roll(ctx context.Context, from State) (State, error) {
+	if from.swap {
+		return f.convert(ctx, from)
+	}
 	tabs, err := f.client.Tabs(ctx)
 	if err != nil {
 		return State{}, err
@@ -217,9 +219,6 @@ func (f *Fence) Roll(ctx context.Context, from State) (State, error) {
 	}
 	batch = append(batch, grid.Rename(sheetID(from), PrevTitle))
 	batch = append(batch, f.sheet(next))
-	if tabs.Tabs[Title].Guarded { // Otherwise the account may not be allowed to protect sheets.
-		batch = append(batch, f.protect.Protect(sheetID(next)))
-	}
 	_, err = f.commit(ctx, from, next, append(batch, f.row(next)))
 	return next, err
 }

@@ -42,7 +42,7 @@ func newWorld(t *testing.T, profile sheetstest.Profile) world {
 		t.Fatal(err)
 	}
 	client := grid.NewClient(service, server.Create("book"))
-	return world{t, server, client, fence.New(client, grid.Protection{})}
+	return world{t, server, client, fence.New(client)}
 }
 
 // lay makes the first fence and returns its state.

@@ -25,7 +25,8 @@ func (f *Fence) First(ctx context.Context, number, epoch int64) (State, error) {
 
 // Ours reports whether a sheet with that id may be a fence sheet of this package.
 func (f *Fence) Ours(sheetID int64) bool {
-	return sheetID >= firstSheet && sheetID < firstSheet+100_000_000
+	const span = 100_000_000
+	return sheetID >= firstSheet && sheetID < firstSheet+span || sheetID >= swapSheet && sheetID < swapSheet+span
 }
 
 // Remains returns what can be read of a fence row that [Fence.Decode] refuses. Numbers that cannot

@@ -21,6 +21,14 @@ const (
 // sheetID returns the id of the sheet that holds the fence row s.
 func sheetID(s State) int64 { return firstSheet + s.Epoch }
 
+// SheetID returns the id of the sheet that holds s.
+func (s State) SheetID() int64 {
+	if s.swap {
+		return swapSheet + s.Number
+	}
+	return sheetID(s)
+}
+
 // markID returns the id of the metadata entry that belongs to the commit after s.
 func markID(s State) int64 { return s.BlockStart + s.Number + 1 - s.BlockFirst }
 

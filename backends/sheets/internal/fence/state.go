@@ -51,6 +51,7 @@ type State struct {
 	Checksum               string
 	// Foreign is 1 while rows of the queue may be open that no commit has written.
 	Foreign int64
+	swap    bool   // the row is on the sheet of a swap fence
 	ring    []mark // the last commits, oldest first
 	writer  string // the beginning of the tokens of the fence that made this value
 }
@@ -224,6 +225,8 @@ func (f *Fence) Decode(view *grid.View) (State, error) {
 	switch {
 	case s.Spreadsheet != view.ID:
 		return State{}, ErrCopied
+	case tab.ID == swapSheet+s.Number:
+		s.swap = true
 	case tab.ID != sheetID(s):
 		return State{}, ErrForeign
 	}

@@ -3,10 +3,11 @@
 package grid
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/api/googleapi"
@@ -15,68 +16,13 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Kind is what a failed request proves.
-type Kind int
-
-const (
-	// Unclear: nothing. A write may have been applied, or may still be.
-	Unclear Kind = iota
-	// Refused: the service replied that the request is bad. This request was not applied. That says
-	// nothing of an identical one that was sent before.
-	Refused
-	// Denied: the account has no access, or there is no such spreadsheet.
-	Denied
-	// Throttled: the quota is used up. Of a write it proves as little as Unclear.
-	Throttled
-)
-
-// Failure is the error of a request. It holds no text of the service, because that may quote cells.
-type Failure struct {
-	Kind Kind
-	// Status is the HTTP status, 0 if no complete response arrived.
-	Status int
-	// Err is the error of the context if that had ended, else nil.
-	Err error
-}
-
-// Error names the HTTP status or the end of the context.
-func (f *Failure) Error() string {
-	switch {
-	case f.Err != nil:
-		return "sheets request: " + f.Err.Error()
-	case f.Status == 0:
-		return "sheets request: no complete response"
-	}
-	return fmt.Sprintf("sheets request: HTTP status %d", f.Status)
-}
-
-// Unwrap returns the context's error.
-func (f *Failure) Unwrap() error { return f.Err }
-
-func failureOf(ctx context.Context, err error) *Failure {
-	if ended := schedule.Sleep(ctx, 0); ended != nil { // With the cause of its end.
-		return &Failure{Kind: Unclear, Err: ended}
-	}
-	answer, ok := errors.AsType[*googleapi.Error](err)
-	if !ok {
-		return &Failure{Kind: Unclear}
-	}
-	f := &Failure{Kind: Unclear, Status: answer.Code}
-	switch answer.Code {
-	case http.StatusBadRequest:
-		f.Kind = Refused
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
-		f.Kind = Denied
-	case http.StatusTooManyRequests:
-		f.Kind = Throttled
-	}
-	return f
-}
-
 // Client reads and writes one spreadsheet. Any number of goroutines may use it.
 type Client struct {
 	service *sheetsv4.Service
 	id      string
+
+	throttled atomic.Pointer[time.Time] // when the last 429 arrived
+	latency   atomic.Int64              // see Latency
 }
 
 // NewClient returns the client of the spreadsheet with that id.
@@ -87,10 +33,19 @@ func NewClient(service *sheetsv4.Service, id string) *Client {
 // ID returns the id of the spreadsheet.
 func (c *Client) ID() string { return c.id }
 
+// Latency returns a moving average of the duration of successful reads and batches.
+func (c *Client) Latency() time.Duration { return time.Duration(c.latency.Load()) }
+
+// observe adds a request to the average. Concurrent calls may drop a sample.
+func (c *Client) observe(start time.Time) {
+	took := time.Since(start)
+	c.latency.Store(int64((3*cmp.Or(c.Latency(), took) + took) / 4))
+}
+
 const (
 	propertyFields = "spreadsheetId,sheets(properties(sheetId,title,hidden,gridProperties(rowCount,columnCount))"
 	dataFields     = propertyFields + ",data(startRow,startColumn,rowData(values(effectiveValue))))"
-	tabFields      = propertyFields + ",protectedRanges(range,requestingUserCanEdit,warningOnly))"
+	tabFields      = propertyFields + ",protectedRanges(protectedRangeId,editors,range,requestingUserCanEdit,warningOnly))"
 	batchFields    = "spreadsheetId,replies,updatedSpreadsheet(" + dataFields + ")"
 )
 
@@ -122,13 +77,15 @@ func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []stri
 		if len(ranges) > 0 {
 			call = call.Ranges(ranges...)
 		}
+		start := time.Now()
 		got, err := call.Do()
 		if err != nil {
-			return nil, failureOf(ctx, err)
+			return nil, c.failure(ctx, err)
 		}
 		if got.SpreadsheetId != c.id {
 			return nil, &Failure{Kind: Unclear}
 		}
+		c.observe(start)
 		return viewOf(got), nil
 	})
 }
@@ -153,13 +110,16 @@ func (c *Client) Batch(ctx context.Context, requests []*sheetsv4.Request, ranges
 		body.ResponseIncludeGridData = true
 		body.ResponseRanges = ranges
 	}
+	start := time.Now()
 	got, err := c.service.Spreadsheets.BatchUpdate(c.id, body).Context(ctx).Fields(batchFields).Do()
 	switch {
 	case err != nil:
-		return nil, failureOf(ctx, err)
+		return nil, c.failure(ctx, err)
 	case got.SpreadsheetId != c.id || len(got.Replies) != len(requests):
 		return nil, &Failure{Kind: Unclear, Status: got.HTTPStatusCode} // Such as the page of a proxy.
-	case got.UpdatedSpreadsheet == nil:
+	}
+	c.observe(start)
+	if got.UpdatedSpreadsheet == nil {
 		return &View{ID: c.id, Tabs: map[string]*Tab{}}, nil
 	}
 	return viewOf(got.UpdatedSpreadsheet), nil
@@ -178,7 +138,7 @@ func (c *Client) Mark(ctx context.Context, id int64) (Mark, bool, error) {
 	got, err := retryRead(ctx, func(ctx context.Context) (*sheetsv4.DeveloperMetadata, error) {
 		m, err := c.service.Spreadsheets.DeveloperMetadata.Get(c.id, id).Context(ctx).Do()
 		if err != nil {
-			return nil, failureOf(ctx, err)
+			return nil, c.failure(ctx, err)
 		}
 		return m, nil
 	})
@@ -199,7 +159,7 @@ func (c *Client) Marks(ctx context.Context) ([]Mark, error) {
 	return retryRead(ctx, func(ctx context.Context) ([]Mark, error) {
 		got, err := c.service.Spreadsheets.DeveloperMetadata.Search(c.id, everything).Context(ctx).Do()
 		if err != nil {
-			return nil, failureOf(ctx, err)
+			return nil, c.failure(ctx, err)
 		}
 		var marks []Mark
 		for _, m := range got.MatchedDeveloperMetadata {

@@ -114,23 +114,3 @@ func Hide(sheetID int64) *sheetsv4.Request {
 		Properties: &sheetsv4.SheetProperties{SheetId: sheetID, Hidden: true}, Fields: "hidden",
 	}}
 }
-
-// Protection says who may edit an internal sheet.
-type Protection struct {
-	// Editors are the email addresses that may edit, besides the owner. Default none.
-	Editors []string
-	// WarningOnly warns everybody and stops nobody. It is for queues that several accounts write.
-	WarningOnly bool
-}
-
-// Protect returns the request that protects a whole sheet.
-func (p Protection) Protect(sheetID int64) *sheetsv4.Request {
-	protected := &sheetsv4.ProtectedRange{
-		Range: &sheetsv4.GridRange{SheetId: sheetID}, WarningOnly: p.WarningOnly,
-		Description: "Written by a queue. Edits may be lost.",
-	}
-	if !p.WarningOnly && len(p.Editors) > 0 {
-		protected.Editors = &sheetsv4.Editors{Users: p.Editors}
-	}
-	return &sheetsv4.Request{AddProtectedRange: &sheetsv4.AddProtectedRangeRequest{ProtectedRange: protected}}
-}

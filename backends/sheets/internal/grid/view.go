@@ -21,6 +21,8 @@ type Tab struct {
 	Protected bool
 	// Guarded says that the whole tab is protected, from whomever. Only [Client.Tabs] fills it in.
 	Guarded bool
+	Guard   Protection // That protection, if Guarded.
+	guardID int64
 	blocks  []block
 }
 
@@ -126,7 +128,9 @@ func viewOf(s *sheetsv4.Spreadsheet) *View {
 		for _, p := range sheet.ProtectedRanges {
 			t.Protected = t.Protected || !p.WarningOnly && !p.RequestingUserCanEdit
 			whole := p.Range != nil && p.Range.StartRowIndex+p.Range.EndRowIndex+p.Range.StartColumnIndex+p.Range.EndColumnIndex == 0
-			t.Guarded = t.Guarded || whole
+			if whole {
+				t.Guarded, t.Guard, t.guardID = true, protectionOf(p), p.ProtectedRangeId
+			}
 		}
 		for _, data := range sheet.Data {
 			t.blocks = append(t.blocks, blockOf(data))

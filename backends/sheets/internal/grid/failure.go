@@ -1,0 +1,136 @@
+package grid
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"cloud.google.com/go/auth"
+	"golang.org/x/oauth2"
+	"google.golang.org/api/googleapi"
+	sheetsv4 "google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/schedule"
+)
+
+// Kind is what a failed request proves.
+type Kind int
+
+const (
+	// Unclear: nothing. A write may have been applied, or may still be.
+	Unclear Kind = iota
+	// Refused: the service replied that the request is bad. This request was not applied. That says
+	// nothing of an identical one that was sent before.
+	Refused
+	// Denied: the setup is wrong, so that a retry cannot help. The request was not applied.
+	Denied
+	// Throttled: the quota is used up. Of a write it proves as little as Unclear.
+	Throttled
+)
+
+// Failure is the error of a request. It holds no text of the service, because that may quote cells.
+type Failure struct {
+	Kind Kind
+	// Status is the HTTP status, 0 if no complete response arrived.
+	Status int
+	// Cause names a recognised problem and its remedy, or is empty.
+	Cause string
+	// Err is the error of the context if that had ended, else nil.
+	Err error
+}
+
+// Error names the HTTP status or the end of the context.
+func (f *Failure) Error() string {
+	switch {
+	case f.Err != nil:
+		return "sheets request: " + f.Err.Error()
+	case f.Status == 0:
+		return "sheets request: no complete response"
+	}
+	return fmt.Sprintf("sheets request: HTTP status %d", f.Status)
+}
+
+// Unwrap returns the context's error.
+func (f *Failure) Unwrap() error { return f.Err }
+
+const (
+	causeCredentials = "the credentials were rejected; the key may be revoked or expired, or the clock wrong: create a new key or log in again"
+	causeCertificate = "the TLS certificate cannot be verified; install the CA certificates (ca-certificates) or set SSL_CERT_FILE"
+	causeDisabled    = "the Sheets API is disabled in the project of the credentials; run gcloud services enable sheets.googleapis.com"
+	causeScope       = "the credentials lack a scope; request " + sheetsv4.SpreadsheetsScope
+	causeNotShared   = "no access; share the spreadsheet with the account's email address as an editor"
+	causeNotFound    = "no such spreadsheet; the id is the part of its URL after /d/"
+	causeOffice      = "the file is an uploaded Office document; use File > Save as Google Sheets, and the id of the new file"
+	causeQuota       = "the API quota is exhausted; lower the request rate or raise the project's quota"
+)
+
+// failure classifies the error of a request.
+func (c *Client) failure(ctx context.Context, err error) *Failure {
+	if ended := schedule.Sleep(ctx, 0); ended != nil { // With the cause of its end.
+		return &Failure{Kind: Unclear, Err: ended, Cause: c.Throttling()}
+	}
+	response, ok := errors.AsType[*googleapi.Error](err)
+	if !ok {
+		return transportFailure(err)
+	}
+	f := &Failure{Status: response.Code}
+	if f.Kind, f.Cause = classify(response); f.Kind == Throttled {
+		c.throttled.Store(new(time.Now()))
+	}
+	return f
+}
+
+// Throttling names the quota if a request was throttled a moment ago, and is otherwise empty. It
+// explains the timeout of a call that did not see the response itself.
+func (c *Client) Throttling() string {
+	if at := c.throttled.Load(); at != nil && time.Since(*at) < 10*time.Second {
+		return causeQuota
+	}
+	return ""
+}
+
+func classify(e *googleapi.Error) (Kind, string) {
+	switch e.Code {
+	case http.StatusBadRequest:
+		if strings.HasPrefix(e.Message, "This operation is not supported for this document") {
+			return Denied, causeOffice
+		}
+		return Refused, ""
+	case http.StatusUnauthorized:
+		return Denied, causeCredentials
+	case http.StatusForbidden:
+		switch {
+		case strings.Contains(e.Body, `"SERVICE_DISABLED"`):
+			return Denied, causeDisabled
+		case strings.Contains(e.Body, `"ACCESS_TOKEN_SCOPE_INSUFFICIENT"`):
+			return Denied, causeScope
+		}
+		return Denied, causeNotShared
+	case http.StatusNotFound:
+		return Denied, causeNotFound
+	case http.StatusTooManyRequests:
+		return Throttled, causeQuota
+	}
+	return Unclear, ""
+}
+
+// transportFailure classifies an error without a response of the Sheets API.
+func transportFailure(err error) *Failure {
+	var token *http.Response
+	if e, ok := errors.AsType[*auth.Error](err); ok {
+		token = e.Response
+	} else if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		token = e.Response
+	}
+	switch {
+	case token != nil && slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}, token.StatusCode):
+		return &Failure{Kind: Denied, Status: token.StatusCode, Cause: causeCredentials}
+	case strings.Contains(err.Error(), "tls: failed to verify certificate"): // Package oauth2/jwt keeps only the text.
+		return &Failure{Kind: Denied, Cause: causeCertificate}
+	}
+	return &Failure{Kind: Unclear}
+}

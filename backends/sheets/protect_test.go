@@ -1,0 +1,81 @@
+package sheets_test
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+)
+
+// wantProtection checks the protection of every internal sheet.
+func (w world) wantProtection(want string) {
+	w.Helper()
+	quiet()
+	service, err := w.server.Service(w.Context())
+	w.must(err)
+	view, err := grid.NewClient(service, w.id).Tabs(w.Context())
+	w.must(err)
+	for title, tab := range view.Tabs {
+		got := strings.Join(slices.Sorted(slices.Values(tab.Guard.Editors)), " ")
+		if tab.Guard.WarningOnly {
+			got = "warning"
+		}
+		if strings.HasPrefix(title, "_typed") && got != want {
+			w.Errorf("%s: got %q, want %q", title, got, want)
+		}
+	}
+}
+
+// fillFence makes the next commit move the fence to a new sheet.
+func (w world) fillFence() {
+	w.must(w.process().RepairFence(w.Context())) // It skips a thousand numbers.
+	quiet()
+	w.start()
+	row := w.server.Rows(w.id, fenceTitle)[1]
+	w.edit(func(e *sheetstest.Editor) {
+		e.Tab(fenceTitle).SetRow(1, 3, row[3].(float64)-1000, row[4].(float64)-1000)
+	})
+}
+
+func TestTheProtectionPolicyIsStoredInTheFile(t *testing.T) {
+	t.Parallel()
+	for _, profile := range []sheetstest.Profile{sheetstest.P1, sheetstest.P2} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, sheetstest.Options{TB: t, Profile: profile, Account: "me@x"})
+			defer w.close()
+			w.must(w.process(func(c *sheets.Config) { c.Editors = []string{"a@x"} }).Initialize(w.Context()))
+			w.wantProtection("a@x me@x")
+			w.fillFence()
+			w.shown(w.process(), people("a")...)
+			w.wantProtection("a@x me@x")
+			w.must(w.process(func(c *sheets.Config) { c.Editors = []string{"b@x"} }).Initialize(w.Context()))
+			w.wantProtection("a@x b@x me@x")
+			w.must(w.process(func(c *sheets.Config) { c.WarnOnly = true }).Initialize(w.Context()))
+			w.start()
+			w.wantProtection("warning")
+		})
+	}
+}
+
+func TestARejectedProtectionStopsNoWrite(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w.start()
+		w.fillFence()
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			if bytes.Contains(c.Body, []byte("addProtectedRange")) {
+				return sheetstest.Fault{Kind: sheetstest.Internal}
+			}
+			return sheetstest.Fault{}
+		})
+		q := w.process()
+		w.shown(q, people("a")...)
+		w.wantRows("Users", "a|A|1")
+		w.wantFindings(q, fenceTitle+": the sheet is not protected: call Initialize, or protect it")
+	})
+}

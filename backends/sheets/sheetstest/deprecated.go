@@ -1,0 +1,11 @@
+package sheetstest
+
+// P3 is [P1], except that creating developer metadata with an id that is in use succeeds.
+//
+// Deprecated: The service documents the opposite, and the queue's fence does not hold under P3.
+const P3 Profile = 2
+
+// OpGetByDataFilter is the method spreadsheets.getByDataFilter.
+//
+// Deprecated: The server does not model this method. Use [OpGet].
+const OpGetByDataFilter Op = "spreadsheets.getByDataFilter"
