@@ -1,67 +1,40 @@
 package tables
 
 import (
+	"context"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
-	"github.com/goferry/goferry/backends/sheets/sheetstest"
 )
 
-type note struct {
-	Model `sheet:"Notes"`
-	ID    string `sheet:"id,key"`
-}
-
-// bubble runs test with the cache of an empty table.
-func bubble(t *testing.T, test func(t *testing.T, c *cache)) {
+// readAfterWrite starts a read of one second, reports a write during it, and reads again after pause.
+func readAfterWrite(t *testing.T, pause time.Duration) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server := sheetstest.New(sheetstest.Options{TB: t})
-		service, err := server.Service(t.Context())
-		if err != nil {
-			t.Fatal(err)
+		var reads int64
+		c := &cache{ttl: time.Minute, turn: make(chan struct{}, 1), fetch: func(context.Context, []string) (sheets.Snapshot, error) {
+			reads++
+			time.Sleep(time.Second)
+			return sheets.Snapshot{Settled: reads}, nil
+		}}
+		var first sync.WaitGroup
+		defer first.Wait()
+		first.Go(func() { _, _ = c.read(t.Context(), "a") })
+		time.Sleep(time.Second / 2)
+		c.forget()
+		time.Sleep(pause)
+		if got, err := c.read(t.Context(), "a"); err != nil || got.Settled != 2 {
+			t.Errorf("got %+v, %v, want the result of a second read", got, err)
 		}
-		queue := sheets.Open(service, server.Create("Shop"), sheets.Config{Tables: []sheets.Table{Schema[note]()}})
-		if err := queue.Initialize(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		test(t, &NewDB(queue).cache)
 	})
 }
 
 // What a read returns that began before a write may be old. So it is not kept.
-func TestL72ReadsUnderWayAreNotKept(t *testing.T) {
-	bubble(t, func(t *testing.T, c *cache) {
-		_, writes := c.fresh("Notes")
-		for _, forgotten := range []bool{false, true} {
-			if forgotten {
-				c.forget("Notes")
-			}
-			if _, err := c.load(t.Context(), "Notes", "id", writes); err != nil {
-				t.Fatal(err)
-			}
-			if kept, _ := c.fresh("Notes"); (kept == nil) != forgotten {
-				t.Errorf("the table was written: %v, and its snapshot kept: %v", forgotten, kept != nil)
-			}
-		}
-	})
-}
+func TestL72ReadsUnderWayAreNotKept(t *testing.T) { readAfterWrite(t, time.Second) }
 
-// For the same reason nobody who comes after the write waits for that read.
-func TestL72ReadsUnderWayAreNotJoined(t *testing.T) {
-	bubble(t, func(t *testing.T, c *cache) {
-		old := &snapshot{}
-		c.reads.DoChan("Notes", func() (any, error) {
-			time.Sleep(time.Minute)
-			return old, nil
-		})
-		c.forget("Notes")
-		if got, err := c.read(t.Context(), "Notes", "id"); err != nil || got == old {
-			t.Errorf("got the result of the old read, or %v", err)
-		}
-		time.Sleep(time.Minute)
-	})
-}
+// For the same reason a caller that comes after the write does not get its result.
+func TestL72ReadsUnderWayAreNotJoined(t *testing.T) { readAfterWrite(t, 0) }

@@ -5,9 +5,11 @@ import (
 	"math"
 	"reflect"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/backends/sheets/internal/serial"
 )
 
 // cellOf returns the value of a field as a cell holds it, or why no cell can. The reason does not
@@ -59,6 +61,10 @@ func setCell(v reflect.Value, cell any) bool {
 	switch {
 	case !isScalar:
 		return false // The error of a formula.
+	case v.Type() == reflect.TypeFor[time.Time]():
+		t, ok := timeOf(cell)
+		v.Set(reflect.ValueOf(t))
+		return ok
 	case isText:
 		return into.UnmarshalText([]byte(text)) == nil
 	case v.Kind() == reflect.String:
@@ -81,4 +87,30 @@ func setCell(v reflect.Value, cell any) bool {
 	}
 	v.SetUint(uint64(number))
 	return number >= 0 && !v.OverflowUint(uint64(number))
+}
+
+// timeOf reads a date cell or ISO text.
+func timeOf(cell any) (time.Time, bool) {
+	if days, ok := cell.(float64); ok {
+		return serial.Time(days)
+	}
+	text, _ := cell.(string)
+	return serial.Parse(text)
+}
+
+// cellLike returns what replaces the cell old for the field v, whose usual encoding is cell: old
+// itself if the field is unchanged, and a date cell if old is one and the time fits.
+func cellLike(old any, v reflect.Value, cell any) any {
+	if before := reflect.New(v.Type()).Elem(); setCell(before, old) {
+		if same, _ := cellOf(before); same == cell {
+			return old
+		}
+	}
+	t, isTime := reflect.TypeAssert[time.Time](v)
+	if _, isDate := old.(float64); isTime && isDate {
+		if days, exact := serial.Days(t); exact {
+			return days
+		}
+	}
+	return cell
 }

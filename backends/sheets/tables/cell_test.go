@@ -199,3 +199,44 @@ func TestSchema(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestDateCells(t *testing.T) {
+	type event struct {
+		tables.Model `sheet:"Events"`
+		ID           string    `sheet:"id,key"`
+		At           time.Time `sheet:"at"`
+		Zip          string    `sheet:"zip"`
+	}
+	in(t, func(w world) {
+		w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+			tab := e.AddTab("Events")
+			tab.SetRow(0, 0, "id", "at", "zip")
+			tab.SetRow(1, 0, "a", 45351.75, 10115)
+			tab.SetRow(2, 0, "unix", 1.7e9)
+		}))
+		service, err := w.server.Service(w.Context())
+		w.must(err)
+		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[event]()}})
+		*w.opened = append(*w.opened, queue)
+		w.must(queue.Initialize(w.Context()))
+		events := tables.Of[event](tables.NewDB(queue))
+		if _, err := events.Find(w.Context(), "unix"); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
+			w.Errorf("a number that is no date: got %v, want schema drift", err)
+		}
+		e, err := events.Find(w.Context(), "a")
+		w.must(err)
+		if want := time.Date(2024, 2, 29, 18, 0, 0, 0, time.UTC); !e.At.Equal(want) {
+			w.Errorf("got %v, want %v", e.At, want)
+		}
+		for _, step := range []struct {
+			add  time.Duration
+			want any
+		}{{0, 45351.75}, {6 * time.Hour, 45352.0}, {1, "2024-03-01T00:00:00.000000001Z"}} {
+			e.At = e.At.Add(step.add)
+			w.must(events.Update(w.Context(), e))
+			if got := w.table("Events")[0]; got[1] != step.want || got[2] != 10115.0 {
+				w.Errorf("after adding %v: got %#v, want %#v and the zip code as a number", step.add, got, step.want)
+			}
+		}
+	})
+}

@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -10,17 +9,26 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/backends/sheets/internal/settle"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/schedule"
 )
 
 // DB is the tables of one queue. Make one with [NewDB] for each queue and share it: only writes
 // through the same DB are seen by its reads at once. Any number of goroutines may use it.
-type DB struct{ cache }
+type DB struct {
+	queue *sheets.Queue
+	ttl   time.Duration
+	byRow bool
+
+	mu     sync.Mutex
+	caches map[string]*cache // guarded by mu: by table
+}
 
 // Option changes a setting of [NewDB].
 type Option func(*DB)
@@ -29,20 +37,45 @@ type Option func(*DB)
 // With 0 every read looks at the spreadsheet. The default is 5 seconds.
 func CacheFor(d time.Duration) Option { return func(db *DB) { db.ttl = d } }
 
+// ReadByRow makes [Table.Find] in a transaction read only its row, as it does outside of one. Use it
+// for large tables. Two rows that a transaction reads may then be of different moments; writes are
+// still checked against their versions. By default a transaction reads a snapshot of the whole table.
+func ReadByRow() Option { return func(db *DB) { db.byRow = true } }
+
 // NewDB returns the tables of a queue. It reads and writes nothing.
 func NewDB(queue *sheets.Queue, opts ...Option) *DB {
-	db := &DB{newCache(queue, 5*time.Second)}
+	db := &DB{queue: queue, ttl: 5 * time.Second, caches: map[string]*cache{}}
 	for _, opt := range opts {
 		opt(db)
 	}
 	return db
 }
 
-// read returns a table. If least is not nil it is one in which every transaction up to that one has
-// its verdict, for which read blocks.
-func (db *DB) read(ctx context.Context, s *schema, least *sheets.Receipt) (*snapshot, error) {
+func (db *DB) cache(s *schema) *cache {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.caches[s.table] == nil {
+		db.caches[s.table] = newCache(db.queue, s, db.ttl)
+	}
+	return db.caches[s.table]
+}
+
+// forget makes the next read of the tables look at the spreadsheet.
+func (db *DB) forget(tables ...string) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	for _, table := range tables {
+		if c := db.caches[table]; c != nil {
+			c.forget()
+		}
+	}
+}
+
+// read returns a snapshot that covers key. If least is not nil it is one in which every transaction
+// up to that one has its verdict, for which read blocks.
+func (db *DB) read(ctx context.Context, s *schema, key string, least *sheets.Receipt) (*snapshot, error) {
 	if least != nil {
-		if seen, _ := db.fresh(s.table); seen == nil || seen.Settled < least.Sequence {
+		if seen := db.cache(s).fresh(key); seen == nil || seen.Settled < least.Sequence {
 			if _, err := least.Wait(ctx); err != nil {
 				return nil, err
 			}
@@ -51,7 +84,7 @@ func (db *DB) read(ctx context.Context, s *schema, least *sheets.Receipt) (*snap
 	}
 	waits := schedule.Exponential(500 * time.Millisecond).Capped(10 * time.Second).Start()
 	for {
-		seen, err := db.cache.read(ctx, s.table, s.keyHeader())
+		seen, err := db.cache(s).read(ctx, key)
 		if err != nil || least == nil || seen.Settled >= least.Sequence {
 			return seen, err
 		}
@@ -151,29 +184,17 @@ func (c *change) task(id string) sheets.Task {
 	return sheets.Update(id, c.table, c.keyHeader(), c.before, row)
 }
 
-// unsettled is how often a transaction is sent again that may be in the queue and has no verdict.
-var unsettled = schedule.Exponential(500 * time.Millisecond).Capped(10 * time.Second).Jittered().UpTo(time.Minute)
-
 // settle submits the transaction until it has its verdict, and returns the error of [DB.Transact].
 // sent says whether it may be in the queue already.
 func (u *unit) settle(ctx context.Context, sent bool) error {
-	waits := unsettled.Start()
-	for {
-		out, err := u.submit(ctx)
-		switch {
-		case err == nil && out.Result.Verdict.Final():
-			return u.end(ctx, out.Result.Verdict)
-		case err == nil:
-			err = cmp.Or(out.Err, errNoVerdict) // Why it waits in the queue.
-		case !sent && failure.IsNotWritten(err):
-			return err
-		}
-		sent = true
-		delay, again := waits.Next(err)
-		if !again || schedule.Sleep(ctx, delay) != nil {
-			return &UnsettledError{unit: u, Err: err}
-		}
+	verdict, queued, err := settle.Submit(ctx, sent, u.submit)
+	switch {
+	case err == nil:
+		return u.end(ctx, verdict)
+	case queued:
+		return &UnsettledError{unit: u, Err: err}
 	}
+	return err
 }
 
 func (u *unit) submit(ctx context.Context) (sheets.Outcome, error) {
@@ -197,7 +218,7 @@ func (u *unit) end(ctx context.Context, verdict sheets.Verdict) error {
 		if verdict.Code != sheets.CodeConflict {
 			break
 		}
-		seen, err := now.table(ctx, c.schema, nil)
+		seen, err := now.row(ctx, c.schema, c.key, nil)
 		if err != nil {
 			break // The code will have to do.
 		}

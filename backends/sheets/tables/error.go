@@ -14,8 +14,6 @@ var (
 	ErrNotFound = errors.New("no row has this key")
 	// ErrTxDone is the error of a table whose transaction has ended.
 	ErrTxDone = failure.New("tables: the transaction has ended")
-
-	errNoVerdict = errors.New("its verdict could not be read")
 )
 
 // ConflictError says that an object is not what is in its table, because another writer came first

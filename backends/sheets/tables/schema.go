@@ -141,6 +141,16 @@ func (s *schema) encode(object reflect.Value) (key string, row sheets.Row, err e
 	return key, row, nil
 }
 
+// keepCellTypes changes the encoded row of an object so that an update does not turn the dates and
+// numbers of the stored row into text.
+func (s *schema) keepCellTypes(object reflect.Value, row, stored sheets.Row) {
+	for _, c := range s.columns {
+		if old := stored[c.header]; row[c.header] != nil && old != nil {
+			row[c.header] = cellLike(old, object.FieldByIndex(c.index), row[c.header])
+		}
+	}
+}
+
 // decode fills an object from a row.
 func (s *schema) decode(object reflect.Value, r found) error {
 	drift := func(at int, header, what string) error {

@@ -26,8 +26,8 @@ type Table[T any] struct {
 func Of[T any](db *DB) Table[T] { return Table[T]{db: db, schema: schemaOf(reflect.TypeFor[T]())} }
 
 // In returns the table as part of a transaction. Its reads see what the transaction has written,
-// and otherwise the table as its first read found it. Its writes are sent when the transaction
-// ends.
+// and otherwise the table as its first read found it, unless the DB has [ReadByRow]. Its writes are
+// sent when the transaction ends.
 func (t Table[T]) In(tx *Tx) Table[T] {
 	t.tx = tx
 	return t
@@ -45,7 +45,9 @@ func (t Table[T]) view() *Tx {
 	if t.tx != nil {
 		return t.tx
 	}
-	return t.db.begin()
+	tx := t.db.begin()
+	tx.byRow = true
+	return tx
 }
 
 // Find returns the object with the key, which is given as text also if it is a number. The error

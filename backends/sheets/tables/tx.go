@@ -13,11 +13,13 @@ import (
 // It ends when that function returns: then its tables return [ErrTxDone]. Any number of goroutines
 // may use it.
 type Tx struct {
-	db *DB
+	db    *DB
+	byRow bool // find reads one row, not a snapshot of the table
 
 	mu      sync.Mutex
 	ended   bool                 // guarded by mu
 	tables  map[string]*snapshot // guarded by mu: as the transaction sees them, by name
+	rows    map[rowID]*snapshot  // guarded by mu: what it has read by key
 	changes map[rowID]*change    // guarded by mu
 	order   []*change            // guarded by mu: by the first write to each row
 }
@@ -31,6 +33,7 @@ type change struct {
 	before float64    // the version of the row that it replaces, 0 for none
 	exists bool       // whether there is a row afterwards
 	row    sheets.Row // its fields, or the last ones of a deleted row
+	stored sheets.Row // the row that it replaces, nil for none
 	model  *Model     // of the object that had the last word
 }
 
@@ -43,7 +46,7 @@ func (c *change) after() float64 {
 }
 
 func (db *DB) begin() *Tx {
-	return &Tx{db: db, tables: map[string]*snapshot{}, changes: map[rowID]*change{}}
+	return &Tx{db: db, byRow: db.byRow, tables: map[string]*snapshot{}, rows: map[rowID]*snapshot{}, changes: map[rowID]*change{}}
 }
 
 func (tx *Tx) end() {
@@ -67,9 +70,26 @@ func (tx *Tx) table(ctx context.Context, s *schema, least *sheets.Receipt) (*sna
 	if seen := tx.tables[s.table]; seen != nil {
 		return seen, nil
 	}
-	seen, err := tx.db.read(ctx, s, least)
+	seen, err := tx.db.read(ctx, s, everyRow, least)
 	if err == nil {
 		tx.tables[s.table] = seen
+	}
+	return seen, err
+}
+
+// row returns a snapshot that covers key. A transaction that needs many rows reads the whole table.
+// tx.mu is held.
+func (tx *Tx) row(ctx context.Context, s *schema, key string, least *sheets.Receipt) (*snapshot, error) {
+	id := rowID{s.table, key}
+	if seen := tx.rows[id]; seen != nil && least == nil {
+		return seen, nil
+	}
+	if tx.tables[s.table] != nil || len(tx.rows) >= maxRowReads {
+		return tx.table(ctx, s, least)
+	}
+	seen, err := tx.db.read(ctx, s, key, least)
+	if err == nil {
+		tx.rows[id] = seen
 	}
 	return seen, err
 }
@@ -91,7 +111,13 @@ func (tx *Tx) find(ctx context.Context, s *schema, key string, least *sheets.Rec
 			row, ok = c.found(), c.exists
 			return nil
 		}
-		seen, err := tx.table(ctx, s, least)
+		var seen *snapshot
+		var err error
+		if tx.byRow {
+			seen, err = tx.row(ctx, s, key, least)
+		} else {
+			seen, err = tx.table(ctx, s, least)
+		}
 		if err != nil {
 			return err
 		}
@@ -168,6 +194,7 @@ func (tx *Tx) update(ctx context.Context, s *schema, object reflect.Value) error
 		if c.before == 0 && !c.exists {
 			return false
 		}
+		s.keepCellTypes(object, row, c.stored)
 		c.set(row, model)
 		return true
 	})
@@ -196,7 +223,7 @@ func (tx *Tx) replace(ctx context.Context, s *schema, object reflect.Value, writ
 	return tx.do(func() error {
 		c := tx.changes[rowID{s.table, key}]
 		if c == nil {
-			seen, err := tx.table(ctx, s, nil)
+			seen, err := tx.row(ctx, s, key, nil)
 			if err != nil {
 				return err
 			}
@@ -206,6 +233,7 @@ func (tx *Tx) replace(ctx context.Context, s *schema, object reflect.Value, writ
 				}
 			}
 			c = tx.add(s, key, model.Version)
+			c.stored = seen.row(key)
 		}
 		if c.before != model.Version || !write(c, row, model) {
 			return &ConflictError{Table: s.table, Key: key, Object: model.Version, Row: c.after()}
@@ -218,7 +246,7 @@ func (tx *Tx) replace(ctx context.Context, s *schema, object reflect.Value, writ
 // newer than what the transaction has seen of the table.
 func (tx *Tx) confirm(ctx context.Context, s *schema, key string, version float64) error {
 	tx.db.forget(s.table)
-	now, err := tx.db.read(ctx, s, nil)
+	now, err := tx.db.read(ctx, s, key, nil)
 	if err != nil {
 		return err
 	}
