@@ -1,5 +1,5 @@
-// Ferryctl is for the person on call: it shows what is pending in a store of goferry and why, and
-// copies stores. docs/ferryctl.md has an example of each command:
+// Ferryctl is the operator tool for goferry stores. It reports view lag and its causes, retries or
+// discards failed entries, and copies stores. docs/ferryctl.md describes each command.
 //
 //	ferryctl -h
 //	ferryctl status accounts.db

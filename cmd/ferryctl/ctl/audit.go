@@ -141,6 +141,7 @@ type summaryJSON struct {
 	Different int    `json:"different"`
 	Orphaned  int    `json:"orphaned"`
 	Mended    int    `json:"mended"`
+	Trimmed   int    `json:"trimmed"`
 	text      string
 }
 
@@ -163,6 +164,7 @@ func (s *session) audit(ctx context.Context, views []View, rebuild bool) error {
 		return err
 	}
 	out, wrong := &auditJSON{Views: []summaryJSON{}, Findings: []findingJSON{}}, 0
+	var failed error // Reported after the findings, which say which entries it concerns.
 	meter := newMeter("compared")
 	defer meter.end()
 	for _, v := range views {
@@ -174,15 +176,15 @@ func (s *session) audit(ctx context.Context, views []View, rebuild bool) error {
 			found: func(key, id string, f finding) { out.add(s.Int("limit"), v, key, id, f) },
 		})
 		if err != nil {
-			return fmt.Errorf("%s %s: %w", v.kind, v.name, err)
+			failed = errors.Join(failed, fmt.Errorf("%s %s: %s", v.kind, label(v.name), redact(err.Error())))
 		}
 		wrong += sum.Wrong()
 		out.Views = append(out.Views, summaryJSON{
-			v.kind, v.name, sum.Keys, sum.Entries, sum.Late, sum.Missing, sum.Different, sum.Orphaned, sum.Mended, sum.String(),
+			v.kind, v.name, sum.Keys, sum.Entries, sum.Late, sum.Missing, sum.Different, sum.Orphaned, sum.Mended, sum.Trimmed, sum.String(),
 		})
 	}
 	meter.end()
-	if err := s.print(out, out.text); err != nil {
+	if err := errors.Join(failed, s.print(out, out.text)); err != nil {
 		return err
 	}
 	if wrong > 0 {
@@ -200,7 +202,7 @@ func (out *auditJSON) add(limit int, v View, key, id string, f finding) {
 	}
 	found := findingJSON{Kind: v.kind, View: v.name, Key: key, Identity: id, Verdict: f.verdict, Mended: f.mended}
 	if f.err != nil {
-		found.Cause = f.err.Error()
+		found.Cause = redact(f.err.Error())
 	}
 	out.Findings = append(out.Findings, found)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/urfave/cli/v3"
@@ -21,9 +22,9 @@ func copyCommands() []*cli.Command {
 			"Run it again to go on after an interruption, and to bring what was written since.\n" +
 			"Never run it again once TO is in use: it would write over what is new there.",
 		Flags: []cli.Flag{jsonFlag, kindFlag,
-			&cli.BoolFlag{Name: "delete", Usage: "remove from TO what FROM does not have"},
+			&cli.BoolFlag{Name: "delete", Usage: "remove the keys, views and kinds that only TO has, and replace logs that have diverged"},
 			&cli.BoolFlag{Name: "quick", Usage: "do not compare again the entries of logs that TO has already"},
-			&cli.StringSliceFlag{Name: "remake", Usage: "have this `VIEW` of logs made again, because what it shows is not copied; may be given again"},
+			&cli.StringSliceFlag{Name: "remake", Usage: "reset the checkpoints of this `VIEW` in TO, so that sweepers backfill it; repeatable"},
 		},
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			if cmd.NArg() != 2 {
@@ -36,10 +37,19 @@ func copyCommands() []*cli.Command {
 
 // copyJSON is what copy -json prints.
 type copyJSON struct {
-	Keys    int64        `json:"keys"`
-	Differs []differJSON `json:"differs"`
-	More    int64        `json:"more"` // So many are not in Differs.
-	mu      sync.Mutex
+	Keys       int64            `json:"keys"`
+	Differs    []differJSON     `json:"differs"`
+	More       int64            `json:"more"` // So many are not in Differs.
+	Incomplete []incompleteJSON `json:"incomplete"`
+	mu         sync.Mutex
+}
+
+// incompleteJSON counts the trimmed entries that the backfill of a view will miss.
+type incompleteJSON struct {
+	Kind    string `json:"kind"`
+	View    string `json:"view"`
+	Keys    int64  `json:"keys"`
+	Entries int64  `json:"entries"`
 }
 
 type differJSON struct {
@@ -58,15 +68,45 @@ func copyStore(ctx context.Context, cmd *cli.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := checkRemade(ctx, &session{Command: cmd, Store: from}); err != nil {
+		return err
+	}
 	to, err := stores.Open(ctx, cmd.Args().Get(1), true)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
+	if cmd.IsSet("remake") && from.Location == to.Location {
+		return errors.New("FROM and TO are the same store: -remake would reset the checkpoints of the source")
+	}
+	if cmd.Bool("delete") && !cmd.IsSet("kind") {
+		others, err := to.Kinds(ctx)
+		if err != nil {
+			return err
+		}
+		kinds = slices.Compact(slices.Sorted(slices.Values(append(kinds, others...))))
+	}
+	return copyKinds(ctx, cmd, from, to, kinds)
+}
 
+// checkRemade rejects a -remake that names no view of the source's logs.
+func checkRemade(ctx context.Context, source *session) error {
+	views, err := source.views(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range source.StringSlice("remake") {
+		if _, err := logViewsNamed(views, name); err != nil {
+			return fmt.Errorf("-remake: %w", err)
+		}
+	}
+	return nil
+}
+
+func copyKinds(ctx context.Context, cmd *cli.Command, from, to *stores.Store, kinds []string) error {
 	meter := newMeter("copied")
 	defer meter.end()
-	out := &copyJSON{Differs: []differJSON{}}
+	out := &copyJSON{Differs: []differJSON{}, Incomplete: []incompleteJSON{}}
 	var copies []*copying.Copy
 	for _, kind := range kinds {
 		c := &copying.Copy{
@@ -74,6 +114,7 @@ func copyStore(ctx context.Context, cmd *cli.Command) (err error) {
 			Delete: cmd.Bool("delete"), Quick: cmd.Bool("quick"), Remade: cmd.StringSlice("remake"),
 			Grow: meter.grow, Step: meter.step,
 			Differs: func(key string, why error) { out.add(kind, key, why) },
+			Trimmed: func(view string, entries int64) { out.addTrimmed(kind, view, entries) },
 		}
 		if err := c.Check(ctx); err != nil {
 			return explain(kind, err)
@@ -93,6 +134,9 @@ func copyStore(ctx context.Context, cmd *cli.Command) (err error) {
 	if n := int64(len(out.Differs)) + out.More; n > 0 {
 		return foundf("%d keys differ", n)
 	}
+	if len(out.Incomplete) > 0 {
+		return foundf("trimmed entries cannot be backfilled: copy their rows yourself, unless the view needs only the state")
+	}
 	return nil
 }
 
@@ -102,6 +146,9 @@ func (out *copyJSON) text(w io.Writer) {
 	}
 	if out.More > 0 {
 		fmt.Fprintf(w, "and %d more\n", out.More)
+	}
+	for _, v := range out.Incomplete {
+		fmt.Fprintf(w, "%s %s will miss %d trimmed entries of %d keys\n", v.Kind, v.View, v.Entries, v.Keys)
 	}
 	fmt.Fprintf(w, "%d keys, of which %d are the same on both sides\n", out.Keys, out.Keys-int64(len(out.Differs))-out.More)
 }
@@ -127,5 +174,21 @@ func (out *copyJSON) add(kind, key string, why error) {
 		out.More++
 		return
 	}
-	out.Differs = append(out.Differs, differJSON{kind, key, why.Error()})
+	cause := redact(why.Error())
+	if errors.Is(why, copying.ErrOther) || errors.Is(why, copying.ErrAhead) {
+		cause += "; -delete replaces the log"
+	}
+	out.Differs = append(out.Differs, differJSON{kind, key, cause})
+}
+
+func (out *copyJSON) addTrimmed(kind, view string, entries int64) {
+	out.mu.Lock()
+	defer out.mu.Unlock()
+	i := slices.IndexFunc(out.Incomplete, func(v incompleteJSON) bool { return v.Kind == kind && v.View == view })
+	if i < 0 {
+		i = len(out.Incomplete)
+		out.Incomplete = append(out.Incomplete, incompleteJSON{Kind: kind, View: view})
+	}
+	out.Incomplete[i].Keys++
+	out.Incomplete[i].Entries += entries
 }

@@ -1,7 +1,6 @@
-// Package ctl is the command ferryctl as a function.
+// Package ctl implements ferryctl, so that an application can build it with its own views.
 //
-// To compare views with their sources takes the code that makes the views. So build the command with
-// yours, by a main that gives [Main] what your service has:
+// The verify and rebuild commands need the application's projection code. Pass it to [Main]:
 //
 //	func main() {
 //		ctl.Main(ctl.Records("accounts", func(engine durable.Engine) (audit.View[string, string], ctl.Keys[string]) {
@@ -72,7 +71,7 @@ func app(views []View) *cli.Command {
 		Name:        "ferryctl",
 		Usage:       "look after the stores of goferry",
 		Description: about,
-		Commands:    slices.Concat(statusCommands(), keysCommands(), inspectCommands(), auditCommands(views), copyCommands()),
+		Commands:    slices.Concat(statusCommands(), keysCommands(), retryCommands(), inspectCommands(), auditCommands(views), copyCommands()),
 	}
 	for _, cmd := range append(root.Commands, root) {
 		cmd.OnUsageError = func(_ context.Context, _ *cli.Command, err error, _ bool) error { return usagef("%v", err) }

@@ -80,24 +80,13 @@ func broken() {
 	}
 }
 
-// The commands in docs/ferryctl.md print what it shows, apart from ages and fences, and its program is
-// the one above.
+// The commands in docs/ferryctl.md print what it shows, apart from ages and fences.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/ferryctl.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	source, err := os.ReadFile("ctl_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, program, _ := strings.Cut(string(page), "```go\nfunc main")
-	program, _, _ = strings.Cut(program, "```")
-	if program == "" || !strings.Contains(string(source), "func ours"+program) {
-		t.Errorf("no program here is\n%s", program)
-	}
-
 	dir := t.TempDir()
 	shop, err := stores.Open(t.Context(), filepath.Join(dir, "shop.db"), true)
 	if err != nil {

@@ -55,6 +55,7 @@ type markJSON struct {
 	First   int64      `json:"first"`
 	Shown   int64      `json:"shown"`
 	Pending bool       `json:"pending"`
+	Stall   *stallJSON `json:"stall,omitempty"`
 	Lacks   []lackJSON `json:"lacks"`
 	More    int64      `json:"more"` // So many are not in Lacks, because of -limit.
 }
@@ -102,6 +103,9 @@ func (out *inspectJSON) text(w io.Writer) {
 		fmt.Fprintf(w, "%s: a log of %d entries, %d of them trimmed, with a state of %d bytes, fence %d\n", l.Kind, l.Entries, l.Trimmed, l.StateBytes, l.Fence)
 		for _, m := range l.Marks {
 			fmt.Fprintf(w, "  the view %s is %s: its mark is at %d, fence %d\n", m.View, orLate(m.Pending), m.Shown, m.Fence)
+			if m.Stall != nil {
+				fmt.Fprintf(w, "    %s\n", m.Stall)
+			}
 			for _, lacks := range m.Lacks {
 				fmt.Fprintf(w, "    lacks %d\t%s\t%s\n", lacks.Position, failure.Quote(lacks.Identity), orParked(lacks.Parked, lacks.refusalJSON))
 			}
@@ -154,7 +158,7 @@ func (out *inspectJSON) addLog(ctx context.Context, kind string, e durable.LogCo
 	log := logJSON{kind, uint64(held.Fence), held.Len, held.First, len(held.State), []markJSON{}}
 	slices.SortFunc(held.Marks, func(a, b backends.Mark) int { return strings.Compare(a.View, b.View) })
 	for _, m := range held.Marks {
-		mark := markJSON{View: m.View, Fence: uint64(m.Fence), First: m.First, Shown: m.Shown, Pending: m.Behind, Lacks: []lackJSON{}}
+		mark := markJSON{View: m.View, Fence: uint64(m.Fence), First: m.First, Shown: m.Shown, Pending: m.Behind, Stall: stallOf(m), Lacks: []lackJSON{}}
 		if err := mark.addLacks(ctx, e, out.Key, held.Len, limit); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"time"
 
@@ -23,10 +24,6 @@ func keysCommands() []*cli.Command {
 		Name: "parked", Usage: "list the keys of which a view was given up, and why; exit with status 1 if there are any", ArgsUsage: "STORE",
 		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
 		Action: on(func(ctx context.Context, s *session) error { return s.listKeys(ctx, true) }),
-	}, {
-		Name: "unpark", Usage: "have parked keys tried again by the sweepers that run", ArgsUsage: "STORE [KEY]...",
-		Flags:  []cli.Flag{kindFlag, &cli.BoolFlag{Name: "all", Usage: "all that are parked"}},
-		Action: on(unpark),
 	}}
 }
 
@@ -36,6 +33,8 @@ var limitFlag = &cli.IntFlag{Name: "limit", Usage: "list `N` at most; 0 for all"
 type keysJSON struct {
 	Keys []keyJSON `json:"keys"`
 	More bool      `json:"more"` // There are others, beyond -limit.
+	// Unlisted counts pending keys that the scan did not return, such as those without a checkpoint.
+	Unlisted int64 `json:"unlisted,omitempty"`
 }
 
 type keyJSON struct {
@@ -46,6 +45,27 @@ type keyJSON struct {
 	Entries int64 `json:"entries,omitempty"`
 	Refused int   `json:"refused,omitempty"`
 	refusalJSON
+	Stall *stallJSON `json:"stall,omitempty"`
+
+	parked bool // The record, or any entry, is parked.
+}
+
+// stallJSON is why a view cannot advance its checkpoint.
+type stallJSON struct {
+	Offset int64  `json:"offset"`
+	Cause  string `json:"cause"`
+}
+
+// stallOf returns nil unless the view is stalled.
+func stallOf(m backends.Mark) *stallJSON {
+	if m.Stall == "" {
+		return nil
+	}
+	return &stallJSON{m.Shown, redact(m.Stall)}
+}
+
+func (s *stallJSON) String() string {
+	return fmt.Sprintf("stalled at offset %d: %s", s.Offset, s.Cause)
 }
 
 // refusalJSON is why a view lacks something. It is empty if nothing was refused.
@@ -55,7 +75,9 @@ type refusalJSON struct {
 	Tries int       `json:"tries,omitempty"`
 }
 
-func refusal(r backends.Refusal) refusalJSON { return refusalJSON{r.Cause, r.Since.UTC(), r.Tries} }
+func refusal(r backends.Refusal) refusalJSON {
+	return refusalJSON{redact(r.Cause), r.Since.UTC(), r.Tries}
+}
 
 // String returns the reason for people.
 func (r refusalJSON) String() string {
@@ -66,54 +88,107 @@ func (r refusalJSON) String() string {
 }
 
 func (s *session) listKeys(ctx context.Context, parked bool) error {
-	out, limit := keysJSON{Keys: []keyJSON{}}, s.Int("limit")
-	err := s.eachKey(ctx, parked, func(v view, key string) (bool, error) {
-		if out.More = limit > 0 && len(out.Keys) == limit; out.More {
-			return false, nil
-		}
-		k, err := v.look(ctx, key, parked)
-		out.Keys = append(out.Keys, k)
-		return true, err
-	})
-	if err != nil {
-		return err
-	}
-	err = s.print(out, func(w io.Writer) {
-		fmt.Fprintln(w, "KIND\tVIEW\tKEY\tLACKS\tWHY")
-		for _, k := range out.Keys {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.Kind, k.label(), failure.Quote(k.Key), k.lacks(), k.refusalJSON)
-		}
-		if out.More {
-			fmt.Fprintln(w, "and more: -limit 0 lists all")
-		}
-	})
-	if err == nil && parked && len(out.Keys) > 0 {
-		err = foundf("keys are parked: mend what refuses them, then unpark them")
-	}
-	return err
-}
-
-// eachKey calls do for the keys of which a view lacks something, those that are parked or the
-// others, until it returns false.
-func (s *session) eachKey(ctx context.Context, parked bool, do func(v view, key string) (bool, error)) error {
 	views, err := s.views(ctx)
 	if err != nil {
 		return err
 	}
-	for _, v := range views {
+	out := keysJSON{Keys: []keyJSON{}}
+	for i := 0; i < len(views) && !out.More; i++ {
+		if err := out.add(ctx, views[i], parked, s.Int("limit")); err != nil {
+			return err
+		}
+	}
+	err = s.print(out, out.text)
+	if err == nil && parked && len(out.Keys) > 0 {
+		err = foundf("keys are parked: fix the cause, then unpark them")
+	}
+	return err
+}
+
+func (out *keysJSON) add(ctx context.Context, v view, parked bool, limit int) error {
+	keys, before := v.keys(ctx, false), len(out.Keys)
+	if parked {
+		keys = v.parkedKeys(ctx)
+	}
+	for key, err := range keys {
+		if err != nil {
+			return err
+		}
+		if out.More = limit > 0 && len(out.Keys) == limit; out.More {
+			return nil
+		}
+		k, err := v.look(ctx, key, parked)
+		if err != nil {
+			return err
+		}
+		out.Keys = append(out.Keys, k)
+	}
+	if parked || v.logs == nil {
+		return nil
+	}
+	lag, err := v.lag(ctx)
+	out.Unlisted += max(0, lag.Pending-int64(len(out.Keys)-before))
+	return err
+}
+
+func (out *keysJSON) text(w io.Writer) {
+	fmt.Fprintln(w, "KIND\tVIEW\tKEY\tLACKS\tWHY")
+	for _, k := range out.Keys {
+		why := k.refusalJSON.String()
+		if k.Stall != nil {
+			why = k.Stall.String()
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.Kind, k.label(), failure.Quote(k.Key), k.lacks(), why)
+	}
+	if out.More {
+		fmt.Fprintln(w, "and more: -limit 0 lists all")
+	}
+	if out.Unlisted > 0 {
+		fmt.Fprintf(w, "and %d keys that were just written, or that an unfinished Register has not reached\n", out.Unlisted)
+	}
+}
+
+// keys yields the keys that the store lists as parked, or as pending.
+func (v view) keys(ctx context.Context, parked bool) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
 		for from, first := "", true; first || from != ""; first = false {
-			var keys []string
-			if keys, from, err = v.list(ctx, parked, from); err != nil {
-				return err
+			keys, next, err := v.list(ctx, parked, from)
+			if err != nil {
+				yield("", err)
+				return
 			}
 			for _, key := range keys {
-				if more, err := do(v, key); err != nil || !more {
-					return err
+				if !yield(key, nil) {
+					return
 				}
+			}
+			from = next
+		}
+	}
+}
+
+// parkedKeys yields the keys with anything parked. That includes logs which the store lists as
+// pending because they also have newer entries.
+func (v view) parkedKeys(ctx context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for key, err := range v.keys(ctx, true) {
+			if !yield(key, err) {
+				return
+			}
+		}
+		if v.logs == nil {
+			return
+		}
+		for key, err := range v.keys(ctx, false) {
+			var k keyJSON
+			if err == nil {
+				k, err = v.look(ctx, key, true)
+			}
+			if (k.parked || err != nil) && !yield(key, err) {
+				return
 			}
 		}
 	}
-	return nil
 }
 
 func (v view) list(ctx context.Context, parked bool, from string) (keys []string, next string, err error) {
@@ -132,7 +207,7 @@ func (v view) look(ctx context.Context, key string, parked bool) (keyJSON, error
 	if v.logs == nil {
 		held, err := v.engine.Read(ctx, key)
 		if why := held.Refused(); why != nil {
-			k.refusalJSON = refusal(*why)
+			k.refusalJSON, k.parked = refusal(*why), why.Parked
 		}
 		return k, err
 	}
@@ -144,8 +219,12 @@ func (v view) look(ctx context.Context, key string, parked bool) (keyJSON, error
 	for _, m := range log.Marks {
 		if m.View == v.View {
 			k.Entries, k.Refused = log.Len-m.Shown+int64(len(left)), len(left)
+			if !parked {
+				k.Stall = stallOf(m)
+			}
 		}
 	}
+	k.parked = slices.ContainsFunc(left, func(l backends.Left) bool { return l.Parked })
 	if i := slices.IndexFunc(left, func(l backends.Left) bool { return l.Parked == parked }); i >= 0 {
 		k.refusalJSON = refusal(left[i].Refusal)
 	}
@@ -157,34 +236,4 @@ func (k keyJSON) lacks() string {
 		return "-"
 	}
 	return fmt.Sprintf("%d entries", k.Entries)
-}
-
-func unpark(ctx context.Context, s *session) error {
-	if (len(s.args) > 0) == s.Bool("all") {
-		return usagef("which keys? Name them, or set -all")
-	}
-	missing := slices.Clone(s.args)
-	err := s.eachKey(ctx, true, func(v view, key string) (bool, error) {
-		if !s.Bool("all") && !slices.Contains(s.args, key) {
-			return true, nil
-		}
-		missing = slices.DeleteFunc(missing, func(name string) bool { return name == key })
-		err := v.unpark(ctx, key)
-		if err == nil {
-			fmt.Fprintf(s.Root().Writer, "%s %s %s is tried again\n", v.Kind, v.label(), failure.Quote(key))
-		}
-		return true, err
-	})
-	if err == nil && len(missing) > 0 {
-		err = foundf("not parked: %s", quotedList(missing))
-	}
-	return err
-}
-
-// unpark needs no types: it looks at no body.
-func (v view) unpark(ctx context.Context, key string) error {
-	if v.logs != nil {
-		return durable.NewLog[string, struct{}, string, struct{}](v.logs).Unpark(ctx, key, v.View)
-	}
-	return durable.New[string](v.engine, func(struct{}) struct{} { return struct{}{} }).Unpark(ctx, key)
 }

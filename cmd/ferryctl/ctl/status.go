@@ -70,6 +70,24 @@ func (s *session) views(ctx context.Context) (all []view, err error) {
 	return all, err
 }
 
+// logViewsNamed returns the views of logs with this name, one per kind, or an error if there is none.
+func logViewsNamed(views []view, name string) (found []view, err error) {
+	var names []string
+	for _, v := range views {
+		if v.logs == nil {
+			continue
+		}
+		names = append(names, v.View)
+		if v.View == name {
+			found = append(found, v)
+		}
+	}
+	if len(found) == 0 {
+		return nil, fmt.Errorf("the store has no view %q; it has %s", name, quotedList(names))
+	}
+	return found, nil
+}
+
 // statusJSON is what status -json prints.
 type statusJSON struct {
 	Views []viewJSON `json:"views"`
@@ -80,6 +98,14 @@ type viewJSON struct {
 	Pending       int64   `json:"pending"`
 	OldestSeconds float64 `json:"oldestSeconds"`
 	Parked        int64   `json:"parked"`
+	Backlog       int64   `json:"backlog"` // In entries; 0 for records.
+}
+
+func (v viewJSON) backlog() string {
+	if v.logs == nil {
+		return "-"
+	}
+	return fmt.Sprint(v.Backlog)
 }
 
 func (v viewJSON) oldest() string {
@@ -101,12 +127,12 @@ func status(ctx context.Context, s *session) error {
 			return err
 		}
 		oldest = max(oldest, lag.Age)
-		out.Views = append(out.Views, viewJSON{v, lag.Pending, lag.Age.Seconds(), lag.Parked})
+		out.Views = append(out.Views, viewJSON{v, lag.Pending, lag.Age.Seconds(), lag.Parked, lag.Entries})
 	}
 	err = s.print(out, func(w io.Writer) {
-		fmt.Fprintln(w, "KIND\tVIEW\tPENDING\tOLDEST\tPARKED")
+		fmt.Fprintln(w, "KIND\tVIEW\tPENDING\tOLDEST\tPARKED\tBACKLOG")
 		for _, v := range out.Views {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%d\n", v.Kind, v.label(), v.Pending, v.oldest(), v.Parked)
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%d\t%s\n", v.Kind, v.label(), v.Pending, v.oldest(), v.Parked, v.backlog())
 		}
 	})
 	if err != nil {

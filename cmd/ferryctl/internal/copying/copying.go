@@ -1,17 +1,15 @@
-// Package copying copies what a database keeps to another one, which may be of another sort.
+// Package copying copies records and logs between databases, which may be of different types.
 //
-// It compares each key first and writes only what differs. So a copy that was interrupted goes on
-// where it was, and a second one brings what was written since the first. After each write it reads
-// both again. It knows no types: bodies are bytes.
+// It compares each key, writes only the difference and compares again. An interrupted copy therefore
+// resumes, and a repeated one is incremental. Values are copied as bytes, without decoding.
 //
-// # Honest markers
+// # Consistency
 //
-// At no moment does the target take a view for up to date that is not. Where a view is late in the
-// source, it is as late in the copy. This is L66.
+// The target never considers a view more up to date than the source does (L66).
 //
 // # Memory
 //
-// It holds a few records at a time, each with its view, and of a log a page of entries.
+// For each key in flight it holds one record with its view, or one page of log entries.
 package copying
 
 import (
@@ -38,17 +36,19 @@ var (
 	ErrChanging = errors.New("the source was written to meanwhile")
 	// ErrOther says that the target has a log that does not begin as that of the source.
 	ErrOther = failure.New("the target has a log of other entries")
+	// ErrAhead says that a checkpoint would have to move back, as when the source has rebuilt a view.
+	ErrAhead = failure.New("a checkpoint of the target is ahead of the source")
 )
 
 // Copy copies the records and logs of one kind.
 type Copy struct {
 	From, To durable.Copier
-	// Delete removes from the target the keys that the source does not have, and logs that are
-	// others than those of the source.
+	// Delete removes from the target the keys and views that the source does not have, and
+	// replaces logs that have diverged from the source.
 	Delete bool
 	// Quick does not compare the entries that the target has already, but for the last of them.
 	Quick bool
-	// Remade are views of logs whose marks are not copied, so that they are made again.
+	// Remade are views of logs whose checkpoints are reset instead of copied, for a backfill.
 	Remade []string
 
 	// Grow is called when so many more steps are ahead, and Step when one is done. Differs is
@@ -56,14 +56,17 @@ type Copy struct {
 	Grow    func(steps int64)
 	Step    func()
 	Differs func(key string, why error)
+	// Trimmed is called, also concurrently, for each log with trimmed entries that a view to be
+	// backfilled in the target will never receive.
+	Trimmed func(view string, entries int64)
 
 	_ struct{}
 }
 
 // sort is how records are copied, or logs.
 type sort struct {
-	from, to lister // to is nil if the target keeps no logs.
-	prepare  func(context.Context) error
+	from, to        lister // to is nil if the target keeps no logs.
+	prepare, finish func(context.Context) error
 	// held reports whether the source has a key, and remove takes it from the target.
 	held   func(ctx context.Context, key string) (bool, error)
 	remove func(ctx context.Context, key string) error
@@ -84,15 +87,20 @@ func (c *Copy) sorts() []sort {
 			return c.To.List(ctx, durable.AllKeys, from)
 		},
 		prepare: func(context.Context) error { return nil },
+		finish:  func(context.Context) error { return nil },
 		held:    c.hasRecord,
 		remove:  c.removeRecord,
 		copier:  c.record,
 	}}
-	if from, ok := c.From.(durable.LogCopier); ok {
-		to, _ := c.To.(durable.LogCopier)
-		sorts = append(sorts, logs{c, from, to}.sort())
+	from, ok := c.From.(durable.LogCopier)
+	if !ok && !c.Delete {
+		return sorts
 	}
-	return sorts
+	if !ok {
+		from = noLogs{}
+	}
+	to, _ := c.To.(durable.LogCopier)
+	return append(sorts, (&logs{Copy: c, from: from, to: to}).sort())
 }
 
 // Check counts the steps ahead, and refuses a target that cannot keep what the source has. Unless
@@ -158,6 +166,9 @@ func (c *Copy) Run(ctx context.Context) error {
 			defer c.Step()
 			return c.one(ctx, key, s.copier(key))
 		})
+		if err == nil {
+			err = s.finish(ctx)
+		}
 		if err != nil {
 			return err
 		}
@@ -174,7 +185,7 @@ func (c *Copy) one(ctx context.Context, key string, attempt func(context.Context
 	for range 5 {
 		same, err := schedule.Retry(ctx, patience, attempt)
 		switch {
-		case errors.Is(err, ErrOther), errors.Is(err, backends.ErrTooLarge), errors.Is(err, backends.ErrInvalid):
+		case errors.Is(err, ErrOther), errors.Is(err, ErrAhead), errors.Is(err, backends.ErrTooLarge), errors.Is(err, backends.ErrInvalid):
 			c.Differs(key, err)
 			return nil
 		case err != nil:

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/goferry/goferry/backends"
@@ -15,22 +14,37 @@ import (
 type logs struct {
 	*Copy
 	from, to durable.LogCopier // to is nil if the target keeps no logs.
+	// Set by registerViews: the views whose checkpoints are copied, those whose checkpoints are
+	// reset, and those that only the target has.
+	copied, remade, extra []string
 }
 
-func (c logs) sort() sort {
+// noLogs stands in for a source that cannot keep logs, so that those of the target are deleted.
+type noLogs struct{ durable.LogCopier }
+
+func (noLogs) Views(context.Context) ([]string, error) { return nil, nil }
+
+func (noLogs) ListLogs(context.Context, string) ([]string, string, error) { return nil, "", nil }
+
+func (noLogs) ReadLog(context.Context, string, []string) (durable.StoredLog, error) {
+	return durable.StoredLog{}, nil
+}
+
+func (c *logs) sort() sort {
 	s := sort{from: c.from.ListLogs}
 	if c.to != nil {
-		s.to, s.prepare, s.held, s.remove, s.copier = c.to.ListLogs, c.register, c.has, c.delete, c.log
+		s.to, s.held, s.remove, s.copier = c.to.ListLogs, c.has, c.delete, c.log
+		s.prepare, s.finish = c.registerViews, c.registerRemade
 	}
 	return s
 }
 
-func (c logs) has(ctx context.Context, key string) (bool, error) {
+func (c *logs) has(ctx context.Context, key string) (bool, error) {
 	held, err := c.from.ReadLog(ctx, key, nil)
 	return held.Fence != 0, err
 }
 
-func (c logs) delete(ctx context.Context, key string) error {
+func (c *logs) delete(ctx context.Context, key string) error {
 	held, err := c.to.ReadLog(ctx, key, nil)
 	if err != nil || held.Fence == 0 {
 		return err
@@ -38,21 +52,11 @@ func (c logs) delete(ctx context.Context, key string) error {
 	return c.to.DeleteLog(ctx, key, held.Fence)
 }
 
-// register makes the views of the source known to the target.
-func (c logs) register(ctx context.Context) error {
-	views, err := c.from.Views(ctx)
-	for _, view := range views {
-		if err == nil && !slices.Contains(c.Remade, view) {
-			err = c.to.Register(ctx, view)
-		}
-	}
-	return err
-}
-
 // log copies the entries first, then the marks. Until it does, the views of the target are behind
 // and show what they showed before.
-func (c logs) log(key string) func(context.Context) (same bool, err error) {
+func (c *logs) log(key string) func(context.Context) (same bool, err error) {
 	checked := int64(-1) // So many entries are the same on both sides. They stay so.
+	pages := &pager{from: c.from, to: c.to, key: key, limit: firstPage}
 	return func(ctx context.Context) (bool, error) {
 		want, err := c.read(ctx, c.from, key)
 		if err != nil || want.Fence == 0 { // One that is gone is for the next copy.
@@ -62,23 +66,31 @@ func (c logs) log(key string) func(context.Context) (same bool, err error) {
 		if err != nil {
 			return false, err
 		}
+		want.Marks = c.wantedMarks(want, have)
 		if checked < 0 && c.Quick {
 			checked = have.Len
 		}
 		err = ErrOther
 		if have.Len <= want.Len && have.First <= want.First {
-			err = c.compare(ctx, key, max(0, checked-1), have.Len, want.First)
+			err = pages.compare(ctx, max(0, checked-1), have.Len, want.First)
 		}
-		if errors.Is(err, ErrOther) && c.Delete {
+		if err == nil && have.isAheadOf(want) {
+			err = ErrAhead
+		}
+		if (errors.Is(err, ErrOther) || errors.Is(err, ErrAhead)) && c.Delete {
 			checked = 0
 			return false, c.delete(ctx, key)
 		}
-		if err != nil || have.is(want) {
-			return err == nil, err
+		if err != nil {
+			return false, err
+		}
+		if have.is(want) {
+			c.reportTrimmed(have)
+			return true, nil
 		}
 		checked = have.Len
 		for next := have.Len; next < want.Len; checked = next {
-			if next, have.Fence, err = c.add(ctx, key, have.Fence, want, next); err != nil {
+			if next, have.Fence, err = c.add(ctx, pages, have.Fence, want, next); err != nil {
 				return false, err
 			}
 		}
@@ -91,7 +103,7 @@ func (c logs) log(key string) func(context.Context) (same bool, err error) {
 }
 
 // move gives the target the marks that want has.
-func (c logs) move(ctx context.Context, key string, want log) error {
+func (c *logs) move(ctx context.Context, key string, want log) error {
 	have, err := c.read(ctx, c.to, key)
 	if err != nil {
 		return err
@@ -102,6 +114,7 @@ func (c logs) move(ctx context.Context, key string, want log) error {
 			continue // A view that only the target has.
 		}
 		move := backends.Move{Shown: want.Marks[i].Shown, Left: want.left[mark.View]}
+		move.Stall, move.Age = want.Marks[i].Stall, backends.KeepAge
 		for _, l := range have.left[mark.View] {
 			if !slices.ContainsFunc(move.Left, func(left backends.Left) bool { return left.Pos == l.Pos }) {
 				move.Done = append(move.Done, l.Pos)
@@ -124,7 +137,7 @@ type log struct {
 }
 
 // read reads again if a mark has moved before it was known what its view leaves out.
-func (c logs) read(ctx context.Context, e durable.LogCopier, key string) (log, error) {
+func (c *logs) read(ctx context.Context, e durable.LogCopier, key string) (log, error) {
 	for {
 		held, err := e.ReadLog(ctx, key, nil)
 		held.Marks = slices.DeleteFunc(held.Marks, func(m backends.Mark) bool { return slices.Contains(c.Remade, m.View) })
@@ -162,8 +175,8 @@ func sameLeft(a, b backends.Left) bool {
 
 // add copies a page of entries from the place next on, and compares it. It returns the place after
 // it, and the fence of the log. The marks stay as they are, and are behind.
-func (c logs) add(ctx context.Context, key string, fence backends.Fence, want log, next int64) (int64, backends.Fence, error) {
-	page, err := entries(ctx, c.from, key, next, want.Len, want.First)
+func (c *logs) add(ctx context.Context, pages *pager, fence backends.Fence, want log, next int64) (int64, backends.Fence, error) {
+	page, err := pages.read(ctx, c.from, next, want.Len, want.First)
 	if err != nil {
 		return next, 0, err
 	}
@@ -171,50 +184,11 @@ func (c logs) add(ctx context.Context, key string, fence backends.Fence, want lo
 		page[i].Body = notNil(page[i].Body)
 	}
 	end := next + int64(len(page))
-	fence, err = c.to.RestoreLog(ctx, key, fence, durable.StoredLog{First: min(want.First, end), State: notNil(want.State), Found: page})
+	fence, err = c.to.RestoreLog(ctx, pages.key, fence, durable.StoredLog{First: min(want.First, end), State: notNil(want.State), Found: page})
 	if err == nil {
 		c.Grow(1)
 		defer c.Step()
-		err = c.compare(ctx, key, next, end, want.First)
+		err = pages.compare(ctx, next, end, want.First)
 	}
 	return end, fence, err
-}
-
-// compare returns ErrOther unless both sides have the same entries in a part of a log. Of those
-// before first it compares the identities.
-func (c logs) compare(ctx context.Context, key string, from, to, first int64) error {
-	for from < to {
-		want, err := entries(ctx, c.from, key, from, to, first)
-		if err != nil {
-			return err
-		}
-		have, err := entries(ctx, c.to, key, from, to, first)
-		if err != nil {
-			return err
-		}
-		n := min(len(want), len(have))
-		if !slices.EqualFunc(want[:n], have[:n], sameEntry) {
-			return ErrOther
-		}
-		from += int64(n)
-	}
-	return nil
-}
-
-func sameEntry(a, b durable.StoredEntry) bool {
-	return a.Pos == b.Pos && a.ID == b.ID && bytes.Equal(a.Body, b.Body)
-}
-
-// entries returns a page of the entries of a log from a place on. Those before first were trimmed,
-// and have no bodies.
-func entries(ctx context.Context, e durable.LogCopier, key string, from, to, first int64) (page []durable.StoredEntry, err error) {
-	if from < first {
-		page, err = e.Identities(ctx, key, from, min(to, first))
-	} else {
-		page, err = e.Entries(ctx, key, from, to)
-	}
-	if err == nil && (len(page) == 0 || page[0].Pos != from) {
-		err = fmt.Errorf("the entry at %d was trimmed or deleted meanwhile", from)
-	}
-	return page, err
 }

@@ -87,13 +87,15 @@ func (c *Copy) store(ctx context.Context, key string, have, want record) error {
 	if err != nil || !stored.Behind {
 		return err
 	}
-	if !want.Behind {
-		return c.To.Settle(ctx, key, stored.Fence, want.view, rows)
-	}
-	if len(rows) > 0 {
-		if err := c.To.Put(ctx, key, rows); err != nil {
+	for len(rows) > 0 {
+		page, _ := fit(rows, func(r durable.StoredRow) int { return len(r.ID) + len(r.Body) })
+		if err := c.To.Put(ctx, key, page); err != nil {
 			return err
 		}
+		rows = rows[len(page):]
+	}
+	if !want.Behind {
+		return c.To.Settle(ctx, key, stored.Fence, want.view, nil)
 	}
 	if want.view != nil {
 		if err := c.To.PutView(ctx, key, stored.Fence, want.view); err != nil {

@@ -1,10 +1,11 @@
-// Package script runs the command ferryctl as people do, for the tests of each sort of store.
+// Package script runs end-to-end test scripts for ferryctl against any type of store.
 package script
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,8 @@ import (
 //
 //	seed ADDRESS   fills an empty store: see [Seed]
 //	serve ADDRESS  writes as a service would: a new record, a new entry, a record less
+//	stall ADDRESS  parks entry 5 of the seeded view "statement", and stalls the view at entry 10
+//	reset ADDRESS  drops both seeded views of logs, and registers "statement" again
 func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 	command := func(do func(context.Context, *stores.Store) error) func(*testscript.TestScript, bool, []string) {
 		return func(ts *testscript.TestScript, _ bool, args []string) {
@@ -34,7 +37,9 @@ func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 	}
 	testscript.Run(t, testscript.Params{
 		Dir: dir, Setup: vars, RequireExplicitExec: true,
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"seed": command(Seed), "serve": command(serve)},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"seed": command(Seed), "serve": command(serve), "stall": command(stall), "reset": command(reset),
+		},
 	})
 }
 
@@ -105,4 +110,22 @@ func serve(ctx context.Context, s *stores.Store) error {
 	log, err := ledger.ReadLog(ctx, "acme", nil)
 	_, _, logErr := ledger.CommitLog(ctx, "acme", log.Fence, []byte("more"), entries(log.Len, log.Len+1))
 	return errors.Join(err, logErr)
+}
+
+func stall(ctx context.Context, s *stores.Store) error {
+	const cause = `ERROR: invalid input syntax for type integer: "` + Secret + `" (SQLSTATE 22P02)`
+	ledger := s.Kind("ledger").(durable.LogCopier)
+	log, err := ledger.ReadLog(ctx, "acme", nil)
+	if err != nil {
+		return err
+	}
+	mark := log.Marks[slices.IndexFunc(log.Marks, func(m backends.Mark) bool { return m.View == "statement" })]
+	parked := backends.Left{Pos: 5, Refusal: backends.Refusal{Since: time.Now(), Tries: 9, Cause: cause, Parked: true}}
+	_, err = ledger.MoveMark(ctx, "acme", mark, backends.Move{Shown: 10, Stall: cause, Left: []backends.Left{parked}})
+	return err
+}
+
+func reset(ctx context.Context, s *stores.Store) error {
+	ledger := s.Kind("ledger").(durable.LogCopier)
+	return errors.Join(ledger.Drop(ctx, "balances"), ledger.Drop(ctx, "statement"), ledger.Register(ctx, "statement"))
 }

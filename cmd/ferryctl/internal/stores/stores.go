@@ -2,11 +2,13 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -22,10 +24,12 @@ import (
 
 // Store is an open database.
 type Store struct {
-	Name  string // For people: it has no password.
-	Kinds func(context.Context) ([]string, error)
-	Kind  func(name string) durable.Copier
-	Close func() error
+	Name string // For people: it has no password.
+	// Location is the same for two addresses of one store, as far as the addresses reveal that.
+	Location string
+	Kinds    func(context.Context) ([]string, error)
+	Kind     func(name string) durable.Copier
+	Close    func() error
 }
 
 // Open opens what address names. Only if create is set does it make a store or change its tables.
@@ -48,7 +52,7 @@ func Open(ctx context.Context, address string, create bool) (*Store, error) {
 	case "postgres", "postgresql":
 		return openPostgres(ctx, u, create)
 	case "etcd", "etcds":
-		return openEtcd(ctx, u)
+		return openEtcd(ctx, u, create)
 	}
 	return nil, fmt.Errorf("no store begins with %s://: there are postgres://, etcd:// and etcds://", scheme)
 }
@@ -58,7 +62,14 @@ func openFile(ctx context.Context, path string, create bool) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{path, db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close}, nil
+	location, err := filepath.Abs(path)
+	if err == nil {
+		location, err = filepath.EvalSymlinks(location)
+	}
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &Store{path, location, db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close}, nil
 }
 
 func openPostgres(ctx context.Context, u *url.URL, create bool) (*Store, error) {
@@ -82,11 +93,16 @@ func openPostgres(ctx context.Context, u *url.URL, create bool) (*Store, error) 
 			db, err = postgres.Open(ctx, pool, config)
 		}
 	}
+	if !create && errors.Is(err, postgres.ErrSchema) {
+		err = fmt.Errorf("%w (this command never migrates: check ?schema=, and use the ferryctl of the service's release)", err)
+	}
 	if err != nil {
 		pool.Close()
 		return nil, err
 	}
-	return &Store{public(u), db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, func() error {
+	server := pool.Config().ConnConfig
+	location := fmt.Sprintf("%s:%d/%s/%s", server.Host, server.Port, server.Database, cmp.Or(config.Schema, "goferry"))
+	return &Store{public(u), location, db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, func() error {
 		defer pool.Close()
 		return db.Close()
 	}}, nil
@@ -97,16 +113,17 @@ func public(u *url.URL) string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
-func openEtcd(ctx context.Context, u *url.URL) (*Store, error) {
+func openEtcd(ctx context.Context, u *url.URL, create bool) (*Store, error) {
 	client, config, err := etcdConfig(u)
 	if err != nil {
 		return nil, err
 	}
+	config.Existing = !create
 	db, err := etcd.Open(ctx, client, config)
 	if err != nil {
 		return nil, err
 	}
-	return &Store{public(u), db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close}, nil
+	return &Store{public(u), public(u), db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close}, nil
 }
 
 // etcdConfig takes the files for TLS from the parameters cacert, cert and key, as etcdctl has them.
