@@ -11,6 +11,11 @@ var qualifiedName = regexp.MustCompile(`[\w/-]+(\.[\w/-]+)*`)
 // onlyMoved reports whether c is no more than the move of a type to another package, with an alias
 // left in its place. Apidiff reports the type and every use of it, although programs still compile.
 func onlyMoved(c change, old, now *types.Package) bool {
+	before, after := definition(old, c.name), definition(now, c.name)
+	if before != nil && after != nil && before.Pkg() == old && after.Pkg() != now {
+		// The type itself: its name and type parameters must stay. diffAliases compares the rest.
+		return header(old, c.name) == header(now, c.name)
+	}
 	moved := false
 	what := qualifiedName.ReplaceAllStringFunc(c.what, func(name string) string {
 		before, after := definition(old, name), definition(now, name)
@@ -22,6 +27,11 @@ func onlyMoved(c change, old, now *types.Package) bool {
 	})
 	from, to, _ := strings.Cut(strings.TrimPrefix(what, "changed from "), " to ")
 	return moved && from == to && constantValue(old, c.name) == constantValue(now, c.name)
+}
+
+// header returns the name of a type with its type parameters.
+func header(p *types.Package, name string) string {
+	return types.TypeString(p.Scope().Lookup(name).Type(), types.RelativeTo(p))
 }
 
 func constantValue(p *types.Package, name string) string {

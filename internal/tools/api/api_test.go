@@ -77,11 +77,14 @@ func TestBreaksFail(t *testing.T) {
 
 func TestMovedTypesAreCompared(t *testing.T) {
 	t.Parallel()
-	move := []string{"type Moved int // Defined.", "type Moved = impl.Moved", "func (Moved) Method() {}", ""}
+	move := []string{
+		"type Moved int // Defined.", "type Moved = impl.Moved", "func (Moved) Method() {}", "",
+		"struct{ Item V } // Defined.", "= impl.Box[V]",
+	}
 	r := release{commit: "HEAD"}
 	must(t, check(io.Discard, edited(t, move...), t.TempDir(), []release{r}))
-	broken := append(move, "(m Moved) Method", "(m Moved) Renamed", "Use(Moved)", "Use(*Moved)", "= 7", "= 8")
-	wantProblems(t, edited(t, broken...), r, "p: Moved.Method: removed", "p: Use: changed", "p: Value: changed")
+	broken := append(move, "(m Moved) Method", "(m Moved) Renamed", "Use(Moved)", "Use(*Moved)", "= 7", "= 8", "Item V } // Target.", "}")
+	wantProblems(t, edited(t, broken...), r, "p: Moved.Method: removed", "p: Use: changed", "p: Value: changed", "p: Box.Item: removed")
 }
 
 func TestExceptionsAreExact(t *testing.T) {
