@@ -123,12 +123,14 @@ func TestFrozenProcess(t *testing.T) {
 	t.Cleanup(func() { frozen.Wait() }) // The end of the test's context kills it.
 	must(out.Read(make([]byte, 1)))
 
+	ctx, cancel := context.WithTimeout(t.Context(), storetest.Patience/4)
+	defer cancel()
 	done := make(chan error, 3)
-	go func() { done <- s.Register(t.Context(), "late") }()
+	go func() { done <- s.Register(ctx, "late") }()
 	storetest.Until(t, "Register to wait", func() bool { return len(done) > 0 || lockWait(t, admin, config) > 0 })
 	for _, key := range []string{"k", "unrelated"} {
 		go func() {
-			_, err := s.pipeline((*shownLogs).show).Call(t.Context(), key, []string{"a"})
+			_, err := s.pipeline((*shownLogs).show).Call(ctx, key, []string{"a"})
 			done <- err
 		}()
 	}
