@@ -84,7 +84,7 @@ func TestStatusCountsEverything(t *testing.T) {
 		if want := "f12 15 conflict; f11 14 conflict; f10 13 conflict; f9 12 conflict; f8 11 conflict; f7 10 conflict; f6 9 conflict; f5 8 conflict; f4 7 conflict; f3 6 conflict; "; recent != want {
 			t.Errorf("recent failures: got %s, want %s", recent, want)
 		}
-		s.RecentFailures = nil
+		s.RecentFailures, s.Cells = nil, 0
 		want := sheets.QueueStatus{State: sheets.StateFailed, Pending: 2, Done: 1, Failed: 12, Discarded: 1, OldestPending: time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC), Tampered: 2, Holes: 1, Quarantined: 1, Waiting: 2}
 		if fmt.Sprintf("%+v", s) != fmt.Sprintf("%+v", want) {
 			t.Errorf("got %+v, want %+v", s, want)

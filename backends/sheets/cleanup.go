@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -19,6 +20,12 @@ type CleanupOptions struct {
 	// RedactFailedAfter is how long a failed transaction keeps its payloads. Default MinRetention.
 	RedactFailedAfter time.Duration
 	_                 struct{}
+}
+
+const invalidCleanup = "MinRetention is less than 24 hours, or RedactFailedAfter negative"
+
+func (o CleanupOptions) valid() bool {
+	return cmp.Or(o.MinRetention, defaultRetention) >= minRetention && o.RedactFailedAfter >= 0
 }
 
 // Cleaned counts the rows that a cleanup removed and redacted.
@@ -44,8 +51,8 @@ func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, erro
 	if opts.RedactFailedAfter == 0 {
 		opts.RedactFailedAfter = opts.MinRetention
 	}
-	if opts.MinRetention < minRetention || opts.RedactFailedAfter < 0 {
-		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: "MinRetention is less than 24 hours, or RedactFailedAfter negative"}
+	if !opts.valid() {
+		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
 	}
 	var total Cleaned
 	for more := true; more; {
@@ -155,6 +162,9 @@ func (o CleanupOptions) choose(rows []queueRow, now time.Time) (remove []*group,
 func removal(st *state, rows []queueRow, now time.Time) change {
 	slices.SortFunc(rows, func(a, b queueRow) int { return b.at - a.at })
 	var requests []*sheetsv4.Request
+	if len(rows) > 0 && rows[0].at == st.gridRows {
+		requests = append(requests, grid.AddRows(st.queueID, 1))
+	}
 	for i := 0; i < len(rows); {
 		last, first := rows[i].at, rows[i].at
 		for i++; i < len(rows) && rows[i].at == first-1; i++ {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
@@ -76,7 +77,8 @@ const (
 )
 
 // Examine looks for what people, or other programs, have broken: the fence, headers, keys, rows of
-// the queue, the sheets of tables, protections, and sizes near the limits of the service. It reads
+// the queue, the sheets of tables, manual edits that a sync would overwrite or has rejected,
+// protections, and sizes near the limits of the service. It reads
 // all of the spreadsheet and writes nothing. A finding may be a read that was stale: examine again
 // before you act on it. The error says that the spreadsheet could not be read.
 func (q *Queue) Examine(ctx context.Context) ([]Finding, error) {
@@ -203,6 +205,7 @@ func (e *examination) tables(ctx context.Context) error {
 			continue
 		}
 		used[sheets.Canonical] = true
+		before := len(e.findings)
 		if _, unready := meta.ready(name); unready != nil {
 			e.find(name, 0, unready.Detail, "call Initialize with the table")
 		}
@@ -216,6 +219,11 @@ func (e *examination) tables(ctx context.Context) error {
 		}
 		if canonical != nil {
 			e.table(canonical, key)
+		}
+		if len(e.findings) == before {
+			if err := e.compare(ctx, *sheets, key); err != nil {
+				return err
+			}
 		}
 	}
 	for _, tab := range e.sorted() {
@@ -298,18 +306,17 @@ func (e *examination) rows(ctx context.Context) error {
 			e.find(queueTitle, r.at, r.problem, "restore the row from the version history, or discard its transaction when that has failed")
 		}
 	}
-	if len(rows) > manyRows {
+	old := func(r queueRow) bool {
+		return r.status.terminal() && time.Since(r.updated) > defaultRetention+minRetention
+	}
+	if len(rows) > manyRows && slices.ContainsFunc(rows, old) {
 		e.find(queueTitle, 0, fmt.Sprintf("the queue has %d rows", len(rows)), "call Cleanup regularly")
 	}
 	return nil
 }
 
 func (e *examination) sizes() {
-	cells := 0
-	for _, tab := range e.tabs.Tabs {
-		cells += tab.Rows * tab.Cols
-	}
-	if cells > manyCells {
+	if cells := e.tabs.Cells(); cells > manyCells {
 		e.find("", 0, fmt.Sprintf("%d of %d cells are in use, blank ones included", cells, maxCells), "delete blank rows and columns, or call Cleanup")
 	}
 }

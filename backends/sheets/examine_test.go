@@ -201,3 +201,17 @@ func TestTables(t *testing.T) {
 		wantTables(w.process(), "Orders by id [id total _version] People by id [email id _version] ")
 	})
 }
+
+// A fence of an earlier epoch is outdated whatever its commit number.
+func TestTheEpochOfTheMirrorIsCompared(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		w.editMeta("fence", `"epoch":1`, `"epoch":2`)
+		_, err := q.Submit(w.Context(), people("a")[0])
+		w.wantCode(err, sheets.CodeFenceRewound)
+		if findings, err := q.Examine(w.Context()); err != nil || len(findings) != 1 || findings[0].Sheet != fenceTitle {
+			t.Errorf("got %v, %v, want a finding about the fence", findings, err)
+		}
+	})
+}

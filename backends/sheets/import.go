@@ -21,6 +21,10 @@ func (q *Queue) importChunk(ctx context.Context, v *view, t Table, m migration) 
 		return &Error{Code: CodeSheetNotFound, Sheet: m.Projection, Detail: "the visible sheet is gone before the import was completed"}
 	}
 	to, from, err := q.twoTables(ctx, v, t.Key)
+	if err == nil {
+		t.Columns = slices.Sorted(maps.Keys(to.columns)) // The configuration may have changed since the import began.
+		err = adoptable(from.tab, t.Key, t.Columns)
+	}
 	copied := 0
 	switch {
 	case err != nil:

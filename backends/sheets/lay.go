@@ -171,7 +171,7 @@ func (q *Queue) queueRemains(ctx context.Context, tab *grid.Tab) (fence.State, [
 
 // addInternal returns the requests that add an internal sheet with a header row.
 func (q *Queue) addInternal(id int64, title string, header []any) []*sheetsv4.Request {
-	return []*sheetsv4.Request{grid.AddTab(id, title, 2, len(header), !q.config.ShowInternal), grid.Write(id, 1, 0, [][]any{header})}
+	return []*sheetsv4.Request{grid.AddTab(id, title, 2, len(header), !q.config.ShowInternal), grid.Write(id, 1, 0, [][]any{header}), grid.FreezeHeader(id)}
 }
 
 // describe fills in what the fence row says of the rows of a queue.

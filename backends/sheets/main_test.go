@@ -16,7 +16,11 @@ func TestMain(m *testing.M) {
 	asked := os.Getenv("RAPID_CHECKS") != ""
 	flag.Visit(func(f *flag.Flag) { asked = asked || f.Name == "rapid.checks" })
 	if !asked {
-		_ = flag.Set("rapid.checks", strconv.Itoa(histories))
+		checks := histories
+		if testing.Short() {
+			checks = 5
+		}
+		_ = flag.Set("rapid.checks", strconv.Itoa(checks))
 	}
 	debug.SetGCPercent(800) // The servers make much garbage and keep little. This saves a third of the time.
 	os.Exit(m.Run())

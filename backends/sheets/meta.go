@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// The keys of the meta sheet. The last three are followed by the name of a table. Rows with other
+// The keys of the meta sheet. The last four are followed by the name of a table. Rows with other
 // keys are left alone.
 const (
 	fenceKey      = "fence"
@@ -22,6 +22,7 @@ const (
 	mappingKey    = "sheetMapping:"
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"
+	editsKey      = "edits:"
 )
 
 // metaSheet is the meta sheet. Each of its rows has a key and a JSON text.
@@ -174,6 +175,26 @@ const (
 type projectionState struct {
 	Changed int64 `json:"changed"`
 	Synced  int64 `json:"synced"`
+	// Cursor is missing after a write by an earlier release, which costs one full comparison.
+	Cursor cursor `json:"cursor,omitzero"`
+}
+
+// cursor says where in the queue the tasks begin that a visible sheet may not reflect yet.
+type cursor struct {
+	Row        int   `json:"row"`
+	Generation int64 `json:"generation"` // Row is valid only in this generation
+	Compared   int64 `json:"compared"`   // Unix time of the last full comparison
+}
+
+// generation grows whenever rows of the queue may have moved.
+func generation(f fence.State) int64 { return f.Layout + f.Tampered }
+
+func (c cursor) valid(f fence.State) bool { return c.Row > 0 && c.Generation == generation(f) }
+
+// advanced returns the cursor of a sheet that reflects st.
+func (c cursor) advanced(st *state) cursor {
+	c.Row, c.Generation = min(st.head(), int(st.fence.Tail)+1), generation(st.fence)
+	return c
 }
 
 // outdated as Synced says that the visible sheet must be compared with the table in any case.

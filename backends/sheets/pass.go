@@ -38,14 +38,8 @@ func (p *passing) expired() bool { return !p.until.IsZero() && !time.Now().Befor
 // its own, and at most one commit: so other operations come in between. Its error is an *Error.
 func (p *passing) pass(ctx context.Context) error {
 	for more := true; more; {
-		err := p.turn(ctx, func(ctx context.Context) error {
-			st, err := p.readSince(ctx, p.asked)
-			if err == nil && st.dependsOnEnded() {
-				st, err = p.readWhole(ctx, p.asked)
-			}
-			if err == nil {
-				more, err = p.step(ctx, st)
-			}
+		err := p.turn(ctx, func(ctx context.Context) (err error) {
+			more, err = p.next(ctx)
 			return err
 		})
 		if err != nil {
@@ -53,6 +47,18 @@ func (p *passing) pass(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// next reads the state and does one step. The caller has the turn.
+func (p *passing) next(ctx context.Context) (more bool, err error) {
+	st, err := p.readSince(ctx, p.asked)
+	if err == nil && st.dependsOnEnded() {
+		st, err = p.readWhole(ctx, p.asked)
+	}
+	if err != nil {
+		return false, err
+	}
+	return p.step(ctx, st)
 }
 
 // step does what comes next after st, and reports whether there may be more to do.

@@ -160,10 +160,10 @@ func (p *places) see(ref tableRef, tab *grid.Tab) (*places, *table) {
 	columns, _, _ := headerOf(tab)
 	now := &places{title: ref.title, keyHeader: ref.keyHeader, columns: columns}
 	switch {
-	case headerDrift(tab, ref.keyHeader, versionHeader) != "":
+	case headerDrift(tab, ref.needed()...) != "":
 		return now, newTable(ref, tab)
 	case p.title != ref.title || p.keyHeader != ref.keyHeader,
-		!sameColumn(p.columns, columns, ref.keyHeader), !sameColumn(p.columns, columns, versionHeader):
+		!sameColumn(p.columns, columns, ref.keyHeader), !ref.visible && !sameColumn(p.columns, columns, versionHeader):
 		return now, nil // The view shows other columns.
 	case p.rows != nil:
 		if t := p.table(ref, tab); t != nil {

@@ -81,6 +81,9 @@ func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 // once. An idle queue costs about four reads a minute. Run calls sweeper
 // with each of its sweepers before that starts, to set the hooks. If it is nil, failures are logged
 // to the default logger.
+//
+// Run also cleans up if [Config].Cleanup is set, and with SyncSweeper imports edits about once a
+// minute ([Table].Edits). Failures of these two always go to the default logger.
 func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string, string])) error {
 	every := schedule.Spaced(15 * time.Second).Jittered()
 	queue := projected.NewSweeper(write, &caller{Queue: q}, (*caller).pendingKeys)
@@ -97,6 +100,9 @@ func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string,
 			s.LogTo(slog.Default())
 		}
 		running.Go(func() { _ = s.Run(ctx) }) // It ends only when ctx does.
+	}
+	for _, c := range chores(q) {
+		running.Go(func() { c.repeat(ctx, q.id) })
 	}
 	running.Wait()
 	return ctx.Err()

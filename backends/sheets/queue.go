@@ -28,6 +28,9 @@ type Config struct {
 	Lease time.Duration
 	// Sync says who brings the visible sheets up to date. Default [SyncOff].
 	Sync Sync
+	// Cleanup makes [Queue.Run] call [Queue.Cleanup] with these options about a minute after it
+	// starts, and then about every six hours. Default nil: the queue grows until the program cleans up.
+	Cleanup *CleanupOptions
 	// Editors are the email addresses that may edit the protected internal sheets, besides the
 	// owner and the account that protects them. [Queue.Initialize] stores Editors and WarnOnly in the
 	// spreadsheet, where they apply to every process. It adds editors and never removes one.
@@ -46,6 +49,16 @@ type Config struct {
 	// Deprecated: There is one fence.
 	Fence FenceKind
 	_     struct{}
+}
+
+// table returns the configured table with that name, or the zero Table.
+func (c Config) table(name string) Table {
+	for _, t := range c.Tables {
+		if t.Name == name {
+			return t
+		}
+	}
+	return Table{}
 }
 
 // Sync says who brings the visible sheets up to date.
@@ -69,14 +82,16 @@ const (
 // Queue is the write queue of one spreadsheet. Make one with [Open]. Any number of goroutines may
 // use it at once, and any number of processes may have one for the same spreadsheet.
 type Queue struct {
-	id     string
-	config Config
-	client *grid.Client
-	fence  *fence.Fence
-	lanes  *ferry.Ferry[string, Transaction, submitted]
-	turns  *semaphore.Weighted // held by the operation that reads and commits, see Queue.turn
-	reads  *semaphore.Weighted // held by who reads the newest state, see Queue.newest
-	clock  atomic.Int64        // counts what happens, to say what came first
+	id      string
+	config  Config
+	client  *grid.Client
+	fence   *fence.Fence
+	lanes   *ferry.Ferry[string, Transaction, submitted]
+	turns   *semaphore.Weighted // held by the operation that reads and commits, see Queue.turn
+	reads   *semaphore.Weighted // held by who reads the newest state, see Queue.newest
+	clock   atomic.Int64        // counts what happens, to say what came first
+	size    gauge
+	located map[string]located // guarded by turns: the row positions of visible sheets, by table
 
 	mu         sync.Mutex
 	last       *state             // guarded by mu: the newest that is known, nil if the next read must be cold
@@ -95,7 +110,7 @@ type Queue struct {
 
 // Open returns the queue of the spreadsheet with that id. It reads and writes nothing. It panics,
 // with the name of the field, if service is nil, if a number in config is negative, or if the
-// ferry's part of it is not valid.
+// ferry's or the cleanup's part of it is not valid.
 func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	switch {
 	case service == nil:
@@ -104,6 +119,8 @@ func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 		panic("sheets: Config.MaxAttempts is negative")
 	case config.Lease < 0:
 		panic("sheets: Config.Lease is negative")
+	case config.Cleanup != nil && !config.Cleanup.valid():
+		panic("sheets: Config.Cleanup: " + invalidCleanup)
 	}
 	if config.MaxAttempts == 0 {
 		config.MaxAttempts = defaultMaxAttempts
@@ -114,6 +131,7 @@ func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	client := grid.NewClient(service, id)
 	q := &Queue{
 		id: id, config: config, client: client, mine: map[int64][]string{}, met: map[string]time.Time{},
+		size: gauge{lock: semaphore.NewWeighted(1)}, located: map[string]located{},
 		turns: semaphore.NewWeighted(1), reads: semaphore.NewWeighted(1),
 		fence: fence.New(client),
 	}

@@ -269,6 +269,7 @@ func TestTablesThatPeopleChanged(t *testing.T) {
 				q := w.start()
 				w.enqueue(q, insert("t1", "u1", "Ann"))
 				w.processAll(q)
+				w.unfreeze(usersTitle)
 				w.edit(func(e *sheetstest.Editor) { tt.edit(e.Tab(usersTitle)) })
 				w.enqueue(q, update("t2", "u1", "Anna", 1))
 				w.processAll(q)

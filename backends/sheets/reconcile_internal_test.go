@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestReconcileTable has a line for each chain of tasks, and a column for each state in which the
@@ -121,5 +122,27 @@ func TestReconcileADeleteWithoutItsVersion(t *testing.T) {
 		if got := reconcileChain(rows, Row{"id": "k", "_version": version}, true); got != want {
 			t.Errorf("at version %v: got %v, want %v", version, got, want)
 		}
+	}
+}
+
+// The tables cannot prove a delete, or a task whose payload is redacted. Its status does.
+func TestADoneTaskCountsAsApplied(t *testing.T) {
+	t.Parallel()
+	g := groupOf(del("1", "a", 1), put("2", "b"))
+	g.rows[0].status, g.rows[0].payload = StatusDone, redacted
+	got := g.reconcile(func(at target) (Row, bool) { return Row{"id": "b", "_version": 1.0}, at.key == "b" })
+	if got != applied {
+		t.Errorf("got %v, want applied", got)
+	}
+}
+
+// A fingerprint of the redaction marker would make every replay of the task look like a different task.
+func TestARedactedRowGetsNoFingerprint(t *testing.T) {
+	t.Parallel()
+	g := groupOf(put("1", "a"))
+	r := &g.rows[0]
+	r.status, r.fingerprint, r.payload, r.task.Payload = StatusFailed, "", redacted, redacted
+	if got := g.set(time.Now(), StatusDone, "", "")[0].fingerprint; got != "" || r.tidy() {
+		t.Errorf("got the fingerprints %q and %q, want none", got, r.fingerprint)
 	}
 }

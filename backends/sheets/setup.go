@@ -20,8 +20,15 @@ type Table struct {
 	// Columns are the headers of its columns. To add one, add it here and call [Queue.Initialize]:
 	// processes that do not know it yet go on as before. Columns are never removed, and their order
 	// in a sheet is people's. _version need not be among them.
+	// If the visible sheet already has a column with the new header, its values are imported.
 	Columns []string
-	_       struct{}
+	// Edits says what happens to people's edits of the visible sheet. Default: the stored policy.
+	Edits EditPolicy
+	// CheckEdit validates a row that a person changed or added, with all its fields. Its error
+	// rejects the edit and is shown in the sheet. It must not call the queue. Default: a column that
+	// holds only numbers, or only booleans, takes nothing else.
+	CheckEdit func(Row) error
+	_         struct{}
 }
 
 // header returns the headers that the table needs, _version included.
@@ -44,6 +51,10 @@ func (t Table) check() *Error {
 		return refuse("the table's name is longer than a title")
 	case !slices.Contains(t.Columns, t.Key) || t.Key == versionHeader:
 		return refuse("Key is not one of the columns")
+	case t.Edits != "" && t.Edits != OverwriteEdits && !t.Edits.imports():
+		return refuse("Edits is not a known policy")
+	case t.Edits.imports() && (slices.Contains(t.Columns, stampHeader) || slices.Contains(t.Columns, noteHeader)):
+		return refuse("importing edits reserves the columns " + stampHeader + " and " + noteHeader)
 	}
 	seen := map[string]bool{}
 	for _, column := range t.header() {
@@ -82,7 +93,10 @@ func (q *Queue) setUp(ctx context.Context, t Table) (done bool, err error) {
 	case marked && m.Status != completed:
 		return false, q.importChunk(ctx, v, t, m)
 	}
-	return q.complete(ctx, v, t)
+	if done, err := q.complete(ctx, v, t); !done {
+		return false, err
+	}
+	return syncer{q, v}.configure(ctx, t.Edits)
 }
 
 // addTable makes the canonical sheet, and the visible one if there is none. It notes both in the
@@ -114,23 +128,15 @@ func (q *Queue) addTable(ctx context.Context, st *state, t Table) error {
 		if err != nil {
 			return err
 		}
-		if err := usable(shown.Tabs[t.Name], t.Key); err != nil {
+		if err := adoptable(shown.Tabs[t.Name], t.Key, t.header()); err != nil {
 			return err
 		}
 	}
 	_, err = q.commit(ctx, st, change{requests: requests, meta: map[string]string{
-		mappingKey + t.Name: jsonText(sheets), migrationKey + t.Name: jsonText(m), stateKey + t.Name: jsonText(projectionState{}),
+		mappingKey + t.Name: jsonText(sheets), migrationKey + t.Name: jsonText(m),
+		stateKey + t.Name: jsonText(projectionState{Cursor: cursor{}.advanced(st)}),
 	}})
 	return err
-}
-
-// usable returns an error unless the header row of a visible sheet is blank, or has the key column
-// and no other one twice.
-func usable(tab *grid.Tab, key string) error {
-	if drift := headerDrift(tab, key); drift != "" && tab.Width(1) > 0 {
-		return &Error{Code: CodeSchemaDrift, Sheet: tab.Title, Row: 1, Detail: drift}
-	}
-	return nil
 }
 
 // freeTitle returns a title for a canonical sheet that no sheet has yet, because an existing sheet
@@ -183,6 +189,15 @@ func (q *Queue) complete(ctx context.Context, v *view, t Table) (done bool, err 
 	if len(requests) == 0 && len(v.sheets.Columns) == len(sheets.Columns) && sheets.Key != "" && sheets.ProjectionID != nil {
 		return true, nil
 	}
+	if len(requests) > 0 { // Only now are the cells needed.
+		to, from, err := q.twoTables(ctx, v, t.Key)
+		if err != nil {
+			return false, err
+		}
+		if requests, err = addColumns(to, from, v.sheets.Columns); err != nil {
+			return false, err
+		}
+	}
 	_, err = q.commit(ctx, v.st, change{requests: requests, meta: v.meta(outdated)})
 	return false, err
 }
@@ -206,8 +221,12 @@ func missingColumns(tab *grid.Tab, columns []string) []*sheetsv4.Request {
 	if len(missing) == 0 {
 		return nil
 	}
-	return []*sheetsv4.Request{
+	requests := []*sheetsv4.Request{
 		grid.InsertColumns(tab.ID, len(header), len(missing), tab.Cols),
 		grid.Write(tab.ID, 1, len(header), [][]any{anyTexts(missing)}),
 	}
+	if len(header) == 0 && tab.Rows > 1 {
+		requests = append(requests, grid.FreezeHeader(tab.ID))
+	}
+	return requests
 }

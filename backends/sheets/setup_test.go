@@ -124,6 +124,7 @@ func TestSyncsOfSheetsThatComeAndGo(t *testing.T) {
 	for _, tt := range tests {
 		one(t, func(w world) {
 			q := w.start()
+			w.unfreeze("Users")
 			w.enqueue(q, people("a", "b")...)
 			w.processAll(q)
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { w.must(w.server.Edit(w.id, tt.edit)) }})

@@ -36,7 +36,7 @@ func TestConcurrentCallersShareOneRead(t *testing.T) {
 		{"status", func(w world, q *sheets.Queue) error {
 			_, err := q.ReadTaskQueueStatus(w.Context())
 			return err
-		}, 3, 2},
+		}, 4, 3}, // One is for the size of the spreadsheet.
 		{"replay", func(w world, q *sheets.Queue) error {
 			_, err := q.EnqueueTasks(w.Context(), known, sheets.EnqueueOptions{})
 			return err

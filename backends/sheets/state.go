@@ -103,7 +103,7 @@ func (s *state) judge(g *group) {
 func (s *state) with(next fence.State, changed, added []queueRow, meta *metaSheet) *state {
 	after := *s
 	after.fence, after.meta, after.taken = next, meta, time.Now()
-	after.added, after.tables, after.places = nil, nil, s.follow(changed)
+	after.added, after.tables, after.places = nil, nil, s.follow(slices.Concat(changed, added))
 	byRow := map[int]queueRow{}
 	for _, r := range s.rows {
 		byRow[r.at] = r

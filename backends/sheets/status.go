@@ -2,8 +2,14 @@ package sheets
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
+	"github.com/goferry/goferry/failure"
 )
 
 // State sums up a queue in a word.
@@ -39,6 +45,11 @@ type QueueStatus struct {
 	Quarantined int
 	// Waiting counts the transactions that have no verdict yet.
 	Waiting int
+	// Cells is how many of the spreadsheet's 10,000,000 cells are in use, blank ones included. It may
+	// be a minute old.
+	Cells int
+	// Warning says what to do once half of the cells are in use. Until then it is empty.
+	Warning string
 }
 
 // Failure is a transaction that failed, and why.
@@ -77,7 +88,39 @@ func (q *Queue) ReadTaskQueueStatus(ctx context.Context) (QueueStatus, error) {
 	slices.SortFunc(s.RecentFailures, func(a, b Failure) int { return int(b.Sequence - a.Sequence) })
 	s.RecentFailures = s.RecentFailures[:min(10, len(s.RecentFailures))]
 	s.State = s.state()
+	if s.Cells, err = q.size.cells(ctx, q.client); err != nil {
+		return QueueStatus{}, errorOf(err)
+	}
+	if s.Cells >= maxCells/2 {
+		s.Warning = fmt.Sprintf("the spreadsheet is %d%% full, and writes stop at 100%%; clean up (Config.Cleanup, sheetsq cleanup), "+
+			"shorten the retention, or delete unused rows and columns", s.Cells/(maxCells/100))
+	}
 	return s, nil
+}
+
+// gauge caches the size of the spreadsheet, so that polling the status costs little quota.
+type gauge struct {
+	lock  *semaphore.Weighted
+	count int       // guarded by lock
+	taken time.Time // guarded by lock
+}
+
+func (g *gauge) cells(ctx context.Context, client *grid.Client) (_ int, err error) {
+	defer failure.Recover(&err) // In the user's HTTP client.
+	ctx, cancel := patient(ctx)
+	defer cancel()
+	if err := g.lock.Acquire(ctx, 1); err != nil {
+		return 0, err
+	}
+	defer g.lock.Release(1)
+	if time.Since(g.taken) >= time.Minute {
+		view, err := client.Tabs(ctx)
+		if err != nil {
+			return 0, err
+		}
+		g.count, g.taken = view.Cells(), time.Now()
+	}
+	return g.count, nil
 }
 
 // count adds one transaction.

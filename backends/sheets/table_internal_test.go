@@ -153,3 +153,25 @@ func TestTablesAreClonedDeeply(t *testing.T) {
 		t.Error("rows are shared")
 	}
 }
+
+func TestAFailedGroupIsUndoneInReverse(t *testing.T) {
+	t.Parallel()
+	users := usersTable("a")
+	err := applyGroup(map[string]*table{"Users": users}, groupOf(set("1", "a", 1), set("2", "a", 2), put("3", "a")))
+	if got := shorthand(users.requests()); err == nil || got != "" || users.rows["a"].version != 1.0 {
+		t.Errorf("got %v and the requests %q, want a failure without effect", err, got)
+	}
+}
+
+func TestWideNewRowsAreDividedBetweenRequests(t *testing.T) {
+	t.Parallel()
+	users := usersTable()
+	for i := range 8 {
+		users.insert(fmt.Sprint(i), Row{"name": strings.Repeat("<", 40_000)})
+	}
+	for _, r := range users.requests() {
+		if size := requestSize(r); size > maxRequest {
+			t.Errorf("got a request of %d bytes", size)
+		}
+	}
+}

@@ -42,15 +42,7 @@ func (q *Queue) refs(meta *metaSheet, groups []*group) []tableRef {
 // keyHeader returns the header of the key column of a table. If another kind of writer set the
 // table up it is the configured one, or "".
 func (q *Queue) keyHeader(sheets sheetMapping) string {
-	if sheets.Key != "" {
-		return sheets.Key
-	}
-	for _, t := range q.config.Tables {
-		if t.Name == sheets.Logical {
-			return t.Key
-		}
-	}
-	return ""
+	return cmp.Or(sheets.Key, q.config.table(sheets.Logical).Key)
 }
 
 // needTables returns the rows of tables that refs name, as the commit of st left them, and st with

@@ -1,15 +1,12 @@
 package sheets
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"iter"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
-	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/fold"
@@ -24,6 +21,7 @@ type view struct {
 	sheets sheetMapping
 	tabs   *grid.View // all sheets without their cells
 	tab    *grid.Tab  // the visible one, nil if there is none
+	edits  EditPolicy // as stored in the spreadsheet
 	projectionState
 }
 
@@ -32,9 +30,13 @@ func (v *view) behind() bool { return v != nil && v.Synced < v.Changed }
 // meta returns the rows of the meta sheet that say what the visible sheet shows, and which it is.
 func (v *view) meta(synced int64) map[string]string {
 	v.sheets.Projection, v.sheets.ProjectionID = v.tab.Title, &v.tab.ID
+	p := projectionState{Changed: v.Changed, Synced: synced}
+	if synced != outdated {
+		p.Cursor = v.Cursor.advanced(v.st)
+	}
 	return map[string]string{
 		mappingKey + v.sheets.Logical: jsonText(v.sheets),
-		stateKey + v.sheets.Logical:   jsonText(projectionState{v.Changed, synced}),
+		stateKey + v.sheets.Logical:   jsonText(p),
 	}
 }
 
@@ -66,6 +68,11 @@ func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
 // of q.clock. If it is not behind, sync does that only if it is gone, or forced to.
 func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool) error {
 	return q.turn(ctx, func(ctx context.Context) error {
+		if q.config.table(sheet).Edits.imports() {
+			if err := drain(ctx, q, asked); err != nil {
+				return err
+			}
+		}
 		st, err := q.readSince(ctx, asked)
 		if err != nil {
 			return err
@@ -75,10 +82,10 @@ func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool
 			return invalid
 		}
 		v, err := q.viewOf(ctx, st, *sheets)
-		if err != nil || v.tab != nil && !v.behind() && !forced {
+		if err != nil || v.tab != nil && !v.behind() && !forced && !v.edits.imports() {
 			return err
 		}
-		return q.showTable(ctx, v)
+		return syncer{q, v}.run(ctx, forced)
 	})
 }
 
@@ -86,6 +93,9 @@ func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool
 func (q *Queue) viewOf(ctx context.Context, st *state, sheets sheetMapping) (*view, error) {
 	v := &view{st: st, sheets: sheets}
 	if _, invalid := st.meta.load(stateKey+sheets.Logical, &v.projectionState); invalid != nil {
+		return nil, invalid
+	}
+	if _, invalid := st.meta.load(editsKey+sheets.Logical, &v.edits); invalid != nil {
 		return nil, invalid
 	}
 	var err error
@@ -131,6 +141,10 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 // A row whose key is not in the table is deleted, also if somebody has just typed it; if people wrote
 // something beside it, only the cells of the table are cleared.
 //
+// In a table of more than 500 rows it reads only the rows that transactions changed, and compares
+// all rows at most every 15 minutes. A table that imports edits ([Table].Edits) is compared in full
+// by every call, and its edits are saved instead of overwritten.
+//
 // A visible sheet that was renamed is found again, and one that was deleted is made anew. The error
 // has [CodeSheetNotFound] if the table is not set up.
 func (q *Queue) SyncProjection(ctx context.Context, sheet string) error {
@@ -141,54 +155,6 @@ func (q *Queue) SyncProjection(ctx context.Context, sheet string) error {
 // transaction has changed the table, for example because somebody edited it.
 func (q *Queue) ResyncProjection(ctx context.Context, sheet string) error {
 	return q.sync(ctx, sheet, q.clock.Add(1), true)
-}
-
-// showTable makes the visible sheet show the canonical one. What exceeds one request takes several
-// commits, and the last one notes that the sheet is up to date.
-func (q *Queue) showTable(ctx context.Context, v *view) error {
-	if v.tab == nil {
-		if err := q.addVisible(ctx, v); err != nil {
-			return err
-		}
-	}
-	from, to, err := q.bothTables(ctx, v)
-	if err != nil {
-		return err
-	}
-	v.tab = to.tab
-	to.show(from)
-	requests, moved := to.requests(), false
-	for st := v.st; ; {
-		n, weight := 0, overhead
-		for n < len(requests) && weight < maxRequest {
-			weight += requestSize(requests[n])
-			if weight < maxRequest || n == 0 {
-				n++
-			}
-		}
-		ch := change{requests: requests[:n]}
-		if requests = requests[n:]; len(requests) == 0 && n > 0 {
-			ch.look, ch.seen = to.lookAgain(), func(view *grid.View) { moved = view == nil || !to.undisturbed(view) }
-		}
-		if len(requests) == 0 {
-			ch.meta = v.meta(v.Changed)
-		}
-		if st, err = q.commit(ctx, st, ch); err != nil {
-			return q.whyRefused(ctx, v, err)
-		}
-		if len(requests) > 0 {
-			continue
-		}
-		if !moved {
-			return nil
-		}
-		// Somebody moved rows between the read and the write, so that cells were written to the
-		// wrong ones. The next try compares the sheets again.
-		if _, err = q.commit(ctx, st, change{meta: v.meta(outdated)}); err != nil {
-			return err
-		}
-		return errorOf(errMoved)
-	}
 }
 
 // whyRefused returns errMoved if the service refused a batch because people have just renamed or
@@ -207,12 +173,6 @@ func (q *Queue) whyRefused(ctx context.Context, v *view, err error) error {
 	return err
 }
 
-// requestSize returns the bytes of a request.
-func requestSize(r *sheetsv4.Request) int {
-	text, _ := json.Marshal(r) // It cannot fail: the client does the same.
-	return len(text) + 1
-}
-
 // addVisible makes a visible sheet, because people have deleted it.
 func (q *Queue) addVisible(ctx context.Context, v *view) error {
 	if len(v.sheets.Columns) == 0 {
@@ -221,38 +181,13 @@ func (q *Queue) addVisible(ctx context.Context, v *view) error {
 	v.tab = &grid.Tab{ID: freeID(v.tabs, dataSheetID), Title: v.sheets.Projection}
 	ch := change{requests: newVisible(v.tab.ID, v.tab.Title, v.sheets.Columns), meta: v.meta(outdated)}
 	st, err := q.commit(ctx, v.st, ch)
-	v.st = st
+	v.st, v.Synced, v.Cursor = st, outdated, cursor{}
 	return err
 }
 
 // newVisible returns the requests that make a visible sheet.
 func newVisible(id int64, title string, header []string) []*sheetsv4.Request {
-	return []*sheetsv4.Request{grid.AddTab(id, title, 2, len(header), false), grid.Write(id, 1, 0, [][]any{anyTexts(header)})}
-}
-
-// bothTables reads the canonical and the visible sheet of a table. First it adds the columns of the
-// table that the visible one lacks.
-func (q *Queue) bothTables(ctx context.Context, v *view) (from, to *table, err error) {
-	key := cmp.Or(q.keyHeader(v.sheets), "id") // The key column of tables that other kinds of writers set up.
-	for {
-		from, to, err = q.twoTables(ctx, v, key)
-		if err != nil {
-			return nil, nil, err
-		}
-		if from.drift != "" {
-			return nil, nil, &Error{Code: CodeSchemaDrift, Sheet: v.sheets.Canonical, Detail: from.drift}
-		}
-		if err := usable(to.tab, key); err != nil {
-			return nil, nil, err
-		}
-		missing := missingColumns(to.tab, union([]string{key}, v.sheets.Columns))
-		if len(missing) == 0 {
-			return from, to, nil
-		}
-		if v.st, err = q.commit(ctx, v.st, change{requests: missing}); err != nil {
-			return nil, nil, err
-		}
-	}
+	return []*sheetsv4.Request{grid.AddTab(id, title, 2, len(header), false), grid.Write(id, 1, 0, [][]any{anyTexts(header)}), grid.FreezeHeader(id)}
 }
 
 // twoTables reads the canonical and the visible sheet of a table, whole.
@@ -271,66 +206,4 @@ func (q *Queue) twoTables(ctx context.Context, v *view, key string) (canonical, 
 		}
 	}
 	return tables[refs[0].name], tables[refs[1].name], nil
-}
-
-// show changes t, the table of a visible sheet, so that it shows the canonical one. It never writes
-// the key of a row that is there already: if somebody moves rows meanwhile, the next sync still
-// finds out by their keys which cells are wrong.
-func (t *table) show(canonical *table) {
-	shared := map[string]int{} // The columns of the canonical sheet that t has, too.
-	for name, c := range canonical.columns {
-		if _, ok := t.columns[name]; ok {
-			shared[name] = c
-		}
-	}
-	for _, row := range canonical.order {
-		fields := Row{}
-		for name, c := range shared {
-			fields[name] = canonical.tab.At(row.at, c)
-			if _, ok := ecma.String(fields[name]); !ok {
-				fields[name] = nil // A formula's error cannot be written.
-			}
-		}
-		t.showRow(row.key, fields)
-	}
-	for _, row := range t.order {
-		if row.at == 0 || canonical.rows[row.key] != nil && t.rows[row.key] == row {
-			continue
-		}
-		if row.gone = !t.annotated(row.at, shared); !row.gone {
-			row.key, row.write = "", Row{}
-			for name := range shared {
-				row.write[name] = nil
-			}
-		}
-	}
-}
-
-// showRow makes t show one row of the canonical sheet.
-func (t *table) showRow(key string, fields Row) {
-	row := t.rows[key]
-	if row == nil {
-		t.insert(key, fields)
-		return
-	}
-	delete(fields, t.keyHeader)
-	for name, v := range fields {
-		if t.tab.At(row.at, t.columns[name]) != v {
-			row.write = fields
-		}
-	}
-}
-
-// annotated reports whether a row has anything in columns that are not shared.
-func (t *table) annotated(at int, shared map[string]int) bool {
-	theirs := map[int]bool{}
-	for name := range shared {
-		theirs[t.columns[name]] = true
-	}
-	for c := range t.tab.Cols {
-		if !theirs[c] && t.tab.At(at, c) != nil {
-			return true
-		}
-	}
-	return false
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 )
 
@@ -253,5 +254,16 @@ func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("slow")
+	}
+}
+
+// unfreeze unfreezes the header of a sheet, so that all other rows can be deleted.
+func (w world) unfreeze(title string) {
+	for _, tab := range w.server.Tabs(w.id) {
+		if tab.Title == title {
+			r := grid.FreezeHeader(tab.SheetId)
+			r.UpdateSheetProperties.Properties.GridProperties.FrozenRowCount = 0
+			w.must(w.batch(r))
+		}
 	}
 }

@@ -28,7 +28,7 @@ func TestWhatTasksWrite(t *testing.T) {
 		{"a row changed twice", 5, []Task{set("1", "b", 1), Update("2", "Users", "id", 2, Row{"id": "b", "_version": 3})}, "A3=b,1,3", "2:a 3:b 4:c"},
 		{"the first row removed", 5, []Task{del("1", "a", 1)}, "delete rows 2-2", "1:id 2:b 3:c"},
 		{"the last rows removed", 5, []Task{del("1", "b", 1), del("2", "c", 1)}, "delete rows 3-4", "2:a 3:"},
-		{"all rows removed", 4, []Task{del("1", "a", 1), del("2", "b", 1), del("3", "c", 1)}, "delete rows 2-4", "1:id"},
+		{"all rows removed", 4, []Task{del("1", "a", 1), del("2", "b", 1), del("3", "c", 1)}, "append 1 rows delete rows 2-4", "1:id"},
 		{"something of each", 5, []Task{del("1", "a", 1), set("2", "c", 1), put("3", "d")}, "A4=c,2,2 delete rows 2-2 insert rows 4-4 A4=d,,1", "1:id 2:b 3:c 4:d 5:"},
 		{"two rows removed, and what is between them changed", 6, []Task{del("1", "a", 1), del("2", "c", 1), set("3", "b", 1)}, "A3=b,3,2 delete rows 4-4 delete rows 2-2", "1:id 2:b 3: 4:"},
 		{"a new row removed again", 5, []Task{put("1", "d"), put("2", "e"), del("3", "d", 1)}, "insert rows 5-5 A5=e,,1", "4:c 5:e 6:"},

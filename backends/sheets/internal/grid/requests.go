@@ -50,9 +50,15 @@ func Room(sheetID int64, row, n, gridRows int) []*sheetsv4.Request {
 		return []*sheetsv4.Request{insert}
 	}
 	// Rows cannot be inserted below the last one.
-	return []*sheetsv4.Request{{AppendDimension: &sheetsv4.AppendDimensionRequest{
-		SheetId: sheetID, Dimension: "ROWS", Length: int64(row - gridRows),
-	}}, insert}
+	return []*sheetsv4.Request{AddRows(sheetID, row-gridRows), insert}
+}
+
+// AddRows returns the request that appends n rows to a grid. Send it before deleting the last row:
+// the service refuses to delete all rows below the frozen ones.
+func AddRows(sheetID int64, n int) *sheetsv4.Request {
+	return &sheetsv4.Request{AppendDimension: &sheetsv4.AppendDimensionRequest{
+		SheetId: sheetID, Dimension: "ROWS", Length: int64(n),
+	}}
 }
 
 // DeleteRows returns the request that removes the rows from first to last.
@@ -105,6 +111,15 @@ func DeleteTab(sheetID int64) *sheetsv4.Request {
 func Rename(sheetID int64, title string) *sheetsv4.Request {
 	return &sheetsv4.Request{UpdateSheetProperties: &sheetsv4.UpdateSheetPropertiesRequest{
 		Properties: &sheetsv4.SheetProperties{SheetId: sheetID, Title: title}, Fields: "title",
+	}}
+}
+
+// FreezeHeader returns the request that freezes the first row, so that sorting the sheet leaves it
+// in place. The grid needs a second row.
+func FreezeHeader(sheetID int64) *sheetsv4.Request {
+	return &sheetsv4.Request{UpdateSheetProperties: &sheetsv4.UpdateSheetPropertiesRequest{
+		Properties: &sheetsv4.SheetProperties{SheetId: sheetID, GridProperties: &sheetsv4.GridProperties{FrozenRowCount: 1}},
+		Fields:     "gridProperties.frozenRowCount",
 	}}
 }
 

@@ -10,6 +10,15 @@ type View struct {
 	Tabs map[string]*Tab // by title
 }
 
+// Cells returns the size of all grids, blank cells included.
+func (v *View) Cells() int {
+	cells := 0
+	for _, tab := range v.Tabs {
+		cells += tab.Rows * tab.Cols
+	}
+	return cells
+}
+
 // Tab is one sheet of a [View].
 type Tab struct {
 	ID         int64

@@ -1,0 +1,56 @@
+package sheets_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+)
+
+// typeRow enters values in the visible sheet of the users. Rows and columns count from 0.
+func (w world) typeRow(row, col int, values ...any) {
+	w.Helper()
+	w.edit(func(e *sheetstest.Editor) { e.Tab("Users").SetRow(row, col, values...) })
+}
+
+func withPhone(c *sheets.Config) { c.Tables[0].Columns = []string{"id", "name", "phone"} }
+
+func TestANewColumnKeepsPeoplesValues(t *testing.T) {
+	t.Parallel()
+	each(t, func(w world) {
+		old := w.start()
+		w.shown(old, people("a", "b", "c")...)
+		w.typeRow(0, 3, "Phone")
+		w.typeRow(1, 0, "c", "C", 1, "0333")
+		w.typeRow(3, 0, "a", "A", 1, 111)
+		w.typeRow(4, 0, "z", nil, nil, 999)
+		next := w.process(withPhone)
+		w.wantError(next.Initialize(w.Context()), sheets.CodeSchemaDrift, `"Phone"`)
+		w.typeRow(0, 3, "phone")
+		w.wantError(next.Initialize(w.Context()), sheets.CodeSchemaDrift, "row 5")
+		w.typeRow(4, 0, "")
+		w.must(next.Initialize(w.Context()))
+		w.shown(old)
+		w.wantRows(usersTitle, "a|A|1|111", "b|B|1", "c|C|1|0333")
+		w.wantRows("Users", "c|C|1|0333", "b|B|1", "a|A|1|111", "|||999")
+	})
+}
+
+func TestAdoptionRefusesWhatItWouldMiss(t *testing.T) {
+	t.Parallel()
+	for want, header := range map[string][]any{`"Name"`: {"id", "Name"}, `"name "`: {"id", "name "}, `"ID"`: {"ID", "name"}, "must be in row 1": nil} {
+		one(t, func(w world) {
+			w.edit(func(e *sheetstest.Editor) { e.AddTab("Users").SetRow(0, 0, header...) })
+			w.typeRow(1, 0, "a", "Ann", 111)
+			w.wantError(w.process().Initialize(w.Context()), sheets.CodeSchemaDrift, want)
+			w.typeRow(0, 0, "id", "name", "phone")
+			q := w.process(withPhone)
+			w.must(q.Initialize(w.Context()))
+			rows, err := q.ReadCanonical(w.Context(), "Users")
+			if got := fmt.Sprint(rows); err != nil || got != "[map[_version:1 id:a name:Ann phone:111]]" {
+				t.Errorf("%s: got %s, %v", want, got, err)
+			}
+		})
+	}
+}

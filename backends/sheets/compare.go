@@ -1,0 +1,96 @@
+package sheets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/goferry/goferry/backends/sheets/internal/fence"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
+)
+
+// maxRowFindings is how many rows of one visible sheet are listed.
+const maxRowFindings = 20
+
+// compare reports where a visible sheet differs from its table. Rows that only wait for a sync are
+// no finding. It reads everything in one response, so that concurrent writers cause none either.
+func (e *examination) compare(ctx context.Context, sheets sheetMapping, key string) error {
+	if queue := e.tabs.Tabs[queueTitle]; queue == nil || queue.Cols < len(queueHeader) || e.tabs.Tabs[fence.Title] == nil {
+		return nil
+	}
+	title := sheets.shown(e.tabs).Title
+	view, err := e.read(ctx, fence.Range(), metaRange, changesRange(1), grid.Quote(sheets.Canonical), grid.Quote(title))
+	if err != nil || view.Tabs[title] == nil {
+		return err
+	}
+	visible := newTable(tableRef{keyHeader: key, visible: true}, view.Tabs[title])
+	if drift, ok := errors.AsType[*Error](usable(visible.tab, key)); ok {
+		e.find(title, drift.Row, drift.Detail, "delete the rows above the header")
+		return nil
+	}
+	if drift := headerDrift(visible.tab, sheets.Columns...); drift != "" {
+		e.find(title, 1, drift, "restore the header, or the next sync adds the column again")
+		return nil
+	}
+	var state projectionState
+	var policy EditPolicy
+	meta := decodeMeta(view.Tabs[metaTitle])
+	_, badState := meta.load(stateKey+sheets.Logical, &state)
+	_, badPolicy := meta.load(editsKey+sheets.Logical, &policy)
+	canonical, before := newTable(tableRef{keyHeader: key}, view.Tabs[sheets.Canonical]), len(e.findings)
+	switch invalid := cmp.Or(badState, badPolicy); {
+	case invalid != nil:
+		e.find(metaTitle, invalid.Row, invalid.Detail, "restore the row from the version history")
+	case policy.imports():
+		e.rejections(visible)
+	case state.Synced >= state.Changed:
+		e.differences(canonical, visible, nil)
+	case state.Cursor.valid(e.queue.fence.Remains(view)):
+		e.differences(canonical, visible, changesIn(view.Tabs[queueTitle], state.Cursor.Row, sheets.Logical))
+	}
+	if more := len(e.findings) - before - maxRowFindings; more > 0 {
+		e.findings = e.findings[:before+maxRowFindings]
+		e.find(title, 0, fmt.Sprintf("%d more findings are not listed", more), "fix those above first")
+	}
+	return nil
+}
+
+func (e *examination) rejections(visible *table) {
+	for at, last := 2, visible.tab.Last(); at <= last; at++ {
+		if visible.at(at, noteHeader) != nil {
+			e.find(visible.tab.Title, at, "an edit was rejected", "read the row's "+noteHeader+", then edit again or clear the note")
+		}
+	}
+}
+
+// differences reports the rows that differ, except those with the keys in unsynced.
+func (e *examination) differences(canonical, visible *table, unsynced map[string]Operation) {
+	const cure = "a sync undoes the edit; to keep it, write it through the queue (sheetsq import)"
+	title := visible.tab.Title
+	columns := slices.DeleteFunc(visible.shared(canonical), func(name string) bool { return name == versionHeader || name == visible.keyHeader })
+	for _, row := range visible.order {
+		switch current, first := canonical.rows[row.key], visible.rows[row.key]; {
+		case first != row:
+			e.find(title, row.at, fmt.Sprintf("the key is that of row %d, too", first.at), cure)
+		case unsynced[row.key] != "":
+		case current == nil:
+			e.find(title, row.at, "the key is not in the table", cure)
+		default:
+			want := canonical.writable(current, columns)
+			if i := slices.IndexFunc(columns, func(name string) bool { return visible.at(row.at, name) != want[name] }); i >= 0 {
+				e.find(title, row.at, fmt.Sprintf("column %q differs from the table", columns[i]), cure)
+			}
+		}
+	}
+	missing := 0
+	for key := range canonical.rows {
+		if visible.rows[key] == nil && unsynced[key] == "" {
+			missing++
+		}
+	}
+	if missing > 0 {
+		e.find(title, 0, fmt.Sprintf("the sheet lacks %d of the table's rows", missing), "call ResyncProjection (sheetsq sync)")
+	}
+}
