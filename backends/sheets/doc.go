@@ -44,8 +44,10 @@
 // # Manual edits
 //
 // Users may sort and rename visible sheets, and add columns and keyless rows. Edits to a table's
-// cells are not read back: [Queue.SyncProjection] overwrites them and deletes rows with unknown
-// keys. If rows move during a sync, table cells are repaired, but a user's note or row may be
+// cells are read back only under an importing [EditPolicy]. Otherwise [Queue.SyncProjection]
+// overwrites them and deletes rows with unknown keys.
+//
+// If rows move during a sync, table cells are repaired, but a user's note or row may be
 // overwritten; recover it from the version history.
 //
 // Editing an internal sheet is unsafe between a batch's read and write, a window of up to two
@@ -75,7 +77,7 @@
 // # Fairness and timeouts
 //
 // A process runs its operations in FIFO order. After a commit it yields two seconds for each
-// competing writer it has observed. Reads do not wait for writers.
+// competing writer it has observed, more if the service is slow. Reads do not wait for writers.
 //
 // An operation fails after two minutes without progress, retries included; longer operations get
 // that much per commit or read. [Queue.Submit] has another minute to apply its transaction, and may

@@ -120,6 +120,16 @@ func TestImportOfEdits(t *testing.T) {
 			w.shown(q)
 			quiet()
 		}, "a|app|2 b|B|1 c|C|1", "Not saved: the table has another version of this row. You entered: name = Ann"},
+		{"distant row swapped with a deleted one", func(w world, q queue) {
+			w.shown(q, people("d")...)
+			w.enqueue(q, remove("1", "a", "A", 1))
+			w.processAll(q)
+			rows := w.server.Rows(w.id, "Users")
+			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
+				w.typeRow(1, 0, rows[4]...)
+				w.typeRow(4, 0, rows[1]...)
+			}})
+		}, "b|B|1 c|C|1 d|D|1", ""},
 		{"crash after deleting the wrong row", func(w world, q queue) {
 			w.enqueue(q, remove("1", "b", "B", 1))
 			w.processAll(q)

@@ -138,9 +138,9 @@ func (r *review) extraRow(row *tableRow) {
 	switch {
 	case stamp.of(row.key) && len(entered) == 0:
 		r.visible.dropRow(row, ours)
-	case stamp.of(row.key):
+	case stamp.of(row.key) || r.changes[row.key] != "":
 		reject("the row was deleted from the table")
-	case !r.verified && (stamp != "" || len(r.stamped) == 0):
+	case r.changes == nil && stamp != "", !r.verified && len(r.stamped) == 0:
 		reject("this may be an old copy of a deleted row; enter it again")
 	default:
 		if problem := r.propose(row, nil, entered); problem != "" {

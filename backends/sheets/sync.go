@@ -94,7 +94,11 @@ func (s syncer) write(ctx context.Context, to *table, synced int64) error {
 	}
 	ch, moved := change{requests: requests, meta: s.meta(synced)}, false
 	if len(requests) > 0 {
-		ch.look, ch.seen = to.lookAgain(), func(view *grid.View) { moved = view == nil || !to.undisturbed(view) }
+		look, intact := to.lookAgain(), to.undisturbed
+		if to.keys == nil { // Next to a full read, the whole key column costs little.
+			look, intact = []string{grid.ColumnRange(to.tab.Title, to.columns[to.keyHeader], 1, 0)}, to.inPlace
+		}
+		ch.look, ch.seen = look, func(view *grid.View) { moved = view == nil || !intact(view) }
 	}
 	if err := s.commit(ctx, ch); err != nil || !moved {
 		return err
