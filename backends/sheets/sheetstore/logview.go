@@ -1,0 +1,78 @@
+package sheetstore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/projected"
+)
+
+// LogTable returns the table of a [LogView], for [sheets.Config]. Before the given columns it has the
+// column "key", which the view fills with the log's key and the entry's ID.
+func LogTable(name string, columns ...string) sheets.Table {
+	return sheets.Table{Name: name, Key: columnKey, Columns: append([]string{columnKey}, columns...)}
+}
+
+// LogView returns a view that writes one row for each entry of the logs in any store R to a
+// [LogTable]. The view has the name of the table. row returns an entry's cells by column. An entry
+// that is projected again keeps the row that it has.
+//
+// A row that no cell can hold is skipped, as [projected.Tail] describes. After any other failure, such
+// as an unknown column, the view waits. LogView panics if an argument is missing, or if [codec.Text]
+// does not support K or ID.
+func LogView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
+	db *DB, table string, row func(key K, entry backends.At[ID, T]) sheets.Row,
+) projected.LogView[R, K, ID, backends.Log[S, ID, T]] {
+	if db == nil || row == nil {
+		panic("sheetstore: LogView: db or row is nil")
+	}
+	keys, ids := codec.Checked(codec.Text[K]()), codec.Checked(codec.Text[ID]())
+	insert := func(key K, entry backends.At[ID, T]) (change, error) {
+		keyText, keyErr := keys.Encode(key)
+		id, idErr := ids.Encode(entry.ID)
+		if err := cmp.Or(keyErr, idErr); err != nil {
+			return change{}, rejected(fmt.Errorf("%w: %w", backends.ErrInvalid, err))
+		}
+		return logRow(table, rowKey(keyText, id), row(key, entry))
+	}
+	return projected.Tail(table, func(_ R, ctx context.Context, key K, entries []backends.At[ID, T]) []error {
+		errs := make([]error, len(entries))
+		var valid []change
+		for i, entry := range entries {
+			var c change
+			if c, errs[i] = insert(key, entry); errs[i] == nil {
+				valid = append(valid, c)
+			}
+		}
+		err := db.insertAbsent(ctx, table, valid)
+		for i := range errs {
+			errs[i] = ofPut(key, cmp.Or(errs[i], err))
+		}
+		return errs
+	})
+}
+
+// logRow returns the insert of a row, or why it cannot be written.
+func logRow(table, key string, fields sheets.Row) (change, error) {
+	if _, set := fields[columnKey]; set {
+		return change{}, rejected(fmt.Errorf("sheetstore: table %q: the column %q is reserved for the view", table, columnKey))
+	}
+	c := change{table, key, sheets.Row{}}
+	maps.Copy(c.fields, fields)
+	_, _, err := snapshot{}.tasks(c)
+	return c, err
+}
+
+// ofPut adds the operation and the key to an error, as package durable does for the engine.
+func ofPut[K comparable](key K, err error) error {
+	if e, ok := errors.AsType[*backends.Error](err); ok {
+		return &backends.Error{Op: "put", Key: key, Class: e.Class, Err: e.Err}
+	}
+	return err
+}

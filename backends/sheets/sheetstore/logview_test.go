@@ -1,0 +1,79 @@
+package sheetstore_test
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/backends/sheets/sheetstore"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+var payments = sheetstore.LogTable("Payments", "account", "euros")
+
+// pipeline returns a new process with empty logs.
+func (b book) pipeline(t *testing.T) projected.Provided[*backends.Error, string, Payment, string, int64] {
+	view := sheetstore.LogView[Logs](b.open(t), payments.Name, paymentRow)
+	return projected.OnLogs(Payment.Ident, pay, paidBefore, schedule.Stop(), view).Provide(memory.NewLogOf[Logs]())
+}
+
+func (b book) wantPayments(t *testing.T, want int) {
+	t.Helper()
+	if got := len(b.Rows(b.id, b.title("_typed_sheets_data_Payments"))) - 1; got != want {
+		t.Errorf("rows: got %d, want %d", got, want)
+	}
+}
+
+func TestLogViewIsBatchedAndIdempotent(t *testing.T) {
+	inBubble(t, func(t *testing.T, b book) {
+		b.SetFaults(slow)
+		for range 2 { // The second process has no checkpoints, and projects every entry again.
+			b.ResetStats()
+			write := b.pipeline(t)
+			together(50, func(account int) {
+				outs, err := write.Call(t.Context(), fmt.Sprint(account), []Payment{{"p1", 1}, {"p2", 2}})
+				if err != nil || outs[1].Status != projected.Projected {
+					t.Errorf("got %+v, %v, want projected", outs, err)
+				}
+			})
+			if t.Log(b.calls(), "calls"); b.calls() > 6 {
+				t.Errorf("100 rows: got %d calls, want at most 6", b.calls())
+			}
+			b.wantPayments(t, 100)
+		}
+	}, payments)
+}
+
+func TestLogViewSkipsOnlyTheInvalidRow(t *testing.T) {
+	inBubble(t, func(t *testing.T, b book) {
+		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: sheetstest.CutAnswer})
+		outs, err := b.pipeline(t).Call(t.Context(), "acme", []Payment{{"p1", 1}, {"p2", math.Inf(1)}, {"p3", 3}})
+		must(t, err)
+		if !errors.Is(outs[1].Err, backends.ErrInvalid) || outs[2].Status != projected.Projected {
+			t.Errorf("got %+v, want only the second entry rejected", outs)
+		}
+		b.wantPayments(t, 2)
+	}, payments)
+}
+
+func TestLogViewWaitsForMissingColumn(t *testing.T) {
+	inBubble(t, func(t *testing.T, b book) {
+		write := b.pipeline(t)
+		outs, err := write.Call(t.Context(), "acme", []Payment{{"p1", 1}})
+		must(t, err)
+		if err := outs[0].Err; failure.IsPermanent(err) || !strings.Contains(fmt.Sprint(err), `no column "euros"`) {
+			t.Errorf("got %v, want a transient error that names the column", err)
+		}
+		must(t, b.queue(t, payments).Initialize(t.Context()))
+		_, err = write.Resume(t.Context(), "acme")
+		must(t, err)
+		b.wantPayments(t, 1)
+	}, sheetstore.LogTable("Payments", "account"))
+}

@@ -1,0 +1,108 @@
+package sheetstore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/sheets"
+)
+
+// engine implements [durable.Engine] on the two tables of a kind.
+type engine struct {
+	db            *DB
+	records, rows string
+}
+
+func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
+	r, err := e.record(ctx, key)
+	return r.StoredRecord, err
+}
+
+func (e engine) View(ctx context.Context, key string) ([]byte, error) {
+	r, err := e.record(ctx, key)
+	return r.view, err
+}
+
+func (e engine) record(ctx context.Context, key string) (record, error) {
+	seen, err := e.db.read(ctx, e.records, e.selectRecord(key))
+	if err != nil {
+		return record{}, err
+	}
+	return decodeRecord(seen.row(e.records, encode(key)))
+}
+
+// selectRecord selects the record of key and the rows of changes.
+func (e engine) selectRecord(key string, changes ...change) sheets.Selection {
+	needs := selectRows(changes...)
+	needs.Keys[e.records] = []string{encode(key)}
+	return needs
+}
+
+func (e engine) Present(ctx context.Context, key string, ids []string) ([]string, error) {
+	seen, err := e.db.read(ctx, e.records, selectRows(e.deletions(key, ids)...))
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return seen.row(e.rows, rowKey(key, id)) == nil }), nil
+}
+
+// scan returns all rows of a table in the order of the sheet.
+func (e engine) scan(ctx context.Context, table string) ([]sheets.Row, error) {
+	seen, err := e.db.read(ctx, e.records, sheets.Selection{Tables: []string{table}})
+	if err != nil {
+		return nil, err
+	}
+	var rows []sheets.Row
+	for _, key := range seen[table].order {
+		rows = append(rows, seen.row(table, key))
+	}
+	return rows, nil
+}
+
+func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow, err error) {
+	all, err := e.scan(ctx, e.rows)
+	for _, row := range all {
+		if text(row, columnRecord) != encode(key) {
+			continue
+		}
+		d := newDecoder(row)
+		rows = append(rows, durable.StoredRow{ID: string(d.bytes(columnID)), Body: d.bytes(columnBody)})
+		if d.err != nil {
+			return nil, d.err
+		}
+	}
+	return rows, err
+}
+
+// List returns all keys in one page. It includes records that cannot be decoded, so that each fails
+// alone when it is read.
+func (e engine) List(ctx context.Context, of durable.Listing, _ string) (keys []string, next string, err error) {
+	all, err := e.scan(ctx, e.records)
+	for _, row := range all {
+		state := text(row, columnState)
+		if of == durable.AllKeys && state != stateDeleted || of == durable.PendingKeys && state == statePending ||
+			of == durable.ParkedKeys && state == stateParked {
+			keys = append(keys, string(newDecoder(row).bytes(columnKey)))
+		}
+	}
+	return keys, "", err
+}
+
+func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
+	all, err := e.scan(ctx, e.records)
+	for _, row := range all {
+		switch text(row, columnState) {
+		case stateParked:
+			lag.Parked++
+		case statePending:
+			lag.Pending++
+			if since, err := time.Parse(time.RFC3339, text(row, columnSince)); err == nil {
+				lag.Age = max(lag.Age, time.Since(since))
+			}
+		}
+	}
+	return lag, err
+}

@@ -1,0 +1,86 @@
+// Package sheetstore makes a Google spreadsheet the store of a pipeline, or the view of a log that
+// is stored elsewhere.
+//
+//	queue := sheets.Open(service, id, sheets.Config{Tables: sheetstore.Tables("accounts")})
+//	err := queue.Initialize(ctx)
+//	db := sheetstore.New(queue)
+//	store := durable.New[string](db.Kind("accounts"), statement)
+//
+// # Cost
+//
+// Concurrent operations on one kind share requests, whatever their keys. A batch of reads takes one
+// request and a batch of writes three. All count against the write quota, because only the response
+// to a write is known to be current. Listings, Lag, Rows and Delete read a whole table.
+//
+// # Limits
+//
+// A body, a view or a row must fit one task of the queue: 50,000 characters of JSON. A key together
+// with a row's ID may have 999 characters. Delete is atomic, so it returns [backends.ErrTooLarge] for
+// a record with more rows than fit one request, about 800; call RemoveRows first.
+package sheetstore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/ferry"
+)
+
+// DB batches the operations of stores and views on one queue. Make one with [New] and share it. It is
+// safe for concurrent use, and any number of processes may use the same spreadsheet.
+type DB struct {
+	queue   *sheets.Queue
+	lanes   *ferry.Ferry[lane, operation, result]
+	flights flights
+}
+
+// New returns a DB on queue. It reads and writes nothing, and panics if queue is nil.
+func New(queue *sheets.Queue) *DB {
+	if queue == nil {
+		panic("sheetstore: New: queue is nil")
+	}
+	db := &DB{queue: queue, flights: flights{latest: map[lane]*flight{}}}
+	db.lanes = ferry.PerKey(ferry.Config{
+		Linger:       linger,
+		BatchTimeout: 5 * time.Minute, // Longer than the queue waits for quota.
+		Overflow:     ferry.Wait,
+	}, func(op operation) lane { return op.lane }, db.call)
+	return db
+}
+
+// Close rejects later operations, and blocks until those in flight have ended or ctx ends. It does not
+// close the queue: do that afterwards.
+func (db *DB) Close(ctx context.Context) error { return db.lanes.Close(ctx) }
+
+// Kind returns the engine of one kind of records, for [durable.New] and [durable.NewRows]. Its
+// [Tables] must be set up. Kind panics if [durable.CheckKind] does.
+func (db *DB) Kind(name string) durable.Engine {
+	durable.CheckKind(name)
+	return engine{db: db, records: name, rows: name + rowsSuffix}
+}
+
+var errConflict = &backends.Error{Class: backends.ErrConflict}
+
+func rejected(cause error) error { return &backends.Error{Class: backends.ErrRefused, Err: cause} }
+
+// batchError is the failure of a whole batch. It is never permanent, whatever its cause says: no
+// input is at fault, so none may be skipped or parked for it.
+type batchError struct{ error }
+
+func (e batchError) Unwrap() error { return e.error }
+func (batchError) Permanent() bool { return false }
+
+// batchFailure returns the error of every operation in a batch.
+func batchFailure(cause error, maybeWritten bool) error {
+	if maybeWritten {
+		return &backends.Error{Class: backends.ErrUnknown, Err: batchError{cause}}
+	}
+	return rejected(batchError{cause})
+}
+
+// errOvertaken says that another process changed a row between the read of a batch and its write.
+var errOvertaken = errors.New("sheetstore: another process wrote first")

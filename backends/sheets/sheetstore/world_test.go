@@ -1,0 +1,83 @@
+package sheetstore_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/backends/sheets/sheetstore"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const kind = "accounts"
+
+var profiles = []sheetstest.Profile{sheetstest.P1, sheetstest.P2}
+
+// book is an initialised spreadsheet on the fake.
+type book struct {
+	*sheetstest.Server
+	id string
+}
+
+// newBook must be called in a synctest bubble.
+func newBook(t *testing.T, opts sheetstest.Options, more ...sheets.Table) book {
+	t.Helper()
+	b := book{Server: sheetstest.New(opts)}
+	b.id = b.Create("Ledger")
+	must(t, b.queue(t, append(sheetstore.Tables(kind), more...)...).Initialize(t.Context()))
+	time.Sleep(time.Minute)
+	b.ResetStats()
+	return b
+}
+
+func inBubble(t *testing.T, test func(*testing.T, book), more ...sheets.Table) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(t, newBook(t, sheetstest.Options{TB: t}, more...)) })
+}
+
+func (b book) queue(t *testing.T, tables ...sheets.Table) *sheets.Queue {
+	t.Helper()
+	service, err := b.Service(t.Context())
+	must(t, err)
+	queue := sheets.Open(service, b.id, sheets.Config{Tables: tables})
+	t.Cleanup(func() { must(t, queue.Close(context.Background())) })
+	return queue
+}
+
+// open returns the DB of a new process.
+func (b book) open(t *testing.T) *sheetstore.DB {
+	t.Helper()
+	db := sheetstore.New(b.queue(t))
+	t.Cleanup(func() { must(t, db.Close(context.Background())) })
+	return db
+}
+
+func (b book) engine(t *testing.T) durable.Engine { return b.open(t).Kind(kind) }
+
+func (b book) calls() (n int) {
+	for _, s := range b.Stats() {
+		n += s.Calls
+	}
+	return n
+}
+
+// slow gives every call a realistic latency.
+func slow(sheetstest.Call) sheetstest.Fault {
+	return sheetstest.Fault{Delay: 200*time.Millisecond + rand.N(200*time.Millisecond)}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("got %v, want no error", err)
+	}
+}
