@@ -72,13 +72,14 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	flags.SetOutput(stderr)
 	flags.IntVar(&o.Clients, "clients", 64, "concurrent `clients`")
 	flags.IntVar(&o.Keys, "keys", 20, "accounts that the generated entries are for")
-	flags.IntVar(&o.Entries, "entries", 10_000, "entries to generate")
+	flags.IntVar(&o.Entries, "entries", 10_000, fmt.Sprintf("entries to generate; %d on a spreadsheet", sheetsEntries))
 	flags.DurationVar(&o.Outage, "outage", time.Second, "how long the view is down, from a quarter of the entries on")
 	flags.DurationVar(&o.Think, "think", 10*time.Millisecond, "the longest pause of a client between two entries")
 	flags.Uint64Var(&o.Seed, "seed", 0, "seed of the entries and of the faults; 0 is another one each time")
 	flags.StringVar(&o.Input, "input", "", "`file` of entries as JSON lines instead of generated ones; - is standard input")
 	flags.StringVar(&o.Store, "store", "sqlite", fmt.Sprintf(
-		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (a record recognizes its last %d entries, a log all); or memory",
+		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (a record recognizes its last %d entries, a log all); memory; "+
+			"or, except for logs, sheets (a fake of Google Sheets) or sheets:ID (with application-default credentials)",
 		ledger.Window))
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -87,6 +88,11 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 		err := fmt.Errorf("clients and keys must be positive, nothing else negative, and no arguments be left: %q", flags.Args())
 		fmt.Fprintln(stderr, err)
 		return o, err
+	}
+	entriesSet := false
+	flags.Visit(func(f *flag.Flag) { entriesSet = entriesSet || f.Name == "entries" })
+	if _, ok := spreadsheetID(o.Store); ok && !entriesSet {
+		o.Entries = sheetsEntries
 	}
 	if o.Seed == 0 {
 		o.Seed = 1 + rand.Uint64N(1e9)

@@ -62,11 +62,11 @@ func OpenView(ctx context.Context, name string) (disk ViewDisk, end func() error
 	if name == "memory" {
 		return memory.New[string](ledger.Account.State), func() error { return nil }, nil
 	}
-	db, end, err := openFile(ctx, name)
+	engine, end, err := openAccounts(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	return durable.NewWith(db.Kind("accounts"), ledger.Account.State, durable.Codecs[string, ledger.Account, ledger.Statement]{
+	return durable.NewWith(engine, ledger.Account.State, durable.Codecs[string, ledger.Account, ledger.Statement]{
 		Bodies: upgrading(oldAccount.upgrade),
 		Views:  upgrading(oldStatement.upgrade),
 	}), end, nil
@@ -77,11 +77,11 @@ func OpenRows(ctx context.Context, name string) (disk RowDisk, end func() error,
 	if name == "memory" {
 		return memory.NewRows[string](ledger.Account.Rows, ledger.Entry.Ident), func() error { return nil }, nil
 	}
-	db, end, err := openFile(ctx, name)
+	engine, end, err := openAccounts(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	return durable.NewRowsWith(db.Kind("accounts"), ledger.Account.Rows, ledger.Entry.Ident, durable.RowCodecs[string, ledger.Account, string, ledger.Entry]{
+	return durable.NewRowsWith(engine, ledger.Account.Rows, ledger.Entry.Ident, durable.RowCodecs[string, ledger.Account, string, ledger.Entry]{
 		Bodies: upgrading(oldAccount.upgradeWithRows),
 	}), end, nil
 }
@@ -121,13 +121,24 @@ func describe(name string) string {
 	return name
 }
 
+func openAccounts(ctx context.Context, name string) (engine durable.Engine, end func() error, err error) {
+	if id, ok := spreadsheetID(name); ok {
+		return openSheets(ctx, id)
+	}
+	db, end, err := openFile(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	return db.Kind("accounts"), end, nil
+}
+
 func openFile(ctx context.Context, name string) (db *sqlite.DB, end func() error, err error) {
 	if name == "sqlite" {
 		return openTemporary(ctx)
 	}
 	path, ok := strings.CutPrefix(name, "sqlite:")
 	if !ok || path == "" {
-		return nil, nil, fmt.Errorf("-store %s: want sqlite, sqlite:FILE or memory", name)
+		return nil, nil, fmt.Errorf("-store %s: want sqlite, sqlite:FILE or memory; records, but not logs, also take sheets or sheets:ID", name)
 	}
 	db, err = sqlite.Open(ctx, path, sqlite.Config{LegacyKind: "accounts"})
 	if err != nil {

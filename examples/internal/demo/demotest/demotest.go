@@ -243,3 +243,12 @@ func example(t *testing.T, args []string) *exec.Cmd {
 	cmd.Env = append(os.Environ(), beTheExample+"=1")
 	return cmd
 }
+
+// Sheets checks that an example runs on the fake of Google Sheets, through an outage of its view.
+func Sheets(t *testing.T, broken string, build Build) {
+	code, stdout, stderr := run(t, broken, build, "", "-store", "sheets", "-entries", "60", "-keys", "4")
+	if code != 0 {
+		t.Errorf("got exit code %d:\n%s", code, stderr)
+	}
+	wantMatches(t, stdout, `^committed +[1-9]`, `^ok: 4 accounts, each view equal to its record; 60 entries, each once$`)
+}

@@ -1,0 +1,73 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"google.golang.org/api/option"
+	sheetsv4 "google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/backends/sheets/sheetstore"
+	"github.com/goferry/goferry/schedule"
+)
+
+// sheetsEntries is the default of -entries on a spreadsheet, whose quota allows a few hundred a minute.
+const sheetsEntries = 200
+
+// spreadsheetID reports whether the flag -store names a spreadsheet. The ID is "" for the fake.
+func spreadsheetID(store string) (id string, ok bool) {
+	if store == "sheets" {
+		return "", true
+	}
+	id, ok = strings.CutPrefix(store, "sheets:")
+	return id, ok && id != ""
+}
+
+// connect returns a client with application-default credentials, or without an ID that of a fake.
+func connect(ctx context.Context, id string) (*sheetsv4.Service, string, error) {
+	if id != "" {
+		service, err := sheetsv4.NewService(ctx, option.WithScopes(sheetsv4.SpreadsheetsScope))
+		return service, id, err
+	}
+	fake := sheetstest.New(sheetstest.Options{})
+	service, err := fake.Service(ctx)
+	return service, fake.Create("Ledger"), err
+}
+
+// openSheets opens the accounts in a spreadsheet. end also brings the visible sheets up to date.
+func openSheets(ctx context.Context, id string) (engine durable.Engine, end func() error, err error) {
+	service, id, err := connect(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	tables := sheetstore.Tables("accounts")
+	queue := sheets.Open(service, id, sheets.Config{Tables: tables})
+	if err := queue.Initialize(ctx); err != nil {
+		return nil, nil, err
+	}
+	db := sheetstore.New(queue)
+	return paced{db.Kind("accounts")}, func() error {
+		err := errors.Join(db.Close(ctx), queue.Close(ctx))
+		for _, table := range tables {
+			err = errors.Join(err, queue.SyncProjection(ctx, table.Name))
+		}
+		return err
+	}, nil
+}
+
+// paced delays scans of pending keys. The examples start one every 50 ms, which would use up the quota.
+type paced struct{ durable.Engine }
+
+func (p paced) List(ctx context.Context, of durable.Listing, from string) ([]string, string, error) {
+	if of == durable.PendingKeys {
+		if err := schedule.Sleep(ctx, 3*time.Second); err != nil {
+			return nil, "", err
+		}
+	}
+	return p.Engine.List(ctx, of, from)
+}
