@@ -63,6 +63,7 @@
 //
 // # Key layout
 //
+//	goferry/format           format version
 //	goferry/KIND/r/NAME      record
 //	goferry/KIND/p/NAME      pending marker
 //	goferry/KIND/x/NAME      why the view rejected the record
@@ -70,6 +71,16 @@
 //	goferry/KIND/v/NAME/ID   row: its index in the projection as a uvarint, then its body
 //
 // The prefix is configurable. NAME and ID are URL-escaped, so they may hold any bytes.
+//
+// Release 38d6b10 had no KIND in its keys. [Open] assigns them to Config.LegacyKind with one write
+// to goferry/format, and they stay in place. Under such a prefix the kinds r, p, x and v are stored
+// as ~r, ~p, ~x and ~v.
+//
+// # Requirements
+//
+// The servers must run etcd 3.5.5 or later. The user needs read and write access to the prefix, but
+// not the root role. A user who may not read goferry/format gets no format check and does not see
+// the keys of 38d6b10.
 //
 // # Test coverage
 //

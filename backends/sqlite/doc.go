@@ -14,7 +14,7 @@
 //
 // An acknowledged write survives a crash or power cut. Every connection's settings and SQLite
 // version are checked, and Open fails with [ErrUnsafe] if they are unsafe. With [Relaxed], a power
-// cut may lose the latest writes.
+// cut may lose the latest writes. The minimum version is SQLite 3.51.3.
 //
 // After a disk error during COMMIT, the outcome is unknown and later writes fail with [ErrStopped].
 // The fsync is not retried, because the operating system could then report success for lost data.
@@ -33,6 +33,10 @@
 //
 // A projected.InTx function receives a [Tx] and runs in the commit's transaction. It blocks all
 // other writes, so it must not wait for anything else or write through another connection.
+// Errors caused by its data are permanent for the entry: constraints (including a trigger's RAISE
+// and, with Config.ForeignKeys, foreign keys), type mismatches, size limits, integer overflow and
+// malformed JSON. Any other error counts as an outage and skips nothing. Such views use the writing
+// connection's commit hook, replacing one that you have set.
 //
 // # Processes
 //
@@ -50,9 +54,13 @@
 //
 // # Schema
 //
-// Records use the tables record, view, row and deleted; logs use log, entry, log_view, mark and
-// left_out. Other programs may read them. Open migrates the schema in one transaction, and rejects
-// a newer schema ([ErrNewerSchema]) or another application's file ([ErrForeignFile]).
+// Records use the tables record, view, row and deleted; logs use log, entry, log_view, mark, mark_stall
+// and left_out. Other programs may read them. Open migrates the schema in one transaction, and
+// rejects a newer schema ([ErrNewerSchema]) or another application's file ([ErrForeignFile]).
+//
+// A file of release 38d6b10 is migrated into the kind Config.LegacyKind. Stop that release's
+// processes first. The tables are rewritten, so keep about twice the file's size free. Processes of
+// release b655c3e keep running through a migration, but cannot restart after it.
 //
 // The settings are journal_mode WAL, synchronous FULL (NORMAL if Relaxed), busy_timeout, BEGIN
 // IMMEDIATE, fullfsync and checkpoint_fullfsync. On Linux, modernc.org/sqlite.Fdatasync speeds up

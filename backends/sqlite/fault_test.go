@@ -156,9 +156,14 @@ func TestDiskFull(t *testing.T) {
 // refused.
 func TestReadOnlyFile(t *testing.T) {
 	t.Parallel()
-	path := newFile(t)
+	testReadOnly(t, newFile(t), sqlite.Config{})
+	testReadOnly(t, fixture(t, "b655c3e", ""), sqlite.Config{Existing: true}) // The reader cannot migrate it.
+}
+
+func testReadOnly(t *testing.T, path string, config sqlite.Config) {
+	t.Helper()
 	body := storetest.Log{Entries: []storetest.Entry{{ID: "a"}}}
-	if _, err := kinds[0].Of(open(t, path, sqlite.Config{})).Commit(t.Context(), "k", storetest.Record{}, storetest.Record{Body: body}); err != nil {
+	if _, err := kinds[0].Of(open(t, path, config)).Commit(t.Context(), "k", storetest.Record{}, storetest.Record{Body: body}); err != nil {
 		t.Fatal(err)
 	}
 	chmod(t, filepath.Dir(filepath.Dir(path)), 0o755)

@@ -23,8 +23,8 @@ import (
 // the file.
 type Tx struct {
 	tx      *sql.Tx
-	err     error // Why the transaction cannot go on. SQLite may have rolled it back.
-	queries []*sql.Rows
+	err     error        // Why the transaction cannot go on. SQLite may have rolled it back.
+	queries *[]*sql.Rows // A pointer, so that Tx stays comparable.
 }
 
 // Exec runs a statement that returns no rows.
@@ -45,7 +45,7 @@ func (t *Tx) Query(ctx context.Context, query string, args ...any) (*sql.Rows, e
 	rows, err := t.tx.QueryContext(ctx, query, args...)
 	t.err = err
 	if err == nil {
-		t.queries = append(t.queries, rows)
+		*t.queries = append(*t.queries, rows)
 	}
 	return rows, err
 }
@@ -53,7 +53,7 @@ func (t *Tx) Query(ctx context.Context, query string, args ...any) (*sql.Rows, e
 // finish closes the queries of a view that ran with ctx, and returns its first failure.
 func (t *Tx) finish(ctx context.Context) error {
 	err := t.err
-	for _, rows := range t.queries {
+	for _, rows := range *t.queries {
 		err = cmp.Or(err, rows.Close(), rowsErr(ctx, rows))
 	}
 	return err
@@ -96,7 +96,7 @@ func (t *tx) run(ctx context.Context, write func(ctx context.Context, tx any) er
 		return err
 	}
 	err := t.withoutCommit(func() error {
-		given := &Tx{tx: t.Tx}
+		given := &Tx{tx: t.Tx, queries: new([]*sql.Rows)}
 		err := write(ctx, given)
 		return cmp.Or(err, given.finish(ctx))
 	})

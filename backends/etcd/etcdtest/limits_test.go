@@ -97,7 +97,7 @@ func TestListings(t *testing.T) {
 	var counted, pages atomic.Int64
 	count := func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		err := invoke(ctx, method, request, reply, conn, opts...)
-		if answer, ok := reply.(*pb.TxnResponse); ok && err == nil {
+		if answer, ok := reply.(*pb.TxnResponse); ok && err == nil && answer.Responses[0].GetResponseRange() != nil {
 			pages.Add(1)
 			counted.Add(answer.Responses[0].GetResponseRange().Count)
 		}
