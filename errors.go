@@ -1,0 +1,71 @@
+package goferry
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/goferry/goferry/failure"
+)
+
+// These errors are permanent: see [failure.IsPermanent].
+var (
+	// ErrInvalid means that a request is malformed. Keys, IDs and message destinations must be 1 to
+	// 1,000 bytes of UTF-8 without NUL, an ID must not start with "goferry:", and a command must be
+	// registered and encodable.
+	ErrInvalid = failure.New("goferry: invalid request")
+	// ErrMismatch means that the ID was already used for a different command on this key.
+	ErrMismatch = failure.New("goferry: the ID was used for a different command")
+	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim].
+	ErrTrimmed = failure.New("goferry: trimmed")
+)
+
+// Rejection is a business error of decide. It is stored, so the ID gets it on every retry, even if
+// the command would succeed by then. Declare rejections as constants:
+//
+//	const ErrFunds = goferry.Rejection("insufficient funds")
+//
+// errors.Is compares the text, so it works after a restart; keep the text stable and not empty.
+// decide may wrap a Rejection to add details. Only the text of the wrapper is kept.
+type Rejection string
+
+// Error returns the text of r.
+func (r Rejection) Error() string { return string(r) }
+
+// Permanent returns true. It implements [failure.Permanent].
+func (r Rejection) Permanent() bool { return true }
+
+// detailed is a rejection that decide had wrapped.
+type detailed struct {
+	text      string
+	rejection Rejection
+}
+
+func (d *detailed) Error() string { return d.text }
+func (d *detailed) Unwrap() error { return d.rejection }
+
+const (
+	// maxName lets a key and an ID together fit into an index entry of every store.
+	maxName = 1000
+	// reserved starts the IDs and view names that this package generates.
+	reserved = "goferry:"
+)
+
+func checkKey(what, key string) error {
+	switch {
+	case key == "":
+		return fmt.Errorf("%w: the %s is empty", ErrInvalid, what)
+	case len(key) > maxName:
+		return fmt.Errorf("%w: the %s has %d bytes, and the limit is %d", ErrInvalid, what, len(key), maxName)
+	case !utf8.ValidString(key) || strings.Contains(key, "\x00"):
+		return fmt.Errorf("%w: the %s contains NUL or invalid UTF-8", ErrInvalid, what)
+	}
+	return nil
+}
+
+func checkUnreserved(what, name string) error {
+	if strings.HasPrefix(name, reserved) {
+		return fmt.Errorf("%w: the %s has the reserved prefix %q", ErrInvalid, what, reserved)
+	}
+	return checkKey(what, name)
+}

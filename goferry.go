@@ -1,0 +1,190 @@
+package goferry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+// Service is a running [Definition]. Create one with [Open]. It is safe for concurrent use.
+type Service[S, C, E any] struct {
+	storage
+	model    *model[S, C, E]
+	lanes    *ferry.Ferry[string, request, outcome]
+	views    []envelope.View // all of them, that of the messages first
+	awaited  envelope.View   // those that Submit waits for, joined
+	relays   []*relay        // one for each of the others
+	sweepers []sweeper
+
+	rebuilds  rebuilds
+	followers followers
+	commits   atomic.Uint64
+
+	closing      atomic.Bool
+	life         context.Context // of the sweepers
+	stop         context.CancelFunc
+	stopped      chan struct{} // closed when the sweepers have returned
+	uninstrument func() error
+}
+
+type sweeper struct {
+	*projected.Sweeper[string, string]
+	view string
+	kind viewKind
+}
+
+type write[S any] = projected.ProjectedWrite[envelope.Store, *backends.Error, string, request, string, stream[S], reply]
+
+// Open validates definition, registers its views in db, and starts the background work, including
+// any that an earlier process left unfinished. ctx bounds only the opening: the service runs until
+// [Service.Close].
+func Open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E]) (*Service[S, C, E], error) {
+	s, err := open(ctx, db, definition)
+	if err != nil {
+		return nil, fmt.Errorf("goferry: open %q: %w", definition.name, err)
+	}
+	s.start()
+	return s, nil
+}
+
+func open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E]) (_ *Service[S, C, E], err error) {
+	defer failure.Recover(&err) // The lower packages panic on configuration mistakes.
+	if db == nil {
+		return nil, errors.New("db is nil")
+	}
+	m, err := newModel(definition)
+	if err != nil {
+		return nil, err
+	}
+	s := &Service[S, C, E]{
+		storage: openStorage(db, m.name), model: m,
+		rebuilds:  rebuilds{keys: map[string]chan progress{}},
+		followers: followers{keys: map[string][]chan struct{}{}},
+	}
+	if !s.transactional && len(m.viewsOf(transactional)) > 0 {
+		return nil, errNoTx
+	}
+	w := s.wire()
+	for _, view := range s.views {
+		if err := view.Register(s.store, ctx); err != nil {
+			return nil, fmt.Errorf("register the view %q: %w", view.Name, err)
+		}
+	}
+	return s, s.openLanes(w)
+}
+
+// wire creates the views and their sweepers, and returns the write that the lanes call.
+func (s *Service[S, C, E]) wire() write[S] {
+	if s.model.Messages != nil {
+		s.views = append(s.views, orderedView(messagesView, s.deliverMessages))
+	}
+	s.views = append(s.views, s.model.viewsOf(background)...)
+	for _, view := range s.views {
+		s.addRelay(view)
+	}
+	views := append(s.model.viewsOf(transactional), s.model.viewsOf(awaited)...) // Only the first joins the commit.
+	s.views, s.awaited = append(s.views, views...), joinViews(views)
+	w := s.newWrite(s.awaited)
+	if len(views) > 0 {
+		s.addSweeper(w, s.awaited, awaited)
+	}
+	return w
+}
+
+func (s *Service[S, C, E]) newWrite(view envelope.View) write[S] {
+	// Only sweepers read without IDs, and they do not need the state.
+	read := func(store envelope.Store, ctx context.Context, key string) (stream[S], error) {
+		log, err := store.Read(ctx, key)
+		return stream[S]{Log: log}, err
+	}
+	commit := fold.New[*backends.Error](request.ident, read, s.model.step, s.commit, s.model.Retry).For(s.load)
+	commit.Refs = request.refs
+	return projected.New(commit,
+		func(stored stream[S]) bool { return view.Pending(stored.Log) },
+		func(store envelope.Store, ctx context.Context, key string, stored stream[S]) (projected.Projection[string], error) {
+			return view.Project(store, ctx, key, stored.Log)
+		})
+}
+
+func (s *Service[S, C, E]) addRelay(view envelope.View) {
+	r := newRelay(view)
+	view.Project, view.PendingKeys = r.project, r.pendingKeys
+	sw := s.addSweeper(s.newWrite(view), view, background)
+	sw.Concurrency, sw.Rate = 64, math.MaxInt32 // It carries all traffic of its view, not only repairs.
+	r.wake = sw.Wake
+	s.relays = append(s.relays, r)
+}
+
+func (s *Service[S, C, E]) addSweeper(w write[S], view envelope.View, kind viewKind) sweeper {
+	sw := sweeper{projected.NewSweeper(w, s.store, view.PendingKeys), view.Name, kind}
+	sw.LogTo(s.model.Logger.With("view", view.Name))
+	s.sweepers = append(s.sweepers, sw)
+	return sw
+}
+
+func (s *Service[S, C, E]) start() {
+	s.life, s.stop = context.WithCancel(context.Background())
+	s.stopped = make(chan struct{})
+	var running sync.WaitGroup
+	for _, sw := range s.sweepers {
+		running.Go(func() { _ = sw.Run(context.WithValue(s.life, s, sw.kind)) }) // It ends only with its context.
+	}
+	go func() {
+		running.Wait()
+		close(s.stopped)
+	}()
+}
+
+// drainTime bounds how long Close waits for background work, which other processes can keep adding.
+const drainTime = 5 * time.Second
+
+// Close rejects new commands with [ferry.ErrClosed], finishes the accepted ones, gives this
+// process's messages and subscriptions up to 5 seconds to catch up, and stops. Unfinished work is
+// durable, and another process or the next [Open] resumes it.
+//
+// If ctx ends first, Close cancels what is running and returns the error of ctx. It does not close
+// the database. It may be called repeatedly, but not from a view.
+func (s *Service[S, C, E]) Close(ctx context.Context) error {
+	if ctx.Value(s) != nil {
+		return ferry.ErrReentrant
+	}
+	if err := s.lanes.FlushKey(ctx, ""); errors.Is(err, ferry.ErrReentrant) { // No request has this key.
+		return err
+	}
+	s.closing.Store(true)
+	flushErr := s.lanes.Flush(ctx)
+	s.drain(ctx)
+	s.stop()
+	select {
+	case <-s.stopped:
+	case <-ctx.Done():
+	}
+	// The lanes close last, because messages are delivered through them.
+	return cmp.Or(flushErr, s.lanes.Close(ctx), s.uninstrument(), ctx.Err())
+}
+
+func (s *Service[S, C, E]) drain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainTime)
+	defer cancel()
+	for s.life.Err() == nil {
+		before := s.commits.Load() // A commit may give work to a relay that was already checked.
+		idle := !slices.ContainsFunc(s.relays, (*relay).busy) && s.commits.Load() == before
+		if idle || schedule.Sleep(ctx, 5*time.Millisecond) != nil {
+			return
+		}
+	}
+}

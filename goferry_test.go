@@ -1,0 +1,98 @@
+package goferry_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/ferry"
+)
+
+func TestOpenReportsMistakes(t *testing.T) {
+	t.Parallel()
+	type definition = goferry.Definition[int, Command, Event]
+	ignore := func(context.Context, Entry) error { return nil }
+	inTx := goferry.TxView("v", func(context.Context, int, []Entry) error { return nil })
+	tests := map[string]func(*definition){
+		"pass both to Define":           func(d *definition) { *d = definition{} },
+		"does not name a kind":          func(d *definition) { *d = goferry.Define("a b", decide, evolve) },
+		"variants in Definition.Events": func(d *definition) { d.Events = nil },
+		"Deposit both":                  func(d *definition) { d.Commands["again"] = Deposit{} },
+		`["x"] is nil`:                  func(d *definition) { d.Commands["x"] = nil },
+		"hidden is unexported":          func(d *definition) { d.Events["x"] = struct{ hidden int }{1} },
+		"Version is negative":           func(d *definition) { d.Version = -1 },
+		"Linger":                        func(d *definition) { d.Lanes.Linger = -1 },
+		"name is empty":                 func(d *definition) { *d = bank(goferry.View[Event]{}) },
+		"reserved prefix":               func(d *definition) { *d = bank(goferry.Subscription("goferry:messages", ignore)) },
+		`view "v" is nil`:               func(d *definition) { *d = bank(goferry.AwaitedView[Event]("v", nil)) },
+		"two views":                     func(d *definition) { *d = bank(inTx, goferry.Subscription("v", ignore)) },
+		"no transactions":               func(d *definition) { *d = bank(inTx) },
+		"instrument: broken": func(d *definition) {
+			d.Instrument = func(goferry.Pipeline) (func() error, error) { return nil, errBroken }
+		},
+	}
+	for want, spoil := range tests {
+		d := bank()
+		spoil(&d)
+		_, err := goferry.Open(t.Context(), goferry.Memory(), d)
+		wantText(t, err, want)
+	}
+	_, err := goferry.Open(t.Context(), nil, bank())
+	wantText(t, err, "db is nil")
+}
+
+func TestCloseDrains(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var s *Bank
+		s = open(t, slow(db, 1), bank(goferry.Subscription("bonus", func(ctx context.Context, e Entry) (err error) {
+			if e.Key == "bob" {
+				_, err = s.Submit(ctx, "carol", "bonus", Deposit{1})
+			}
+			return err
+		})))
+		submit(t, s, "alice", 1, Deposit{10}, nil)
+		var caller sync.WaitGroup
+		caller.Go(func() { submit(t, s, "alice", 2, Transfer{"bob", 4}, nil) })
+		synctest.Wait()
+		wantErr(t, s.Close(t.Context()), nil)
+		caller.Wait()
+		wantState(t, s, "bob", 4)
+		wantState(t, s, "carol", 1)
+		submit(t, s, "alice", 3, Deposit{1}, ferry.ErrClosed)
+		wantErr(t, s.Live(), ferry.ErrClosed)
+	})
+}
+
+func TestHungSubscription(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		release := make(chan error)
+		defer close(release)
+		s := open(t, db, bank(goferry.Subscription("hung", func(context.Context, Entry) error { return <-release })))
+		submit(t, s, "alice", 1, Deposit{1}, nil)
+		time.Sleep(3 * time.Minute)
+		wantText(t, s.Live(), `"hung"`)
+		var seen recorder
+		settle(t, open(t, db, bank(goferry.Subscription("hung", seen.handle))))
+		seen.want(t, "alice", 1)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		wantErr(t, s.Close(ctx), context.DeadlineExceeded)
+	})
+}
+
+func TestOutageFailsHealthButNotLiveness(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		f := faults.New(faults.Plan{})
+		s := open(t, goferry.WithFaults(db, f), bank())
+		wantErr(t, s.Live(), nil)
+		wantErr(t, s.Health(t.Context(), time.Minute), nil)
+		f.Break()
+		submit(t, s, "alice", 1, Deposit{1}, faults.ErrDown)
+		wantErr(t, s.Live(), nil)
+		wantErr(t, s.Health(t.Context(), time.Minute), faults.ErrDown)
+	})
+}

@@ -1,0 +1,69 @@
+package goferry
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/projected"
+)
+
+// Pipeline exposes the parts of a service to [Definition].Instrument.
+type Pipeline struct {
+	// Name is the name of the definition.
+	Name string
+	// Observe adds an observer of the lanes. Call it only during Instrument.
+	Observe func(ferry.Observer)
+	// Stats returns the state of the lanes.
+	Stats func() ferry.Stats[string]
+	// Lags queries the backlog of each view, by name.
+	Lags map[string]func(context.Context) (backends.Lag, error)
+	// Sweepers do the background work, by view name. Awaited views share one, under their joined
+	// names. Set their fields only during Instrument; the service runs them.
+	Sweepers map[string]*projected.Sweeper[string, string]
+
+	_ struct{}
+}
+
+// openLanes calls Instrument, which may add observers, and then creates the lanes.
+func (s *Service[S, C, E]) openLanes(w write[S]) error {
+	var opened atomic.Bool
+	s.uninstrument = func() error { return nil }
+	if s.model.Instrument != nil {
+		stop, err := s.model.Instrument(s.pipeline(&opened))
+		if err != nil {
+			return fmt.Errorf("instrument: %w", err)
+		}
+		if stop != nil {
+			s.uninstrument = sync.OnceValue(stop)
+		}
+	}
+	s.lanes = ferry.PerKey(s.model.Lanes, request.key, w.Provide(s.store).Call)
+	opened.Store(true)
+	return nil
+}
+
+func (s *Service[S, C, E]) pipeline(opened *atomic.Bool) Pipeline {
+	p := Pipeline{
+		Name:    s.model.name,
+		Observe: func(o ferry.Observer) { s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, o) },
+		Stats: func() ferry.Stats[string] {
+			if !opened.Load() {
+				return ferry.Stats[string]{}
+			}
+			return s.lanes.Stats()
+		},
+		Lags:     map[string]func(context.Context) (backends.Lag, error){},
+		Sweepers: map[string]*projected.Sweeper[string, string]{},
+	}
+	for _, view := range s.views {
+		p.Lags[view.Name] = s.lagOf(view)
+	}
+	for _, sw := range s.sweepers {
+		p.Sweepers[sw.view] = sw.Sweeper
+	}
+	return p
+}

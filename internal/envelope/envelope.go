@@ -1,0 +1,72 @@
+// Package envelope defines what package goferry stores. The format is described in
+// docs/services.md, and every later release must read it.
+//
+// Users' values stay encoded inside an envelope. A build can therefore deduplicate requests and
+// read checkpoints without knowing every type, and no callback can modify what is stored.
+package envelope
+
+import (
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/projected"
+)
+
+// The types of the lower packages, for envelopes.
+type (
+	Log   = backends.Log[Head, string, Entry]
+	Row   = backends.At[string, Entry]
+	Store = projected.TxStore[string, Head, string, Entry]
+	View  = projected.LogView[Store, string, string, Log]
+)
+
+// JSON is an immutable json.RawMessage.
+type JSON string
+
+// MarshalJSON returns j.
+func (j JSON) MarshalJSON() ([]byte, error) { return []byte(j), nil }
+
+// UnmarshalJSON sets j to data.
+func (j *JSON) UnmarshalJSON(data []byte) error {
+	*j = JSON(data)
+	return nil
+}
+
+// Value is a command or an event. Type is empty unless it is a variant of an interface.
+type Value struct {
+	Type string `json:"type,omitempty"`
+	Data JSON   `json:"data"`
+}
+
+// Entry is the result of one command, or a compensation, which has no command.
+type Entry struct {
+	Time      int64     `json:"time"` // Unix microseconds
+	From      string    `json:"from,omitempty"`
+	Command   Value     `json:"command,omitzero"`
+	Events    []Value   `json:"events,omitempty"`
+	Rejection string    `json:"rejection,omitempty"`
+	Detail    string    `json:"detail,omitempty"` // the text of an error that wrapped the rejection
+	Messages  []Message `json:"messages,omitempty"`
+}
+
+// Message is a command for another key. If that rejects it, the message returns to the sender
+// without the command, and the sender appends the compensation.
+type Message struct {
+	To           string  `json:"to"`
+	Command      Value   `json:"command,omitzero"`
+	Compensation []Value `json:"compensation,omitempty"`
+}
+
+// Head is the state after all entries of a key.
+type Head struct {
+	Version int  `json:"version"`
+	State   JSON `json:"state"`
+	// Previous is the last state that a build with another version wrote. That build resumes from
+	// it, so two builds that alternate on a key do not rebuild it each time.
+	Previous Snapshot `json:"previous,omitzero"`
+}
+
+// Snapshot is the state after the entries before Offset. The zero value is the initial state.
+type Snapshot struct {
+	Version int   `json:"version"`
+	Offset  int64 `json:"offset"`
+	State   JSON  `json:"state"`
+}

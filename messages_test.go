@@ -1,0 +1,100 @@
+package goferry_test
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/projected"
+)
+
+func TestOpposingTransfersWithOneSlot(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var commits atomic.Int64
+		counted := faults.New(faults.Plan{Hook: func(e faults.Event) {
+			if e.Op == faults.Commit {
+				commits.Add(1)
+			}
+		}})
+		d := bank()
+		d.Lanes.MaxInFlight = 1
+		s := open(t, goferry.WithFaults(slow(db, 1), counted), d)
+		submit(t, s, "a", "seed", Deposit{300}, nil)
+		submit(t, s, "b", "seed", Deposit{300}, nil)
+		var callers sync.WaitGroup
+		for id := range 100 {
+			callers.Go(func() { submit(t, s, "a", id, Transfer{"b", 2}, nil) })
+			callers.Go(func() { submit(t, s, "b", id, Transfer{"a", 1}, nil) })
+		}
+		callers.Wait()
+		settle(t, s)
+		wantState(t, s, "a", 200)
+		wantState(t, s, "b", 400)
+		if got := commits.Load(); got > 20 {
+			t.Errorf("got %d commits for 200 transfers, want batches", got)
+		}
+	})
+}
+
+func TestCompensationCannotBeRejected(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, slow(db, 1), bank())
+		submit(t, s, "a", 1, Deposit{limit}, nil)
+		submit(t, s, "b", 1, Deposit{limit}, nil)
+		submit(t, s, "a", 2, Transfer{"b", 7}, nil)
+		submit(t, s, "a", 3, Deposit{7}, nil)
+		settle(t, s)
+		wantState(t, s, "a", limit+7)
+		wantState(t, s, "b", limit)
+	})
+}
+
+func TestStuckMessage(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := bankWith(func(balance int, c Command) ([]Event, error) {
+			if c == (Deposit{1}) {
+				return nil, errBroken
+			}
+			return decide(balance, c)
+		})
+		d.Lanes.Linger = time.Millisecond
+		s := open(t, db, d)
+		inOneBatch(
+			func() { submit(t, s, "a", 0, Deposit{10}, nil) },
+			func() { submit(t, s, "a", 1, Transfer{"b", 1}, nil) },
+			func() { submit(t, s, "a", 2, Transfer{"b", 2}, nil) },
+		)
+		time.Sleep(2 * time.Minute)
+		wantState(t, s, "b", 0) // The second message must not overtake.
+		wantErr(t, s.Health(t.Context(), time.Minute), projected.ErrLate)
+		log, err := s.Store().Read(t.Context(), "a")
+		wantErr(t, err, nil)
+		mark, _ := log.Mark("goferry:messages")
+		equal(t, mark.Stall, `message to "b": broken`)
+		_, err = s.Trim(t.Context(), "a", goferry.End)
+		wantErr(t, err, backends.ErrHeldUp)
+
+		settle(t, open(t, db, bank())) // A fixed build takes over.
+		wantState(t, s, "b", 3)
+		wantErr(t, s.Health(t.Context(), time.Minute), nil)
+	})
+}
+
+func TestMoreMessagesThanTheQueueHolds(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := bank()
+		one := d.Messages
+		d.Messages = func(key string, e Event) []Message { return slices.Repeat(one(key, e), 50) }
+		d.Lanes.MaxQueued = 8
+		s := open(t, slow(db, 1), d)
+		submit(t, s, "a", 1, Deposit{1}, nil)
+		submit(t, s, "a", 2, Transfer{"b", 1}, nil)
+		settle(t, s)
+		wantState(t, s, "b", 50)
+	})
+}

@@ -1,0 +1,121 @@
+package goferry
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/isolate"
+)
+
+// request is the input of a lane: a caller's command, a message or a compensation.
+type request struct {
+	envelope.Message
+	id    string
+	from  string // the sender of a message
+	after string // the ID of a message that must be applied first, if any
+}
+
+func (r request) key() string   { return r.To }
+func (r request) ident() string { return r.id }
+
+func (r request) refs() []string {
+	if r.after == "" {
+		return nil
+	}
+	return []string{r.after}
+}
+
+// reply is the entry with the ID of a request, or the reason why none was stored.
+type reply struct {
+	row envelope.Row
+	err error
+}
+
+// stream is the record of the fold. Every attempt decodes its own state, so evolve may modify it.
+type stream[S any] struct {
+	envelope.Log
+	state S
+}
+
+var errOutOfOrder = errors.New("goferry: an earlier message to this key has not been applied")
+
+// step folds one request into s. A panic of evolve may have damaged the state, so it is left to
+// the fold, which runs the batch again without this request.
+func (m *model[S, C, E]) step(s stream[S], r request) (stream[S], reply, bool) {
+	if row, ok := s.Find(r.id); ok {
+		return s, reply{row: row}, false
+	}
+	for _, id := range r.refs() {
+		if _, ok := s.Find(id); !ok {
+			return s, reply{err: errOutOfOrder}, false
+		}
+	}
+	entry, events, err := m.prepare(s.state, r)
+	if err != nil {
+		return s, reply{err: err}, false
+	}
+	row := envelope.Row{Pos: s.Len, ID: r.id, Entry: entry}
+	return stream[S]{s.Append(r.id, entry, s.State), m.evolveAll(s.state, events)}, reply{row: row}, true
+}
+
+func (m *model[S, C, E]) evolveAll(state S, events []E) S {
+	for _, event := range events {
+		state = m.evolve(state, event)
+	}
+	return state
+}
+
+// prepare returns the entry for r, and leaves state unchanged. The events are decoded from the
+// entry, so that evolve sees exactly what a rebuild will.
+func (m *model[S, C, E]) prepare(state S, r request) (entry envelope.Entry, events []E, err error) {
+	defer failure.Recover(&err)
+	entry = envelope.Entry{Time: time.Now().UnixMicro(), From: r.from, Command: r.Command}
+	if r.Command == (envelope.Value{}) {
+		entry.Events = r.Compensation
+	} else if entry.Events, err = m.decideEncoded(state, r.Command); err != nil {
+		entry, err = rejected(entry, r, err)
+		return entry, nil, err
+	}
+	if events, err = convertAll(entry.Events, m.events.decode); err != nil {
+		return entry, nil, err
+	}
+	entry.Messages, err = m.outgoing(r.To, events)
+	return entry, events, err
+}
+
+func (m *model[S, C, E]) decideEncoded(state S, encoded envelope.Value) ([]envelope.Value, error) {
+	command, err := m.commands.decode(encoded)
+	if err != nil {
+		return nil, err
+	}
+	state, _ = isolate.Copy(state) // Only events may change the state.
+	events, err := m.decide(state, command)
+	if err != nil {
+		return nil, err
+	}
+	return convertAll(events, m.events.encode)
+}
+
+// rejected records err in entry if it is a rejection, together with the compensation of r.
+func rejected(entry envelope.Entry, r request, err error) (envelope.Entry, error) {
+	rejection, ok := errors.AsType[Rejection](err)
+	if !ok {
+		return entry, err
+	}
+	if rejection == "" {
+		return entry, fmt.Errorf("%w: decide returned an empty Rejection", backends.ErrInvalid)
+	}
+	entry.Rejection = strings.ToValidUTF8(string(rejection), "\uFFFD")
+	if text := err.Error(); text != string(rejection) {
+		entry.Detail = strings.ToValidUTF8(text, "\uFFFD")
+	}
+	if len(r.Compensation) > 0 {
+		entry.Messages = []envelope.Message{{To: r.from, Compensation: r.Compensation}}
+	}
+	return entry, nil
+}

@@ -1,0 +1,165 @@
+package goferry_test
+
+import (
+	"math"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/failure"
+)
+
+func TestAnIDKeepsItsAnswer(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, bank())
+		rejected := submit(t, s, "alice", "w", Withdraw{5}, ErrFunds)
+		accepted := submit(t, s, "alice", "d", Deposit{100}, nil)
+		wantErr(t, s.Close(t.Context()), nil)
+		time.Sleep(time.Hour)
+
+		s = open(t, db, bank())
+		equal(t, submit(t, s, "alice", "w", Withdraw{5}, ErrFunds), rejected)
+		equal(t, submit(t, s, "alice", "d", Deposit{100}, nil), accepted)
+		_, err := s.Submit(t.Context(), "alice", "w", Withdraw{5})
+		wantText(t, err, "insufficient funds: 5 short")
+		equal(t, failure.IsPermanent(err), true)
+		trim(t, s, "alice", 1)
+		submit(t, s, "alice", "w", Withdraw{5}, goferry.ErrTrimmed)
+		wantState(t, s, "alice", 100)
+	})
+}
+
+// inOneBatch starts the calls in order, without advancing time. The service must linger.
+func inOneBatch(calls ...func()) {
+	var callers sync.WaitGroup
+	for _, call := range calls {
+		callers.Go(call)
+		synctest.Wait()
+	}
+	callers.Wait()
+}
+
+func TestMismatch(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := bank()
+		d.Lanes.Linger = time.Second
+		s := open(t, db, d)
+		for range 2 { // First against the batch, then against the log.
+			inOneBatch(
+				func() { submit(t, s, "alice", 1, Deposit{100}, nil) },
+				func() { submit(t, s, "alice", 1, Deposit{999}, goferry.ErrMismatch) },
+				func() { submit(t, s, "alice", 1, Withdraw{100}, goferry.ErrMismatch) },
+				func() { submit(t, s, "alice", 1, Deposit{100}, nil) },
+			)
+		}
+		wantState(t, s, "alice", 100)
+	})
+}
+
+func TestANewFieldIsNoMismatch(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		type noted struct {
+			Note  string
+			Cents int
+		}
+		d := bankWith(func(balance int, c Command) ([]Event, error) { return decide(balance, Deposit{c.(noted).Cents}) })
+		d.Commands["deposit"] = noted{}
+		older, newer := open(t, db, bank()), open(t, db, d)
+		equal(t, submit(t, older, "k", 1, Deposit{1}, nil), submit(t, newer, "k", 1, noted{"", 1}, nil))
+		equal(t, submit(t, newer, "k", 2, noted{"x", 2}, nil), submit(t, older, "k", 2, Deposit{2}, nil))
+		submit(t, newer, "k", 1, noted{"x", 1}, goferry.ErrMismatch)
+		submit(t, older, "k", 2, Deposit{3}, goferry.ErrMismatch)
+	})
+}
+
+func TestInvalidRequests(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, bank())
+		for _, bad := range []string{"", strings.Repeat("x", 1001), "a\x00", "\xff"} {
+			submit(t, s, bad, 1, Deposit{1}, goferry.ErrInvalid)
+			submit(t, s, "alice", bad, Deposit{1}, goferry.ErrInvalid)
+			submit(t, s, "alice", 1, Transfer{bad, 0}, goferry.ErrInvalid)
+		}
+		submit(t, s, "alice", "goferry:1", Deposit{1}, goferry.ErrInvalid)
+		for _, unregistered := range []Command{nil, &Deposit{1}, 7} {
+			_, err := s.Submit(t.Context(), "alice", "1", unregistered)
+			wantText(t, err, "is not in Definition.Commands")
+			equal(t, failure.IsNotWritten(err) && failure.IsPermanent(err), true)
+		}
+		d := bank()
+		delete(d.Events, "sent")
+		submit(t, open(t, db, d), "alice", 1, Transfer{"bob", 0}, backends.ErrInvalid)
+		for key := range s.Keys(t.Context()) {
+			t.Errorf("got key %q, want nothing stored", key)
+		}
+	})
+}
+
+// tally counts words. Both of its functions modify the map, and some words make them fail.
+func tally() goferry.Definition[map[string]float64, string, string] {
+	return goferry.Define("tally", func(counts map[string]float64, word string) ([]string, error) {
+		clear(counts)
+		if word == "decide panics" {
+			panic(word)
+		}
+		return []string{word}, map[string]error{"broken": errBroken, "empty Rejection": goferry.Rejection("")}[word]
+	}, func(counts map[string]float64, word string) map[string]float64 {
+		if counts == nil {
+			counts = map[string]float64{}
+		}
+		switch counts[word]++; word {
+		case "evolve panics":
+			panic(word)
+		case "NaN":
+			counts[word] = math.NaN()
+		}
+		return counts
+	})
+}
+
+func TestFailuresSpareTheirNeighbours(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := tally()
+		d.Lanes.Linger = time.Second
+		retried := faults.New(faults.Plan{Commit: faults.Mix{Throttle: faults.Rate{N: 1, M: 2}}})
+		s := open(t, goferry.WithFaults(db, retried), d)
+		for _, word := range []string{"broken", "empty Rejection", "decide panics", "evolve panics", "NaN"} {
+			inOneBatch(
+				func() { submit(t, s, "k", "before "+word, "ok", nil) },
+				func() {
+					_, err := s.Submit(t.Context(), "k", word, word)
+					wantText(t, err, word)
+					equal(t, failure.IsNotWritten(err), true)
+				},
+				func() { submit(t, s, "k", "after "+word, "ok", nil) },
+			)
+			submit(t, s, "k", word, "ok", nil) // The ID is still free.
+		}
+		wantState(t, s, "k", map[string]float64{"ok": 15})
+	})
+}
+
+func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, goferry.Define("alias", echo, func(_, event []int) []int { event[0]++; return event }))
+		command := []int{1}
+		equal(t, submit(t, s, "k", 1, command, nil).Events, [][]int{{1}})
+		equal(t, command, []int{1})
+		wantState(t, s, "k", []int{2})
+	})
+}
+
+func BenchmarkSubmit(b *testing.B) {
+	d := bank()
+	d.Messages = nil
+	s := open(b, goferry.Memory(), d)
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		submit(b, s, "alice", i, Deposit{0}, nil)
+	}
+}

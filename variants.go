@@ -1,0 +1,91 @@
+package goferry
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"unicode/utf8"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+// variants encodes commands or events. A concrete T is its own only variant, named "".
+type variants[T any] struct {
+	field  string // of Definition, for errors
+	names  map[reflect.Type]string
+	codecs map[string]codec.Codec[T, []byte]
+}
+
+func newVariants[T any](field string, samples map[string]T) (variants[T], error) {
+	v := variants[T]{field, map[reflect.Type]string{}, map[string]codec.Codec[T, []byte]{}}
+	switch t := reflect.TypeFor[T](); {
+	case t.Kind() == reflect.Interface && len(samples) == 0:
+		return v, fmt.Errorf("%v is an interface: list its variants in %s", t, field)
+	case t.Kind() != reflect.Interface && len(samples) > 0:
+		return v, fmt.Errorf("%s is set, but %v is not an interface", field, t)
+	case len(samples) == 0:
+		v.names[t], v.codecs[""] = "", codec.JSON[T]()
+	}
+	for name, sample := range samples {
+		t := reflect.TypeOf(sample)
+		if t == nil || !utf8.ValidString(name) {
+			return v, fmt.Errorf("%s[%q] is nil, or its name is not UTF-8", field, name)
+		}
+		if other, taken := v.names[t]; taken {
+			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other, name)
+		}
+		v.names[t], v.codecs[name] = name, codec.JSONVariant(sample)
+	}
+	return v, nil
+}
+
+func (v variants[T]) encode(value T) (envelope.Value, error) {
+	t := reflect.TypeOf(value)
+	name, ok := v.names[t]
+	if !ok {
+		return envelope.Value{}, fmt.Errorf("%w: %v is not in %s", backends.ErrInvalid, t, v.field)
+	}
+	data, err := v.codecs[name].Encode(value)
+	if err != nil {
+		return envelope.Value{}, fmt.Errorf("%w: %w", backends.ErrInvalid, err)
+	}
+	return envelope.Value{Type: name, Data: envelope.JSON(data)}, nil
+}
+
+func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
+	c, ok := v.codecs[stored.Type]
+	if !ok {
+		return value, fmt.Errorf("%w: %q is not in %s", backends.ErrUndecodable, stored.Type, v.field)
+	}
+	if value, err = c.Decode([]byte(stored.Data)); err != nil {
+		return value, fmt.Errorf("%w: a %T: %w", backends.ErrUndecodable, value, err)
+	}
+	return value, nil
+}
+
+// same reports whether stored is value, whose encoding is given. Another build may have stored it
+// with more or fewer fields, so it is compared as this build sees it. A hash would not allow that.
+func (v variants[T]) same(stored, encoded envelope.Value, value T) bool {
+	if stored == encoded {
+		return true
+	}
+	pointer := reflect.New(reflect.TypeOf(value))
+	if stored.Type != encoded.Type || json.Unmarshal([]byte(stored.Data), pointer.Interface()) != nil {
+		return false
+	}
+	again, err := v.encode(pointer.Elem().Interface().(T))
+	return err == nil && again == encoded
+}
+
+// convertAll converts each value, and stops at the first error.
+func convertAll[From, To any](values []From, convert func(From) (To, error)) (all []To, err error) {
+	all = make([]To, len(values))
+	for i, value := range values {
+		if all[i], err = convert(value); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}

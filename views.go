@@ -1,0 +1,146 @@
+package goferry
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/projected"
+)
+
+// View consumes the entries of a service: see [TxView], [AwaitedView] and [Subscription]. Its name
+// identifies its checkpoints in the database, so a renamed view starts over.
+//
+// A view gets every entry of a key in order, including rejections, which have no events. It is
+// called concurrently for different keys, and may keep or modify its entries. After an error or a
+// panic it is retried with backoff, and the key's later entries wait. Commits are not affected.
+type View[E any] struct {
+	name  string
+	kind  viewKind // zero without a function
+	build func(events variants[E]) envelope.View
+}
+
+type viewKind int
+
+const (
+	transactional viewKind = iota + 1
+	awaited
+	background
+)
+
+// TxView returns a view in tables of the service's own database, which applies each entry exactly
+// once. write runs in the transaction that advances the checkpoint; for the first TxView of a
+// definition that is normally the commit itself. [Service.Submit] waits for it.
+//
+// Tx is a transaction type of the database, such as *sqlite.Tx: see [projected.InTx]. The entries
+// belong to one key. write must have no effects outside tx, and has at most 5 seconds.
+func TxView[Tx, E any](name string, write func(ctx context.Context, tx Tx, entries []Entry[E]) error) View[E] {
+	if write == nil {
+		return View[E]{name: name}
+	}
+	return View[E]{name, transactional, func(events variants[E]) envelope.View {
+		return projected.InTx(name, func(_ envelope.Store, ctx context.Context, tx Tx, key string, rows []envelope.Row) error {
+			entries, err := events.entries(key, rows)
+			if err != nil {
+				return err
+			}
+			return write(ctx, tx, entries)
+		}).Strict()
+	}}
+}
+
+// AwaitedView returns a view in any system. write runs after the commit, with entries of one key,
+// and [Service.Submit] waits for it. Delivery is at least once, so write must be idempotent.
+//
+// Like a [TxView], it cannot submit to its own service. Use a [Message] or a [Subscription].
+func AwaitedView[E any](name string, write func(ctx context.Context, entries []Entry[E]) error) View[E] {
+	if write == nil {
+		return View[E]{name: name}
+	}
+	return View[E]{name, awaited, func(events variants[E]) envelope.View {
+		return orderedView(name, func(ctx context.Context, key string, rows []envelope.Row) (int, error) {
+			entries, err := events.entries(key, rows)
+			if err != nil {
+				return 0, err
+			}
+			return 0, write(ctx, entries)
+		})
+	}}
+}
+
+// checkpointEvery bounds the work that a slow subscription repeats after a crash.
+const checkpointEvery = time.Second
+
+// Subscription returns a view that runs in the background, starting right after the commit. One
+// process at a time handles a key. Delivery is at least once: after a failure or a crash entries
+// may be repeated, so deduplicate by Key and Offset. The context of handle lasts up to a minute.
+func Subscription[E any](name string, handle func(ctx context.Context, entry Entry[E]) error) View[E] {
+	if handle == nil {
+		return View[E]{name: name}
+	}
+	return View[E]{name, background, func(events variants[E]) envelope.View {
+		return orderedView(name, func(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
+			defer failure.Recover(&err)
+			for began := time.Now(); done < len(rows); done++ {
+				if ctx.Err() != nil || time.Since(began) > checkpointEvery {
+					return done, projected.ErrBehind
+				}
+				entry, err := events.entry(key, rows[done])
+				if err == nil {
+					err = handle(ctx, entry)
+				}
+				if err != nil {
+					return done, err
+				}
+			}
+			return done, nil
+		})
+	}}
+}
+
+// orderedView returns a strict view. With an error, deliver says how many rows it has finished.
+func orderedView(name string, deliver func(ctx context.Context, key string, rows []envelope.Row) (done int, err error)) envelope.View {
+	return projected.Tail(name, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
+		done, err := deliver(ctx, key, rows)
+		errs := slices.Repeat([]error{err}, len(rows))
+		clear(errs[:done])
+		return errs
+	}).Strict()
+}
+
+func checkViews[E any](views []View[E]) error {
+	for i, view := range views {
+		switch err := checkUnreserved("name", view.name); {
+		case err != nil:
+			return fmt.Errorf("Definition.Views[%d]: %w", i, err)
+		case view.kind == 0:
+			return fmt.Errorf("the function of the view %q is nil", view.name)
+		case slices.ContainsFunc(views[:i], func(other View[E]) bool { return other.name == view.name }):
+			return fmt.Errorf("two views are named %q", view.name)
+		}
+	}
+	return nil
+}
+
+func (m *model[S, C, E]) viewsOf(kind viewKind) (views []envelope.View) {
+	for _, view := range m.Views {
+		if view.kind == kind {
+			views = append(views, view.build(m.events))
+		}
+	}
+	return views
+}
+
+// joinViews is [projected.Views] for any number of views.
+func joinViews(views []envelope.View) envelope.View {
+	switch len(views) {
+	case 0:
+		return envelope.View{Commit: envelope.Store.Commit, Pending: func(envelope.Log) bool { return false }}
+	case 1:
+		return views[0]
+	}
+	return projected.Views(views...)
+}
