@@ -11,7 +11,7 @@ import (
 // Deprecated: Use [failure.PanicError].
 type PanicError = failure.PanicError
 
-// Recover, when deferred, turns a panic into a [*failure.PanicError] in *err.
+// Recover turns a panic into a [*failure.PanicError] in *err. It must be deferred directly.
 //
 // Deprecated: Use [failure.Recover].
 func Recover(err *error) {
