@@ -320,17 +320,19 @@ func started[R any, E error, K comparable, I any, ID comparable, S, O any](
 // tester is a [testing.T] that implements [kit.T].
 type tester struct {
 	*testing.T
-	open      func(*testing.T) *kit.Store
-	virtual   bool
-	impatient chan struct{}
+	open    func(*testing.T) *kit.Store
+	virtual bool
 }
 
-// patience is how long one subtest may take for about a dozen operations. It is far more than they
-// need.
+// patience is how long the sweep of one key may take before it counts as stuck.
 const patience = 20 * time.Second
 
-// Impatient returns a channel that is closed when a subtest has taken too long, in real time.
-func (t *tester) Impatient() <-chan struct{} { return t.impatient }
+// Impatient returns a channel that is closed once patience has elapsed since this call.
+func (t *tester) Impatient() <-chan struct{} {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	t.Cleanup(cancel)
+	return ctx.Done()
+}
 
 // Broken fails the test. It names the law that is broken, and draws the history.
 func (t *tester) Broken(v *kit.Violation) {
@@ -348,9 +350,7 @@ func fail(t *testing.T, v *kit.Violation) {
 // bubble stands still while a goroutine waits for a lock.
 func (t *tester) Run(name string, check func(kit.T, *kit.Store)) {
 	t.T.Run(name, func(tt *testing.T) {
-		impatient := make(chan struct{})
-		defer time.AfterFunc(patience, func() { close(impatient) }).Stop()
-		run := func(tt *testing.T) { check(&tester{tt, t.open, t.virtual, impatient}, t.open(tt)) }
+		run := func(tt *testing.T) { check(&tester{tt, t.open, t.virtual}, t.open(tt)) }
 		if t.virtual && name != kit.Cursor.Name {
 			synctest.Test(tt, run)
 			return

@@ -51,7 +51,7 @@ func Conform(t T, has Has) {
 			continue
 		}
 		t.Run(c.law.Name, func(t T, store *Store) {
-			s := &script{session: newSession(store), ctx: t.Context(), law: c.law, impatient: t.Impatient()}
+			s := &script{session: newSession(store), ctx: t.Context(), law: c.law, impatient: t.Impatient}
 			s.w1, s.w2 = &writer{s, store, "w1"}, &writer{s, store, "w2"}
 			c.run(s)
 			if s.broken != nil {
@@ -218,12 +218,16 @@ func (s *script) visit(pending map[any]*script) {
 			continue
 		}
 		delete(pending, key)
+		var stuck <-chan struct{}
+		if s.impatient != nil {
+			stuck = s.impatient()
+		}
 		swept := make(chan struct{})
 		go func() { defer close(swept); other.sweep(s.ctx) }()
 		select {
 		case <-swept:
 			s.adopt(other)
-		case <-s.impatient:
+		case <-stuck:
 			s.broke(HoldsUp, "an operation on a listed key did not return while the listing waited for its caller")
 			defer func() { <-swept }() // Runs after the listing has ended, which lets the operation go on.
 			return

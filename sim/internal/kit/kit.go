@@ -128,8 +128,8 @@ type T interface {
 	Context() context.Context
 	Logf(format string, args ...any)
 	Failed() bool
-	// Impatient returns a channel that is closed when a subtest has taken so long that an operation
-	// must be stuck.
+	// Impatient returns a channel that is closed when an operation that starts now has taken so long
+	// that it must be stuck.
 	Impatient() <-chan struct{}
 	// Broken fails the test.
 	Broken(*Violation)

@@ -8,7 +8,7 @@ type script struct {
 	ctx       context.Context
 	law       Law
 	w1, w2    *writer
-	impatient <-chan struct{}
+	impatient func() <-chan struct{} // Nil means no timeout.
 }
 
 // writer is a process that does what a script says.
