@@ -80,6 +80,7 @@ func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 		"slow view":             slowTx[Tx],
 		"strict view":           strictTx[Tx],
 		"mutating view":         mutatingTx[Tx],
+		"repaired under load":   repairedUnderLoad[Tx],
 		"ignored failure":       ignoredFailure[Tx],
 		"several at once":       severalShow[Tx],
 		"what was there before": shownLate[Tx],
