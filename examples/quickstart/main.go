@@ -3,55 +3,39 @@ package main
 import (
 	"context"
 	"fmt"
-	"sync"
-	"time"
+	"log"
 
-	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/memory"
-	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/schedule"
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/sqlite"
 )
 
-type Entry struct {
-	ID, Account string
-	Cents       int
-}
-
-func (e Entry) Ident() string { return e.ID } // The idempotency key, unique within an account.
-func (e Entry) Key() string   { return e.Account }
-
-// Store holds a balance and an append-only log for each account.
-type Store = backends.LogStore[string, int, string, Entry]
-
-// add applies a new entry.
-func add(balance int, e Entry, offset int64) (next int, stored Entry, result int64, accepted bool) {
-	return balance + e.Cents, e, offset, true
-}
-
-// duplicate returns the result for an entry that is already in the log.
-func duplicate(e backends.At[string, Entry]) int64 { return e.Pos }
-
-var statement sync.Map // The view: one row per account and ID.
-
-// put may receive a row more than once, so it must be idempotent.
-func put(_ Store, _ context.Context, account string, rows []backends.At[string, Entry]) []error {
-	for _, row := range rows {
-		statement.LoadOrStore([2]string{account, row.ID}, row.Entry)
+// decide turns a command into events, or rejects it.
+func decide(balance, cents int) ([]int, error) {
+	if balance+cents < 0 {
+		return nil, goferry.Rejection("insufficient funds")
 	}
-	return make([]error, len(rows))
+	return []int{cents}, nil
 }
 
-var write = projected.OnLogs(Entry.Ident, add, duplicate,
-	schedule.Exponential(10*time.Millisecond).Capped(200*time.Millisecond).Jittered().And(schedule.Recurs(10)),
-	projected.Tail("statement", put))
+// evolve applies an event to the state.
+func evolve(balance, cents int) int { return balance + cents }
 
 func main() {
 	ctx := context.Background()
-	store := memory.NewLogOf[Store]()
-	lanes := ferry.PerKey(ferry.Config{}, Entry.Key, write.Provide(store).Call)
-	defer lanes.Close(ctx)
+	db, err := sqlite.Open(ctx, "wallets.db", sqlite.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer db.Close()
+	wallets, err := goferry.Open(ctx, db, goferry.Define("wallet", decide, evolve))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer wallets.Close(ctx)
 
-	outcome, err := lanes.Submit(ctx, Entry{ID: "e1", Account: "acme", Cents: 5})
-	fmt.Println(outcome.Status, outcome.Result, err) // projected 0 <nil>
+	if _, err := wallets.Submit(ctx, "alice", "request-1", 500); err != nil {
+		log.Fatal(err)
+	}
+	balance, _, err := wallets.State(ctx, "alice")
+	fmt.Println(balance, err) // 500 <nil>, however often you run it
 }

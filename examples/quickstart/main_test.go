@@ -1,30 +1,26 @@
 package main
 
 import (
+	"log"
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/goferry/goferry/backends/memory"
 )
 
 func Example() {
-	main()
-	// Output: projected 0 <nil>
-}
-
-func TestAccountsMayShareAnID(t *testing.T) {
-	t.Parallel()
-	call := write.Provide(memory.NewLogOf[Store]()).Call
-	for _, account := range []string{"alice", "bob"} {
-		want := Entry{ID: "e1", Account: account, Cents: 5}
-		if _, err := call(t.Context(), account, []Entry{want}); err != nil {
-			t.Fatal(err)
-		}
-		if got, _ := statement.Load([2]string{account, "e1"}); got != want {
-			t.Errorf("got row %v, want %v", got, want)
-		}
+	dir, err := os.MkdirTemp("", "quickstart")
+	if err != nil {
+		log.Fatal(err)
 	}
+	defer os.RemoveAll(dir)
+	if err := os.Chdir(dir); err != nil { // Examples run after all tests.
+		log.Fatal(err)
+	}
+	main()
+	main()
+	// Output:
+	// 500 <nil>
+	// 500 <nil>
 }
 
 func TestREADMEShowsTheProgram(t *testing.T) {

@@ -1,0 +1,66 @@
+// Wallet is an HTTP service to copy. Any number of instances can share one database.
+//
+//	go run . -store sqlite:wallets.db
+//	curl -H 'Idempotency-Key: 1' -d '{"Cents": 500}' localhost:8080/wallets/alice/deposit
+//	curl -H 'Idempotency-Key: 2' -d '{"Cents": 50}' localhost:8080/wallets/alice/withdraw
+//	curl -H 'Idempotency-Key: 3' -d '{"To": "bob", "Cents": 200}' localhost:8080/wallets/alice/transfer
+//	curl localhost:8080/wallets/bob
+//	curl 'localhost:8080/wallets/alice/history?before=2'
+//
+// It has no authentication.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/goferry/goferry"
+)
+
+func main() {
+	listen := flag.String("listen", "localhost:8080", "`address` to listen on")
+	store := flag.String("store", "sqlite:wallets.db", "the `database`: "+stores)
+	flag.Parse()
+	if err := run(*listen, *store); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(listen, store string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	db, err := openDatabase(ctx, store)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	listener, err := net.Listen("tcp", listen)
+	if err != nil {
+		return err
+	}
+	wallets, err := goferry.Open(ctx, db, definition())
+	if err != nil {
+		return err
+	}
+	fmt.Println("listening on", listener.Addr())
+
+	server := &http.Server{Handler: routes(wallets), ReadTimeout: 10 * time.Second}
+	failed := make(chan error, 1)
+	go func() { failed <- server.Serve(listener) }()
+	select {
+	case err = <-failed:
+	case <-ctx.Done():
+	}
+	grace, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	return errors.Join(err, server.Shutdown(grace), wallets.Close(grace))
+}
