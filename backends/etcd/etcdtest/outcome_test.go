@@ -165,7 +165,9 @@ func TestNoWriteIsSentTwice(t *testing.T) {
 	})
 	config := clientv3.Config{Endpoints: common.Endpoints(), DialOptions: []grpc.DialOption{gaveUp}, Logger: zap.NewNop()}
 
-	store := newRows(openWith(t, config, etcd.Config{Prefix: newPrefix()}))
+	sent.Store(1) // The transactions of Open succeed.
+	store := newRows(openWith(t, config, etcd.Config{Prefix: newPrefix(), Timeout: storetest.Patience}))
+	sent.Store(0)
 	_, err := store.Commit(t.Context(), "k", storetest.Record{}, entry)
 	if !errors.Is(err, backends.ErrUnknown) || sent.Load() != 1 {
 		t.Errorf("got %v after %d transactions, want an unknown outcome after 1", err, sent.Load())
