@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -27,42 +26,51 @@ import (
 // example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
 // Decode returns an error for unknown fields, and for anything that follows the value.
 func JSON[T any]() Codec[T, []byte] {
-	t := reflect.TypeFor[T]()
+	marshal := marshalerOf(reflect.TypeFor[T]())
+	return Codec[T, []byte]{
+		Encode: func(v T) ([]byte, error) { return marshal(&v) },
+		Decode: func(stored []byte) (v T, err error) {
+			err = unmarshal(stored, &v)
+			return v, err
+		},
+	}
+}
+
+// marshalerOf checks t and returns its encoder. That takes a pointer, so that methods with a
+// pointer receiver count, in the fields of t too.
+func marshalerOf(t reflect.Type) func(pointer any) ([]byte, error) {
 	shape := newShape()
 	if err := shape.check(place{t, true}, t.String()); err != nil {
 		panic("codec: JSON: " + err.Error())
 	}
-	return Codec[T, []byte]{
-		Encode: func(v T) ([]byte, error) {
-			if shape.dynamic {
-				if err := checkHeld(reflect.ValueOf(&v).Elem(), t.String()); err != nil {
-					return nil, fmt.Errorf("codec: JSON: %w", err)
-				}
+	return func(pointer any) ([]byte, error) {
+		if shape.dynamic {
+			if err := checkHeld(reflect.ValueOf(pointer).Elem(), t.String()); err != nil {
+				return nil, fmt.Errorf("codec: JSON: %w", err)
 			}
-			stored, err := json.Marshal(&v) // By its address: methods of *T count, in T's fields too.
-			switch {
-			case err != nil:
-				return nil, fmt.Errorf("codec: a %v: %w", t, err)
-			case hasReplacement(stored) && !comesBack[T](stored):
-				return nil, fmt.Errorf("codec: a %v: text in it is not UTF-8", t)
-			}
-			return stored, nil
-		},
-		Decode: decodeJSON[T],
+		}
+		stored, err := json.Marshal(pointer)
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("codec: a %v: %w", t, err)
+		case hasReplacement(stored) && !roundTrips(t, stored):
+			return nil, fmt.Errorf("codec: a %v: text in it is not UTF-8", t)
+		}
+		return stored, nil
 	}
 }
 
-func decodeJSON[T any](stored []byte) (T, error) {
-	var v T
+func unmarshal(stored []byte, pointer any) error {
 	d := json.NewDecoder(bytes.NewReader(stored))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&v); err != nil {
-		return v, err
+	if err := d.Decode(pointer); err != nil {
+		return err
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return v, errors.New("codec: more than one JSON value")
+	// Asking the decoder for another token would grow its buffer.
+	if len(bytes.Trim(stored[d.InputOffset():], " \t\r\n")) > 0 {
+		return errors.New("codec: more than one JSON value")
 	}
-	return v, nil
+	return nil
 }
 
 // replacement is what encoding/json writes for bytes that are not UTF-8. If the text holds the
@@ -85,15 +93,15 @@ func hasReplacement(stored []byte) bool {
 	}
 }
 
-// comesBack reports whether a T that is decoded from stored is encoded as stored again. If so, the
+// roundTrips reports whether a t that is decoded from stored is encoded as stored again. If so, the
 // replacement in stored was in the value, as it may be in a json.RawMessage. A string would hold
 // the character instead, which is written without an escape.
-func comesBack[T any](stored []byte) bool {
-	v, err := decodeJSON[T](stored)
-	if err != nil {
+func roundTrips(t reflect.Type, stored []byte) bool {
+	pointer := reflect.New(t).Interface()
+	if unmarshal(stored, pointer) != nil {
 		return false
 	}
-	again, err := json.Marshal(&v)
+	again, err := json.Marshal(pointer)
 	return err == nil && bytes.Equal(again, stored)
 }
 

@@ -10,16 +10,18 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
+
+	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
 // request returns the status line and the body of a response. With a body it is a POST.
-func (i *instance) request(t *testing.T, path, id, body string) string {
+func request(t *testing.T, i *instances.Instance, path, id, body string) string {
 	t.Helper()
 	method := http.MethodGet
 	if body != "" {
 		method = http.MethodPost
 	}
-	req, err := http.NewRequestWithContext(t.Context(), method, i.url.Load().(string)+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(t.Context(), method, i.URL()+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,11 +71,11 @@ func TestResultsAreFinal(t *testing.T) {
 	}
 	for _, name := range []string{"first run", "after a crash"} {
 		t.Run(name, func(t *testing.T) { // In order: both use one file.
-			var i instance
-			i.start(t, "sqlite:"+path)
+			var i instances.Instance
+			i.Start(t, "sqlite:"+path)
 			defer i.Kill()
 			for _, tt := range tests {
-				if got := i.request(t, tt.path, tt.id, tt.body); !strings.Contains(got, tt.want) {
+				if got := request(t, &i, tt.path, tt.id, tt.body); !strings.Contains(got, tt.want) {
 					t.Errorf("%s %s %s: got %s, want %s", tt.path, tt.id, tt.body, got, tt.want)
 				}
 			}
@@ -86,16 +88,16 @@ func TestLivenessDuringAnOutage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a PostgreSQL server")
 	}
-	server := startServer(t)
-	var i instance
-	i.start(t, server.ConnString("postgres"))
+	server := instances.Postgres(t)
+	var i instances.Instance
+	i.Start(t, server.ConnString("postgres"))
 	defer i.Kill()
 	server.Kill()
-	await(t, "failed scan in the metrics", func() bool {
-		return strings.Contains(i.request(t, "/metrics", "", ""), "goferry_sweeper_rounds_total{error_type")
+	instances.Await(t, "failed scan in the metrics", func() bool {
+		return strings.Contains(request(t, &i, "/metrics", "", ""), "goferry_sweeper_rounds_total{error_type")
 	})
 	for path, want := range map[string]string{"/healthz": "200 ", "/readyz": "503 "} {
-		if got := i.request(t, path, "", ""); !strings.HasPrefix(got, want) {
+		if got := request(t, &i, path, "", ""); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s, want %s", path, got, want)
 		}
 	}

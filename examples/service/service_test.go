@@ -9,54 +9,23 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/examples/service/internal/clients"
+	"github.com/goferry/goferry/internal/testenv/instances"
 	"github.com/goferry/goferry/internal/testenv/mishap"
-	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
-func TestMain(m *testing.M) {
-	if os.Getenv("SERVICE_TEST_INSTANCE") != "" {
-		main()
-		return
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { instances.Main(m, main) }
 
 const (
-	patience = 2 * time.Minute
+	patience = instances.Patience
 	number   = 200 // Of clients.
 	kills    = 20
 )
-
-// instance is one process of the service. It is killed and started again.
-type instance struct {
-	*mishap.Process
-	url atomic.Value // of string
-}
-
-func (i *instance) start(t *testing.T, store string) {
-	t.Helper()
-	cmd := exec.Command(os.Args[0], "-listen", "127.0.0.1:0", "-store", store)
-	cmd.Env = append(os.Environ(), "SERVICE_TEST_INSTANCE=1")
-	cmd.Stderr = io.Discard // It logs every visit that a kill has spoiled.
-	p, err := mishap.Start(cmd, "listening on ")
-	if err == nil {
-		i.Process = p
-		err = p.Await(1, patience)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	i.url.Store("http://" + p.Lines()[0])
-}
 
 // Two instances serve one database while they are killed, and the database too. Nothing that a
 // client was told is lost or doubled.
@@ -68,7 +37,7 @@ func TestService(t *testing.T) {
 	})
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
-		server := startServer(t)
+		server := instances.Postgres(t)
 		underLoad(t, server.ConnString("postgres"), killed(func() error {
 			server.Kill()
 			return server.Run()
@@ -86,9 +55,7 @@ func killed(restart func() error) func(*testing.T, *load) {
 					t.Fatal(err)
 				}
 			}
-			i := &l.instances[n%2]
-			i.Kill()
-			i.start(t, l.store)
+			l.pair.Restart(t, n)
 		}
 	}
 }
@@ -103,7 +70,7 @@ func TestServiceOnAFullDisk(t *testing.T) {
 	})
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
-		disk, server := mount(t), startServer(t)
+		disk, server := mount(t), instances.Postgres(t)
 		db, err := sql.Open("pgx", server.ConnString("postgres"))
 		if err != nil {
 			t.Fatal(err)
@@ -128,7 +95,7 @@ func TestServiceOnABadDisk(t *testing.T) {
 	t.Parallel()
 	underLoad(t, "sqlite:"+filepath.Join(t.TempDir(), "accounts.db"), func(t *testing.T, l *load) {
 		l.goesOn(t)
-		i := &l.instances[0]
+		i := &l.pair.Instances[0]
 		_, err := i.HarmSyncs(mishap.Fail, filepath.Join(t.TempDir(), "syncs"))
 		if errors.Is(err, mishap.ErrUnable) {
 			t.Skip(err)
@@ -139,8 +106,7 @@ func TestServiceOnABadDisk(t *testing.T) {
 		if err := i.Await(2, patience); err == nil || !strings.Contains(err.Error(), "exit status 1") {
 			t.Errorf("got %v, want that the instance has ended with 1", err)
 		}
-		i.Kill()
-		i.start(t, l.store)
+		l.pair.Restart(t, 0)
 	})
 }
 
@@ -167,7 +133,7 @@ func filled(disk *mishap.Disk) func(*testing.T, *load) {
 				t.Fatal(err)
 			}
 			account := l.URL() + "/accounts/full/entries"
-			await(t, "posting that is refused", func() bool {
+			instances.Await(t, "posting that is refused", func() bool {
 				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, account, strings.NewReader(`{"cents": 1}`))
 				if err != nil {
 					t.Fatal(err)
@@ -201,19 +167,13 @@ func filled(disk *mishap.Disk) func(*testing.T, *load) {
 // load is two instances that serve one database, and many clients.
 type load struct {
 	*clients.Clients
-	store     string
-	instances [2]instance
+	pair *instances.Pair
 }
 
 // underLoad lets something happen while clients book, and then checks what they were told.
 func underLoad(t *testing.T, store string, happens func(*testing.T, *load)) {
-	l := &load{Clients: &clients.Clients{Number: number, Accounts: 5, Patience: patience}, store: store}
-	var turn atomic.Uint32
-	l.URL = func() string { return l.instances[turn.Add(1)%2].url.Load().(string) }
-	for i := range l.instances {
-		l.instances[i].start(t, store)
-		defer func() { l.instances[i].Kill() }()
-	}
+	l := &load{Clients: &clients.Clients{Number: number, Accounts: 5, Patience: patience}, pair: instances.StartPair(t, store)}
+	l.URL = l.pair.URL
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	ended := make(chan struct{})
@@ -237,32 +197,7 @@ func underLoad(t *testing.T, store string, happens func(*testing.T, *load)) {
 func (l *load) goesOn(t *testing.T) {
 	t.Helper()
 	want := l.Booked() + number/2
-	await(t, "hundred postings acknowledged", func() bool { return l.Booked() >= want })
-}
-
-func await(t *testing.T, what string, happened func() bool) {
-	t.Helper()
-	ticks := time.NewTicker(5 * time.Millisecond)
-	defer ticks.Stop()
-	for begun := time.Now(); !happened(); <-ticks.C {
-		if time.Since(begun) > patience {
-			t.Fatalf("no %s within %v", what, patience)
-		}
-	}
-}
-
-func startServer(t *testing.T) *pgserver.Server {
-	t.Helper()
-	server, err := pgserver.Start()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := server.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return server
+	instances.Await(t, "hundred postings acknowledged", func() bool { return l.Booked() >= want })
 }
 
 // Every metric that an alert is about is there from the start.
@@ -272,12 +207,12 @@ func TestAlerts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var i instance
-	i.start(t, "sqlite:"+filepath.Join(t.TempDir(), "accounts.db"))
+	var i instances.Instance
+	i.Start(t, "sqlite:"+filepath.Join(t.TempDir(), "accounts.db"))
 	defer i.Kill()
 	var metrics []byte
-	await(t, "metrics of the sweeper", func() bool { // Reported after the first round.
-		res, err := http.Get(i.url.Load().(string) + "/metrics")
+	instances.Await(t, "metrics of the sweeper", func() bool { // Reported after the first round.
+		res, err := http.Get(i.URL() + "/metrics")
 		if err == nil {
 			metrics, err = io.ReadAll(res.Body)
 			res.Body.Close()
