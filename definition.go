@@ -35,7 +35,7 @@ type Definition[S, C, E any] struct {
 	// stored with its next entry. Builds with two versions can run side by side. Default 0.
 	Version int
 	// Migrate converts the JSON state of a lower version when the events needed for a rebuild were
-	// trimmed. It must be pure. By default such keys fail with [ErrTrimmed].
+	// trimmed. It must be pure. By default such keys fail with [ErrVersion].
 	Migrate func(version int, state []byte) (S, error)
 
 	// Lanes configures batching and backpressure. Two defaults differ from those of package ferry:
@@ -62,8 +62,9 @@ type Definition[S, C, E any] struct {
 // other error, or a panic, fails that command alone and stores nothing. evolve applies an event to
 // the state, which starts as the zero S, and may modify the state in place.
 //
-// Both functions run again on a retry, and concurrently for different keys, so they must be pure.
-// Pass times and random values in the command.
+// Both functions run again on a retry, and concurrently for different keys, so they must have no
+// side effects. evolve must also be deterministic. decide may read the clock or generate random
+// values for its events; in a command, such values would make a retry an [ErrMismatch].
 func Define[S, C, E any](name string, decide func(state S, command C) ([]E, error), evolve func(state S, event E) S) Definition[S, C, E] {
 	return Definition[S, C, E]{name: name, decide: decide, evolve: evolve}
 }

@@ -18,6 +18,9 @@ var (
 	ErrMismatch = failure.New("goferry: the ID was used for a different command")
 	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim].
 	ErrTrimmed = failure.New("goferry: trimmed")
+	// ErrVersion means that a key's state has another version, its events were trimmed, and
+	// [Definition].Migrate is missing or the stored version is newer. Another build can use the key.
+	ErrVersion = failure.New("goferry: the state of a trimmed log has another version")
 )
 
 // Rejection is a business error of decide. It is stored, so the ID gets it on every retry, even if

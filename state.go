@@ -2,7 +2,6 @@ package goferry
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
@@ -37,9 +36,9 @@ func (s *Service[S, C, E]) convert(ctx context.Context, key string, log envelope
 	case base.Offset >= log.First:
 		return s.rebuild(ctx, key, base, log.Len)
 	case head.Version > version:
-		return none, fmt.Errorf("%w: the state has the newer version %d, and version %d cannot be rebuilt", ErrTrimmed, head.Version, version)
+		return none, fmt.Errorf("%w: %d is newer than this build's %d", ErrVersion, head.Version, version)
 	case s.model.Migrate == nil:
-		return none, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d", ErrTrimmed, head.Version, version)
+		return none, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d", ErrVersion, head.Version, version)
 	}
 	state, err := s.model.Migrate(head.Version, []byte(head.State))
 	if err != nil {
@@ -75,7 +74,7 @@ func (m *model[S, C, E]) head(read envelope.Log, state S) (head envelope.Head, e
 // commit is the write of the fold.
 func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key string, read, next stream[S]) (_ stream[S], err error) {
 	if next.State, err = s.model.head(read.Log, next.state); err != nil {
-		return next, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: errors.Join(backends.ErrInvalid, err)}
+		return next, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", backends.ErrInvalid, err)}
 	}
 	if next.Log, err = s.awaited.Commit(store, ctx, key, read.Log, next.Log); err != nil {
 		return next, err

@@ -114,7 +114,7 @@ func TestTrimmedLogsNeedMigrate(t *testing.T) {
 		older, d := open(t, db, version0(nothing)), version1(nothing)
 		fill(t, older.Store(), 5, 1)
 		trim(t, older, "k", 2)
-		submit(t, open(t, db, d), "k", 1, 1, goferry.ErrTrimmed)
+		submit(t, open(t, db, d), "k", 1, 1, goferry.ErrVersion)
 
 		d.Migrate = func(_ int, state []byte) (total Total, err error) {
 			err = json.Unmarshal(state, &total.Sum)
@@ -126,7 +126,7 @@ func TestTrimmedLogsNeedMigrate(t *testing.T) {
 		wantState(t, newer, "k", Total{7})
 		wantState(t, older, "k", 7)
 		trim(t, newer, "k", goferry.End)
-		submit(t, older, "k", 3, 1, goferry.ErrTrimmed)
+		submit(t, older, "k", 3, 1, goferry.ErrVersion)
 	})
 }
 

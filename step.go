@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -18,6 +19,10 @@ type request struct {
 	id    string
 	from  string // the sender of a message
 	after string // the ID of a message that must be applied first, if any
+
+	// staged is set once an attempt has made an entry of a caller's command. That attempt's write
+	// may still arrive after decide has failed in a later one.
+	staged *atomic.Bool
 }
 
 func (r request) key() string   { return r.To }
@@ -58,6 +63,9 @@ func (m *model[S, C, E]) step(s stream[S], r request) (stream[S], reply, bool) {
 	entry, events, err := m.prepare(s.state, r)
 	if err != nil {
 		return s, reply{err: err}, false
+	}
+	if r.staged != nil {
+		r.staged.Store(true)
 	}
 	row := envelope.Row{Pos: s.Len, ID: r.id, Entry: entry}
 	return stream[S]{s.Append(r.id, entry, s.State), m.evolveAll(s.state, events)}, reply{row: row}, true

@@ -3,8 +3,8 @@ package goferry
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
@@ -40,14 +40,13 @@ func (s *Service[S, C, E]) Submit(ctx context.Context, key, id string, command C
 	if err = cmp.Or(checkKey("key", key), checkUnreserved("ID", id), err, s.admit(ctx)); err != nil {
 		return Result[E]{}, &ferry.Error{Key: key, Err: err}
 	}
-	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key, Command: encoded}, id: id})
+	var staged atomic.Bool
+	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key, Command: encoded}, id: id, staged: &staged})
 	switch row := out.Result.row; {
 	case err != nil:
 		return Result[E]{}, err
 	case out.Result.err != nil:
-		// An overdue batch finds replies by ID, so this may be the reply to a duplicate.
-		unknown := errors.Is(out.Err, projected.ErrStillProjecting)
-		return Result[E]{}, &ferry.Error{Key: key, Sent: true, Unknown: unknown, Err: out.Result.err}
+		return Result[E]{}, &ferry.Error{Key: key, Sent: true, Unknown: staged.Load(), Err: out.Result.err}
 	case row.Trimmed:
 		return Result[E]{}, fmt.Errorf("%w: the ID was used at offset %d, and its result is no longer stored", ErrTrimmed, row.Pos)
 	case !s.model.commands.same(row.Entry.Command, encoded, command):

@@ -144,6 +144,22 @@ func TestFailuresSpareTheirNeighbours(t *testing.T) {
 	})
 }
 
+func TestDecideFailsAfterALateWrite(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var next error
+		late := faults.New(faults.Plan{Commit: faults.Mix{Late: faults.Rate{P: 1}}, LateBy: -1})
+		s := open(t, goferry.WithFaults(db, late), bankWith(func(int, Command) (_ []Event, err error) {
+			err, next = next, errBroken
+			return []Event{Posted{1}}, err
+		}))
+		_, err := s.Submit(t.Context(), "k", "1", Deposit{1})
+		wantErr(t, err, errBroken)
+		equal(t, failure.IsNotWritten(err), false)
+		late.Land()
+		wantState(t, s, "k", 1)
+	})
+}
+
 func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, goferry.Define("alias", echo, func(_, event []int) []int { event[0]++; return event }))

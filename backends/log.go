@@ -252,6 +252,11 @@ func (l Log[S, ID, T]) Mark(view string) (Mark, bool) {
 // if it rejects the input, of which nothing is kept then. For an input whose entry is in the log,
 // replay returns the answer instead, so there is no replay to look for. If the entry was trimmed,
 // its place is all that is left to answer with: see [At].
+//
+// A rejection is not final: a retry, or a delayed commit of an earlier attempt, may still accept the
+// input. To make it final, accept the input with an entry that records the rejection. Also, only
+// IDs are compared: a different input under a used ID, even the empty one, gets the first input's
+// result. Package goferry handles both.
 func LogStep[S, I, T, O any, ID comparable](
 	id func(input I) ID,
 	step func(state S, input I, pos int64) (next S, entry T, output O, accepted bool),

@@ -9,6 +9,9 @@ import (
 // OnLogs makes a ProjectedWrite for a store of logs and a view of them: see [Tail], [StateView],
 // [InTx] and [Views]. id returns the identity of an input, and step and replay are those of
 // [backends.LogStep]. The commit and the projection are retried as retry says.
+//
+// Rejected inputs are not stored, so the same ID may be accepted later, and inputs that share an ID
+// are not compared: see LogStep. Package goferry handles both.
 func OnLogs[R backends.LogStore[K, S, ID, T], K comparable, I any, ID comparable, S, T, O any](
 	id func(input I) ID,
 	step func(state S, input I, pos int64) (next S, entry T, output O, accepted bool),
