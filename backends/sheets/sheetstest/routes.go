@@ -114,6 +114,7 @@ var endpoints = map[string]endpoint{
 	"POST/*/values/*:clear":           writes[sheets.ClearValuesResponse](OpValuesClear, decodeValuesClear),
 	"POST/*/values:batchClear":        writes[sheets.BatchClearValuesResponse](OpValuesBatchClear, decodeValuesBatchClear),
 	"GET/*":                           reads[sheets.Spreadsheet](OpGet, decodeGet),
+	"POST/*:getByDataFilter":          reads[sheets.Spreadsheet](OpGetByDataFilter, decodeGetByDataFilter),
 	"GET/*/values/*":                  reads[sheets.ValueRange](OpValuesGet, decodeValuesGet),
 	"GET/*/values:batchGet":           reads[sheets.BatchGetValuesResponse](OpValuesBatchGet, decodeValuesBatchGet),
 	"GET/*/developerMetadata/*":       reads[sheets.DeveloperMetadata](OpMetadataGet, decodeMetadataGet),
