@@ -67,7 +67,7 @@ func (e *examination) rejections(visible *table) {
 
 // differences reports the rows that differ, except those with the keys in unsynced.
 func (e *examination) differences(canonical, visible *table, unsynced map[string]Operation) {
-	const cure = "a sync undoes the edit; to keep it, write it through the queue (sheetsq import)"
+	const cure = "a later sync undoes the edit (now: sheetsq sync -force); to keep it, write it through the queue (sheetsq import)"
 	title := visible.tab.Title
 	columns := slices.DeleteFunc(visible.shared(canonical), func(name string) bool { return name == versionHeader || name == visible.keyHeader })
 	for _, row := range visible.order {
@@ -91,6 +91,6 @@ func (e *examination) differences(canonical, visible *table, unsynced map[string
 		}
 	}
 	if missing > 0 {
-		e.find(title, 0, fmt.Sprintf("the sheet lacks %d of the table's rows", missing), "call ResyncProjection (sheetsq sync)")
+		e.find(title, 0, fmt.Sprintf("the sheet lacks %d of the table's rows", missing), "call ResyncProjection (sheetsq sync -force)")
 	}
 }

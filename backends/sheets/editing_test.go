@@ -164,6 +164,9 @@ func TestRunImportsEditsButNotDeletions(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q := w.editable(sheets.ImportEdits)
+		if tables, err := w.process().Tables(w.Context()); err != nil || tables[1].Edits != sheets.ImportEdits {
+			t.Errorf("got %+v, %v, want the stored policy", tables, err)
+		}
 		defer w.background(func(ctx context.Context) { _ = q.Run(ctx, nil) })()
 		w.typeRow(1, 1, "Ann")
 		w.deleteRow(3)

@@ -15,7 +15,7 @@ import (
 )
 
 // Tables returns the tables that are set up, by name, with the columns that their canonical sheets
-// have now.
+// have now and their stored [EditPolicy].
 func (q *Queue) Tables(ctx context.Context) ([]Table, error) {
 	st, err := q.read(ctx)
 	if err != nil {
@@ -28,7 +28,11 @@ func (q *Queue) Tables(ctx context.Context) ([]Table, error) {
 		if invalid != nil {
 			return nil, invalid
 		}
-		tables = append(tables, Table{Name: name, Key: cmp.Or(q.keyHeader(*sheets), "id")})
+		t := Table{Name: name, Key: cmp.Or(q.keyHeader(*sheets), "id")}
+		if _, invalid := st.meta.load(editsKey+name, &t.Edits); invalid != nil {
+			return nil, invalid
+		}
+		tables = append(tables, t)
 		titles, ranges = append(titles, sheets.Canonical), append(ranges, grid.RowRange(sheets.Canonical, 1))
 	}
 	if len(tables) == 0 {

@@ -114,14 +114,14 @@ func TestIncrementalSyncsFollowMovedRows(t *testing.T) {
 func TestExamineReportsEditsButNotLag(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
-		const cure = ": a sync undoes the edit; to keep it, write it through the queue (sheetsq import)"
+		const cure = ": a later sync undoes the edit (now: sheetsq sync -force); to keep it, write it through the queue (sheetsq import)"
 		q := w.start()
 		w.shown(q, people("a", "b", "c", "d")...)
 		w.typeRow(1, 1, "edited")
 		w.typeRow(2, 0, "z")
 		want := []string{
 			`Users: row 2: column "name" differs from the table` + cure, "Users: row 3: the key is not in the table" + cure,
-			"Users: the sheet lacks 1 of the table's rows: call ResyncProjection (sheetsq sync)",
+			"Users: the sheet lacks 1 of the table's rows: call ResyncProjection (sheetsq sync -force)",
 		}
 		w.wantFindings(q, want...)
 		w.enqueue(q, update("1", "c", "Cy", 1), remove("2", "d", "D", 1), insert("3", "e", "E"))
