@@ -71,6 +71,8 @@ func TestTxViewAndAudit(t *testing.T) {
 	}
 }
 
+// Normally there are no duplicates, and without ownership about half. The bound allows for the
+// takeovers of an overloaded machine; the root package asserts zero in virtual time.
 func TestTwoServicesShareASubscription(t *testing.T) {
 	t.Parallel()
 	onEveryStore(t, func(t *testing.T, store string) {
@@ -95,7 +97,7 @@ func TestTwoServicesShareASubscription(t *testing.T) {
 		callers.Wait()
 		must(t, services[0].WaitIdle(t.Context()))
 		duplicates := delivered.Load() - clients*each
-		if t.Logf("%d duplicates", duplicates); duplicates < 0 || duplicates > clients*each/100 {
+		if t.Logf("%d duplicates", duplicates); duplicates < 0 || duplicates > clients*each/5 {
 			t.Errorf("got %d deliveries of %d entries", delivered.Load(), clients*each)
 		}
 	})
