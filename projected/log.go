@@ -186,6 +186,11 @@ func logView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 	}
 }
 
+// keyRegistrar is a store that can register a view for one key. Its Behind covers the other keys.
+type keyRegistrar[K comparable] interface {
+	RegisterKey(ctx context.Context, key K, view string) error
+}
+
 // markOf returns the mark of a view. If the log was read without it, the store gets to know the
 // view.
 func markOf[K comparable, S any, ID comparable, T any](
@@ -193,6 +198,16 @@ func markOf[K comparable, S any, ID comparable, T any](
 ) (backends.Mark, error) {
 	if mark, ok := log.Mark(view); ok {
 		return mark, nil
+	}
+	if store, ok := env.(keyRegistrar[K]); ok {
+		if err := store.RegisterKey(ctx, key, view); err != nil {
+			return backends.Mark{}, err
+		}
+		log, err := env.Read(ctx, key)
+		if mark, ok := log.Mark(view); ok || err != nil {
+			return mark, err
+		}
+		// A wrapper that maps keys or views may have inherited RegisterKey from the store it embeds.
 	}
 	if err := env.Register(ctx, view); err != nil {
 		return backends.Mark{}, err

@@ -340,8 +340,23 @@ func (s *LogStore[K, S, ID, T]) Left(ctx context.Context, key K, view string) ([
 
 // Behind lists the keys of which view is behind, page by page, without those of which it lacks only
 // entries that are parked. It holds nothing of the database while it yields.
+//
+// It first completes an unfinished registration of view: see [LogStore.RegisterKey]. If that fails,
+// it lists the keys that have a checkpoint, and then yields the error.
 func (s *LogStore[K, S, ID, T]) Behind(ctx context.Context, view string) iter.Seq2[K, error] {
-	return list(ctx, s.keys, func(from string) ([]string, string, error) { return s.engine.ListBehind(ctx, view, false, from) })
+	keys := list(ctx, s.keys, func(from string) ([]string, string, error) { return s.engine.ListBehind(ctx, view, false, from) })
+	return func(yield func(K, error) bool) {
+		unfinished, failed := s.finishRegistration(ctx, view), false
+		for key, err := range keys {
+			if failed = err != nil; !yield(key, err) {
+				return
+			}
+		}
+		if unfinished != nil && !failed {
+			var none K
+			yield(none, unfinished)
+		}
+	}
 }
 
 // Keys yields the keys of all logs. It reads them page by page, and holds nothing of the database

@@ -21,6 +21,8 @@ type LogStore[K comparable, S any, ID comparable, T any] struct {
 	logs  map[K]*log[S, ID, T] // guarded by mu
 	views []string             // guarded by mu
 	fence backends.Fence       // guarded by mu; the last one given out, to whichever log or mark
+
+	registering map[string]time.Time // guarded by mu; views that some logs have no mark of yet, and since when
 }
 
 // log is what there is of a key.
@@ -30,7 +32,7 @@ type log[S any, ID comparable, T any] struct {
 	first   int64                              // so many were trimmed
 	entries []backends.At[ID, T]               // those that are left
 	places  map[ID]int64                       // of all entries
-	marks   []backends.Mark                    // one for each view, in the order of views
+	marks   []backends.Mark                    // at most one for each view
 	left    map[string]map[int64]backends.Left // by view and place
 	since   map[string]time.Time               // by view: what its age is counted from
 }
@@ -49,7 +51,7 @@ func (l *log[S, ID, T]) mark(view string) *backends.Mark {
 
 // NewLog makes an empty store.
 func NewLog[K comparable, S any, ID comparable, T any]() *LogStore[K, S, ID, T] {
-	return &LogStore[K, S, ID, T]{logs: map[K]*log[S, ID, T]{}}
+	return &LogStore[K, S, ID, T]{logs: map[K]*log[S, ID, T]{}, registering: map[string]time.Time{}}
 }
 
 // NewLogOf is [NewLog] with the type parameters of Store, a [backends.LogStore]: the type that the
@@ -239,6 +241,7 @@ func (s *LogStore[K, S, ID, T]) Behind(ctx context.Context, view string) iter.Se
 	return list(ctx, func() (keys []K) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		s.finishRegistration(view)
 		for key, held := range s.logs {
 			if mark := held.mark(view); mark != nil && mark.Behind && !held.parked(*mark) {
 				keys = append(keys, key)
@@ -255,24 +258,6 @@ func (s *LogStore[K, S, ID, T]) Keys(ctx context.Context) iter.Seq2[K, error] {
 		defer s.mu.Unlock()
 		return slices.Collect(maps.Keys(s.logs))
 	})
-}
-
-// Register has the store keep a mark of view for every key from now on.
-func (s *LogStore[K, S, ID, T]) Register(ctx context.Context, view string) error {
-	if err := backends.Ended(ctx, "register", nil); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if slices.Contains(s.views, view) {
-		return nil
-	}
-	s.views = append(s.views, view)
-	for _, held := range s.logs {
-		held.marks = append(held.marks, backends.Mark{View: view, Shown: held.first, First: held.first, Fence: s.next(), Behind: true})
-		held.since[view] = time.Now()
-	}
-	return nil
 }
 
 // Progress returns how many logs there are, and of how many view lacks entries.
@@ -298,6 +283,7 @@ func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.finishRegistration(view)
 	var parked, entries int64
 	var times []time.Time
 	for _, held := range s.logs {
@@ -324,6 +310,7 @@ func (s *LogStore[K, S, ID, T]) Drop(ctx context.Context, view string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.views = slices.DeleteFunc(s.views, func(name string) bool { return name == view })
+	delete(s.registering, view)
 	for _, held := range s.logs {
 		held.marks = slices.DeleteFunc(held.marks, func(m backends.Mark) bool { return m.View == view })
 		delete(held.left, view)
@@ -347,6 +334,9 @@ func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (
 	held := s.logs[key]
 	if held == nil {
 		return 0, nil
+	}
+	for view := range s.registering {
+		s.addMark(held, view)
 	}
 	until := min(before, held.length()-1)
 	for _, m := range held.marks {

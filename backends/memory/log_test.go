@@ -15,6 +15,7 @@ import (
 func TestLogs(t *testing.T) {
 	t.Parallel()
 	storetest.Logs(t, func() storetest.Ledger { return memory.NewLogOf[storetest.Ledger]() })
+	storetest.RegistersKeys(t, func() storetest.KeyLedger { return memory.NewLogOf[storetest.Ledger]() })
 }
 
 // A view that was registered late is behind from then on, and each view has its own lag.

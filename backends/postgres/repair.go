@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -20,7 +19,7 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 	if err := e.check(key, view); err != nil {
 		return classed(ctx, err)
 	}
-	query := strings.ReplaceAll(renewMark, "SCHEMA", quoted(e.config.Schema))
+	query := e.inSchema(renewMark)
 	return e.withView(ctx, view, maxTimeout, func(conn *pgx.Conn) error {
 		held := false
 		lock := statement{query, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
