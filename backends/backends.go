@@ -17,7 +17,8 @@
 //
 // A [Fence] is a version token. Every write changes it, even one that only clears the pending
 // marker, and a key never reuses one, even after deletion. An equal fence therefore means that body
-// and marker are unchanged.
+// and marker are unchanged. Fences are never ordered, so a store may use nonzero random values of at
+// least 63 bits instead of a counter: the chance that a stale fence matches is negligible.
 //
 // # Outcomes
 //

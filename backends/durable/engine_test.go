@@ -2,6 +2,8 @@ package durable_test
 
 import (
 	"context"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -13,7 +15,6 @@ import (
 // maps is a small engine that keeps everything in memory. Its listings have one key per page.
 type maps struct {
 	mu      sync.Mutex
-	fence   backends.Fence
 	records map[string]durable.StoredRecord
 	views   map[string][]byte
 	rows    map[string][]durable.StoredRow
@@ -24,6 +25,9 @@ type maps struct {
 }
 
 var _ durable.Engine = (*maps)(nil)
+
+// newFence is random, so these engines show that nothing relies on the order of fences.
+func newFence() backends.Fence { return 1 + rand.N[backends.Fence](math.MaxInt64) }
 
 func newMaps() *maps {
 	return &maps{
@@ -67,8 +71,7 @@ func (m *maps) Read(_ context.Context, key string) (record durable.StoredRecord,
 
 func (m *maps) Commit(_ context.Context, key string, fence backends.Fence, next durable.StoredRecord) (durable.StoredRecord, error) {
 	err := m.locked(key, fence, func() {
-		m.fence++
-		next.Fence = m.fence
+		next.Fence = newFence()
 		held := m.records[key]
 		if next.Behind && !held.Behind || held.Parked {
 			m.since[key] = time.Now()
@@ -86,11 +89,10 @@ func (m *maps) Refuse(_ context.Context, key string, fence backends.Fence, refus
 		if pending = held.Behind; !pending {
 			return
 		}
-		m.fence++
 		if held.Parked && !parked {
 			m.since[key] = time.Now()
 		}
-		held.Fence, held.Refusal, held.Parked = m.fence, refusal, parked
+		held.Fence, held.Refusal, held.Parked = newFence(), refusal, parked
 		m.records[key] = held
 	})
 	if err == nil && !pending {
@@ -101,8 +103,7 @@ func (m *maps) Refuse(_ context.Context, key string, fence backends.Fence, refus
 
 func (m *maps) Settle(_ context.Context, key string, fence backends.Fence, view []byte, rows []durable.StoredRow) error {
 	return m.locked(key, fence, func() {
-		m.fence++
-		m.records[key] = durable.StoredRecord{Fence: m.fence, Body: m.records[key].Body}
+		m.records[key] = durable.StoredRecord{Fence: newFence(), Body: m.records[key].Body}
 		if view != nil {
 			m.views[key] = view
 		}

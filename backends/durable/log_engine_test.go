@@ -16,7 +16,6 @@ import (
 // a page.
 type logMaps struct {
 	mu    sync.Mutex
-	fence backends.Fence
 	logs  map[string]*mapLog
 	views []string
 
@@ -67,8 +66,7 @@ func (l *mapLog) all() (marks []backends.Mark) {
 }
 
 func (m *logMaps) mark(log *mapLog, mark backends.Mark) backends.Mark {
-	m.fence++
-	mark.Fence, mark.Left = m.fence, len(log.left[mark.View])
+	mark.Fence, mark.Left = newFence(), len(log.left[mark.View])
 	mark.Shown = max(mark.Shown, mark.First)
 	mark.Behind = mark.Shown < int64(len(log.entries)) || mark.Left > 0
 	log.marks[mark.View] = mark
@@ -106,7 +104,6 @@ func (m *logMaps) CommitLog(_ context.Context, key string, fence backends.Fence,
 				return &backends.Error{Class: backends.ErrRefused, Err: backends.ErrCommitted}
 			}
 		}
-		m.fence++
 		for view, mark := range log.marks {
 			if !mark.Behind || log.parked(view) {
 				log.since[view] = time.Now()
@@ -114,7 +111,7 @@ func (m *logMaps) CommitLog(_ context.Context, key string, fence backends.Fence,
 			mark.Behind = true
 			log.marks[view] = mark
 		}
-		log.fence, log.state, log.entries = m.fence, state, append(log.entries, added...)
+		log.fence, log.state, log.entries = newFence(), state, append(log.entries, added...)
 		if isNew {
 			for _, view := range m.views {
 				log.since[view] = time.Now()

@@ -47,8 +47,8 @@ func KindsApart[E durable.Engine](t *testing.T, kind func(name string) E) {
 			}
 			wantHeld(t, ours, "k", 0, nil, nil, nil)
 			wantHeld(t, theirs, "k", 2, []int{2}, []string{"k", "other"}, []string{"other"})
-			if again := enter(t, ours, "k", 4); again.Fence <= read.Fence {
-				t.Errorf("created again: got fence %d, want one above %d", again.Fence, read.Fence)
+			if again := enter(t, ours, "k", 4); again.Fence == read.Fence || again.Fence == first.Fence {
+				t.Errorf("created again: got fence %d, which the deleted record had", again.Fence)
 			}
 			wantHeld(t, ours, "k", 4, nil, []string{"k"}, []string{"k"})
 		})
@@ -93,14 +93,7 @@ func wantHeld(t *testing.T, s Subject, key string, n int, view []int, keys, pend
 		got  iter.Seq2[string, error]
 		want []string
 	}{{s.Keys(t.Context()), keys}, {s.PendingKeys(t.Context()), pending}} {
-		var got []string
-		for key, err := range listing.got {
-			if err != nil {
-				t.Error(err)
-			}
-			got = append(got, key)
-		}
-		if !slices.Equal(got, listing.want) {
+		if got := collect(t, listing.got); !slices.Equal(got, listing.want) {
 			t.Errorf("listed: got %q, want %q", got, listing.want)
 		}
 	}
