@@ -77,6 +77,7 @@ type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 
 	projections []projection[R, E, K, I, ID, S, O]
 	limits      []kit.Limit
+	logContract func(*testing.T, *Kit[R, E, K, I, ID, S, O]) // nil unless made by ForLogStore
 	subject     *kit.Subject[R, E, K, I, ID, S, O]
 	write       projected.ProjectedWrite[R, E, K, I, ID, S, O]
 }
@@ -293,6 +294,9 @@ func (k *Kit[R, E, K, I, ID, S, O]) test(t *testing.T, childTried bool) {
 		},
 		server: Server[*kit.Store]{Address: k.Server.Address, Dial: opened(s, k.Server.Dial), Start: started(s, k.Server.Start)},
 	}.run(t)
+	if k.logContract != nil && !t.Failed() { // Last, because it may leave a second view registered.
+		t.Run("log contract", func(t *testing.T) { k.logContract(t, k) })
+	}
 }
 
 // opened returns open with a result that the internal kit can use, or nil if open is nil.

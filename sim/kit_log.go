@@ -28,6 +28,10 @@ type NameLog struct {
 // are the numbers of entries, and an entry is a name, which is also its own identity. The kit
 // registers a view, "kit", that shows what its mark says, without what the store has noted as left
 // out. It sets Delete if the store has that method. [ForViewStore] says more of such kits.
+//
+// Finally it registers the view "kit-late" and checks Register, Lag and duplicate IDs, as well as
+// Keys, Trim and Drop if the store has them. For an engine of package durable, also run
+// [github.com/goferry/goferry/backends/durable/enginetest].
 func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *testing.T) R) *LogKit[R] {
 	view := projected.Tail("kit", func(_ R, _ context.Context, _ string, rows []backends.At[string, string]) []error {
 		return make([]error, len(rows))
@@ -50,6 +54,7 @@ func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *
 		}
 		return shown, err
 	})
+	k.logContract = testLogContract[R]
 	if remove := deleteOf[R, backends.Log[int, string, string]](); remove != nil {
 		k.Delete = func(store R, ctx context.Context, key string, read NameLog) error {
 			return remove(store, ctx, key, read.Log)

@@ -14,13 +14,11 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/sim"
 )
-
-var kinds = storetest.Kinds(
-	func(engine durable.Engine) storetest.Views { return durable.New[string](engine, storetest.Show) }, newRows)
 
 type rowStore = durable.RowStore[string, storetest.Log, string, storetest.Entry]
 
@@ -44,7 +42,7 @@ func TestKitOfRows(t *testing.T) {
 
 func TestStore(t *testing.T) {
 	t.Parallel()
-	storetest.Test(t, kinds, func(*testing.T) durable.Engine { return newMaps() })
+	enginetest.Records(t, func(string) durable.Engine { return newMaps() }, enginetest.Options{})
 }
 
 func TestNilArgumentsPanic(t *testing.T) {
@@ -366,17 +364,6 @@ func TestTypesAreRefusedAtOnce(t *testing.T) {
 	durable.CheckKind("Accounts_2.new-" + strings.Repeat("a", 49))
 }
 
-// An input that cannot be stored fails alone: see storetest.Poison.
-func TestPoison(t *testing.T) {
-	t.Parallel()
-	storetest.Poison(t, durable.New[string](newMaps(), storetest.Balance), 64<<10)
-}
-
-func TestWhatIsDeletedIsForgotten(t *testing.T) {
-	t.Parallel()
-	storetest.Deleted(t, newRows(newMaps()))
-}
-
 // picky is an engine that takes at most so many rows at once (most), and none with a body of more
 // bytes than longest.
 type picky struct {
@@ -525,9 +512,4 @@ func TestComparedAsRead(t *testing.T) {
 			t.Errorf("%q: got %+v, %v, want right: %v", stored, got, err, right)
 		}
 	}
-}
-
-func TestCompared(t *testing.T) {
-	t.Parallel()
-	storetest.Compared(t, durable.New[string](newMaps(), storetest.Show), newRows(newMaps()))
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/failure"
 )
 
 // L32, L44, L45, L46, L47, L48, L51, L52 and L53: see storetest.Logs.
 func TestLogs(t *testing.T) {
 	t.Parallel()
-	storetest.Logs(t, func() storetest.Ledger { return durable.NewLogOf[storetest.Ledger](newLogMaps()) })
+	enginetest.Logs(t, func(string) durable.LogEngine { return newLogMaps() }, enginetest.Options{})
 }
 
 // lastOf returns the last error that a listing yields, and how many others it has yielded.

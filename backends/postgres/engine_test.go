@@ -13,11 +13,6 @@ func TestBatches(t *testing.T) {
 	storetest.Batches(t, newDB(t, nil).Engine("test"), together.Engine("test"), together.Gather)
 }
 
-func TestViewWithoutBytes(t *testing.T) {
-	t.Parallel()
-	storetest.NoBytes(t, newDB(t, nil).Engine("test"))
-}
-
 func TestPages(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)

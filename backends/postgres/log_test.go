@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 )
@@ -26,10 +25,7 @@ func TestLogs(t *testing.T) {
 	db := open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
 		c.ConnConfig.RuntimeParams["synchronous_commit"] = "off"
 	}), config)
-	var kinds atomic.Int64
-	storetest.Logs(t, func() storetest.Ledger {
-		return durable.NewLogOf[storetest.Ledger](db.Kind(fmt.Sprint("logs-", kinds.Add(1))))
-	})
+	enginetest.Logs(t, db.Kind, enginetest.Options{})
 }
 
 // race is what two processes do with the log of one key. The first has its transaction open, and

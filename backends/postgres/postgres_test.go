@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
@@ -150,7 +151,7 @@ func TestCopies(t *testing.T) {
 
 func TestStore(t *testing.T) {
 	t.Parallel()
-	storetest.Test(t, kinds, func(t *testing.T) *postgres.DB { return newDB(t, nil) })
+	enginetest.Records(t, newDB(t, nil).Kind, enginetest.Options{})
 }
 
 func TestCancelledCommits(t *testing.T) {

@@ -134,20 +134,3 @@ func TestPoison(t *testing.T) {
 		t.Errorf("got %d more connections, want those that a refusal leaves to be used again", more)
 	}
 }
-
-// An input that cannot be stored fails alone: see storetest.Poison.
-func TestPoisonousInputs(t *testing.T) {
-	t.Parallel()
-	storetest.Poison(t, durable.New[string](newDB(t, nil).Kind("poison"), storetest.Balance), 64<<10)
-}
-
-func TestWhatIsDeletedIsForgotten(t *testing.T) {
-	t.Parallel()
-	storetest.Deleted(t, newRows(newDB(t, nil)))
-}
-
-func TestCompared(t *testing.T) {
-	t.Parallel()
-	db := newDB(t, nil)
-	storetest.Compared(t, durable.New[string](db.Kind("views"), storetest.Show), newRows(db))
-}

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim"
@@ -22,7 +22,7 @@ func TestInTx(t *testing.T) {
 func inTx(t *testing.T, db *postgres.DB) {
 	t.Helper()
 	run(t, admin, db.In("CREATE TABLE SCHEMA.statement (n serial, key text, id text)"))
-	storetest.InTx(t, storetest.Tables[postgres.Tx]{
+	enginetest.InTx(t, enginetest.Tables[postgres.Tx]{
 		Kind: db.Kind,
 		Insert: func(tx postgres.Tx, ctx context.Context, key, id string) error {
 			_, err := tx.Exec(ctx, db.In("INSERT INTO SCHEMA.statement (key, id) VALUES ($1, $2)"), key, id)

@@ -20,12 +20,6 @@ func TestBatches(t *testing.T) {
 	})
 }
 
-func TestViewWithoutBytes(t *testing.T) {
-	t.Parallel()
-	db, _ := openFile(t)
-	storetest.NoBytes(t, engine{db, "test"})
-}
-
 func TestPages(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)

@@ -1,12 +1,9 @@
 package sqlite_test
 
 import (
-	"fmt"
-	"sync/atomic"
 	"testing"
 
-	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
@@ -15,8 +12,5 @@ import (
 func TestLogs(t *testing.T) {
 	t.Parallel()
 	db := open(t, newFile(t), sqlite.Config{Durability: sqlite.Relaxed}) // Nothing here is about syncs.
-	var kinds atomic.Int64
-	storetest.Logs(t, func() storetest.Ledger {
-		return durable.NewLogOf[storetest.Ledger](db.Kind(fmt.Sprint("logs-", kinds.Add(1))))
-	})
+	enginetest.Logs(t, db.Kind, enginetest.Options{})
 }

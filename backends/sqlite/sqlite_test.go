@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
 )
@@ -44,7 +45,7 @@ func newFile(t *testing.T) string { return filepath.Join(t.TempDir(), "store.db"
 
 func TestStore(t *testing.T) {
 	t.Parallel()
-	storetest.Test(t, kinds, func(t *testing.T) *sqlite.DB { return open(t, newFile(t), sqlite.Config{}) })
+	enginetest.Records(t, open(t, newFile(t), sqlite.Config{}).Kind, enginetest.Options{})
 }
 
 func TestCancelledCommits(t *testing.T) {

@@ -108,20 +108,3 @@ func TestAnyStringIsAKey(t *testing.T) {
 		t.Errorf("keys: got %d, want %d", len(listed), len(seen))
 	}
 }
-
-// An input that cannot be stored fails alone: see storetest.Poison.
-func TestPoison(t *testing.T) {
-	t.Parallel()
-	storetest.Poison(t, durable.New[string](open(t, newFile(t), sqlite.Config{}).Kind("poison"), storetest.Balance), 64<<10)
-}
-
-func TestWhatIsDeletedIsForgotten(t *testing.T) {
-	t.Parallel()
-	storetest.Deleted(t, newRows(open(t, newFile(t), sqlite.Config{})))
-}
-
-func TestCompared(t *testing.T) {
-	t.Parallel()
-	db := open(t, newFile(t), sqlite.Config{})
-	storetest.Compared(t, durable.New[string](db.Kind("views"), storetest.Show), newRows(db))
-}

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"testing"
 
-	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
@@ -22,7 +22,7 @@ func TestInTx(t *testing.T) {
 	if _, err := own.Exec("CREATE TABLE statement (n INTEGER PRIMARY KEY, key TEXT, id TEXT)"); err != nil {
 		t.Fatal(err)
 	}
-	storetest.InTx(t, storetest.Tables[*sqlite.Tx]{
+	enginetest.InTx(t, enginetest.Tables[*sqlite.Tx]{
 		Kind: db.Kind,
 		Insert: func(tx *sqlite.Tx, ctx context.Context, key, id string) error {
 			result, err := tx.Exec(ctx, "INSERT INTO statement (key, id) VALUES (?, ?)", key, id)

@@ -284,20 +284,3 @@ func TestKeysWithSlashes(t *testing.T) {
 		t.Errorf("after the delete of a: got rows %v, %v of a/b, want both", rows, err)
 	}
 }
-
-// An input that cannot be stored fails alone: see storetest.Poison.
-func TestPoison(t *testing.T) {
-	t.Parallel()
-	storetest.Poison(t, durable.New[string](open(t, common.Endpoints()...).Kind("poison"), storetest.Balance), 2<<20)
-}
-
-func TestWhatIsDeletedIsForgotten(t *testing.T) {
-	t.Parallel()
-	storetest.Deleted(t, newRows(open(t, common.Endpoints()...)))
-}
-
-func TestCompared(t *testing.T) {
-	t.Parallel()
-	db := open(t, common.Endpoints()...)
-	storetest.Compared(t, durable.New[string](db.Kind("views"), storetest.Show), newRows(db))
-}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/backends/internal/storetest"
@@ -173,7 +174,7 @@ func newRows(db *etcd.DB) *rowStore {
 
 func TestStore(t *testing.T) {
 	t.Parallel()
-	storetest.Test(t, kinds, func(t *testing.T) *etcd.DB { return open(t, common.Endpoints()...) })
+	enginetest.Records(t, open(t, common.Endpoints()...).Kind, enginetest.Options{LargeValue: 2 << 20})
 }
 
 func TestCancelledCommits(t *testing.T) {

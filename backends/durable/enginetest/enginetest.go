@@ -1,0 +1,119 @@
+// Package enginetest is the conformance suite for engines of package durable.
+//
+// Call the function for each interface that the engine implements, each from a test of its own:
+//
+//	func TestLogs(t *testing.T) {
+//		db := openEmptyDatabase(t)
+//		enginetest.Logs(t, db.Kind, enginetest.Options{})
+//	}
+//
+// The suite asks for engines by the name of a kind (a namespace), concurrently and once per name.
+// Each must be empty and independent of the others. Subtests run in parallel and may outlast the call,
+// so close the database with [testing.T.Cleanup]. Ages are compared with the local clock, so run the
+// server on the same machine.
+//
+// The suite injects no crashes or network faults; package sim does. Later releases may add checks.
+package enginetest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
+)
+
+// Options adapts the suite to an engine. The zero value is usable.
+type Options struct {
+	// LargeValue is the size in bytes of a value that the engine must either store whole or reject
+	// permanently, with nothing written. Set it above the engine's limit. Default 64 KiB.
+	LargeValue int
+
+	_ struct{}
+}
+
+func (o Options) largeValue(t *testing.T) int {
+	t.Helper()
+	if o.LargeValue < 0 {
+		t.Fatal("enginetest: Options.LargeValue is negative")
+	}
+	return cmp.Or(o.LargeValue, 64<<10)
+}
+
+// Records checks a [durable.Engine]: conditional writes, both view types, listings, lag, parking,
+// deletion and audits.
+func Records[E durable.Engine](t *testing.T, kind func(name string) E, options Options) {
+	t.Helper()
+	open, large := numbered(t, "records", kind), options.largeValue(t)
+	views := func(e E) storetest.Views { return durable.New[string](e, storetest.Show) }
+	rows := func(e E) storetest.RowsAtOnce { return durable.NewRows[string](e, storetest.Of, storetest.Entry.Ident) }
+	storetest.Test(t, storetest.Kinds(views, rows), func(*testing.T) E { return open() })
+	t.Run("empty values", func(t *testing.T) { storetest.NoBytes(t, open()) })
+	t.Run("deleted", func(t *testing.T) { storetest.Deleted(t, rows(open())) })
+	t.Run("compared", func(t *testing.T) { storetest.Compared(t, views(open()), rows(open())) })
+	t.Run("poison", func(t *testing.T) { storetest.Poison(t, durable.New[string](open(), storetest.Balance), large) })
+}
+
+// Logs checks a [durable.LogEngine]: commits, idempotency keys, checkpoints, registration, listings,
+// lag, parking, trimming and deletion. It also checks [durable.KeyRegistrar] if the engine has it.
+func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options Options) {
+	t.Helper()
+	open, large := numbered(t, "logs", kind), options.largeValue(t)
+	store := func() storetest.KeyLedger { return durable.NewLogOf[storetest.Ledger](open()) }
+	storetest.Logs(t, func() storetest.Ledger { return store() })
+	if _, ok := durable.LogEngine(open()).(durable.KeyRegistrar); ok {
+		storetest.RegistersKeys(t, store)
+	}
+	t.Run("large entry", func(t *testing.T) { storetest.LargeEntry(t, store(), large) })
+}
+
+// numbered returns a function that opens a new kind on every call.
+func numbered[E any](t *testing.T, prefix string, kind func(name string) E) func() E {
+	t.Helper()
+	if kind == nil {
+		t.Fatal("enginetest: kind is nil")
+	}
+	var n atomic.Int64
+	return func() E { return kind(fmt.Sprint(prefix, "-", n.Add(1))) }
+}
+
+// Tables gives [InTx] a database with an empty application table of (key, id) rows. The table must
+// accept duplicates, so that the suite can detect them. Tx is the type that the engine passes to
+// transactional views. All fields are required.
+type Tables[Tx any] struct {
+	// Kind returns the engine of a namespace, which must be a [durable.TxEngine].
+	Kind func(name string) durable.Kind
+	// Insert adds a row within tx.
+	Insert func(tx Tx, ctx context.Context, key, id string) error
+	// Fail runs a failing statement within tx and ignores its error.
+	Fail func(tx Tx, ctx context.Context)
+	// Remove deletes the matching rows, outside the engine's transactions.
+	Remove func(t *testing.T, key, id string)
+	// Rows returns the committed IDs of key, in insertion order.
+	Rows func(t *testing.T, key string) []string
+	// Transactions returns the number of write transactions that the database has run.
+	Transactions func() uint64
+
+	_ struct{}
+}
+
+// InTx checks that a [durable.TxEngine] writes each row of a transactional view exactly once, and
+// that a failing view does not fail commits. Nothing else may use the database meanwhile.
+func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
+	t.Helper()
+	for field, missing := range map[string]bool{
+		"Kind": tables.Kind == nil, "Insert": tables.Insert == nil, "Fail": tables.Fail == nil,
+		"Remove": tables.Remove == nil, "Rows": tables.Rows == nil, "Transactions": tables.Transactions == nil,
+	} {
+		if missing {
+			t.Fatalf("enginetest: Tables.%s is nil", field)
+		}
+	}
+	storetest.InTx(t, storetest.Tables[Tx]{
+		Kind: tables.Kind, Insert: tables.Insert, Fail: tables.Fail,
+		Remove: tables.Remove, Rows: tables.Rows, Transactions: tables.Transactions,
+	})
+}
