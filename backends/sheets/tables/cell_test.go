@@ -192,6 +192,7 @@ func TestFaultyTypes(t *testing.T) {
 func TestSchema(t *testing.T) {
 	t.Parallel()
 	got := tables.Schema[Everything]()
+	got.CheckEdit = nil // Functions are never equal.
 	want := sheets.Table{Name: "Everything", Key: "key", Columns: []string{
 		"created", "key", "Text", "Yes", "Small", "Natural", "Float", "Single", "Address", "big", "blank",
 	}}
@@ -237,6 +238,42 @@ func TestDateCells(t *testing.T) {
 			if got := w.table("Events")[0]; got[1] != step.want || got[2] != 10115.0 {
 				w.Errorf("after adding %v: got %#v, want %#v and the zip code as a number", step.add, got, step.want)
 			}
+		}
+	})
+}
+
+func TestRowLargerThanATaskStaysWritable(t *testing.T) {
+	in(t, func(w world) {
+		c, name := w.start(), strings.Repeat("x", 50_000)
+		w.edit("Users", func(tab *sheetstest.TabEditor) { tab.Set(1, 1, name) })
+		w.must(w.birthday(c, "ann", false))
+		u := w.find(c, "ann")
+		if u.Age != 31 || u.Name != name {
+			w.Errorf("got age %d and a name of %d bytes, want 31 and the same name", u.Age, len(u.Name))
+		}
+		w.must(c.users.Delete(w.Context(), u))
+	})
+}
+
+func TestEditsMustDecode(t *testing.T) {
+	in(t, func(w world) {
+		c, table := w.start(), tables.Schema[User]()
+		table.Edits = sheets.ImportEdits
+		service, err := w.server.Service(w.Context())
+		w.must(err)
+		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{table}})
+		*w.opened = append(*w.opened, queue)
+		w.must(queue.Initialize(w.Context()))
+		w.must(queue.SyncProjection(w.Context(), "Users"))
+		w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+			e.Tab("Users").Set(1, 2, 30.5)
+			e.Tab("Users").InsertRows(2, 1)
+			e.Tab("Users").SetRow(2, 0, "bob", "Bob")
+		}))
+		w.must(queue.SyncProjection(w.Context(), "Users"))
+		w.wantName(c, "bob", "Bob")
+		if shown := fmt.Sprint(w.server.Rows(w.id, "Users")); w.find(c, "ann").Age != 30 || !strings.Contains(shown, "holds no int") {
+			w.Errorf("got %s, want the fractional age rejected with its reason", shown)
 		}
 	})
 }

@@ -54,6 +54,9 @@ func (w world) birthday(c client, key string, transact bool) error {
 func TestConcurrentUpdatesShareRequests(t *testing.T) {
 	for _, transact := range []bool{false, true} {
 		t.Run(fmt.Sprint("transact=", transact), func(t *testing.T) {
+			if transact && testing.Short() {
+				t.Skip("one variant is enough")
+			}
 			in(t, func(w world) {
 				c := w.startWith(64)
 				w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {

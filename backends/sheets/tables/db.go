@@ -181,6 +181,12 @@ func (c *change) task(id string) sheets.Task {
 	case c.before == 0:
 		return sheets.Insert(id, c.table, c.keyHeader(), row)
 	}
+	whole := sheets.Update(id, c.table, c.keyHeader(), c.before, row)
+	if _, err := (sheets.Transaction{ID: id, Tasks: []sheets.Task{whole}}).Validate(); err == nil {
+		return whole
+	}
+	// An adopted row may be larger than a task. Its changed fields may still fit.
+	maps.DeleteFunc(row, func(header string, cell any) bool { return header != c.keyHeader() && cell == c.stored[header] })
 	return sheets.Update(id, c.table, c.keyHeader(), c.before, row)
 }
 

@@ -27,6 +27,9 @@
 // that no cell can hold, such as an integer beyond 2^53, is rejected before anything is written.
 // [Of] and [Schema] panic on unsupported structs.
 //
+// A time.Time is stored as ISO text. It also reads a date cell, whose wall clock is taken as UTC, and
+// an update keeps that a date cell unless the new time has an offset or is finer than a millisecond.
+//
 // # Transactions
 //
 // [DB.Transact] applies its function's writes atomically across tables:
@@ -56,7 +59,9 @@
 // [DB] invalidates the table's cache, so a process reads its own writes. [Table.AtLeast] reads the
 // effects of a given transaction, and [Table.FindPending] reads queued writes.
 //
-// A cache miss reads the whole table, so this package suits tables of a few thousand rows.
+// [Table.Find], [Table.Update] and [Table.Delete] read only their rows, and concurrent callers share
+// one request. The whole table is read on first use, by [Table.All] and [Table.Count], by Find in a
+// transaction (see [ReadByRow]), and after three reads by key in quick succession without a write.
 //
 // # Errors
 //

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"encoding"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -41,13 +42,20 @@ type column struct {
 	optional bool
 }
 
-// Schema returns the table of T for [sheets.Config], with a column for each field. It panics where
-// [Of] does.
+// Schema returns the table of T for [sheets.Config], with a column for each field. Its CheckEdit
+// rejects rows that do not decode into T. Schema panics where [Of] does.
 func Schema[T any]() sheets.Table {
 	s := schemaOf(reflect.TypeFor[T]())
 	t := sheets.Table{Name: s.table, Key: s.keyHeader()}
 	for _, c := range s.columns {
 		t.Columns = append(t.Columns, c.header)
+	}
+	t.CheckEdit = func(row sheets.Row) error {
+		err := s.decode(reflect.ValueOf(new(T)).Elem(), found{row: row})
+		if drift, ok := errors.AsType[*sheets.Error](err); ok {
+			return errors.New(drift.Detail) // The person who made the edit reads this.
+		}
+		return err
 	}
 	return t
 }

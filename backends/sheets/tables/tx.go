@@ -174,7 +174,7 @@ func (tx *Tx) insert(ctx context.Context, s *schema, object reflect.Value) error
 		c := tx.changes[rowID{s.table, key}]
 		if c == nil {
 			if seen := tx.tables[s.table]; seen != nil && seen.version(key) != 0 {
-				if err := tx.confirm(ctx, s, key, 0); err != nil {
+				if _, err := tx.confirm(ctx, s, key, 0); err != nil {
 					return err
 				}
 			}
@@ -228,7 +228,7 @@ func (tx *Tx) replace(ctx context.Context, s *schema, object reflect.Value, writ
 				return err
 			}
 			if seen.version(key) != model.Version {
-				if err := tx.confirm(ctx, s, key, model.Version); err != nil {
+				if seen, err = tx.confirm(ctx, s, key, model.Version); err != nil {
 					return err
 				}
 			}
@@ -242,18 +242,18 @@ func (tx *Tx) replace(ctx context.Context, s *schema, object reflect.Value, writ
 	})
 }
 
-// confirm returns a [ConflictError] unless the row has the given version now. An object may be
-// newer than what the transaction has seen of the table.
-func (tx *Tx) confirm(ctx context.Context, s *schema, key string, version float64) error {
+// confirm reads a row again, and returns a [ConflictError] unless it has the given version. An object
+// may be newer than what the transaction has seen of the table.
+func (tx *Tx) confirm(ctx context.Context, s *schema, key string, version float64) (*snapshot, error) {
 	tx.db.forget(s.table)
 	now, err := tx.db.read(ctx, s, key, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if is := now.version(key); is != version {
-		return &ConflictError{Table: s.table, Key: key, Object: version, Row: is}
+		return nil, &ConflictError{Table: s.table, Key: key, Object: version, Row: is}
 	}
-	return nil
+	return now, nil
 }
 
 func (tx *Tx) add(s *schema, key string, before float64) *change {
