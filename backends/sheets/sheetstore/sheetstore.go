@@ -16,7 +16,7 @@
 //
 // A body, a view or a row must fit one task of the queue: 50,000 characters of JSON. A key together
 // with a row's ID may have 999 characters. Delete is atomic, so it returns [backends.ErrTooLarge] for
-// a record with more rows than fit one request, about 800; call RemoveRows first.
+// a record with more rows than fit one request, about 1,000; call RemoveRows first.
 package sheetstore
 
 import (

@@ -107,9 +107,13 @@ func TestReadSeesAnotherProcessAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBook(t, sheetstest.Options{TB: t, Profile: sheetstest.P2})
-		fence := commit(t, b.engine(t), "a", 0, "one")
-		if got, err := b.engine(t).Read(t.Context(), "a"); err != nil || got.Fence != fence {
-			t.Errorf("got %+v, %v, want fence %d", got, err, fence)
+		writer, reader := b.engine(t), b.engine(t)
+		var fence backends.Fence
+		for range 8 { // The first commits yield to the process that initialised, and outlast stale reads.
+			fence = commit(t, writer, "a", fence, "body")
+			if got, err := reader.Read(t.Context(), "a"); err != nil || got.Fence != fence {
+				t.Errorf("got %+v, %v, want fence %d", got, err, fence)
+			}
 		}
 	})
 }
@@ -194,5 +198,28 @@ func TestRowsBeyondOneRequest(t *testing.T) {
 				t.Errorf("got %d rows, %v, want %d in order", len(got), err, len(rows))
 			}
 		})
+	})
+}
+
+func TestDeleteIsAtomic(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes megabytes")
+	}
+	inBubble(t, func(t *testing.T, b book) {
+		e := b.engine(t)
+		rows, ids := make([]durable.StoredRow, 1300), make([]string, 1300)
+		for i := range rows {
+			ids[i] = fmt.Sprint(i)
+			rows[i] = durable.StoredRow{ID: ids[i], Body: []byte("row")}
+		}
+		fence := commit(t, e, "a", 0, "body")
+		must(t, e.Put(t.Context(), "a", rows))
+		if err := e.Delete(t.Context(), "a", fence); !errors.Is(err, backends.ErrTooLarge) {
+			t.Fatalf("got %v, want %v", err, backends.ErrTooLarge)
+		}
+		must(t, e.RemoveRows(t.Context(), "a", fence, ids[1000:]))
+		equals(t, rows[:1000])(e.Rows(t.Context(), "a"))
+		must(t, e.Delete(t.Context(), "a", fence))
+		equals[[]durable.StoredRow](t, nil)(e.Rows(t.Context(), "a"))
 	})
 }
