@@ -3,8 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/schedule"
 )
 
 func checkCommands() []*cli.Command {
@@ -17,14 +21,15 @@ func checkCommands() []*cli.Command {
 		Action:      on(func(ctx context.Context, s *session) error { return s.queue.RepairFence(ctx) }),
 	}, {
 		Name: "probe", Usage: "ask the service what its documentation does not say",
-		Description: "It makes a spreadsheet of its own, which you may delete afterwards, and prints a report for an issue.",
-		Flags:       []cli.Flag{&cli.BoolFlag{Name: "throttle", Usage: "also use up the quota of a minute"}},
-		Action:      probe,
+		Description: "It prints a report for an issue. With -spreadsheet it adds two scratch sheets there and removes them.\n" +
+			"Otherwise it creates a spreadsheet, which a service account cannot. It uses most of a minute's write quota.",
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "throttle", Usage: "also use up the quota of a minute"}},
+		Action: probe,
 	}}
 }
 
 func doctor(ctx context.Context, s *session) error {
-	findings, err := s.queue.Examine(ctx)
+	findings, err := s.examine(ctx)
 	if err != nil {
 		return err
 	}
@@ -36,4 +41,15 @@ func doctor(ctx context.Context, s *session) error {
 	}
 	s.printf("nothing found\n")
 	return nil
+}
+
+// examine looks a second time if there are findings, because a read just after a write may be stale.
+func (s *session) examine(ctx context.Context) ([]sheets.Finding, error) {
+	if findings, err := s.queue.Examine(ctx); err != nil || len(findings) == 0 {
+		return nil, err
+	}
+	if err := schedule.Sleep(ctx, 3*time.Second); err != nil {
+		return nil, err
+	}
+	return s.queue.Examine(ctx)
 }

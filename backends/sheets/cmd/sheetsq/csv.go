@@ -4,27 +4,22 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"math"
 	"os"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/goferry/goferry/backends/sheets"
-	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/backends/sheets/internal/csvfile"
 	"github.com/goferry/goferry/schedule"
 )
 
-const (
-	versionHeader = "_version"
-	bom           = "\ufeff"
-)
+const versionHeader = "_version"
 
 func csvCommands() []*cli.Command {
 	table := func() cli.Flag {
@@ -33,16 +28,25 @@ func csvCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "import", Usage: "write the rows of a CSV file into a table, by their keys", ArgsUsage: "FILE",
 		Description: "Rows whose keys are not in the table are inserted, and those that differ are updated. None is\n" +
-			"deleted. Numbers, true and false become values of these types if export writes them in the\n" +
-			"same way. All else is text, also what looks like a formula.",
-		Flags:  []cli.Flag{table(), &cli.BoolFlag{Name: "enqueue", Usage: "leave it to others to apply them"}},
+			"deleted. Values take the type that their column has in the table. The delimiter and the header\n" +
+			"are detected. Nothing is queued unless the whole file is valid.",
+		DisableSliceFlagSeparator: true,
+		Flags: []cli.Flag{
+			table(),
+			&cli.BoolFlag{Name: "enqueue", Usage: "leave it to others to apply them"},
+			&cli.StringFlag{Name: "decimal", Usage: "the decimal `SEPARATOR`, point or comma, for numbers such as 1,300"},
+			&cli.StringSliceFlag{Name: "type", Usage: "`COLUMN=TYPE` reads a column as text, number, bool or date"},
+			&cli.BoolFlag{Name: "trim", Usage: "remove the spaces around text"},
+			&cli.BoolFlag{Name: "skip-unknown", Usage: "ignore columns that the table lacks"},
+			&cli.StringFlag{Name: "encoding", Usage: "the `NAME` of an encoding other than UTF-8, UTF-16 and Windows-1252"},
+		},
 		Action: on(importCSV),
 	}, {
 		Name: "export", Usage: "write a table as CSV",
 		Flags: []cli.Flag{
 			table(),
 			&cli.StringFlag{Name: "o", Usage: "write to `FILE`, not to the standard output"},
-			&cli.BoolFlag{Name: "bom", Usage: "begin with a byte order mark, which Excel needs to read UTF-8"},
+			&cli.BoolFlag{Name: "bom", Usage: "for Excel: add a byte order mark, and a ' before text that looks like a formula or a number"},
 		},
 		Action: on(exportCSV),
 	}}
@@ -73,107 +77,105 @@ func exportCSV(ctx context.Context, s *session) error {
 		return err
 	}
 	var out bytes.Buffer
-	if s.Bool("bom") {
-		out.WriteString(bom)
-	}
-	w := csv.NewWriter(&out)
-	records := [][]string{table.Columns}
-	for _, row := range rows {
-		record := make([]string, len(table.Columns))
-		for i, header := range table.Columns {
-			record[i], _ = ecma.String(row[header])
-		}
-		records = append(records, record)
-	}
-	if err := w.WriteAll(records); err != nil {
+	if err := csvfile.Write(&out, table.Columns, rows, s.Bool("bom")); err != nil {
 		return err
 	}
 	if file := s.String("o"); file != "" {
 		return os.WriteFile(file, out.Bytes(), 0o644)
 	}
-	s.printf("%s", out.Bytes())
-	return nil
+	_, err = out.WriteTo(s.Root().Writer)
+	return err
 }
 
-// parseCSV returns the records of a file. encoding/csv turns \r\n into \n also within a value, so
-// such a \r is doubled first.
-func parseCSV(file []byte) ([][]string, error) {
-	file = bytes.TrimPrefix(file, []byte(bom))
-	var kept bytes.Buffer
-	quoted := false
-	for i, b := range file {
-		if b == '"' {
-			quoted = !quoted
-		}
-		if quoted && b == '\r' && i+1 < len(file) && file[i+1] == '\n' {
-			kept.WriteByte('\r')
-		}
-		kept.WriteByte(b)
+// readText is [csvfile.ReadText] for a path.
+func readText(path, encoding string) (text, used string, err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", "", err
 	}
-	return csv.NewReader(&kept).ReadAll()
+	defer file.Close()
+	return csvfile.ReadText(file, encoding)
 }
 
-// typed returns the value that is exported as the text.
-func typed(text string) any {
-	if f, err := strconv.ParseFloat(text, 64); err == nil {
-		_, finite := ecma.Finite(f)
-		exact := f != math.Trunc(f) || math.Abs(f) <= ecma.MaxSafeInteger // The queue refuses other numbers.
-		if same, _ := ecma.String(f); same == text && finite && exact {
-			return f
-		}
+// openCSV opens the file of an import, and reports what it had to assume.
+func (s *session) openCSV(table sheets.Table) (*csvfile.File, error) {
+	opts, err := s.csvOptions(table)
+	if err != nil {
+		return nil, err
 	}
-	switch text {
-	case "true", "false":
-		return text == "true"
-	case "":
-		return nil
+	text, encoding, err := readText(s.Args().First(), s.String("encoding"))
+	if err != nil {
+		return nil, err
 	}
-	return text
+	if !s.IsSet("encoding") && !strings.HasPrefix(encoding, "utf") {
+		fmt.Fprintf(s.Root().ErrWriter, "reading the file as %s; -encoding selects another encoding\n", encoding)
+	}
+	file, err := csvfile.Open(text, table.Columns, table.Key, opts)
+	if err == nil && file.Skipped > 0 {
+		fmt.Fprintf(s.Root().ErrWriter, "rows skipped above the header: %d\n", file.Skipped)
+	}
+	return file, err
 }
 
-// One write puts batchBytes into the queue, of which each task takes taskBytes beside its payload.
-const (
-	batchBytes = 1_500_000
-	taskBytes  = 1800
-)
+func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
+	opts := csvfile.Options{Decimal: s.String("decimal"), Trim: s.Bool("trim"), SkipUnknown: s.Bool("skip-unknown"), Types: map[string]csvfile.Type{}}
+	if !slices.Contains([]string{"", "point", "comma"}, opts.Decimal) {
+		return opts, usagef("-decimal is point or comma")
+	}
+	for _, flag := range s.StringSlice("type") {
+		at := strings.LastIndex(flag, "=")
+		column, t := flag[:max(at, 0)], csvfile.Type(flag[at+1:])
+		if !slices.Contains(table.Columns, column) || !slices.Contains([]csvfile.Type{csvfile.Text, csvfile.Number, csvfile.Bool, csvfile.Date}, t) {
+			return opts, usagef("-type %s: want one of the columns %q, then =text, =number, =bool or =date", flag, table.Columns)
+		}
+		opts.Types[column] = t
+	}
+	return opts, nil
+}
+
+// planImport compares the file with the table. It writes nothing.
+func (s *session) planImport(ctx context.Context) (plan, error) {
+	table, err := s.table(ctx, s.String("table"))
+	if err != nil {
+		return plan{}, err
+	}
+	file, err := s.openCSV(table)
+	if err != nil {
+		return plan{}, err
+	}
+	status, err := s.queue.ReadTaskQueueStatus(ctx)
+	if err != nil {
+		return plan{}, err
+	}
+	rows, err := s.queue.ReadCanonical(ctx, table.Name)
+	if err != nil {
+		return plan{}, err
+	}
+	return newPlan(table, rows, file, status.Cells)
+}
 
 func importCSV(ctx context.Context, s *session) error {
 	if s.Args().Len() != 1 {
 		return usagef("which file?")
 	}
-	file, err := os.ReadFile(s.Args().First())
+	p, err := s.planImport(ctx)
 	if err != nil {
-		return err
+		return fmt.Errorf("nothing imported from %s: %w", s.Args().First(), err)
 	}
-	records, err := parseCSV(file)
+	p.warn(s.Root().ErrWriter)
+	receipts, err := s.enqueue(ctx, "enqueued", p)
 	if err != nil {
-		return fmt.Errorf("%s: %w", s.Args().First(), err)
-	}
-	table, err := s.table(ctx, s.String("table"))
-	if err != nil {
-		return err
-	}
-	rows, err := s.queue.ReadCanonical(ctx, table.Name)
-	if err != nil {
-		return err
-	}
-	txs, err := changes(table, records, rows)
-	if err != nil {
-		return err
-	}
-	receipts, err := s.enqueue(ctx, "enqueued", txs)
-	if err != nil {
-		return fmt.Errorf("%d of %d rows are in the queue, the next ones are not: %w", len(receipts), len(txs), err)
+		return fmt.Errorf("%d of %d rows are in the queue, the next ones are not: %w", len(receipts), p.changed, err)
 	}
 	if s.Bool("enqueue") {
-		s.printf("%d rows enqueued, %d unchanged\n", len(txs), len(records)-1-len(txs))
+		s.printf("%d rows enqueued, %d unchanged\n", p.changed, p.unchanged)
 		return nil
 	}
 	waiting, err := s.process(ctx, math.MaxInt, time.Hour)
 	if err != nil {
 		return err
 	}
-	receipts, err = s.enqueue(ctx, "checked", txs) // They are there: this only asks for their verdicts.
+	receipts, err = s.enqueue(ctx, "checked", p) // They are there: this only asks for their verdicts.
 	if err != nil {
 		return err
 	}
@@ -183,24 +185,19 @@ func importCSV(ctx context.Context, s *session) error {
 			failed = append(failed, cmp.Or(waiting[r.TransactionID], fmt.Errorf("transaction %s is %s", r.TransactionID, r.Verdict)))
 		}
 	}
-	s.printf("%d rows written, %d unchanged, %d not written\n", len(txs)-len(failed), len(records)-1-len(txs), len(failed))
+	s.printf("%d rows written, %d unchanged, %d not written\n", p.changed-len(failed), p.unchanged, len(failed))
 	return errors.Join(failed...)
 }
 
 // enqueue puts transactions into the queue, and returns the receipts of those that are there. After
 // an unknown outcome it sends the same ones again.
-func (s *session) enqueue(ctx context.Context, what string, txs []sheets.Transaction) ([]sheets.Receipt, error) {
+func (s *session) enqueue(ctx context.Context, what string, p plan) ([]sheets.Receipt, error) {
 	var receipts []sheets.Receipt
-	meter := s.newMeter(what, len(txs))
-	for len(receipts) < len(txs) {
-		rest, n, size := txs[len(receipts):], 0, 0
-		for n < len(rest) && size < batchBytes {
-			size += taskBytes + 2*len(rest[n].Tasks[0].Payload)
-			n++
-		}
+	meter := s.newMeter(what, p.changed)
+	for _, batch := range p.batches {
 		got, err := schedule.Retry(ctx, schedule.Exponential(time.Second).Jittered().And(schedule.Recurs(5)),
 			func(ctx context.Context) ([]sheets.Receipt, error) {
-				return s.queue.EnqueueTasks(ctx, rest[:n], sheets.EnqueueOptions{})
+				return s.queue.EnqueueTasks(ctx, batch, sheets.EnqueueOptions{})
 			})
 		if err != nil {
 			return receipts, err
@@ -209,58 +206,4 @@ func (s *session) enqueue(ctx context.Context, what string, txs []sheets.Transac
 		meter.set(len(receipts))
 	}
 	return receipts, nil
-}
-
-// changes returns a transaction for each record that the table lacks or has otherwise.
-func changes(table sheets.Table, records [][]string, rows []sheets.Row) ([]sheets.Transaction, error) {
-	if len(records) == 0 {
-		return nil, errors.New("the file is empty")
-	}
-	header := records[0]
-	key := slices.Index(header, table.Key)
-	for i, name := range header {
-		if !slices.Contains(table.Columns, name) || slices.Index(header, name) != i {
-			return nil, fmt.Errorf("column %d, %q, is not in the table, or there twice", i+1, name)
-		}
-	}
-	if key < 0 {
-		return nil, fmt.Errorf("the file lacks the key column, %q", table.Key)
-	}
-	known := map[string]sheets.Row{}
-	for _, row := range rows {
-		text, _ := ecma.String(row[table.Key])
-		known[text] = row
-	}
-	run := "import-" + rand.Text()[:8]
-	seen := map[string]int{}
-	var txs []sheets.Transaction
-	for i, record := range records[1:] {
-		at := record[key]
-		if at == "" || seen[at] > 0 {
-			return nil, fmt.Errorf("record %d: its key is blank, or that of record %d", i+2, seen[at])
-		}
-		seen[at] = i + 2
-		old := known[at]
-		row, same := sheets.Row{}, old != nil
-		for c, name := range header {
-			row[name] = typed(record[c])
-			before, _ := ecma.String(old[name])
-			same = same && before == record[c]
-		}
-		if same {
-			continue
-		}
-		id := fmt.Sprintf("%s-%d", run, i+2)
-		task := func() sheets.Task {
-			if old == nil {
-				row[versionHeader] = 1
-				return sheets.Insert(id+"/1", table.Name, table.Key, row)
-			}
-			version, _ := old[versionHeader].(float64)
-			row[versionHeader] = version + 1
-			return sheets.Update(id+"/1", table.Name, table.Key, version, row)
-		}()
-		txs = append(txs, sheets.Transaction{ID: id, Tasks: []sheets.Task{task}})
-	}
-	return txs, nil
 }

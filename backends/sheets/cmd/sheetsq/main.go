@@ -1,6 +1,5 @@
-// Sheetsq is for the person on call: it shows, runs, checks and mends the queues that package sheets
-// keeps in Google spreadsheets. README.md says how to get credentials, and has an example of each
-// command:
+// Sheetsq inspects, runs and repairs the queues that package sheets keeps in Google spreadsheets.
+// docs/sheets.md explains credentials and each command.
 //
 //	sheetsq -h
 //	sheetsq status -spreadsheet 1AbC...
@@ -28,7 +27,8 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	status := run(ctx, os.Args, os.Stdout, os.Stderr)
+	context.AfterFunc(ctx, stop) // A second signal does not wait for cleanup.
+	status := run(ctx, os.Args, output(os.Stdout), output(os.Stderr))
 	stop()
 	os.Exit(status)
 }
@@ -126,17 +126,26 @@ func connect(ctx context.Context, cmd *cli.Command) (*sheetsv4.Service, error) {
 	}
 	switch {
 	case file != "":
-		key, err := os.ReadFile(file)
+		kind, key, err := readKey(file)
 		if err != nil {
 			return nil, err
 		}
-		var kind struct{ Type option.CredentialsType }
-		if err := json.Unmarshal(key, &kind); err != nil || kind.Type != option.ServiceAccount && kind.Type != option.AuthorizedUser {
-			return nil, fmt.Errorf("%s is not the key of a service account or a user", file)
-		}
-		options = append(options, option.WithAuthCredentialsJSON(kind.Type, key))
+		options = append(options, option.WithAuthCredentialsJSON(kind, key))
 	case endpoint != "":
 		options = []option.ClientOption{option.WithEndpoint(endpoint), option.WithoutAuthentication()}
 	}
 	return sheetsv4.NewService(ctx, options...)
+}
+
+// readKey reads a key file, which Windows tools may have saved with a byte order mark or as UTF-16.
+func readKey(path string) (option.CredentialsType, []byte, error) {
+	text, _, err := readText(path, "")
+	if err != nil {
+		return "", nil, fmt.Errorf("-credentials: %w", err)
+	}
+	var key struct{ Type option.CredentialsType }
+	if err := json.Unmarshal([]byte(text), &key); err != nil || key.Type != option.ServiceAccount && key.Type != option.AuthorizedUser {
+		return "", nil, fmt.Errorf("%s is not the key of a service account or a user", path)
+	}
+	return key.Type, []byte(text), nil
 }

@@ -40,12 +40,6 @@ var questions = []question{
 	{"values.update of more rows than the grid has gets", "", (*prober).writeBeyond},
 }
 
-// prober asks questions on a spreadsheet of its own.
-type prober struct {
-	service *sheetsv4.Service
-	id      string
-}
-
 func probe(ctx context.Context, cmd *cli.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, cmd.Duration("timeout"))
 	defer cancel()
@@ -53,14 +47,26 @@ func probe(ctx context.Context, cmd *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	made, err := service.Spreadsheets.Create(&sheetsv4.Spreadsheet{
-		Properties: &sheetsv4.SpreadsheetProperties{Title: "sheetsq probe: delete me"},
-		Sheets:     []*sheetsv4.Sheet{{Properties: &sheetsv4.SheetProperties{Title: "A", SheetId: 1}}, {Properties: &sheetsv4.SheetProperties{Title: "B", SheetId: 2}}},
-	}).Context(ctx).Do()
-	if err != nil {
-		return fmt.Errorf("cannot make a spreadsheet: %w", err)
+	id := cmd.String("spreadsheet")
+	if id == "" {
+		made, err := service.Spreadsheets.Create(&sheetsv4.Spreadsheet{
+			Properties: &sheetsv4.SpreadsheetProperties{Title: "sheetsq probe: delete me"},
+		}).Context(ctx).Do()
+		if err != nil {
+			return fmt.Errorf("cannot create a spreadsheet (service accounts cannot: share one and set -spreadsheet): %w", err)
+		}
+		id = made.SpreadsheetId
+		defer fmt.Fprintf(cmd.Root().ErrWriter, "You can delete %s now.\n", made.SpreadsheetUrl)
 	}
-	p := &prober{service, made.SpreadsheetId}
+	p, err := newProber(ctx, service, id)
+	if err != nil {
+		return err
+	}
+	return p.withScratch(ctx, func() error { return p.report(ctx, cmd) })
+}
+
+// report asks all questions and prints the answers.
+func (p *prober) report(ctx context.Context, cmd *cli.Command) error {
 	out := cmd.Root().Writer
 	version := "unknown"
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -74,12 +80,14 @@ func probe(ctx context.Context, cmd *cli.Command) error {
 	}
 	for _, q := range all {
 		answer := p.ask(ctx, q)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		if q.need != "" && !strings.HasPrefix(answer, q.need) {
 			wrong++
 		}
 		fmt.Fprintf(out, "| %s | %s | %s |\n", q.ask, answer, q.need)
 	}
-	fmt.Fprintf(cmd.Root().ErrWriter, "You can delete %s now.\n", made.SpreadsheetUrl)
 	if wrong > 0 {
 		return fmt.Errorf("%d answers are not what the queue needs: please open an issue with this report", wrong)
 	}
@@ -133,17 +141,18 @@ func (p *prober) batch(ctx context.Context, see string, requests ...*sheetsv4.Re
 	return nil, nil
 }
 
-func text(sheet int64, row int, s string) *sheetsv4.Request {
+func text(sheet scratch, row int, s string) *sheetsv4.Request {
 	return &sheetsv4.Request{UpdateCells: &sheetsv4.UpdateCellsRequest{
-		Start: &sheetsv4.GridCoordinate{SheetId: sheet, RowIndex: int64(row - 1)}, Fields: "userEnteredValue",
+		Start: &sheetsv4.GridCoordinate{SheetId: int64(sheet), RowIndex: int64(row - 1)}, Fields: "userEnteredValue",
 		Rows: []*sheetsv4.RowData{{Values: []*sheetsv4.CellData{{UserEnteredValue: &sheetsv4.ExtendedValue{StringValue: &s}}}}},
 	}}
 }
 
-func mark(id int) *sheetsv4.Request {
+// mark creates metadata on a scratch sheet, so that it is deleted with the sheet.
+func (p *prober) mark(n int) *sheetsv4.Request {
 	return &sheetsv4.Request{CreateDeveloperMetadata: &sheetsv4.CreateDeveloperMetadataRequest{DeveloperMetadata: &sheetsv4.DeveloperMetadata{
-		MetadataId: int64(id), MetadataKey: "probe", MetadataValue: "x", Visibility: "DOCUMENT",
-		Location: &sheetsv4.DeveloperMetadataLocation{Spreadsheet: true},
+		MetadataId: int64(p.a) + int64(n), MetadataKey: "probe", MetadataValue: "x", Visibility: "DOCUMENT",
+		Location: &sheetsv4.DeveloperMetadataLocation{SheetId: int64(p.a)},
 	}}}
 }
 
@@ -159,10 +168,10 @@ func replyTo(err error) string {
 }
 
 func (p *prober) usedID(ctx context.Context, n int) string {
-	if _, err := p.batch(ctx, "A!A1", mark(1000+n)); err != nil {
+	if _, err := p.batch(ctx, p.a.at("A1"), p.mark(1000+n)); err != nil {
 		return ""
 	}
-	_, err := p.batch(ctx, "A!A1", mark(1000+n))
+	_, err := p.batch(ctx, p.a.at("A1"), p.mark(1000+n))
 	switch status := replyTo(err); {
 	case err == nil:
 		return "accepted"
@@ -176,19 +185,19 @@ func (p *prober) race(ctx context.Context) string {
 	var writers errgroup.Group
 	for i := range 10 {
 		writers.Go(func() error {
-			_, _ = p.batch(ctx, "A!A1", mark(2000), text(1, 100+i, "applied")) // The rows say what was applied.
+			_, _ = p.batch(ctx, p.a.at("A1"), p.mark(2000), text(p.a, 100+i, "applied")) // The rows say what was applied.
 			return nil
 		})
 	}
 	_ = writers.Wait()
 	for range 5 { // The response to a write is never stale.
-		view, err := grid.NewClient(p.service, p.id).Batch(ctx, []*sheetsv4.Request{text(1, 1, "x")}, "A!A100:A109")
+		view, err := grid.NewClient(p.service, p.id).Batch(ctx, []*sheetsv4.Request{text(p.a, 1, "x")}, p.a.at("A100:A109"))
 		if err != nil {
 			continue
 		}
 		rows := 0
 		for i := range 10 {
-			if view.Tabs["A"].At(100+i, 0) != nil {
+			if p.a.cell(view, 100+i) != nil {
 				rows++
 			}
 		}
@@ -206,14 +215,14 @@ func (p *prober) moments(ctx context.Context) string {
 	writer.Go(func() error {
 		defer done.Store(true)
 		for i := range 5 {
-			_, _ = p.batch(ctx, "A!A1", text(1, 200, fmt.Sprint(i)), text(2, 200, fmt.Sprint(i))) // Some may fail.
+			_, _ = p.batch(ctx, p.a.at("A1"), text(p.a, 200, fmt.Sprint(i)), text(p.b, 200, fmt.Sprint(i))) // Some may fail.
 		}
 		return nil
 	})
 	mixed := 0
 	for reads := 0; reads < 20 && !done.Load(); reads++ {
-		view, err := grid.NewClient(p.service, p.id).Read(ctx, "A!A200", "B!A200")
-		if err == nil && view.Tabs["A"].At(200, 0) != view.Tabs["B"].At(200, 0) {
+		view, err := grid.NewClient(p.service, p.id).Read(ctx, p.a.at("A200"), p.b.at("A200"))
+		if err == nil && p.a.cell(view, 200) != p.b.cell(view, 200) {
 			mixed++
 		}
 	}
@@ -225,12 +234,12 @@ func (p *prober) moments(ctx context.Context) string {
 }
 
 func (p *prober) badWrite(ctx context.Context, _ int) string {
-	_, err := p.batch(ctx, "A!A1", text(404, 1, "x"))
+	_, err := p.batch(ctx, p.a.at("A1"), text(p.absent, 1, "x"))
 	return replyTo(err)
 }
 
 func (p *prober) length(ctx context.Context, _ int) string {
-	switch _, err := p.batch(ctx, "A!A1", text(1, 1, strings.Repeat("😀", 30_000))); {
+	switch _, err := p.batch(ctx, p.a.at("A1"), text(p.a, 1, strings.Repeat("😀", 30_000))); {
 	case err == nil:
 		return "code points"
 	case replyTo(err) != "":
@@ -240,7 +249,7 @@ func (p *prober) length(ctx context.Context, _ int) string {
 }
 
 func (p *prober) nul(ctx context.Context, _ int) string {
-	switch got, err := p.batch(ctx, "A!A2", text(1, 2, "a\x00b")); {
+	switch got, err := p.batch(ctx, p.a.at("A2"), text(p.a, 2, "a\x00b")); {
 	case err != nil && replyTo(err) != "":
 		return "refused"
 	case err != nil:
@@ -252,7 +261,7 @@ func (p *prober) nul(ctx context.Context, _ int) string {
 }
 
 func (p *prober) empty(ctx context.Context, _ int) string {
-	switch got, err := p.batch(ctx, "A!A3", text(1, 3, "")); {
+	switch got, err := p.batch(ctx, p.a.at("A3"), text(p.a, 3, "")); {
 	case err != nil:
 		return ""
 	case got == nil:
@@ -265,10 +274,10 @@ func (p *prober) stale(ctx context.Context) string {
 	stale, reads := 0, 0
 	for i := range 5 {
 		want := fmt.Sprint("n", i)
-		if _, err := p.batch(ctx, "A!A4", text(1, 4, want)); err != nil {
+		if _, err := p.batch(ctx, p.a.at("A4"), text(p.a, 4, want)); err != nil {
 			continue
 		}
-		got, err := p.service.Spreadsheets.Values.Get(p.id, "A!A4").Context(ctx).Do()
+		got, err := p.service.Spreadsheets.Values.Get(p.id, p.a.at("A4")).Context(ctx).Do()
 		if err != nil {
 			continue
 		}
@@ -280,27 +289,27 @@ func (p *prober) stale(ctx context.Context) string {
 }
 
 func (p *prober) readBeyond(ctx context.Context, _ int) string {
-	_, err := p.service.Spreadsheets.Values.Get(p.id, "A!A5000").Context(ctx).Do()
+	_, err := p.service.Spreadsheets.Values.Get(p.id, p.a.at("A5000")).Context(ctx).Do()
 	return replyTo(err)
 }
 
 func (p *prober) writeBeyond(ctx context.Context, _ int) string {
-	_, err := p.service.Spreadsheets.Values.Update(p.id, "B!A1000", &sheetsv4.ValueRange{Values: [][]any{{"x"}, {"y"}}}).
+	_, err := p.service.Spreadsheets.Values.Update(p.id, p.b.at("A1000"), &sheetsv4.ValueRange{Values: [][]any{{"x"}, {"y"}}}).
 		ValueInputOption("RAW").Context(ctx).Do()
 	return replyTo(err)
 }
 
 func (p *prober) throttled(ctx context.Context) string {
 	for i := range 100 {
-		_, err := p.batch(ctx, "A!A1", text(2, 300+i, "applied"))
+		_, err := p.batch(ctx, p.a.at("A1"), text(p.b, 300+i, "applied"))
 		if refused, ok := errors.AsType[*googleapi.Error](err); !ok || refused.Code != http.StatusTooManyRequests {
 			continue
 		}
 		if err := schedule.Sleep(ctx, 5*time.Second); err != nil { // Until reads are not stale.
 			return ""
 		}
-		at := fmt.Sprintf("B!A%d", 300+i)
-		if view, err := grid.NewClient(p.service, p.id).Read(ctx, at); err == nil && view.Tabs["B"].At(300+i, 0) != nil {
+		at := p.b.at(fmt.Sprint("A", 300+i))
+		if view, err := grid.NewClient(p.service, p.id).Read(ctx, at); err == nil && p.b.cell(view, 300+i) != nil {
 			return "applied nevertheless"
 		}
 		return "not applied"

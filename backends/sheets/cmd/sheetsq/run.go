@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
 	"github.com/urfave/cli/v3"
-	"golang.org/x/term"
 
 	"github.com/goferry/goferry/backends/sheets"
 )
@@ -22,6 +20,7 @@ func runCommands() []*cli.Command {
 			&cli.StringFlag{Name: "table", Usage: "the `NAME` of a table, and the title of its visible sheet"},
 			&cli.StringFlag{Name: "key", Usage: "the `HEADER` of the column that tells its rows apart", Value: "id"},
 			&cli.StringSliceFlag{Name: "columns", Usage: "the `HEADERS` of all its columns, with commas in between"},
+			&cli.StringFlag{Name: "edits", Usage: "the `POLICY` for edits of the visible sheet: overwrite, import or import-and-delete"},
 			&cli.StringSliceFlag{Name: "editor", Usage: "the `ADDRESS` of an account that may edit the internal sheets, besides the owner"},
 			&cli.BoolFlag{Name: "warn-only", Usage: "only warn people who edit the internal sheets, because several accounts write"},
 		},
@@ -38,7 +37,10 @@ func runCommands() []*cli.Command {
 		}),
 	}, {
 		Name: "sync", Usage: "bring visible sheets up to date", ArgsUsage: "[TABLE...]",
-		Flags:  []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "compare every cell, also if nothing seems to have changed"}},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "force", Usage: "overwrite edits of the visible sheet, also if no transaction has changed the table"},
+			&cli.BoolFlag{Name: "import-edits", Usage: "save the edits of tables that import them, without your program's CheckEdit"},
+		},
 		Action: on(sync),
 	}, {
 		Name: "cleanup", Usage: "remove the rows of transactions that ended long ago",
@@ -47,12 +49,20 @@ func runCommands() []*cli.Command {
 	}}
 }
 
+var editPolicies = map[string]sheets.EditPolicy{
+	"overwrite": sheets.OverwriteEdits, "import": sheets.ImportEdits, "import-and-delete": sheets.ImportEditsAndDeletes,
+}
+
 func initialize(ctx context.Context, s *session) error {
+	edits, known := editPolicies[s.String("edits")]
+	if s.IsSet("edits") && !known {
+		return usagef("-edits is overwrite, import or import-and-delete")
+	}
 	config := sheets.Config{Editors: s.StringSlice("editor"), WarnOnly: s.Bool("warn-only")}
 	if name := s.String("table"); name != "" {
-		config.Tables = []sheets.Table{{Name: name, Key: s.String("key"), Columns: s.StringSlice("columns")}}
-	} else if s.IsSet("columns") {
-		return usagef("columns of which table? Set -table")
+		config.Tables = []sheets.Table{{Name: name, Key: s.String("key"), Columns: s.StringSlice("columns"), Edits: edits}}
+	} else if s.IsSet("columns") || s.IsSet("edits") {
+		return usagef("which table? Set -table")
 	}
 	if err := sheets.Open(s.service, s.id, config).Initialize(ctx); err != nil {
 		return err
@@ -100,8 +110,8 @@ type meter struct {
 
 func (s *session) newMeter(what string, total int) meter {
 	m := meter{out: s.Root().ErrWriter, what: what, total: total}
-	if file, ok := m.out.(*os.File); ok && total > 0 && term.IsTerminal(int(file.Fd())) {
-		m.bar = progressbar.NewOptions(total, progressbar.OptionSetWriter(file), progressbar.OptionSetDescription(what),
+	if screen, ok := m.out.(terminal); ok && total > 0 {
+		m.bar = progressbar.NewOptions(total, progressbar.OptionSetWriter(screen.raw), progressbar.OptionSetDescription(what),
 			progressbar.OptionShowCount(), progressbar.OptionClearOnFinish())
 	}
 	return m
@@ -114,30 +124,6 @@ func (m meter) set(n int) {
 	case n > 0:
 		fmt.Fprintf(m.out, "%s %d of %d\n", m.what, n, max(n, m.total))
 	}
-}
-
-func sync(ctx context.Context, s *session) error {
-	names := s.Args().Slice()
-	if len(names) == 0 {
-		tables, err := s.queue.Tables(ctx)
-		if err != nil {
-			return err
-		}
-		for _, t := range tables {
-			names = append(names, t.Name)
-		}
-	}
-	for _, name := range names {
-		update := s.queue.SyncProjection
-		if s.Bool("force") {
-			update = s.queue.ResyncProjection
-		}
-		if err := update(ctx, name); err != nil {
-			return err
-		}
-		s.printf("%s is up to date\n", name)
-	}
-	return nil
 }
 
 func cleanup(ctx context.Context, s *session) error {

@@ -55,6 +55,9 @@ func TestScripts(t *testing.T) {
 	}{{"script", sheetstest.P1}, {"script", sheetstest.P2}, {"large", sheetstest.P1}} {
 		t.Run(fmt.Sprint(test.dir, "/", test.profile), func(t *testing.T) {
 			t.Parallel()
+			if test.dir == "large" && testing.Short() {
+				t.Skip("imports thousands of rows")
+			}
 			testscript.RunT(bubble{t}, testscript.Params{
 				Dir: "testdata/" + test.dir,
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -92,11 +95,11 @@ func (b bubble) Run(name string, script func(testscript.T)) {
 func (bubble) Parallel()     {} // Run has done it, because a bubble must not.
 func (bubble) Verbose() bool { return testing.Verbose() }
 
-// largeTable is a CSV file as export -bom writes it.
+// largeTable is a CSV file as export writes it.
 func largeTable() []byte {
-	out := bytes.NewBufferString(bom + "id,text\n")
+	out := bytes.NewBufferString("id,text\n")
 	w := csv.NewWriter(out)
-	texts := []string{"plain", "=1+1", "007", "1.50", "a \"quoted\" word", "two\nlines", "two\r\nlines", " spaces ", "日本😀", "12.5", "TRUE", "true", "", "1e400", "NaN", "Infinity", "-Infinity", "9999999999999998", "1e+21", bom}
+	texts := []string{"plain", "=1+1", "007", "1.50", "a \"quoted\" word", "two\nlines", "two\r\nlines", " spaces ", "日本😀", "12.5", "TRUE", "true", "", "1e400", "NaN", "Infinity", "-Infinity", "9999999999999998", "1e+21", "\ufeff"}
 	for i := range manyRows {
 		_ = w.Write([]string{fmt.Sprint("k", i), texts[i%len(texts)]}) // A buffer never fails.
 	}

@@ -35,6 +35,8 @@ type statusJSON struct {
 	Tampered       int64         `json:"tampered"`
 	Holes          int64         `json:"holes"`
 	Quarantined    int           `json:"quarantined"`
+	Cells          int           `json:"cells"`
+	Warning        string        `json:"warning,omitempty"`
 }
 
 type failureJSON struct {
@@ -51,7 +53,7 @@ func status(ctx context.Context, s *session) error {
 		out := statusJSON{
 			State: got.State, Pending: got.Pending, Processing: got.Processing, Done: got.Done, Failed: got.Failed, Discarded: got.Discarded,
 			OldestPending: got.OldestPending, RecentFailures: []failureJSON{},
-			Tampered: got.Tampered, Holes: got.Holes, Quarantined: got.Quarantined,
+			Tampered: got.Tampered, Holes: got.Holes, Quarantined: got.Quarantined, Cells: got.Cells, Warning: got.Warning,
 		}
 		for _, f := range got.RecentFailures {
 			out.RecentFailures = append(out.RecentFailures, failureJSON{f.TransactionID, f.Code})
@@ -67,6 +69,9 @@ func status(ctx context.Context, s *session) error {
 	}
 	for _, f := range got.RecentFailures {
 		s.printf("failed: %s (%s)\n", f.TransactionID, f.Code)
+	}
+	if got.Warning != "" {
+		s.printf("warning: %s\n", got.Warning)
 	}
 	if got.Tampered+got.Holes+int64(got.Quarantined) > 0 {
 		s.printf("somebody edited the internal sheets: %d edits, %d missing rows, %d rows of nobody; run doctor\n", got.Tampered, got.Holes, got.Quarantined)

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/backends/sheets/tables"
+)
+
+// shop is a spreadsheet with the table Items, used by a service account.
+type shop struct {
+	fake
+	t *testing.T
+}
+
+func inShop(t *testing.T, test func(s shop)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := sheetstest.New(sheetstest.Options{TB: t, Account: "app@example.iam.gserviceaccount.com"})
+		s := shop{fake{server, server.Create("Shop")}, t}
+		s.want(0, "initialised", "init", "-table", "Items", "-columns", "id,price,sold,note")
+		test(s)
+	})
+}
+
+// want runs sheetsq, and checks its exit status and output.
+func (s shop) want(status int, text string, args ...string) {
+	s.t.Helper()
+	var out bytes.Buffer
+	ctx := context.WithValue(s.t.Context(), clientKey{}, s.Client())
+	got := run(ctx, slices.Concat([]string{"sheetsq", "-spreadsheet=" + s.id}, args), &out, &out)
+	if got != status || !strings.Contains(out.String(), text) {
+		s.t.Errorf("%s: got status %d and %q, want %d and %q", args[0], got, out.String(), status, text)
+	}
+}
+
+func (s shop) wantImport(status int, text, content string, flags ...string) {
+	s.t.Helper()
+	path := filepath.Join(s.t.TempDir(), "items.csv")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	s.want(status, text, append([]string{"import", path, "-table", "Items"}, flags...)...)
+}
+
+func TestApplicationReadsImportedValues(t *testing.T) {
+	type item struct {
+		tables.Model `sheet:"Items"`
+		ID           string  `sheet:"id,key"`
+		Price        float64 `sheet:"price"`
+		Sold         bool    `sheet:"sold"`
+	}
+	inShop(t, func(s shop) {
+		s.wantImport(0, "1 rows written", "id,price,sold\na,1,false\n")
+		s.wantImport(0, "1 rows written", "Stock\nID;Price;Sold\na;12.50;TRUE\n")
+		s.wantImport(0, "0 rows written, 1 unchanged", "id;price\na;12,500\n", "-decimal", "comma")
+		s.wantImport(1, `line 2, column "price"`, "id,price\na,free\n")
+		s.wantImport(1, "surrounding spaces", "id,price\na ,1\n")
+		s.wantImport(0, "1 unchanged", "id,remark\na ,x\n", "-trim", "-skip-unknown")
+		s.wantImport(0, "first in line 2; -trim", "id,note\na, x\n")
+		s.wantImport(0, "line 2 looks like a total", "id,price\nTotal,9\n")
+		s.wantImport(0, "1 rows written", "id,note\na,\x93\xfa\n", "-encoding", "shift_jis")
+		s.want(0, "a,12.5,true,日", "export", "-table", "Items")
+		s.wantImport(2, "-type cost=text", "id\na\n", "-type", "cost=text")
+		service, err := s.Service(s.t.Context())
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		got, err := tables.Of[item](tables.NewDB(sheets.Open(service, s.id, sheets.Config{}))).Find(s.t.Context(), "a")
+		if err != nil || got.Price != 12.5 || !got.Sold {
+			s.t.Errorf("got %+v, %v, want 12.5 and true", got, err)
+		}
+	})
+}
+
+func TestInvalidFileQueuesNothing(t *testing.T) {
+	inShop(t, func(s shop) {
+		valid := bytes.NewBufferString("id,price,note\n")
+		for i := range 900 {
+			fmt.Fprintf(valid, "k%d,,x\n", i)
+		}
+		long := strings.Repeat("x", 30_000)
+		s.ResetStats()
+		s.wantImport(1, `line 902, column "note"`, valid.String()+"last,,"+long+long)
+		s.wantImport(1, "line 902 cannot be stored", valid.String()+"last,"+long+","+long)
+		s.wantImport(1, "the file does not fit", "id\n"+strings.Repeat("k\n", 400_000))
+		if got := s.Stats()[sheetstest.OpBatchUpdate].Calls; got != 0 {
+			s.t.Errorf("writes: got %d, want 0", got)
+		}
+	})
+}
+
+func TestProbeLeavesNoTrace(t *testing.T) {
+	inShop(t, func(s shop) {
+		tabs, metadata := s.Tabs(s.id), s.Metadata(s.id)
+		s.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Kind: sheetstest.CutAnswer})
+		s.want(0, "| one is applied |", "probe")
+		s.Inject(sheetstest.OpBatchUpdate, 3, sheetstest.Fault{Kind: sheetstest.HangApplied})
+		s.want(1, "deadline exceeded", "probe", "-timeout", "10s")
+		if !reflect.DeepEqual(s.Tabs(s.id), tabs) || !reflect.DeepEqual(s.Metadata(s.id), metadata) {
+			s.t.Error("the probe changed the sheets or the metadata")
+		}
+		s.want(0, "nothing found", "doctor")
+		s.id = ""
+		s.want(1, "set -spreadsheet", "probe")
+		s.Server = sheetstest.New(sheetstest.Options{}) // As a user, who may create files.
+		s.want(0, "You can delete", "probe")
+	})
+}
+
+func TestStatusWarnsBeforeTheLimit(t *testing.T) {
+	inShop(t, func(s shop) {
+		if err := s.Edit(s.id, func(e *sheetstest.Editor) { e.Tab("Sheet1").InsertRows(1, 330_000) }); err != nil {
+			s.t.Fatal(err)
+		}
+		s.want(0, "warning: ", "status")
+		s.want(0, `"warning"`, "status", "-json")
+	})
+}
+
+func TestKeyFileWithBOM(t *testing.T) {
+	t.Parallel()
+	const want = `{"type": "service_account"}`
+	path := filepath.Join(t.TempDir(), "key.json")
+	if err := os.WriteFile(path, []byte("\ufeff"+want), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, got, err := readKey(path); err != nil || string(got) != want {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+func TestTerminalEscapesControlCharacters(t *testing.T) {
+	t.Parallel()
+	var screen bytes.Buffer
+	fmt.Fprint(terminal{&screen}, "é\x1b[2J\r\u009b\u202e\t\n")
+	if got, want := screen.String(), `é\u001b[2J\u000d\u009b\u202e`+"\t\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,191 @@
+package csvfile_test
+
+import (
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+	"pgregory.net/rapid"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/csvfile"
+)
+
+var columns = []string{"id", "v"}
+
+// read returns the cells of column v of a file, as they would replace the stored rows in order.
+func read(file string, stored []sheets.Row, opts csvfile.Options) (cells []any, err error) {
+	text, _, err := csvfile.ReadText(strings.NewReader(file), "")
+	if err != nil {
+		return nil, err
+	}
+	f, err := csvfile.Open(text, columns, "id", opts)
+	if err != nil {
+		return nil, err
+	}
+	p, err := csvfile.NewParser(f, stored)
+	if err != nil {
+		return nil, err
+	}
+	for r := range f.Records() {
+		var old any
+		if len(cells) < len(stored) {
+			old = stored[len(cells)]["v"]
+		}
+		cell, err := p.Cell(r, f.Key+1, old)
+		if err != nil {
+			return nil, err
+		}
+		cells = append(cells, cell)
+	}
+	return cells, nil
+}
+
+func rowsOf(cells ...any) (rows []sheets.Row) {
+	for i, cell := range cells {
+		rows = append(rows, sheets.Row{"id": fmt.Sprint("k", i), "v": cell})
+	}
+	return rows
+}
+
+func TestDialects(t *testing.T) {
+	t.Parallel()
+	const plain = "id,v\na,Zoë €\nb,\"x,;\"\"\r\ny\"\n"
+	in := func(e encoding.Encoding) string {
+		text, _ := e.NewEncoder().String(plain)
+		return text
+	}
+	delimited := func(d string) string { return strings.Replace(plain, ",", d, 3) }
+	tests := map[string]string{
+		"plain":          plain,
+		"semicolons":     "sep=;\n" + delimited(";"),
+		"tabs":           delimited("\t"),
+		"padded":         delimited(", "),
+		"header":         " ID,V\u00a0" + plain[4:],
+		"title":          "Report: id; all,\n\n" + plain,
+		"empty rows":     strings.Replace(plain, "\n", "\n,\n\n \n", 2) + ",,\n",
+		"empty columns":  strings.Replace(plain, "\n", ",,\n", 2),
+		"CR":             strings.Replace(plain, "\n", "\r", 2),
+		"CRLF":           strings.TrimSuffix(strings.Replace(plain, "\n", "\r\n", 2), "\n"),
+		"BOM":            in(unicode.UTF8BOM),
+		"UTF-16":         in(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)),
+		"UTF-16, no BOM": in(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)),
+		"Windows-1252":   in(charmap.Windows1252),
+	}
+	for name, file := range tests {
+		if got, err := read(file, nil, csvfile.Options{}); err != nil || !reflect.DeepEqual(got, []any{"Zoë €", "x,;\"\r\ny"}) {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+}
+
+func TestValuesFollowTheColumn(t *testing.T) {
+	t.Parallel()
+	const date = "2024-02-29T00:00:00Z"
+	tests := []struct {
+		stored  []any
+		fields  string
+		decimal string
+		asked   csvfile.Type
+		want    []any
+	}{
+		{stored: []any{1.0}, fields: "12.50| 3 |1,234.5|1.234|1E3|", want: []any{12.5, 3.0, 1234.5, 1.234, 1000.0, nil}},
+		{stored: []any{1.0}, fields: "12,50|1.234,5|1 300", want: []any{12.5, 1234.5, 1300.0}},
+		{stored: []any{1.0}, fields: "1,300", decimal: "point", want: []any{1300.0}},
+		{stored: []any{1.234}, fields: "1.234|1,300", decimal: "comma", want: []any{1234.0, 1.3}},
+		{stored: []any{false}, fields: "TRUE|no", want: []any{true, false}},
+		{stored: []any{"x"}, fields: "12.50|true|7| a ", want: []any{"12.50", "true", "7", " a "}},
+		{stored: []any{date}, fields: "2024-02-29", want: []any{date}},
+		{stored: []any{1.0}, fields: "2024-02-29 18:00", asked: csvfile.Date, want: []any{45351.75}},
+		{stored: []any{"12.50"}, fields: "12.50", asked: csvfile.Number, want: []any{12.5}},
+		{stored: []any{1.0, "n/a"}, fields: "12.50|none", want: []any{12.5, "none"}},
+		{fields: "12.50|3", want: []any{12.5, 3.0}},
+		{fields: "TRUE|False", want: []any{true, false}},
+		{fields: "007|+49301|1e5|12345678901234567890|192.168.100.200", want: []any{"007", "+49301", "1e5", "12345678901234567890", "192.168.100.200"}},
+	}
+	for _, tt := range tests {
+		file := "id;v\nk;" + strings.ReplaceAll(tt.fields, "|", "\nk;")
+		got, err := read(file, rowsOf(tt.stored...), csvfile.Options{Decimal: tt.decimal, Types: map[string]csvfile.Type{"v": tt.asked}})
+		if err != nil || !reflect.DeepEqual(got, tt.want) {
+			t.Errorf("%s over %v: got %#v, %v, want %#v", tt.fields, tt.stored, got, err, tt.want)
+		}
+	}
+}
+
+func TestErrorsNameThePlace(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		stored     any
+		file, want string
+	}{
+		{1.0, "id,v\n\n\"a\nb\",1\nc,\"1,300\"", `line 5, column "v": the decimal separator is ambiguous: set -decimal`},
+		{nil, "id;v\na;1,300", "-decimal"},
+		{1.0, "id;v\na;1.300", "-decimal"},
+		{1.0, "id,v\na,secret", `-type "v=text"`},
+		{1.0, "id,v\na,007", "leading zeros"},
+		{1.0, "id,v\na,9007199254740993", "more digits"},
+		{1.0, "id,v\na,2024-01-02", "COLUMN=date"},
+		{true, "id,v\na,secret", "neither true nor false"},
+		{"2024-02-29T00:00:00Z", "id,v\na,01/02/2024", "ISO date"},
+		{nil, "id,v\na," + strings.Repeat("secret", 9000), `line 2, column "v": the value is longer`},
+		{nil, "id,v\na" + strings.Repeat(",", 20_000), "so many columns"},
+		{nil, "id,v\na,\"secret\nb,c", "line 2, field 2: the quote is not closed"},
+		{nil, "id,v\na,\"secret\"x", "text follows"},
+		{nil, "id,v\na", `line 2 ends before column "v"`},
+		{nil, "id,v\na,1,300", "field 3 has no header"},
+		{nil, "id,v\nid,v", "line 2 repeats the header"},
+		{nil, "id,v,V", "twice"},
+		{nil, "id,other", `"other", is not in the table`},
+		{nil, "v\nsecret", "lacks the key column"},
+		{nil, "id,v\na,é\nb,\xe9", "line 3 is not valid utf-8"},
+		{nil, "PK\x03\x04", "save it as CSV"},
+		{nil, "\ufeff", "empty"},
+	}
+	for _, tt := range tests {
+		_, err := read(tt.file, rowsOf(tt.stored), csvfile.Options{})
+		if got := fmt.Sprint(err); !strings.Contains(got, tt.want) || strings.Contains(got, "secret") {
+			t.Errorf("%.40q: got %v, want %s", tt.file, err, tt.want)
+		}
+	}
+}
+
+func TestExportReadsBack(t *testing.T) {
+	t.Parallel()
+	cell := rapid.OneOf(
+		rapid.StringMatching(`'{0,2} ?(=1\+1|@a|-|TRUE|true|1\.10|1,300|1\.234|007|12|1E\+21|\r\n|")`).AsAny(),
+		rapid.StringMatching(`[^\x00\x1f]{1,4}`).AsAny(), rapid.Float64().AsAny(), rapid.Bool().AsAny(), rapid.Just[any](nil))
+	rapid.Check(t, func(t *rapid.T) {
+		want, forExcel := rapid.SliceOfN(cell, 1, 3).Draw(t, "cells"), rapid.Bool().Draw(t, "forExcel")
+		var file bytes.Buffer
+		if err := csvfile.Write(&file, columns, rowsOf(want...), forExcel); err != nil {
+			t.Fatal(err)
+		}
+		for _, stored := range [][]sheets.Row{nil, rowsOf(want...)} {
+			got, err := read(file.String(), stored, csvfile.Options{})
+			for i := range want {
+				if err != nil || csvfile.Format(got[i]) != csvfile.Format(want[i]) || (forExcel || stored != nil) && got[i] != want[i] {
+					t.Fatalf("%q: got %#v, %v, want %#v", file.String(), got, err, want)
+				}
+			}
+		}
+	})
+}
+
+func TestExcelGetsNoFormula(t *testing.T) {
+	t.Parallel()
+	var file bytes.Buffer
+	rows := []sheets.Row{{"=h": "=1+1"}, {"=h": "\t@SUM(A1)"}, {"=h": "+A1"}, {"=h": "-A1"}, {"=h": -1.0}, {"=h": "'tis"}}
+	if err := csvfile.Write(&file, []string{"=h"}, rows, true); err != nil {
+		t.Fatal(err)
+	}
+	got, err := csv.NewReader(&file).ReadAll()
+	if want := [][]string{{"\ufeff'=h"}, {"'=1+1"}, {"'\t@SUM(A1)"}, {"'+A1"}, {"'-A1"}, {"-1"}, {"'tis"}}; err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}

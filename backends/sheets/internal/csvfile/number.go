@@ -1,0 +1,76 @@
+package csvfile
+
+import (
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+)
+
+// maxDigits is how many significant digits a cell always keeps.
+const maxDigits = 15
+
+// notation is a way to write numbers. None has leading zeros: they mark a code, such as 007.
+type notation struct {
+	syntax *regexp.Regexp
+	plain  *strings.Replacer
+}
+
+var point, comma = newNotation(".", ","), newNotation(",", ".")
+
+func newNotation(decimal, group string) notation {
+	whole := `(0|[1-9]\d*|[1-9]\d{0,2}([` + group + " '’\u00a0\u202f" + `]\d{3})+)?`
+	return notation{
+		regexp.MustCompile(`^[-+−]?` + whole + `([` + decimal + `]\d+)?([eE][-+]?\d+)?$`),
+		strings.NewReplacer(decimal, ".", "−", "-", group, "", " ", "", "'", "", "’", "", "\u00a0", "", "\u202f", ""),
+	}
+}
+
+// parse returns false for text that is no number in this notation, or one that a cell would round.
+func (n notation) parse(text string) (float64, bool) {
+	if text = strings.TrimSpace(text); !n.syntax.MatchString(text) {
+		return 0, false
+	}
+	text = n.plain.Replace(text)
+	f, err := strconv.ParseFloat(text, 64)
+	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
+	digits := strings.Trim(strings.ReplaceAll(mantissa, ".", ""), "+-0")
+	return f, err == nil && (len(digits) <= maxDigits || Format(f) == text)
+}
+
+// Format returns the text of a cell. Huge numbers get an exponent, which tells them from long codes.
+func Format(cell any) string {
+	if f, ok := cell.(float64); ok && math.Abs(f) > ecma.MaxSafeInteger {
+		return strconv.FormatFloat(f, 'e', -1, 64)
+	}
+	text, _ := ecma.String(cell)
+	return text
+}
+
+// literal returns the number or bool that [Format] writes as text, or else the text.
+func literal(text string) any {
+	if f, ok := point.parse(text); ok && Format(f) == text {
+		return f
+	}
+	if text == "true" || text == "false" {
+		return text == "true"
+	}
+	return text
+}
+
+// guess returns the type that text suggests in a column without one. Signs, spaces and exponents
+// that [Format] would not write suggest a phone number or a code.
+func guess(text string) Type {
+	text = strings.TrimSpace(text)
+	if t := typeOf(literal(strings.ToLower(text))); t == Bool || t == Number {
+		return t
+	}
+	_, byPoint := point.parse(text)
+	_, byComma := comma.parse(text)
+	if (byPoint || byComma) && strings.ContainsAny(text, ".,") && strings.Trim(text, "-0123456789.,") == "" && (byPoint || strings.Contains(text, ",")) {
+		return Number
+	}
+	return Text
+}

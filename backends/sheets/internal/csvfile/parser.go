@@ -1,0 +1,219 @@
+package csvfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf16"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/serial"
+)
+
+// Type is the type of a column's values. The zero Type is that of a column without values.
+type Type string
+
+// The types that can be asked for.
+const (
+	Text   Type = "text"
+	Number Type = "number"
+	Bool   Type = "bool"
+	Date   Type = "date"
+
+	mixed Type = "mixed"
+)
+
+const maxCell = 50_000
+
+func typeOf(cell any) Type {
+	switch cell := cell.(type) {
+	case float64:
+		return Number
+	case bool:
+		return Bool
+	case string:
+		if _, err := time.Parse(time.RFC3339, cell); err == nil {
+			return Date
+		}
+		return Text
+	}
+	return ""
+}
+
+// and returns the type of a column with values of both types.
+func (t Type) and(other Type) Type {
+	switch {
+	case t == "" || other == "" || t == other:
+		return cmp.Or(t, other)
+	case t == Text && other == Date, t == Date && other == Text:
+		return Text
+	}
+	return mixed
+}
+
+// Options resolve what a file leaves ambiguous.
+type Options struct {
+	// Types overrides the types of columns, by their names in the table.
+	Types map[string]Type
+	// Decimal is "point", "comma", or "" to accept only numbers whose meaning is clear.
+	Decimal string
+	// Trim removes the spaces around every value.
+	Trim bool
+	// SkipUnknown ignores the columns that the table lacks.
+	SkipUnknown bool
+}
+
+// Parser converts the fields of a file to cells.
+type Parser struct {
+	file    *File
+	columns []column
+	decimal string
+	// Whether some number of the file can only be read with a decimal point, or only with a comma.
+	sawPoint, sawComma bool
+}
+
+// column has a column's type according to the options, the table and the file.
+type column struct{ asked, stored, guessed Type }
+
+// NewParser finds the types of the columns from the rows that the table has, and from the file.
+func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
+	p := &Parser{file: f, columns: make([]column, len(f.Columns)), decimal: f.opts.Decimal}
+	for i, name := range f.Columns {
+		c := &p.columns[i]
+		c.asked = f.opts.Types[name]
+		for _, row := range stored {
+			c.stored = c.stored.and(typeOf(row[name]))
+		}
+	}
+	p.columns[f.Key].guessed = mixed // A guess must not merge the keys 1.1 and 1.10.
+	for r, err := range f.Records() {
+		if err != nil {
+			return nil, err
+		}
+		for i, field := range r.Fields {
+			if c := &p.columns[i]; field != "" && c.guessed != mixed {
+				c.guessed = c.guessed.and(guess(field))
+			}
+		}
+	}
+	for r := range f.Records() {
+		p.noteSeparators(r)
+	}
+	return p, nil
+}
+
+func (p *Parser) noteSeparators(r Record) {
+	for i, c := range p.columns {
+		if cmp.Or(c.asked, c.stored, c.guessed) == Number && p.file.Columns[i] != "" {
+			_, byPoint := point.parse(r.Fields[i])
+			_, byComma := comma.parse(r.Fields[i])
+			p.sawPoint, p.sawComma = p.sawPoint || byPoint && !byComma, p.sawComma || byComma && !byPoint
+		}
+	}
+}
+
+// Cell returns field i of a record as the cell that replaces old.
+func (p *Parser) Cell(r Record, i int, old any) (any, error) {
+	cell, err := p.cell(p.columns[i], r.Fields[i], old)
+	if err == nil {
+		err = storable(r.Fields[i])
+	} else {
+		err = fmt.Errorf("%w; to store it as text, set -type %q", err, p.file.Columns[i]+"=text")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("line %d, column %q: %w", r.Line, p.file.Columns[i], err)
+	}
+	return cell, nil
+}
+
+func storable(field string) error {
+	switch text, _ := unescape(field); {
+	case len(text) > maxCell && len(utf16.Encode([]rune(text))) > maxCell:
+		return fmt.Errorf("the value is longer than the %d characters that a cell holds", maxCell)
+	case strings.ContainsAny(text, "\x00\x1f"):
+		return errors.New("the value has a control character that a cell cannot hold")
+	}
+	return nil
+}
+
+func (p *Parser) cell(c column, field string, old any) (any, error) {
+	text, escaped := unescape(field)
+	switch {
+	case text == "":
+		return nil, nil
+	case c.asked != "":
+		return p.as(c.asked, c, text)
+	case text == Format(old) && p.decimal != "comma":
+		return old, nil
+	case c.stored != "" && c.stored != mixed:
+		return p.as(c.stored, c, text)
+	case escaped, guess(text) == Text:
+		return text, nil
+	case c.guessed != mixed, guess(text) == typeOf(old):
+		return p.as(guess(text), c, text)
+	case typeOf(literal(text)) == Number: // Even 1.234 may be ambiguous.
+		return p.number(text)
+	}
+	return literal(text), nil
+}
+
+func (p *Parser) as(t Type, c column, text string) (any, error) {
+	switch trimmed := strings.TrimSpace(text); {
+	case t == Text:
+		return text, nil
+	case trimmed == "":
+		return nil, nil
+	case t == Number:
+		return p.number(trimmed)
+	case t == Bool:
+		return parseBool(trimmed)
+	default:
+		return parseDate(trimmed, c.stored == Number)
+	}
+}
+
+func (p *Parser) number(text string) (float64, error) {
+	a, byPoint := point.parse(text)
+	b, byComma := comma.parse(text)
+	byPoint, byComma = byPoint && p.decimal != "comma", byComma && p.decimal != "point"
+	commaSeparated, hasComma := p.file.body.delimiter[0] == ',', strings.Contains(text, ",")
+	switch {
+	case !byPoint && !byComma:
+		if _, isDate := serial.Parse(text); isDate {
+			return 0, errors.New("the column holds numbers; if they are date cells, set -type COLUMN=date")
+		}
+		return 0, errors.New("the value is not a number, has leading zeros, or has more digits than a cell keeps")
+	case byPoint && (!byComma || a == b), byPoint && !hasComma && !p.sawComma && (commaSeparated || p.sawPoint):
+		return a, nil
+	case !byPoint && (p.decimal != "" || hasComma && !commaSeparated):
+		return b, nil
+	}
+	return 0, errors.New("the decimal separator is ambiguous: set -decimal point or -decimal comma")
+}
+
+func parseBool(text string) (bool, error) {
+	switch strings.ToLower(text) {
+	case "true", "yes", "1":
+		return true, nil
+	case "false", "no", "0":
+		return false, nil
+	}
+	return false, errors.New("the value is neither true nor false")
+}
+
+// parseDate returns RFC 3339 text, or a date cell if that is wanted and loses nothing.
+func parseDate(text string, asCell bool) (any, error) {
+	t, ok := serial.Parse(text)
+	if !ok {
+		return nil, errors.New("the value is not an ISO date such as 2024-01-31 or 2024-01-31T09:30:00Z")
+	}
+	if days, exact := serial.Days(t); asCell && exact {
+		return days, nil
+	}
+	if typeOf(text) == Date {
+		return text, nil
+	}
+	return t.Format(time.RFC3339Nano), nil
+}

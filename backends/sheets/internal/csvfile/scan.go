@@ -1,0 +1,83 @@
+package csvfile
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+const (
+	// maxFields is the number of columns that a sheet can have.
+	maxFields = 18_278
+	// maxFieldBytes is more than the longest text that a cell holds.
+	maxFieldBytes = 200_000
+)
+
+// scanner splits text into records. encoding/csv does not do here: it turns \r\n inside a value into
+// \n, does not end lines at \r, and allocates without bound for one long line.
+type scanner struct {
+	rest      string
+	delimiter string
+	line      int
+}
+
+// next returns the next record that is not empty. Its Fields are nil at the end of the text.
+func (s *scanner) next() (Record, error) {
+	var fields []string
+	for s.rest != "" {
+		line, empty := s.line, true
+		fields = fields[:0]
+		for more := true; more; s.rest, more = strings.CutPrefix(s.rest, s.delimiter) {
+			field, err := s.field()
+			switch {
+			case len(field) > maxFieldBytes:
+				err = errors.New("the value is longer than a cell holds")
+			case len(fields) == maxFields:
+				err = errors.New("a sheet cannot have so many columns")
+			}
+			if err != nil {
+				return Record{}, fmt.Errorf("line %d, field %d: %w", line, len(fields)+1, err)
+			}
+			fields, empty = append(fields, field), empty && blank(field)
+		}
+		s.rest = strings.TrimPrefix(strings.TrimPrefix(s.rest, "\r"), "\n")
+		if s.line++; !empty {
+			return Record{line, fields}, nil
+		}
+	}
+	return Record{}, nil
+}
+
+// field consumes a field, up to the delimiter or the end of the line.
+func (s *scanner) field() (string, error) {
+	if strings.HasPrefix(s.rest, `"`) {
+		return s.quoted()
+	}
+	return s.bare(), nil
+}
+
+func (s *scanner) bare() (field string) {
+	end := 0
+	for end < len(s.rest) && s.rest[end] != '\r' && s.rest[end] != '\n' && !strings.HasPrefix(s.rest[end:], s.delimiter) {
+		end++
+	}
+	field, s.rest = s.rest[:end], s.rest[end:]
+	return field
+}
+
+func (s *scanner) quoted() (string, error) {
+	end := 0
+	for strings.HasPrefix(s.rest[end:], `"`) { // A doubled quote closes one part and opens the next.
+		n := strings.IndexByte(s.rest[end+1:], '"')
+		if n < 0 {
+			return "", errors.New("the quote is not closed")
+		}
+		end += n + 2
+	}
+	field := s.rest[1 : end-1]
+	s.line += strings.Count(field, "\n") + strings.Count(field, "\r") - strings.Count(field, "\r\n")
+	if s.rest = s.rest[end:]; !blank(s.bare()) {
+		return "", errors.New("text follows the closing quote; a quote inside a value must be doubled")
+	}
+	return strings.ReplaceAll(field, `""`, `"`), nil
+}
