@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/memory"
@@ -65,7 +66,9 @@ func openStorage(db DB, name string) storage {
 	}
 	engine := db.Kind(name)
 	_, transactional := engine.(durable.TxEngine)
-	store := durable.NewLogOf[logStore](engine)
+	store := durable.NewLogWith(engine, durable.LogCodecs[string, envelope.Head, string, envelope.Entry]{
+		States: codec.JSONVariant(envelope.Head{}), Entries: codec.JSONVariant(envelope.Entry{}),
+	})
 	return storage{store, store, transactional}
 }
 

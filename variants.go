@@ -26,7 +26,7 @@ func newVariants[T any](field string, samples map[string]T) (variants[T], error)
 	case t.Kind() != reflect.Interface && len(samples) > 0:
 		return v, fmt.Errorf("%s is set, but %v is not an interface", field, t)
 	case len(samples) == 0:
-		v.names[t], v.codecs[""] = "", codec.JSON[T]()
+		samples = map[string]T{"": *new(T)}
 	}
 	for name, sample := range samples {
 		t := reflect.TypeOf(sample)

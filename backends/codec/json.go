@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -26,7 +25,10 @@ import (
 // example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
 // Decode returns an error for unknown fields, and for anything that follows the value.
 func JSON[T any]() Codec[T, []byte] {
-	marshal := marshalerOf(reflect.TypeFor[T]())
+	return typed[T](marshalerOf(reflect.TypeFor[T]()), unmarshal)
+}
+
+func typed[T any](marshal func(pointer any) ([]byte, error), unmarshal func(stored []byte, pointer any) error) Codec[T, []byte] {
 	return Codec[T, []byte]{
 		Encode: func(v T) ([]byte, error) { return marshal(&v) },
 		Decode: func(stored []byte) (v T, err error) {
@@ -58,19 +60,6 @@ func marshalerOf(t reflect.Type) func(pointer any) ([]byte, error) {
 		}
 		return stored, nil
 	}
-}
-
-func unmarshal(stored []byte, pointer any) error {
-	d := json.NewDecoder(bytes.NewReader(stored))
-	d.DisallowUnknownFields()
-	if err := d.Decode(pointer); err != nil {
-		return err
-	}
-	// Asking the decoder for another token would grow its buffer.
-	if len(bytes.Trim(stored[d.InputOffset():], " \t\r\n")) > 0 {
-		return errors.New("codec: more than one JSON value")
-	}
-	return nil
 }
 
 // replacement is what encoding/json writes for bytes that are not UTF-8. If the text holds the

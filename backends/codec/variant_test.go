@@ -1,6 +1,7 @@
 package codec_test
 
 import (
+	"encoding/json"
 	"reflect"
 	"testing"
 
@@ -22,6 +23,21 @@ func TestJSONVariant(t *testing.T) {
 		for _, bad := range []any{nil, 1, "\xff"} {
 			if _, err := c.Encode(bad); err == nil {
 				t.Errorf("the codec of %T encoded %#v", want, bad)
+			}
+		}
+	}
+}
+
+func TestJSONVariantIgnoresEarlierInput(t *testing.T) {
+	t.Parallel()
+	c, inputs := codec.JSONVariant(0), []string{"1", " 23", "4 \n", "5 6", "", "{", `"x"`, "7]", "null"}
+	for _, earlier := range inputs {
+		for _, input := range inputs {
+			_, _ = c.Decode([]byte(earlier))
+			var want int
+			wantErr := json.Unmarshal([]byte(input), &want)
+			if got, err := c.Decode([]byte(input)); (err == nil) != (wantErr == nil) || err == nil && got != want {
+				t.Errorf("%q after %q: got %d, %v, want %d, %v", input, earlier, got, err, want, wantErr)
 			}
 		}
 	}
