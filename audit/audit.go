@@ -16,8 +16,9 @@
 //
 // Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
 // caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
-// a sweeper will project it. A damaged record that changes during every attempt to compare it is
-// reported as failed; logs do not have this limit.
+// a sweeper will project it. Damage that a concurrent projection repairs during Rebuild counts as
+// repaired. A record that differs from its view and changes during every attempt to compare or repair
+// it is reported with a conflict: pause its writers and run the audit again. Logs do not have this limit.
 //
 // Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
 // inside a state or entry are shared with the store and must not be modified.
@@ -28,6 +29,10 @@
 // checkpoint, so the view stays readable. It never rewrites an existing row: delete a wrong row, and
 // Rebuild writes it again. To change the format of all rows, backfill a view with a new name and switch
 // readers to it, as examples/migration does.
+//
+// A store does not remember which entries an operator has discarded from a view. Verify reports them
+// as [Missing], and Rebuild delivers them again. To keep one out, have the find function of [Entries]
+// report it as present and correct.
 //
 // Orphans are kept unless [View.RemoveOrphans] is set. Never set it for records that use
 // [backends.StepForgetting]: the view holds the only copy of their entries, and all look like orphans.

@@ -25,6 +25,10 @@ func WholeRecord[K comparable, B any](store ObjectStore[K, B]) View[K, K] {
 		if err != nil || record.Fence == 0 {
 			return nil, err
 		}
+		// A writer that wins every race for the fence replaces the object itself.
+		if now, err := store.Compare(ctx, key, record); err == nil && now.IsRight() && !record.Behind {
+			return nil, nil
+		}
 		return nil, store.Project(ctx, key, record)
 	}
 	return View[K, K]{Compare: ofRecords(store, store.Compare), Write: write, Replace: write}
@@ -47,12 +51,16 @@ var errNoRecord = failure.New("audit: the key has no record, so its rows cannot 
 func Rows[K comparable, B any, ID comparable, Row any](store RowStore[K, B, ID, Row]) View[K, ID] {
 	return View[K, ID]{
 		Compare: ofRecords(store, store.Compare),
-		Write: func(ctx context.Context, key K, _ []ID) (map[ID]error, error) {
+		Write: func(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
 			record, err := store.Read(ctx, key)
 			if err != nil || record.Fence == 0 {
 				return nil, err
 			}
-			return store.ProjectRows(ctx, key, record)
+			left, err := store.ProjectRows(ctx, key, record)
+			if failure.IsConflict(err) && haveRows(ctx, store, key, record, ids) {
+				return nil, nil // The writer that won the race has restored them.
+			}
+			return left, err
 		},
 		Remove: func(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
 			record, err := store.Read(ctx, key)
@@ -74,6 +82,14 @@ func Rows[K comparable, B any, ID comparable, Row any](store RowStore[K, B, ID, 
 			return nil, store.RemoveRows(ctx, key, record, still)
 		},
 	}
+}
+
+// haveRows reports whether those of ids that record holds are known to have a row.
+func haveRows[K comparable, B any, ID comparable, Row any](
+	ctx context.Context, store RowStore[K, B, ID, Row], key K, record backends.Record[B], ids []ID,
+) bool {
+	missing, err := store.Missing(ctx, key, record)
+	return err == nil && !slices.ContainsFunc(missing, func(id ID) bool { return slices.Contains(ids, id) })
 }
 
 var errChanged = errors.New("it has changed while it was compared")
