@@ -101,6 +101,7 @@ func (b *bound[R, E, K, I, ID, S, O]) visitInTurn(ctx context.Context, key K, wi
 	}
 	var record S
 	if err := b.w.Fold.ReadAgain(b.env, ctx, key, nil, &record); err != nil {
+		b.stallUndecoded(ctx, key, wired, err)
 		return nil, err
 	}
 	left, err := b.project(context.WithValue(ctx, hurryKey{}, hurried), key, &record)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // wiring detects a sweeper that lists the pending keys of a view that its pipeline does not
@@ -13,6 +14,8 @@ type wiring struct {
 	mu     sync.Mutex
 	listed []string // guarded by mu
 	err    error    // guarded by mu; never reset, because only a new program can fix it
+
+	noStalls atomic.Bool // as in position
 }
 
 // wiringKey is the key of the wiring in the context of a listing.
@@ -29,6 +32,12 @@ func noteListing(ctx context.Context, view string) {
 	if !slices.Contains(w.listed, view) {
 		w.listed = append(w.listed, view)
 	}
+}
+
+func (w *wiring) lists(view string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Contains(w.listed, view)
 }
 
 // check is given a log for which the pipeline has nothing to do. No listed view may be behind on it.

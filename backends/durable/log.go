@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/undecoded"
 )
 
 // StoredLog is a log as an engine keeps it: without its entries, but for those that were asked for.
@@ -187,7 +188,7 @@ func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (n
 	}
 	state, err := s.states.Decode(stored.State)
 	if err != nil {
-		return none, undecodable("read", key, err)
+		return none, undecodable("read", key, &undecoded.StateError{Err: err, Len: stored.Len, Marks: stored.Marks})
 	}
 	found := make([]backends.At[ID, T], len(stored.Found))
 	for i, entry := range stored.Found {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/undecoded"
 )
 
 // Unpark returns the move that reopens the parked entries among left, in a log of this length. It
@@ -27,6 +28,8 @@ func Discard(mark backends.Mark, left []backends.Left, pos int64) (*backends.Mov
 	switch {
 	case slices.ContainsFunc(left, func(l backends.Left) bool { return l.Pos == pos }):
 		return &backends.Move{Shown: mark.Shown, Done: []int64{pos}, Age: backends.KeepAge}, nil
+	case mark.Stall == undecoded.Stall:
+		return nil, fmt.Errorf("%w: no entry blocks the view: %s", backends.ErrInvalid, mark.Stall)
 	case pos == mark.Shown && mark.Stall != "":
 		return &backends.Move{Shown: pos + 1, Age: backends.KeepAge}, nil
 	}
