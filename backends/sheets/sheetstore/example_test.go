@@ -6,6 +6,7 @@ import (
 	"log"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
@@ -67,4 +68,35 @@ func ExampleLogView() {
 	// key account euros
 	// acme/p1 acme 12.5
 	// acme/p2 acme 40
+}
+
+// A spreadsheet stores a balance and its view. A pipeline makes these calls for you.
+func ExampleDB_Kind() {
+	ctx := context.Background()
+	server := sheetstest.New(sheetstest.Options{})
+	id := server.Create("Ledger")
+	service, err := server.Service(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	statement := func(cents int) string { return fmt.Sprint(cents, " cents") }
+
+	queue := sheets.Open(service, id, sheets.Config{Tables: sheetstore.Tables("accounts")})
+	if err := queue.Initialize(ctx); err != nil {
+		log.Fatal(err)
+	}
+	db := sheetstore.New(queue)
+	store := durable.New[string](db.Kind("accounts"), statement)
+	defer queue.Close(ctx)
+	defer db.Close(ctx)
+
+	record, err := store.Commit(ctx, "acme", backends.Record[int]{}, backends.Record[int]{Body: 250, Behind: true})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := store.Project(ctx, "acme", record); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(store.View(ctx, "acme"))
+	// Output: 250 cents true <nil>
 }
