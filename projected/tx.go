@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/txtype"
 )
 
 // TxStore is a store of logs that runs functions of its users in its transactions. tx is what the
@@ -33,7 +34,8 @@ const showTime = 5 * time.Second
 // InTx returns a view in tables of your own, in the database that has the logs: name is its name in
 // the store. show writes what the view shows of some entries, in the transaction that moves the
 // mark of the view. Both happen or neither does, so that the view has every entry exactly once, and
-// show need not look for those that are there. Tx is the type that the database has for it.
+// show need not look for those that are there. Tx is a type that the database has for it, such as
+// *sqlite.Tx, *postgres.Batch or postgres.Tx.
 //
 // Give [LogView.Commit] to the fold. Then a commit shows its entries itself, in its own
 // transaction, if the view lacks no others. If show fails there, the entries are committed without
@@ -79,7 +81,7 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 	}
 	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
 		err := p.moveBy(ctx, rows[0].Pos, next, func(next backends.Move) error {
-			moved, err := p.env.MoveWith(ctx, p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows))
+			moved, err := p.env.MoveWith(txtype.With[Tx](ctx), p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows))
 			if err == nil {
 				p.at.Mark = moved
 			}
@@ -100,13 +102,13 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 			return nil, nil
 		}
 		// The mark stays where it is. Its fence keeps the rows from being written twice.
-		_, err := env.MoveWith(ctx, key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows))
+		_, err := env.MoveWith(txtype.With[Tx](ctx), key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows))
 		return nil, err
 	}
 	view.Commit = func(env R, ctx context.Context, key K, read, next backends.Log[S, ID, T]) (backends.Log[S, ID, T], error) {
 		added, err := next.AddedTo(read)
 		if mark, _ := read.Mark(name); err == nil && mark.Shown == read.Len {
-			log, err := env.CommitWith(ctx, key, read, next, name, write(env, key, added))
+			log, err := env.CommitWith(txtype.With[Tx](ctx), key, read, next, name, write(env, key, added))
 			if !isRefused(err) {
 				return log, err
 			}

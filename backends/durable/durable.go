@@ -42,6 +42,8 @@ type StoredRecord struct {
 	// given, nor set them in what it returns.
 	Refusal string
 	Parked  bool
+	// Contended says that writers are taking turns on the key: see [TurnEngine].
+	Contended bool
 }
 
 // StoredRow is a row as an engine keeps it.
@@ -171,7 +173,11 @@ func (t *table[K, B]) Read(ctx context.Context, key K) (record backends.Record[B
 	if err != nil {
 		return record, err
 	}
-	stored, err := t.engine.Read(ctx, text)
+	var stored StoredRecord
+	readInTurn(ctx, t.engine, text, func() bool {
+		stored, err = t.engine.Read(ctx, text)
+		return stored.Contended
+	})
 	if err != nil || stored.Fence == 0 {
 		return record, named(ctx, "read", key, err)
 	}

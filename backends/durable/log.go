@@ -19,6 +19,7 @@ type StoredLog struct {
 	State      []byte
 	Marks      []backends.Mark
 	Found      []StoredEntry
+	Contended  bool // Writers are taking turns on the key: see [TurnEngine].
 }
 
 // StoredEntry is an entry as an engine keeps it.
@@ -182,7 +183,11 @@ func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (n
 			return none, refused("read", key, err)
 		}
 	}
-	stored, err := s.engine.ReadLog(ctx, text, texts)
+	var stored StoredLog
+	readInTurn(ctx, s.engine, text, func() bool {
+		stored, err = s.engine.ReadLog(ctx, text, texts)
+		return stored.Contended
+	})
 	if err != nil || stored.Fence == 0 {
 		return none, named(ctx, "read", key, err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/txtype"
 )
 
 // TxEngine is a [LogEngine] whose transactions also write what a function of its users writes. tx
@@ -33,7 +34,7 @@ type TxEngine interface {
 func (s *LogStore[K, S, ID, T]) CommitWith(
 	ctx context.Context, key K, read, next backends.Log[S, ID, T], view string, write func(ctx context.Context, tx any) error,
 ) (none backends.Log[S, ID, T], err error) {
-	engine, err := s.txEngine("commit", key)
+	engine, err := s.txEngine(ctx, "commit", key)
 	if err != nil {
 		return none, err
 	}
@@ -64,7 +65,7 @@ func (s *LogStore[K, S, ID, T]) decodeCopies(added []StoredEntry) (rows []backen
 func (s *LogStore[K, S, ID, T]) MoveWith(
 	ctx context.Context, key K, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error,
 ) (none backends.Mark, err error) {
-	engine, err := s.txEngine("move", key)
+	engine, err := s.txEngine(ctx, "move", key)
 	if err != nil {
 		return none, err
 	}
@@ -73,7 +74,16 @@ func (s *LogStore[K, S, ID, T]) MoveWith(
 	})
 }
 
-func (s *LogStore[K, S, ID, T]) txEngine(op string, key K) (TxEngine, error) {
+// txChooser is a [TxEngine] with several types of transaction.
+type txChooser interface {
+	// ForTx returns the engine for view functions that take the type of tx, which is a zero value.
+	ForTx(tx any) TxEngine
+}
+
+func (s *LogStore[K, S, ID, T]) txEngine(ctx context.Context, op string, key K) (TxEngine, error) {
+	if chooser, ok := s.engine.(txChooser); ok {
+		return chooser.ForTx(txtype.Zero(ctx)), nil
+	}
 	engine, ok := s.engine.(TxEngine)
 	if !ok {
 		return nil, refused(op, key, fmt.Errorf("a %T has no transactions for functions of its users", s.engine))

@@ -21,14 +21,10 @@ var (
 func (d *DB) Kinds(ctx context.Context) ([]string, error) {
 	var kinds []string
 	for last := ""; ; {
-		var standby bool
 		var next *string
 		err := engine{DB: d}.check()
 		if err == nil {
-			err = d.pool.QueryRow(ctx, d.sql.nextKind, last).Scan(&standby, &next)
-		}
-		if err == nil && standby {
-			err = d.leaveStandby()
+			_, err = d.query(ctx, statement{d.sql.nextKind, []any{last}, func(rows pgx.Rows) error { return rows.Scan(&next) }})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("postgres: kinds: %w", classed(ctx, err))

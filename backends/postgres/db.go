@@ -36,14 +36,15 @@ type Config struct {
 	Schema string
 	// Durability is Full by default.
 	Durability Durability
-	// Writers is the number of connections of the pool that each sort of write uses at once. The
-	// sorts are commits that create a record, other commits, projections and puts. Default 2.
+	// Writers is the number of connections that each type of grouped operation uses at once, such as
+	// reads of logs, commits that create a key, other commits, and projections. Default 2.
 	Writers int
-	// MaxGroup bounds the number of writes that share one statement. Default 128.
+	// MaxGroup bounds the number of reads or writes that share one statement. Default 128.
 	MaxGroup int
 	// MaxViewConns bounds the connections that run functions of projected.InTx views at once. Keep
 	// it below the size of the pool; if several DBs share a pool, keep their sum below it. Default:
-	// three quarters of the pool, and at least 1.
+	// three quarters of the pool, and at least 1. Up to half of them may hold the turn of a key that
+	// several processes write.
 	MaxViewConns int
 	// LockTimeout is how long the transaction of such a view waits for a lock, and a commit for one
 	// of those connections. After that the entries are committed without the view. Default 1 s.
@@ -120,6 +121,10 @@ type DB struct {
 	newLogs, appends *group.Group[*logOp]
 	moves            *group.Group[*moveOp]
 	barriers         *group.Group[struct{}]
+	recordReads      *group.Group[*recordRead]
+	logReads         *group.Group[*logRead]
+	pageReads        *group.Group[*pageRead]
+	shared           *sharedViews
 }
 
 // Open makes a DB that uses the connections of pool. It fails with [ErrSchema] if the tables are
@@ -147,7 +152,15 @@ func Open(ctx context.Context, pool *pgxpool.Pool, config Config) (*DB, error) {
 	d.newLogs = group.New(config.Writers, config.MaxGroup, d.commitLogs)
 	d.appends = group.New(config.Writers, config.MaxGroup, d.commitLogs)
 	d.moves = group.New(config.Writers, config.MaxGroup, d.moveMarks)
+	d.startReaders()
+	d.shared = &sharedViews{views: map[viewName]*sharedView{}}
 	return d, nil
+}
+
+func (d *DB) startReaders() {
+	d.recordReads = group.New(d.config.Writers, d.config.MaxGroup, d.readRecords)
+	d.logReads = group.New(d.config.Writers, d.config.MaxGroup, d.readLogs)
+	d.pageReads = group.New(d.config.Writers, d.config.MaxGroup, d.readPages)
 }
 
 func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
@@ -180,8 +193,8 @@ func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	return checkSchema(ctx, pool, config.Schema)
 }
 
-// Close refuses further operations, and waits for the writes that are running, but not for reads
-// and deletes. It does not close the pool. Close may be called more than once.
+// Close refuses further operations, and waits for the grouped reads and writes that are
+// running. It does not close the pool. Close may be called more than once.
 func (d *DB) Close() error {
 	d.closed.Store(true)
 	var all sync.WaitGroup
@@ -193,6 +206,10 @@ func (d *DB) Close() error {
 	all.Go(d.appends.Close)
 	all.Go(d.moves.Close)
 	all.Go(d.barriers.Close)
+	all.Go(d.recordReads.Close)
+	all.Go(d.logReads.Close)
+	all.Go(d.pageReads.Close)
+	all.Go(d.shared.close)
 	all.Wait()
 	return nil
 }

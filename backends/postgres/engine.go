@@ -74,26 +74,18 @@ func write[T sized](ctx context.Context, e engine, g *group.Group[T], op T, key 
 }
 
 func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
-	var standby, replicated bool
-	var fence *int64
-	var behind *bool
-	var record durable.StoredRecord
+	op := &recordRead{place: place{e.kind, key}}
 	err := e.check(key)
 	if err == nil {
-		err = e.pool.QueryRow(ctx, e.sql.read, e.kind, key).Scan(&standby, &replicated, &fence, &behind, &record.Refusal, &record.Body)
+		err = e.recordReads.Do(ctx, op)
 	}
-	if err == nil && standby {
-		err = e.leaveStandby()
-	}
-	if err == nil && replicated && fence != nil {
+	if err == nil && op.replicated && op.record.Fence != 0 {
 		err = e.confirmRecord(ctx, key)
 	}
-	if err != nil || fence == nil {
+	if err != nil {
 		return durable.StoredRecord{}, classed(ctx, err)
 	}
-	record.Fence, record.Parked = backends.Fence(*fence), !*behind && record.Refusal != ""
-	record.Behind = *behind || record.Parked
-	return record, nil
+	return op.record, nil
 }
 
 func (e engine) Commit(ctx context.Context, key string, fence backends.Fence, next durable.StoredRecord) (durable.StoredRecord, error) {
@@ -201,7 +193,6 @@ func (e engine) Lag(ctx context.Context) (backends.Lag, error) { return e.lag(ct
 
 // lag runs a statement about the markers of the kind, and of a view if there is one.
 func (e engine) lag(ctx context.Context, sql string, view ...string) (lag backends.Lag, err error) {
-	var standby bool
 	var seconds float64
 	args := []any{e.kind}
 	for _, name := range view {
@@ -209,10 +200,9 @@ func (e engine) lag(ctx context.Context, sql string, view ...string) (lag backen
 	}
 	err = e.check(view...)
 	if err == nil {
-		err = e.pool.QueryRow(ctx, sql, args...).Scan(&standby, &lag.Pending, &seconds, &lag.Parked, &lag.Entries)
-	}
-	if err == nil && standby {
-		err = e.leaveStandby()
+		_, err = e.query(ctx, statement{sql, args, func(rows pgx.Rows) error {
+			return rows.Scan(&lag.Pending, &seconds, &lag.Parked, &lag.Entries)
+		}})
 	}
 	if err != nil {
 		return backends.Lag{}, classed(ctx, err)
@@ -226,35 +216,20 @@ func column[T any](ctx context.Context, e engine, sql string, key string, args .
 	return table(ctx, e, func(v *T) []any { return []any{v} }, sql, key, args...)
 }
 
-// table returns all rows, each as a T with these columns. Before them a read says whether a standby
-// replies, in a row without any if there is nothing else to return: the first column is never NULL.
+// table returns all rows, each as a T with these columns.
 func table[T any](ctx context.Context, e engine, columns func(*T) []any, sql string, key string, args ...any) ([]T, error) {
 	if err := e.check(key); err != nil {
 		return nil, classed(ctx, err)
 	}
-	rows, err := e.pool.Query(ctx, sql, append([]any{e.kind, key}, args...)...)
+	var all []T
+	_, err := e.query(ctx, statement{sql, append([]any{e.kind, key}, args...), func(rows pgx.Rows) error {
+		var row T
+		err := rows.Scan(columns(&row)...)
+		all = append(all, row)
+		return err
+	}})
 	if err != nil {
 		return nil, classed(ctx, err)
 	}
-	defer rows.Close()
-	var all []T
-	for rows.Next() {
-		var standby bool
-		var row T
-		to := append([]any{&standby}, columns(&row)...)
-		found := rows.RawValues()[1] != nil
-		if !found {
-			clear(to[1:]) // Nothing is scanned into nil.
-		}
-		if err := rows.Scan(to...); err != nil {
-			return nil, classed(ctx, err)
-		}
-		if standby {
-			return nil, classed(ctx, e.leaveStandby())
-		}
-		if found {
-			all = append(all, row)
-		}
-	}
-	return all, classed(ctx, rows.Err())
+	return all, nil
 }

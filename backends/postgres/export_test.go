@@ -35,6 +35,7 @@ func (d *DB) CommitTogether(ctx context.Context, keys []string, fences []backend
 func (d *DB) Gather() {
 	d.Close()
 	d.closed.Store(false)
+	d.startReaders()
 	d.creates, d.updates = storetest.Gathered(d.create), storetest.Gathered(d.update)
 	d.settles, d.puts = storetest.Gathered(d.settle), storetest.Gathered(d.put)
 	d.newLogs, d.appends = storetest.Gathered(d.commitLogs), storetest.Gathered(d.commitLogs)
@@ -50,7 +51,7 @@ func (d *DB) AppendIn(ctx context.Context, tx pgx.Tx, key string, read backends.
 
 // ReadIn reads the log of key with those of ids that it holds, in a transaction that goes on.
 func (d *DB) ReadIn(ctx context.Context, tx pgx.Tx, key string, ids []string) error {
-	return send(ctx, tx.Conn(), statement{d.sql.log, []any{"test", key, ids}, func(pgx.Rows) error { return nil }})
+	return send(ctx, tx.Conn(), pin, d.logsStatement([]*logRead{{place: place{"test", key}, ids: ids}}))
 }
 
 // MoveIn moves a mark in a transaction that goes on.
@@ -86,45 +87,8 @@ func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files 
 	return migrate(ctx, pool, Config{Schema: schema}, files)
 }
 
-// Statement is a statement of the store, with arguments and the name of the index that it should
-// use.
-type Statement struct {
-	Name, SQL string
-	Args      []any
-	Index     string
-}
-
-// Statements returns the statements that look for rows.
-func (d *DB) Statements() []Statement {
-	kinds, keys, fences, yes, bodies := []string{"test", "test"}, []string{"5", "6"}, []int64{5, 6}, []bool{true, true}, [][]byte{{}, {}}
-	return []Statement{
-		{"read", d.sql.read, []any{"test", "5"}, "record_pkey"},
-		{"view", d.sql.view, []any{"test", "5"}, "record_pkey"},
-		{"rows", d.sql.rows, []any{"test", "5"}, "view_row_pkey"},
-		{"present", d.sql.present, []any{"test", "5", keys}, "view_row_pkey"},
-		{"keys", d.sql.keys, []any{"test", "5", page}, "record_pkey"},
-		{"behind", d.sql.behind, []any{"test", "5", page}, "record_behind"},
-		{"update", d.sql.update, []any{kinds, keys, fences, yes, bodies}, "record_pkey"},
-		{"updateOne", d.sql.updateOne, []any{"test", "5", 5, true, []byte{}}, "record_pkey"},
-		{"settle", d.sql.settle, []any{kinds, keys, fences, yes, bodies, fences, keys, bodies}, "record_pkey"},
-		{"settleOne", d.sql.settleOne, []any{"test", "5", 5, true, []byte{}, keys, bodies}, "record_pkey"},
-		{"remove", d.sql.remove, []any{"test", "5", 5}, "view_row_pkey"},
-		{"log", d.sql.log, []any{"test", "5", keys}, "entry_id"},
-		{"entries", d.sql.entries, []any{"test", "1", 5, 6, page}, "entry_pkey"},
-		{"behindView", d.sql.behindView, []any{"test", "5", 5, page}, "mark_behind"},
-		{"appendToLogs", d.sql.appendToLogs, []any{kinds, keys, fences, bodies, fences, fences, fences, keys, bodies}, "log_kind_key_key"},
-		{"markBehind", d.sql.markBehind, []any{kinds, keys}, "mark_pkey"},
-		{"moveMarks", d.sql.moveMarks, []any{kinds, keys, keys, fences, fences, fences}, "mark_pkey"},
-		{"showAdded", d.sql.showAdded, []any{"test", "5", "5", 5}, "mark_pkey"},
-		{"lockLogAt", d.sql.lockLogAt, []any{"test", "5", 5}, "log_kind_key_key"},
-		{"lockMark", d.sql.lockMark, []any{"test", "5", "5", 5}, "mark_pkey"},
-		{"trimSome", d.sql.trimSome, []any{"test", "5", 5, page}, "entry_pkey"},
-		{"deleteLog", d.sql.deleteLog, []any{"test", "5", 5}, "log_kind_key_key"},
-		{"deleteSome", d.sql.deleteSome, []any{"test", page}, "entry_pkey"},
-		{"logKeys", d.sql.logKeys, []any{"test", "5", page}, "log_kind_key_key"},
-		{"makeMarks", d.sql.makeMarks, []any{"test", "5", page}, "log_kind_key_key"},
-	}
-}
+// PinPlans is the statement that precedes those of the store.
+var PinPlans = pin.sql
 
 // Texts returns the texts of all statements, by their names, and a function that replaces one.
 func (d *DB) Texts() (all map[string]string, replace func(name, text string)) {

@@ -404,7 +404,7 @@ func TestGroupCommit(t *testing.T) {
 	t.Logf("%.3f transactions a commit", float64(got.Transactions)/float64(got.Operations))
 }
 
-// statements counts the round trips of a pool, and its statements without BEGIN and COMMIT.
+// statements counts the round trips of a pool, and its statements without BEGIN, COMMIT and settings.
 type statements struct{ trips, statements atomic.Int64 }
 
 func (s *statements) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
@@ -413,7 +413,7 @@ func (s *statements) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.Tra
 }
 
 func (s *statements) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
-	if !strings.HasPrefix(data.SQL, "BEGIN") && data.SQL != "COMMIT" {
+	if !strings.HasPrefix(data.SQL, "BEGIN") && data.SQL != "COMMIT" && !strings.Contains(data.SQL, "plan_cache_mode") {
 		s.statements.Add(1)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,38 +16,18 @@ import (
 )
 
 func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
-	var standby, replicated bool
-	var fence, first, length *int64
-	var log durable.StoredLog
-	var views, stalls, found []string
-	var fences, firsts, shown, missed, places []int64
-	var behind []bool
-	var bodies [][]byte
-	err := e.check(append(ids, key)...)
+	op := &logRead{place: place{e.kind, key}, ids: ids}
+	err := cmp.Or(e.check(key), e.check(ids...))
 	if err == nil {
-		err = e.pool.QueryRow(ctx, e.sql.log, e.kind, key, ids).
-			Scan(&standby, &replicated, &fence, &first, &length, &log.State, &views, &fences, &firsts, &shown, &missed, &behind, &stalls, &places, &found, &bodies)
+		err = e.logReads.Do(ctx, op)
 	}
-	if err == nil && standby {
-		err = e.leaveStandby()
-	}
-	if err == nil && replicated && len(found) > 0 {
+	if err == nil && op.replicated && len(op.log.Found) > 0 {
 		err = e.confirm(ctx) // The caller is about to acknowledge these entries.
 	}
-	if err != nil || fence == nil {
+	if err != nil {
 		return durable.StoredLog{}, classed(ctx, err)
 	}
-	log.Fence, log.First, log.Len = backends.Fence(*fence), *first, *length
-	for i, view := range views {
-		log.Marks = append(log.Marks, backends.Mark{
-			View: view, Shown: shown[i], First: firsts[i], Left: int(missed[i]), Behind: behind[i], Fence: backends.Fence(fences[i]),
-			Stall: stalls[i],
-		})
-	}
-	for i, id := range found {
-		log.Found = append(log.Found, durable.StoredEntry{Pos: places[i], ID: id, Body: bodies[i], Trimmed: places[i] < *first})
-	}
-	return log, nil
+	return op.log, nil
 }
 
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
@@ -61,8 +42,15 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 }
 
 func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	return table(ctx, e, func(entry *durable.StoredEntry) []any { return []any{&entry.Pos, &entry.ID, &entry.Body} },
-		e.sql.entries, key, from, to, page)
+	op := &pageRead{place: place{e.kind, key}, from: from, to: to}
+	err := e.check(key)
+	if err == nil {
+		err = e.pageReads.Do(ctx, op)
+	}
+	if err != nil {
+		return nil, classed(ctx, err)
+	}
+	return op.entries, nil
 }
 
 func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
@@ -273,8 +261,14 @@ type logOp struct {
 	read  backends.Fence
 	state []byte
 	added []durable.StoredEntry
+	view  string // Its checkpoint advances with the commit, if it was at the end of the log.
 	fence backends.Fence
 	marks []backends.Mark
+}
+
+// advanced reports whether the commit has advanced a checkpoint, which can only be that of view.
+func (op *logOp) advanced() bool {
+	return slices.ContainsFunc(op.marks, func(m backends.Mark) bool { return m.Shown > op.added[0].Pos })
 }
 
 func (op *logOp) ids() []string {
@@ -299,31 +293,33 @@ func (d *DB) commitLogs(ctx context.Context, batch []*logOp) []error {
 	})
 }
 
-// storeLogs returns the statements of commits, which all create a log or none does. Others may come
-// before the last, which flags marks. Afterwards those of ops that were written have their fence,
-// their marks, and no error.
+// storeLogs returns the statements of commits, which have the same view, and all create a log or
+// none does. Others may come before the last, which flags marks. Afterwards those of ops
+// that were written have their fence, their marks, and no error.
 func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
-	var kinds, keys, ids []string
-	var fences, lengths, owners, places []int64
+	kinds, keys := placesOf(ops)
+	var ids []string
+	var fences, places []int64
+	var starts, ends []int32
 	var states, bodies [][]byte
-	for i, op := range ops {
-		kinds, keys, fences = append(kinds, op.kind), append(keys, op.key), append(fences, int64(op.read))
-		states, lengths = append(states, op.state), append(lengths, int64(len(op.added)))
+	for _, op := range ops {
+		fences, states, starts = append(fences, int64(op.read)), append(states, op.state), append(starts, int32(len(ids)+1))
 		for _, entry := range op.added {
-			owners, places = append(owners, int64(i+1)), append(places, entry.Pos)
-			ids, bodies = append(ids, entry.ID), append(bodies, entry.Body)
+			places, ids, bodies = append(places, entry.Pos), append(ids, entry.ID), append(bodies, entry.Body)
 		}
+		ends = append(ends, int32(len(ids)))
 	}
-	store := statement{d.sql.appendToLogs, []any{kinds, keys, fences, states, lengths, owners, places, ids, bodies}, func(rows pgx.Rows) error {
-		var n int64
-		var fence backends.Fence
-		if err := rows.Scan(&n, &fence); err != nil {
+	store := statement{d.sql.appendToLogs, []any{kinds, keys, fences, states, starts, ends, places, ids, bodies}, func(rows pgx.Rows) error {
+		var written, stored []int64
+		if err := rows.Scan(&written, &stored, nil); err != nil {
 			return err
 		}
-		ops[n-1].fence, ops[n-1].marks, errs[n-1] = fence, nil, nil
+		for i, n := range written {
+			ops[n-1].fence, ops[n-1].marks, errs[n-1] = backends.Fence(stored[i]), nil, nil
+		}
 		return nil
 	}}
-	flag := statement{d.sql.markBehind, []any{kinds, keys}, func(rows pgx.Rows) error {
+	flag := statement{d.sql.updateMarks, []any{ops[0].view}, func(rows pgx.Rows) error {
 		var n int64
 		var mark backends.Mark
 		if err := rows.Scan(&n, &mark.View, &mark.Fence, &mark.First, &mark.Shown, &mark.Left, &mark.Behind, &mark.Stall); err != nil {
@@ -369,15 +365,12 @@ func (d *DB) moveMarks(ctx context.Context, batch []*moveOp) []error {
 // moveStatement returns the statement of a move. Afterwards those of ops that were written have
 // their mark, and no error.
 func (d *DB) moveStatement(ctx context.Context, ops []*moveOp, errs []error) statement {
-	var kinds, keys, views []string
-	var fences, shown []int64
+	var shown []int64
 	var ages []float64
 	for _, op := range ops {
-		kinds, keys, views = append(kinds, op.kind), append(keys, op.key), append(views, op.read.View)
-		fences, shown = append(fences, int64(op.read.Fence)), append(shown, op.mark.Shown)
-		ages = append(ages, op.age.Seconds())
+		shown, ages = append(shown, op.mark.Shown), append(ages, op.age.Seconds())
 	}
-	return statement{d.sql.moveMarks, []any{kinds, keys, views, fences, shown, ages}, func(rows pgx.Rows) error {
+	return statement{d.sql.moveMarks, append(marksOf(ops), shown, ages), func(rows pgx.Rows) error {
 		var n int64
 		var fence, missed *int64
 		var behind *bool
@@ -392,4 +385,26 @@ func (d *DB) moveStatement(ctx context.Context, ops []*moveOp, errs []error) sta
 		ops[n-1].mark.Fence, ops[n-1].mark.Left, ops[n-1].mark.Behind, errs[n-1] = backends.Fence(*fence), int(*missed), *behind, nil
 		return nil
 	}}
+}
+
+// lockStatement locks the marks that still have the fence that was read, and sets held for them.
+func (d *DB) lockStatement(ops []*moveOp, held []bool) statement {
+	return statement{d.sql.lockMark, marksOf(ops), func(rows pgx.Rows) error {
+		var n int64
+		if err := rows.Scan(&n); err != nil {
+			return err
+		}
+		held[n-1] = true
+		return nil
+	}}
+}
+
+// marksOf returns the kinds, keys, views and fences of ops as arguments of a statement.
+func marksOf(ops []*moveOp) []any {
+	kinds, keys := placesOf(ops)
+	views, fences := make([]string, len(ops)), make([]int64, len(ops))
+	for i, op := range ops {
+		views[i], fences[i] = op.read.View, int64(op.read.Fence)
+	}
+	return []any{kinds, keys, views, fences}
 }

@@ -4,16 +4,16 @@ import "strings"
 
 // logQueries are the statements for logs. What is said of [queries] holds for them.
 type logQueries struct {
-	lockViews, createLogs, appendToLogs, markBehind, moveMarks string
-	showAdded, lockLogAt, lockMark                             string
-	leaveOut                                                   string
-	lockOutLogs, register, makeMarks                           string
-	drop, dropSome                                             string
-	lockLog, trimSome                                          string
-	deleteLog, lockMarks, deleteSome                           string
-	log, entries, behindView, parkedView                       string
-	leftOut, progress, logKeys, lagOf                          string
-	views, identities, restore                                 string
+	lockViews, createLogs, appendToLogs, updateMarks, moveMarks string
+	lockLogAt, lockMark                                         string
+	leaveOut                                                    string
+	lockOutLogs, register, makeMarks                            string
+	drop, dropSome                                              string
+	lockLog, trimSome                                           string
+	deleteLog, lockMarks, deleteSome                            string
+	log, entries, behindView, parkedView                        string
+	leftOut, progress, logKeys, lagOf                           string
+	views, identities, restore                                  string
 }
 
 // waits says whether a mark has left out entries that are not parked.
@@ -22,29 +22,49 @@ const waits = `(mark.missed > 0 AND EXISTS (SELECT FROM SCHEMA.left_out WHERE le
 // stall is the cause that is stored for the current offset of a mark.
 const stall = `CASE WHEN stall_at = shown THEN stall ELSE '' END`
 
+// Lookups by the arguments kind, key and view, and by the columns of op.
+const (
+	logOfKey     = `(SELECT id FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text)`
+	viewOfName   = `(SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $3::text)`
+	logOfOp      = `SELECT * FROM SCHEMA.log WHERE kind = op.kind AND key = op.key OFFSET 0`
+	lockMarkOfOp = `SELECT log, view FROM SCHEMA.mark WHERE mark.log = log.id AND fence = op.fence
+		AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = op.kind AND name = op.name) FOR NO KEY UPDATE`
+)
+
+// namedMarks has the marks of log.id. Those of dropped views have no name.
+const namedMarks = `(SELECT *, (SELECT name FROM SCHEMA.log_view WHERE id = view) FROM SCHEMA.mark WHERE mark.log = log.id OFFSET 0) AS mark`
+
+// entriesOf is a condition for the entries of a log from first to before next. The only row of source
+// has these columns. The order rules out the index of IDs, which would read the whole log.
+func entriesOf(source string) string {
+	return `ctid = ANY (ARRAY(SELECT entry.at FROM ` + source + ` AS span,
+		LATERAL (SELECT ctid AS at FROM SCHEMA.entry WHERE log = span.id AND pos >= first AND pos < next ORDER BY pos) AS entry))`
+}
+
 func newLogQueries(r *strings.Replacer) logQueries {
-	// kinds, keys, fences, states, numbers of entries; and the entries: their operation, places,
-	// ids, bodies. Stored are the logs that were written, with the operation of each.
+	// kinds, keys, fences, states, and the bounds of each operation's slice of the entries: places,
+	// ids, bodies. It returns the operations that were written, and their fences. A setting passes
+	// them on to updateMarks, which is sent before the result arrives.
 	write := func(stored string) string {
 		return r.Replace(`
-WITH op AS (
-	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bytea[], $5::bigint[])
-	WITH ORDINALITY AS op (kind, key, fence, state, added, n)
+WITH op AS MATERIALIZED (
+	SELECT *, hi - lo + 1 AS added FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bytea[], $5::int[], $6::int[])
+	WITH ORDINALITY AS op (kind, key, fence, state, lo, hi, n) ` + inKeyOrder + `
 ), ` + stored + `, written AS (
 	INSERT INTO SCHEMA.entry (log, pos, id, body)
-	SELECT log, pos, id, body FROM stored
-	JOIN unnest($6::bigint[], $7::bigint[], $8::text[], $9::bytea[]) AS entry (n, pos, id, body) USING (n)
+	SELECT log, unnest(($7::bigint[])[lo:hi]), unnest(($8::text[])[lo:hi]), unnest(($9::bytea[])[lo:hi]) FROM stored
 )
-SELECT n, fence FROM stored`)
+SELECT array_agg(n), array_agg(fence),
+	set_config('goferry.stored', coalesce(array_agg(ARRAY[n, log, len - added, len]), '{}')::text, true) IS NULL
+FROM stored`)
 	}
 	// The page of a listing of marks: kind, view, from, at most so many.
 	marked := func(how string) string {
 		return r.Replace(`
-SELECT pg_is_in_recovery(), log, key FROM (SELECT) AS always LEFT JOIN (
-	SELECT log, key FROM SCHEMA.mark JOIN SCHEMA.log ON log.id = log
-	WHERE ` + how + ` AND key IS NOT NULL AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text) AND log >= $3::bigint
-	ORDER BY log LIMIT $4::int
-) AS page ON true ORDER BY log`)
+SELECT log, key FROM SCHEMA.mark, LATERAL (SELECT key FROM SCHEMA.log WHERE id = mark.log OFFSET 0) AS log
+WHERE ` + how + ` AND key IS NOT NULL AND log >= $3::bigint
+	AND view = ANY (ARRAY[(SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text)])
+ORDER BY view, log LIMIT $4::int`)
 	}
 	return logQueries{
 		// Between this and its end a transaction misses no view: register waits for it. Reads and
@@ -54,74 +74,69 @@ SELECT pg_is_in_recovery(), log, key FROM (SELECT) AS always LEFT JOIN (
 		createLogs: write(`
 created AS (
 	INSERT INTO SCHEMA.log (kind, key, fence, len, state)
-	SELECT kind, key, nextval('SCHEMA.fence'), added, state FROM op ORDER BY kind COLLATE "C", key COLLATE "C", n
+	SELECT kind, key, nextval('SCHEMA.fence'), added, state FROM op
 	ON CONFLICT (kind, key) DO NOTHING
 	RETURNING kind, key, id, fence
 ), stored AS ( -- Of two for one key the first is inserted.
-	SELECT min(n) AS n, id AS log, created.fence FROM created JOIN op USING (kind, key) GROUP BY id, created.fence
+	SELECT DISTINCT ON (id) n, id AS log, created.fence, added AS len, added, lo, hi FROM created JOIN op USING (kind, key) ORDER BY id, n
 ), marked AS (
 	INSERT INTO SCHEMA.mark (log, view, fence, shown, behind)
 	SELECT created.id, log_view.id, nextval('SCHEMA.fence'), 0, true FROM created JOIN SCHEMA.log_view USING (kind) WHERE name IS NOT NULL
 )`),
 
 		appendToLogs: write(`
-held AS MATERIALIZED (
-	SELECT n FROM SCHEMA.log JOIN op USING (kind, key, fence) ORDER BY kind, key FOR UPDATE OF log
-), stored AS (
-	UPDATE SCHEMA.log SET fence = nextval('SCHEMA.fence'), len = len + op.added, state = op.state
-	FROM op JOIN held USING (n) WHERE log.kind = op.kind AND log.key = op.key AND log.fence = op.fence
-	RETURNING n, log.id AS log, log.fence
+stored AS (
+	UPDATE SCHEMA.log SET fence = nextval('SCHEMA.fence'), len = len + added, state = op.state
+	FROM op WHERE log.kind = ANY (ARRAY[op.kind]) AND log.key = ANY (ARRAY[op.key]) AND log.fence = op.fence
+	RETURNING n, log.id AS log, log.fence, len, added, lo, hi
 )`),
 
-		// kinds, keys. It flags the marks of the logs that the statement before it has written, and
-		// returns them as they were: now all of them are behind. It is a statement of its own
-		// because only one that begins when the logs are locked sees what the last move has made of
-		// their marks.
-		markBehind: r.Replace(`
-WITH op AS (
-	SELECT n, id, len FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS op (kind, key, n) JOIN SCHEMA.log USING (kind, key)
-), flagged AS (
-	UPDATE SCHEMA.mark SET behind = true, since = now() FROM op WHERE log = op.id AND NOT behind AND shown < len
+		// view, or none. For the logs that were just written, it advances the mark of view if that
+		// was at the end, flags the others as behind, and returns them all. It is a statement of
+		// its own because only one that begins when the logs are locked sees what the last move has
+		// made of their marks.
+		updateMarks: r.Replace(`
+WITH stored AS MATERIALIZED (
+	SELECT current_setting('goferry.stored')::bigint[] AS logs
+), found AS MATERIALIZED (
+	SELECT n, len, mark.*, CASE WHEN name = nullif($1::text, '') AND shown = before THEN nextval('SCHEMA.fence') END AS advanced
+	FROM (SELECT logs[i][1], logs[i][2], logs[i][3], logs[i][4] FROM stored, generate_subscripts(logs, 1) AS i) AS log (n, id, before, len),
+	LATERAL ` + namedMarks + ` WHERE name IS NOT NULL
+), changed AS (
+	UPDATE SCHEMA.mark SET fence = coalesce(advanced, mark.fence), behind = advanced IS NULL OR ` + waits + `,
+		shown = CASE WHEN advanced IS NULL THEN mark.shown ELSE len END, since = CASE WHEN advanced IS NULL THEN now() ELSE mark.since END
+	FROM found WHERE mark.log = ANY (ARRAY[found.log]) AND mark.view = found.view AND (advanced IS NOT NULL OR NOT found.behind AND found.shown < len)
 )
-SELECT n, name, fence, first, shown, missed, missed > 0 OR shown < len, ` + stall + ` FROM op JOIN SCHEMA.mark ON log = op.id
-JOIN SCHEMA.log_view ON log_view.id = view WHERE name IS NOT NULL`),
-
-		// kind, key, view, the length before. It moves a mark to the end of a log that the
-		// statement before it has written. After a conflict that row is not of this transaction,
-		// and the mark stays unlocked.
-		showAdded: r.Replace(`
-UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), shown = len, behind = ` + waits + `
-FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind)
-WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.log = log.id AND view = log_view.id AND shown = $4::bigint
-	AND age(log.xmin) = 0`),
+SELECT n, name, fence, first, shown, missed, missed > 0 OR shown < len, ` + stall + ` FROM found WHERE advanced IS NULL
+UNION ALL SELECT n, name, advanced, first, len, missed, missed > 0, '' FROM found WHERE advanced IS NOT NULL`),
 
 		// kind, key, length
 		lockLogAt: r.Replace(`SELECT FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text AND len = $3::bigint FOR SHARE`),
-		// kind, key, view, fence. It locks the mark alone: commits go on.
+		// kinds, keys, views, fences. It locks only the marks: commits go on.
 		lockMark: r.Replace(`
-SELECT FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind) JOIN SCHEMA.mark ON log = log.id AND view = log_view.id
-WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.fence = $4::bigint FOR NO KEY UPDATE OF mark`),
+WITH op AS MATERIALIZED (
+	SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[]) WITH ORDINALITY AS op (kind, key, name, fence, n) ` + inKeyOrder + `
+)
+SELECT n FROM op, LATERAL (` + logOfOp + `) AS log, LATERAL (` + lockMarkOfOp + `) AS mark`),
 
 		// kinds, keys, views, fences, shown, ages in seconds.
 		// The log is locked before its length is compared, so
 		// that no commit can add to it until the mark is stored. There is no fence for a mark that
 		// would be beyond the log.
 		moveMarks: r.Replace(`
-WITH op AS (
+WITH op AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::float8[])
-	WITH ORDINALITY AS op (kind, key, name, fence, shown, age, n)
+	WITH ORDINALITY AS op (kind, key, name, fence, shown, age, n) ORDER BY kind COLLATE "C", key COLLATE "C", name COLLATE "C", n
 ), held AS MATERIALIZED (
 	SELECT n, log, view, op.fence, op.shown, age, len
-	FROM SCHEMA.log JOIN op USING (kind, key) JOIN SCHEMA.log_view USING (kind, name)
-	JOIN SCHEMA.mark ON log = log.id AND view = log_view.id AND mark.fence = op.fence
-	ORDER BY kind, key, view FOR SHARE OF log FOR NO KEY UPDATE OF mark
+	FROM op, LATERAL (` + logOfOp + ` FOR SHARE) AS log, LATERAL (` + lockMarkOfOp + `) AS mark
 ), moved AS (
 	UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), shown = held.shown, behind = held.shown < len OR ` + waits + `,
 		since = CASE WHEN ` + waits + ` THEN since ELSE greatest(since, now() - make_interval(secs => age)) END
-	FROM held WHERE mark.log = held.log AND mark.view = held.view AND mark.fence = held.fence AND held.shown <= len
+	FROM held WHERE mark.log = ANY (ARRAY[held.log]) AND mark.view = held.view AND mark.fence = held.fence AND held.shown <= len
 	RETURNING n, mark.fence, missed, behind OR missed > 0 AS behind
 )
-SELECT n, moved.fence, missed, behind FROM held LEFT JOIN moved USING (n) WHERE moved.n IS NOT NULL OR shown > len`),
+SELECT * FROM moved UNION ALL SELECT n, NULL, NULL, NULL FROM held WHERE shown > len`),
 
 		// kind, key, view, fence, shown, places that are in the view now; and of those that are
 		// left out: places, since, tries, causes, whether they are parked; then age and stall. It is
@@ -129,8 +144,8 @@ SELECT n, moved.fence, missed, behind FROM held LEFT JOIN moved USING (n) WHERE 
 		// it changes itself. What was trimmed is not left out any more.
 		leaveOut: r.Replace(`
 WITH held AS MATERIALIZED (
-	SELECT mark.log, mark.view, log.first, len FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind) JOIN SCHEMA.mark ON log = log.id AND view = log_view.id
-	WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.fence = $4::bigint FOR SHARE OF log FOR NO KEY UPDATE OF mark
+	SELECT mark.log, mark.view, log.first, len FROM (SELECT $1::text, $2::text, $3::text, $4::bigint) AS op (kind, key, name, fence),
+	LATERAL (` + logOfOp + ` FOR SHARE) AS log, LATERAL (` + lockMarkOfOp + `) AS mark
 ), fits AS (
 	SELECT held.*, entry.* FROM held CROSS JOIN LATERAL (
 		SELECT count(*) AS missed, count(*) FILTER (WHERE NOT parked) AS waiting FROM (
@@ -140,7 +155,7 @@ WITH held AS MATERIALIZED (
 		) AS entry
 	) AS entry WHERE $5::bigint <= len
 ), done AS (
-	DELETE FROM SCHEMA.left_out USING fits WHERE left_out.log = fits.log AND left_out.view = fits.view AND pos = ANY ($6::bigint[])
+	DELETE FROM SCHEMA.left_out WHERE log = (SELECT log FROM fits) AND view = (SELECT view FROM fits) AND pos = ANY ($6::bigint[])
 ), refused AS (
 	INSERT INTO SCHEMA.left_out (log, view, pos, since, tries, cause, parked)
 	SELECT fits.log, fits.view, entry.* FROM fits, unnest($7::bigint[], $8::bigint[], $9::int[], $10::text[], $11::bool[]) AS entry (pos) WHERE pos >= first
@@ -149,7 +164,7 @@ WITH held AS MATERIALIZED (
 	UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), shown = $5::bigint, missed = fits.missed, behind = waiting > 0 OR $5::bigint < len,
 		since = CASE WHEN ` + waits + ` THEN since ELSE greatest(since, now() - make_interval(secs => $12::float8)) END,
 		stall = coalesce(nullif($13::text, ''), stall), stall_at = CASE WHEN $13::text = '' THEN stall_at ELSE $5::bigint END
-	FROM fits WHERE mark.log = fits.log AND mark.view = fits.view
+	FROM fits WHERE mark.log = ANY (ARRAY[fits.log]) AND mark.view = fits.view
 	RETURNING mark.fence, mark.missed, behind OR mark.missed > 0 AS behind
 )
 SELECT 1::bigint, moved.fence, missed, behind FROM held LEFT JOIN moved ON true`),
@@ -163,7 +178,7 @@ SELECT 1::bigint, moved.fence, missed, behind FROM held LEFT JOIN moved ON true`
 WITH view AS MATERIALIZED (
 	SELECT id, next FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text FOR UPDATE
 ), page AS MATERIALIZED (
-	SELECT log.id AS log, key, first FROM view, SCHEMA.log WHERE kind = $1::text AND key >= next ORDER BY key LIMIT $3::int
+	SELECT log.id AS log, key, first FROM SCHEMA.log WHERE kind = $1::text AND key >= (SELECT next FROM view) ORDER BY key LIMIT $3::int
 ), made AS (
 	INSERT INTO SCHEMA.mark (log, view, fence, first, shown, behind)
 	SELECT log, view.id, nextval('SCHEMA.fence'), first, first, true FROM page, view ON CONFLICT (log, view) DO NOTHING
@@ -179,11 +194,11 @@ FROM view WHERE log_view.id = view.id RETURNING log_view.next IS NULL`),
 WITH dropped AS MATERIALIZED (
 	SELECT id, next FROM SCHEMA.log_view WHERE kind = $1::text AND name IS NULL ORDER BY id LIMIT 1 FOR UPDATE
 ), page AS MATERIALIZED (
-	SELECT log.id AS log, key FROM dropped, SCHEMA.log WHERE kind = $1::text AND key >= next ORDER BY key LIMIT $2::int
+	SELECT log.id AS log, key FROM SCHEMA.log WHERE kind = $1::text AND key >= (SELECT next FROM dropped) ORDER BY key LIMIT $2::int
 ), entries AS (
-	DELETE FROM SCHEMA.left_out USING page, dropped WHERE left_out.log = page.log AND view = dropped.id
+	DELETE FROM SCHEMA.left_out WHERE log = ANY (ARRAY(SELECT log FROM page)) AND view = (SELECT id FROM dropped)
 ), marks AS (
-	DELETE FROM SCHEMA.mark USING page, dropped WHERE mark.log = page.log AND view = dropped.id
+	DELETE FROM SCHEMA.mark WHERE log = ANY (ARRAY(SELECT log FROM page)) AND view = (SELECT id FROM dropped)
 ), last AS (
 	DELETE FROM SCHEMA.log_view USING dropped WHERE log_view.id = dropped.id AND (SELECT count(*) FROM page) < $2::int
 ), advanced AS (
@@ -203,16 +218,16 @@ WITH held AS MATERIALIZED (
 	SELECT id, first, least(len - 1, $3::bigint) AS before FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text
 ), slowest AS MATERIALIZED (
 	SELECT name, least(coalesce(shown, 0), (SELECT min(pos) FROM SCHEMA.left_out WHERE left_out.log = held.id AND left_out.view = log_view.id)) AS until
-	FROM held CROSS JOIN SCHEMA.log_view LEFT JOIN SCHEMA.mark ON mark.log = held.id AND mark.view = log_view.id
+	FROM held CROSS JOIN SCHEMA.log_view LEFT JOIN SCHEMA.mark ON mark.log = (SELECT id FROM held) AND mark.view = log_view.id
 	WHERE kind = $1::text AND name IS NOT NULL ORDER BY until LIMIT 1
 ), cut AS MATERIALIZED (
 	SELECT id, first, greatest(first, least(before, until, first + $4::int)) AS next, least(before, until) AS until,
 		CASE WHEN first < before AND until < before THEN name ELSE '' END AS lacking
 	FROM held LEFT JOIN slowest ON true
 ), bodies AS (
-	UPDATE SCHEMA.entry SET body = '' FROM cut WHERE log = cut.id AND pos >= first AND pos < next
+	UPDATE SCHEMA.entry SET body = '' WHERE ` + entriesOf("cut") + `
 ), advanced AS (
-	UPDATE SCHEMA.log SET first = next FROM cut WHERE log.id = cut.id AND next > cut.first
+	UPDATE SCHEMA.log SET first = next FROM cut WHERE log.id = (SELECT id FROM cut) AND next > cut.first
 )
 SELECT next, next >= until, lacking FROM cut`),
 
@@ -227,97 +242,87 @@ UPDATE SCHEMA.log SET key = NULL, first = 0, state = '' WHERE kind = $1::text AN
 WITH gone AS MATERIALIZED (
 	SELECT id, first, first + $2::int AS next, len FROM SCHEMA.log WHERE kind = $1::text AND key IS NULL LIMIT 1 FOR UPDATE
 ), refused AS (
-	DELETE FROM SCHEMA.left_out USING gone WHERE log = gone.id
+	DELETE FROM SCHEMA.left_out WHERE log = (SELECT id FROM gone)
 ), marks AS (
-	DELETE FROM SCHEMA.mark USING gone WHERE log = gone.id
+	DELETE FROM SCHEMA.mark WHERE log = (SELECT id FROM gone)
 ), entries AS (
-	DELETE FROM SCHEMA.entry USING gone WHERE log = gone.id AND pos >= first AND pos < next
+	DELETE FROM SCHEMA.entry WHERE ` + entriesOf("gone") + `
 ), last AS (
-	DELETE FROM SCHEMA.log USING gone WHERE log.id = gone.id AND next >= gone.len
+	DELETE FROM SCHEMA.log USING gone WHERE log.id = (SELECT id FROM gone) AND next >= gone.len
 ), advanced AS (
-	UPDATE SCHEMA.log SET first = next FROM gone WHERE log.id = gone.id AND next < gone.len
+	UPDATE SCHEMA.log SET first = next FROM gone WHERE log.id = (SELECT id FROM gone) AND next < gone.len
 )
 SELECT id FROM gone`),
 
-		// kind, key, ids. One statement, so that all of it is of one moment. Each identity is
-		// looked up on its own, since the planner may take many of them for a reason to read the
-		// whole log.
+		// kinds, keys, and the bounds of each operation's slice of ids. One statement, so that all of
+		// it is of one moment. An ID is looked up as an ordered range: for an equality the planner
+		// may use the primary key, which reads the whole log.
 		log: r.Replace(`
-SELECT pg_is_in_recovery(), ` + synchronous + `, log.fence, log.first, len, state, mark.*, found.*
-FROM (SELECT) AS always LEFT JOIN SCHEMA.log ON kind = $1::text AND key = $2::text
-LEFT JOIN LATERAL (
-	SELECT array_agg(name), array_agg(fence), array_agg(first), array_agg(shown), array_agg(missed), array_agg(behind OR missed > 0),
-		array_agg(` + stall + `)
-	FROM SCHEMA.mark JOIN SCHEMA.log_view ON log_view.id = view WHERE mark.log = log.id AND name IS NOT NULL
-) AS mark ON true
-LEFT JOIN LATERAL (
-	SELECT array_agg(pos), array_agg(entry.id), array_agg(body) FROM unnest($3::text[]) AS asked (id)
-	CROSS JOIN LATERAL (SELECT * FROM SCHEMA.entry WHERE entry.log = log.id AND entry.id = asked.id LIMIT 1) AS entry
-) AS found ON true`),
-		// kind, key, from, to, at most so many
+SELECT n, part.* FROM unnest($1::text[], $2::text[], $3::int[], $4::int[]) WITH ORDINALITY AS op (kind, key, lo, hi, n),
+LATERAL (` + logOfOp + `) AS log, LATERAL (
+	SELECT 'log', log.fence, log.first, len, 0, ` + contended + `, '', '', state
+	UNION ALL
+	SELECT 'mark', fence, first, shown, missed, behind OR missed > 0, name, ` + stall + `, NULL FROM ` + namedMarks + ` WHERE name IS NOT NULL
+	UNION ALL
+	SELECT 'entry', 0, 0, pos, 0, pos < log.first, entry.id, '', body FROM (SELECT unnest(($5::text[])[lo:hi])) AS asked (id),
+	LATERAL (SELECT * FROM SCHEMA.entry WHERE entry.log = log.id AND id BETWEEN asked.id AND asked.id ORDER BY id LIMIT 1) AS entry
+) AS part`),
+		// kinds, keys, from, to, at most so many of each
 		entries: r.Replace(`
-SELECT pg_is_in_recovery(), pos, id, body FROM (SELECT) AS always LEFT JOIN (
-	SELECT page.* FROM SCHEMA.log CROSS JOIN LATERAL (
-		SELECT pos, entry.id, body FROM SCHEMA.entry WHERE log = log.id AND pos >= greatest($3::bigint, first) AND pos < $4::bigint
-		ORDER BY pos LIMIT $5::int
-	) AS page WHERE kind = $1::text AND key = $2::text
-) AS page ON true ORDER BY pos`),
+SELECT n, page.* FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS op (kind, key, lo, hi, n),
+LATERAL (` + logOfOp + `) AS log, LATERAL (
+	SELECT pos, id, body FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= greatest(lo, first) AND pos < hi ORDER BY pos LIMIT $5::int
+) AS page`),
 		behindView: marked(`behind`),
 		parkedView: marked(`NOT behind AND missed > 0`),
 		// kind, key, view
 		leftOut: r.Replace(`
-SELECT pg_is_in_recovery(), pos, since, tries, cause, parked FROM (SELECT) AS always LEFT JOIN (
-	SELECT pos, since, tries, cause, parked FROM SCHEMA.left_out
-	WHERE log = (SELECT id FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text)
-	AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $3::text)
-) AS entry ON true ORDER BY pos`),
+SELECT pos, since, tries, cause, parked FROM SCHEMA.left_out WHERE log = ` + logOfKey + ` AND view = ` + viewOfName + ` ORDER BY pos`),
 		// kind, view. A log without a mark of the view counts as behind.
 		progress: r.Replace(`
-SELECT pg_is_in_recovery(), count(*) FILTER (WHERE behind IS NOT false OR missed > 0), count(*)
-FROM SCHEMA.log LEFT JOIN SCHEMA.mark ON log = log.id AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text)
+SELECT count(*) FILTER (WHERE behind IS NOT false OR missed > 0), count(*)
+FROM SCHEMA.log LEFT JOIN LATERAL (
+	SELECT * FROM SCHEMA.mark WHERE mark.log = log.id AND view = (SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text) OFFSET 0
+) AS mark ON true
 WHERE kind = $1::text AND key IS NOT NULL`),
 		// kind, from, at most so many
 		logKeys: r.Replace(`
-SELECT pg_is_in_recovery(), key FROM (SELECT) AS always LEFT JOIN (
-	SELECT key FROM SCHEMA.log WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int
-) AS page ON true ORDER BY key`),
+SELECT key FROM SCHEMA.log WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		// kind, view. The logs from next on have no mark yet, unless they are newer than the view.
 		lagOf: r.Replace(`
 WITH asked AS MATERIALIZED (
 	SELECT id, next, registered FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text
 ), pending AS (
-	SELECT since, len - shown + missed AS entries FROM SCHEMA.mark JOIN SCHEMA.log ON log.id = log
-	WHERE behind AND key IS NOT NULL AND view = (SELECT id FROM asked)
+	SELECT since, len - shown + missed AS entries FROM (SELECT * FROM SCHEMA.mark WHERE behind AND view = ANY (ARRAY(SELECT id FROM asked)) ORDER BY view, log) AS mark,
+	LATERAL (SELECT key, len FROM SCHEMA.log WHERE id = mark.log OFFSET 0) AS log WHERE key IS NOT NULL
 	UNION ALL
 	SELECT (SELECT registered FROM asked), len - first FROM SCHEMA.log
 	WHERE (SELECT next IS NOT NULL FROM asked) AND kind = $1::text AND key >= (SELECT next FROM asked)
-	AND NOT EXISTS (SELECT FROM SCHEMA.mark WHERE mark.log = log.id AND view = (SELECT id FROM asked))
+	AND NOT EXISTS (SELECT FROM SCHEMA.mark WHERE mark.log = log.id AND view = (SELECT id FROM asked) OFFSET 0)
 )
-SELECT pg_is_in_recovery(), count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
+SELECT count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
 	(SELECT count(*) FROM SCHEMA.mark WHERE NOT behind AND missed > 0 AND view = (SELECT id FROM asked)),
 	coalesce(sum(entries), 0)::bigint
 FROM pending`),
 
 		// kind, from
 		views: r.Replace(`
-SELECT pg_is_in_recovery(), name FROM (SELECT) AS always LEFT JOIN SCHEMA.log_view ON kind = $1::text AND name >= $2::text ORDER BY name`),
+SELECT name FROM SCHEMA.log_view WHERE kind = $1::text AND name >= $2::text ORDER BY name`),
 		// kind, key, from, to, at most so many
 		identities: r.Replace(`
-SELECT pg_is_in_recovery(), pos, id, trimmed FROM (SELECT) AS always LEFT JOIN (
-	SELECT pos, entry.id, pos < first AS trimmed FROM SCHEMA.log JOIN SCHEMA.entry ON log = log.id
-	WHERE kind = $1::text AND key = $2::text AND pos >= $3::bigint AND pos < $4::bigint ORDER BY pos LIMIT $5::int
-) AS page ON true ORDER BY pos`),
+SELECT pos, id, pos < (SELECT first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text) FROM SCHEMA.entry
+WHERE log = ` + logOfKey + ` AND pos >= $3::bigint AND pos < $4::bigint ORDER BY pos LIMIT $5::int`),
 		// kind, key, first; and of the marks: views, firsts
 		restore: r.Replace(`
 WITH held AS MATERIALIZED (
-	SELECT id, first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text
+	SELECT id, first, $3::bigint AS next FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text
 ), bodies AS (
-	UPDATE SCHEMA.entry SET body = '' FROM held WHERE log = held.id AND pos >= first AND pos < $3::bigint AND body <> ''
+	UPDATE SCHEMA.entry SET body = '' WHERE ` + entriesOf("held") + ` AND body <> ''
 ), marks AS (
 	UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence'), first = given.first, shown = greatest(shown, given.first)
 	FROM held, unnest($4::text[], $5::bigint[]) AS given (name, first) JOIN SCHEMA.log_view ON kind = $1::text AND log_view.name = given.name
-	WHERE mark.log = held.id AND view = log_view.id
+	WHERE mark.log = (SELECT id FROM held) AND view = log_view.id
 )
-UPDATE SCHEMA.log SET first = $3::bigint FROM held WHERE log.id = held.id`),
+UPDATE SCHEMA.log SET first = $3::bigint FROM held WHERE log.id = (SELECT id FROM held)`),
 	}
 }

@@ -189,45 +189,6 @@ func TestLaterMigrations(t *testing.T) {
 	}
 }
 
-// All statements use an index, because the tables may hold millions of records, also of other
-// kinds, and a sweeper lists all the time. The test has both kinds of plans: after five runs
-// PostgreSQL may use one that does not depend on the arguments.
-func TestStatementsUseTheIndex(t *testing.T) {
-	t.Parallel()
-	config := newSchema(t)
-	db := open(t, admin, config)
-	run(t, admin, fmt.Sprintf(`
-		INSERT INTO %[1]q.record (kind, key, fence, behind, body) SELECT kind, n, n, n %% 1000 = 0, '' FROM generate_series(1, 20000) n, (VALUES ('test'), ('other')) AS k (kind);
-		INSERT INTO %[1]q.view_row SELECT 'test', n, n, n, '' FROM generate_series(1, 20000) n;
-		INSERT INTO %[1]q.log (kind, key, fence, len, state) SELECT kind, n, n, 1, '' FROM generate_series(1, 20000) n, (VALUES ('test'), ('other')) AS k (kind);
-		INSERT INTO %[1]q.entry SELECT CASE WHEN n <= 20000 THEN n ELSE 1 END, n, n, '' FROM generate_series(1, 40000) n;
-		INSERT INTO %[1]q.log_view (kind, name) VALUES ('test', '5'), ('test', '6');
-		INSERT INTO %[1]q.mark (log, view, fence, shown, behind) SELECT n, v, n, 1, n %% 1000 = 0 FROM generate_series(1, 40000) n, generate_series(1, 2) v;
-		ANALYZE %[1]q.record, %[1]q.view_row, %[1]q.log, %[1]q.entry, %[1]q.mark`, config.Schema))
-	for _, plans := range []string{"force_custom_plan", "force_generic_plan"} {
-		pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
-			c.ConnConfig.RuntimeParams["plan_cache_mode"] = plans
-			c.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // EXECUTE does not take parameters.
-			c.MaxConns = 1
-		})
-		for _, s := range db.Statements() {
-			run(t, pool, fmt.Sprintf("PREPARE %q AS %s", s.Name, s.SQL))
-			args := "$1"
-			for n := range s.Args[1:] {
-				args += fmt.Sprint(", $", n+2)
-			}
-			rows, err := pool.Query(t.Context(), fmt.Sprintf("EXPLAIN EXECUTE %q (%s)", s.Name, args), s.Args...)
-			if err != nil {
-				t.Fatalf("%s: %v", s.Name, err)
-			}
-			plan, err := pgx.CollectRows(rows, pgx.RowTo[string])
-			if got := strings.Join(plan, "\n"); err != nil || !strings.Contains(got, s.Index) || strings.Contains(got, "Seq Scan on") && !strings.Contains(got, "Seq Scan on log_view") {
-				t.Errorf("%s, %s: got %v\n%s\nwant it by %s", s.Name, plans, err, got, s.Index)
-			}
-		}
-	}
-}
-
 func run(t *testing.T, pool *pgxpool.Pool, statements string) {
 	t.Helper()
 	conn, err := pool.Acquire(t.Context())

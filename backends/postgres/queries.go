@@ -9,14 +9,22 @@ import "strings"
 //
 // The arguments are arrays with one element per operation. Their types are written out, because the
 // simple protocol sends all arguments as text.
+//
+// No statement leaves the planner a join order or method to choose, because a plan made for a small
+// or evenly filled table is reused when it is neither. Rows are looked up by a subquery, in which
+// OFFSET 0 prevents flattening, or by = ANY (ARRAY[x]), which allows neither a hash nor a merge join.
+// Under [pinPlans] that leaves one index lookup per operation, in the order of the operations.
 type queries struct {
 	create, update, settle, put, remove             string
 	updateOne, settleOne                            string
 	refuse, removeRows                              string
 	read, view, rows, present, keys, behind, parked string
-	lag, putView, nextKind                          string
+	lag, putView, nextKind, takeTurn                string
 	logQueries
 }
+
+// inKeyOrder sorts operations into the order in which all statements lock rows.
+const inKeyOrder = `ORDER BY kind COLLATE "C", key COLLATE "C", n`
 
 func newQueries(schema string) queries {
 	r := strings.NewReplacer("SCHEMA", quoted(schema))
@@ -36,15 +44,13 @@ RETURNING kind, key, fence, behind`),
 		// Arguments: kinds, keys, fences, behind, bodies. The result has the number of the
 		// operation, because several may be for one key.
 		update: r.Replace(`
-WITH op AS (
+WITH op AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bool[], $5::bytea[])
-	WITH ORDINALITY AS op (kind, key, fence, behind, body, n)
-), held AS MATERIALIZED (
-	SELECT n FROM SCHEMA.record JOIN op USING (kind, key, fence) ORDER BY kind, key FOR UPDATE OF record
+	WITH ORDINALITY AS op (kind, key, fence, behind, body, n) ` + inKeyOrder + `
 )
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = record.behind OR op.behind OR refusal IS NOT NULL,
 	since = CASE WHEN record.behind THEN since ELSE now() END, body = op.body
-FROM op JOIN held USING (n) WHERE record.kind = op.kind AND record.key = op.key AND record.fence = op.fence
+FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence = op.fence
 RETURNING n, record.fence, record.behind`),
 
 		updateOne: r.Replace(`
@@ -56,14 +62,12 @@ RETURNING 1::bigint, fence, behind`),
 		// Arguments: kinds, keys, fences, whether there is a view, views; and for the rows: the
 		// numbers of their operations, ids, bodies.
 		settle: r.Replace(`
-WITH op AS (
+WITH op AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bool[], $5::bytea[])
-	WITH ORDINALITY AS op (kind, key, fence, shows, view, n)
-), held AS MATERIALIZED (
-	SELECT n FROM SCHEMA.record JOIN op USING (kind, key, fence) ORDER BY kind, key FOR UPDATE OF record
+	WITH ORDINALITY AS op (kind, key, fence, shows, view, n) ` + inKeyOrder + `
 ), settled AS (
 	UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = false, refusal = NULL, view = CASE WHEN shows THEN op.view ELSE record.view END
-	FROM op JOIN held USING (n) WHERE record.kind = op.kind AND record.key = op.key AND record.fence = op.fence
+	FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence = op.fence
 	RETURNING n, record.kind, record.key
 ), written AS (
 	INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
@@ -112,7 +116,7 @@ ON CONFLICT (kind, key, id) DO NOTHING`),
 WITH gone AS (
 	DELETE FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint RETURNING kind, key
 ), rows AS (
-	DELETE FROM SCHEMA.view_row USING gone WHERE view_row.kind = gone.kind AND view_row.key = gone.key
+	DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM gone)
 )
 SELECT 1::bigint FROM gone`),
 
@@ -121,40 +125,33 @@ SELECT 1::bigint FROM gone`),
 WITH held AS MATERIALIZED (
 	SELECT kind, key FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint FOR UPDATE
 ), rows AS (
-	DELETE FROM SCHEMA.view_row USING held WHERE view_row.kind = held.kind AND view_row.key = held.key AND id = ANY ($4::text[])
+	DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM held) AND id = ANY ($4::text[])
 )
 SELECT 1::bigint FROM held`),
 
-		// The first arguments of each read are kind and key. The first column of the result says
-		// whether the server is a standby. There is always at least one row, or a standby that
-		// lacks a key would not be noticed.
+		// Arguments: kind, key.
+		takeTurn: r.Replace(`SELECT pg_advisory_xact_lock(` + turnLock + `) FROM (SELECT $1::text, $2::text) AS op (kind, key)`),
+
+		// Arguments: kinds, keys. The first arguments of the other reads are kind and key.
 		read: r.Replace(`
-SELECT pg_is_in_recovery(), ` + synchronous + `, fence, behind, coalesce(refusal, ''), body
-FROM (SELECT) AS always LEFT JOIN SCHEMA.record ON kind = $1::text AND key = $2::text`),
+SELECT n, fence, behind, coalesce(refusal, ''), body, ` + contended + `
+FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS op (kind, key, n),
+LATERAL (SELECT * FROM SCHEMA.record WHERE kind = op.kind AND key = op.key OFFSET 0) AS record`),
 		view: r.Replace(`
-SELECT pg_is_in_recovery(), view
-FROM (SELECT) AS always LEFT JOIN SCHEMA.record ON kind = $1::text AND key = $2::text`),
+SELECT view FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text`),
 		rows: r.Replace(`
-SELECT pg_is_in_recovery(), id, body
-FROM (SELECT) AS always LEFT JOIN SCHEMA.view_row ON kind = $1::text AND key = $2::text ORDER BY seq`),
+SELECT id, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text ORDER BY seq`),
 		present: r.Replace(`
-SELECT pg_is_in_recovery(), id
-FROM (SELECT) AS always LEFT JOIN SCHEMA.view_row ON kind = $1::text AND key = $2::text AND id = ANY ($3::text[])`),
+SELECT id FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = ANY ($3::text[])`),
 		keys: r.Replace(`
-SELECT pg_is_in_recovery(), key FROM (SELECT) AS always LEFT JOIN (
-	SELECT key FROM SCHEMA.record WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int
-) AS page ON true ORDER BY key`),
+SELECT key FROM SCHEMA.record WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		behind: r.Replace(`
-SELECT pg_is_in_recovery(), key FROM (SELECT) AS always LEFT JOIN (
-	SELECT key FROM SCHEMA.record WHERE behind AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int
-) AS page ON true ORDER BY key`),
+SELECT key FROM SCHEMA.record WHERE behind AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		parked: r.Replace(`
-SELECT pg_is_in_recovery(), key FROM (SELECT) AS always LEFT JOIN (
-	SELECT key FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int
-) AS page ON true ORDER BY key`),
+SELECT key FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		// kind
 		lag: r.Replace(`
-SELECT pg_is_in_recovery(), count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
+SELECT count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
 	(SELECT count(*) FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text), 0::bigint
 FROM SCHEMA.record WHERE behind AND kind = $1::text`),
 		// kind, key, fence, view
@@ -162,7 +159,7 @@ FROM SCHEMA.record WHERE behind AND kind = $1::text`),
 UPDATE SCHEMA.record SET view = $4::bytea WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint RETURNING 1::bigint`),
 		// kind. It returns the next one. Each min looks at one entry of an index.
 		nextKind: r.Replace(`
-SELECT pg_is_in_recovery(), min(kind) FROM (
+SELECT min(kind) FROM (
 	SELECT min(kind) AS kind FROM SCHEMA.record WHERE kind > $1::text UNION ALL
 	SELECT min(kind) FROM SCHEMA.log WHERE kind > $1::text UNION ALL
 	SELECT min(kind) FROM SCHEMA.log_view WHERE kind > $1::text

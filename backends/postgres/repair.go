@@ -10,8 +10,7 @@ import (
 
 // renewMark locks a checkpoint and gives it a new fence: kind, key, view.
 const renewMark = `
-UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence') FROM SCHEMA.log JOIN SCHEMA.log_view USING (kind)
-WHERE kind = $1::text AND key = $2::text AND name = $3::text AND mark.log = log.id AND view = log_view.id RETURNING true`
+UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence') WHERE log = ` + logOfKey + ` AND view = ` + viewOfName + ` RETURNING true`
 
 // RepairView runs write while the checkpoint of view is locked. It never locks the log, so it cannot
 // deadlock with a commit.
@@ -23,7 +22,7 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 	return e.withView(ctx, view, maxTimeout, func(conn *pgx.Conn) error {
 		held := false
 		lock := statement{query, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
-		if err := send(ctx, conn, append(e.beginInteractive(), lock)...); err != nil {
+		if err := send(ctx, conn, append(e.beginInteractive(), lock, unpin)...); err != nil {
 			return err
 		}
 		if !held {

@@ -22,6 +22,8 @@ import (
 // The function may use SET LOCAL, including SET LOCAL ROLE. Transactions of different keys run
 // concurrently at READ COMMITTED: to read and then modify a row that keys share, lock it with
 // SELECT ... FOR UPDATE.
+//
+// Each key has its own transaction. A function that only writes is faster with a [Batch].
 type Tx interface {
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
@@ -37,21 +39,18 @@ func (e engine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
 	view string, write func(ctx context.Context, tx any) error,
 ) (backends.Fence, []backends.Mark, error) {
-	op := &logOp{place: place{e.kind, key}, read: fence, state: state, added: added}
+	op := &logOp{place: place{e.kind, key}, read: fence, state: state, added: added, view: view}
 	if err := e.checkWrite(key, op.size(), append(op.ids(), view)); err != nil {
 		return 0, nil, classed(ctx, err)
 	}
 	err := e.withView(ctx, view, e.config.LockTimeout, func(conn *pgx.Conn) error {
 		errs := []error{&backends.Error{Class: backends.ErrConflict}}
-		store := e.storeLogs([]*logOp{op}, errs)
-		show := statement{sql: e.sql.showAdded, args: []any{e.kind, key, view, added[0].Pos}}
-		first := slices.Concat(e.beginInteractive(), slices.Insert(store, len(store)-1, show))
+		first := slices.Concat(e.beginInteractive(), e.storeLogs([]*logOp{op}, errs), []statement{unpin})
 		err := committed(send(ctx, conn, first...))
 		if err = cmp.Or(err, errs[0]); err != nil {
 			return err
 		}
-		// No mark but that of view can show what is new.
-		if !slices.ContainsFunc(op.marks, func(m backends.Mark) bool { return m.Shown > added[0].Pos }) {
+		if !op.advanced() {
 			return nil // The view lacks other entries, and gets all of them later.
 		}
 		return e.run(ctx, conn, view, write)
@@ -71,17 +70,13 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 		return backends.Mark{}, classed(ctx, err)
 	}
 	err = e.withView(ctx, read.View, maxTimeout, func(conn *pgx.Conn) error {
-		held := false
-		lock := statement{e.sql.lockMark, []any{e.kind, key, read.View, int64(read.Fence)}, func(pgx.Rows) error {
-			held = true
-			return nil
-		}}
+		held := []bool{false}
 		var role string
 		first := append(e.beginInteractive(),
 			statement{sql: "SELECT current_setting('role')", each: func(rows pgx.Rows) error { return rows.Scan(&role) }},
 			statement{sql: e.sql.lockLogAt, args: []any{e.kind, key, read.Shown}},
-			lock)
-		if err := send(ctx, conn, first...); err != nil || !held {
+			e.lockStatement([]*moveOp{op}, held), unpin)
+		if err := send(ctx, conn, first...); err != nil || !held[0] {
 			return cmp.Or(err, errs[0])
 		}
 		if err := e.run(ctx, conn, read.View, write); err != nil {
@@ -92,7 +87,7 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 		if err := send(ctx, conn, statement{sql: checkDeferred}, restoreRole); err != nil {
 			return &backends.Error{Class: backends.ErrRefused, Err: viewCause(err)}
 		}
-		err := send(ctx, conn, store)
+		err := send(ctx, conn, pin, store)
 		return cmp.Or(err, errs[0])
 	})
 	return op.mark, err
@@ -100,8 +95,11 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 
 // beginInteractive begins a transaction of several round trips. The server enforces its timeouts,
 // because a process that is frozen or cut off cannot.
-func (d *DB) beginInteractive() []statement {
-	return []statement{{sql: begin}, {sql: setTimeouts(d.config.LockTimeout, d.config.IdleTxTimeout)}}
+func (d *DB) beginInteractive() []statement { return d.beginWithin(d.config.LockTimeout) }
+
+// beginWithin is beginInteractive with another lock timeout. Send unpin before a view runs.
+func (d *DB) beginWithin(lockTimeout time.Duration) []statement {
+	return []statement{{sql: begin}, {sql: setTimeouts(lockTimeout, d.config.IdleTxTimeout) + ", " + savePlanner}, pin}
 }
 
 // setTimeouts returns a statement that sets the timeouts of a transaction. Zero disables one.

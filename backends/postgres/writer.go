@@ -15,6 +15,17 @@ import (
 // place says where a record and its rows are.
 type place struct{ kind, key string }
 
+func (p place) at() place { return p }
+
+// placesOf returns the kinds and keys of ops as arguments of a statement.
+func placesOf[T interface{ at() place }](ops []T) (kinds, keys []string) {
+	kinds, keys = make([]string, len(ops)), make([]string, len(ops))
+	for i, op := range ops {
+		kinds[i], keys[i] = op.at().kind, op.at().key
+	}
+	return kinds, keys
+}
+
 // commitOp is a commit. When it is done, record has the fence and the marker as stored.
 type commitOp struct {
 	place
@@ -160,8 +171,13 @@ type sized interface{ size() int }
 // together runs a batch as one statement, or as several if it is too large, and returns the error
 // of each write. statement must set the errors of the writes that are done to nil. The others are
 // conflicts.
-func together[T sized](ctx context.Context, d *DB, batch []T, statement func(context.Context, []T, []error) error) (errs []error) {
+func together[T sized](ctx context.Context, d *DB, batch []T, statement func(context.Context, []T, []error) error) []error {
 	d.stats.operations.Add(uint64(len(batch)))
+	return inParts(ctx, batch, statement)
+}
+
+// inParts is together without the statistics, which do not count reads.
+func inParts[T sized](ctx context.Context, batch []T, statement func(context.Context, []T, []error) error) (errs []error) {
 	for len(batch) > 0 {
 		n, size := 1, batch[0].size()
 		for ; n < len(batch) && size+batch[n].size() <= maxStatement; n++ {
@@ -213,7 +229,7 @@ const begin, commit = "BEGIN ISOLATION LEVEL READ COMMITTED", "COMMIT"
 // because with a stricter default a conflict of one write would fail the whole statement.
 func (d *DB) transact(ctx context.Context, statements ...statement) error {
 	return d.connected(ctx, func(conn *pgx.Conn) error {
-		return send(ctx, conn, slices.Concat([]statement{{sql: begin}}, statements, []statement{{sql: commit}})...)
+		return send(ctx, conn, slices.Concat([]statement{{sql: begin}, pin}, statements, []statement{{sql: commit}})...)
 	})
 }
 

@@ -1,0 +1,96 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/failure"
+)
+
+// Batch collects the statements of a projected.InTx view whose function takes a *Batch instead of a
+// [Tx]. The function runs without a connection. Its statements are sent afterwards, in order, in
+// one transaction with the commits of other keys, which is several times faster when many keys are
+// active. Each entry is still applied exactly once, and a statement that fails affects only its key.
+//
+// Use a Tx if the function needs query results, changes settings such as the role, or has slow
+// statements. A Batch is not safe for concurrent use, and is valid only until the function returns.
+type Batch struct{ queued []statement }
+
+// Queue adds one INSERT, UPDATE, DELETE, MERGE, SELECT, WITH or CALL statement, without a semicolon
+// inside it. Any other statement stalls the view. Do not call set_config, which would also apply to
+// other keys. The arguments are encoded later, so do not modify what they refer to.
+//
+// Consecutive statements with the same text of the form INSERT INTO t [(columns)] VALUES ($1, ...,
+// $n) are merged into multi-row inserts, also across keys. Triggers see those as one statement.
+func (b *Batch) Queue(sql string, args ...any) {
+	b.queued = append(b.queued, statement{sql: sql, args: slices.Clone(args)})
+}
+
+var (
+	// queueable excludes statements that would end or reconfigure a transaction that other keys share.
+	queueable   = regexp.MustCompile(`(?i)^(?:[\s(]|--[^\r\n]*[\r\n]|/\*[^*]*\*/)*(?:INSERT|UPDATE|DELETE|MERGE|SELECT|WITH|CALL)\b`)
+	plainInsert = regexp.MustCompile(`(?i)^(\s*INSERT\s+INTO\s+(?:[\w.]|"[^"]*")+\s*(?:\([\w\s,"]*\))?\s*VALUES)\s*(\([\s$\d,]*\))[\s;]*$`)
+
+	errNotQueueable = errors.New("postgres: Batch.Queue takes one INSERT, UPDATE, DELETE, MERGE, SELECT, WITH or CALL, without a semicolon inside")
+)
+
+// sendQueued runs before, the statements of views and their deferred constraints in one round trip.
+func sendQueued(ctx context.Context, conn *pgx.Conn, before, queued []statement) (err error) {
+	defer failure.Recover(&err) // Encoding an argument calls its methods.
+	all := slices.Clip(before)
+	for len(queued) > 0 {
+		first, n := queued[0], 1
+		if !queueable.MatchString(first.sql) || strings.Contains(strings.TrimRight(first.sql, "; \t\r\n"), ";") {
+			return errNotQueueable
+		}
+		for n < len(queued) && queued[n].sql == first.sql && len(queued[n].args) == len(first.args) {
+			n++
+		}
+		all, queued = append(all, mergeInserts(queued[:n])...), queued[n:]
+	}
+	return send(ctx, conn, append(all, statement{sql: checkDeferred})...)
+}
+
+// mergeInserts returns multi-row inserts for repetitions of a plain insert, and other statements
+// unchanged. It uses few sizes, because each is a prepared statement on every connection.
+func mergeInserts(same []statement) (merged []statement) {
+	const minRows, maxRows, maxArgs = 4, 64, 1<<16 - 1
+	columns := len(same[0].args)
+	if len(same) < minRows || columns*maxRows > maxArgs {
+		return same
+	}
+	match := plainInsert.FindStringSubmatch(same[0].sql)
+	if match == nil || strings.Join(strings.Fields(match[2]), "") != placeholders(1, columns) {
+		return same
+	}
+	for rows := maxRows; rows >= minRows; rows /= minRows {
+		for ; len(same) >= rows; same = same[rows:] {
+			args := make([]any, 0, rows*columns)
+			for _, s := range same[:rows] {
+				args = append(args, s.args...)
+			}
+			merged = append(merged, statement{sql: match[1] + placeholders(rows, columns), args: args})
+		}
+	}
+	return append(merged, same...)
+}
+
+// placeholders returns "($1,$2),($3,$4)" for two rows of two columns.
+func placeholders(rows, columns int) string {
+	text := []byte("(")
+	for i := range rows * columns {
+		if i%columns > 0 {
+			text = append(text, ',')
+		} else if i > 0 {
+			text = append(text, "),("...)
+		}
+		text = strconv.AppendInt(append(text, '$'), int64(i+1), 10)
+	}
+	return string(text) + ")"
+}

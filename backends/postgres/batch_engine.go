@@ -1,0 +1,97 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// ForTx returns the engine for views whose function takes the type of tx.
+func (e engine) ForTx(tx any) durable.TxEngine {
+	if _, ok := tx.(*Batch); ok {
+		return batchEngine{e}
+	}
+	return e
+}
+
+// batchEngine runs views that take a [Batch]. Each write first tries a shared transaction. If that
+// is rolled back, it runs alone as a [Tx] view does, which gives each key its own error.
+type batchEngine struct{ engine }
+
+type viewFunc = func(ctx context.Context, tx any) error
+
+func (e batchEngine) CommitLogWith(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
+) (backends.Fence, []backends.Mark, error) {
+	op := &logOp{place: place{e.kind, key}, read: fence, state: state, added: added, view: view}
+	if err := e.checkWrite(key, op.size(), append(op.ids(), view)); err != nil {
+		return 0, nil, classed(ctx, err)
+	}
+	batch, err := collect(ctx, write)
+	if err == nil {
+		err = e.shareCommit(ctx, op, batch)
+	}
+	switch {
+	case errors.Is(err, errRunAlone):
+		return e.engine.CommitLogWith(ctx, key, fence, state, added, view, batch.send)
+	case err != nil:
+		return 0, nil, classed(ctx, err) // The group may still be writing to op.
+	}
+	return op.fence, op.marks, nil
+}
+
+func (e batchEngine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
+	if err := e.checkWrite(key, 0, []string{read.View}); err != nil {
+		return backends.Mark{}, classed(ctx, err)
+	}
+	batch, err := collect(ctx, write)
+	if err != nil {
+		return backends.Mark{}, err
+	}
+	// Only a checkpoint with a backlog may be locked before its log. A stalled one would probably
+	// roll back the others again.
+	if isPlain(move) && move.Shown > read.Shown && read.Stall == "" {
+		op := e.newMove(key, read, move)
+		switch err := e.shareMove(ctx, op, batch); {
+		case err == nil:
+			return op.mark, nil
+		case !errors.Is(err, errRunAlone):
+			return backends.Mark{}, classed(ctx, err)
+		}
+	}
+	return e.engine.MoveMarkWith(ctx, key, read, move, batch.send)
+}
+
+// RepairView calls write inside the transaction, because it checks the view under the lock.
+func (e batchEngine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
+	return e.engine.RepairView(ctx, key, view, func(ctx context.Context, tx any) error {
+		var batch Batch
+		if err := write(ctx, &batch); err != nil {
+			return err
+		}
+		return batch.send(ctx, tx)
+	})
+}
+
+func collect(ctx context.Context, write viewFunc) (*Batch, error) {
+	var batch Batch
+	if err := write(ctx, &batch); err != nil {
+		return nil, &backends.Error{Class: backends.ErrRefused, Err: viewCause(err)}
+	}
+	return &batch, nil
+}
+
+// viewTime is the time that projected.InTx allows a view function.
+const viewTime = 5 * time.Second
+
+// send is the [Tx] view that runs the statements of b.
+func (b *Batch) send(ctx context.Context, tx any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeShare(ctx, 2, viewTime))
+	defer cancel()
+	return sendQueued(ctx, tx.(*pgx.Conn), nil, b.queued)
+}

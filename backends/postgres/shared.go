@@ -1,0 +1,197 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends/durable/group"
+)
+
+// errRunAlone means that a write is not part of any committed transaction, and needs its own.
+var errRunAlone = errors.New("the shared transaction was rolled back")
+
+// sharedView runs the transactions that the keys of one [Batch] view share. Each view has its own
+// groups, so a blocked one does not delay the others.
+type sharedView struct {
+	*DB
+	name              viewName
+	creating, writing *group.Group[sharedOp[*logOp]]
+	moving            *group.Group[sharedOp[*moveOp]]
+	lastLockFailure   atomic.Int64 // In Unix seconds.
+}
+
+// sharedViews starts a sharedView on first use.
+type sharedViews struct {
+	mu    sync.Mutex
+	views map[viewName]*sharedView // guarded by mu; nil once closed
+}
+
+func (d *DB) sharedView(name viewName) (*sharedView, error) {
+	d.shared.mu.Lock()
+	defer d.shared.mu.Unlock()
+	if d.shared.views == nil {
+		return nil, ErrClosed
+	}
+	v := d.shared.views[name]
+	if v == nil {
+		v = &sharedView{DB: d, name: name}
+		v.creating = group.New(d.config.Writers, d.config.MaxGroup, sharing(v, v.commitAll))
+		v.writing = group.New(d.config.Writers, d.config.MaxGroup, sharing(v, v.commitAll))
+		v.moving = group.New(d.config.Writers, d.config.MaxGroup, sharing(v, v.moveAll))
+		d.shared.views[name] = v
+	}
+	return v, nil
+}
+
+func (s *sharedViews) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, v := range s.views {
+		v.creating.Close()
+		v.writing.Close()
+		v.moving.Close()
+	}
+	s.views = nil
+}
+
+// sharedOp is a commit or a move with the statements of its view.
+type sharedOp[T sized] struct {
+	op     T
+	queued []statement
+	limit  time.Duration // How long the attempt may take and still leave time to run alone.
+}
+
+// size also limits a transaction to about maxQueued statements of views.
+func (s sharedOp[T]) size() int {
+	const maxQueued = 4096
+	return s.op.size() + min(len(s.queued), maxQueued)*(maxStatement/maxQueued)
+}
+
+func (d *DB) shareCommit(ctx context.Context, op *logOp, batch *Batch) error {
+	v, err := d.sharedView(viewName{op.kind, op.view})
+	if err != nil {
+		return err
+	}
+	g := v.writing
+	if op.read == 0 {
+		g = v.creating
+	}
+	return g.Do(ctx, sharedOp[*logOp]{op, batch.queued, timeShare(ctx, 4, d.config.LockTimeout)})
+}
+
+func (d *DB) shareMove(ctx context.Context, op *moveOp, batch *Batch) error {
+	v, err := d.sharedView(viewName{op.kind, op.read.View})
+	if err != nil {
+		return err
+	}
+	return v.moving.Do(ctx, sharedOp[*moveOp]{op, batch.queued, timeShare(ctx, 4, d.config.LockTimeout)})
+}
+
+// sharing returns the function of a group. write begins a transaction and clears the errors of the
+// operations that it has written.
+func sharing[T sized](
+	v *sharedView, write func(ctx context.Context, conn *pgx.Conn, ops []T, queued [][]statement, errs []error) error,
+) func(context.Context, []sharedOp[T]) []error {
+	return func(ctx context.Context, batch []sharedOp[T]) []error {
+		return together(ctx, v.DB, batch, func(ctx context.Context, part []sharedOp[T], errs []error) error {
+			ops, queued, limit := make([]T, len(part)), make([][]statement, len(part)), maxTimeout
+			for i, s := range part {
+				ops[i], queued[i], limit = s.op, s.queued, min(limit, s.limit)
+			}
+			err := v.attempt(ctx, limit, func(ctx context.Context, conn *pgx.Conn) error { return write(ctx, conn, ops, queued, errs) })
+			if err != nil {
+				copy(errs, slices.Repeat([]error{err}, len(errs)))
+			}
+			return nil // Retries here would hold up the keys that wait for this worker.
+		})
+	}
+}
+
+// attempt runs write and commits. The COMMIT has its own round trip, so that whatever a view's
+// statements do, including hanging or ending the session, nothing is written.
+func (v *sharedView) attempt(ctx context.Context, limit time.Duration, write func(context.Context, *pgx.Conn) error) error {
+	if v.slots.acquire(ctx, v.name, limit) != nil {
+		return errRunAlone
+	}
+	defer v.slots.release()
+	committing := false
+	err := v.connected(ctx, func(conn *pgx.Conn) error {
+		limited, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		if err := write(limited, conn); err != nil {
+			return err
+		}
+		committing = true
+		return send(ctx, conn, statement{sql: commit})
+	})
+	if committing || isUnsent(err) {
+		return err
+	}
+	if isLockTimeout(err) || isState(err, "40P01") {
+		v.lastLockFailure.Store(time.Now().Unix())
+	}
+	return errRunAlone
+}
+
+// begin waits for locks only briefly, because all keys of the transaction wait.
+func (v *sharedView) begin() []statement { return v.beginWithin(v.config.LockTimeout / 4) }
+
+// beforeView returns what precedes the statements of the view. If keys update common rows, shared
+// transactions would deadlock all the time. So for a minute after a lock failure, they run their
+// views one at a time.
+func (v *sharedView) beforeView() []statement {
+	if time.Since(time.Unix(v.lastLockFailure.Load(), 0)) > time.Minute {
+		return []statement{unpin}
+	}
+	return []statement{{sql: v.sql.takeTurn, args: []any{v.name.kind + " view", v.name.view}}, unpin}
+}
+
+// commitAll runs the view only for the commits that have advanced its checkpoint.
+func (v *sharedView) commitAll(ctx context.Context, conn *pgx.Conn, ops []*logOp, queued [][]statement, errs []error) error {
+	store := append(v.begin(), v.storeLogs(ops, errs)...)
+	if len(ops) == 1 { // A rollback affects no other key, so save a round trip and check afterwards.
+		err := sendQueued(ctx, conn, append(store, v.beforeView()...), queued[0])
+		if err == nil && !ops[0].advanced() {
+			return errRunAlone
+		}
+		return err
+	}
+	if err := send(ctx, conn, store...); err != nil {
+		return err
+	}
+	var due []statement
+	for i, op := range ops {
+		if errs[i] == nil && op.advanced() {
+			due = append(due, queued[i]...)
+		}
+	}
+	return sendQueued(ctx, conn, v.beforeView(), due)
+}
+
+// moveAll locks the logs only after the view has run, as MoveMarkWith does for a backlog.
+func (v *sharedView) moveAll(ctx context.Context, conn *pgx.Conn, ops []*moveOp, queued [][]statement, errs []error) error {
+	held := make([]bool, len(ops))
+	if err := send(ctx, conn, append(v.begin(), v.lockStatement(ops, held))...); err != nil {
+		return err
+	}
+	var due []statement
+	for i := range ops {
+		if held[i] {
+			due = append(due, queued[i]...)
+		}
+	}
+	if err := sendQueued(ctx, conn, v.beforeView(), due); err != nil {
+		return err
+	}
+	err := send(ctx, conn, pin, v.moveStatement(ctx, ops, errs))
+	if err == nil && !slices.EqualFunc(held, errs, func(held bool, err error) bool { return held == (err == nil) }) {
+		return errRunAlone // Two moves had the same checkpoint, or a log was deleted.
+	}
+	return err
+}
