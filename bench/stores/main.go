@@ -11,6 +11,7 @@
 //	go run ./stores -only sqlite,etcd    some of memory, sqlite, postgres and etcd, or etcd1, which has one node
 //	go run ./stores -cells seq1,proj64   some of the cells, and nothing else
 //	go run ./stores -section growth      what a batch costs on a key with a million entries, in ten minutes
+//	go run ./stores -section postings    goferry against hand-written SQL; -cells selects workloads
 //	go run ./stores -quick               all of it, too short to judge speed by
 //	go run ./stores -dir /mnt/disk       on this disk: one in memory syncs for nothing
 //	go run ./stores -json                figures and goals on standard output, tables on standard error
@@ -54,22 +55,33 @@ var (
 	quick = scale{rounds: 1, window: load.Window{Warm: 20 * time.Millisecond, Measure: 100 * time.Millisecond}, cells: cells, cuts: 10}
 )
 
+var errPartial = errors.New("-write needs a run of everything at full length")
+
 func main() {
 	log.SetFlags(0)
 	only := flag.String("only", "", "engines to measure, such as sqlite,etcd; empty is all of them")
 	some := flag.String("cells", "", "cells to run, such as seq1,proj64, and nothing else; empty is everything")
-	section := flag.String("section", "", "growth: measure what a batch costs on a long log and on a short one, and nothing else")
+	section := flag.String("section", "", "run only this: growth (a batch on a long log and on a short one) or postings (against hand-written SQL)")
 	isQuick := flag.Bool("quick", false, "one short round of the cells, to see that everything runs and counts; the speeds mean little")
 	asJSON := flag.Bool("json", false, "write figures and goals to standard output as JSON, and the tables to standard error")
 	write := flag.Bool("write", false, "write "+where+", if everything is measured at full length")
 	dir := flag.String("dir", os.TempDir(), "where the engines keep their data; its disk is measured with them")
 	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if *section == "postings" {
+		if *asJSON {
+			log.Fatal("-section postings has no -json")
+		}
+		if err := comparePostings(ctx, *dir, *only, *some, *isQuick, *write); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	chosen, err := selected(*only)
 	if err != nil {
 		log.Fatal(err)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
 	s, h := full, years
 	if *isQuick {
 		s, h = quick, days
@@ -82,7 +94,7 @@ func main() {
 		}
 		return
 	default:
-		log.Fatalf("-section %s: want growth", *section)
+		log.Fatalf("-section %s: want growth or postings", *section)
 	}
 	if *some != "" {
 		s.cuts = 0
@@ -91,7 +103,7 @@ func main() {
 		}
 	}
 	if *write && (*only != "" || *some != "" || *isQuick) {
-		log.Fatal("-write needs a run of everything at full length")
+		log.Fatal(errPartial)
 	}
 	show := os.Stdout
 	if *asJSON {

@@ -1,0 +1,77 @@
+package postings
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/goferry/goferry/backends/durable/group"
+)
+
+// poolSize is the number of connections of all processes together.
+const poolSize = 16
+
+// client is what a contender needs to open a process.
+type client struct {
+	data    string
+	conns   int
+	delay   time.Duration
+	trips   atomic.Int64
+	closers []func() error
+}
+
+// onClose registers a function that ends part of a process. They run in reverse order.
+func (c *client) onClose(f func() error) { c.closers = append(c.closers, f) }
+
+func (c *client) close() (err error) {
+	for _, f := range slices.Backward(c.closers) {
+		err = errors.Join(err, f())
+	}
+	return err
+}
+
+// DialContext returns a connection that counts and delays its round trips.
+func (c *client) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &meteredConn{Conn: conn, client: c}, nil
+}
+
+type meteredConn struct {
+	net.Conn
+	client  *client
+	sending atomic.Bool
+}
+
+func (m *meteredConn) Write(b []byte) (int, error) {
+	if !m.sending.Swap(true) {
+		m.client.trips.Add(1)
+		time.Sleep(m.client.delay)
+	}
+	return m.Conn.Write(b)
+}
+
+func (m *meteredConn) Read(b []byte) (int, error) {
+	defer m.sending.Store(false)
+	return m.Conn.Read(b)
+}
+
+// grouped returns a process that commits all waiting postings together. commit sets their results.
+func (c *client) grouped(workers int, commit func(context.Context, []*row) error) process {
+	g := group.New(workers, 256, func(ctx context.Context, batch []*row) []error {
+		return slices.Repeat([]error{commit(ctx, batch)}, len(batch))
+	})
+	c.onClose(func() error { g.Close(); return nil })
+	return process{post: func(ctx context.Context, p posting) (result, error) {
+		r := &row{posting: p}
+		if err := g.Do(ctx, r); err != nil {
+			return result{}, err
+		}
+		return r.result, nil
+	}}
+}

@@ -1,0 +1,88 @@
+package postings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"strconv"
+	"sync/atomic"
+)
+
+// posting is a request. ID is its idempotency key.
+type posting struct {
+	ID, Account string
+	Amount      int64
+}
+
+// result is the offset of a posting and the balance after it. It is zero for an overdraft.
+type result struct{ Pos, Balance int64 }
+
+// row is a line of the statement.
+type row struct {
+	posting
+	result
+}
+
+// values returns the columns of the table statement, and fields the destinations to scan them into.
+func (r *row) values() []any { return []any{r.Account, r.Pos, r.ID, r.Amount, r.Balance} }
+func (r *row) fields() []any { return []any{&r.Account, &r.Pos, &r.ID, &r.Amount, &r.Balance} }
+
+const (
+	opening      = 1_000_000_000
+	firstAccount = 10_000_000
+)
+
+func account(n int) string { return strconv.Itoa(firstAccount + n) }
+
+// decide is the business rule of the baselines. heads has the next offset and the balance of each
+// account, and seen the stored results by account and ID. It returns the rows to insert.
+func decide(batch []*row, heads map[string]result, seen map[[2]string]result) (added []row) {
+	for _, r := range batch {
+		id, head := [2]string{r.Account, r.ID}, heads[r.Account]
+		var duplicate bool
+		if r.result, duplicate = seen[id]; !duplicate && head.Balance+r.Amount >= 0 {
+			r.result = result{head.Pos, head.Balance + r.Amount}
+			seen[id], heads[r.Account], added = r.result, result{r.Pos + 1, r.Balance}, append(added, *r)
+		}
+	}
+	return added
+}
+
+// checksum summarizes a set of rows in constant memory.
+type checksum struct{ rows, sum atomic.Uint64 }
+
+var hashSeed = maphash.MakeSeed()
+
+func (c *checksum) add(r row) {
+	c.rows.Add(1)
+	c.sum.Add(maphash.Comparable(hashSeed, r))
+}
+
+var errStatement = errors.New("the statement is wrong")
+
+// verify checks that each statement has exactly the acknowledged rows, with correct running balances.
+func (r run) verify(ctx context.Context) error {
+	for data, want := range r.acked {
+		var got checksum
+		var last row
+		unbalanced := 0
+		err := r.statement(ctx, data, func(next row) {
+			if next.Account != last.Account {
+				last = row{}
+			}
+			if next.Balance != last.Balance+next.Amount {
+				unbalanced++
+			}
+			got.add(next)
+			last = next
+		})
+		if err != nil {
+			return err
+		}
+		if unbalanced > 0 || got.sum.Load() != want.sum.Load() {
+			return fmt.Errorf("%s: %w: %d rows for %d acknowledged postings, %d with a wrong balance", data, errStatement, got.rows.Load(), want.rows.Load(), unbalanced)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package postings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
+)
+
+const (
+	pgTables = `CREATE SCHEMA plain; CREATE SCHEMA pipeline; CREATE SCHEMA service;
+CREATE TABLE plain.statement (
+	account text COLLATE "C", pos bigint, id text COLLATE "C" NOT NULL, amount bigint NOT NULL, balance bigint NOT NULL, PRIMARY KEY (account, pos));
+CREATE TABLE pipeline.statement (LIKE plain.statement INCLUDING ALL);
+CREATE TABLE service.statement (LIKE plain.statement INCLUDING ALL);
+CREATE UNIQUE INDEX ON plain.statement (account, id);
+CREATE TABLE plain.account (id text COLLATE "C" PRIMARY KEY, len bigint NOT NULL, balance bigint NOT NULL);
+INSERT INTO plain.account SELECT %d + n, 0, 0 FROM generate_series(0, %d - 1) AS n;
+ANALYZE plain.account`
+	pgInsert     = `INSERT INTO statement VALUES ($1, $2, $3, $4, $5)`
+	pgInsertMany = `INSERT INTO statement SELECT * FROM unnest($1::text[], $2::bigint[], $3::text[], $4::bigint[], $5::bigint[])`
+)
+
+// pg is the administrator's pool of a server with one schema per data set.
+type pg struct{ *pgxpool.Pool }
+
+func startPostgres(ctx context.Context, dir string, accounts int) (*server, error) {
+	private, err := pgserver.StartIn(dir, "shared_buffers = 1GB", "max_wal_size = 8GB", "checkpoint_timeout = 30min")
+	if err != nil {
+		return nil, err
+	}
+	admin, err := pgxpool.New(ctx, private.ConnString("postgres"))
+	if err != nil {
+		return nil, errors.Join(err, private.Close())
+	}
+	p := pg{admin}
+	s := &server{
+		contenders: []contender{
+			{groupCommit, "plain", p.openGroup},
+			{transaction, "plain", p.direct(pgTransaction)},
+			{oneStatement, "plain", p.direct(pgStatement)},
+			{pipeline, "pipeline", onStore(p.store, openPipeline, pgQueue)},
+			{pipelineTx, "pipeline", onStore(p.store, openPipeline, pgExec)},
+			{service, "service", onStore(p.store, openService, pgQueue)},
+		},
+		statement: p.statement, written: p.written, rewind: p.rewind,
+		close: func() error { admin.Close(); return private.Close() },
+	}
+	if _, err := admin.Exec(ctx, fmt.Sprintf(pgTables, firstAccount, accounts)); err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	return s, nil
+}
+
+// connect returns a pool whose connections are all open.
+func (p pg) connect(ctx context.Context, c *client) (*pgxpool.Pool, error) {
+	config := p.Config()
+	config.MaxConns, config.ConnConfig.DialFunc = int32(c.conns), c.DialContext
+	config.ConnConfig.RuntimeParams["search_path"] = c.data
+	if c.data == "plain" { // goferry pins its plans too.
+		config.ConnConfig.RuntimeParams["options"] = "-c plan_cache_mode=force_generic_plan -c enable_seqscan=off -c enable_bitmapscan=off -c enable_sort=off -c jit=off"
+	}
+	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	c.onClose(func() error { pool.Close(); return nil })
+	for range c.conns {
+		conn, err := pool.Acquire(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer conn.Release()
+	}
+	return pool, nil
+}
+
+func (p pg) store(ctx context.Context, c *client) (goferry.DB, error) {
+	config := postgres.Config{Schema: c.data}
+	pool, err := p.connect(ctx, c)
+	if err := errors.Join(err, postgres.Migrate(ctx, p.Pool, config)); err != nil {
+		return nil, err
+	}
+	db, err := postgres.Open(ctx, pool, config)
+	if err == nil {
+		c.onClose(db.Close)
+	}
+	return db, err
+}
+
+func pgQueue(_ context.Context, batch *postgres.Batch, rows []row) error {
+	for _, r := range rows {
+		batch.Queue(pgInsert, r.values()...)
+	}
+	return nil
+}
+
+func pgExec(ctx context.Context, tx postgres.Tx, rows []row) error {
+	sql, args := pgInsert, rows[0].values()
+	if len(rows) > 1 {
+		sql, args = pgInsertMany, columns(rows)
+	}
+	_, err := tx.Exec(ctx, sql, args...)
+	return err
+}
+
+func columns(rows []row) []any {
+	var accounts, ids []string
+	var offsets, amounts, balances []int64
+	for _, r := range rows {
+		accounts, offsets, ids = append(accounts, r.Account), append(offsets, r.Pos), append(ids, r.ID)
+		amounts, balances = append(amounts, r.Amount), append(balances, r.Balance)
+	}
+	return []any{accounts, offsets, ids, amounts, balances}
+}
+
+func (p pg) statement(ctx context.Context, data string, each func(row)) error {
+	var r row
+	rows, _ := p.Query(ctx, "SELECT * FROM "+data+".statement ORDER BY account, pos") // ForEachRow returns the error.
+	_, err := pgx.ForEachRow(rows, r.fields(), func() error { each(r); return nil })
+	return err
+}
+
+func (p pg) written(ctx context.Context) (transactions, bytes int64, err error) {
+	err = p.QueryRow(ctx, `SELECT txid_snapshot_xmax(txid_current_snapshot()), (pg_current_wal_insert_lsn() - '0/0')::bigint`).Scan(&transactions, &bytes)
+	return transactions, bytes, err
+}
+
+func (p pg) rewind(ctx context.Context) error {
+	_, err := p.Exec(ctx, `LOCK pipeline.mark; TRUNCATE pipeline.statement; UPDATE pipeline.mark SET shown = 0, behind = true WHERE shown > 0`)
+	if err == nil {
+		_, err = p.Exec(ctx, "VACUUM pipeline.mark")
+	}
+	return err
+}

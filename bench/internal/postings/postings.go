@@ -1,0 +1,108 @@
+// Package postings compares goferry with hand-written database code on one job: an idempotent
+// posting to an account, with a balance check and a statement row.
+//
+// To add a database, write a start function in a file of its own and list it in [Databases].
+package postings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/goferry/goferry/bench/internal/load"
+)
+
+// Database is a database to measure.
+type Database struct {
+	Name, title string
+	workloads   []workload
+	// start runs a server in dir. The baselines' accounts must exist then, with a balance of 0.
+	start func(ctx context.Context, dir string, accounts int) (*server, error)
+}
+
+// Databases lists all databases.
+var Databases = []Database{
+	{"postgres", "PostgreSQL", []workload{uniform, zipf, hot, single, shared, uniform.remote(), zipf.remote(), single.remote()}, startPostgres},
+	{"sqlite", "SQLite", []workload{uniform, zipf, hot, single, shared}, startSQLite},
+}
+
+// server is a running database.
+type server struct {
+	contenders []contender
+	// statement yields the rows of a data set, ordered by account and offset.
+	statement func(ctx context.Context, data string, each func(row)) error
+	// written counts write transactions and bytes of write-ahead log so far. It may be nil.
+	written func(ctx context.Context) (transactions, bytes int64, err error)
+	// rewind empties the view of the pipelines and resets its checkpoints. If it is nil, catching up
+	// is not measured.
+	rewind func(ctx context.Context) error
+	close  func() error
+}
+
+// The names of contenders. Ratios are relative to transaction.
+const (
+	transaction  = "transaction"
+	oneStatement = "single statement"
+	groupCommit  = "hand-written group commit"
+	pipeline     = "goferry pipeline"
+	pipelineTx   = "goferry pipeline with Tx"
+	service      = "goferry service"
+)
+
+// contender is one way to do the job.
+type contender struct {
+	name string
+	data string // Names its tables. Of the contenders that share them, the first posts the opening balances.
+	open func(ctx context.Context, c *client) (process, error)
+}
+
+// process is an instance of an application, with its own connections.
+type process struct {
+	post func(context.Context, posting) (result, error)
+	// sweep runs the sweeper of a pipeline until ctx ends, and calls done for each key that caught up.
+	sweep func(ctx context.Context, done func(key string))
+}
+
+// Config is the size of a run.
+type Config struct {
+	Accounts, Callers, Rounds int
+	Window                    load.Window
+	// Workloads and Contenders select by name. Nil selects all.
+	Workloads, Contenders []string
+}
+
+func selects(names []string, name string) bool { return names == nil || slices.Contains(names, name) }
+
+// Measure runs the contenders in interleaved rounds, prints their tables to show, and verifies what
+// they have stored.
+func (d Database) Measure(ctx context.Context, show io.Writer, dir string, config Config) (tables []Table, err error) {
+	s, err := d.start(ctx, dir, config.Accounts)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	s.contenders = slices.DeleteFunc(s.contenders, func(c contender) bool { return !selects(config.Contenders, c.name) })
+	r := run{Config: config, server: s, acked: map[string]*checksum{}}
+	if err := r.seed(ctx); err != nil {
+		return nil, err
+	}
+	for _, w := range append([]workload{catchUp}, d.workloads...) {
+		if !selects(config.Workloads, w.name) {
+			continue
+		}
+		samples, err := r.rounds(ctx, w)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", w.name, err)
+		}
+		if len(samples) > 0 {
+			tables = append(tables, Table{d.title, w.name, samples})
+			fmt.Fprintln(show, tables[len(tables)-1])
+		}
+	}
+	if len(tables) == 0 {
+		return nil, errors.New("no workload or no contender has the selected names")
+	}
+	return tables, r.verify(ctx)
+}

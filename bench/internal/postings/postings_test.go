@@ -1,0 +1,72 @@
+package postings
+
+import (
+	"context"
+	"encoding/xml"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
+)
+
+// Measure fails if any contender gives a wrong answer or stores a wrong statement.
+func TestContendersDoTheJob(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts servers")
+	}
+	config := Config{Accounts: 50, Callers: 8, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}, Workloads: []string{catchUp.name, zipf.name}}
+	for _, d := range Databases {
+		dir, err := os.MkdirTemp("", "postings") // A server may run as another user, who cannot enter t.TempDir.
+		if err = errors.Join(err, os.Chmod(dir, 0o711)); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { os.RemoveAll(dir) })
+		if _, err := d.Measure(t.Context(), io.Discard, dir, config); err != nil {
+			t.Errorf("%s: %v", d.Name, err)
+		}
+	}
+}
+
+func TestVerify(t *testing.T) {
+	t.Parallel()
+	a, b, stale := row{posting{"a", "k", 5}, result{0, 5}}, row{posting{"b", "k", 0}, result{1, 5}}, row{posting{"b", "k", 2}, result{1, 2}}
+	tests := map[string]struct {
+		acked, stored []row
+		want          error
+	}{
+		"complete":    {[]row{b, a}, []row{a, b}, nil},
+		"lost":        {[]row{a, b}, []row{a}, errStatement},
+		"duplicated":  {[]row{a, b}, []row{a, b, b}, errStatement},
+		"lost update": {[]row{a, stale}, []row{a, stale}, errStatement},
+	}
+	for name, tt := range tests {
+		r := run{acked: map[string]*checksum{name: {}}, server: &server{statement: func(_ context.Context, _ string, each func(row)) error {
+			for _, stored := range tt.stored {
+				each(stored)
+			}
+			return nil
+		}}}
+		for _, acked := range tt.acked {
+			r.acked[name].add(acked)
+		}
+		if err := r.verify(t.Context()); !errors.Is(err, tt.want) {
+			t.Errorf("%s: got %v, want %v", name, err, tt.want)
+		}
+	}
+}
+
+func TestChartShowsGainsAndLosses(t *testing.T) {
+	t.Parallel()
+	svg := Chart([]Table{{"DB", "load", map[string][]Sample{transaction: {{PerSecond: 4}}, pipeline: {{PerSecond: 12}}, service: {{PerSecond: 1}}}}})
+	var got struct {
+		Texts []string `xml:"text"`
+	}
+	if err := xml.Unmarshal(svg, &got); err != nil || !strings.HasSuffix(strings.Join(got.Texts, " "), "DB load 3.0× 0.25×") {
+		t.Errorf("got %q, %v, want both ratios", got.Texts, err)
+	}
+}

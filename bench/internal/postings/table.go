@@ -1,0 +1,64 @@
+package postings
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/report"
+)
+
+// Table is the result of one workload on one database.
+type Table struct {
+	Database, Workload string
+	Samples            map[string][]Sample // By contender, one per round.
+}
+
+func perSecond(s Sample) float64 { return s.PerSecond }
+
+// ratio returns the throughput of a contender relative to transaction, or NaN without both.
+func (t Table) ratio(name string) float64 {
+	if t.Samples[name] == nil || t.Samples[transaction] == nil {
+		return math.NaN()
+	}
+	return load.Ratio(t.Samples[name], t.Samples[transaction], perSecond)
+}
+
+// String returns the medians in Markdown.
+func (t Table) String() string {
+	var rows [][]string
+	for _, name := range []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx} {
+		if t.Samples[name] != nil {
+			rows = append(rows, t.row(name))
+		}
+	}
+	header := []string{"", "entries/s", "range", "ratio", "p99 ms", "trips", "txns", "client µs", "server µs", "bytes", "heap MB", "errors"}
+	return fmt.Sprintf("### %s, %s\n\n%s", t.Database, t.Workload, report.Table(header, rows))
+}
+
+func (t Table) row(name string) []string {
+	median := func(of func(Sample) float64) string {
+		if f := load.Median(t.Samples[name], of); f > 0 && f < 0.1 {
+			return fmt.Sprintf("%.3f", f)
+		} else if f > 0 {
+			return report.Number(f)
+		}
+		return "-"
+	}
+	least, most, errors := math.Inf(1), 0.0, 0
+	for _, s := range t.Samples[name] {
+		least, most, errors = min(least, s.PerSecond), max(most, s.PerSecond), errors+s.Errors
+	}
+	return []string{
+		name, median(perSecond), fmt.Sprintf("%.0f-%.0f", least, most), report.Number(t.ratio(name)),
+		median(func(s Sample) float64 { return float64(s.P99) / float64(time.Millisecond) }),
+		median(func(s Sample) float64 { return s.Trips }),
+		median(func(s Sample) float64 { return s.Transactions }),
+		median(func(s Sample) float64 { return s.ClientCPU }),
+		median(func(s Sample) float64 { return s.ServerCPU }),
+		median(func(s Sample) float64 { return s.Bytes }),
+		median(func(s Sample) float64 { return float64(s.Heap) / 1e6 }),
+		fmt.Sprint(errors),
+	}
+}

@@ -1,0 +1,93 @@
+package postings
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+)
+
+// workload is a pattern of requests.
+type workload struct {
+	name      string
+	keys      func(r *rand.Rand, accounts int) func() int
+	callers   int // 0 means Config.Callers.
+	processes int // 0 means one.
+	delay     time.Duration
+}
+
+var (
+	uniform = workload{name: "uniform keys", keys: uniformKeys}
+	zipf    = workload{name: "Zipf keys", keys: zipfKeys}
+	hot     = workload{name: "one hot key", keys: oneKey}
+	single  = workload{name: "one caller", keys: uniformKeys, callers: 1}
+	shared  = workload{name: "four instances on one key", keys: oneKey, processes: 4}
+	catchUp = workload{name: "catching up"}
+)
+
+// remote returns w with a network between client and server.
+func (w workload) remote() workload {
+	w.name, w.delay = w.name+" at 1 ms", time.Millisecond
+	return w
+}
+
+func uniformKeys(r *rand.Rand, accounts int) func() int {
+	return func() int { return r.IntN(accounts) }
+}
+
+func zipfKeys(r *rand.Rand, accounts int) func() int {
+	z := rand.NewZipf(r, 1.1, 1, uint64(accounts-1))
+	return func() int { return int(z.Uint64()) }
+}
+
+func oneKey(_ *rand.Rand, accounts int) func() int { return func() int { return accounts / 2 } }
+
+func newID() string {
+	return strconv.FormatUint(rand.Uint64(), 16) + strconv.FormatUint(rand.Uint64(), 16)
+}
+
+// caller sends one request at a time.
+type caller struct {
+	process
+	acked     *checksum
+	last      row
+	errors    int
+	latencies []time.Duration
+}
+
+// next sends a new posting, or with a probability of 1 % each an overdraft or a duplicate.
+func (c *caller) next(ctx context.Context, key int) error {
+	want := row{posting: posting{newID(), account(key), rand.Int64N(2001) - 1000}}
+	switch n := rand.IntN(100); {
+	case n == 0:
+		want.Amount = -10 * opening
+	case n == 1 && c.last.ID != "":
+		want = c.last
+	default:
+		return c.add(ctx, want.posting)
+	}
+	got, err := c.send(ctx, want.posting)
+	if err == nil && got != want.result {
+		err = fmt.Errorf("%+v: got %+v, want %+v", want.posting, got, want.result)
+	}
+	return err
+}
+
+func (c *caller) add(ctx context.Context, p posting) error {
+	got, err := c.send(ctx, p)
+	c.last = row{p, got}
+	c.acked.add(c.last)
+	return err
+}
+
+// send repeats a request that fails, as a client would.
+func (c *caller) send(ctx context.Context, p posting) (got result, err error) {
+	for range 20 {
+		if got, err = c.post(ctx, p); err == nil {
+			break
+		}
+		c.errors++
+	}
+	return got, err
+}

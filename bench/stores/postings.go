@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/postings"
+	"github.com/goferry/goferry/bench/internal/program"
+	"github.com/goferry/goferry/bench/internal/report"
+)
+
+const (
+	// postingsPage is written from its heading Results on. The text before that is kept.
+	postingsPage    = "../docs/benchmarks-postings"
+	defaultAccounts = 100_000
+)
+
+var (
+	accounts   = flag.Int("accounts", defaultAccounts, "postings: the number of accounts")
+	contenders = flag.String("contenders", "", "postings: contenders to run, such as 'transaction,goferry service'; empty is all of them")
+)
+
+// comparePostings runs the section postings. Its arguments are the values of the flags.
+func comparePostings(ctx context.Context, parent, only, workloads string, isQuick, write bool) (err error) {
+	config := postings.Config{
+		Accounts: *accounts, Callers: 256, Rounds: 3, Window: load.Window{Warm: 250 * time.Millisecond, Measure: time.Second},
+		Workloads: names(workloads), Contenders: names(*contenders),
+	}
+	if isQuick {
+		config.Accounts, config.Rounds, config.Window = min(*accounts, 1000), quick.rounds, quick.window
+	}
+	databases := postings.Databases
+	switch {
+	case *accounts < 1:
+		return fmt.Errorf("-accounts %d: want at least 1", *accounts)
+	case write && (only+workloads+*contenders != "" || config.Accounts != defaultAccounts):
+		return errPartial
+	case only != "":
+		if databases, err = program.Chosen("-only", only, databases, func(d postings.Database) string { return d.Name }); err != nil {
+			return err
+		}
+	}
+	run := program.Begin()
+	var tables []postings.Table
+	for _, d := range databases {
+		dir, remove, err := folder(parent)
+		if err != nil {
+			return err
+		}
+		more, err := d.Measure(ctx, os.Stdout, dir, config)
+		if err = errors.Join(err, remove()); err != nil {
+			return fmt.Errorf("%s: %w", d.Name, err)
+		}
+		tables = append(tables, more...)
+	}
+	sync, err := syncTime(parent)
+	origin := fmt.Sprintf("Measured %s An fsync takes %s.\n", run.Origin(), report.Duration(sync))
+	if fmt.Print(origin); err != nil || !write {
+		return err
+	}
+	return publishPostings(origin, tables)
+}
+
+func names(list string) []string {
+	if list == "" {
+		return nil
+	}
+	return strings.Split(list, ",")
+}
+
+func publishPostings(origin string, tables []postings.Table) error {
+	const heading = "## Results\n"
+	old, err := os.ReadFile(postingsPage + ".md")
+	if err != nil {
+		return err
+	}
+	intro, _, _ := strings.Cut(string(old), heading)
+	page := []byte(intro + heading + "\n" + origin)
+	for _, t := range tables {
+		page = fmt.Append(page, "\n", t)
+	}
+	return errors.Join(os.WriteFile(postingsPage+".md", page, 0o644), os.WriteFile(postingsPage+".svg", postings.Chart(tables), 0o644))
+}
