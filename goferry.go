@@ -124,13 +124,14 @@ func (s *Service[S, C, E]) addRelay(view envelope.View) {
 	r := newRelay(view)
 	view.Project, view.PendingKeys = r.project, r.pendingKeys
 	sw := s.addSweeper(s.newWrite(view), view, background)
-	sw.Concurrency, sw.Rate = 64, math.MaxInt32 // It carries all traffic of its view, not only repairs.
+	sw.Rate = math.MaxInt32 // It carries all traffic of its view, not only repairs.
 	r.wake = sw.Wake
 	s.relays = append(s.relays, r)
 }
 
 func (s *Service[S, C, E]) addSweeper(w write[S], view envelope.View, kind viewKind) sweeper {
 	sw := sweeper{projected.NewSweeper(w, s.store, view.PendingKeys), view.Name, kind}
+	sw.Concurrency = 64 // Stores group concurrent visits, but a backfill must leave room for commands.
 	sw.LogTo(s.model.Logger.With("view", view.Name))
 	s.sweepers = append(s.sweepers, sw)
 	return sw

@@ -35,8 +35,9 @@ const (
 // once. write runs in the transaction that advances the checkpoint; for the first TxView of a
 // definition that is normally the commit itself. [Service.Submit] waits for it.
 //
-// Tx is a transaction type of the database, such as *sqlite.Tx: see [projected.InTx]. The entries
-// belong to one key. write must have no effects outside tx, and has at most 5 seconds.
+// Tx is a transaction type of the database, such as *sqlite.Tx or *postgres.Batch: see
+// [projected.InTx]. The entries belong to one key. write must have no effects outside tx, and has
+// at most 5 seconds.
 func TxView[Tx, E any](name string, write func(ctx context.Context, tx Tx, entries []Entry[E]) error) View[E] {
 	if write == nil {
 		return View[E]{name: name}
