@@ -121,6 +121,8 @@ func TestPassesSayWhatWasDenied(t *testing.T) {
 				return err
 			}},
 			job{name: "ProcessTaskQueue after another kind of writer", prepare: func(w *world, n int) {
+				quiet()
+				w.processAll(helper) // What the denied call left would change the number of requests.
 				w.enqueue(helper, one(n)...)
 				w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(len(w.queueRows(0)), colStatus, "processing") })
 			}, call: func(w world, q *sheets.Queue, _ int) error {

@@ -40,6 +40,7 @@ func (p *passing) pass(ctx context.Context) error {
 	for more := true; more; {
 		err := p.turn(ctx, func(ctx context.Context) (err error) {
 			more, err = p.next(ctx)
+			more = more && !p.emptied()
 			return err
 		})
 		if err != nil {
@@ -47,6 +48,14 @@ func (p *passing) pass(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// emptied reports whether the last step left nothing open. Another turn would find that out only
+// after the gap for other processes.
+func (p *passing) emptied() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.last != nil && !p.last.pending()
 }
 
 // next reads the state and does one step. The caller has the turn.

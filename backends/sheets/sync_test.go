@@ -196,3 +196,19 @@ func TestLongHTMLStaysUsable(t *testing.T) {
 		w.wantRows("Users")
 	})
 }
+
+func TestSubmitEndsWithItsCommit(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		w.shown(w.process(), people("a")...)
+		wrote := false
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			wrote = c.Write
+			return sheetstest.Fault{}
+		})
+		if _, err := q.Submit(w.Context(), people("b")[0]); err != nil || !wrote {
+			t.Errorf("got %v, and the last call was a write: %v", err, wrote)
+		}
+	})
+}
