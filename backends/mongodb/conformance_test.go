@@ -1,0 +1,134 @@
+package mongodb_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/enginetest"
+	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/mongodb"
+	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/sim"
+)
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	conformance(t, replicaSet)
+}
+
+func conformance(t *testing.T, c *mongotest.Cluster) {
+	limits := enginetest.Options{LargeValue: 16 << 20}
+	for name, test := range map[string]func(*testing.T, *handle){
+		"records":  func(t *testing.T, h *handle) { enginetest.Records(t, h.Kind, limits) },
+		"logs":     func(t *testing.T, h *handle) { enginetest.Logs(t, h.Kind, limits) },
+		"copies":   func(t *testing.T, h *handle) { storetest.Copies(t, h, h.Kind) },
+		"kinds":    func(t *testing.T, h *handle) { storetest.KindsApart(t, h.Kind) },
+		"in tx":    func(t *testing.T, h *handle) { inTx(t, h, writeNow) },
+		"in batch": func(t *testing.T, h *handle) { inTx(t, h, queue) },
+		"example":  example,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, newDB(t, c))
+		})
+	}
+}
+
+func writeNow(ctx context.Context, tx mongodb.Tx, write mongo.WriteModel) error {
+	_, err := tx.Collection("rows").BulkWrite(ctx, []mongo.WriteModel{write})
+	return err
+}
+
+func queue(_ context.Context, batch *mongodb.Batch, write mongo.WriteModel) error {
+	batch.Queue("rows", write)
+	return nil
+}
+
+func inTx[Tx any](t *testing.T, h *handle, write func(context.Context, Tx, mongo.WriteModel) error) {
+	type row struct {
+		Key, ID string
+		Seq     int64
+	}
+	var seq atomic.Int64
+	check(t, h.database.CreateCollection(t.Context(), "rows"))
+	rows := h.database.Collection("rows")
+	enginetest.InTx(t, enginetest.Tables[Tx]{
+		Kind: h.Kind,
+		Insert: func(tx Tx, ctx context.Context, key, id string) error {
+			return write(ctx, tx, mongo.NewInsertOneModel().SetDocument(row{key, id, seq.Add(1)}))
+		},
+		Fail: func(tx Tx, ctx context.Context) {
+			write(ctx, tx, mongo.NewUpdateOneModel().SetFilter(bson.M{}).SetUpdate(bson.M{"$unknown": bson.M{}}))
+		},
+		Remove: func(t *testing.T, key, id string) {
+			_, err := rows.DeleteMany(t.Context(), bson.M{"key": key, "id": id})
+			check(t, err)
+		},
+		Rows: func(t *testing.T, key string) (ids []string) {
+			cursor, err := rows.Find(t.Context(), bson.M{"key": key}, options.Find().SetSort(bson.M{"seq": 1}))
+			check(t, err)
+			var found []row
+			check(t, cursor.All(t.Context(), &found))
+			for _, r := range found {
+				ids = append(ids, r.ID)
+			}
+			return ids
+		},
+		Transactions: func() uint64 { return uint64(h.count("commitTransaction")) },
+	})
+}
+
+func TestCancelledCommits(t *testing.T) {
+	t.Parallel()
+	storetest.Cancelled(t, storetest.OfViews(durable.New[string](newDB(t, replicaSet).Kind("test"), storetest.Show)), 1000)
+}
+
+func TestKit(t *testing.T) {
+	t.Parallel()
+	runKit(t, "views", func(k durable.Kind) *storetest.NameViews { return storetest.OfNames(k) },
+		func(open func(*testing.T) *storetest.NameViews) *sim.ContractKit[*storetest.NameViews] {
+			return sim.ForViewStore(open, (*storetest.NameViews).View)
+		})
+	runKit(t, "rows", func(k durable.Kind) *storetest.NameRows { return storetest.OfNamesInRows(k) },
+		func(open func(*testing.T) *storetest.NameRows) *sim.ContractKit[*storetest.NameRows] {
+			return sim.ForRowStore(open, (*storetest.NameRows).Rows)
+		})
+	runKit(t, "logs", func(k durable.Kind) *storetest.NameLogs { return storetest.OfNamesInLogs(k) }, sim.ForLogStore[*storetest.NameLogs])
+}
+
+func runKit[R, S any](
+	t *testing.T, name string, store func(durable.Kind) R,
+	newKit func(open func(*testing.T) R) *sim.Kit[R, *backends.Error, string, string, string, S, int],
+) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		h := newDB(t, replicaSet)
+		check(t, h.logs.Register(t.Context(), "kit"))
+		kit := newKit(func(*testing.T) R { return store(h.Kind("test")) })
+		kit.Histories = 20
+		kit.Reopen = func(t *testing.T, _ R) R { return store(h.another(t, replicaSet).Kind("test")) }
+		kit.SecondHandle = kit.Reopen
+		address := command(t, h.admin(), `{"hello": 1}`).Lookup("me").StringValue()
+		kit.Server.Address = func(*testing.T) string { return address }
+		kit.Server.Dial = func(t *testing.T, proxy string) R {
+			return store(connect(t, "mongodb://"+proxy+"/?directConnection=true", h.database.Name()).open(t).Kind("test"))
+		}
+		kit.Test(t)
+	})
+}
+
+func example(t *testing.T, h *handle) {
+	for range 2 {
+		check(t, deposit(t.Context(), h.database))
+	}
+	if n, err := h.database.Collection("statement").CountDocuments(t.Context(), bson.M{"account": "alice", "cents": 500}); n != 1 || err != nil {
+		t.Errorf("got %d lines, %v, want 1", n, err)
+	}
+}

@@ -1,0 +1,56 @@
+package mongodb
+
+import (
+	"context"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+func (e engine) PutView(ctx context.Context, key string, fence backends.Fence, view []byte) error {
+	at := e.partition(key).view()
+	return e.withRecord(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
+		w.lock(r.Doc.Ref)
+		w.put(at, bodyDoc{Doc: at.doc(), Body: view})
+		return nil
+	})
+}
+
+func (e engine) Views(ctx context.Context) (names []string, err error) {
+	r, err := latest[registryDoc](ctx, e.DB, e.registry())
+	for _, v := range r.Views {
+		names = append(names, v.Name)
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
+	page, err := e.entryPage(ctx, e.partition(key), from, to, true)
+	for i := range page {
+		page[i].Body = nil
+	}
+	return page, err
+}
+
+func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence, log durable.StoredLog) (backends.Fence, error) {
+	c := logCommit{key: key, fence: fence, state: log.State, added: log.Found}
+	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
+		err := w.flush(ctx)
+		for limit := min(log.First, l.head.Len); err == nil && l.head.First < limit; {
+			err = e.eraseBodies(ctx, w, l, limit)
+		}
+		l.head.First = log.First
+		for _, source := range log.Marks {
+			if m := l.mark(source.View); m != nil {
+				m.First = source.First
+				m.advance(max(m.Shown, source.First))
+			}
+		}
+		e.putLog(w, l)
+		return err
+	}
+	next, _, err := e.commit(ctx, c)
+	return next, err
+}

@@ -1,0 +1,115 @@
+package mongodb
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// chunkBytes bounds a chunk of several entries. A page ends with the chunk that exceeds pageBytes.
+const chunkBytes, pageBytes = 256 << 10, 8 << 20
+
+func (c chunkDoc) end() int64 { return c.First + int64(len(c.Entries)) }
+
+func (c chunkDoc) entry(pos int64) durable.StoredEntry {
+	entry := c.Entries[pos-c.First]
+	return durable.StoredEntry{Pos: pos, ID: string(entry.ID), Body: orEmpty(entry.Body)}
+}
+
+func blockEnd(pos int64) int64 { return (pos/blockLen + 1) * blockLen }
+
+func insertEntries(w *writeSet, p partition, entries []durable.StoredEntry) {
+	ids := p.ids()
+	for len(entries) > 0 {
+		chunk := nextChunk(entries)
+		last := chunk.end() - 1
+		chunk.Doc = p.chunks().at(last).doc()
+		w.insert(chunk)
+		for _, entry := range entries[:len(chunk.Entries)] {
+			w.insert(idDoc{Doc: ids.child(entry.ID).doc(), Chunk: last})
+		}
+		entries = entries[len(chunk.Entries):]
+	}
+}
+
+// nextChunk takes as many entries as fit, and at least one.
+func nextChunk(entries []durable.StoredEntry) chunkDoc {
+	chunk, size := chunkDoc{First: entries[0].Pos}, 0
+	for i, entry := range entries {
+		if size += len(entry.ID) + len(entry.Body); i > 0 && (size > chunkBytes || entry.Pos%blockLen == 0) {
+			break
+		}
+		chunk.Entries = append(chunk.Entries, chunkEntry{[]byte(entry.ID), entry.Body})
+	}
+	return chunk
+}
+
+// entriesByID returns at least those entries of ids that exist.
+func (d *DB) entriesByID(ctx context.Context, ids []ref) (map[ref]durable.StoredEntry, error) {
+	found, err := lookup[idDoc](ctx, d, ids)
+	if err != nil {
+		return nil, err
+	}
+	refs := make([]ref, len(found))
+	for i, id := range found {
+		refs[i] = id.Doc.Ref.Partition.chunks().at(id.Chunk)
+	}
+	chunks, err := lookup[chunkDoc](ctx, d, refs)
+	entries := map[ref]durable.StoredEntry{}
+	for _, chunk := range chunks {
+		parent := chunk.Doc.Ref.Partition.ids()
+		for pos := chunk.First; pos < chunk.end(); pos++ {
+			entry := chunk.entry(pos)
+			entries[parent.child(entry.ID)] = entry
+		}
+	}
+	return entries, err
+}
+
+// chunkPage returns the first chunks of a range of offsets that the log has.
+func (d *DB) chunkPage(ctx context.Context, p partition, from, to int64) (chunks []chunkDoc, err error) {
+	if from >= to {
+		return nil, nil
+	}
+	to = min(to, from+blockLen)
+	size := 0
+	q := between(p, p.chunks().at(from).ID, p.chunks().at(blockEnd(to-1)).ID).first(to - from)
+	err = scan(ctx, d, q, func(chunk chunkDoc) bool {
+		chunks = append(chunks, chunk)
+		for _, entry := range chunk.Entries {
+			size += len(entry.Body)
+		}
+		return chunk.end() < to && size < pageBytes
+	})
+	if err == nil && (len(chunks) == 0 || chunks[0].First > from) {
+		err = fmt.Errorf("the document with the entry at offset %d is missing from the collection", from)
+	}
+	return chunks, err
+}
+
+func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
+	return e.entryPage(ctx, e.partition(key), from, to, false)
+}
+
+func (d *DB) entryPage(ctx context.Context, p partition, from, to int64, withTrimmed bool) (page []durable.StoredEntry, err error) {
+	err = d.snapshot(ctx, p, func(ctx context.Context) error {
+		head, err := get[headDoc](ctx, d.docs, p.head())
+		if err != nil {
+			return err
+		}
+		if from, to = max(from, 0), min(to, head.Len); !withTrimmed {
+			from = max(from, head.First)
+		}
+		chunks, err := d.chunkPage(ctx, p, from, to)
+		for _, chunk := range chunks {
+			for pos := max(from, chunk.First); pos < min(to, chunk.end()); pos++ {
+				entry := chunk.entry(pos)
+				entry.Trimmed = pos < head.First
+				page = append(page, entry)
+			}
+		}
+		return err
+	})
+	return page, err
+}

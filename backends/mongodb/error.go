@@ -1,0 +1,138 @@
+package mongodb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/x/mongo/driver"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/failure"
+)
+
+var (
+	// ErrSchema is the error of [Open] and [Migrate] for a collection that is missing, has a newer
+	// format, or holds other documents.
+	ErrSchema = errors.New("the collection does not have the expected format")
+	// ErrUnsafe is the error of [Open] and [Migrate] for a server that is standalone, older than 8.0,
+	// or does not journal majority writes.
+	ErrUnsafe = errors.New("unsafe server")
+	// ErrClosed is the permanent cause of operations after [DB.Close].
+	ErrClosed = failure.New("mongodb: the DB is closed")
+)
+
+var errConflict error = &backends.Error{Class: backends.ErrConflict}
+
+// Server error codes.
+const (
+	codeUnauthorized      = 13
+	codeNoSuchTransaction = 251
+	codeAPIStrict         = 323
+	codeAtlas             = 8000
+)
+
+// sizeCodes are the server errors that a smaller write avoids.
+var sizeCodes = map[int]string{
+	257: "TransactionTooLarge", 388: "TransactionTooLargeForCache", 10334: "BSONObjectTooLarge",
+	17419: "updated document too large", 17420: "upserted document too large",
+}
+
+// dataCodes are the server errors that the values of a view's write cause.
+var dataCodes = map[int]string{
+	2: "BadValue", 14: "TypeMismatch", 15: "Overflow", 28: "PathNotViable", 40: "ConflictingUpdateOperators",
+	52: "DollarPrefixedFieldName", 53: "InvalidIdField", 56: "EmptyFieldName", 57: "DottedFieldName", 66: "ImmutableField",
+	121: "DocumentValidationFailure", 171: "CannotIndexParallelArrays", 241: "ConversionFailure",
+	11000: "DuplicateKey", 16755: "invalid geometry",
+}
+
+func hasCode(err error, codes ...int) bool {
+	server, ok := errors.AsType[mongo.ServerError](err)
+	return ok && slices.ContainsFunc(codes, server.HasErrorCode)
+}
+
+// isTransient reports whether a transaction was aborted and may succeed if it is run again.
+func isTransient(err error) bool {
+	labeled, ok := errors.AsType[mongo.LabeledError](err)
+	return ok && labeled.HasErrorLabel("TransientTransactionError") && !errors.Is(err, backends.ErrUnknown)
+}
+
+// rejected classifies the error of an operation that sent no commit, unless it has a class.
+func rejected(ctx context.Context, err error) error {
+	if _, classified := errors.AsType[*backends.Error](err); classified || err == nil {
+		return err
+	}
+	switch {
+	case ctx.Err() != nil:
+		return unknown(err)
+	case errors.Is(err, group.ErrClosed):
+		err = ErrClosed
+	case slices.ContainsFunc(mongo.ErrorCodes(err), func(code int) bool { return sizeCodes[code] != "" }):
+		err = fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
+	}
+	return refused(err)
+}
+
+func refused(err error) error { return &backends.Error{Class: backends.ErrRefused, Err: err} }
+func unknown(err error) error { return &backends.Error{Class: backends.ErrUnknown, Err: err} }
+
+// commitError classifies the error of commitTransaction. The driver retries that command, so an
+// error may follow an attempt that succeeded. Only NoSuchTransaction proves an abort, and the
+// server labels it as transient only if a majority confirms it.
+func commitError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case hasCode(err, codeNoSuchTransaction) && isTransient(err):
+		return refused(err)
+	}
+	return unknown(err)
+}
+
+// viewCause makes the error of a view function permanent if its data is at fault. It also hides
+// the server's message, which can quote values.
+func viewCause(err error) error {
+	if errors.Is(err, driver.ErrDocumentTooLarge) {
+		return fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
+	}
+	if _, ok := errors.AsType[mongo.MarshalError](err); ok {
+		return fmt.Errorf("%w: %w", backends.ErrInvalid, &redactedError{"a value cannot be encoded as BSON", err})
+	}
+	codes := mongo.ErrorCodes(err)
+	if len(codes) == 0 || codes[0] == 0 {
+		return err
+	}
+	named := func(name string) error {
+		return &redactedError{fmt.Sprintf("MongoDB error %d (%s)", codes[0], name), err}
+	}
+	if name, ok := sizeCodes[codes[0]]; ok {
+		return fmt.Errorf("%w: %w", backends.ErrTooLarge, named(name))
+	}
+	if name, ok := dataCodes[codes[0]]; ok {
+		return fmt.Errorf("%w: %w", backends.ErrInvalid, named(name))
+	}
+	if command, ok := errors.AsType[mongo.CommandError](err); ok {
+		return named(command.Name)
+	}
+	return named("write error")
+}
+
+type redactedError struct {
+	text  string
+	cause error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.cause }
+
+const maxName = 4096
+
+func checkNames(names ...string) error {
+	if slices.ContainsFunc(names, func(name string) bool { return len(name) > maxName }) {
+		return refused(fmt.Errorf("%w: a key, ID or view name has more than %d bytes", backends.ErrTooLarge, maxName))
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package mongodb
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// partitionPage returns the page of a listing that follows an _id, and the _id to continue after.
+func (d *DB) partitionPage(ctx context.Context, q query, after string) (partitions []partition, next string, err error) {
+	bounded, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	refs, err := findLatest[ref](bounded, d, allShards, q.where("_id", "$gt", after).only().first(pageLen))
+	for _, r := range refs {
+		partitions = append(partitions, r.Partition)
+	}
+	if len(refs) == pageLen {
+		next = refs[pageLen-1].ID
+	}
+	return partitions, next, err
+}
+
+func (d *DB) keyPage(ctx context.Context, q query, after string) (keys []string, next string, err error) {
+	partitions, next, err := d.partitionPage(ctx, q, after)
+	keys = make([]string, len(partitions))
+	for i := 0; i < len(keys) && err == nil; i++ {
+		keys[i], err = partitions[i].key()
+	}
+	return keys, next, err
+}
+
+func (e engine) List(ctx context.Context, of durable.Listing, from string) (keys []string, next string, err error) {
+	all := e.recordsTag()
+	tags := [...]tag{durable.AllKeys: all, durable.PendingKeys: all.pending(), durable.ParkedKeys: all.parked()}
+	return e.keyPage(ctx, tagged(tags[of]), from)
+}
+
+// allLogs omits keys that are only reserved.
+func (e engine) allLogs() query { return tagged(e.logsTag()).where("fence", "$ne", 0) }
+
+func (e engine) ListLogs(ctx context.Context, from string) (keys []string, next string, err error) {
+	return e.keyPage(ctx, e.allLogs(), from)
+}
+
+func (e engine) ListBehind(ctx context.Context, view string, parked bool, from string) (keys []string, next string, err error) {
+	r, err := latest[registryDoc](ctx, e.DB, e.registry())
+	id := r.view(view).ID
+	switch {
+	case err != nil || id == 0:
+		return nil, "", err
+	case parked:
+		return e.keyPage(ctx, tagged(e.viewTag(id).parked()), from)
+	}
+	return e.keyPage(ctx, tagged(e.viewTag(id).pending()), from)
+}
+
+// Kinds returns the sorted names of the kinds in the collection.
+func (d *DB) Kinds(ctx context.Context) (kinds []string, err error) {
+	err = d.snapshot(ctx, allShards, func(ctx context.Context) error {
+		for from := formatRef.end(); ; {
+			q := query{index: idIndex, filter: bson.M{"_id": bson.M{"$gte": from}}}
+			next, err := find[ref](ctx, d, q.only().first(1))
+			if err != nil || len(next) == 0 {
+				return err
+			}
+			kind, _, _ := strings.Cut(next[0].ID, "/")
+			kinds, from = append(kinds, kind), ref{ID: kind}.end()
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("mongodb: kinds: %w", err)
+	}
+	slices.Sort(kinds)
+	return kinds, nil
+}

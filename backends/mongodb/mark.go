@@ -1,0 +1,149 @@
+package mongodb
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"github.com/goferry/goferry/backends"
+)
+
+func (m *markDoc) public(length int64) backends.Mark {
+	skipped := m.Retrying + m.Parked
+	return backends.Mark{
+		View: m.View, Shown: m.Shown, First: m.First, Left: skipped, Behind: m.Shown < length || skipped > 0, Fence: m.Fence, Stall: m.Stall,
+	}
+}
+
+// listed reports whether sweepers find the checkpoint as it was last written.
+func (m *markDoc) listed() bool { return m.Since != 0 }
+
+// advance sets the offset, and clears the fence so that the next write assigns a new one.
+func (m *markDoc) advance(offset int64) {
+	if offset != m.Shown {
+		m.Stall = ""
+	}
+	m.Shown, m.Fence = offset, 0
+}
+
+// putMark writes m under the listing that it now belongs to.
+func (e engine) putMark(w *writeSet, l *logState, m *markDoc) {
+	switch {
+	case m.Shown < l.head.Len || m.Retrying > 0:
+		m.Doc.Tags, m.Since = []tag{e.viewTag(m.ViewID).pending()}, cmp.Or(m.Since, now())
+	case m.Parked > 0:
+		m.Doc.Tags, m.Since = []tag{e.viewTag(m.ViewID).parked()}, 0
+	default:
+		m.Doc.Tags, m.Since = nil, 0
+	}
+	m.Fence = cmp.Or(m.Fence, newFence())
+	w.put(m.Doc.Ref, m)
+}
+
+func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
+	return e.move(ctx, key, read, move, nil)
+}
+
+// move advances a checkpoint, and runs view in the same transaction unless it is nil.
+//
+// A move that takes the key off the pending list locks the head, or it could miss a concurrent
+// commit. It does so last, so commits do not wait for the view. If one gets there first, the retry
+// no longer reaches the end of the log and needs no lock: a busy key cannot starve its view.
+func (e engine) move(ctx context.Context, key string, read backends.Mark, move backends.Move, view txFunc) (backends.Mark, error) {
+	var moved backends.Mark
+	u := logUpdate{p: e.partition(key)}
+	if view == nil && len(move.Left)+len(move.Done) == 0 {
+		u.group = e.updates
+	}
+	u.apply = func(ctx context.Context, w *writeSet, l *logState) error {
+		m := l.mark(read.View)
+		if m == nil || m.Fence != read.Fence {
+			return errConflict
+		}
+		err := e.applyMove(ctx, w, l, m, move)
+		if err == nil && view != nil {
+			err = view(ctx, w)
+		}
+		if err == nil && !m.listed() {
+			w.lock(l.p.head())
+		}
+		moved = m.public(l.head.Len)
+		return err
+	}
+	if err := e.update(ctx, u); err != nil {
+		return backends.Mark{}, err
+	}
+	return moved, nil
+}
+
+func (e engine) applyMove(ctx context.Context, w *writeSet, l *logState, m *markDoc, move backends.Move) error {
+	if move.Shown > l.head.Len {
+		return fmt.Errorf("%w: the log has fewer than %d entries", backends.ErrInvalid, move.Shown)
+	}
+	if m.listed() && m.Retrying == 0 {
+		m.Since = max(m.Since, bson.NewDateTimeFromTime(time.Now().Add(-move.Age)))
+	}
+	if err := e.updateSkipped(ctx, w, l, m, move); err != nil {
+		return err
+	}
+	m.advance(move.Shown)
+	m.Stall = cmp.Or(move.Stall, m.Stall)
+	e.putMark(w, l, m)
+	return nil
+}
+
+// updateSkipped stores the entries that a move skips or resolves, and keeps their counts in m.
+func (e engine) updateSkipped(ctx context.Context, w *writeSet, l *logState, m *markDoc, move backends.Move) error {
+	parent := l.p.skipped(m.View)
+	var refs []ref
+	for _, pos := range move.Done {
+		refs = append(refs, parent.at(pos))
+	}
+	skipped := map[ref]backends.Left{}
+	for _, left := range move.Left {
+		if r := parent.at(left.Pos); left.Pos >= l.head.First {
+			refs, skipped[r] = append(refs, r), left
+		}
+	}
+	replaced, err := lookup[skipDoc](ctx, e.DB, refs)
+	if err != nil {
+		return err
+	}
+	for _, old := range replaced {
+		m.count(old.Parked, -1)
+		w.remove(old.Doc.Ref)
+	}
+	for r, left := range skipped {
+		m.count(left.Parked, 1)
+		w.insert(skipDoc{r.doc(), left.Pos, bson.NewDateTimeFromTime(left.Since), left.Tries, left.Cause, left.Parked})
+	}
+	return nil
+}
+
+func (m *markDoc) count(parked bool, delta int) {
+	if parked {
+		m.Parked += delta
+	} else {
+		m.Retrying += delta
+	}
+}
+
+func (e engine) Left(ctx context.Context, key, view string) (left []backends.Left, err error) {
+	p := e.partition(key)
+	err = e.snapshot(ctx, p, func(ctx context.Context) error {
+		m, err := get[markDoc](ctx, e.docs, p.head().child(view))
+		if err != nil || m.Retrying+m.Parked == 0 { // A deleted log loses its checkpoints first.
+			return err
+		}
+		return scan(ctx, e.DB, descendants(p.skipped(view)).first(math.MaxInt32), func(s skipDoc) bool {
+			refusal := backends.Refusal{Since: s.Since.Time(), Tries: s.Tries, Cause: s.Cause, Parked: s.Parked}
+			left = append(left, backends.Left{Pos: s.Pos, Refusal: refusal})
+			return true
+		})
+	})
+	return left, err
+}

@@ -1,0 +1,121 @@
+package mongodb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+)
+
+// Migrate creates the collection and its index, and shards the collection if the cluster is
+// sharded. It is safe to call again, also from several processes at once: do so after converting a
+// replica set to a sharded cluster. It panics if database is nil.
+func Migrate(ctx context.Context, database *mongo.Database, config Config) error {
+	d, err := newDB(ctx, database, config)
+	if err == nil {
+		err = d.migrate(withoutSession(ctx))
+	}
+	if err != nil {
+		return fmt.Errorf("mongodb: migrate %s: %w", database.Name(), err)
+	}
+	return nil
+}
+
+// migrate writes the format last, so that Open rejects an interrupted migration.
+func (d *DB) migrate(ctx context.Context) error {
+	err := d.checkFormat(ctx)
+	if errors.Is(err, errNotMigrated) {
+		err = d.create(ctx)
+	}
+	if err == nil && d.sharded {
+		err = d.shard(ctx)
+	}
+	if err == nil {
+		_, err = d.docs.InsertOne(ctx, formatDoc{Doc: formatRef.doc(), Version: formatVersion})
+	}
+	if mongo.IsDuplicateKeyError(err) {
+		return nil
+	}
+	return err
+}
+
+func (d *DB) create(ctx context.Context) error {
+	if err := d.docs.FindOne(ctx, bson.M{}).Err(); err == nil && d.checkFormat(ctx) != nil {
+		return fmt.Errorf("%w: %s holds other documents: choose another Config.Collection", ErrSchema, d.docs.Name())
+	} else if err != nil && !errors.Is(err, mongo.ErrNoDocuments) {
+		return err
+	}
+	// This fails if the collection exists with options, such as a collation that makes keys equal.
+	if err := d.docs.Database().CreateCollection(ctx, d.docs.Name()); err != nil {
+		return err
+	}
+	_, err := d.docs.Indexes().CreateOne(ctx, mongo.IndexModel{
+		Keys:    bson.D{{Key: "tags", Value: 1}, {Key: "_id", Value: 1}},
+		Options: options.Index().SetName(tagIndex).SetPartialFilterExpression(bson.M{"tags": bson.M{"$exists": true}}),
+	})
+	return err
+}
+
+func (d *DB) shard(ctx context.Context) error {
+	key := bson.M{"k": "hashed"}
+	if _, err := d.docs.Indexes().CreateOne(ctx, mongo.IndexModel{Keys: key}); err != nil {
+		return err
+	}
+	return d.admin(ctx, bson.D{{Key: "shardCollection", Value: d.database.Name() + "." + d.docs.Name()}, {Key: "key", Value: key}}).Err()
+}
+
+func (d *DB) admin(ctx context.Context, command bson.D) *mongo.SingleResult {
+	return d.database.Client().Database("admin").RunCommand(withoutSession(ctx), command)
+}
+
+var errNotMigrated = fmt.Errorf("%w: call Migrate first", ErrSchema)
+
+func (d *DB) checkFormat(ctx context.Context) error {
+	format, err := get[formatDoc](withoutSession(ctx), d.docs, formatRef)
+	switch {
+	case err != nil:
+		return err
+	case format.Version == 0:
+		return fmt.Errorf("collection %s: %w", d.docs.Name(), errNotMigrated)
+	case format.Version != formatVersion:
+		return fmt.Errorf("%w: %s has format %d and this build reads format %d: upgrade goferry", ErrSchema, d.docs.Name(), format.Version, formatVersion)
+	}
+	return nil
+}
+
+// checkServer also sets d.sharded.
+func (d *DB) checkServer(ctx context.Context) error {
+	const wireVersionOf8 = 25
+	var hello struct {
+		Message     string `bson:"msg"`
+		ReplicaSet  string `bson:"setName"`
+		WireVersion int    `bson:"maxWireVersion"`
+	}
+	err := d.admin(ctx, bson.D{{Key: "hello", Value: 1}}).Decode(&hello)
+	d.sharded = hello.Message == "isdbgrid"
+	switch {
+	case err != nil:
+		return err
+	case hello.WireVersion < wireVersionOf8:
+		return fmt.Errorf("%w: upgrade to MongoDB 8.0 or later", ErrUnsafe)
+	case d.sharded:
+		return nil // A mongos does not reveal how its shards journal.
+	case hello.ReplicaSet == "":
+		return fmt.Errorf("%w: a standalone server has no transactions: start mongod with --replSet and run rs.initiate(); one member is enough", ErrUnsafe)
+	}
+	return d.checkJournal(ctx)
+}
+
+func (d *DB) checkJournal(ctx context.Context) error {
+	reply, err := d.admin(ctx, bson.D{{Key: "replSetGetConfig", Value: 1}}).Raw()
+	if hasCode(err, codeUnauthorized, codeAPIStrict, codeAtlas) {
+		return nil // The check needs the clusterMonitor role. Writes ask for the journal regardless.
+	}
+	if journaled, ok := reply.Lookup("config", "writeConcernMajorityJournalDefault").BooleanOK(); ok && !journaled {
+		return fmt.Errorf("%w: majority writes are not journaled: set writeConcernMajorityJournalDefault to true with rs.reconfig()", ErrUnsafe)
+	}
+	return err
+}

@@ -1,0 +1,155 @@
+package mongodb_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// Each test runs an operation of a second process between two requests of the first.
+
+func twoProcesses(t *testing.T) (first, second *handle) {
+	first = newDB(t, replicaSet)
+	check(t, first.logs.Register(t.Context(), "v"))
+	return first, first.another(t, replicaSet)
+}
+
+// L47.
+func TestCommitDuringAMove(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	log := a.add(t, "k", 1)
+	a.before(1, "update", func() { b.add(t, "k", 1) })
+	if moved, err := a.logs.MoveMark(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}); err != nil || !moved.Behind {
+		t.Errorf("got %+v, %v, want it behind", moved, err)
+	}
+	a.wantLag(t, "v", 1, 1)
+}
+
+// L47.
+func TestMoveDuringACommit(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	log := a.add(t, "k", 1)
+	a.before(1, "update", func() {
+		_, err := b.logs.MoveMark(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1})
+		check(t, err)
+	})
+	a.add(t, "k", 1)
+	a.wantLag(t, "v", 1, 1)
+}
+
+// L48: the commit has read the registry already.
+func TestRegisterDuringAFirstCommit(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	a.before(1, "update", func() { check(t, b.logs.Register(t.Context(), "late")) })
+	a.add(t, "k", 1)
+	a.wantLag(t, "late", 1, 1)
+}
+
+func TestSkipDuringATrim(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	mark, err := a.logs.MoveMark(t.Context(), "k", a.add(t, "k", 9).Marks[0], backends.Move{Shown: 8})
+	check(t, err)
+	a.before(2, "update", func() {
+		_, err := b.logs.MoveMark(t.Context(), "k", mark, backends.Move{Shown: 8, Left: []backends.Left{{Pos: 3}}})
+		check(t, err)
+	})
+	if first, lacking, err := a.logs.TrimLog(t.Context(), "k", 8); first != 3 || lacking != "v" || err != nil {
+		t.Errorf("got %d, %q, %v, want the trim to stop at the skipped entry", first, lacking, err)
+	}
+}
+
+// Neither waits for the other, although a commit arrives during every run of the view.
+func TestCommitsDuringACatchUp(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	_, err := a.logs.MoveMarkWith(t.Context(), "k", a.add(t, "k", 1).Marks[0], backends.Move{Shown: 1}, func(context.Context, any) error {
+		b.add(t, "k", 1)
+		return nil
+	})
+	check(t, err)
+	a.wantLag(t, "v", 1, a.read(t, "k").Len-1)
+}
+
+// The first process stops just before its commit, until the server has expired its transaction.
+func TestFrozenProcess(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	log := a.add(t, "k", 1)
+	a.before(1, "commitTransaction", func() {
+		b.add(t, "other", 1)
+		eventually(t, func() error {
+			_, err := b.extend(t.Context(), "k", log, 2)
+			return err
+		})
+	})
+	if _, err := a.extend(t.Context(), "k", log, 1); err == nil || a.read(t, "k").Len != 3 {
+		t.Errorf("got %v, want only the second process to commit", err)
+	}
+}
+
+// interruptAt returns a context that is cancelled at the nth commit of h.
+func interruptAt(t *testing.T, h *handle, n int64) context.Context {
+	ctx, cancel := context.WithCancel(t.Context())
+	h.before(n, "commitTransaction", cancel)
+	return ctx
+}
+
+func TestInterruptedRegisterAndDrop(t *testing.T) {
+	t.Parallel()
+	const keys = 300
+	h := newDB(t, replicaSet)
+	var all sync.WaitGroup
+	for n := range keys {
+		all.Go(func() { h.add(t, fmt.Sprint(n), 2) })
+	}
+	all.Wait()
+	empty := h.documents(t)
+	wantError(t, h.logs.Register(interruptAt(t, h, 3), "v"), context.Canceled)
+	h.wantLag(t, "v", keys, 2*keys)
+	check(t, h.logs.Register(t.Context(), "v"))
+	h.wantLag(t, "v", keys, 2*keys)
+
+	_, err := h.logs.MoveMark(t.Context(), "99", h.read(t, "99").Marks[0], backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}})
+	check(t, err)
+	wantError(t, h.logs.Drop(interruptAt(t, h, 3), "v"), context.Canceled)
+	h.wantLag(t, "v", 0, 0)
+	check(t, h.logs.Register(t.Context(), "v"))
+	h.wantLag(t, "v", keys, 2*keys)
+	check(t, h.logs.Drop(t.Context(), "v"))
+	if got := h.documents(t); got != empty {
+		t.Errorf("got %d documents, want the %d from before the view", got, empty)
+	}
+}
+
+func TestInterruptedDelete(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	interrupt := func(log durable.StoredLog) {
+		wantError(t, h.logs.DeleteLog(interruptAt(t, h, 2), "k", log.Fence), backends.ErrUnknown)
+		if got, err := h.logs.ReadLog(t.Context(), "k", []string{"e999"}); got.Fence != 0 || len(got.Found) > 0 || err != nil {
+			t.Errorf("got %+v, %v, want no log", got, err)
+		}
+	}
+	interrupt(h.add(t, "k", 1000))
+	interrupt(h.add(t, "k", 1000)) // The same IDs again.
+	wantError(t, h.logs.DeleteLog(t.Context(), "other", 1), backends.ErrConflict)
+	if got := h.documents(t); got != 1 {
+		t.Errorf("got %d documents, want only the format", got)
+	}
+}
+
+func (h *handle) documents(t *testing.T) int64 {
+	n, err := h.database.Collection("goferry").CountDocuments(t.Context(), bson.M{})
+	check(t, err)
+	return n
+}

@@ -1,0 +1,173 @@
+package mongodb_test
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/event"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/mongodb/mongotest"
+)
+
+// It is not parallel: see failover_test.go.
+func TestSharded(t *testing.T) {
+	c := startCluster(t, mongotest.Config{Shards: 1})
+	withOne := requestsPerCall(t, c, 1)
+
+	l := startLoad(t, c)
+	check(t, c.AddShard(t.Context()))
+	for _, shard := range []string{"shard1", "shard0", "shard1"} {
+		eventually(t, func() error {
+			return l.admin().RunCommand(t.Context(), bson.D{
+				{Key: "moveRange", Value: l.database.Name() + ".goferry"}, {Key: "toShard", Value: shard},
+				{Key: "min", Value: bson.M{"k": int64(0)}}, {Key: "max", Value: bson.M{"k": int64(math.MaxInt64)}},
+			}).Err()
+		})
+		l.awaitProgress(t)
+	}
+	l.verify(t)
+	moved := command(t, c.Members(1)[0].Client().Database(l.database.Name()), `{"count": "goferry", "query": {"tags": "load/logs"}}`)
+	if n := moved.Lookup("n").AsInt64(); n == 0 || n == loadKeys {
+		t.Errorf("the new shard has %d of %d logs, want some", n, loadKeys)
+	}
+
+	if withTwo := requestsPerCall(t, c, 2); !slices.Equal(withOne, withTwo) {
+		t.Errorf("got requests %v with one shard and %v with two", withOne, withTwo)
+	}
+	readsReplicate(t, c, 2)
+	migrateOpenClose(t, c)
+	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
+}
+
+// requestsPerCall reads, commits to and projects existing keys. Each call must reach one shard,
+// write only its key's documents, and send the same requests, which are returned.
+func requestsPerCall(t *testing.T, c *mongotest.Cluster, shards int) (requests []string) {
+	h, used := newDB(t, c), map[int]bool{}
+	check(t, h.logs.Register(t.Context(), "v"))
+	for n := range 10 {
+		key := fmt.Sprint(n)
+		log := h.add(t, key, 1)
+		var sent []string
+		h.onCommand(func(e *event.CommandStartedEvent) {
+			sent = append(sent, e.CommandName)
+			if text := e.Command.String(); e.CommandName != "find" && strings.Count(text, `"_id": `) != strings.Count(text, `"_id": "test/`+key+`/`) {
+				t.Errorf("key %s wrote another document: %s", key, text)
+			}
+		})
+		reached := profile(t, h, c, shards, func() { h.call(t, key, log.Len, 3) })
+		h.onCommand(nil)
+		if len(reached) != 1 || n > 0 && !slices.Equal(sent, requests) {
+			t.Errorf("key %s reached shards %v with %v, want one shard and %v", key, slices.Collect(maps.Keys(reached)), sent, requests)
+		}
+		for shard := range reached {
+			used[shard] = true
+		}
+		requests = sent
+	}
+	if len(used) != shards {
+		t.Errorf("the keys are on %d of %d shards", len(used), shards)
+	}
+	return requests
+}
+
+// call makes the requests of a pipeline that appends n entries to a log of this length.
+func (h *handle) call(t testing.TB, key string, length, n int64) {
+	t.Helper()
+	var ids []string
+	for _, entry := range entries(length, length+n) {
+		ids = append(ids, entry.ID)
+	}
+	log, err := h.logs.ReadLog(t.Context(), key, ids)
+	check(t, err)
+	log, err = h.extend(t.Context(), key, log, n)
+	check(t, err)
+	_, err = h.logs.MoveMark(t.Context(), key, log.Marks[0], backends.Move{Shown: log.Len})
+	check(t, err)
+}
+
+// profile returns, for each shard that do reaches, how many index keys and documents it examined.
+func profile(t *testing.T, h *handle, c *mongotest.Cluster, shards int, do func()) map[int]int {
+	t.Helper()
+	for shard := range shards {
+		command(t, c.Members(shard)[0].Client().Database(h.database.Name()), `{"profile": 2}`)
+	}
+	do()
+	examined := map[int]int{}
+	for shard := range shards {
+		database := c.Members(shard)[0].Client().Database(h.database.Name())
+		command(t, database, `{"profile": 0}`)
+		cursor, err := database.Collection("system.profile").Find(t.Context(), bson.M{"ns": database.Name() + ".goferry", "appName": database.Name()})
+		check(t, err)
+		var operations []struct {
+			Keys int `bson:"keysExamined"`
+			Docs int `bson:"docsExamined"`
+		}
+		check(t, cursor.All(t.Context(), &operations))
+		for _, op := range operations {
+			examined[shard] += op.Keys + op.Docs
+		}
+		check(t, database.Collection("system.profile").Drop(t.Context()))
+	}
+	return examined
+}
+
+// readsReplicate checks the server behaviour that rules out a deposed primary: a scan adds a no-op to
+// the oplog of every shard, and reads at that time or later.
+func readsReplicate(t *testing.T, c *mongotest.Cluster, shards int) {
+	h := newDB(t, c)
+	var began, at bson.Timestamp
+	began.T, began.I = command(t, h.admin(), `{"ping": 1}`).Lookup("$clusterTime", "clusterTime").Timestamp()
+	h.onCommand(func(e *event.CommandStartedEvent) {
+		at.T, at.I, _ = e.Command.Lookup("readConcern", "atClusterTime").TimestampOK()
+	})
+	_, _, err := h.logs.ListLogs(t.Context(), "")
+	check(t, err)
+	for shard := range shards {
+		noop := bson.M{"ts": bson.M{"$gt": began, "$lte": at}, "o.msg": bson.M{"$regex": "^read-only transaction.*majority"}}
+		if err := c.Members(shard)[0].Client().Database("local").Collection("oplog.rs").FindOne(t.Context(), noop).Err(); err != nil {
+			t.Errorf("shard %d has no no-op between %v and %v: %v", shard, began, at, err)
+		}
+	}
+}
+
+// It is not parallel, so that no other test writes to the oplog.
+func TestReadsReplicate(t *testing.T) { readsReplicate(t, replicaSet, 1) }
+
+// L49: the server's work for a call does not depend on the length of the log.
+func TestCallsCostTheirBatch(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	check(t, h.logs.Register(t.Context(), "v"))
+	h.add(t, "k", 5000)
+	examined := profile(t, h, replicaSet, 1, func() {
+		h.call(t, "k", 5000, 10)
+		_, err := h.logs.Entries(t.Context(), "k", 2000, 2010)
+		check(t, err)
+		h.wantLag(t, "v", 0, 0)
+	})
+	if examined[0] == 0 || examined[0] > 80 {
+		t.Errorf("examined %d index keys and documents for 10 of 5,000 entries, want at most 80", examined[0])
+	}
+}
+
+// BenchmarkBatch appends batches of 100 entries to logs of two lengths.
+func BenchmarkBatch(b *testing.B) {
+	for _, length := range []int64{10_000, 1_000_000} {
+		b.Run(fmt.Sprint(length), func(b *testing.B) {
+			h := newDB(b, replicaSet)
+			check(b, h.logs.Register(b.Context(), "v"))
+			for range length / 2000 {
+				h.add(b, "k", 2000)
+			}
+			for n := length; b.Loop(); n += 100 {
+				h.call(b, "k", n, 100)
+			}
+		})
+	}
+}

@@ -1,0 +1,102 @@
+package mongodb
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/mongo"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// Tx is the argument of a transactional view (projected.InTx).
+//
+// As always with this driver, the transaction travels in the context. Pass the view's ctx to every
+// operation: one that gets another context is not part of the transaction. Do not use ctx
+// concurrently or after the view returns, and do not commit or abort its session.
+//
+// Transactions have snapshot isolation. If two write the same document, one is rolled back and its
+// view runs again, so return the driver's errors or wrap them with %w.
+type Tx struct{ database *mongo.Database }
+
+// Collection returns a collection of the database that was passed to [Open]. Any other collection
+// of the same client works too.
+func (t Tx) Collection(name string) *mongo.Collection { return t.database.Collection(name) }
+
+type viewFunc = func(ctx context.Context, tx any) error
+
+// An operation runs its view again at most maxViewRuns times, and after viewRetryTime only once.
+// Then it is rejected, so that a blocked view does not hold up a commit.
+const maxViewRuns, viewRetryTime = 8, time.Second
+
+// viewStep returns the part of a transaction that runs write, after the buffered writes have taken
+// their locks. It serves one operation, including its retries.
+func (d *DB) viewStep(write viewFunc) txFunc {
+	runs, began := 0, time.Now()
+	cause := "a write conflict, or an error that the view ignored"
+	return func(ctx context.Context, w *writeSet) error {
+		if runs == maxViewRuns || runs > 1 && time.Since(began) > viewRetryTime {
+			return fmt.Errorf("the transaction of the view was aborted %d times: %s", runs, cause)
+		}
+		if err := w.flush(ctx); err != nil {
+			return err
+		}
+		runs++
+		err := write(ctx, Tx{d.database})
+		if !mongo.SessionFromContext(ctx).TransactionRunning() {
+			return unknown(errors.New("the view ended the transaction"))
+		}
+		if err == nil {
+			return nil
+		}
+		err = viewCause(err)
+		cause = err.Error()
+		return refused(err)
+	}
+}
+
+func (e engine) CommitLogWith(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
+) (backends.Fence, []backends.Mark, error) {
+	return e.commitWithView(ctx, logCommit{key: key, fence: fence, state: state, added: added}, view, e.viewStep(write))
+}
+
+func (e engine) commitWithView(ctx context.Context, c logCommit, view string, step txFunc) (backends.Fence, []backends.Mark, error) {
+	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
+		m := l.mark(view)
+		if m == nil || m.Shown != c.added[0].Pos { // The view must get earlier entries first.
+			e.putLog(w, l)
+			return nil
+		}
+		m.advance(l.head.Len)
+		e.putLog(w, l)
+		return step(ctx, w)
+	}
+	return e.commit(ctx, c)
+}
+
+func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
+	return e.move(ctx, key, read, move, e.viewStep(write))
+}
+
+// RepairView runs write while the checkpoint of view is locked.
+func (e engine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
+	step, at := e.viewStep(write), e.partition(key).head().child(view)
+	return e.transact(ctx, func(ctx context.Context, w *writeSet) error {
+		w.lock(at)
+		if err := w.flush(ctx); err != nil {
+			return err
+		}
+		m, err := get[markDoc](ctx, e.docs, at)
+		if err != nil || m.Fence == 0 {
+			return cmp.Or(err, errConflict)
+		}
+		m.Fence = newFence()
+		w.put(at, m)
+		return step(ctx, w)
+	})
+}

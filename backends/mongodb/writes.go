@@ -1,0 +1,76 @@
+package mongodb
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// maxDocument leaves room below MongoDB's 16 MiB. maxTransaction protects the server's cache, which
+// must hold all of a transaction.
+const maxDocument, maxTransaction = 15 << 20, 32 << 20
+
+var errSize = fmt.Errorf("%w: a document may have %d MiB and a transaction %d MiB", backends.ErrTooLarge, maxDocument>>20, maxTransaction>>20)
+
+// writeSet buffers the writes of a transaction, to send one request per type of write: first
+// deletes, then updates, then inserts.
+type writeSet struct {
+	docs                      *mongo.Collection
+	deletes, updates, inserts []mongo.WriteModel
+	size                      int
+	err                       error // Reported by flush.
+
+	shared     *Batch                 // The writes of views, if several keys share the transaction.
+	registries map[string]registryDoc // By kind: see engine.syncMarks.
+}
+
+func (w *writeSet) encode(document any) bson.Raw {
+	raw, err := bson.Marshal(document)
+	if w.size += len(raw); len(raw) > maxDocument || w.size > maxTransaction {
+		err = errSize
+	}
+	w.err = cmp.Or(w.err, err)
+	return raw
+}
+
+func (w *writeSet) insert(document any) {
+	w.inserts = append(w.inserts, mongo.NewInsertOneModel().SetDocument(w.encode(document)))
+}
+
+func (w *writeSet) put(r ref, document any) {
+	w.updates = append(w.updates, mongo.NewReplaceOneModel().SetFilter(r).SetReplacement(w.encode(document)).SetUpsert(true).SetHint(idIndex))
+}
+
+// lock makes the transaction conflict with every other that writes r, if r exists. A read does not,
+// nor does a write that changes nothing.
+func (w *writeSet) lock(r ref) {
+	w.updates = append(w.updates, mongo.NewUpdateOneModel().SetFilter(r).SetUpdate(bson.M{"$set": bson.M{"lock": randomID()}}).SetHint(idIndex))
+}
+
+func (w *writeSet) remove(r ref) {
+	w.deletes = append(w.deletes, mongo.NewDeleteOneModel().SetFilter(r).SetHint(idIndex))
+}
+
+func (w *writeSet) removeAll(q query) {
+	w.deletes = append(w.deletes, mongo.NewDeleteManyModel().SetFilter(q.filter).SetHint(q.index))
+}
+
+// flush sends the buffered writes.
+func (w *writeSet) flush(ctx context.Context) error {
+	writes := slices.Concat(w.deletes, w.updates, w.inserts)
+	w.deletes, w.updates, w.inserts = nil, nil, nil
+	if w.err != nil || len(writes) == 0 {
+		return w.err
+	}
+	_, err := w.docs.BulkWrite(ctx, writes)
+	if mongo.IsDuplicateKeyError(err) {
+		return backends.ErrCommitted // Only an idDoc is inserted without knowing that it is absent.
+	}
+	return err
+}
