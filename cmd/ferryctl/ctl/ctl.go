@@ -61,6 +61,7 @@ func usagef(format string, args ...any) error {
 
 const about = `A STORE is the path of an SQLite file, or
   postgres://USER:PASSWORD@HOST/DATABASE?schema=NAME   the schema is goferry unless you name one
+  mongodb://USER:PASSWORD@HOST/DB?collection=NAME      the collection is goferry unless you name one; also mongodb+srv://
   etcd://USER:PASSWORD@HOST:PORT,HOST:PORT/PREFIX      the prefix is goferry/ unless you name one; etcds:// for TLS
   env:NAME                                             the store that this environment variable names
 

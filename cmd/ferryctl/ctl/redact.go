@@ -15,6 +15,8 @@ var (
 	harmlessCode = regexp.MustCompile(`^(08|25|28|3D|3F|40|53|55|57|42501|42703|42P01)`)
 	// harmlessText matches constraint violations, and messages that the store has already redacted.
 	harmlessText = regexp.MustCompile(`violates [a-z -]+ constraint|; the message is in the server's log`)
+	// mongoError matches the write errors of the MongoDB driver, which quote keys and rejected values.
+	mongoError = regexp.MustCompile(`(?s)(?:(?:bulk )?write exception: |E11000 ).*`)
 	// encodeError matches pgx's error for an argument, which it prints in full.
 	encodeError         = regexp.MustCompile(`(?s)unable to encode .*`)
 	redactedEncodeError = regexp.MustCompile(`^unable to encode a value as [\w ]+$`)
@@ -34,6 +36,7 @@ func redact(cause string) string {
 			return "database error, see the server log (SQLSTATE " + code + ")"
 		}
 	})
+	cause = mongoError.ReplaceAllString(cause, "MongoDB rejected the write")
 	if !redactedEncodeError.MatchString(encodeError.FindString(cause)) {
 		cause = encodeError.ReplaceAllString(cause, "unable to encode a value")
 	}

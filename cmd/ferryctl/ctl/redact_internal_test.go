@@ -12,6 +12,7 @@ func TestRedact(t *testing.T) {
 		{`pq: invalid input syntax for type uuid: "a@example.com"`, withheld},
 		{"ERROR: a@example.com (SQLSTATE P0001)\nERROR: aborted (SQLSTATE 25P02)", withheld + " (SQLSTATE 25P02)"},
 		{`args[0]: unable to encode "a@example.com" into binary format`, "args[0]: unable to encode a value"},
+		{`put: write exception: write errors: [E11000 dup key: { _id: "a@example.com" }]`, "put: MongoDB rejected the write"},
 		{"too\tlong\n\x1b[2J", "too long [2J"},
 	}
 	for _, kept := range []string{

@@ -23,6 +23,7 @@ require (
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/goferry/goferry/backends/etcd v0.0.0 // indirect
+	github.com/goferry/goferry/backends/mongodb v0.0.0
 	github.com/goferry/goferry/backends/postgres v0.0.0 // indirect
 	github.com/goferry/goferry/backends/sqlite v0.0.0 // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
@@ -94,6 +95,14 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
+require (
+	github.com/klauspost/compress v1.20.3 // indirect
+	github.com/xdg-go/scram v1.4.0 // indirect
+	github.com/xdg-go/stringprep v1.0.4 // indirect
+	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // indirect
+	go.mongodb.org/mongo-driver/v2 v2.11.0 // indirect
+)
+
 replace (
 	github.com/goferry/goferry => ../../../..
 	github.com/goferry/goferry/backends/etcd => ../../../../backends/etcd
@@ -102,3 +111,5 @@ replace (
 	github.com/goferry/goferry/backends/sqlite => ../../../../backends/sqlite
 	github.com/goferry/goferry/cmd/ferryctl => ../..
 )
+
+replace github.com/goferry/goferry/backends/mongodb => ../../../../backends/mongodb

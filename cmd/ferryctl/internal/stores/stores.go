@@ -43,6 +43,9 @@ func Open(ctx context.Context, address string, create bool) (*Store, error) {
 	if !isURL {
 		return openFile(ctx, strings.TrimPrefix(address, "sqlite:"), create)
 	}
+	if scheme == "mongodb" || scheme == "mongodb+srv" {
+		return openMongoDB(ctx, address, create)
+	}
 	u, err := url.Parse(address)
 	if err != nil {
 		// The error would tell a part of the password, if that is what is wrong.
@@ -54,7 +57,7 @@ func Open(ctx context.Context, address string, create bool) (*Store, error) {
 	case "etcd", "etcds":
 		return openEtcd(ctx, u, create)
 	}
-	return nil, fmt.Errorf("no store begins with %s://: there are postgres://, etcd:// and etcds://", scheme)
+	return nil, fmt.Errorf("no store begins with %s://: there are postgres://, mongodb://, etcd:// and etcds://", scheme)
 }
 
 func openFile(ctx context.Context, path string, create bool) (*Store, error) {
