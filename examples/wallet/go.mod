@@ -8,10 +8,21 @@ require (
 	github.com/goferry/goferry/backends/postgres v0.0.0
 	github.com/goferry/goferry/backends/sqlite v0.0.0
 	github.com/jackc/pgx/v5 v5.13.0
+	go.mongodb.org/mongo-driver/v2 v2.11.0
+)
+
+require (
+	github.com/klauspost/compress v1.20.3 // indirect
+	github.com/xdg-go/scram v1.4.0 // indirect
+	github.com/xdg-go/stringprep v1.0.4 // indirect
+	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // indirect
+	golang.org/x/crypto v0.55.0 // indirect
+	golang.org/x/net v0.58.0 // indirect
 )
 
 require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
+	github.com/goferry/goferry/backends/mongodb v0.0.0
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
@@ -23,7 +34,7 @@ require (
 	github.com/stretchr/testify v1.12.1 // indirect
 	go.uber.org/atomic v1.7.0 // indirect
 	go.uber.org/multierr v1.9.0 // indirect
-	golang.org/x/sync v0.25.0 // indirect
+	golang.org/x/sync v0.25.0
 	golang.org/x/sys v0.49.0 // indirect
 	golang.org/x/text v0.42.0 // indirect
 	modernc.org/libc v1.80.1 // indirect
@@ -37,3 +48,5 @@ replace (
 	github.com/goferry/goferry/backends/postgres => ../../backends/postgres
 	github.com/goferry/goferry/backends/sqlite => ../../backends/sqlite
 )
+
+replace github.com/goferry/goferry/backends/mongodb => ../../backends/mongodb

@@ -26,6 +26,7 @@ func onEveryStore(t *testing.T, test func(t *testing.T, store string)) {
 		t.Skip("starts database servers")
 	}
 	t.Run("sqlite", func(t *testing.T) { test(t, "sqlite:"+filepath.Join(t.TempDir(), "wallets.db")) })
+	t.Run("mongodb", func(t *testing.T) { test(t, startMongoDB(t)) })
 	t.Run("postgres", func(t *testing.T) {
 		test(t, "postgres:///?"+strings.ReplaceAll(instances.Postgres(t).ConnString("postgres"), " ", "&"))
 	})
