@@ -26,6 +26,7 @@ type Database struct {
 var Databases = []Database{
 	{"postgres", "PostgreSQL", []workload{uniform, zipf, hot, single, shared, uniform.remote(), zipf.remote(), single.remote()}, startPostgres},
 	{"sqlite", "SQLite", []workload{uniform, zipf, hot, single, shared}, startSQLite},
+	{"mongodb", "MongoDB", []workload{uniform, zipf, hot, single}, startMongoDB},
 }
 
 // server is a running database.
