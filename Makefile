@@ -4,7 +4,7 @@ export GOWORK := off
 # Modules that need nothing but Go, those whose tests need a server or more time, and the rest.
 PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe/otel cmd/ferryctl
 SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/fleet examples/service examples/wallet cmd/ferryctl/internal/servers
-MODULES  := $(PURE) $(SERVICES) bench internal/tools
+MODULES  := $(PURE) $(SERVICES) backends/mongodb bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 
 # The packages of the module $m, without the simulators, which have targets of their own.
@@ -18,7 +18,7 @@ RACED     := 40000
 DAY ?= $(shell date -u +%F)
 
 .PHONY: help all demo install test race long sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
-.PHONY: formal formal-large services clients api pin release release-test check check-all lint bench tidy
+.PHONY: formal formal-large services mongodb demo-mongodb clients api pin release release-test check check-all lint bench tidy
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -79,12 +79,21 @@ formal-large: ## the remaining configurations
 	formal/run -large
 
 services: ## the tests of the stores that are servers, under the race detector (needs PostgreSQL's programs, PgBouncer and strace)
-	@set -e; for m in $(filter-out backends/etcd/etcdtest,$(SERVICES)); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip TestLongLog ./...; done
+	@set -e; for m in $(filter-out backends/etcd/etcdtest,$(SERVICES)); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip 'TestLongLog|TestMongoDB|Test/^mongodb$$' ./...; done
 	@# The race detector makes a log of 100,000 entries ten times as slow.
 	go -C backends/postgres test -run TestLongLog .
 	@# Three servers of etcd are in the process of these tests: the race detector makes them three times as slow.
 	@echo "== backends/etcd/etcdtest"; go -C backends/etcd/etcdtest test -timeout=20m ./...
 	go -C bench test ./stores -args -stores.all
+
+mongodb: ## the tests on MongoDB, with failovers and sharding (needs mongod, mongos and PostgreSQL's programs)
+	go -C backends/mongodb test -race -timeout=20m ./...
+	go -C cmd/ferryctl/internal/servers test -race -run TestMongoDB .
+	go -C examples/wallet test -race -run '/^mongodb$$' .
+	@$(MAKE) --no-print-directory demo-mongodb
+
+demo-mongodb: ## two wallet instances on a sharded MongoDB cluster that loses a primary (needs mongod and mongos)
+	go -C examples/wallet run ./failover
 
 clients: .cache/python/installed ## gspread and Google's client for Python against the fake of Google Sheets (needs python3 with venv)
 	go -C backends/sheets run ./sheetstest/clients $(CURDIR)/.cache/python/bin/python
@@ -106,7 +115,7 @@ release: ## commit and tag a release of every module, VERSION=v0.1.0, and publis
 release-test: ## install every module from git and from a release, and test the other tools
 	go -C internal/tools test -count=1 -timeout=20m $$(go -C internal/tools list ./... | grep -v '/mutants$$')
 
-check: lint api race long sim formal services clients release-test ## what CI runs after make test
+check: lint api race long sim formal services mongodb clients release-test ## what CI runs after make test
 
 check-all: test check sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
 

@@ -24,5 +24,8 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run installs MongoDB with it.
+        with:
+          init-shell: none
       # As root, to install packages and to cut the power of disks.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
