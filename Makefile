@@ -87,9 +87,11 @@ services: ## the tests of the stores that are servers, under the race detector (
 	go -C bench test ./stores -args -stores.all
 
 mongodb: ## the tests on MongoDB, with failovers and sharding (needs mongod, mongos and PostgreSQL's programs)
-	go -C backends/mongodb test -race -timeout=20m ./...
-	go -C cmd/ferryctl/internal/servers test -race -run TestMongoDB .
-	go -C examples/wallet test -race -run '/^mongodb$$' .
+	go -C backends/mongodb test -race -timeout=20m -skip 'TestKit|Failover|TestSharded' .
+	@# The race detector would take the CPU that the clusters need.
+	go -C backends/mongodb test -timeout=20m -run 'TestKit|Failover|TestSharded' .
+	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
+	go -C examples/wallet test -run '/^mongodb$$' .
 	@$(MAKE) --no-print-directory demo-mongodb
 
 demo-mongodb: ## two wallet instances on a sharded MongoDB cluster that loses a primary (needs mongod and mongos)

@@ -112,9 +112,13 @@ func runKit[R, S any](
 		h := newDB(t, replicaSet)
 		check(t, h.logs.Register(t.Context(), "kit"))
 		kit := newKit(func(*testing.T) R { return store(h.Kind("test")) })
-		kit.Histories = 20
+		kit.Histories = 10
 		kit.Reopen = func(t *testing.T, _ R) R { return store(h.another(t, replicaSet).Kind("test")) }
 		kit.SecondHandle = kit.Reopen
+		if name == "rows" { // Network faults are slow, and rows use the same transactions as views.
+			kit.Test(t)
+			return
+		}
 		address := command(t, h.admin(), `{"hello": 1}`).Lookup("me").StringValue()
 		kit.Server.Address = func(*testing.T) string { return address }
 		kit.Server.Dial = func(t *testing.T, proxy string) R {

@@ -35,6 +35,9 @@ func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]d
 }
 
 func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence, log durable.StoredLog) (backends.Fence, error) {
+	if err := e.trimRestored(ctx, e.partition(key), fence, log.First); err != nil {
+		return 0, err
+	}
 	c := logCommit{key: key, fence: fence, state: log.State, added: log.Found}
 	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
 		err := w.flush(ctx)
@@ -53,4 +56,21 @@ func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence
 	}
 	next, _, err := e.commit(ctx, c)
 	return next, err
+}
+
+// trimRestored trims the entries of an earlier copy, which may be too many for one transaction.
+func (d *DB) trimRestored(ctx context.Context, p partition, fence backends.Fence, first int64) (err error) {
+	for more := fence != 0 && first > 0; more && err == nil; {
+		err = d.update(ctx, logUpdate{p: p, apply: func(ctx context.Context, w *writeSet, l *logState) error {
+			if l.head.Fence != fence {
+				return errConflict
+			}
+			limit := min(first, l.head.Len)
+			err := d.eraseBodies(ctx, w, l, limit)
+			w.put(p.head(), l.head)
+			more = l.head.First < limit
+			return err
+		}})
+	}
+	return err
 }

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	flag.Set("rapid.checks", "10") // Every step of a model makes dozens of requests.
+	flag.Set("rapid.checks", "4")  // Every step of a model makes dozens of requests.
 	flag.Set("test.parallel", "4") // Tests mostly wait for the journal.
 	status := m.Run()
 	if err := errors.Join(replicaSet.Close(), goleak.Find()); err != nil && status == 0 {

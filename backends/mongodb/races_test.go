@@ -131,6 +131,37 @@ func TestInterruptedRegisterAndDrop(t *testing.T) {
 	}
 }
 
+func TestDropOfManySkippedEntries(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	h.add(t, "k", 600)
+	empty, move := h.documents(t), backends.Move{Shown: 600}
+	for pos := range move.Shown {
+		move.Left = append(move.Left, backends.Left{Pos: pos})
+	}
+	check(t, h.logs.Register(t.Context(), "v"))
+	_, err := h.logs.MoveMark(t.Context(), "k", h.read(t, "k").Marks[0], move)
+	check(t, err)
+	check(t, h.logs.Drop(t.Context(), "v"))
+	if got := h.documents(t); got != empty {
+		t.Errorf("got %d documents, want the %d from before the view", got, empty)
+	}
+}
+
+func TestRestoreTrimsPageByPage(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	fence := h.add(t, "k", 1000).Fence
+	before := h.count("commitTransaction")
+	_, err := h.logs.(durable.LogCopier).RestoreLog(t.Context(), "k", fence, durable.StoredLog{First: 900, State: []byte{}})
+	check(t, err)
+	log, err := h.logs.ReadLog(t.Context(), "k", []string{"e899", "e900"})
+	check(t, err)
+	if n := h.count("commitTransaction") - before; n < 4 || len(log.Found[0].Body) > 0 || string(log.Found[1].Body) != "900" {
+		t.Errorf("got %+v after %d transactions, want bodies from 900 on, and a transaction per page", log.Found, n)
+	}
+}
+
 func TestInterruptedDelete(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)

@@ -2,11 +2,7 @@ package mongodb
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"time"
-
-	"github.com/goferry/goferry/backends"
 )
 
 // view returns the zero registration for an unknown view.
@@ -108,64 +104,4 @@ func (e engine) continuePass(ctx context.Context, read registryDoc) (registryDoc
 			}
 		}
 	})
-}
-
-// syncLogs runs syncMarks on size logs per transaction, and on fewer if they are busy or large.
-func (e engine) syncLogs(ctx context.Context, size int, partitions ...partition) (err error) {
-	for part := range slices.Chunk(partitions, size) {
-		body := func(ctx context.Context, w *writeSet) error { return e.lockAndSync(ctx, w, part) }
-		if len(part) == 1 {
-			err = e.transact(ctx, body)
-		} else if err = e.attempt(ctx, time.Now().Add(e.timeout), body); errors.Is(err, backends.ErrRefused) {
-			err = e.syncLogs(ctx, (len(part)+1)/2, part...)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (e engine) lockAndSync(ctx context.Context, w *writeSet, partitions []partition) error {
-	logs, err := e.lockLogs(ctx, w, partitions...)
-	for _, l := range logs {
-		if err == nil && l.head.Fence != 0 {
-			err = e.syncMarks(ctx, w, l)
-			e.putLog(w, l)
-		}
-	}
-	return err
-}
-
-// syncMarks gives l a checkpoint of every registered view and removes the others. The caller must
-// then call putLog.
-//
-// It reads the registry after the transaction's snapshot was taken, and outside it. Any later change
-// is followed by a pass that locks this head, and so either aborts the transaction or corrects it.
-func (e engine) syncMarks(ctx context.Context, w *writeSet, l *logState) (err error) {
-	r, ok := w.registries[e.kind]
-	if !ok {
-		if r, err = latest[registryDoc](ctx, e.DB, e.registry()); err != nil {
-			return err
-		}
-		w.registries[e.kind] = r
-	}
-	l.marks = slices.DeleteFunc(l.marks, func(m *markDoc) bool {
-		dropped := r.view(m.View).ID != m.ViewID
-		if dropped {
-			w.remove(m.Doc.Ref)
-		}
-		if dropped && m.Retrying+m.Parked > 0 {
-			w.removeAll(descendants(l.p.skipped(m.View)))
-		}
-		return dropped
-	})
-	l.head.Views = nil
-	for _, v := range r.Views {
-		l.head.Views = append(l.head.Views, v.ID)
-		if l.mark(v.Name) == nil {
-			l.marks = append(l.marks, &markDoc{Doc: l.p.head().child(v.Name).doc(), View: v.Name, ViewID: v.ID, First: l.head.First, Shown: l.head.First})
-		}
-	}
-	return nil
 }

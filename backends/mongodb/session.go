@@ -122,23 +122,32 @@ func (d *DB) attempt(ctx context.Context, deadline time.Time, body txFunc) error
 	if err != nil {
 		return rejected(ctx, err)
 	}
-	err = rejected(ctx, d.prepare(ctx, session, deadline, body))
+	failed := rejected(ctx, d.prepare(ctx, session, deadline, body))
 	outcome := make(chan error, 1)
-	go func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), d.timeout)
-		defer cancel()
-		if err == nil {
-			err = commitError(session.CommitTransaction(ctx))
-		}
-		d.endSession(ctx, session)
-		outcome <- err
-	}()
+	go func() { outcome <- d.finish(context.WithoutCancel(ctx), session, failed) }()
+	var slowAbort <-chan time.Time
+	if failed != nil { // The abort may be waiting for an unavailable shard that only a view uses.
+		slowAbort = time.After(time.Second)
+	}
 	select {
 	case err := <-outcome:
 		return err
+	case <-slowAbort:
+		return failed
 	case <-ctx.Done():
 		return unknown(ctx.Err())
 	}
+}
+
+// finish commits the transaction of session, or aborts it if it has failed.
+func (d *DB) finish(ctx context.Context, session *mongo.Session, failed error) error {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	defer d.endSession(ctx, session)
+	if failed != nil {
+		return failed
+	}
+	return commitError(session.CommitTransaction(ctx))
 }
 
 // prepare runs a transaction up to its commit.

@@ -1,6 +1,7 @@
 package mongodb_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -12,7 +13,9 @@ import (
 	"go.mongodb.org/mongo-driver/v2/event"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/projected"
 )
 
 // It is not parallel: see failover_test.go.
@@ -43,6 +46,31 @@ func TestSharded(t *testing.T) {
 	readsReplicate(t, c, 2)
 	migrateOpenClose(t, c)
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
+	t.Run("outage", func(t *testing.T) { shardOutage(t, c) })
+}
+
+// shardOutage kills the shard that has the view's collection. A key on the other must stay writable.
+func shardOutage(t *testing.T, c *mongotest.Cluster) {
+	h := connect(t, c.URI(""), newName())
+	command(t, h.admin(), `{"enableSharding": %q, "primaryShard": "shard1"}`, h.database.Name())
+	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
+	check(t, h.database.CreateCollection(t.Context(), "counts"))
+	write := newWrite(newCounter(h.open(t).DB), true)
+	for k := range loadKeys {
+		_, err := write.Call(t.Context(), fmt.Sprint(k), []string{"before"})
+		check(t, err)
+	}
+	var head struct{ K string }
+	survivors := c.Members(0)[0].Client().Database(h.database.Name()).Collection("goferry")
+	check(t, survivors.FindOne(t.Context(), bson.M{"tags": "load/logs"}).Decode(&head))
+
+	c.Members(1)[0].Kill()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if outcomes, err := write.Call(ctx, strings.TrimPrefix(head.K, "load/"), []string{"during"}); err != nil || outcomes[0].Status != projected.Committed {
+		t.Errorf("got %+v, %v, want it committed without the view", outcomes, err)
+	}
+	check(t, c.Members(1)[0].Restart(t.Context()))
 }
 
 // requestsPerCall reads, commits to and projects existing keys. Each call must reach one shard,
