@@ -2,6 +2,8 @@ package sheets_test
 
 import (
 	"fmt"
+	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/backends/sheets"
@@ -34,6 +36,32 @@ func TestANewColumnKeepsPeoplesValues(t *testing.T) {
 		w.shown(old)
 		w.wantRows(usersTitle, "a|A|1|111", "b|B|1", "c|C|1|0333")
 		w.wantRows("Users", "c|C|1|0333", "b|B|1", "a|A|1|111", "|||999")
+	})
+}
+
+func TestANewColumnBeyondOneRequestIsRefused(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		const rows = 40 // 2 MB in all.
+		old, long := w.large(rows), strings.Repeat("x", 50_000)
+		w.typeRow(0, 3, "phone")
+		for row := range rows {
+			w.typeRow(1+row, 3, long)
+		}
+		both := func() [][]any { return append(w.server.Rows(w.id, "Users"), w.server.Rows(w.id, usersTitle)...) }
+		before, next := both(), w.process(withPhone)
+		w.wantError(next.Initialize(w.Context()), sheets.CodeSchemaDrift, `["phone"] hold more than one request`)
+		w.must(old.ResyncProjection(w.Context(), "Users"))
+		if !reflect.DeepEqual(both(), before) {
+			w.Fatal("the refused column changed a sheet")
+		}
+
+		w.typeRow(0, 3, "old phone") // The remedy that the error names.
+		w.must(next.Initialize(w.Context()))
+		w.must(next.ResyncProjection(w.Context(), "Users"))
+		if !reflect.DeepEqual(both()[1:1+rows], before[1:1+rows]) {
+			w.Fatal("the renamed column lost values")
+		}
 	})
 }
 

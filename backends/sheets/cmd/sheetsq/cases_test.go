@@ -61,14 +61,14 @@ func TestApplicationReadsImportedValues(t *testing.T) {
 		Sold         bool    `sheet:"sold"`
 	}
 	inShop(t, func(s shop) {
-		s.wantImport(0, "1 rows written", "id,price,sold\na,1,false\n")
+		s.wantImport(0, "1 rows written", "id,price,sold\na,1.5,false\n")
 		s.wantImport(0, "1 rows written", "Stock\nID;Price;Sold\na;12.50;TRUE\n")
 		s.wantImport(0, "0 rows written, 1 unchanged", "id;price\na;12,500\n", "-decimal", "comma")
 		s.wantImport(1, `line 2, column "price"`, "id,price\na,free\n")
 		s.wantImport(1, "surrounding spaces", "id,price\na ,1\n")
 		s.wantImport(0, "1 unchanged", "id,remark\na ,x\n", "-trim", "-skip-unknown")
 		s.wantImport(0, "first in line 2; -trim", "id,note\na, x\n")
-		s.wantImport(0, "line 2 looks like a total", "id,price\nTotal,9\n")
+		s.wantImport(0, "line 2 looks like a total", "id,price,sold\nTotal,9,no\n")
 		s.wantImport(0, "1 rows written", "id,note\na,\x93\xfa\n", "-encoding", "shift_jis")
 		s.want(0, "a,12.5,true,日", "export", "-table", "Items")
 		s.wantImport(2, "-type cost=text", "id\na\n", "-type", "cost=text")
@@ -80,6 +80,24 @@ func TestApplicationReadsImportedValues(t *testing.T) {
 		if err != nil || got.Price != 12.5 || !got.Sold {
 			s.t.Errorf("got %+v, %v, want 12.5 and true", got, err)
 		}
+	})
+}
+
+func TestFirstFractionOrBlankNeedsAFlag(t *testing.T) {
+	inShop(t, func(s shop) {
+		const fraction, blank, omitted = "id,price\na,2.5\n", "id,sold\na,\n", "id\nc\n"
+		s.wantImport(0, "2 rows written", "id,price,sold,note\na,1,true,x\nb,2,false,y\n")
+		s.wantImport(1, `line 2, column "price": the column holds only integers`, fraction)
+		s.wantImport(0, "1 rows written", fraction, "-type", "price=number")
+		s.wantImport(1, `line 2, column "sold": the value is missing`, blank, "-allow-blank", "price")
+		s.wantImport(2, "-allow-blank cost", blank, "-allow-blank", "cost")
+		s.wantImport(0, "1 rows written", blank, "-allow-blank", "sold")
+		s.wantImport(1, `line 2 is a new row, and the file lacks column "price"`, omitted)
+		s.wantImport(0, "1 rows written", omitted, "-allow-blank", "price")
+
+		const exported = "id,price,sold,note\na,2.5,,x\nb,2,false,y\nc,,,\n"
+		s.want(0, exported, "export", "-table", "Items")
+		s.wantImport(0, "0 rows written, 3 unchanged", exported)
 	})
 }
 

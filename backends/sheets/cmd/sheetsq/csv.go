@@ -36,6 +36,7 @@ func csvCommands() []*cli.Command {
 			&cli.BoolFlag{Name: "enqueue", Usage: "leave it to others to apply them"},
 			&cli.StringFlag{Name: "decimal", Usage: "the decimal `SEPARATOR`, point or comma, for numbers such as 1,300"},
 			&cli.StringSliceFlag{Name: "type", Usage: "`COLUMN=TYPE` reads a column as text, number, bool or date"},
+			&cli.StringSliceFlag{Name: "allow-blank", Usage: "accept blanks in a `COLUMN` of numbers, bools or dates that has none"},
 			&cli.BoolFlag{Name: "trim", Usage: "remove the spaces around text"},
 			&cli.BoolFlag{Name: "skip-unknown", Usage: "ignore columns that the table lacks"},
 			&cli.StringFlag{Name: "encoding", Usage: "the `NAME` of an encoding other than UTF-8, UTF-16 and Windows-1252"},
@@ -129,6 +130,12 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 			return opts, usagef("-type %s: want one of the columns %q, then =text, =number, =bool or =date", flag, table.Columns)
 		}
 		opts.Types[column] = t
+	}
+	opts.AllowBlank = s.StringSlice("allow-blank")
+	for _, column := range opts.AllowBlank {
+		if !slices.Contains(table.Columns, column) {
+			return opts, usagef("-allow-blank %s: want one of the columns %q", column, table.Columns)
+		}
 	}
 	return opts, nil
 }

@@ -160,6 +160,9 @@ func (p *planner) queue(r csvfile.Record, old, row sheets.Row) error {
 	version, _ := old[versionHeader].(float64)
 	row[versionHeader] = version + 1
 	if old == nil {
+		if err := p.parser.CheckInsert(r); err != nil {
+			return err
+		}
 		tx.Tasks = []sheets.Task{sheets.Insert(tx.ID+"/1", p.table.Name, p.table.Key, row)}
 		p.free -= p.insertCells()
 	} else {

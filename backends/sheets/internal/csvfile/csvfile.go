@@ -25,6 +25,7 @@ type File struct {
 	// Skipped is the number of title rows above the header.
 	Skipped int
 
+	table  []string // all columns of the table
 	opts   Options
 	header Record
 	body   scanner
@@ -49,7 +50,7 @@ func Open(text string, columns []string, key string, opts Options) (*File, error
 			if err != nil || header.Fields == nil {
 				break
 			}
-			f := &File{Columns: match(header.Fields, columns), Skipped: skipped, opts: opts, header: header, body: s}
+			f := &File{Columns: match(header.Fields, columns), Skipped: skipped, table: columns, opts: opts, header: header, body: s}
 			if f.Key = slices.Index(f.Columns, key); f.Key >= 0 && (best == nil || f.matched() > best.matched()) {
 				best = f
 			}

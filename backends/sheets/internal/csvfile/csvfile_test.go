@@ -95,10 +95,12 @@ func TestValuesFollowTheColumn(t *testing.T) {
 		asked   csvfile.Type
 		want    []any
 	}{
-		{stored: []any{1.0}, fields: "12.50| 3 |1,234.5|1.234|1E3|", want: []any{12.5, 3.0, 1234.5, 1.234, 1000.0, nil}},
-		{stored: []any{1.0}, fields: "12,50|1.234,5|1 300", want: []any{12.5, 1234.5, 1300.0}},
+		{stored: []any{1.5, nil}, fields: "12.50| 3 |1,234.5|1.234|1E3|", want: []any{12.5, 3.0, 1234.5, 1.234, 1000.0, nil}},
+		{stored: []any{1.5}, fields: "12,50|1.234,5|1 300", want: []any{12.5, 1234.5, 1300.0}},
 		{stored: []any{1.0}, fields: "1,300", decimal: "point", want: []any{1300.0}},
 		{stored: []any{1.234}, fields: "1.234|1,300", decimal: "comma", want: []any{1234.0, 1.3}},
+		{stored: []any{1.0, nil}, fields: "|7.0", want: []any{nil, 7.0}},
+		{stored: []any{"x"}, fields: "", want: []any{nil}},
 		{stored: []any{false}, fields: "TRUE|no", want: []any{true, false}},
 		{stored: []any{"x"}, fields: "12.50|true|7| a ", want: []any{"12.50", "true", "7", " a "}},
 		{stored: []any{date}, fields: "2024-02-29", want: []any{date}},
@@ -131,6 +133,9 @@ func TestErrorsNameThePlace(t *testing.T) {
 		{1.0, "id,v\na,007", "leading zeros"},
 		{1.0, "id,v\na,9007199254740993", "more digits"},
 		{1.0, "id,v\na,2024-01-02", "COLUMN=date"},
+		{1.0, "id,v\na,1e+21", `-type "v=number"`},
+		{1.5, "id,v\na, ", `-allow-blank "v"`},
+		{"2024-02-29T00:00:00Z", "id,v\na,", `-allow-blank "v"`},
 		{true, "id,v\na,secret", "neither true nor false"},
 		{"2024-02-29T00:00:00Z", "id,v\na,01/02/2024", "ISO date"},
 		{nil, "id,v\na," + strings.Repeat("secret", 9000), `line 2, column "v": the value is longer`},

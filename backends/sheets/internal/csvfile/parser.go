@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -57,6 +58,8 @@ func (t Type) and(other Type) Type {
 type Options struct {
 	// Types overrides the types of columns, by their names in the table.
 	Types map[string]Type
+	// AllowBlank names the columns that take blanks even if every stored row has a value.
+	AllowBlank []string
 	// Decimal is "point", "comma", or "" to accept only numbers whose meaning is clear.
 	Decimal string
 	// Trim removes the spaces around every value.
@@ -69,22 +72,31 @@ type Options struct {
 type Parser struct {
 	file    *File
 	columns []column
+	omitted []constraint // of the columns that the file lacks
 	decimal string
 	// Whether some number of the file can only be read with a decimal point, or only with a comma.
 	sawPoint, sawComma bool
 }
 
 // column has a column's type according to the options, the table and the file.
-type column struct{ asked, stored, guessed Type }
+type column struct {
+	asked, stored, guessed Type
+	constraint             constraint
+}
 
 // NewParser finds the types of the columns from the rows that the table has, and from the file.
 func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
 	p := &Parser{file: f, columns: make([]column, len(f.Columns)), decimal: f.opts.Decimal}
 	for i, name := range f.Columns {
 		c := &p.columns[i]
-		c.asked = f.opts.Types[name]
+		c.asked, c.constraint = f.opts.Types[name], newConstraint(f, name, stored)
 		for _, row := range stored {
 			c.stored = c.stored.and(typeOf(row[name]))
+		}
+	}
+	for _, name := range f.table {
+		if !slices.Contains(f.Columns, name) {
+			p.omitted = append(p.omitted, newConstraint(f, name, stored))
 		}
 	}
 	p.columns[f.Key].guessed = mixed // A guess must not merge the keys 1.1 and 1.10.
@@ -118,7 +130,7 @@ func (p *Parser) noteSeparators(r Record) {
 func (p *Parser) Cell(r Record, i int, old any) (any, error) {
 	cell, err := p.cell(p.columns[i], r.Fields[i], old)
 	if err == nil {
-		err = storable(r.Fields[i])
+		err = cmp.Or(storable(r.Fields[i]), p.columns[i].constraint.check(cell))
 	} else {
 		err = fmt.Errorf("%w; to store it as text, set -type %q", err, p.file.Columns[i]+"=text")
 	}
