@@ -125,7 +125,7 @@ func rows(t *testing.T) []row {
 func TestErrorsAreDocumented(t *testing.T) {
 	t.Parallel()
 	exported, documented := exportedErrors(t), map[string]bool{}
-	for _, m := range regexp.MustCompile("`([a-z]+\\.(?:Err[A-Z][A-Za-z]*|[A-Za-z]*Error))`").FindAllStringSubmatch(read(t, "errors.md"), -1) {
+	for _, m := range regexp.MustCompile("`([a-z]+\\.(?:Err[A-Z][A-Za-z]*|[A-Za-z]*Error|Rejection))`").FindAllStringSubmatch(read(t, "errors.md"), -1) {
 		if !slices.Contains(exported, m[1]) {
 			t.Errorf("errors.md has %s, which no package has", m[1])
 		}
