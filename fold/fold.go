@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/turn"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -139,9 +140,13 @@ func (f *FoldWrite[R, E, K, I, ID, S, O]) Run(env R, ctx context.Context, key K,
 	}()
 	outs = make([]O, len(inputs))
 	ids := f.idsOf(inputs)
+	writer := &turn.Writer{Context: ctx}
+	defer writer.End(false)
 	_, err = schedule.RetryFailures[E](ctx, f.Retry, func(ctx context.Context) (_ struct{}, err error) {
 		at.Attempts++
-		return struct{}{}, f.attempt(env, ctx, key, inputs, ids, outs, record, &at)
+		err = f.attempt(env, ctx, writer, key, inputs, ids, outs, record, &at)
+		writer.End(err != nil && failure.IsConflict(err))
+		return struct{}{}, err
 	})
 	if err != nil {
 		return nil, at.around(key, err)
@@ -151,9 +156,9 @@ func (f *FoldWrite[R, E, K, I, ID, S, O]) Run(env R, ctx context.Context, key K,
 
 // attempt reads, folds and writes once. It keeps at up to date, from which Run makes the error if
 // something fails or panics.
-func (f *FoldWrite[R, E, K, I, ID, S, O]) attempt(env R, ctx context.Context, key K, inputs []I, ids []ID, outs []O, record *S, at *Error) (err error) {
+func (f *FoldWrite[R, E, K, I, ID, S, O]) attempt(env R, ctx, readCtx context.Context, key K, inputs []I, ids []ID, outs []O, record *S, at *Error) (err error) {
 	at.Phase = Reading
-	if err := f.read(env, ctx, key, ids, record); err != nil {
+	if err := f.read(env, readCtx, key, ids, record); err != nil {
 		return err
 	}
 	at.Phase = Stepping

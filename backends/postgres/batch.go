@@ -22,9 +22,10 @@ import (
 // statements. A Batch is not safe for concurrent use, and is valid only until the function returns.
 type Batch struct{ queued []statement }
 
-// Queue adds one INSERT, UPDATE, DELETE, MERGE, SELECT, WITH or CALL statement, without a semicolon
-// inside it. Any other statement stalls the view. Do not call set_config, which would also apply to
-// other keys. The arguments are encoded later, so do not modify what they refer to.
+// Queue adds one INSERT, UPDATE, DELETE, MERGE, SELECT, WITH or CALL statement, without set_config
+// and without a semicolon inside it. Anything else stalls the view. Functions that it calls must not
+// change settings either, because those would also apply to other keys.
+// The arguments are encoded later, so do not modify what they refer to.
 //
 // Consecutive statements with the same text of the form INSERT INTO t [(columns)] VALUES ($1, ...,
 // $n) are merged into multi-row inserts, also across keys. Triggers see those as one statement.
@@ -33,22 +34,29 @@ func (b *Batch) Queue(sql string, args ...any) {
 }
 
 var (
-	// queueable excludes statements that would end or reconfigure a transaction that other keys share.
-	queueable   = regexp.MustCompile(`(?i)^(?:[\s(]|--[^\r\n]*[\r\n]|/\*[^*]*\*/)*(?:INSERT|UPDATE|DELETE|MERGE|SELECT|WITH|CALL)\b`)
-	plainInsert = regexp.MustCompile(`(?i)^(\s*INSERT\s+INTO\s+(?:[\w.]|"[^"]*")+\s*(?:\([\w\s,"]*\))?\s*VALUES)\s*(\([\s$\d,]*\))[\s;]*$`)
+	dataStatement = regexp.MustCompile(`(?i)^(?:[\s(]|--[^\r\n]*[\r\n]|/\*[^*]*\*/)*(?:INSERT|UPDATE|DELETE|MERGE|SELECT|WITH|CALL)\b`)
+	setConfig     = regexp.MustCompile(`\bset_config\s*\(`)
+	plainInsert   = regexp.MustCompile(`(?i)^(\s*INSERT\s+INTO\s+(?:[\w.]|"[^"]*")+\s*(?:\([\w\s,"]*\))?\s*VALUES)\s*(\([\s$\d,]*\))[\s;]*$`)
 
-	errNotQueueable = errors.New("postgres: Batch.Queue takes one INSERT, UPDATE, DELETE, MERGE, SELECT, WITH or CALL, without a semicolon inside")
+	errNotQueueable = errors.New("postgres: Batch.Queue takes one INSERT, UPDATE, DELETE, MERGE, SELECT, WITH or CALL, without set_config or a semicolon inside")
 )
+
+// isQueueable excludes statements that would end or reconfigure a transaction that other keys share.
+func isQueueable(sql string) bool {
+	sql = strings.ToLower(strings.TrimRight(sql, "; \t\r\n"))
+	return dataStatement.MatchString(sql) && !strings.Contains(sql, ";") && !setConfig.MatchString(sql)
+}
 
 // sendQueued runs before, the statements of views and their deferred constraints in one round trip.
 func sendQueued(ctx context.Context, conn *pgx.Conn, before, queued []statement) (err error) {
 	defer failure.Recover(&err) // Encoding an argument calls its methods.
-	all := slices.Clip(before)
+	all, checked := slices.Clip(before), map[string]bool{}
 	for len(queued) > 0 {
 		first, n := queued[0], 1
-		if !queueable.MatchString(first.sql) || strings.Contains(strings.TrimRight(first.sql, "; \t\r\n"), ";") {
+		if !checked[first.sql] && !isQueueable(first.sql) {
 			return errNotQueueable
 		}
+		checked[first.sql] = true
 		for n < len(queued) && queued[n].sql == first.sql && len(queued[n].args) == len(first.args) {
 			n++
 		}

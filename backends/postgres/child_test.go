@@ -17,13 +17,14 @@ const childMode = "GOFERRY_POSTGRES_CHILD"
 
 // children has the functions that tests run in other processes.
 var children = map[string]func(ctx context.Context, args []string) error{
-	"write":                 childWrite,
-	"serve and write":       serving(writeViews),
-	"serve and write logs":  serving(writeLogs),
-	"serve and write shown": serving(writeShown),
-	"write long":            childLongLog,
-	"migrate":               childMigrate,
-	"freeze":                childFreeze,
+	"write":                   childWrite,
+	"serve and write":         serving(writeViews),
+	"serve and write logs":    serving(writeLogs),
+	"serve and write shown":   serving(writeShown),
+	"serve and write batches": serving(writeBatches),
+	"write long":              childLongLog,
+	"migrate":                 childMigrate,
+	"freeze":                  childFreeze,
 }
 
 // child returns a command that runs one of children in another process.

@@ -25,14 +25,11 @@ const statementTable = `CREATE TABLE IF NOT EXISTS bank_statement (
 	account text NOT NULL, line bigint NOT NULL, amount int NOT NULL, balance int NOT NULL, PRIMARY KEY (account, line))`
 
 // statement is a view in a table of the user's own. Each line gets there exactly once, so an INSERT
-// is all that it takes.
+// is all that it takes. The inserts of all waiting accounts are sent together, with their commits.
 var statement = projected.InTx("statement",
-	func(_ Bank, ctx context.Context, tx postgres.Tx, account string, lines []backends.At[string, Line]) error {
+	func(_ Bank, _ context.Context, batch *postgres.Batch, account string, lines []backends.At[string, Line]) error {
 		for _, line := range lines {
-			_, err := tx.Exec(ctx, "INSERT INTO bank_statement VALUES ($1, $2, $3, $4)", account, line.Pos+1, line.Entry.Amount, line.Entry.Balance)
-			if err != nil {
-				return err
-			}
+			batch.Queue("INSERT INTO bank_statement VALUES ($1, $2, $3, $4)", account, line.Pos+1, line.Entry.Amount, line.Entry.Balance)
 		}
 		return nil
 	})

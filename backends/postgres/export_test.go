@@ -6,12 +6,15 @@ import (
 	"io/fs"
 	"reflect"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/durable/group"
 	"github.com/goferry/goferry/backends/internal/storetest"
 )
 
@@ -87,8 +90,48 @@ func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files 
 	return migrate(ctx, pool, Config{Schema: schema}, files)
 }
 
-// PinPlans is the statement that precedes those of the store.
-var PinPlans = pin.sql
+// SettleTogether clears the markers of those keys that have the fence, in one batch.
+func (d *DB) SettleTogether(ctx context.Context, keys []string, fence backends.Fence) []error {
+	var ops []*settleOp
+	for _, key := range keys {
+		ops = append(ops, &settleOp{place: place{"test", key}, fence: int64(fence)})
+	}
+	return d.settle(ctx, ops)
+}
+
+// ShareCommits makes the next n commits with the view "kit" share a transaction.
+func (d *DB) ShareCommits(n int) {
+	v, _ := d.sharedView(viewName{"test", "kit"})
+	v.creating.Close()
+	v.writing.Close()
+	v.writing = gatherOnce(n, sharing(v, v.commitAll))
+	v.creating = v.writing
+}
+
+// ShareMoves is ShareCommits for moves.
+func (d *DB) ShareMoves(n int) {
+	v, _ := d.sharedView(viewName{"test", "kit"})
+	v.moving.Close()
+	v.moving = gatherOnce(n, sharing(v, v.moveAll))
+}
+
+// gatherOnce returns a group that runs its first n operations together, and later ones singly.
+func gatherOnce[T any](n int, run func(context.Context, []T) []error) *group.Group[T] {
+	var arrived atomic.Int64
+	var all sync.WaitGroup
+	all.Add(n)
+	batch := make([]T, n)
+	errs := sync.OnceValue(func() []error { all.Wait(); return run(context.Background(), batch) })
+	return group.New(n, 1, func(ctx context.Context, one []T) []error {
+		i := int(arrived.Add(1)) - 1
+		if i >= n {
+			return run(ctx, one)
+		}
+		batch[i] = one[0]
+		all.Done()
+		return errs()[i : i+1]
+	})
+}
 
 // Texts returns the texts of all statements, by their names, and a function that replaces one.
 func (d *DB) Texts() (all map[string]string, replace func(name, text string)) {

@@ -43,6 +43,10 @@ func TestPooler(t *testing.T) {
 				t.Parallel()
 				inTx(t, open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t)))
 			})
+			t.Run("batches", func(t *testing.T) {
+				t.Parallel()
+				inBatches(t, newPool(t, pooler.ConnString("postgres"), set))
+			})
 			t.Run("cancelled commits", func(t *testing.T) {
 				t.Parallel()
 				storetest.Cancelled(t, kinds[0].Of(open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t))), 2000)

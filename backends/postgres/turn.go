@@ -10,10 +10,11 @@ import (
 var _ durable.TurnEngine = engine{}
 
 // turnLock is the advisory lock of op.kind and op.key, and contended whether a session holds or
-// awaits it. Keys whose hashes collide merely share a queue.
+// awaits it. Keys whose hashes collide merely share a queue. A read checks only 64 keys, its share
+// of the server's lock table by default; the others join their queue after a conflict.
 const (
 	turnLock  = `hashtextextended('SCHEMA' || op.kind || '/' || op.key, 0)`
-	contended = `NOT pg_try_advisory_xact_lock_shared(` + turnLock + `)`
+	contended = `CASE WHEN n <= 64 THEN NOT pg_try_advisory_xact_lock_shared(` + turnLock + `) ELSE false END`
 )
 
 // TakeTurn holds an advisory lock, which the server grants in order of arrival. It belongs to a

@@ -129,8 +129,22 @@ func (e engine) alone(ctx context.Context, f func(*pgx.Conn) error) error {
 		if err := f(conn); err != nil {
 			return err
 		}
-		return send(ctx, conn, statement{sql: checkDeferred}, statement{sql: commit})
+		return commitSame(ctx, conn)
 	}))
+}
+
+var errEndedTx = errors.New("the function of a view has ended the transaction")
+
+// commitSame commits only if the transaction is still the one of beginInteractive. After a view's
+// ROLLBACK AND CHAIN, the setting of savePlanner is empty, and its cast fails.
+func commitSame(ctx context.Context, conn *pgx.Conn) error {
+	same := false
+	guard := statement{sql: "SELECT current_setting('goferry.jit')::bool IS NOT NULL", each: func(rows pgx.Rows) error { return rows.Scan(&same) }}
+	err := send(ctx, conn, guard, statement{sql: checkDeferred}, statement{sql: commit})
+	if !same && isState(err, "22P02") {
+		return &backends.Error{Class: backends.ErrUnknown, Err: errEndedTx}
+	}
+	return err
 }
 
 // run runs write. If that fails nothing is written, because there will be no COMMIT.
@@ -139,7 +153,7 @@ func (e engine) run(ctx context.Context, conn *pgx.Conn, view string, write func
 	server := conn.PgConn()
 	switch {
 	case !server.IsClosed() && server.TxStatus() == 'I':
-		return &backends.Error{Class: backends.ErrUnknown, Err: errors.New("the function of a view has ended the transaction")}
+		return &backends.Error{Class: backends.ErrUnknown, Err: errEndedTx}
 	case err == nil && (server.IsClosed() || server.IsBusy() || server.TxStatus() != 'T'):
 		err = errors.New("the function of a view ignored a statement that failed, or left its rows open")
 	case err == nil:

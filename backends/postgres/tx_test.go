@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable/enginetest"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim"
@@ -21,14 +23,36 @@ func TestInTx(t *testing.T) {
 // L50 and L51: see storetest.InTx.
 func inTx(t *testing.T, db *postgres.DB) {
 	t.Helper()
+	conform(t, db, func(ctx context.Context, tx postgres.Tx, sql string, args ...any) error {
+		_, err := tx.Exec(ctx, sql, args...)
+		return err
+	})
+}
+
+func TestInBatch(t *testing.T) {
+	t.Parallel()
+	inBatches(t, newPool(t, server.ConnString("postgres"), nil))
+}
+
+func inBatches(t *testing.T, pool *pgxpool.Pool) {
+	t.Helper()
+	config := newSchema(t)
+	config.LockTimeout = storetest.Patience // The suite counts transactions, and a timeout adds one.
+	conform(t, open(t, pool, config), func(_ context.Context, b *postgres.Batch, sql string, args ...any) error {
+		b.Queue(sql, args...)
+		return nil
+	})
+}
+
+func conform[Tx any](t *testing.T, db *postgres.DB, exec func(ctx context.Context, tx Tx, sql string, args ...any) error) {
+	t.Helper()
 	run(t, admin, db.In("CREATE TABLE SCHEMA.statement (n serial, key text, id text)"))
-	enginetest.InTx(t, enginetest.Tables[postgres.Tx]{
+	enginetest.InTx(t, enginetest.Tables[Tx]{
 		Kind: db.Kind,
-		Insert: func(tx postgres.Tx, ctx context.Context, key, id string) error {
-			_, err := tx.Exec(ctx, db.In("INSERT INTO SCHEMA.statement (key, id) VALUES ($1, $2)"), key, id)
-			return err
+		Insert: func(tx Tx, ctx context.Context, key, id string) error {
+			return exec(ctx, tx, db.In("INSERT INTO SCHEMA.statement (key, id) VALUES ($1, $2)"), key, id)
 		},
-		Fail: func(tx postgres.Tx, ctx context.Context) { tx.Exec(ctx, "SELECT 1 / 0") },
+		Fail: func(tx Tx, ctx context.Context) { exec(ctx, tx, "SELECT FROM absent") },
 		Remove: func(t *testing.T, key, id string) {
 			run(t, admin, db.In("DELETE FROM SCHEMA.statement WHERE key = '"+key+"' AND id = '"+id+"'"))
 		},
@@ -97,11 +121,26 @@ func writeShown(db *postgres.DB) error { return shownKit(nil, inTable).WriteFore
 // commits are those of the store.
 func TestInTxKit(t *testing.T) {
 	t.Parallel()
+	testViewKit(t, inTable, "serve and write shown")
+}
+
+func writeBatches(db *postgres.DB) error {
+	return shownKit(nil, inBatch).WriteForever(newShownLogs(db))
+}
+
+func TestInBatchKit(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("kills servers")
+	}
+	testViewKit(t, inBatch, "serve and write batches")
+}
+
+func testViewKit(t *testing.T, view shownView, child string) {
 	s := schema[*shownLogs]{of: newShownLogs, config: newSchema(t), server: server}
-	view := inTable
 	view.Commit = (*shownLogs).Commit
 	kit := tell(s, shownKit(s.open, view))
-	kit.Child = sim.Child[*shownLogs]{Start: starts("serve and write shown"), Open: s.leftByServer}
+	kit.Child = sim.Child[*shownLogs]{Start: starts(child), Open: s.leftByServer}
 	kit.Server.Start = s.start
 	kit.Test(t)
 }

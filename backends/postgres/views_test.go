@@ -27,10 +27,14 @@ type (
 
 // pipeline returns one whose inputs are their own IDs and entries, and which does not retry.
 func (s *shownLogs) pipeline(view viewFunc) pipeline {
+	return s.pipelineOf(projected.InTx("kit", view))
+}
+
+func (s *shownLogs) pipelineOf(view shownView) pipeline {
 	return projected.OnLogs(func(in string) string { return in },
 		func(n int, in string, _ int64) (int, string, int, bool) { return n + 1, in, n, true },
 		func(backends.At[string, string]) int { return -1 },
-		schedule.Recurs(0), projected.InTx("kit", view)).Provide(s)
+		schedule.Recurs(0), view).Provide(s)
 }
 
 // backlog commits n entries to a new key without projecting them.
@@ -76,8 +80,17 @@ func callKeys(t *testing.T, write pipeline, want projected.Status) {
 
 func TestLockedViewTable(t *testing.T) {
 	t.Parallel()
+	lockedViewTable(t, inTable)
+}
+
+func TestLockedBatchTable(t *testing.T) {
+	t.Parallel()
+	lockedViewTable(t, inBatch)
+}
+
+func lockedViewTable(t *testing.T, view shownView) {
 	s := onFourConnections(t, 200*time.Millisecond)
-	write := s.pipeline((*shownLogs).show)
+	write := s.pipelineOf(view)
 	finish := inOpenTx(t, s.db.In("CREATE INDEX ON SCHEMA.shown (key)"))
 	callKeys(t, write, projected.Committed)
 	finish()
@@ -174,6 +187,22 @@ func TestCommitsPassACatchUp(t *testing.T) {
 		return err
 	})
 	noError(t, err)
+}
+
+func TestCommitsPassASharedCatchUp(t *testing.T) {
+	t.Parallel()
+	s := onFourConnections(t, storetest.Patience)
+	log := s.backlog(t, "k", 1)
+	unlock := inOpenTx(t, s.db.In("LOCK SCHEMA.shown"))
+	var catchUp sync.WaitGroup
+	catchUp.Go(func() { must(s.pipelineOf(inBatch).Resume(t.Context(), "k")) })
+	awaitWaiter(t, s.db.In("SCHEMA.shown"))
+	before := s.db.Stats().Transactions
+	must(inBatch.Commit(s, t.Context(), "k", log, appended(log)))
+	unlock()
+	catchUp.Wait()
+	wantText(t, "1", s.db.Stats().Transactions-before) // The catch-up did not time out and run again.
+	s.wantRows(t, 1)
 }
 
 func TestBacklogDrainsUnderStatementTimeout(t *testing.T) {

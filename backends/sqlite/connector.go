@@ -73,6 +73,11 @@ func (c connector) settings(readOnly bool) url.Values {
 	}
 	if readOnly {
 		settings.Set("_query_only", "1")
+	} else {
+		// A group of 256 keys changes about 1,000 pages. With the defaults, each transaction would
+		// overflow the cache and be followed by a checkpoint. Both are now about 32 MiB.
+		settings.Add("_pragma", "cache_size(-32768)")
+		settings.Add("_pragma", "wal_autocheckpoint(8000)")
 	}
 	return settings
 }

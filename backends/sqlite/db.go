@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"sync"
 	"sync/atomic"
@@ -81,9 +82,11 @@ func (c Config) withDefaults() (Config, error) {
 // be used by any number of goroutines at once, and the file may be open in any number of processes
 // on one machine.
 type DB struct {
-	writer  *sql.DB // At most one connection.
-	readers *sql.DB
-	group   *group.Group[write]
+	writer   *sql.DB // At most one connection.
+	readers  *sql.DB
+	group    *group.Group[write]
+	logReads *group.Group[*logRead]
+	path     string // Absolute.
 
 	write, read statements
 	maxRow      int // The largest row that SQLite stores, in bytes.
@@ -126,7 +129,10 @@ func open(ctx context.Context, path string, config Config) (*DB, error) {
 			return nil, err
 		}
 	}
-	d := &DB{writer: sql.OpenDB(writing), readers: sql.OpenDB(reading), legacyKind: config.LegacyKind}
+	if path, err = filepath.Abs(path); err != nil {
+		return nil, err
+	}
+	d := &DB{path: path, writer: sql.OpenDB(writing), readers: sql.OpenDB(reading), legacyKind: config.LegacyKind}
 	d.writer.SetMaxOpenConns(1)
 	d.readers.SetMaxOpenConns(config.Readers)
 	d.readers.SetMaxIdleConns(config.Readers)
@@ -134,6 +140,7 @@ func open(ctx context.Context, path string, config Config) (*DB, error) {
 		return nil, errors.Join(err, d.closeFile())
 	}
 	d.group = group.New(1, config.MaxGroup, d.commit)
+	d.logReads = group.New((config.Readers+1)/2, config.MaxGroup, d.readLogs)
 	return d, nil
 }
 
@@ -192,6 +199,7 @@ func (d *DB) Close() error {
 		return nil
 	}
 	d.group.Close()
+	d.logReads.Close()
 	if err := d.closeFile(); err != nil {
 		return fmt.Errorf("sqlite: close: %w", err)
 	}

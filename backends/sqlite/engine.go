@@ -34,6 +34,7 @@ func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, err
 	record.Fence = backends.Fence(fence)
 	record.Parked = !record.Behind && record.Refusal != ""
 	record.Behind = record.Behind || record.Parked
+	record.Contended = err == nil && e.contended(key)
 	return record, e.unlessAbsent(err)
 }
 

@@ -12,36 +12,6 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// ReadLog reads the log first. Its entries never change, so those before its end are the ones that
-// it had at that moment, whenever they are read.
-func (e engine) ReadLog(ctx context.Context, key string, ids []string) (log durable.StoredLog, err error) {
-	type row struct {
-		id   int64
-		log  durable.StoredLog
-		mark backends.Mark
-	}
-	rows, err := table(ctx, e, func(r *row) []any {
-		return append([]any{&r.id, &r.log.Fence, &r.log.First, &r.log.Len, &r.log.State}, markColumns(&r.mark)...)
-	}, selectLog, e.kind, key)
-	if err != nil || len(rows) == 0 {
-		return log, err
-	}
-	log = rows[0].log
-	for _, r := range rows {
-		if r.mark.Fence != 0 {
-			log.Marks = append(log.Marks, r.mark)
-		}
-	}
-	for args := range lookups(ids, rows[0].id, log.Len) {
-		found, err := table(ctx, e, entryColumns, selectFound, args...)
-		if err != nil {
-			return durable.StoredLog{}, err
-		}
-		log.Found = append(log.Found, found...)
-	}
-	return log, nil
-}
-
 func markColumns(m *backends.Mark) []any {
 	return []any{&m.View, &m.Fence, &m.First, &m.Shown, &m.Left, &m.Behind, &m.Stall}
 }
@@ -80,14 +50,12 @@ func (e engine) commitLog(
 		}
 		if fence == 0 {
 			_, err = tx.changed(makeMarks, log, since)
-		} else {
-			_, err = tx.changed(markBehind, log, since)
 		}
 		if err == nil {
 			err = more(tx, log)
 		}
 		if err == nil {
-			marks, err = tx.marks(log)
+			marks, err = tx.flagMarks(log, added[0].Pos, since)
 		}
 		return err
 	})
@@ -109,13 +77,24 @@ func (t *tx) append(log int64, added []durable.StoredEntry) error {
 	return err
 }
 
+// flagMarks marks the views that lack the entry at pos as behind, and returns all marks.
+func (t *tx) flagMarks(log, pos, since int64) ([]backends.Mark, error) {
+	marks, err := t.marks(log)
+	lacking := false
+	for i, m := range marks {
+		if m.Shown <= pos {
+			marks[i].Behind, lacking = true, true
+		}
+	}
+	if err == nil && lacking {
+		_, err = t.changed(markBehind, log, since, pos)
+	}
+	return marks, err
+}
+
 func (t *tx) marks(log int64) ([]backends.Mark, error) {
 	t.stats.statements.Add(1)
-	rows, err := t.StmtContext(context.Background(), t.stmts[selectMarks]).Query(log)
-	if err != nil {
-		return nil, err
-	}
-	return scan(rows, markColumns)
+	return rowsOf(t, markColumns, selectMarks, log)
 }
 
 func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {

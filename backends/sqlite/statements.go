@@ -66,6 +66,7 @@ const (
 
 	selectLog
 	selectFound
+	selectFoundOne
 	selectEntries
 	selectBehindView
 	selectParkedView
@@ -108,7 +109,7 @@ var writeSQL = map[statement]string{
 	append1:   appendSQL(1),
 	makeMarks: `INSERT INTO mark SELECT log.id, v.id, (v.id << 40) + fence, 0, 0, 0, 1, ?2 FROM log CROSS JOIN log_view v USING (kind) WHERE log.id = ?1 AND name IS NOT NULL`,
 	// A mark that is behind already is not written.
-	markBehind:  `UPDATE mark SET behind = 1, since = ?2 WHERE log = ?1 AND behind = 0`,
+	markBehind:  `UPDATE mark SET behind = 1, since = ?2 WHERE log = ?1 AND behind = 0 AND shown <= ?3`,
 	selectMarks: `SELECT name, fence, first, shown, missed, behind OR missed > 0, ` + stall + ` FROM mark JOIN log_view v ON v.id = view WHERE log = ? AND name IS NOT NULL`,
 	moveMark: `UPDATE mark SET fence = fence + 1, shown = ?1, since = iif(` + waits + `, since, max(since, ?6)), behind = ?1 < (SELECT len FROM log WHERE log.id = mark.log) OR ` + waits + `
 		WHERE log = (SELECT id FROM log WHERE kind = ?2 AND key = ?3) AND view = (SELECT id FROM log_view WHERE kind = ?2 AND name = ?4) AND fence = ?5
@@ -189,7 +190,8 @@ var readSQL = map[statement]string{
 		FROM log LEFT JOIN mark ON mark.log = log.id LEFT JOIN log_view v ON v.id = view WHERE log.kind = ? AND key = ?`,
 	// A join in this order, since SQLite takes id IN (...) for dearer than reading all entries of
 	// the log. It may have been trimmed since it was read.
-	selectFound: `SELECT pos, id, body, pos < (SELECT first FROM log WHERE log.id = ?1) FROM (VALUES (?3)` + strings.Repeat(", (?)", presentAtOnce-1) + `) CROSS JOIN entry ON log = ?1 AND id = column1 WHERE pos < ?2`,
+	selectFound:    `SELECT pos, id, body, pos < (SELECT first FROM log WHERE log.id = ?1) FROM (VALUES (?3)` + strings.Repeat(", (?)", presentAtOnce-1) + `) CROSS JOIN entry ON log = ?1 AND id = column1 WHERE pos < ?2`,
+	selectFoundOne: `SELECT pos, id, body, pos < (SELECT first FROM log WHERE log.id = ?1) FROM entry INDEXED BY entry_id WHERE log = ?1 AND pos < ?2 AND id = ?3`,
 	selectEntries: `SELECT pos, entry.id, body, 0 FROM log CROSS JOIN entry ON log = log.id
 		WHERE kind = ?1 AND key = ?2 AND pos >= max(?3, first) AND pos < ?4 ORDER BY pos LIMIT ?5`,
 	selectBehindView: `SELECT log.id, key FROM mark CROSS JOIN log ON log.id = log

@@ -22,7 +22,7 @@ import (
 // It is the transaction of other writes too: while the function runs, nothing else is written to
 // the file.
 type Tx struct {
-	tx      *sql.Tx
+	tx      *tx
 	err     error        // Why the transaction cannot go on. SQLite may have rolled it back.
 	queries *[]*sql.Rows // A pointer, so that Tx stays comparable.
 }
@@ -32,7 +32,7 @@ func (t *Tx) Exec(ctx context.Context, query string, args ...any) (sql.Result, e
 	if t.err != nil {
 		return nil, t.err
 	}
-	result, err := t.tx.ExecContext(ctx, query, args...)
+	result, err := t.tx.exec(ctx, query, args...)
 	t.err = err
 	return result, err
 }
@@ -92,16 +92,16 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 // run runs write between two statements that only succeed together in one transaction. If it fails,
 // the others in the transaction are run again without it.
 func (t *tx) run(ctx context.Context, write func(ctx context.Context, tx any) error) error {
-	if _, err := t.Exec("SAVEPOINT view"); err != nil {
+	if _, err := t.exec(context.Background(), "SAVEPOINT view"); err != nil {
 		return err
 	}
 	err := t.withoutCommit(func() error {
-		given := &Tx{tx: t.Tx, queries: new([]*sql.Rows)}
+		given := &Tx{tx: t, queries: new([]*sql.Rows)}
 		err := write(ctx, given)
 		return cmp.Or(err, given.finish(ctx))
 	})
 	if err == nil {
-		_, err = t.Exec("RELEASE view")
+		_, err = t.exec(context.Background(), "RELEASE view")
 	}
 	if err == nil {
 		err = t.checkDeferred()

@@ -28,12 +28,42 @@ type tx struct {
 	conn  *sql.Conn
 	stmts statements
 	stats *stats
+
+	bound statements           // Those of stmts that the transaction has used.
+	adHoc map[string]*sql.Stmt // The statements of views.
+}
+
+// stmt returns a prepared statement for use in the transaction.
+func (t *tx) stmt(name statement) *sql.Stmt {
+	if t.bound == nil {
+		t.bound = statements{}
+	}
+	if t.bound[name] == nil {
+		t.bound[name] = t.Stmt(t.stmts[name])
+	}
+	return t.bound[name]
+}
+
+// exec is ExecContext that compiles a text once per transaction, since every key's view repeats it.
+func (t *tx) exec(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	const maxPrepared = 64
+	if t.adHoc[query] == nil {
+		if len(t.adHoc) == maxPrepared {
+			return t.ExecContext(ctx, query, args...)
+		}
+		stmt, err := t.PrepareContext(ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		t.adHoc[query] = stmt
+	}
+	return t.adHoc[query].ExecContext(ctx, args...)
 }
 
 // changed runs a statement and returns the number of rows that it changed.
 func (t *tx) changed(stmt statement, args ...any) (int64, error) {
 	t.stats.statements.Add(1)
-	result, err := t.StmtContext(context.Background(), t.stmts[stmt]).Exec(args...)
+	result, err := t.stmt(stmt).Exec(args...)
 	if err != nil {
 		return 0, err
 	}
@@ -56,7 +86,7 @@ func (t *tx) fenced(stmt statement, args ...any) error {
 // row, because the fence is not that of the record.
 func (t *tx) answer(stmt statement, args []any, to ...any) error {
 	t.stats.statements.Add(1)
-	err := t.StmtContext(context.Background(), t.stmts[stmt]).QueryRow(args...).Scan(to...)
+	err := t.stmt(stmt).QueryRow(args...).Scan(to...)
 	if errors.Is(err, sql.ErrNoRows) {
 		return errConflict
 	}
@@ -140,7 +170,7 @@ func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err e
 	if err != nil {
 		return -1, err
 	}
-	t := &tx{Tx: begun, conn: conn, stmts: d.write, stats: &d.stats}
+	t := &tx{Tx: begun, conn: conn, stmts: d.write, stats: &d.stats, adHoc: map[string]*sql.Stmt{}}
 	for n, i := range left {
 		errs[i] = group[i](t)
 		if errs[i] != nil && !errors.Is(errs[i], errConflict) {

@@ -1,0 +1,207 @@
+package postgres_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/postgres"
+)
+
+// plan is a node of an executed plan.
+type plan struct {
+	Table   string  `json:"Relation Name"`
+	Rows    float64 `json:"Actual Rows"`
+	Removed float64 `json:"Rows Removed by Filter"`
+	Loops   float64 `json:"Actual Loops"`
+	Hit     float64 `json:"Shared Hit Blocks"`
+	Read    float64 `json:"Shared Read Blocks"`
+	Plans   []plan
+}
+
+// cost returns the most pages and table rows that any node has touched.
+func (p plan) cost() (pages, rows float64) {
+	if pages = p.Hit + p.Read; p.Table != "" {
+		rows = (p.Rows + p.Removed) * p.Loops
+	}
+	for _, child := range p.Plans {
+		childPages, childRows := child.cost()
+		pages, rows = max(pages, childPages), max(rows, childRows)
+	}
+	return pages, rows
+}
+
+// items is how many keys or entries a statement handles in this test, if that is not 1 or 2.
+var items = map[string]float64{
+	"log": 100, "keys": 256, "logKeys": 256, "behind": 256, "behindView": 256, "lag": 400, "lagOf": 400,
+	"makeMarks": 1000, "dropSome": 1000, "progress": 8100,
+}
+
+// fill adds records and one-entry logs for the numbers in a range, of which every twentieth is
+// pending, and as many entries and rows to the key "hot".
+const fill = `SET LOCAL search_path = goferry; SET LOCAL auto_explain.log_min_duration = -1;
+CREATE TEMP TABLE ns ON COMMIT DROP AS SELECT generate_series(%d, %d) AS n;
+INSERT INTO record (kind, key, fence, behind, body) SELECT 'test', n, 1, n %% 20 = 0, '' FROM ns;
+INSERT INTO view_row SELECT 'test', key, n, n, '' FROM ns, unnest(ARRAY[n::text, 'hot']) AS key;
+WITH new AS (INSERT INTO log (kind, key, fence, len, state) SELECT 'test', n, 1, 1, '' FROM ns RETURNING id),
+	entries AS (INSERT INTO entry SELECT id, 0, 'first', '' FROM new)
+INSERT INTO mark (log, view, fence, shown, behind) SELECT id, 1, 1, sign(id %% 20), id %% 20 = 0 FROM new;
+INSERT INTO entry SELECT 1, (SELECT len - 1 FROM log WHERE id = 1) + row_number() OVER (), n, '' FROM ns;
+UPDATE log SET len = len + (SELECT count(*) FROM ns) WHERE id = 1`
+
+// L49: no statement's cost depends on the size of a table or of a log, whatever the statistics said
+// when it was planned. The server reports the plans of real calls through auto_explain.
+func TestPlans(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("fills tables")
+	}
+	database := fmt.Sprint("plans", schemas.Add(1))
+	run(t, admin, "CREATE DATABASE "+database)
+	run(t, admin, "ALTER DATABASE "+database+" SET session_preload_libraries = auto_explain")
+	for setting := range strings.FieldsSeq("min_duration=0 analyze=on buffers=on timing=off level=notice format=json") {
+		run(t, admin, "ALTER DATABASE "+database+" SET auto_explain.log_"+setting)
+	}
+	setup := newPool(t, server.ConnString(database), nil)
+	noError(t, postgres.Migrate(t.Context(), setup, postgres.Config{}))
+	for table := range strings.FieldsSeq("record view_row log entry mark") {
+		run(t, setup, "ALTER TABLE goferry."+table+" SET (autovacuum_enabled = false)")
+	}
+	pooler := must(server.Pooler())
+	t.Cleanup(func() { pooler.Close() })
+	direct, pooled := planChecker(t, server.ConnString(database)), planChecker(t, pooler.ConnString(database)+" default_query_exec_mode=exec")
+	const analyze = ";ANALYZE goferry.record, goferry.view_row, goferry.log, goferry.entry, goferry.mark, goferry.log_view, goferry.left_out"
+
+	direct("empty")
+	run(t, setup, fmt.Sprintf(fill, 1, 60)+analyze)
+	direct("small")
+	run(t, setup, fmt.Sprintf(fill, 61, 8000))
+	direct("grown")
+	run(t, setup, analyze)
+	direct("skewed")
+	pooled("through PgBouncer")
+}
+
+// planChecker returns a function that runs every statement on one connection, and checks its cost.
+func planChecker(t *testing.T, connString string) func(phase string) {
+	plans := map[string][]plan{}
+	db := open(t, newPool(t, connString, func(c *pgxpool.Config) {
+		c.MaxConns = 1
+		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+			var got struct {
+				Text string `json:"Query Text"`
+				Plan plan
+			}
+			if _, text, _ := strings.Cut(notice.Message, "plan:"); json.Unmarshal([]byte(text), &got) == nil {
+				plans[got.Text] = append(plans[got.Text], got.Plan)
+			}
+		}
+	}), postgres.Config{})
+	return func(phase string) {
+		clear(plans)
+		useRecords(t, db, phase)
+		useLogs(t, db, phase)
+		all, _ := db.Texts()
+		for name, text := range all {
+			if len(plans[text]) == 0 && !strings.HasPrefix(text, "LOCK") && name != "takeTurn" {
+				t.Errorf("%s: %s has not run", phase, name)
+			}
+			for _, p := range plans[text] {
+				if pages, rows := p.cost(); pages > 60+12*items[name] || rows > 10+2*items[name] {
+					t.Errorf("%s: %s touches %v pages and %v rows", phase, name, pages, rows)
+					break
+				}
+			}
+		}
+	}
+}
+
+func useRecords(t *testing.T, db *postgres.DB, key string) {
+	ctx, e, body := t.Context(), db.Engine("test"), []byte("{}")
+	fence := func(key string) backends.Fence { return must(e.Read(ctx, key)).Fence }
+	for _, key := range []string{"hot", key, key} {
+		must(e.Commit(ctx, key, fence(key), durable.StoredRecord{Behind: true, Body: body}))
+	}
+	rows, both := []durable.StoredRow{{ID: key, Body: body}}, []string{key, "hot"}
+	noError(t, e.Refuse(ctx, key, fence(key), "no", true))
+	noError(t, db.CommitTogether(ctx, both, []backends.Fence{fence(key), fence("hot")})[0])
+	noError(t, db.SettleTogether(ctx, both, fence(key))[0])
+	noError(t, e.Settle(ctx, "hot", fence("hot"), body, rows))
+	noError(t, e.Put(ctx, key, rows))
+	noError(t, e.PutView(ctx, key, fence(key), body))
+	must(e.View(ctx, key))
+	must(e.Rows(ctx, key))
+	must(e.Present(ctx, "hot", both))
+	must(e.Lag(ctx))
+	must(db.Kinds(ctx))
+	for _, of := range []durable.Listing{durable.AllKeys, durable.PendingKeys, durable.ParkedKeys} {
+		_, _, err := e.List(ctx, of, "5")
+		noError(t, err)
+	}
+	noError(t, e.RemoveRows(ctx, "hot", fence("hot"), both))
+	noError(t, e.Delete(ctx, key, fence(key)))
+}
+
+func useLogs(t *testing.T, db *postgres.DB, key string) {
+	ctx, e, body := t.Context(), db.Engine("test"), []byte("0")
+	hot := func() durable.StoredLog { return must(e.ReadLog(ctx, "hot", numbered(100))) }
+	listed := func(_ []string, _ string, err error) { noError(t, err) }
+	noError(t, e.Register(ctx, "v"))
+	for i := range 2 {
+		_, _, err := e.CommitLog(ctx, "hot", hot().Fence, body, []durable.StoredEntry{{Pos: hot().Len, ID: fmt.Sprint(key, i), Body: body}})
+		noError(t, err)
+	}
+	log := hot()
+	mark := must(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
+	must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
+	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
+	noError(t, err)
+	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
+	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
+	must(e.Left(ctx, "hot", "v"))
+	must(e.Views(ctx))
+	must(e.LagOf(ctx, "v"))
+	listed(e.ListLogs(ctx, "5"))
+	listed(e.ListBehind(ctx, "v", false, "6000"))
+	listed(e.ListBehind(ctx, "v", true, ""))
+	_, _, err = e.Progress(ctx, "v")
+	noError(t, err)
+	copied := durable.StoredLog{Len: 1, State: body, Marks: log.Marks, Found: []durable.StoredEntry{{ID: "a", Body: body}}}
+	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, copied))))
+	noError(t, e.Register(ctx, "new"))
+	noError(t, e.Drop(ctx, "new"))
+}
+
+// numbered returns the numbers below n as texts.
+func numbered(n int) (all []string) {
+	for i := range n {
+		all = append(all, fmt.Sprint(i))
+	}
+	return all
+}
+
+func TestViewsKeepTheirPlannerSettings(t *testing.T) {
+	t.Parallel()
+	s := newShownLogs(newDB(t, func(c *pgxpool.Config) { c.MaxConns = 1 }))
+	run(t, s.db.Pool(), "SET plan_cache_mode = force_custom_plan")
+	insert := s.db.In("INSERT INTO SCHEMA.shown (id) SELECT current_setting('plan_cache_mode') || ' ' || current_setting('enable_sort')")
+	for key, write := range map[string]pipeline{
+		"batch": s.batched(func(b *postgres.Batch, _ string) { b.Queue(insert) }),
+		"tx": s.pipeline(func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
+			_, err := tx.Exec(ctx, insert)
+			return err
+		}),
+	} {
+		s.backlog(t, key, 1)
+		must(write.Resume(t.Context(), key))
+		must(write.Call(t.Context(), key, []string{"a"}))
+	}
+	wantText(t, "[force_custom_plan on 4]", texts(t, s.db.In("SELECT id || ' ' || count(*) FROM SCHEMA.shown WHERE key IS NULL GROUP BY id")))
+}
