@@ -11,7 +11,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// A call that succeeds at once allocates only the slice of answers, whatever the number of inputs.
+// A call that succeeds at once allocates only the slice of answers and the context of its reads,
+// whatever the number of inputs.
 func TestAllocations(t *testing.T) {
 	read := func(struct{}, context.Context, string) (int, error) { return 1, nil }
 	write := func(_ struct{}, _ context.Context, _ string, _, next int) (int, error) { return next, nil }
@@ -25,8 +26,8 @@ func TestAllocations(t *testing.T) {
 					t.Fatal(err)
 				}
 			})
-			if got > 1 {
-				t.Errorf("got %v allocations for %d inputs, want 1", got, n)
+			if got > 2 {
+				t.Errorf("got %v allocations for %d inputs, want 2", got, n)
 			}
 		})
 	}
