@@ -92,6 +92,7 @@ mongodb: ## the tests on MongoDB, with failovers and sharding (needs mongod, mon
 	go -C backends/mongodb test -timeout=20m -run 'TestKit|Failover|TestSharded' .
 	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
 	go -C examples/wallet test -run '/^mongodb$$' .
+	go -C bench test -run TestContendersDoTheJob ./internal/postings
 	@$(MAKE) --no-print-directory demo-mongodb
 
 demo-mongodb: ## two wallet instances on a sharded MongoDB cluster that loses a primary (needs mongod and mongos)
@@ -129,8 +130,9 @@ lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 $(TOOLS): internal/tools/go.sum
 	go -C internal/tools build -o $(CURDIR)/bin/ tool
 
-bench: ## side-by-side benchmarks; writes docs/benchmarks.md and docs/benchmarks-stores.md
+bench: ## side-by-side benchmarks; writes the benchmark pages of docs/
 	go -C bench run ./stores -write
+	go -C bench run ./stores -section postings -write
 	go -C bench run . -write
 
 tidy: ## go mod tidy in every module

@@ -20,13 +20,15 @@
 // timer: an idle DB writes immediately. If one write makes a shared statement fail, the group is
 // split and retried. [DB.Stats] counts writes and transactions.
 //
-// A projected.InTx function receives a [Tx] and runs in the commit's transaction. Such a commit is
-// not grouped, and takes two round trips plus the function's own.
+// Reads are grouped in the same way. A projected.InTx function that takes a [Batch] only queues
+// statements, which share a transaction with the commits of many keys. One that takes a [Tx] runs
+// in a transaction of its own, which takes two round trips plus the function's.
 //
 // # Isolation
 //
 // Transactions always use READ COMMITTED, which suffices because each write is a compare-and-swap
-// on its row's fence. Rows are locked in key order, and no lock is held between calls.
+// on its row's fence. Rows are locked in key order, and no row lock is held between calls. After a
+// conflict, the writers of a key take turns through an advisory lock, held for a second at most.
 //
 // Fences come from a sequence, which logical replication does not copy. Before writing to a logical
 // replica, set the sequence above every stored fence.

@@ -42,6 +42,8 @@
 //
 // Any number of processes on one machine may open the file, which must not be on a network file
 // system. One writes at a time; the others wait up to Config.BusyTimeout. Reads do not wait.
+// After a conflict, the writers of a key take turns, through a temporary folder FILE-turn-* next to
+// the file.
 //
 // # Errors
 //

@@ -53,6 +53,10 @@ func comparePostings(ctx context.Context, parent, only, workloads string, isQuic
 		if err != nil {
 			return err
 		}
+		config := config
+		if d.Name == "mongodb" && config.Accounts == defaultAccounts {
+			config.Accounts /= 10 // Seeding all of them would take longer than the measurement.
+		}
 		more, err := d.Measure(ctx, os.Stdout, dir, config)
 		if err = errors.Join(err, remove()); err != nil {
 			return fmt.Errorf("%s: %w", d.Name, err)
