@@ -11,7 +11,6 @@ require (
 // Test dependencies.
 require (
 	go.uber.org/goleak v1.3.0
-	golang.org/x/sync v0.25.0
 	pgregory.net/rapid v1.3.0
 )
 
