@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261225082108-901ae955d194
+	github.com/goferry/goferry v0.0.0-20261225082119-2cd92b4d4e79
 	modernc.org/sqlite v1.62.0
 )
 

@@ -13,7 +13,7 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261225082108-901ae955d194
+	github.com/goferry/goferry v0.0.0-20261225082119-2cd92b4d4e79
 	github.com/goferry/goferry/backends/etcd v0.0.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
