@@ -125,7 +125,8 @@ SELECT 1::bigint FROM gone`),
 WITH held AS MATERIALIZED (
 	SELECT kind, key FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint FOR UPDATE
 ), rows AS (
-	DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM held) AND id = ANY ($4::text[])
+	DELETE FROM SCHEMA.view_row WHERE ctid = ANY (ARRAY(SELECT found.at FROM held, unnest($4::text[]) AS asked (id),
+		LATERAL (SELECT ctid AS at FROM SCHEMA.view_row WHERE kind = held.kind AND key = held.key AND id = asked.id OFFSET 0) AS found))
 )
 SELECT 1::bigint FROM held`),
 
@@ -142,7 +143,8 @@ SELECT view FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text`),
 		rows: r.Replace(`
 SELECT id, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text ORDER BY seq`),
 		present: r.Replace(`
-SELECT id FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = ANY ($3::text[])`),
+SELECT found.id FROM (SELECT DISTINCT unnest($3::text[])) AS asked (id),
+LATERAL (SELECT id FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = asked.id OFFSET 0) AS found`),
 		keys: r.Replace(`
 SELECT key FROM SCHEMA.record WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		behind: r.Replace(`

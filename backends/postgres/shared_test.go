@@ -179,7 +179,13 @@ func TestSharedConflicts(t *testing.T) {
 	wantText(t, "[1]", texts(t, s.db.In("SELECT key FROM SCHEMA.shown")))
 
 	s.db.ShareMoves(2) // Two projections of one checkpoint.
-	concurrently(2, func(int) int { return len(must(s.pipelineOf(inBatch).Resume(t.Context(), "2"))) })
+	errs := concurrently(2, func(int) error {
+		_, err := s.pipelineOf(inBatch).Resume(t.Context(), "2")
+		return err
+	})
+	if (errs[0] == nil) == (errs[1] == nil) || !errors.Is(errors.Join(errs...), backends.ErrConflict) {
+		t.Errorf("got %v, want one success and one conflict", errs)
+	}
 	s.wantRows(t, 3)
 }
 

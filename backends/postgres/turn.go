@@ -31,7 +31,7 @@ func (e engine) TakeTurn(ctx context.Context, key string, wait, hold time.Durati
 		return nil
 	}
 	release = func() {
-		ctx, cancel := context.WithTimeout(context.Background(), wait)
+		ctx, cancel := context.WithTimeout(context.Background(), hold)
 		defer cancel()
 		conn.Exec(ctx, "ROLLBACK") // If it fails, the pool closes the connection.
 		conn.Release()

@@ -29,9 +29,9 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 func (e engine) commitLog(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, more func(tx *tx, log int64) error,
 ) (backends.Fence, []backends.Mark, error) {
-	size := len(state)
+	size, last := len(state), int64(-1) // RestoreLog may add no entries.
 	for _, entry := range added {
-		size = max(size, len(entry.ID)+len(entry.Body))
+		size, last = max(size, len(entry.ID)+len(entry.Body)), entry.Pos
 	}
 	stmt, since := updateLog, now()
 	args := []any{e.kind, key, len(added), state, int64(fence)}
@@ -55,7 +55,7 @@ func (e engine) commitLog(
 			err = more(tx, log)
 		}
 		if err == nil {
-			marks, err = tx.flagMarks(log, added[0].Pos, since)
+			marks, err = tx.flagMarks(log, last, since)
 		}
 		return err
 	})

@@ -80,6 +80,7 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		{"CommitLog of a new log", func() error { _, _, err := e.CommitLog(ctx, "l", 0, []byte("1"), entries); return err }},
 		{"CommitLog", func() error { _, _, err := e.CommitLog(ctx, "l", log.Fence, []byte("1"), entryAt(end)); return err }},
 		{"ReadLog", func() error { _, err := e.ReadLog(ctx, "l", []string{"1"}); return err }},
+		{"ReadLog with two IDs", func() error { _, err := e.ReadLog(ctx, "l", []string{"1", "2"}); return err }},
 		{"Entries", func() error { _, err := e.Entries(ctx, "l", 0, end); return err }},
 		{"Identities", func() error { _, err := e.Identities(ctx, "l", 0, end); return err }},
 		{"Views", func() error { _, err := e.Views(ctx); return err }},
