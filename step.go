@@ -101,12 +101,27 @@ func (m *model[S, C, E]) decideEncoded(state S, encoded envelope.Value) ([]envel
 	if err != nil {
 		return nil, err
 	}
-	state, _ = isolate.Copy(state) // Only events may change the state.
+	if state, err = m.copyState(state); err != nil { // Only events may change the state.
+		return nil, err
+	}
 	events, err := m.decide(state, command)
 	if err != nil {
 		return nil, err
 	}
 	return convertAll(events, m.events.encode)
+}
+
+// copyState returns a copy that shares nothing with state. Memory behind unexported fields, as in
+// a big.Int, can be copied only through the codec.
+func (m *model[S, C, E]) copyState(state S) (S, error) {
+	if copied, complete := isolate.Copy(state); complete {
+		return copied, nil
+	}
+	encoded, err := m.states.Encode(state)
+	if err != nil {
+		return state, fmt.Errorf("%w: state: %w", backends.ErrInvalid, err)
+	}
+	return m.states.Decode(encoded)
 }
 
 // rejected records err in entry if it is a rejection, together with the compensation of r.

@@ -2,6 +2,7 @@ package goferry_test
 
 import (
 	"math"
+	"math/big"
 	"strings"
 	"sync"
 	"testing"
@@ -178,4 +179,24 @@ func BenchmarkSubmit(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		submit(b, s, "alice", i, Deposit{0}, nil)
 	}
+}
+
+func TestDecideCannotChangeABigInt(t *testing.T) {
+	type account struct{ Cents *big.Int }
+	decide := func(a account, cents int64) ([]int64, error) {
+		if a.Cents != nil && a.Cents.Add(a.Cents, big.NewInt(cents)).Sign() < 0 {
+			return nil, ErrFunds
+		}
+		return []int64{cents}, nil
+	}
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, goferry.Define("big", decide, func(_ account, cents int64) account { return account{big.NewInt(cents)} }))
+		_, err := s.Submit(t.Context(), "k", "1", 5)
+		wantErr(t, err, nil)
+		_, err = s.Submit(t.Context(), "k", "2", -7)
+		wantErr(t, err, ErrFunds)
+		if got, _, err := s.State(t.Context(), "k"); err != nil || got.Cents.Int64() != 5 {
+			t.Errorf("got %v, %v, want 5", got.Cents, err)
+		}
+	})
 }
