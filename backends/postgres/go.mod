@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261225082119-2cd92b4d4e79
+	github.com/goferry/goferry v0.0.0-20261225082309-bf31bd15224a
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otelferry
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261225082119-2cd92b4d4e79
+	github.com/goferry/goferry v0.0.0-20261225082309-bf31bd15224a
 	go.opentelemetry.io/otel v1.47.0
 	go.opentelemetry.io/otel/metric v1.47.0
 	go.opentelemetry.io/otel/trace v1.47.0

@@ -13,7 +13,7 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261225082119-2cd92b4d4e79
+	github.com/goferry/goferry v0.0.0-20261225082309-bf31bd15224a
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225082124-a3c0cad3be0d
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
