@@ -1,0 +1,48 @@
+// The simulated histories take minutes under the race detector.
+
+//go:build !race
+
+package sheetstore_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/sim"
+)
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("makes thousands of API calls")
+	}
+	for _, profile := range profiles {
+		t.Run(profile.String()+"/views", func(t *testing.T) {
+			conform(t, profile, storetest.OfNames, sim.ForViewStore(nil, (*storetest.NameViews).View))
+		})
+		t.Run(profile.String()+"/rows", func(t *testing.T) {
+			conform(t, profile, storetest.OfNamesInRows, sim.ForRowStore(nil, (*storetest.NameRows).Rows))
+		})
+	}
+}
+
+func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable.Engine) R, kit *sim.ContractKit[R]) {
+	t.Parallel()
+	var b book
+	began := time.Now()
+	kit.Open = func(t *testing.T) R {
+		if virtual := time.Now().Before(began); virtual {
+			b = newBook(t, sheetstest.Options{Profile: profile, Faults: slow})
+		} else { // The check of listings runs in real time. Its set-up need not.
+			synctest.Test(t, func(t *testing.T) { b = newBook(t, sheetstest.Options{Profile: profile}) })
+		}
+		return store(b.engine(t))
+	}
+	kit.SecondHandle = func(t *testing.T, _ R) R { return store(b.engine(t)) }
+	kit.Reopen, kit.VirtualTime, kit.Histories = kit.SecondHandle, true, 5
+	kit.Test(t)
+}
