@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/memory"
@@ -66,9 +65,7 @@ func openStorage(db DB, name string) storage {
 	}
 	engine := db.Kind(name)
 	_, transactional := engine.(durable.TxEngine)
-	store := durable.NewLogWith(engine, durable.LogCodecs[string, envelope.Head, string, envelope.Entry]{
-		States: codec.JSONVariant(envelope.Head{}), Entries: codec.JSONVariant(envelope.Entry{}),
-	})
+	store := durable.NewLogWith(engine, envelope.Codecs())
 	return storage{store, store, transactional}
 }
 

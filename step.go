@@ -83,7 +83,7 @@ func (m *model[S, C, E]) evolveAll(state S, events []E) S {
 func (m *model[S, C, E]) prepare(state S, r request) (entry envelope.Entry, events []E, err error) {
 	defer failure.Recover(&err)
 	entry = envelope.Entry{Time: time.Now().UnixMicro(), From: r.from, Command: r.Command}
-	if r.Command == (envelope.Value{}) {
+	if r.Command.Data == "" {
 		entry.Events = r.Compensation
 	} else if entry.Events, err = m.decideEncoded(state, r.Command); err != nil {
 		entry, err = rejected(entry, r, err)

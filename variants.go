@@ -9,17 +9,26 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/isolate"
 )
 
 // variants encodes commands or events. A concrete T is its own only variant, named "".
 type variants[T any] struct {
 	field  string // of Definition, for errors
-	names  map[reflect.Type]string
-	codecs map[string]codec.Codec[T, []byte]
+	byType map[reflect.Type]*variant[T]
+	byName map[string]*variant[T]
+}
+
+type variant[T any] struct {
+	codec.Codec[T, []byte]
+	name     string
+	typ      reflect.Type
+	flat     bool // Copies share no mutable memory, so one decoded value serves every reader.
+	lossless bool // The original value can stand in for the decoded one.
 }
 
 func newVariants[T any](field string, samples map[string]T) (variants[T], error) {
-	v := variants[T]{field, map[reflect.Type]string{}, map[string]codec.Codec[T, []byte]{}}
+	v := variants[T]{field, map[reflect.Type]*variant[T]{}, map[string]*variant[T]{}}
 	switch t := reflect.TypeFor[T](); {
 	case t.Kind() == reflect.Interface && len(samples) == 0:
 		return v, fmt.Errorf("%v is an interface: list its variants in %s", t, field)
@@ -33,31 +42,43 @@ func newVariants[T any](field string, samples map[string]T) (variants[T], error)
 		if t == nil || !utf8.ValidString(name) {
 			return v, fmt.Errorf("%s[%q] is nil, or its name is not UTF-8", field, name)
 		}
-		if other, taken := v.names[t]; taken {
-			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other, name)
+		if other, taken := v.byType[t]; taken {
+			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other.name, name)
 		}
-		v.names[t], v.codecs[name] = name, codec.JSONVariant(sample)
+		c := &variant[T]{codec.JSONVariant(sample), name, t, isolate.IsFlat(t), isLossless(t)}
+		v.byType[t], v.byName[name] = c, c
 	}
 	return v, nil
 }
 
 func (v variants[T]) encode(value T) (envelope.Value, error) {
 	t := reflect.TypeOf(value)
-	name, ok := v.names[t]
+	c, ok := v.byType[t]
 	if !ok {
 		return envelope.Value{}, fmt.Errorf("%w: %v is not in %s", backends.ErrInvalid, t, v.field)
 	}
-	data, err := v.codecs[name].Encode(value)
+	data, err := c.Encode(value)
 	if err != nil {
 		return envelope.Value{}, fmt.Errorf("%w: %w", backends.ErrInvalid, err)
 	}
-	return envelope.Value{Type: name, Data: envelope.JSON(data)}, nil
+	encoded := envelope.Value{Type: c.name, Data: envelope.JSON(data)}
+	if c.lossless {
+		encoded.Decoded = value
+	} else if c.flat {
+		if decoded, err := c.Decode(data); err == nil { // Otherwise decode reports the error.
+			encoded.Decoded = decoded
+		}
+	}
+	return encoded, nil
 }
 
 func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
-	c, ok := v.codecs[stored.Type]
+	c, ok := v.byName[stored.Type]
 	if !ok {
 		return value, fmt.Errorf("%w: %q is not in %s", backends.ErrUndecodable, stored.Type, v.field)
+	}
+	if reflect.TypeOf(stored.Decoded) == c.typ { // In Memory, it may be from a definition with other types.
+		return stored.Decoded.(T), nil
 	}
 	if value, err = c.Decode([]byte(stored.Data)); err != nil {
 		return value, fmt.Errorf("%w: a %T: %w", backends.ErrUndecodable, value, err)
@@ -68,7 +89,7 @@ func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
 // same reports whether stored is value, whose encoding is given. Another build may have stored it
 // with more or fewer fields, so it is compared as this build sees it. A hash would not allow that.
 func (v variants[T]) same(stored, encoded envelope.Value, value T) bool {
-	if stored == encoded {
+	if stored.Equal(encoded) {
 		return true
 	}
 	pointer := reflect.New(reflect.TypeOf(value))
@@ -76,7 +97,7 @@ func (v variants[T]) same(stored, encoded envelope.Value, value T) bool {
 		return false
 	}
 	again, err := v.encode(pointer.Elem().Interface().(T))
-	return err == nil && again == encoded
+	return err == nil && again.Equal(encoded)
 }
 
 // convertAll converts each value, and stops at the first error.

@@ -7,6 +7,7 @@ package envelope
 
 import (
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/isolate"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -34,10 +35,17 @@ func (j *JSON) UnmarshalJSON(data []byte) error {
 type Value struct {
 	Type string `json:"type,omitempty"`
 	Data JSON   `json:"data"`
+	// Decoded, unless it is nil, is what Data decodes to. It refers to no mutable memory.
+	Decoded any `json:"-"`
 }
+
+// Equal reports whether v and other are stored identically.
+func (v Value) Equal(other Value) bool { return v.Type == other.Type && v.Data == other.Data }
 
 // Entry is the result of one command, or a compensation, which has no command.
 type Entry struct {
+	_ isolate.Immutable `json:"-"`
+
 	Time      int64     `json:"time"` // Unix microseconds
 	From      string    `json:"from,omitempty"`
 	Command   Value     `json:"command,omitzero"`

@@ -13,13 +13,21 @@ import (
 // isolates the entries that [Copy] cannot.
 type DecodeKey struct{}
 
+// Immutable, as the first field of a struct, promises that nothing modifies what the struct refers
+// to. [Copy] then shares it.
+type Immutable struct{}
+
 // Copy returns a deep copy of value, and reports whether it is complete. Map keys, channels,
 // functions and what unexported fields refer to stay shared: only their own package knows whether
 // they can be copied.
 func Copy[T any](value T) (_ T, complete bool) {
+	if IsFlat(reflect.TypeFor[T]()) {
+		return value, true
+	}
 	var c copier
-	c.detach(reflect.ValueOf(&value).Elem())
-	return value, !c.shared
+	copied := new(value) // The address of value would move it to the heap for flat types too.
+	c.detach(reflect.ValueOf(copied).Elem())
+	return *copied, !c.shared
 }
 
 type copier struct {
@@ -37,7 +45,7 @@ type reference struct {
 // detach replaces everything that v refers to with a copy.
 func (c *copier) detach(v reflect.Value) {
 	switch kind := v.Kind(); {
-	case isFlat(v.Type()):
+	case IsFlat(v.Type()):
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
 			c.detach(v.Field(i))
@@ -84,12 +92,12 @@ func (c *copier) detachReference(v reflect.Value) {
 	case v.Kind() == reflect.Slice:
 		fresh = reflect.MakeSlice(ref.typ, ref.length, ref.length)
 		reflect.Copy(fresh, v)
-		if !isFlat(ref.typ.Elem()) {
+		if !IsFlat(ref.typ.Elem()) {
 			c.detachElements(c.remember(ref, fresh))
 		}
 	default:
 		fresh = c.remember(ref, reflect.MakeMapWithSize(ref.typ, v.Len()))
-		c.shared = c.shared || !isFlat(ref.typ.Key())
+		c.shared = c.shared || !IsFlat(ref.typ.Key())
 		for key, element := range v.Seq2() {
 			fresh.SetMapIndex(key, c.copyOf(element))
 		}
@@ -121,16 +129,16 @@ func isOpaque(t reflect.Type) bool {
 	return true
 }
 
-// flatStructs caches isFlat by struct type.
+// flatStructs caches IsFlat by struct type.
 var flatStructs sync.Map
 
-// isFlat reports whether assigning a value of type t shares no mutable memory.
-func isFlat(t reflect.Type) bool {
+// IsFlat reports whether assigning a value of type t shares no mutable memory.
+func IsFlat(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer:
 		return false
 	case reflect.Array:
-		return isFlat(t.Elem())
+		return IsFlat(t.Elem())
 	case reflect.Struct:
 		return t == timeType || isFlatStruct(t)
 	}
@@ -143,8 +151,9 @@ func isFlatStruct(t reflect.Type) bool {
 	}
 	flat := true
 	for i := range t.NumField() {
-		flat = flat && isFlat(t.Field(i).Type)
+		flat = flat && IsFlat(t.Field(i).Type)
 	}
+	flat = flat || t.Field(0).Type == reflect.TypeFor[Immutable]()
 	flatStructs.Store(t, flat)
 	return flat
 }

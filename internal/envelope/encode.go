@@ -1,0 +1,89 @@
+package envelope
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// Codecs returns the codecs of a store of envelopes. They write what encoding/json would, but that
+// parses each nested [JSON] again, which costs more than encoding it did. All text must be UTF-8.
+func Codecs() durable.LogCodecs[string, Head, string, Entry] {
+	heads, entries := codec.JSONVariant(Head{}), codec.JSONVariant(Entry{})
+	heads.Encode, entries.Encode = encodeHead, encodeEntry
+	return durable.LogCodecs[string, Head, string, Entry]{States: heads, Entries: entries}
+}
+
+func encodeHead(h Head) ([]byte, error) {
+	b := make(buffer, 0, 32+len(h.State)+len(h.Previous.State))
+	b = b.number(`{"version":`, int64(h.Version)).raw(`,"state":`).raw(h.State)
+	if p := h.Previous; p != (Snapshot{}) {
+		b = b.number(`,"previous":{"version":`, int64(p.Version)).number(`,"offset":`, p.Offset)
+		b = b.raw(`,"state":`).raw(p.State).raw("}")
+	}
+	return b.raw("}"), nil
+}
+
+func encodeEntry(e Entry) ([]byte, error) {
+	b := make(buffer, 0, 128).number(`{"time":`, e.Time).text(`,"from":`, e.From).command(e.Command)
+	b = list(b, `,"events":`, e.Events, buffer.value)
+	b = b.text(`,"rejection":`, e.Rejection).text(`,"detail":`, e.Detail)
+	return list(b, `,"messages":`, e.Messages, buffer.message).raw("}"), nil
+}
+
+// buffer is JSON under construction. Empty text, commands and lists are omitted with their prefix.
+type buffer []byte
+
+func (b buffer) raw(j JSON) buffer { return append(b, j...) }
+
+func (b buffer) number(prefix JSON, n int64) buffer { return strconv.AppendInt(b.raw(prefix), n, 10) }
+
+func (b buffer) text(prefix JSON, s string) buffer {
+	if s == "" {
+		return b
+	}
+	return b.raw(prefix).quote(s)
+}
+
+func (b buffer) quote(s string) buffer {
+	if !strings.ContainsFunc(s, mayNeedEscape) {
+		return b.raw(`"`).raw(JSON(s)).raw(`"`)
+	}
+	quoted, _ := json.Marshal(s) // It cannot fail for a string.
+	return append(b, quoted...)
+}
+
+func mayNeedEscape(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(`"\<>&`, r) }
+
+func (b buffer) value(v Value) buffer {
+	if b = b.raw("{"); v.Type != "" {
+		b = b.text(`"type":`, v.Type).raw(",")
+	}
+	return b.raw(`"data":`).raw(v.Data).raw("}")
+}
+
+func (b buffer) command(v Value) buffer {
+	if v.Data == "" {
+		return b
+	}
+	return b.raw(`,"command":`).value(v)
+}
+
+func (b buffer) message(m Message) buffer {
+	b = b.raw(`{"to":`).quote(m.To).command(m.Command)
+	return list(b, `,"compensation":`, m.Compensation, buffer.value).raw("}")
+}
+
+func list[T any](b buffer, prefix JSON, items []T, add func(buffer, T) buffer) buffer {
+	if len(items) == 0 {
+		return b
+	}
+	b = add(b.raw(prefix).raw("["), items[0])
+	for _, item := range items[1:] {
+		b = add(b.raw(","), item)
+	}
+	return b.raw("]")
+}
