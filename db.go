@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"reflect"
 	"sync"
 
 	"github.com/goferry/goferry/backends"
@@ -22,12 +23,14 @@ type DB interface {
 
 // Memory returns an empty in-memory database for tests. It encodes values as real databases do,
 // and can be opened repeatedly to simulate restarts or several processes. It does not support
-// [TxView], and works only with this package: its Kind returns nil.
+// [TxView], and works only with this package: its Kind panics.
 func Memory() DB { return &memoryDB{} }
 
 type memoryDB struct{ stores sync.Map }
 
-func (*memoryDB) Kind(string) durable.Kind { return nil }
+func (*memoryDB) Kind(string) durable.Kind {
+	panic("goferry: Memory has no Kind: pass it directly to Open or WithFaults, and use SQLite with other packages")
+}
 
 // WithFaults returns db with the faults of f, such as throttling, lost replies, late writes and
 // crashes, for the services that are opened on it. Use one f for each simulated process.
@@ -48,25 +51,35 @@ type maintainer interface {
 
 // storage is the data of one service.
 type storage struct {
-	store         envelope.Store
-	maintainer    maintainer
-	transactional bool
+	store      envelope.Store
+	maintainer maintainer
+	engine     durable.Kind // nil in Memory
 }
 
 func openStorage(db DB, name string) storage {
 	switch db := db.(type) {
 	case *memoryDB:
 		store, _ := db.stores.LoadOrStore(name, memory.NewLogOf[logStore]())
-		return storage{asStore(store.(logStore)), store.(maintainer), false}
+		return storage{asStore(store.(logStore)), store.(maintainer), nil}
 	case faultyDB:
 		s := openStorage(db.DB, name)
 		s.store = asStore(faults.Logs(db.faults, logStore(s.store)))
 		return s
 	}
 	engine := db.Kind(name)
-	_, transactional := engine.(durable.TxEngine)
 	store := durable.NewLogWith(engine, envelope.Codecs())
-	return storage{store, store, transactional}
+	return storage{store, store, engine}
+}
+
+// checkTx returns an error if the database is known to have no transactions of type t.
+func (s storage) checkTx(t reflect.Type) error {
+	switch engine := s.engine.(type) {
+	case interface{ CheckTx(t reflect.Type) error }:
+		return engine.CheckTx(t)
+	case durable.TxEngine:
+		return nil
+	}
+	return errNoTx
 }
 
 func asStore(logs logStore) envelope.Store {

@@ -75,24 +75,34 @@ func open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E
 		rebuilds:  rebuilds{keys: map[string]chan progress{}},
 		followers: followers{keys: map[string][]chan struct{}{}},
 	}
-	if !s.transactional && len(m.viewsOf(transactional)) > 0 {
-		return nil, errNoTx
+	for _, view := range m.Views {
+		if view.kind != transactional {
+			continue
+		}
+		if err := s.checkTx(view.tx); err != nil {
+			return nil, fmt.Errorf("the transaction type of the view %q: %w", view.name, err)
+		}
 	}
 	w := s.wire()
-	for _, view := range s.views {
-		if err := view.Register(s.store, ctx); err != nil {
-			return nil, fmt.Errorf("register the view %q: %w", view.Name, err)
-		}
+	if err := s.registerViews(ctx); err != nil {
+		return nil, err
 	}
 	return s, s.openLanes(w)
 }
 
+func (s *Service[S, C, E]) registerViews(ctx context.Context) error {
+	for _, view := range s.views {
+		register := func(ctx context.Context) (struct{}, error) { return struct{}{}, view.Register(s.store, ctx) }
+		if _, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, register); err != nil {
+			return fmt.Errorf("register the view %q: %w", view.Name, err)
+		}
+	}
+	return nil
+}
+
 // wire creates the views and their sweepers, and returns the write that the lanes call.
 func (s *Service[S, C, E]) wire() write[S] {
-	if s.model.Messages != nil {
-		s.views = append(s.views, orderedView(messagesView, s.deliverMessages))
-	}
-	s.views = append(s.views, s.model.viewsOf(background)...)
+	s.views = append([]envelope.View{s.outbox()}, s.model.viewsOf(background)...)
 	for _, view := range s.views {
 		s.addRelay(view)
 	}

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/schedule"
 )
 
 func TestOpenReportsMistakes(t *testing.T) {
@@ -43,6 +45,31 @@ func TestOpenReportsMistakes(t *testing.T) {
 	}
 	_, err := goferry.Open(t.Context(), nil, bank())
 	wantText(t, err, "db is nil")
+	_, err = goferry.Open(t.Context(), struct{ goferry.DB }{goferry.Memory()}, bank())
+	wantText(t, err, "Memory has no Kind")
+}
+
+// unreachable is a database on which every registration fails.
+type unreachable struct {
+	durable.Engine
+	durable.LogEngine
+	attempts int
+}
+
+func (u *unreachable) Kind(string) durable.Kind { return u }
+
+func (u *unreachable) Register(context.Context, string) error {
+	u.attempts++
+	return errBroken
+}
+
+func TestOpenRetries(t *testing.T) {
+	t.Parallel()
+	db, d := &unreachable{}, bank()
+	d.Retry = schedule.Recurs(2)
+	_, err := goferry.Open(t.Context(), db, d)
+	wantErr(t, err, errBroken)
+	equal(t, db.attempts, 3)
 }
 
 func TestCloseDrains(t *testing.T) {
@@ -94,5 +121,28 @@ func TestOutageFailsHealthButNotLiveness(t *testing.T) {
 		submit(t, s, "alice", 1, Deposit{1}, faults.ErrDown)
 		wantErr(t, s.Live(), nil)
 		wantErr(t, s.Health(t.Context(), time.Minute), faults.ErrDown)
+	})
+}
+
+func TestCloseDuringAnOutage(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		f := faults.New(faults.Plan{})
+		s := open(t, goferry.WithFaults(slow(db, 1), f), bank())
+		submit(t, s, "alice", 1, Deposit{10}, nil)
+		submit(t, s, "alice", 2, Transfer{"bob", 4}, nil)
+		f.Break()
+		var caller sync.WaitGroup
+		caller.Go(func() { submit(t, s, "alice", 3, Deposit{1}, faults.ErrDown) })
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		wantErr(t, s.Close(ctx), nil)
+		caller.Wait()
+
+		s = open(t, db, bank())
+		wantState(t, s, "bob", 0)
+		settle(t, s)
+		wantState(t, s, "alice", 6)
+		wantState(t, s, "bob", 4)
 	})
 }

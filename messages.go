@@ -33,6 +33,20 @@ type Message[C, E any] struct {
 // messagesView is the name of the checkpoint that tracks the delivery of messages.
 const messagesView = reserved + "messages"
 
+// outbox returns the view that delivers messages. A build that sends none must still deliver those
+// of other builds. It does not register the view, which would add a checkpoint to every key.
+func (s *Service[S, C, E]) outbox() envelope.View {
+	view := orderedView(messagesView, s.deliverMessages)
+	if s.model.Messages == nil {
+		view.Register = func(envelope.Store, context.Context) error { return nil }
+		view.Pending = func(log envelope.Log) bool { // Projecting without a checkpoint would register it.
+			mark, _ := log.Mark(messagesView)
+			return mark.Behind
+		}
+	}
+	return view
+}
+
 // outgoing validates and encodes the messages of new events. After the commit it would be too late
 // to find that one cannot be delivered.
 func (m *model[S, C, E]) outgoing(key string, events []E) ([]envelope.Message, error) {

@@ -1,6 +1,7 @@
 package goferry_test
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -96,5 +97,40 @@ func TestMoreMessagesThanTheQueueHolds(t *testing.T) {
 		submit(t, s, "a", 2, Transfer{"b", 1}, nil)
 		settle(t, s)
 		wantState(t, s, "b", 50)
+	})
+}
+
+func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var fixed atomic.Bool
+		d := bankWith(func(balance int, c Command) ([]Event, error) {
+			if c == (Deposit{1}) && !fixed.Load() {
+				return nil, errBroken
+			}
+			return decide(balance, c)
+		})
+		silent := d
+		silent.Messages = nil
+		s := open(t, db, silent)
+		submit(t, s, "a", 1, Deposit{10}, nil)
+		settle(t, s)
+		log, err := s.Store().Read(t.Context(), "a")
+		wantErr(t, err, nil)
+		equal(t, len(log.Marks), 0)
+
+		sender := open(t, db, d)
+		submit(t, sender, "a", 2, Transfer{"b", 1}, nil)
+		wantErr(t, sender.Close(t.Context()), nil)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		wantErr(t, s.WaitIdle(ctx), context.DeadlineExceeded)
+		wantErr(t, s.Health(t.Context(), time.Minute), projected.ErrLate)
+		lags, err := s.Lag(t.Context())
+		wantErr(t, err, nil)
+		equal(t, lags["goferry:messages"].Pending, 1)
+
+		fixed.Store(true)
+		settle(t, s)
+		wantState(t, s, "b", 1)
 	})
 }

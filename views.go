@@ -3,6 +3,7 @@ package goferry
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -19,7 +20,8 @@ import (
 // panic it is retried with backoff, and the key's later entries wait. Commits are not affected.
 type View[E any] struct {
 	name  string
-	kind  viewKind // zero without a function
+	kind  viewKind     // zero without a function
+	tx    reflect.Type // nil unless it is transactional
 	build func(events variants[E]) envelope.View
 }
 
@@ -42,7 +44,7 @@ func TxView[Tx, E any](name string, write func(ctx context.Context, tx Tx, entri
 	if write == nil {
 		return View[E]{name: name}
 	}
-	return View[E]{name, transactional, func(events variants[E]) envelope.View {
+	return View[E]{name, transactional, reflect.TypeFor[Tx](), func(events variants[E]) envelope.View {
 		return projected.InTx(name, func(_ envelope.Store, ctx context.Context, tx Tx, key string, rows []envelope.Row) error {
 			entries, err := events.entries(key, rows)
 			if err != nil {
@@ -61,7 +63,7 @@ func AwaitedView[E any](name string, write func(ctx context.Context, entries []E
 	if write == nil {
 		return View[E]{name: name}
 	}
-	return View[E]{name, awaited, func(events variants[E]) envelope.View {
+	return View[E]{name, awaited, nil, func(events variants[E]) envelope.View {
 		return orderedView(name, func(ctx context.Context, key string, rows []envelope.Row) (int, error) {
 			entries, err := events.entries(key, rows)
 			if err != nil {
@@ -82,7 +84,7 @@ func Subscription[E any](name string, handle func(ctx context.Context, entry Ent
 	if handle == nil {
 		return View[E]{name: name}
 	}
-	return View[E]{name, background, func(events variants[E]) envelope.View {
+	return View[E]{name, background, nil, func(events variants[E]) envelope.View {
 		return orderedView(name, func(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
 			defer failure.Recover(&err)
 			for began := time.Now(); done < len(rows); done++ {
