@@ -23,6 +23,9 @@ func ExampleSubscription() {
 	if _, err := wallets.Submit(ctx, "alice", "1", Deposit{500}); err != nil {
 		log.Fatal(err)
 	}
+	if err := wallets.WaitIdle(ctx); err != nil {
+		log.Fatal(err)
+	}
 	// Output: alice 0 [{500}]
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-var rebuildEntries = flag.Int("rebuild.entries", 10_000, "length of the log in TestLongRebuild")
+var rebuildEntries = flag.Int("rebuild.entries", 10_000, "length of the logs in the tests of long rebuilds")
 
 type Total struct{ Sum int }
 
@@ -94,6 +94,20 @@ func TestLongRebuild(t *testing.T) {
 		if got := int(evolved.Load()); got > n+20 {
 			t.Errorf("got %d calls of evolve, want about %d", got, n)
 		}
+	})
+}
+
+func TestReadsDoNotRepeatARebuild(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		n, evolved := *rebuildEntries, 0
+		older, newer := open(t, db, version0(nothing)), open(t, db, version1(func() { evolved++ }))
+		fill(t, older.Store(), n, 1)
+		for id := range 3 {
+			submit(t, older, "k", id, 0, nil)
+			wantState(t, newer, "k", Total{n})
+			wantState(t, newer, "k", Total{n})
+		}
+		equal(t, evolved, n+3)
 	})
 }
 

@@ -145,6 +145,22 @@ func TestFailuresSpareTheirNeighbours(t *testing.T) {
 	})
 }
 
+func TestUnencodableStatesFailOnlyTheirCommands(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := tally()
+		d.Lanes.Linger = time.Second
+		s := open(t, db, d)
+		var calls []func()
+		for id := range 40 {
+			calls = append(calls,
+				func() { submit(t, s, "k", 2*id, "NaN", backends.ErrInvalid) },
+				func() { submit(t, s, "k", 2*id+1, "ok", nil) })
+		}
+		inOneBatch(calls...)
+		wantState(t, s, "k", map[string]float64{"ok": 40})
+	})
+}
+
 func TestDecideFailsAfterALateWrite(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		var next error
