@@ -41,7 +41,7 @@ type faultyDB struct {
 	faults *faults.Faults
 }
 
-type logStore = backends.LogStore[string, envelope.Head, string, envelope.Entry]
+type logStore = backends.LogStore[string, envelope.Head, string, *envelope.Entry]
 
 // maintainer is the part of a store that pipelines do not use.
 type maintainer interface {

@@ -16,5 +16,5 @@ func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
-	return s.maintainer.(*memory.LogStore[string, envelope.Head, string, envelope.Entry]).Delete(ctx, key, log)
+	return s.maintainer.(*memory.LogStore[string, envelope.Head, string, *envelope.Entry]).Delete(ctx, key, log)
 }

@@ -18,7 +18,7 @@ const fixture = "testdata/envelope-1.json"
 type storedLog struct {
 	Head    envelope.Head
 	IDs     []string
-	Entries []envelope.Entry
+	Entries []*envelope.Entry
 }
 
 func readFixture(t *testing.T) []byte {

@@ -31,6 +31,9 @@ type Entry[E any] struct {
 }
 
 func (v variants[T]) entry(key string, row envelope.Row) (Entry[T], error) {
+	if row.Entry == nil {
+		return Entry[T]{}, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
+	}
 	events, err := convertAll(row.Entry.Events, v.decode)
 	if err != nil {
 		return Entry[T]{}, fmt.Errorf("goferry: entry %d of %s: %w", row.Pos, failure.Quote(key), err)

@@ -35,7 +35,7 @@ func nothing() {}
 
 // fill writes a version 0 log of n equal events to the key "k", faster than Submit would.
 func fill(t *testing.T, store envelope.Store, n, event int) {
-	entry := envelope.Entry{Time: time.Now().UnixMicro(), Events: []envelope.Value{{Data: envelope.JSON(strconv.Itoa(event))}}}
+	entry := &envelope.Entry{Time: time.Now().UnixMicro(), Events: []envelope.Value{{Data: envelope.JSON(strconv.Itoa(event))}}}
 	head := envelope.Head{State: envelope.JSON(strconv.Itoa(n * event))}
 	var log envelope.Log
 	for i := range n {

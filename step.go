@@ -67,8 +67,8 @@ func (m *model[S, C, E]) step(s stream[S], r request) (stream[S], reply, bool) {
 	if r.staged != nil {
 		r.staged.Store(true)
 	}
-	row := envelope.Row{Pos: s.Len, ID: r.id, Entry: entry}
-	return stream[S]{s.Append(r.id, entry, s.State), m.evolveAll(s.state, events)}, reply{row: row}, true
+	row := envelope.Row{Pos: s.Len, ID: r.id, Entry: &entry}
+	return stream[S]{s.Append(r.id, &entry, s.State), m.evolveAll(s.state, events)}, reply{row: row}, true
 }
 
 func (m *model[S, C, E]) evolveAll(state S, events []E) S {

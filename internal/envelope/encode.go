@@ -11,10 +11,16 @@ import (
 
 // Codecs returns the codecs of a store of envelopes. They write what encoding/json would, but that
 // parses each nested [JSON] again, which costs more than encoding it did. All text must be UTF-8.
-func Codecs() durable.LogCodecs[string, Head, string, Entry] {
+func Codecs() durable.LogCodecs[string, Head, string, *Entry] {
 	heads, entries := codec.JSONVariant(Head{}), codec.JSONVariant(Entry{})
-	heads.Encode, entries.Encode = encodeHead, encodeEntry
-	return durable.LogCodecs[string, Head, string, Entry]{States: heads, Entries: entries}
+	decodeEntry := func(stored []byte) (*Entry, error) {
+		entry, err := entries.Decode(stored) // Decoding null into a pointer would leave it nil.
+		return &entry, err
+	}
+	return durable.LogCodecs[string, Head, string, *Entry]{
+		States:  codec.Codec[Head, []byte]{Encode: encodeHead, Decode: heads.Decode},
+		Entries: codec.Codec[*Entry, []byte]{Encode: encodeEntry, Decode: decodeEntry},
+	}
 }
 
 func encodeHead(h Head) ([]byte, error) {
@@ -27,7 +33,7 @@ func encodeHead(h Head) ([]byte, error) {
 	return b.raw("}"), nil
 }
 
-func encodeEntry(e Entry) ([]byte, error) {
+func encodeEntry(e *Entry) ([]byte, error) {
 	b := make(buffer, 0, 128).number(`{"time":`, e.Time).text(`,"from":`, e.From).command(e.Command)
 	b = list(b, `,"events":`, e.Events, buffer.value)
 	b = b.text(`,"rejection":`, e.Rejection).text(`,"detail":`, e.Detail)

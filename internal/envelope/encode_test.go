@@ -36,6 +36,9 @@ func fill(t *rapid.T, v reflect.Value) {
 		v.SetString(rapid.SampledFrom([]string{`0`, `null`, `{"a":["\""]}`}).Draw(t, "JSON"))
 	case v.Kind() == reflect.String:
 		v.SetString(rapid.StringN(0, 3, -1).Draw(t, "text"))
+	case v.Kind() == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(t, v.Elem())
 	case v.CanInt():
 		v.SetInt(rapid.Int64().Draw(t, "number"))
 	case v.Kind() == reflect.Slice:

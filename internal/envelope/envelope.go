@@ -11,11 +11,12 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// The types of the lower packages, for envelopes.
+// The types of the lower packages, for envelopes. Those packages copy rows often, so a row points to
+// its entry, which is nil if it was trimmed.
 type (
-	Log   = backends.Log[Head, string, Entry]
-	Row   = backends.At[string, Entry]
-	Store = projected.TxStore[string, Head, string, Entry]
+	Log   = backends.Log[Head, string, *Entry]
+	Row   = backends.At[string, *Entry]
+	Store = projected.TxStore[string, Head, string, *Entry]
 	View  = projected.LogView[Store, string, string, Log]
 )
 

@@ -13,8 +13,8 @@ import (
 // isolates the entries that [Copy] cannot.
 type DecodeKey struct{}
 
-// Immutable, as the first field of a struct, promises that nothing modifies what the struct refers
-// to. [Copy] then shares it.
+// Immutable, as the first field of a struct, promises that nothing modifies the struct or what it
+// refers to. [Copy] then shares pointers to it.
 type Immutable struct{}
 
 // Copy returns a deep copy of value, and reports whether it is complete. Map keys, channels,
@@ -135,7 +135,10 @@ var flatStructs sync.Map
 // IsFlat reports whether assigning a value of type t shares no mutable memory.
 func IsFlat(t reflect.Type) bool {
 	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer:
+	case reflect.Pointer:
+		to := t.Elem()
+		return to.Kind() == reflect.Struct && to.NumField() > 0 && to.Field(0).Type == reflect.TypeFor[Immutable]()
+	case reflect.Slice, reflect.Map, reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer:
 		return false
 	case reflect.Array:
 		return IsFlat(t.Elem())
@@ -153,7 +156,6 @@ func isFlatStruct(t reflect.Type) bool {
 	for i := range t.NumField() {
 		flat = flat && IsFlat(t.Field(i).Type)
 	}
-	flat = flat || t.Field(0).Type == reflect.TypeFor[Immutable]()
 	flatStructs.Store(t, flat)
 	return flat
 }

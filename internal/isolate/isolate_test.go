@@ -53,3 +53,15 @@ func TestCopyReportsWhatStaysShared(t *testing.T) {
 		}
 	}
 }
+
+func TestCopySharesImmutableValues(t *testing.T) {
+	t.Parallel()
+	type frozen struct {
+		_     isolate.Immutable
+		Bytes []byte
+	}
+	original := []*frozen{{Bytes: []byte("a")}}
+	if got, complete := isolate.Copy(original); !complete || got[0] != original[0] || &got[0] == &original[0] {
+		t.Errorf("complete is %v, want a new slice of the same pointers", complete)
+	}
+}
