@@ -15,24 +15,32 @@ import (
 func schedules(depth int) *rapid.Generator[Schedule] {
 	return rapid.Custom(func(t *rapid.T) Schedule {
 		if depth == 0 || rapid.IntRange(0, 3).Draw(t, "shape") == 0 {
-			return leaves.Draw(t, "leaf")
+			return leaf(t)
 		}
 		s := schedules(depth-1).Draw(t, "s")
 		return combined(t, s, schedules(depth-1))
 	})
 }
 
-var (
-	durations = rapid.OneOf(
+// durations returns a new generator, like the functions below: rapid sets the label of a generator
+// lazily and reads it without synchronization, so parallel tests must not share one.
+func durations() *rapid.Generator[time.Duration] {
+	return rapid.OneOf(
 		rapid.Map(rapid.IntRange(0, 100), func(n int) time.Duration { return time.Duration(n) * time.Millisecond }),
 		rapid.Just(longest),
 		rapid.Map(rapid.Int64Min(0), func(n int64) time.Duration { return time.Duration(n) }),
 	)
-	intervals = rapid.Map(durations, func(d time.Duration) time.Duration { return max(d, 1) })
-	factors   = rapid.OneOf(rapid.SampledFrom([]float64{2, 1, 0, 0.5, 1e-300, 1e300}), rapid.Float64Range(0, 3))
-)
+}
 
-var leaves = rapid.Custom(func(t *rapid.T) Schedule {
+func intervals() *rapid.Generator[time.Duration] {
+	return rapid.Map(durations(), func(d time.Duration) time.Duration { return max(d, 1) })
+}
+
+func factors() *rapid.Generator[float64] {
+	return rapid.OneOf(rapid.SampledFrom([]float64{2, 1, 0, 0.5, 1e-300, 1e300}), rapid.Float64Range(0, 3))
+}
+
+func leaf(t *rapid.T) Schedule {
 	switch rapid.IntRange(0, 9).Draw(t, "leaf") {
 	case 0:
 		return Stop()
@@ -41,21 +49,21 @@ var leaves = rapid.Custom(func(t *rapid.T) Schedule {
 	case 2:
 		return Forever()
 	case 3:
-		return Spaced(durations.Draw(t, "d"))
+		return Spaced(durations().Draw(t, "d"))
 	case 4:
-		return Fixed(intervals.Draw(t, "interval"))
+		return Fixed(intervals().Draw(t, "interval"))
 	case 5:
-		return Windowed(intervals.Draw(t, "interval"))
+		return Windowed(intervals().Draw(t, "interval"))
 	case 6:
-		return Linear(durations.Draw(t, "base"))
+		return Linear(durations().Draw(t, "base"))
 	case 7:
-		return Fibonacci(durations.Draw(t, "base"))
+		return Fibonacci(durations().Draw(t, "base"))
 	case 8:
-		return Durations(rapid.SliceOfN(durations, 0, 4).Draw(t, "delays")...)
+		return Durations(rapid.SliceOfN(durations(), 0, 4).Draw(t, "delays")...)
 	default:
-		return ExponentialFactor(durations.Draw(t, "base"), factors.Draw(t, "factor"))
+		return ExponentialFactor(durations().Draw(t, "base"), factors().Draw(t, "factor"))
 	}
-})
+}
 
 func combined(t *rapid.T, s Schedule, other *rapid.Generator[Schedule]) Schedule {
 	switch rapid.IntRange(0, 11).Draw(t, "combinator") {
@@ -68,22 +76,22 @@ func combined(t *rapid.T, s Schedule, other *rapid.Generator[Schedule]) Schedule
 	case 3:
 		return s.Repeated()
 	case 4:
-		return s.ResetAfter(durations.Draw(t, "d"))
+		return s.ResetAfter(durations().Draw(t, "d"))
 	case 5:
-		return s.UpTo(durations.Draw(t, "d"))
+		return s.UpTo(durations().Draw(t, "d"))
 	case 6:
-		return s.Within(durations.Draw(t, "d"))
+		return s.Within(durations().Draw(t, "d"))
 	case 7:
 		return s.While(func(err error) bool { return !errors.Is(err, errOther) })
 	case 8:
-		change := durations.Draw(t, "change")
+		change := durations().Draw(t, "change")
 		return s.Delayed(func(d time.Duration) time.Duration { return d - change })
 	case 9:
-		return s.AddDelay(durations.Draw(t, "d"))
+		return s.AddDelay(durations().Draw(t, "d"))
 	case 10:
-		return s.Capped(durations.Draw(t, "limit"))
+		return s.Capped(durations().Draw(t, "limit"))
 	default:
-		low, high := factors.Draw(t, "low"), factors.Draw(t, "high")
+		low, high := factors().Draw(t, "low"), factors().Draw(t, "high")
 		return s.JitteredBetween(min(low, high), max(low, high))
 	}
 }
@@ -95,7 +103,7 @@ var errUsual, errOther = errors.New("usual"), errors.New("other")
 func TestL1DelaysStayInRange(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		checkRange(t, schedules(3).Draw(t, "s"), durations.Draw(t, "action"))
+		checkRange(t, schedules(3).Draw(t, "s"), durations().Draw(t, "action"))
 	})
 }
 
@@ -146,9 +154,11 @@ type event struct {
 	took time.Duration
 }
 
-var events = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) event {
-	return event{rapid.SampledFrom([]error{errUsual, errOther, nil}).Draw(t, "err"), durations.Draw(t, "took")}
-}), 0, 20)
+func events() *rapid.Generator[[]event] {
+	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) event {
+		return event{rapid.SampledFrom([]error{errUsual, errOther, nil}).Draw(t, "err"), durations().Draw(t, "took")}
+	}), 0, 20)
+}
 
 type decision struct {
 	delay time.Duration
@@ -186,7 +196,7 @@ func TestL2RunsAreIndependent(t *testing.T) {
 			alone, together [2]*follower
 		)
 		for i := range left {
-			left[i] = events.Draw(t, "events")
+			left[i] = events().Draw(t, "events")
 			alone[i], together[i] = follow(s, uint64(i)), follow(s, uint64(i))
 			for _, e := range left[i] {
 				alone[i].step(e)
