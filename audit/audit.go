@@ -17,8 +17,11 @@
 // Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
 // caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
 // a sweeper will project it. Damage that a concurrent projection repairs during Rebuild counts as
-// repaired. A record that differs from its view and changes during every attempt to compare or repair
-// it is reported with a conflict: pause its writers and run the audit again. Logs do not have this limit.
+// repaired. An object that changes faster than it can be compared is Late, and so is damage to a record
+// that a concurrent commit makes pending, because its projection repairs it.
+//
+// Two repairs need a gap between a record's commits, and fail with a conflict without one: removing
+// orphans, and writing the view of a record whose commits do not mark it as pending.
 //
 // Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
 // inside a state or entry are shared with the store and must not be modified.
@@ -41,6 +44,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -209,6 +213,9 @@ func (w *walk[K, ID]) settle(ctx context.Context, key K, verdict Verdict, ids []
 	for _, id := range ids {
 		f := Finding[K, ID]{Key: key, ID: id, Verdict: verdict, Err: cmp.Or(err, left[id])}
 		f.Mended = mends && f.Err == nil
+		if errors.Is(f.Err, errPending) {
+			f.Verdict, f.Err = Late, nil
+		}
 		first = cmp.Or(first, f.Err)
 		sum = sum.plus(f.count())
 		if w.OnFinding != nil {

@@ -50,15 +50,15 @@ func (s states[R, K, S, ID, T]) write(ctx context.Context, key K, _ []K) (map[K]
 	return map[K]error{key: errNotRepaired}, nil
 }
 
-// stateAttempts is how often an object is compared while projections keep replacing it.
-const stateAttempts = 5
+// compareAttempts is how often a view is compared while its source keeps changing.
+const compareAttempts = 5
 
 func (s states[R, K, S, ID, T]) compare(ctx context.Context, key K) (none backends.Comparison[K], err error) {
 	log, err := s.store.Read(ctx, key)
 	if err != nil {
 		return none, err
 	}
-	for range stateAttempts {
+	for range compareAttempts {
 		version, same, err := s.find(s.store, ctx, key, log.State)
 		if err != nil {
 			return none, err

@@ -35,7 +35,8 @@ func (e entry) ident() string { return e.ID }
 
 func newEntry(id string) entry { return entry{id, len(id)} }
 
-var retry = schedule.Spaced(time.Millisecond).And(schedule.Recurs(20))
+// retry outlasts any run of conflicts that the random pauses can cause.
+var retry = schedule.Spaced(time.Millisecond).And(schedule.Recurs(200))
 
 // world is a store with a view, of one of the kinds that there are.
 type world struct {
