@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -54,9 +53,6 @@ func (p Park) refused(ctx context.Context, r backends.Refusal, err error) backen
 	return r
 }
 
-// maxCause is how many bytes of the text of a refusal are kept.
-const maxCause = 200
-
 // refusedAgain returns r after one more refusal.
 func refusedAgain(r backends.Refusal, err error) backends.Refusal {
 	if r.Since.IsZero() {
@@ -65,23 +61,6 @@ func refusedAgain(r backends.Refusal, err error) backends.Refusal {
 	r.Cause = causeText(err)
 	r.Tries++
 	return r
-}
-
-// sqlError is an error of a PostgreSQL driver.
-type sqlError interface {
-	error
-	SQLState() string
-}
-
-// causeText returns the text of err as it is stored. The messages of SQL data exceptions and of
-// RAISE quote the values of rows, so only their code is kept.
-func causeText(err error) string {
-	text := err.Error()
-	if e, ok := errors.AsType[sqlError](err); ok && (strings.HasPrefix(e.SQLState(), "22") || strings.HasPrefix(e.SQLState(), "P0")) {
-		text = strings.ReplaceAll(text, e.Error(), "SQLSTATE "+e.SQLState())
-	}
-	text = strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
-	return strings.ReplaceAll(text, "\x00", "") // Not every database stores it.
 }
 
 // parkKey is the key of the Park in the context of a visit.

@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/projected"
 )
 
 // View is a view that the commands verify and rebuild compare with its source. Make it with
@@ -176,7 +177,7 @@ func (s *session) audit(ctx context.Context, views []View, rebuild bool) error {
 			found: func(key, id string, f finding) { out.add(s.Int("limit"), v, key, id, f) },
 		})
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s %s: %s", v.kind, label(v.name), redact(err.Error())))
+			failed = errors.Join(failed, fmt.Errorf("%s %s: %s", v.kind, label(v.name), projected.Redact(err.Error())))
 		}
 		wrong += sum.Wrong()
 		out.Views = append(out.Views, summaryJSON{
@@ -202,7 +203,7 @@ func (out *auditJSON) add(limit int, v View, key, id string, f finding) {
 	}
 	found := findingJSON{Kind: v.kind, View: v.name, Key: key, Identity: id, Verdict: f.verdict, Mended: f.mended}
 	if f.err != nil {
-		found.Cause = redact(f.err.Error())
+		found.Cause = projected.Redact(f.err.Error())
 	}
 	out.Findings = append(out.Findings, found)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/cmd/ferryctl/internal/copying"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/projected"
 )
 
 func copyCommands() []*cli.Command {
@@ -174,7 +175,7 @@ func (out *copyJSON) add(kind, key string, why error) {
 		out.More++
 		return
 	}
-	cause := redact(why.Error())
+	cause := projected.Redact(why.Error())
 	if errors.Is(why, copying.ErrOther) || errors.Is(why, copying.ErrAhead) {
 		cause += "; -delete replaces the log"
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/projected"
 )
 
 func keysCommands() []*cli.Command {
@@ -61,7 +62,7 @@ func stallOf(m backends.Mark) *stallJSON {
 	if m.Stall == "" {
 		return nil
 	}
-	return &stallJSON{m.Shown, redact(m.Stall)}
+	return &stallJSON{m.Shown, projected.Redact(m.Stall)}
 }
 
 func (s *stallJSON) String() string {
@@ -76,7 +77,7 @@ type refusalJSON struct {
 }
 
 func refusal(r backends.Refusal) refusalJSON {
-	return refusalJSON{redact(r.Cause), r.Since.UTC(), r.Tries}
+	return refusalJSON{projected.Redact(r.Cause), r.Since.UTC(), r.Tries}
 }
 
 // String returns the reason for people.

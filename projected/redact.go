@@ -1,0 +1,75 @@
+package projected
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+var (
+	// postgresError matches a server error as pgx or lib/pq formats it, and all that follows, which may
+	// be its detail. The severity may be translated, and a stored cause may end before its code.
+	postgresError = regexp.MustCompile(`(?s)(?:\p{Lu}{4,}|\p{Lo}+|\bpq): .*\(SQLSTATE (\w{5})\).*|\b(?:ERROR|pq): .*`)
+	// harmlessError matches the server errors that name database objects but no values. The code alone
+	// does not tell, because a trigger can raise any.
+	harmlessError = regexp.MustCompile(`^(?:FATAL: [^()]*|ERROR: (?:` + strings.Join([]string{
+		`(?:relation|column|schema) "[\w.]+"(?: of relation "\w+")? does not exist`,
+		`(?:duplicate key value|[a-z ]+ "\w+"(?: of relation "\w+")?) violates [a-z -]+ constraint(?: "\w+")?`,
+		`permission denied for [a-z ]+ \w+`,
+		`canceling statement due to [a-z ]+`,
+		`deadlock detected`,
+		`[a-z ]+; the message is in the server's log`, // Package postgres has redacted it.
+	}, "|") + `)) \(SQLSTATE \w{5}\)$`)
+	// driverErrors are the other messages that quote values, with their replacements.
+	driverErrors = []struct {
+		message *regexp.Regexp
+		safe    string
+	}{
+		{regexp.MustCompile(`(?s)(?:(?:bulk )?write exception: |E11000 ).*`), "MongoDB rejected the write"},
+		{regexp.MustCompile(`(?s)\bError (\d{4})(?: \(\w{5}\))?: .*`), "database error $1"}, // MySQL.
+		{regexp.MustCompile(`(?s)(?:unable to encode (?:a value( as [\w ]+$)?)?|sql: converting argument ).*`), "unable to encode a value$1"},
+		{regexp.MustCompile(`(?s)(?:can't scan into dest|sql: Scan error on column).*`), "unable to scan a value"},
+	}
+)
+
+// Redact returns the text of a view's error on one line, without the driver messages that may quote
+// row values. It recognizes those of pgx, lib/pq, database/sql, MySQL and MongoDB writes, and keeps all
+// other text. The causes of stalls and of skipped or parked work are redacted before they are stored.
+// Use Redact for causes that earlier releases have stored, and for errors that you log.
+func Redact(text string) string {
+	text = postgresError.ReplaceAllStringFunc(text, func(message string) string {
+		if harmlessError.MatchString(message) {
+			return message
+		}
+		if code := postgresError.FindStringSubmatch(message)[1]; code != "" {
+			return "database error, see the server log (SQLSTATE " + code + ")"
+		}
+		return "database error, see the server log"
+	})
+	for _, e := range driverErrors {
+		text = e.message.ReplaceAllString(text, e.safe)
+	}
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
+
+// sqlError is an error of an SQL driver.
+type sqlError interface {
+	error
+	SQLState() string
+}
+
+// maxCause is how many bytes of a cause are stored.
+const maxCause = 200
+
+// causeText returns the text of err as it is stored.
+func causeText(err error) string {
+	text := err.Error()
+	if e, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(e.Error()) {
+		if before, _, found := strings.Cut(text, e.Error()); found {
+			text = before + "SQLSTATE " + e.SQLState()
+		}
+	}
+	text = Redact(strings.ReplaceAll(text, "\x00", ""))
+	return strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
+}
