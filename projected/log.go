@@ -62,7 +62,8 @@ type LogView[R any, K comparable, ID comparable, L any] struct {
 
 // Strict returns v in strict order: an entry that fails, even permanently, holds back the later
 // entries of its key, and nothing is skipped or parked. Sweepers retry it until it succeeds or an
-// operator calls the Discard of the store. Commits and other keys are not affected.
+// operator calls the Discard of the store, whose Retry ends their backoff. Commits and other keys
+// are not affected.
 //
 // The put of a strict [Tail] must stop at the first row that fails, and return an error for that row
 // and all after it. Entries that were skipped before the view became strict are still retried.

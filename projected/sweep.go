@@ -72,6 +72,9 @@ type entry struct {
 	until   time.Time     // it is not visited before then
 	backoff *schedule.Run // nil before the first failure
 	listed  int           // the number of the last listing that yielded it
+
+	phase      int       // spreads the polls of the keys over the rounds
+	retryAfter time.Time // Its error has asked for no call before then, so it is not polled either.
 }
 
 // start checks the fields of s, fills in the defaults, and returns the state of a new Run.
@@ -203,6 +206,9 @@ func (r *sweep[K, ID]) note(key K) (err error) {
 	case e.active:
 	case now.Before(e.until):
 		r.found.BackingOff++
+		if r.shouldPoll(e) {
+			r.enqueue(key, e)
+		}
 	default:
 		r.enqueue(key, e)
 	}
@@ -224,7 +230,7 @@ func (r *sweep[K, ID]) wake(key K) {
 // entryOf returns the entry of key, which it adds if necessary. r.mu is held.
 func (r *sweep[K, ID]) entryOf(key K) *entry {
 	if r.keys[key] == nil {
-		r.keys[key] = &entry{}
+		r.keys[key] = &entry{phase: len(r.keys)}
 	}
 	return r.keys[key]
 }
@@ -329,6 +335,10 @@ func (r *sweep[K, ID]) fillPlaces() {
 		key := r.due[0]
 		r.due = r.due[1:]
 		r.running[key], r.keys[key].woken = time.Now(), false
+		if time.Now().Before(r.keys[key].until) {
+			r.visits.Go(func() { r.poll(key) })
+			continue
+		}
 		r.visits.Go(func() { r.visitOne(key) })
 	}
 }
@@ -387,9 +397,8 @@ func (r *sweep[K, ID]) tell(hook func()) {
 func (r *sweep[K, ID]) visited(key K, done, raced bool, asked time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.running, key)
 	e := r.keys[key]
-	e.active = false
+	e.retryAfter = time.Now().Add(asked)
 	switch {
 	case done:
 		delete(r.keys, key)
@@ -402,6 +411,13 @@ func (r *sweep[K, ID]) visited(key K, done, raced bool, asked time.Duration) {
 		delay, _ := e.backoff.Next(nil)
 		e.until = time.Now().Add(max(delay, asked))
 	}
+	r.release(key, e)
+}
+
+// release frees the slot of key for the next visit. r.mu is held.
+func (r *sweep[K, ID]) release(key K, e *entry) {
+	delete(r.running, key)
+	e.active = false
 	if e.woken {
 		r.wake(key)
 	}

@@ -30,6 +30,9 @@ var ErrGoexit = failure.New("projected: the store called runtime.Goexit")
 // [failure.RetryAfter]. A key that cannot be finished does not delay others. It is visited for ever,
 // unless Park says when to give it up. Then every round counts it.
 //
+// The Retry method of a log store ends the backoff of a blocked key in every process. To notice it,
+// each round reads about eight of the logs that are in backoff, in turn.
+//
 // A visit may find a key between its commit and its projection, and be too late to project it. Then
 // [failure.IsConflict] is true for its error, and the key does not back off. On logs, the visits and
 // the calls of one ProjectedWrite with the same comparable environment take turns instead, so
@@ -83,6 +86,8 @@ type Sweeper[K, ID comparable] struct {
 	visit func(context.Context, K, *wiring) (Projection[ID], error)
 	list  func(context.Context) iter.Seq2[K, error]
 	lag   func(context.Context) (backends.Lag, error) // nil if the store keeps no refusals
+
+	retryRequested func(ctx context.Context, key K, views []string) (bool, error)
 
 	current *atomic.Pointer[sweep[K, ID]] // nil in it while Run is not running
 }
@@ -145,7 +150,8 @@ func NewSweeper[R any, E error, K comparable, I any, ID comparable, S, O any](
 		visit: b.visitInTurn,
 		list:  func(ctx context.Context) iter.Seq2[K, error] { return pendingKeys(env, ctx) },
 
-		current: &atomic.Pointer[sweep[K, ID]]{},
+		retryRequested: b.retryRequested,
+		current:        &atomic.Pointer[sweep[K, ID]]{},
 	}
 }
 

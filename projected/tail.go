@@ -202,12 +202,17 @@ func (p entryProjection[R, K, S, ID, T]) showLeft(ctx context.Context) (cause er
 	if err != nil {
 		return err
 	}
+	tried := false
 	for _, left := range all {
 		if left.Parked || p.at.left[left.Pos] == nil {
 			continue // Another sweeper may have shown it meanwhile.
 		}
 		done := false
 		if isDue(left) {
+			if tried && ctx.Err() == nil && hurryOf(ctx).Err() != nil { // A call is waiting for this visit.
+				return cmp.Or(cause, ErrBehind)
+			}
+			tried = true
 			if left, done, err = p.showAgain(ctx, left); err != nil {
 				return err
 			}

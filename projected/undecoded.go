@@ -3,6 +3,7 @@ package projected
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/undecoded"
@@ -23,7 +24,7 @@ func (b *bound[R, E, K, I, ID, S, O]) stallUndecoded(ctx context.Context, key K,
 		return
 	}
 	for _, mark := range log.Marks {
-		if mark.Shown == log.Len || mark.Stall != "" || !wired.lists(mark.View) || wired.noStalls.Load() {
+		if mark.Shown == log.Len || mark.Stall != "" || !slices.Contains(wired.views(), mark.View) || wired.noStalls.Load() {
 			continue
 		}
 		moved, err := store.Move(ctx, key, mark, backends.Move{Shown: mark.Shown, Stall: undecoded.Stall, Age: backends.KeepAge})

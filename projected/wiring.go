@@ -34,10 +34,11 @@ func noteListing(ctx context.Context, view string) {
 	}
 }
 
-func (w *wiring) lists(view string) bool {
+// views returns the names of the listed views. The caller must not modify them.
+func (w *wiring) views() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Contains(w.listed, view)
+	return w.listed
 }
 
 // check is given a log for which the pipeline has nothing to do. No listed view may be behind on it.

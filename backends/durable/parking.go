@@ -142,9 +142,21 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 	})
 }
 
+// Retry asks the sweepers of all processes to retry the entries of key that have failed in view, and
+// does not wait for the result. A blocking entry is retried without waiting for its backoff. Skipped
+// and parked entries are retried on the key's next visit, with a new budget. If no entry has failed,
+// Retry does nothing.
+func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) error {
+	return s.redrive(ctx, "retry", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
+		return redrive.Retry(mark, left, length), nil
+	})
+}
+
 // Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
 // The log and other views keep it. The entry must be skipped, parked, or the one at which the view
 // is stalled (see [backends.Mark]). Any other is refused with [backends.ErrInvalid].
+//
+// The store keeps no record of it: an audit reports the entry as missing, and a rebuild delivers it.
 func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
 	return s.redrive(ctx, "discard", key, view, func(mark backends.Mark, left []backends.Left, _ int64) (*backends.Move, error) {
 		return redrive.Discard(mark, left, pos)

@@ -41,6 +41,9 @@ func TestUndecodableStateIsAStall(t *testing.T) {
 		if again := sweep(); again != stalled {
 			t.Errorf("got %+v after %+v, want no second write", again, stalled)
 		}
+		if err := store.Retry(ctx, "k", "view"); err != nil { // It must not make the entry discardable.
+			t.Error(err)
+		}
 		if err := store.Discard(ctx, "k", "view", 0); !errors.Is(err, backends.ErrInvalid) {
 			t.Errorf("discarding an entry that has not failed: got %v, want ErrInvalid", err)
 		}

@@ -102,13 +102,26 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 // Unpark has sweepers try the parked entries of key again, with a new budget, as if view had just
 // left them out. It returns nil if none is parked, and has done nothing then.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
-	if err := backends.Ended(ctx, "unpark", key); err != nil {
+	return s.reopen(ctx, "unpark", key, view, redrive.Unpark)
+}
+
+// Retry asks the sweepers of all processes to retry the entries of key that have failed in view, and
+// does not wait for the result. A blocking entry is retried without waiting for its backoff. Skipped
+// and parked entries are retried on the key's next visit, with a new budget. If no entry has failed,
+// Retry does nothing.
+func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) error {
+	return s.reopen(ctx, "retry", key, view, redrive.Retry)
+}
+
+// reopen applies the move that plan returns, if any, to the checkpoint of view.
+func (s *LogStore[K, S, ID, T]) reopen(ctx context.Context, op string, key K, view string, plan func(backends.Mark, []backends.Left, int64) *backends.Move) error {
+	if err := backends.Ended(ctx, op, key); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held, mark, left := s.checkpoint(key, view)
-	if move := redrive.Unpark(*mark, left, held.length()); move != nil {
+	if move := plan(*mark, left, held.length()); move != nil {
 		s.move(held, mark, *move)
 	}
 	return nil
@@ -117,6 +130,8 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 // Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
 // The log and other views keep it. The entry must be skipped, parked, or the one at which the view
 // is stalled (see [backends.Mark]). Any other is refused with [backends.ErrInvalid].
+//
+// The store keeps no record of it: an audit reports the entry as missing, and a rebuild delivers it.
 func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
 	if err := backends.Ended(ctx, "discard", key); err != nil {
 		return err

@@ -1,11 +1,13 @@
-// Package redrive computes the checkpoint moves behind the Unpark and Discard of the log stores.
+// Package redrive computes the checkpoint moves behind the Unpark, Retry and Discard of the log stores.
 package redrive
 
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stall"
 	"github.com/goferry/goferry/internal/undecoded"
 )
 
@@ -17,6 +19,26 @@ func Unpark(mark backends.Mark, left []backends.Left, length int64) *backends.Mo
 		return nil
 	}
 	if mark.Shown < length { // Newer entries are waiting already.
+		move.Age = backends.KeepAge
+	}
+	return move
+}
+
+// Retry returns the move that restarts the attempts of all entries in left, and requests a retry of
+// the blocking entry. It returns nil if no entry has failed.
+func Retry(mark backends.Mark, left []backends.Left, length int64) *backends.Move {
+	move := &backends.Move{Shown: mark.Shown}
+	if mark.Stall != "" && mark.Stall != undecoded.Stall {
+		move.Stall = stall.WithRetry(mark.Stall)
+	} else if len(left) == 0 {
+		return nil
+	}
+	waiting := mark.Shown < length
+	for _, l := range left {
+		waiting = waiting || !l.Parked
+		move.Left = append(move.Left, backends.Left{Pos: l.Pos, Refusal: backends.Refusal{Since: time.Now(), Cause: l.Cause}})
+	}
+	if waiting {
 		move.Age = backends.KeepAge
 	}
 	return move

@@ -27,6 +27,7 @@ type Ledger interface {
 	Delete(ctx context.Context, key string, read LedgerLog) error
 	Parked(ctx context.Context, view string) iter.Seq2[backends.Parked[string], error]
 	Unpark(ctx context.Context, key, view string) error
+	Retry(ctx context.Context, key, view string) error
 	Discard(ctx context.Context, key, view string, pos int64) error
 }
 

@@ -115,6 +115,29 @@ func repairs(t *testing.T, s Ledger) {
 	}
 	wantCheckpoint(t, s, "k", 3, 1, false)
 	wantLog(t, s, "k", 0, 1, 2, 3)
+	retries(t, s)
+}
+
+// retries continues repairs: Retry reaches blocking and skipped entries, and may be repeated.
+func retries(t *testing.T, s Ledger) {
+	retry := func() backends.Mark {
+		retryErr := errors.Join(s.Retry(t.Context(), "k", "rows"), s.Retry(t.Context(), "k", "typo"), s.Retry(t.Context(), "typo", "rows"))
+		log, err := s.Read(t.Context(), "k")
+		if err := errors.Join(retryErr, err); err != nil {
+			t.Fatal(err)
+		}
+		mark, _ := log.Mark("rows")
+		return mark
+	}
+	mustApply(t, s, retry(), backends.Move{Shown: 3, Stall: "down", Left: []backends.Left{{Pos: 1, Refusal: backends.Refusal{Since: time.Now(), Tries: 20}}}})
+	for range 2 {
+		if mark := retry(); mark.Shown != 3 || mark.Stall != "(retry requested) down" {
+			t.Errorf("got %+v, want a retry request at offset 3", mark)
+		}
+	}
+	if left, err := s.Left(t.Context(), "k", "rows"); err != nil || len(left) != 1 || left[0].Tries != 0 {
+		t.Errorf("got %+v, %v, want one entry without attempts", left, err)
+	}
 }
 
 var errPageTimeout = errors.New("the page took too long")

@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 
@@ -14,14 +15,21 @@ import (
 )
 
 func retryCommands() []*cli.Command {
-	return []*cli.Command{{
-		Name: "unpark", Aliases: []string{"retry"}, Usage: "have the running sweepers retry parked records and entries", ArgsUsage: "STORE [KEY]...",
-		Description: "An entry that blocks its key is never parked: sweepers keep retrying it with backoff.",
-		Flags: []cli.Flag{kindFlag,
+	flags := func() []cli.Flag {
+		return []cli.Flag{kindFlag,
 			&cli.StringFlag{Name: "view", Usage: "only this `VIEW` of logs"},
-			&cli.BoolFlag{Name: "all", Usage: "all that are parked"},
-		},
-		Action: on(unpark),
+			&cli.BoolFlag{Name: "all", Usage: "all keys"},
+		}
+	}
+	return []*cli.Command{{
+		Name: "retry", Usage: "have the running sweepers retry blocking, skipped and parked work", ArgsUsage: "STORE [KEY]...",
+		Description: "It does not wait for the result, which the pending command shows.",
+		Flags:       flags(),
+		Action:      on(func(ctx context.Context, s *session) error { return s.redrive(ctx, view.retry, "nothing to retry") }),
+	}, {
+		Name: "unpark", Usage: "like retry, but only for parked records and entries", ArgsUsage: "STORE [KEY]...",
+		Flags:  flags(),
+		Action: on(func(ctx context.Context, s *session) error { return s.redrive(ctx, view.unpark, "not parked") }),
 	}, {
 		Name: "discard", Usage: "stop delivering a blocking, skipped or parked entry to one view", ArgsUsage: "STORE VIEW KEY OFFSET",
 		Description: "The log and the other views keep the entry. The inspect command lists the offsets.",
@@ -30,7 +38,9 @@ func retryCommands() []*cli.Command {
 	}}
 }
 
-func unpark(ctx context.Context, s *session) error {
+// redrive calls do for the chosen keys of each view. do reports whether it found work to retry, and
+// none is the message for named keys that had none.
+func (s *session) redrive(ctx context.Context, do func(view, context.Context, string) (bool, error), none string) error {
 	if (len(s.args) > 0) == s.Bool("all") {
 		return usagef("which keys? Name them, or set -all")
 	}
@@ -45,41 +55,41 @@ func unpark(ctx context.Context, s *session) error {
 	for _, v := range views {
 		keys := audit.Keys(s.args...)
 		if s.Bool("all") {
-			keys = v.parkedKeys(ctx)
+			keys = v.unfinishedKeys(ctx)
 		}
 		for key, err := range keys {
 			if err != nil {
 				return err
 			}
-			retried, err := s.retry(ctx, v, key)
+			retried, err := do(v, ctx, key)
 			if err != nil {
 				return err
 			}
-			missing = slices.DeleteFunc(missing, func(name string) bool { return retried && name == key })
+			if retried {
+				s.report(v, key, "is tried again")
+				missing = slices.DeleteFunc(missing, func(name string) bool { return name == key })
+			}
 		}
 	}
 	if len(missing) > 0 {
-		return foundf("not parked: %s", quotedList(missing))
+		return foundf("%s: %s", none, quotedList(missing))
 	}
 	return nil
 }
 
-// retry unparks key in one view, and reports whether it was parked or stalled.
-func (s *session) retry(ctx context.Context, v view, key string) (bool, error) {
-	k, err := v.look(ctx, key, false)
-	if err != nil {
-		return false, err
-	}
-	if k.parked {
-		if err := v.unpark(ctx, key); err != nil {
-			return false, err
+// unfinishedKeys yields the pending logs, then the parked keys. In the other order a key would come
+// twice, because a retry makes it pending.
+func (v view) unfinishedKeys(ctx context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		if v.logs != nil {
+			for key, err := range v.keys(ctx, false) {
+				if !yield(key, err) {
+					return
+				}
+			}
 		}
-		s.report(v, key, "is tried again")
+		v.keys(ctx, true)(yield)
 	}
-	if k.Stall != nil {
-		s.report(v, key, fmt.Sprintf("is stalled at offset %d; sweepers retry it after their backoff", k.Stall.Offset))
-	}
-	return k.parked || k.Stall != nil, nil
 }
 
 func discard(ctx context.Context, s *session) error {
@@ -109,12 +119,26 @@ func (s *session) report(v view, key, outcome string) {
 	fmt.Fprintln(s.Root().Writer, v.Kind, v.label(), failure.Quote(key), outcome)
 }
 
-// unpark needs no types: it looks at no body.
-func (v view) unpark(ctx context.Context, key string) error {
-	if v.logs != nil {
-		return v.untypedLogs().Unpark(ctx, key, v.View)
+func (v view) retry(ctx context.Context, key string) (bool, error) {
+	if v.logs == nil {
+		return v.unpark(ctx, key)
 	}
-	return durable.New[string](v.engine, func(struct{}) struct{} { return struct{}{} }).Unpark(ctx, key)
+	k, err := v.look(ctx, key, false)
+	if err != nil || k.Stall == nil && k.Refused == 0 {
+		return false, err
+	}
+	return true, v.untypedLogs().Retry(ctx, key, v.View)
+}
+
+// unpark needs no types: it looks at no body.
+func (v view) unpark(ctx context.Context, key string) (bool, error) {
+	if k, err := v.look(ctx, key, true); err != nil || !k.parked {
+		return false, err
+	}
+	if v.logs != nil {
+		return true, v.untypedLogs().Unpark(ctx, key, v.View)
+	}
+	return true, durable.New[string](v.engine, func(struct{}) struct{} { return struct{}{} }).Unpark(ctx, key)
 }
 
 // untypedLogs returns a store for the operations that decode neither states nor entries.

@@ -1,0 +1,14 @@
+// Package stall encodes an operator's retry request in the stall of a checkpoint, where the sweepers
+// of every process can read it. The next attempt clears or replaces the stall, and the request with it.
+package stall
+
+import "strings"
+
+// retryPrefix is stored, so it must not change between releases.
+const retryPrefix = "(retry requested) "
+
+// WithRetry returns cause with a retry request.
+func WithRetry(cause string) string { return retryPrefix + strings.TrimPrefix(cause, retryPrefix) }
+
+// HasRetry reports whether cause has a retry request.
+func HasRetry(cause string) bool { return strings.HasPrefix(cause, retryPrefix) }
