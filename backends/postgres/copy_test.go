@@ -15,6 +15,7 @@ func TestCopyOfATrimmedLogIsLinear(t *testing.T) {
 	t.Parallel()
 	const length, page = 10000, 250
 	db := newDB(t, func(c *pgxpool.Config) { c.MaxConns = 1 }) // Statistics are flushed per session.
+	run(t, admin, db.In("ALTER TABLE SCHEMA.entry SET (autovacuum_enabled = false)"))
 	logs := db.Kind("copy").(durable.LogCopier)
 	var fence backends.Fence
 	for from := int64(0); from < length; from += page {

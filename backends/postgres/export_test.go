@@ -90,6 +90,9 @@ func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files 
 	return migrate(ctx, pool, Config{Schema: schema}, files)
 }
 
+// IsLockTimeout reports whether the server gave up waiting for a lock.
+var IsLockTimeout = isLockTimeout
+
 // SettleTogether clears the markers of those keys that have the fence, in one batch.
 func (d *DB) SettleTogether(ctx context.Context, keys []string, fence backends.Fence) []error {
 	var ops []*settleOp

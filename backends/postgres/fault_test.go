@@ -168,10 +168,18 @@ func warm2(t *testing.T, s storetest.Subject, op string) {
 func TestBlackHole(t *testing.T) {
 	t.Parallel()
 	p, s := behindProxy(t)
+	var dropped atomic.Bool
+	p.Judge(func(proxy.From) proxy.Verdict { dropped.Store(true); return proxy.Drop })
+	var err error
+	storetest.Until(t, "a commit that is sent before its deadline", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		_, err = s.Commit(ctx, "k", none(), logOf("a"))
+		return dropped.Load()
+	})
 	p.BlackHole()
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := s.Commit(ctx, "k", none(), logOf("a")); !errors.Is(err, backends.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
+	p.Judge(nil)
+	if !errors.Is(err, backends.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want it unknown at the deadline", err)
 	}
 	if _, err := s.Commit(t.Context(), "k", none(), logOf("a")); err != nil {

@@ -41,7 +41,7 @@ func TestPooler(t *testing.T) {
 			})
 			t.Run("views in transactions", func(t *testing.T) {
 				t.Parallel()
-				inTx(t, open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t)))
+				inTx(t, newPool(t, pooler.ConnString("postgres"), set))
 			})
 			t.Run("batches", func(t *testing.T) {
 				t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -76,32 +77,44 @@ func traced(t *testing.T, connString string, tracer *beforeTrips) *shownLogs {
 	return newShownLogs(open(t, newPool(t, connString, func(c *pgxpool.Config) { c.ConnConfig.Tracer = tracer }), config))
 }
 
+// Each round trip sleeps in virtual time, which passes only when all other callers are queued.
 func TestWaitingKeysShareRoundTrips(t *testing.T) {
 	t.Parallel()
 	const keys = 256
-	sent := &beforeTrips{do: func(string) { time.Sleep(30 * time.Millisecond) }}
-	s := traced(t, server.ConnString("postgres"), sent)
-	var waiting sync.WaitGroup // All view functions run at once, so none holds a connection.
-	write := s.batched(func(*postgres.Batch, string) { waiting.Done(); waiting.Wait() })
-	measure := func(what string, maxTrips float64, f func()) {
-		waiting.Add(keys)
-		trips, transactions := sent.trips.Load(), s.db.Stats().Transactions
-		f()
-		trips, transactions = sent.trips.Load()-trips, s.db.Stats().Transactions-transactions
-		if float64(trips) > maxTrips*keys || float64(transactions) > 0.05*keys {
-			t.Errorf("%s: got %d round trips and %d transactions for %d keys", what, trips, transactions, keys)
-		}
+	config := newSchema(t)
+	config.LockTimeout, config.IdleTxTimeout = storetest.Patience, storetest.Patience
+	measure := func(what string, maxTrips float64, call func(s *shownLogs, write pipeline, key string) error) {
+		synctest.Test(t, func(t *testing.T) {
+			sent := &beforeTrips{do: func(string) { time.Sleep(time.Millisecond) }}
+			s := newShownLogs(open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = sent }), config))
+			var waiting sync.WaitGroup // All view functions run at once, so none holds a connection.
+			waiting.Add(keys)
+			write := s.batched(func(*postgres.Batch, string) { waiting.Done(); waiting.Wait() })
+			trips, transactions := sent.trips.Load(), s.db.Stats().Transactions
+			noError(t, errors.Join(concurrently(keys, func(key int) error { return call(s, write, fmt.Sprint(key)) })...))
+			trips, transactions = sent.trips.Load()-trips, s.db.Stats().Transactions-transactions
+			if float64(trips) > maxTrips*keys || float64(transactions) > 0.05*keys {
+				t.Errorf("%s: got %d round trips and %d transactions for %d keys", what, trips, transactions, keys)
+			}
+		})
 	}
-	measure("new keys", 0.15, func() { submit(t, write, keys, "a") })
-	measure("existing keys", 0.15, func() { submit(t, write, keys, "b") })
+	for _, what := range []string{"new keys", "existing keys"} {
+		measure(what, 0.15, func(_ *shownLogs, write pipeline, key string) error {
+			_, err := write.Call(context.Background(), key, []string{what})
+			return err
+		})
+	}
+	s := newShownLogs(open(t, admin, config))
 	s.wantRows(t, 2*keys)
 	run(t, admin, s.db.In("TRUNCATE SCHEMA.shown; UPDATE SCHEMA.mark SET shown = 0, behind = true"))
-	measure("catching up", 0.25, func() {
-		concurrently(keys, func(key int) int { return len(must(write.Resume(t.Context(), fmt.Sprint(key)))) })
+	measure("catching up", 0.25, func(_ *shownLogs, write pipeline, key string) error {
+		_, err := write.Resume(context.Background(), key)
+		return err
 	})
 	s.wantRows(t, 2*keys)
-	measure("reading records", 0.15, func() {
-		concurrently(keys, func(key int) bool { return must(s.db.Engine("test").Read(t.Context(), fmt.Sprint(key))).Behind })
+	measure("reading records", 0.15, func(s *shownLogs, _ pipeline, key string) error {
+		_, err := s.db.Engine("test").Read(context.Background(), key)
+		return err
 	})
 }
 
@@ -227,7 +240,7 @@ func TestSharedLockWait(t *testing.T) {
 			storetest.Until(t, "the other keys", func() bool { return len(texts(t, s.db.In("SELECT key FROM SCHEMA.shown"))) == 5 })
 			unlock()
 			wantText(t, "[projected projected]", (<-done)[1:])
-			must(write.Resume(t.Context(), "0"))
+			drain(t, write, "0")
 			s.wantRows(t, 6)
 		})
 	}
@@ -248,9 +261,7 @@ func TestSharedDeadlocks(t *testing.T) {
 	for _, id := range numbered(rounds) {
 		submit(t, write, keys, id)
 	}
-	for _, key := range numbered(keys) {
-		must(write.Resume(t.Context(), key))
-	}
+	drain(t, write, numbered(keys)...)
 	wantText(t, "[24 24 24 24]", texts(t, s.db.In("SELECT n::text FROM SCHEMA.total")))
 }
 

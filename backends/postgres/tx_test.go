@@ -17,13 +17,13 @@ import (
 
 func TestInTx(t *testing.T) {
 	t.Parallel()
-	inTx(t, newDB(t, nil))
+	inTx(t, newPool(t, server.ConnString("postgres"), nil))
 }
 
 // L50 and L51: see storetest.InTx.
-func inTx(t *testing.T, db *postgres.DB) {
+func inTx(t *testing.T, pool *pgxpool.Pool) {
 	t.Helper()
-	conform(t, db, func(ctx context.Context, tx postgres.Tx, sql string, args ...any) error {
+	conform(t, pool, func(ctx context.Context, tx postgres.Tx, sql string, args ...any) error {
 		_, err := tx.Exec(ctx, sql, args...)
 		return err
 	})
@@ -36,16 +36,17 @@ func TestInBatch(t *testing.T) {
 
 func inBatches(t *testing.T, pool *pgxpool.Pool) {
 	t.Helper()
-	config := newSchema(t)
-	config.LockTimeout = storetest.Patience // The suite counts transactions, and a timeout adds one.
-	conform(t, open(t, pool, config), func(_ context.Context, b *postgres.Batch, sql string, args ...any) error {
+	conform(t, pool, func(_ context.Context, b *postgres.Batch, sql string, args ...any) error {
 		b.Queue(sql, args...)
 		return nil
 	})
 }
 
-func conform[Tx any](t *testing.T, db *postgres.DB, exec func(ctx context.Context, tx Tx, sql string, args ...any) error) {
+func conform[Tx any](t *testing.T, pool *pgxpool.Pool, exec func(ctx context.Context, tx Tx, sql string, args ...any) error) {
 	t.Helper()
+	config := newSchema(t)
+	config.LockTimeout = storetest.Patience // The suite counts transactions, and a timeout adds one.
+	db := open(t, pool, config)
 	run(t, admin, db.In("CREATE TABLE SCHEMA.statement (n serial, key text, id text)"))
 	enginetest.InTx(t, enginetest.Tables[Tx]{
 		Kind: db.Kind,

@@ -78,6 +78,20 @@ func callKeys(t *testing.T, write pipeline, want projected.Status) {
 	all.Wait()
 }
 
+// drain projects the backlogs of keys. It retries lock timeouts, because a slow server may still hold
+// the locks of an attempt that the client has abandoned.
+func drain(t *testing.T, write pipeline, keys ...string) {
+	t.Helper()
+	for _, key := range keys {
+		var err error
+		storetest.Until(t, "the locks of "+key, func() bool {
+			_, err = write.Resume(t.Context(), key)
+			return !postgres.IsLockTimeout(err)
+		})
+		noError(t, err)
+	}
+}
+
 func TestLockedViewTable(t *testing.T) {
 	t.Parallel()
 	lockedViewTable(t, inTable)
@@ -94,9 +108,7 @@ func lockedViewTable(t *testing.T, view shownView) {
 	finish := inOpenTx(t, s.db.In("CREATE INDEX ON SCHEMA.shown (key)"))
 	callKeys(t, write, projected.Committed)
 	finish()
-	for key := range 64 {
-		must(write.Resume(t.Context(), fmt.Sprint(key)))
-	}
+	drain(t, write, numbered(64)...)
 	s.wantRows(t, 64)
 }
 
