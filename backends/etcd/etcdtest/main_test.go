@@ -1,6 +1,7 @@
 package etcdtest_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -96,9 +97,14 @@ func openAs(t *testing.T, prefix string, endpoints ...string) *etcd.DB {
 	return openWith(t, clientv3.Config{Endpoints: endpoints}, etcd.Config{Prefix: prefix, Timeout: 10 * time.Second})
 }
 
-func openWith(t *testing.T, client clientv3.Config, config etcd.Config) *etcd.DB {
+// openWith retries timeouts: Open writes to the cluster, and some tests need a short Config.Timeout.
+func openWith(t *testing.T, client clientv3.Config, config etcd.Config) (db *etcd.DB) {
 	t.Helper()
-	db, err := etcd.Open(t.Context(), client, config)
+	var err error
+	storetest.Until(t, "an Open within its timeout", func() bool {
+		db, err = etcd.Open(t.Context(), client, config)
+		return !errors.Is(err, etcd.ErrTimeout) && !errors.Is(err, context.DeadlineExceeded)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
