@@ -31,8 +31,10 @@ type step func(*draft) (*sheets.Response, error)
 var kinds = map[string]func(json.RawMessage) (step, error){
 	"addProtectedRange":       on(addProtectedRange),
 	"addSheet":                on(addSheet),
+	"appendCells":             on(appendCells),
 	"appendDimension":         on(appendDimension),
 	"createDeveloperMetadata": on(createDeveloperMetadata),
+	"deleteDeveloperMetadata": on(deleteDeveloperMetadata),
 	"deleteDimension":         on(deleteDimension),
 	"deleteProtectedRange":    on(deleteProtectedRange),
 	"deleteSheet":             on(deleteSheet),

@@ -71,6 +71,7 @@ type tab struct {
 	// frozen rows and columns stay in sight when a person scrolls.
 	frozenRows, frozenCols int
 	data                   [][]any
+	notes                  notes // only of cells in data
 	protected              []*sheets.ProtectedRange
 }
 
@@ -120,6 +121,9 @@ type draft struct {
 	// arrival is the book that the service saw when the request came in: where an append looks for
 	// the end of its table.
 	arrival *book
+	// base is the book that the draft began as, and appended counts the rows of appendCells by tab.
+	base     *book
+	appended map[int64]int
 	// owned holds the tabs that are copies already.
 	owned map[*tab]bool
 	// person says that a person makes the edits, and that protection does not stop them.

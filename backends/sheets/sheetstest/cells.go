@@ -1,16 +1,21 @@
 package sheetstest
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
 	"google.golang.org/api/sheets/v4"
 )
 
-// updateCells writes the values of cells. Nothing grows: the grid must hold them.
+// updateCells writes the values and notes of cells. Nothing grows: the grid must hold them.
 func updateCells(d *draft, req *sheets.UpdateCellsRequest) (*sheets.Response, error) {
 	if (req.Start == nil) == (req.Range == nil) {
 		return nil, invalid("Exactly one of start and range must be set.")
+	}
+	setValues, setNotes, err := cellFields(req.Fields)
+	if err != nil {
+		return nil, err
 	}
 	rows, err := d.rowsOf(req)
 	if err != nil {
@@ -32,13 +37,46 @@ func updateCells(d *draft, req *sheets.UpdateCellsRequest) (*sheets.Response, er
 	if err != nil {
 		return nil, err
 	}
-	if req.Range != nil {
+	if setNotes {
+		t.notes = t.notes.with(req.Rows, to, req.Range != nil)
+	}
+	if setValues && req.Range != nil {
 		t.clear(to)
 	}
 	for i, row := range rows {
-		t.update(to.row+i, to.col, len(row), func(i int, _ any) any { return row[i] })
+		t.update(to.row+i, to.col, len(row), func(i int, old any) any {
+			if setValues {
+				return row[i]
+			}
+			return old
+		})
 	}
 	return &sheets.Response{}, nil
+}
+
+// appendCells writes below the last row that had a value when the batch arrived, and grows the grid.
+// It overwrites rows that were added since.
+func appendCells(d *draft, req *sheets.AppendCellsRequest) (*sheets.Response, error) {
+	update := &sheets.UpdateCellsRequest{Fields: req.Fields, Rows: req.Rows}
+	rows, err := d.rowsOf(update)
+	if err != nil {
+		return nil, err
+	}
+	t, err := d.writable(req.SheetId)
+	if err != nil {
+		return nil, err
+	}
+	row := t.lastRow()
+	if d.arrival != nil && d.arrival.tab(t.id) != d.base.tab(t.id) {
+		row = cmp.Or(d.arrival.tab(t.id), &tab{}).lastRow() + d.appended[t.id]
+	}
+	d.appended[t.id] += len(rows)
+	t.rows, t.cols = max(t.rows, row+len(rows)), max(t.cols, width(rows))
+	if err := d.fits(); err != nil {
+		return nil, err
+	}
+	update.Start = &sheets.GridCoordinate{SheetId: t.id, RowIndex: int64(row)}
+	return updateCells(d, update)
 }
 
 // startingAt returns the area that rows take from a coordinate on.
@@ -71,16 +109,22 @@ func (t *tab) clear(a area) {
 	}
 }
 
+// cellFields reports which parts of cells a field mask names.
+func cellFields(fields string) (values, notes bool, err error) {
+	if fields == "" {
+		return false, false, errNoFields
+	}
+	for field := range strings.SplitSeq(fields, ",") {
+		if field = strings.TrimSpace(field); field != "*" && field != "userEnteredValue" && field != "note" {
+			return false, false, unmodelled("the cell field %q", field)
+		}
+		values, notes = values || field != "note", notes || field != "userEnteredValue"
+	}
+	return values, notes, nil
+}
+
 // rowsOf checks and converts the cells of a request.
 func (d *draft) rowsOf(req *sheets.UpdateCellsRequest) ([][]any, error) {
-	if req.Fields == "" {
-		return nil, errNoFields
-	}
-	for field := range strings.SplitSeq(req.Fields, ",") {
-		if field = strings.TrimSpace(field); field != "*" && field != "userEnteredValue" {
-			return nil, unmodelled("the cell field %q", field)
-		}
-	}
 	rows := make([][]any, len(req.Rows))
 	for i, row := range req.Rows {
 		if row == nil {

@@ -140,6 +140,7 @@ func (d *draft) insert(t *tab, dimension string, at, n int) error {
 	if err := d.fits(); err != nil {
 		return err
 	}
+	t.notes = t.notes.shifted(dimension, at, n)
 	t.moveProtected(dimension, int64(at), int64(n))
 	if dimension == "ROWS" && at < len(t.data) {
 		t.data = slices.Insert(t.data, at, make([][]any, n)...)
@@ -154,6 +155,7 @@ func (d *draft) insert(t *tab, dimension string, at, n int) error {
 
 // remove deletes a stretch of rows or columns.
 func (t *tab) remove(s stretch) {
+	t.notes = t.notes.shifted(s.dimension, s.from, s.from-s.to)
 	t.moveProtected(s.dimension, int64(s.from), int64(s.from-s.to))
 	frozen := t.frozen(s.dimension)
 	*frozen -= max(0, min(*frozen, s.to)-s.from)

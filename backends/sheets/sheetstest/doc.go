@@ -11,11 +11,11 @@
 //
 // # Supported
 //
-// The methods are spreadsheets.create, get and batchUpdate; values.get, batchGet, update,
-// batchUpdate, append, clear and batchClear; and developerMetadata.get and search. A batch may
-// contain addSheet, deleteSheet, updateSheetProperties, updateCells, sortRange, appendDimension,
-// insertDimension, deleteDimension, addProtectedRange, deleteProtectedRange and
-// createDeveloperMetadata.
+// The methods are spreadsheets.create, get, getByDataFilter and batchUpdate; values.get, batchGet,
+// update, batchUpdate, append, clear and batchClear; and developerMetadata.get and search. A batch
+// may contain addSheet, deleteSheet, updateSheetProperties, updateCells, appendCells, sortRange,
+// appendDimension, insertDimension, deleteDimension, addProtectedRange, deleteProtectedRange,
+// createDeveloperMetadata and deleteDeveloperMetadata.
 //
 // Batches are atomic and applied in order. Responses honour ranges, includeGridData and field
 // masks, and omit trailing blanks. Errors decode as googleapi.Error. The limits are 10 MiB per
@@ -29,7 +29,7 @@
 // # Not supported
 //
 // Any other request fails Options.TB, returns 400 and is listed by [Server.Unsupported]. Formulas
-// other than a literal HYPERLINK are stored but not evaluated. Cells have no formats or notes, and
+// other than a literal HYPERLINK are stored but not evaluated. Cells have no formats, and
 // typed dates are not parsed. There is no row or column metadata, no named ranges, no Drive, and no
 // user except Options.Account.
 //

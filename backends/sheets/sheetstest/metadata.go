@@ -97,6 +97,24 @@ func (b *book) place(l *sheets.DeveloperMetadataLocation, sheetID *int64) (place
 	return place{sheet: *sheetID}, nil
 }
 
+func deleteDeveloperMetadata(d *draft, req *sheets.DeleteDeveloperMetadataRequest) (*sheets.Response, error) {
+	if req.DataFilter == nil {
+		return nil, invalid("A dataFilter must be specified.")
+	}
+	match, err := d.matcher(req.DataFilter)
+	if err != nil {
+		return nil, err
+	}
+	res := &sheets.DeleteDeveloperMetadataResponse{}
+	d.dropMetadata(func(e *entry) bool {
+		if match(e) {
+			res.DeletedDeveloperMetadata = append(res.DeletedDeveloperMetadata, e.render())
+		}
+		return match(e)
+	})
+	return &sheets.Response{DeleteDeveloperMetadata: res}, nil
+}
+
 func (d *draft) dropMetadata(drop func(*entry) bool) {
 	d.metadata = slices.DeleteFunc(slices.Clone(d.metadata), drop)
 }
@@ -169,10 +187,7 @@ func (b *book) searchMetadata(req *sheets.SearchDeveloperMetadataRequest) (any, 
 	}
 	found := map[*entry]*sheets.MatchedDeveloperMetadata{}
 	for _, f := range req.DataFilters {
-		if f.DeveloperMetadataLookup == nil {
-			return nil, unmodelled("a data filter without a developerMetadataLookup")
-		}
-		match, err := b.lookup(f.DeveloperMetadataLookup)
+		match, err := b.matcher(f)
 		if err != nil {
 			return nil, err
 		}

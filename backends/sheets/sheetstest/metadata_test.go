@@ -101,3 +101,24 @@ func TestMetadataLimitIsPerPlace(t *testing.T) {
 	_, err := r.batch(t.Context(), mark(0, 4, ""))
 	refused(t, err, 400, "may hold 30000 characters, got 30001")
 }
+
+func TestDataFilters(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, sheetstest.Options{})
+	r.must(t, addTab(7, "Other"), mark(0, 1, "a"), mark(7, 2, "b"))
+	byID := &sheets.DataFilter{DeveloperMetadataLookup: &sheets.DeveloperMetadataLookup{MetadataId: 2}}
+	for _, want := range []int{1, 0} { // Before and after the deletion.
+		book, err := r.client.Spreadsheets.GetByDataFilter(r.id, &sheets.GetSpreadsheetByDataFilterRequest{DataFilters: []*sheets.DataFilter{byID}}).Do()
+		if err != nil || len(book.Sheets) != want {
+			t.Errorf("get: got %+v, %v, want %d sheets", book, err, want)
+		}
+		found, err := r.client.Spreadsheets.DeveloperMetadata.Search(r.id, &sheets.SearchDeveloperMetadataRequest{DataFilters: []*sheets.DataFilter{{A1Range: "Other"}}}).Do()
+		if err != nil || len(found.MatchedDeveloperMetadata) != want {
+			t.Errorf("search: got %+v, %v, want %d entries", found, err, want)
+		}
+		replies := r.must(t, &sheets.Request{DeleteDeveloperMetadata: &sheets.DeleteDeveloperMetadataRequest{DataFilter: byID}})
+		if got := replies[0].DeleteDeveloperMetadata.DeletedDeveloperMetadata; len(got) != want || len(r.Metadata(r.id)) != 1 {
+			t.Errorf("delete: got %v, want %d entries and one left", got, want)
+		}
+	}
+}

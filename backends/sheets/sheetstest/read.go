@@ -113,7 +113,7 @@ func (a area) render() *sheets.GridData {
 
 func (a area) renderRow(row int) []*sheets.CellData {
 	end := min(a.endCol, len(a.tab.data[row]))
-	for end > a.col && a.tab.data[row][end-1] == nil {
+	for end > a.col && a.tab.data[row][end-1] == nil && a.tab.notes[position{row, end - 1}] == "" {
 		end--
 	}
 	if end <= a.col {
@@ -122,6 +122,7 @@ func (a area) renderRow(row int) []*sheets.CellData {
 	cells := make([]*sheets.CellData, end-a.col)
 	for i := range cells {
 		cells[i] = render(a.tab.data[row][a.col+i])
+		cells[i].Note = a.tab.notes[position{row, a.col + i}]
 	}
 	return cells
 }

@@ -127,6 +127,12 @@ func decodeGet(sent *input, a *action) error {
 	return nil
 }
 
+func decodeGetByDataFilter(sent *input, a *action) error {
+	var req sheets.GetSpreadsheetByDataFilterRequest
+	a.read = func(b *book) (any, error) { return b.getByDataFilter(req.DataFilters, sent.grid(req.IncludeGridData)) }
+	return decode(sent.body, &req)
+}
+
 func decodeBatchUpdate(sent *input, a *action) error {
 	b, err := decodeBatch(sent.body)
 	if err != nil {

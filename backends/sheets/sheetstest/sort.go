@@ -31,25 +31,32 @@ func sortRange(d *draft, req *sheets.SortRangeRequest) (*sheets.Response, error)
 	}
 	a.endRow = min(a.endRow, len(t.data))
 	var rows [][]any
+	var sorted []int // indexes in rows
 	for r := a.row; r < a.endRow; r++ {
 		row := make([]any, a.cols())
 		for c := range row {
 			row[c] = t.at(r, a.col+c)
 		}
-		rows = append(rows, row)
+		rows, sorted = append(rows, row), append(sorted, len(rows))
 	}
-	slices.SortStableFunc(rows, func(x, y []any) int {
+	slices.SortStableFunc(sorted, func(x, y int) int {
 		for _, by := range req.SortSpecs {
 			i := int(by.DimensionIndex) - a.col
-			if order := compare(x[i], y[i], by.SortOrder == "DESCENDING"); order != 0 {
+			if order := compare(rows[x][i], rows[y][i], by.SortOrder == "DESCENDING"); order != 0 {
 				return order
 			}
 		}
 		return 0
 	})
-	for i, row := range rows {
-		t.update(a.row+i, a.col, len(row), func(c int, _ any) any { return row[c] })
+	for i, from := range sorted {
+		t.update(a.row+i, a.col, a.cols(), func(c int, _ any) any { return rows[from][c] })
 	}
+	t.notes = t.notes.moved(func(p position) (position, bool) {
+		if a.contains(p) {
+			p.row = a.row + slices.Index(sorted, p.row-a.row)
+		}
+		return p, true
+	})
 	return &sheets.Response{}, nil
 }
 

@@ -188,6 +188,7 @@ func (d *draft) rename(t *tab, title string) error {
 
 // crop drops what a shrunk grid no longer holds.
 func (t *tab) crop() {
+	t.notes = t.notes.moved(func(p position) (position, bool) { return p, t.all().contains(p) })
 	t.data = t.data[:min(len(t.data), t.rows)]
 	for r, cells := range t.data {
 		t.data[r] = cells[:min(len(cells), t.cols)]

@@ -89,7 +89,7 @@ func (s *Server) apply(c change) (any, error) {
 		return nil, errNotFound
 	}
 	d := s.draft(base)
-	d.arrival = c.arrival
+	d.arrival, d.base, d.appended = c.arrival, base, map[int64]int{}
 	res, err := c.apply(d)
 	if err != nil {
 		return nil, err
