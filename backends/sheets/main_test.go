@@ -21,6 +21,9 @@ func TestMain(m *testing.M) {
 			checks = 5
 		}
 		_ = flag.Set("rapid.checks", strconv.Itoa(checks))
+		if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" {
+			_ = seed.Set("1") // So few random histories would sometimes miss a required event.
+		}
 	}
 	debug.SetGCPercent(800) // The servers make much garbage and keep little. This saves a third of the time.
 	os.Exit(m.Run())

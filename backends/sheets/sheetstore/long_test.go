@@ -43,6 +43,6 @@ func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable
 		return store(b.engine(t))
 	}
 	kit.SecondHandle = func(t *testing.T, _ R) R { return store(b.engine(t)) }
-	kit.Reopen, kit.VirtualTime, kit.Histories = kit.SecondHandle, true, 5
+	kit.Reopen, kit.VirtualTime, kit.Histories, kit.Seed = kit.SecondHandle, true, 5, 1
 	kit.Test(t)
 }

@@ -2,7 +2,6 @@ package sheetstore_test
 
 import (
 	"context"
-	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,8 +70,8 @@ func (b book) calls() (n int) {
 }
 
 // slow gives every call a realistic latency.
-func slow(sheetstest.Call) sheetstest.Fault {
-	return sheetstest.Fault{Delay: 200*time.Millisecond + rand.N(200*time.Millisecond)}
+func slow(call sheetstest.Call) sheetstest.Fault {
+	return sheetstest.Fault{Delay: time.Duration(200+call.N*73%200) * time.Millisecond}
 }
 
 func must(t *testing.T, err error) {

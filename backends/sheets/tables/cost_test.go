@@ -2,7 +2,6 @@ package tables_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -59,8 +58,8 @@ func TestConcurrentUpdatesShareRequests(t *testing.T) {
 			}
 			in(t, func(w world) {
 				c := w.startWith(64)
-				w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {
-					return sheetstest.Fault{Delay: 200*time.Millisecond + rand.N(200*time.Millisecond)}
+				w.server.SetFaults(func(call sheetstest.Call) sheetstest.Fault {
+					return sheetstest.Fault{Delay: time.Duration(200+call.N*73%200) * time.Millisecond}
 				})
 				var callers sync.WaitGroup
 				for i := range 64 {

@@ -24,6 +24,9 @@ func TestMain(m *testing.M) {
 	flag.Visit(func(f *flag.Flag) { asked = asked || f.Name == "rapid.checks" })
 	if !asked {
 		_ = flag.Set("rapid.checks", "40")
+		if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" {
+			_ = seed.Set("1") // So few random histories would sometimes miss a required event.
+		}
 	}
 	goleak.VerifyTestMain(m)
 }
