@@ -82,3 +82,20 @@ func TestAdoptionRefusesWhatItWouldMiss(t *testing.T) {
 		})
 	}
 }
+
+func TestColumnTypesAreStored(t *testing.T) {
+	t.Parallel()
+	each(t, func(w world) {
+		declare := func(types map[string]string) error {
+			defer quiet()
+			return w.process(func(c *sheets.Config) { c.Tables[0].Types = types }).Initialize(w.Context())
+		}
+		w.wantError(declare(map[string]string{"name": "text"}), sheets.CodeConfiguration, `unknown type "text"`)
+		w.must(declare(map[string]string{"id": "int8", "name": "string"}))
+		w.must(declare(map[string]string{"id": "int"}))
+		w.must(declare(nil))
+		if got, err := w.process().Tables(w.Context()); err != nil || fmt.Sprint(got[1].Types) != "map[id:int name:string]" {
+			w.Errorf("got %+v, %v, want the latest type of each column", got, err)
+		}
+	})
+}

@@ -15,7 +15,7 @@ import (
 )
 
 // Tables returns the tables that are set up, by name, with the columns that their canonical sheets
-// have now and their stored [EditPolicy].
+// have now and their stored types and [EditPolicy].
 func (q *Queue) Tables(ctx context.Context) ([]Table, error) {
 	st, err := q.read(ctx)
 	if err != nil {
@@ -30,6 +30,9 @@ func (q *Queue) Tables(ctx context.Context) ([]Table, error) {
 		}
 		t := Table{Name: name, Key: cmp.Or(q.keyHeader(*sheets), "id")}
 		if _, invalid := st.meta.load(editsKey+name, &t.Edits); invalid != nil {
+			return nil, invalid
+		}
+		if _, invalid := st.meta.load(typesKey+name, &t.Types); invalid != nil {
 			return nil, invalid
 		}
 		tables = append(tables, t)

@@ -54,8 +54,8 @@ func (q *Queue) Initialize(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// storeSettings records the format version and the protection policy, and hides the internal sheets.
-// It commits only if something changes, and returns the resulting state.
+// storeSettings records the format version, the protection policy and the column types, and hides the
+// internal sheets. It commits only if something changes, and returns the resulting state.
 func (q *Queue) storeSettings(ctx context.Context) (*state, error) {
 	st, err := q.read(ctx)
 	if err != nil {
@@ -68,6 +68,15 @@ func (q *Queue) storeSettings(ctx context.Context) (*state, error) {
 	ch := change{meta: map[string]string{formatKey: jsonText(format{formatVersion})}}
 	if q.config.WarnOnly || len(q.config.Editors) > 0 {
 		ch.meta[protectionKey] = jsonText(grid.Protection{Editors: q.config.Editors, WarningOnly: q.config.WarnOnly})
+	}
+	for _, t := range q.config.Tables {
+		types, invalid := st.meta.typesWith(t)
+		if invalid != nil {
+			return nil, invalid
+		}
+		if len(types) > 0 {
+			ch.meta[typesKey+t.Name] = jsonText(types)
+		}
 	}
 	maps.DeleteFunc(ch.meta, func(key, text string) bool { return st.meta.rows[key].text == text })
 	for _, title := range append(st.meta.internalTitles(), fence.Title) {

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// The keys of the meta sheet. The last four are followed by the name of a table. Rows with other
+// The keys of the meta sheet. The last five are followed by the name of a table. Rows with other
 // keys are left alone.
 const (
 	fenceKey      = "fence"
@@ -23,6 +23,7 @@ const (
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"
 	editsKey      = "edits:"
+	typesKey      = "types:"
 )
 
 // metaSheet is the meta sheet. Each of its rows has a key and a JSON text.
@@ -253,6 +254,18 @@ func (m *metaSheet) ready(logical string) (*sheetMapping, *Error) {
 		err = &Error{Code: CodeSheetNotFound, Sheet: logical, Detail: "the table is still being imported"}
 	}
 	return sheets, err
+}
+
+// typesWith returns the stored column types of a table, overridden by those of t. A process that does
+// not know a column yet must not erase its type.
+func (m *metaSheet) typesWith(t Table) (map[string]string, *Error) {
+	var stored map[string]string
+	_, invalid := m.load(typesKey+t.Name, &stored)
+	if stored == nil {
+		return t.Types, invalid
+	}
+	maps.Copy(stored, t.Types)
+	return stored, invalid
 }
 
 // logicals returns the names of the tables that are set up.

@@ -8,6 +8,7 @@ import (
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
+	"github.com/goferry/goferry/backends/sheets/internal/coltype"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
@@ -22,6 +23,11 @@ type Table struct {
 	// in a sheet is people's. _version need not be among them.
 	// If the visible sheet already has a column with the new header, its values are imported.
 	Columns []string
+	// Types declares the types of columns, so that sheetsq import writes only values that the program
+	// can read. A type is "string", "bool", "time" or the name of a Go integer or float type, followed
+	// by ",optional" if cells may be blank. Initialize stores the types; other columns keep their
+	// stored ones. The queue does not check transactions against them.
+	Types map[string]string
 	// Edits says what happens to people's edits of the visible sheet. Default: the stored policy.
 	Edits EditPolicy
 	// CheckEdit validates a row that a person changed or added, with all its fields. Its error
@@ -62,6 +68,9 @@ func (t Table) check() *Error {
 			return refuse("a column is there twice, or its name is not allowed")
 		}
 		seen[column] = true
+		if _, known := coltype.Parse(t.Types[column]); !known && t.Types[column] != "" {
+			return refuse(fmt.Sprintf("column %q has the unknown type %q", column, t.Types[column]))
+		}
 	}
 	return nil
 }

@@ -195,6 +195,9 @@ func TestSchema(t *testing.T) {
 	got.CheckEdit = nil // Functions are never equal.
 	want := sheets.Table{Name: "Everything", Key: "key", Columns: []string{
 		"created", "key", "Text", "Yes", "Small", "Natural", "Float", "Single", "Address", "big", "blank",
+	}, Types: map[string]string{
+		"created": "time,optional", "key": "int64", "Text": "string", "Yes": "bool", "Small": "int8", "Natural": "uint16",
+		"Float": "float64", "Single": "float32", "Address": "string", "big": "string", "blank": "int,optional",
 	}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -7,8 +7,10 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/coltype"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 )
 
@@ -42,13 +44,17 @@ type column struct {
 	optional bool
 }
 
-// Schema returns the table of T for [sheets.Config], with a column for each field. Its CheckEdit
-// rejects rows that do not decode into T. Schema panics where [Of] does.
+// Schema returns the table of T for [sheets.Config], with a typed column for each field. Its
+// CheckEdit rejects rows that do not decode into T. Schema panics where [Of] does.
 func Schema[T any]() sheets.Table {
 	s := schemaOf(reflect.TypeFor[T]())
-	t := sheets.Table{Name: s.table, Key: s.keyHeader()}
+	t := sheets.Table{Name: s.table, Key: s.keyHeader(), Types: map[string]string{}}
 	for _, c := range s.columns {
 		t.Columns = append(t.Columns, c.header)
+		t.Types[c.header] = typeName(reflect.TypeFor[T]().FieldByIndex(c.index).Type)
+		if c.optional {
+			t.Types[c.header] += coltype.Optional
+		}
 	}
 	t.CheckEdit = func(row sheets.Row) error {
 		err := s.decode(reflect.ValueOf(new(T)).Elem(), found{row: row})
@@ -58,6 +64,17 @@ func Schema[T any]() sheets.Table {
 		return err
 	}
 	return t
+}
+
+// typeName returns the name of a field's type in [sheets.Table].Types.
+func typeName(t reflect.Type) string {
+	switch {
+	case t == reflect.TypeFor[time.Time]():
+		return "time"
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+		return "string"
+	}
+	return t.Kind().String()
 }
 
 // schemaOf reads the tags of a struct. It panics if they make no table, because that is a fault of

@@ -83,6 +83,34 @@ func TestApplicationReadsImportedValues(t *testing.T) {
 	})
 }
 
+func TestImportIntoAnEmptyTableUsesTheProgramsTypes(t *testing.T) {
+	type item struct {
+		tables.Model `sheet:"Items"`
+		ID           string `sheet:"id,key"`
+		Price        uint8  `sheet:"price"`
+		Sold         bool   `sheet:"sold,optional"`
+		Note         string `sheet:"note"`
+	}
+	inShop(t, func(s shop) {
+		service, err := s.Service(s.t.Context())
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		queue := sheets.Open(service, s.id, sheets.Config{Tables: []sheets.Table{tables.Schema[item]()}})
+		if err := queue.Initialize(s.t.Context()); err != nil {
+			s.t.Fatal(err)
+		}
+		s.wantImport(1, `line 2, column "price": the column is declared to hold integers from 0 to 255`, "id,price\na,256\n")
+		s.wantImport(1, "not a number", "id,price\na,free\n")
+		s.wantImport(1, `lacks column "price"`, "id\na\n")
+		s.wantImport(0, "2 rows written", "id,price,sold,note\na,255,yes,1.10\nb,0,,2\n")
+		got, err := tables.Of[item](tables.NewDB(queue)).Find(s.t.Context(), "a")
+		if err != nil || got.Price != 255 || !got.Sold || got.Note != "1.10" {
+			s.t.Errorf("got %+v, %v, want 255, true and 1.10", got, err)
+		}
+	})
+}
+
 func TestFirstFractionOrBlankNeedsAFlag(t *testing.T) {
 	inShop(t, func(s shop) {
 		const fraction, blank, omitted = "id,price\na,2.5\n", "id,sold\na,\n", "id\nc\n"

@@ -131,7 +131,7 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 		}
 		opts.Types[column] = t
 	}
-	opts.AllowBlank = s.StringSlice("allow-blank")
+	opts.Declared, opts.AllowBlank = table.Types, s.StringSlice("allow-blank")
 	for _, column := range opts.AllowBlank {
 		if !slices.Contains(table.Columns, column) {
 			return opts, usagef("-allow-blank %s: want one of the columns %q", column, table.Columns)

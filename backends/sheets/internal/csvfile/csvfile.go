@@ -35,6 +35,8 @@ type File struct {
 type Record struct {
 	Line   int // where it begins, from 1
 	Fields []string
+
+	quoted []int // the indexes of the fields that have quotes without needing them
 }
 
 // Open finds the delimiter and the header: the first row that names the most columns.
@@ -119,6 +121,20 @@ func (f *File) detectPadding() {
 	if len(f.Columns) > 1 {
 		*f = padded
 	}
+}
+
+// quotesMarkText reports whether the file is quoted as [Write] does it. Other programs quote every
+// field, or all text, and their quotes say nothing about a number.
+func (f *File) quotesMarkText() bool {
+	if f.body.delimiter != "," || len(f.header.quoted) > 0 {
+		return false
+	}
+	for r := range f.Records() {
+		if slices.ContainsFunc(r.quoted, func(i int) bool { return i >= len(r.Fields) || guess(r.Fields[i]) == Text }) {
+			return false
+		}
+	}
+	return true
 }
 
 // Records yields the rows below the header that are not empty, each with one field per column. It

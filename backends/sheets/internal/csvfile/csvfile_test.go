@@ -174,12 +174,70 @@ func TestExportReadsBack(t *testing.T) {
 		for _, stored := range [][]sheets.Row{nil, rowsOf(want...)} {
 			got, err := read(file.String(), stored, csvfile.Options{})
 			for i := range want {
-				if err != nil || csvfile.Format(got[i]) != csvfile.Format(want[i]) || (forExcel || stored != nil) && got[i] != want[i] {
+				if err != nil || got[i] != want[i] {
 					t.Fatalf("%q: got %#v, %v, want %#v", file.String(), got, err, want)
 				}
 			}
 		}
 	})
+}
+
+func TestQuotesMarkTextOnlyAsInAnExport(t *testing.T) {
+	t.Parallel()
+	const exported = "id,v\nk0,\"1.10\"\n"
+	var file bytes.Buffer
+	if err := csvfile.Write(&file, columns, rowsOf("1.10"), false); err != nil || file.String() != exported {
+		t.Errorf("got %q, %v, want %q", file.String(), err, exported)
+	}
+	for file, want := range map[string]any{
+		exported:                       "1.10",
+		"id,v\n\"k0\",\"1.10\"":        1.1,
+		"\"id\",\"v\"\n\"1\",\"1.10\"": 1.1,
+		"id;v\nk0;\"1.10\"":            1.1,
+		"id,v\nk0,\"1,000.5\"":         1000.5,
+	} {
+		if got, err := read(file, nil, csvfile.Options{}); err != nil || got[0] != want {
+			t.Errorf("%q: got %#v, %v, want %#v", file, got, err, want)
+		}
+	}
+}
+
+func TestDeclaredTypes(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		declared, field string
+		asked           csvfile.Type
+		stored, want    any
+		err             string
+	}{
+		{declared: "string", field: "1.10", want: "1.10"},
+		{declared: "string", field: "", stored: 7.0},
+		{declared: "bool", field: "1", want: true},
+		{declared: "bool", field: "x", asked: csvfile.Text, err: "true or false"},
+		{declared: "int8", field: `"-128"`, want: -128.0},
+		{declared: "int8", field: "128", err: "from -128 to 127"},
+		{declared: "int8", field: "n/a", stored: "n/a", want: "n/a"},
+		{declared: "uint", field: "-1", err: "from 0 to"},
+		{declared: "int", field: "1.5", asked: csvfile.Number, err: "integers"},
+		{declared: "int", field: "", err: "missing"},
+		{declared: "int,optional", field: "", stored: 1.0},
+		{declared: "float64", field: "1.5", stored: 1.0, want: 1.5},
+		{declared: "float32", field: "1e39", err: "numbers from"},
+		{declared: "time", field: "2024-02-29", want: "2024-02-29T00:00:00Z"},
+		{declared: "time", field: "2024-02-29", stored: 45000.0, want: 45351.0},
+		{declared: "time", field: "45351", stored: 45000.0, want: 45351.0},
+		{declared: "time", field: "45351", asked: csvfile.Number, want: 45351.0},
+		{declared: "time", field: "2024", err: `-type "v=number"`},
+		{declared: "time", field: "20240229", stored: 45000.0, err: "dates"},
+		{declared: "of a later release", field: "1.10", want: 1.1},
+	}
+	for _, tt := range tests {
+		opts := csvfile.Options{Declared: map[string]string{"v": tt.declared}, Types: map[string]csvfile.Type{"v": tt.asked}}
+		got, err := read("id,v\nk0,"+tt.field, rowsOf(tt.stored), opts)
+		if (err == nil) != (tt.err == "") || !strings.Contains(fmt.Sprint(err), tt.err) || err == nil && got[0] != tt.want {
+			t.Errorf("%+v: got %#v, %v", tt, got, err)
+		}
+	}
 }
 
 func TestExcelGetsNoFormula(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/coltype"
 	"github.com/goferry/goferry/backends/sheets/internal/serial"
 )
 
@@ -27,6 +28,10 @@ const (
 )
 
 const maxCell = 50_000
+
+var typeOfKind = map[coltype.Kind]Type{
+	coltype.String: Text, coltype.Bool: Bool, coltype.Time: Date, coltype.Integer: Number, coltype.Float: Number,
+}
 
 func typeOf(cell any) Type {
 	switch cell := cell.(type) {
@@ -56,6 +61,8 @@ func (t Type) and(other Type) Type {
 
 // Options resolve what a file leaves ambiguous.
 type Options struct {
+	// Declared is [sheets.Table].Types.
+	Declared map[string]string
 	// Types overrides the types of columns, by their names in the table.
 	Types map[string]Type
 	// AllowBlank names the columns that take blanks even if every stored row has a value.
@@ -76,20 +83,22 @@ type Parser struct {
 	decimal string
 	// Whether some number of the file can only be read with a decimal point, or only with a comma.
 	sawPoint, sawComma bool
+	quotesMarkText     bool
 }
 
-// column has a column's type according to the options, the table and the file.
+// column has a column's type according to the options, the program, the stored rows and the file.
 type column struct {
-	asked, stored, guessed Type
-	constraint             constraint
+	asked, declared, stored, guessed Type
+	constraint                       constraint
 }
 
 // NewParser finds the types of the columns from the rows that the table has, and from the file.
 func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
-	p := &Parser{file: f, columns: make([]column, len(f.Columns)), decimal: f.opts.Decimal}
+	p := &Parser{file: f, columns: make([]column, len(f.Columns)), decimal: f.opts.Decimal, quotesMarkText: f.quotesMarkText()}
 	for i, name := range f.Columns {
 		c := &p.columns[i]
 		c.asked, c.constraint = f.opts.Types[name], newConstraint(f, name, stored)
+		c.declared = typeOfKind[c.constraint.declared.Kind]
 		for _, row := range stored {
 			c.stored = c.stored.and(typeOf(row[name]))
 		}
@@ -104,8 +113,8 @@ func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
 		if err != nil {
 			return nil, err
 		}
-		for i, field := range r.Fields {
-			if c := &p.columns[i]; field != "" && c.guessed != mixed {
+		for i := range r.Fields {
+			if c, field := &p.columns[i], p.field(r, i); field != "" && c.guessed != mixed {
 				c.guessed = c.guessed.and(guess(field))
 			}
 		}
@@ -118,7 +127,7 @@ func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
 
 func (p *Parser) noteSeparators(r Record) {
 	for i, c := range p.columns {
-		if cmp.Or(c.asked, c.stored, c.guessed) == Number && p.file.Columns[i] != "" {
+		if cmp.Or(c.asked, c.declared, c.stored, c.guessed) == Number && p.file.Columns[i] != "" {
 			_, byPoint := point.parse(r.Fields[i])
 			_, byComma := comma.parse(r.Fields[i])
 			p.sawPoint, p.sawComma = p.sawPoint || byPoint && !byComma, p.sawComma || byComma && !byPoint
@@ -126,12 +135,23 @@ func (p *Parser) noteSeparators(r Record) {
 	}
 }
 
+// field returns field i of a record, escaped if its quotes mark it as text.
+func (p *Parser) field(r Record, i int) string {
+	if p.quotesMarkText && slices.Contains(r.quoted, i) {
+		return escape(r.Fields[i], true)
+	}
+	return r.Fields[i]
+}
+
 // Cell returns field i of a record as the cell that replaces old.
 func (p *Parser) Cell(r Record, i int, old any) (any, error) {
-	cell, err := p.cell(p.columns[i], r.Fields[i], old)
-	if err == nil {
-		err = cmp.Or(storable(r.Fields[i]), p.columns[i].constraint.check(cell))
-	} else {
+	c := p.columns[i]
+	cell, err := p.cell(c, p.field(r, i), old)
+	switch {
+	case err == nil && cell != nil && cell == old: // Nothing is written.
+	case err == nil:
+		err = cmp.Or(storable(r.Fields[i]), c.constraint.check(cell))
+	case c.declared == "":
 		err = fmt.Errorf("%w; to store it as text, set -type %q", err, p.file.Columns[i]+"=text")
 	}
 	if err != nil {
@@ -159,6 +179,13 @@ func (p *Parser) cell(c column, field string, old any) (any, error) {
 		return p.as(c.asked, c, text)
 	case text == Format(old) && p.decimal != "comma":
 		return old, nil
+	case c.declared == Date && typeOf(literal(text)) == Number:
+		if c.stored != Number && c.stored != mixed { // It may be a year, or a date without separators.
+			return nil, fmt.Errorf("the value is not an ISO date; if it is the number of a date cell, set -type %q", c.constraint.name+"=number")
+		}
+		return literal(text), nil
+	case c.declared != "":
+		return p.as(c.declared, c, text)
 	case c.stored != "" && c.stored != mixed:
 		return p.as(c.stored, c, text)
 	case escaped, guess(text) == Text:

@@ -27,8 +27,13 @@ func (s *scanner) next() (Record, error) {
 	for s.rest != "" {
 		line, empty := s.line, true
 		fields = fields[:0]
+		var quoted []int
 		for more := true; more; s.rest, more = strings.CutPrefix(s.rest, s.delimiter) {
+			hasQuotes := strings.HasPrefix(s.rest, `"`)
 			field, err := s.field()
+			if hasQuotes && !needsQuotes(field) {
+				quoted = append(quoted, len(fields))
+			}
 			switch {
 			case len(field) > maxFieldBytes:
 				err = errors.New("the value is longer than a cell holds")
@@ -42,7 +47,7 @@ func (s *scanner) next() (Record, error) {
 		}
 		s.rest = strings.TrimPrefix(strings.TrimPrefix(s.rest, "\r"), "\n")
 		if s.line++; !empty {
-			return Record{line, fields}, nil
+			return Record{line, fields, quoted}, nil
 		}
 	}
 	return Record{}, nil

@@ -1,38 +1,56 @@
 package csvfile
 
 import (
-	"encoding/csv"
+	"bytes"
 	"io"
 	"strings"
+	"unicode"
 
 	"github.com/goferry/goferry/backends/sheets"
 )
 
-// Write writes rows so that a [Parser] reads the same text back, also into an empty table. An
-// apostrophe precedes text that it would otherwise respell, such as a column of versions like 1.10.
+// Write writes rows so that a [Parser] reads the same cells back, also into an empty table. Text that
+// looks like a number or a bool is quoted, which other CSV readers ignore. If it needs quotes anyway,
+// as 1,300 does, and would be misread, an apostrophe precedes it.
 //
 // With forExcel the file has a byte order mark, and the apostrophe precedes all text that looks like
-// a formula, a number or a bool. Then no formula runs, and every cell also keeps its type.
+// a formula, a number or a bool, so that no formula runs.
 func Write(w io.Writer, columns []string, rows []sheets.Row, forExcel bool) error {
 	records := make([][]string, 1+len(rows))
 	for _, name := range columns {
-		records[0] = append(records[0], escape(name, forExcel))
+		records[0] = append(records[0], quote(escape(name, forExcel), false))
 		guessed := guessColumn(rows, name)
 		for i, row := range rows {
 			field := Format(row[name])
 			if _, isText := row[name].(string); isText {
-				respelled := (guessed == Number || guessed == Bool) && literal(field) == field
+				respelled := (guessed == Number || guessed == Bool) && needsQuotes(field)
 				field = escape(field, forExcel || respelled)
+				field = quote(field, guess(field) != Text)
 			}
 			records[1+i] = append(records[1+i], field)
 		}
 	}
+	var file bytes.Buffer
 	if forExcel {
-		if _, err := io.WriteString(w, bom); err != nil {
-			return err
-		}
+		file.WriteString(bom)
 	}
-	return csv.NewWriter(w).WriteAll(records)
+	for _, record := range records {
+		file.WriteString(strings.Join(record, ",") + "\n")
+	}
+	_, err := file.WriteTo(w)
+	return err
+}
+
+// needsQuotes reports whether encoding/csv would quote a field. Its writer cannot quote other ones.
+func needsQuotes(field string) bool {
+	return strings.ContainsAny(field, ",\"\r\n") || strings.IndexFunc(field, unicode.IsSpace) == 0 || field == `\.`
+}
+
+func quote(field string, asked bool) string {
+	if asked || needsQuotes(field) {
+		return `"` + strings.ReplaceAll(field, `"`, `""`) + `"`
+	}
+	return field
 }
 
 func guessColumn(rows []sheets.Row, name string) (t Type) {
