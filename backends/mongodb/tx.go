@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -26,6 +27,14 @@ type Tx struct{ database *mongo.Database }
 // Collection returns a collection of the database that was passed to [Open]. Any other collection
 // of the same client works too.
 func (t Tx) Collection(name string) *mongo.Collection { return t.database.Collection(name) }
+
+// CheckTx returns an error unless the function of a view may take a t.
+func (engine) CheckTx(t reflect.Type) error {
+	if t == reflect.TypeFor[*Batch]() || reflect.TypeFor[Tx]().AssignableTo(t) {
+		return nil
+	}
+	return fmt.Errorf("%v is neither *mongodb.Batch nor mongodb.Tx", t)
+}
 
 type viewFunc = func(ctx context.Context, tx any) error
 
