@@ -61,3 +61,13 @@ func (s logStore[K, S, ID, T]) Left(ctx context.Context, key K, view string) ([]
 func (s logStore[K, S, ID, T]) Behind(ctx context.Context, view string) iter.Seq2[K, error] {
 	return list(ctx, s.f, s.LogStore.Behind(ctx, view))
 }
+
+// RegisterKey registers view for all keys if the wrapped store cannot do so for one.
+func (s logStore[K, S, ID, T]) RegisterKey(ctx context.Context, key K, view string) error {
+	if inner, ok := s.LogStore.(interface {
+		RegisterKey(ctx context.Context, key K, view string) error
+	}); ok {
+		return inner.RegisterKey(ctx, key, view)
+	}
+	return s.Register(ctx, view)
+}

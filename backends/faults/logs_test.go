@@ -1,6 +1,7 @@
 package faults_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -85,6 +86,36 @@ func TestFaultsOfLogsAreTrue(t *testing.T) {
 			now, err := inner.Read(ctx, "k")
 			if err != nil || c.done != nil && c.done(now) != tt.done {
 				t.Errorf("%s, %v: got %+v, %v, want it done: %v", name, tt.want, now, err, tt.done)
+			}
+		}
+	}
+}
+
+func TestLogsForwardRegisterKey(t *testing.T) {
+	t.Parallel()
+	type registrar interface {
+		RegisterKey(ctx context.Context, key, view string) error
+	}
+	tests := []struct {
+		inner logs
+		marks map[string]int
+	}{
+		{memory.NewLogOf[logs](), map[string]int{"k": 1, "other": 0}},
+		{struct{ logs }{memory.NewLogOf[logs]()}, map[string]int{"k": 1, "other": 1}}, // It has no RegisterKey.
+	}
+	for _, test := range tests {
+		store, empty := faults.Logs(faults.New(faults.Plan{}), test.inner), backends.Log[int, string, string]{}
+		for key := range test.marks {
+			if _, err := store.Commit(ctx, key, empty, empty.Append("1", "a", 1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := store.(registrar).RegisterKey(ctx, "k", "view"); err != nil {
+			t.Fatal(err)
+		}
+		for key, want := range test.marks {
+			if log, err := store.Read(ctx, key); len(log.Marks) != want || err != nil {
+				t.Errorf("%T, key %s: got %d checkpoints, %v, want %d", test.inner, key, len(log.Marks), err, want)
 			}
 		}
 	}
