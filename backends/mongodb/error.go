@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/x/mongo/driver"
@@ -19,11 +20,15 @@ var (
 	// format, or holds other documents.
 	ErrSchema = errors.New("the collection does not have the expected format")
 	// ErrUnsafe is the error of [Open] and [Migrate] for a server that is standalone, older than 8.0,
-	// or does not journal majority writes.
+	// or does not journal majority writes. It is also the cause of any operation on a shard that does not.
 	ErrUnsafe = errors.New("unsafe server")
 	// ErrClosed is the permanent cause of operations after [DB.Close].
 	ErrClosed = failure.New("mongodb: the DB is closed")
 )
+
+const journalSetting = "writeConcernMajorityJournalDefault"
+
+var errUnjournaled = fmt.Errorf("%w: majority writes are not journaled: set %s to true with rs.reconfig()", ErrUnsafe, journalSetting)
 
 var errConflict error = &backends.Error{Class: backends.ErrConflict}
 
@@ -31,6 +36,7 @@ var errConflict error = &backends.Error{Class: backends.ErrConflict}
 const (
 	codeUnauthorized      = 13
 	codeNoSuchTransaction = 251
+	codeNotInTransaction  = 263
 	codeAPIStrict         = 323
 	codeAtlas             = 8000
 )
@@ -70,6 +76,8 @@ func rejected(ctx context.Context, err error) error {
 		return unknown(err)
 	case errors.Is(err, group.ErrClosed):
 		err = ErrClosed
+	case hasCode(err, codeNotInTransaction) && strings.Contains(err.Error(), journalSetting):
+		err = errUnjournaled
 	case slices.ContainsFunc(mongo.ErrorCodes(err), func(code int) bool { return sizeCodes[code] != "" }):
 		err = fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
 	}

@@ -34,6 +34,9 @@ func (d *DB) migrate(ctx context.Context) error {
 		err = d.shard(ctx)
 	}
 	if err == nil {
+		err = d.checkShards(ctx, allShards)
+	}
+	if err == nil {
 		_, err = d.docs.InsertOne(ctx, formatDoc{Doc: formatRef.doc(), Version: formatVersion})
 	}
 	if mongo.IsDuplicateKeyError(err) {
@@ -65,6 +68,15 @@ func (d *DB) shard(ctx context.Context) error {
 		return err
 	}
 	return d.admin(ctx, bson.D{{Key: "shardCollection", Value: d.database.Name() + "." + d.docs.Name()}, {Key: "key", Value: key}}).Err()
+}
+
+// checkShards tries a transaction on the shards of p. A mongos does not reveal how they journal, but
+// one that does not journal majority writes rejects every transaction.
+func (d *DB) checkShards(ctx context.Context, p partition) (err error) {
+	if d.sharded {
+		_, err = d.barrier(ctx, p)
+	}
+	return err
 }
 
 func (d *DB) admin(ctx context.Context, command bson.D) *mongo.SingleResult {
@@ -102,7 +114,7 @@ func (d *DB) checkServer(ctx context.Context) error {
 	case hello.WireVersion < wireVersionOf8:
 		return fmt.Errorf("%w: upgrade to MongoDB 8.0 or later", ErrUnsafe)
 	case d.sharded:
-		return nil // A mongos does not reveal how its shards journal.
+		return nil // See checkShards.
 	case hello.ReplicaSet == "":
 		return fmt.Errorf("%w: a standalone server has no transactions: start mongod with --replSet and run rs.initiate(); one member is enough", ErrUnsafe)
 	}
@@ -114,8 +126,8 @@ func (d *DB) checkJournal(ctx context.Context) error {
 	if hasCode(err, codeUnauthorized, codeAPIStrict, codeAtlas) {
 		return nil // The check needs the clusterMonitor role. Writes ask for the journal regardless.
 	}
-	if journaled, ok := reply.Lookup("config", "writeConcernMajorityJournalDefault").BooleanOK(); ok && !journaled {
-		return fmt.Errorf("%w: majority writes are not journaled: set writeConcernMajorityJournalDefault to true with rs.reconfig()", ErrUnsafe)
+	if journaled, ok := reply.Lookup("config", journalSetting).BooleanOK(); ok && !journaled {
+		return errUnjournaled
 	}
 	return err
 }

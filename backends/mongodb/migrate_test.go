@@ -56,9 +56,24 @@ func TestStandaloneIsRejected(t *testing.T) {
 
 func TestUnjournaledMajorityIsRejected(t *testing.T) {
 	t.Parallel()
-	h := connect(t, startCluster(t, mongotest.Config{}).URI(""), newName())
-	config := command(t, h.admin(), `{"replSetGetConfig": 1}`).Lookup("config").String()
-	command(t, h.admin(), `{"replSetReconfig": %s, "force": true}`, strings.Replace(config, `JournalDefault": true`, `JournalDefault": false`, 1))
+	unjournaled(t, startCluster(t, mongotest.Config{}))
+}
+
+// A shard with test commands allows unjournaled transactions, so this test puts a script on the PATH
+// that starts mongod without them. It is therefore not parallel.
+func TestShardedUnjournaledIsRejected(t *testing.T) {
+	mongod, err := exec.LookPath("mongod")
+	dir, script := t.TempDir(), fmt.Appendf(nil, "#!/usr/bin/env bash\nexec %q \"${@/TestCommands=1/TestCommands=0}\"\n", mongod)
+	check(t, errors.Join(err, os.WriteFile(dir+"/mongod", script, 0o755)))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	unjournaled(t, startCluster(t, mongotest.Config{Shards: 1}))
+}
+
+func unjournaled(t *testing.T, c *mongotest.Cluster) {
+	h := newDB(t, c)
+	admin := adminOf(c.Members(0)[0])
+	config := command(t, admin, `{"replSetGetConfig": 1}`).Lookup("config").String()
+	command(t, admin, `{"replSetReconfig": %s, "force": true}`, strings.Replace(config, `JournalDefault": true`, `JournalDefault": false`, 1))
 	h.wantRejected(t, mongodb.ErrUnsafe, "writeConcernMajorityJournalDefault")
 }
 

@@ -81,6 +81,9 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	if err == nil {
 		err = d.checkFormat(ctx)
 	}
+	if err == nil {
+		err = d.checkShards(ctx, formatRef.Partition) // A process must be able to start while another shard is down.
+	}
 	if err != nil {
 		return nil, fmt.Errorf("mongodb: open %s: %w", database.Name(), err)
 	}

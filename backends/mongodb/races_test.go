@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/mongodb/mongotest"
 )
 
 // Each test runs an operation of a second process between two requests of the first.
@@ -68,6 +69,22 @@ func TestSkipDuringATrim(t *testing.T) {
 	}
 }
 
+// A loop of trims that locked the log would starve its commits.
+func TestBlockedTrimLocksNothing(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	a.add(t, "k", 9)
+	if first, lacking, err := b.logs.TrimLog(t.Context(), "k", 8); first != 0 || lacking != "v" || err != nil || b.count("update") > 0 {
+		t.Errorf("got %d, %q, %v after %d updates, want it blocked by v without any", first, lacking, err, b.count("update"))
+	}
+	a.before(2, "update", func() { // The view has left the registry, but still has its checkpoint.
+		if first, lacking, err := b.logs.TrimLog(t.Context(), "k", 8); first != 8 || lacking != "" || err != nil {
+			t.Errorf("got %d, %q, %v, want the dropped view ignored", first, lacking, err)
+		}
+	})
+	check(t, a.logs.Drop(t.Context(), "v"))
+}
+
 // Neither waits for the other, although a commit arrives during every run of the view.
 func TestCommitsDuringACatchUp(t *testing.T) {
 	t.Parallel()
@@ -83,7 +100,9 @@ func TestCommitsDuringACatchUp(t *testing.T) {
 // The first process stops just before its commit, until the server has expired its transaction.
 func TestFrozenProcess(t *testing.T) {
 	t.Parallel()
-	a, b := twoProcesses(t)
+	c := startCluster(t, mongotest.Config{})
+	a := newDB(t, c)
+	b := a.another(t, c)
 	log := a.add(t, "k", 1)
 	a.before(1, "commitTransaction", func() {
 		b.add(t, "other", 1)

@@ -4,16 +4,26 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/schedule"
 )
 
+// TrimLog must not starve commits, which retry a locked head instead of queueing for it. So it locks
+// nothing unless it can advance, and after each page leaves the log alone for as long as that took.
 func (e engine) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
 	p := e.partition(key)
-	head, err := latest[headDoc](ctx, e.DB, p.head())
+	head, lacking, err := e.trimBlocker(ctx, p, before)
+	if err != nil || lacking != "" {
+		return head.First, lacking, err
+	}
 	first, before = head.First, min(before, head.Len-1)
-	for limit := before; err == nil && first < limit; {
+	for limit, pause := before, time.Duration(0); err == nil && first < limit; {
+		schedule.Sleep(ctx, pause)
+		var began time.Time
 		err = e.transact(ctx, func(ctx context.Context, w *writeSet) error {
+			began = time.Now()
 			logs, err := e.lockLogs(ctx, w, p)
 			if err != nil {
 				return err
@@ -23,13 +33,34 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (first in
 			return err
 		})
 		if err == nil {
-			first = head.First
+			first, pause = head.First, time.Since(began)
 		}
 	}
 	return first, lacking, err
 }
 
-// trimPage returns how far the log can be trimmed, and the view that allows no more.
+// trimBlocker returns the head of a log, and a registered view that allows no trimming at all, if any.
+func (e engine) trimBlocker(ctx context.Context, p partition, before int64) (head headDoc, view string, err error) {
+	err = e.snapshot(ctx, p, func(ctx context.Context) error {
+		logs, err := e.loadLogs(ctx, p)
+		if err != nil {
+			return err
+		}
+		head = logs[p].head
+		limit, lacking, err := e.trimLimit(ctx, logs[p], before)
+		if err != nil || lacking == "" || limit > head.First {
+			return err
+		}
+		r, err := latest[registryDoc](ctx, e.DB, e.registry())
+		if !r.dropped(logs[p].mark(lacking)) {
+			view = lacking
+		}
+		return err
+	})
+	return head, view, err
+}
+
+// trimPage trims one page, and returns the result of trimLimit.
 func (e engine) trimPage(ctx context.Context, w *writeSet, l *logState, before int64) (limit int64, lacking string, err error) {
 	if l.head.Fence == 0 {
 		return 0, "", nil
@@ -37,10 +68,21 @@ func (e engine) trimPage(ctx context.Context, w *writeSet, l *logState, before i
 	if err := e.syncMarks(ctx, w, l); err != nil {
 		return 0, "", err
 	}
-	limit = min(before, l.head.Len-1)
 	for _, m := range l.marks {
 		w.lock(m.Doc.Ref) // A concurrent move could skip an entry that is being trimmed.
-		needed, err := e.firstNeeded(ctx, l.p, m)
+	}
+	if limit, lacking, err = e.trimLimit(ctx, l, before); err == nil {
+		err = e.eraseBodies(ctx, w, l, limit)
+	}
+	e.putLog(w, l)
+	return limit, lacking, err
+}
+
+// trimLimit returns how far the log can be trimmed, and the view that allows no more.
+func (d *DB) trimLimit(ctx context.Context, l *logState, before int64) (limit int64, lacking string, err error) {
+	limit = min(before, l.head.Len-1)
+	for _, m := range l.marks {
+		needed, err := d.firstNeeded(ctx, l.p, m)
 		if err != nil {
 			return 0, "", err
 		}
@@ -48,9 +90,7 @@ func (e engine) trimPage(ctx context.Context, w *writeSet, l *logState, before i
 			limit, lacking = needed, m.View
 		}
 	}
-	err = e.eraseBodies(ctx, w, l, limit)
-	e.putLog(w, l)
-	return limit, lacking, err
+	return limit, lacking, nil
 }
 
 func (d *DB) firstNeeded(ctx context.Context, p partition, m *markDoc) (int64, error) {
