@@ -8,6 +8,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/mongo/readconcern"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -58,7 +59,8 @@ func inTx[Tx any](t *testing.T, h *handle, write func(context.Context, Tx, mongo
 	}
 	var seq atomic.Int64
 	check(t, h.database.CreateCollection(t.Context(), "rows"))
-	rows := h.database.Collection("rows")
+	// Other reads can miss a row while a two-phase commit is finishing.
+	rows := h.database.Collection("rows", options.Collection().SetReadConcern(readconcern.Linearizable()))
 	enginetest.InTx(t, enginetest.Tables[Tx]{
 		Kind: h.Kind,
 		Insert: func(tx Tx, ctx context.Context, key, id string) error {
@@ -92,28 +94,31 @@ func TestCancelledCommits(t *testing.T) {
 
 func TestKit(t *testing.T) {
 	t.Parallel()
-	runKit(t, "views", func(k durable.Kind) *storetest.NameViews { return storetest.OfNames(k) },
+	c := startCluster(t, mongotest.Config{})
+	// Network faults abandon transactions, which must expire well within the 15 s that the kit waits.
+	check(t, setLifetime(c, 1, 3))
+	runKit(t, c, "views", func(k durable.Kind) *storetest.NameViews { return storetest.OfNames(k) },
 		func(open func(*testing.T) *storetest.NameViews) *sim.ContractKit[*storetest.NameViews] {
 			return sim.ForViewStore(open, (*storetest.NameViews).View)
 		})
-	runKit(t, "rows", func(k durable.Kind) *storetest.NameRows { return storetest.OfNamesInRows(k) },
+	runKit(t, c, "rows", func(k durable.Kind) *storetest.NameRows { return storetest.OfNamesInRows(k) },
 		func(open func(*testing.T) *storetest.NameRows) *sim.ContractKit[*storetest.NameRows] {
 			return sim.ForRowStore(open, (*storetest.NameRows).Rows)
 		})
-	runKit(t, "logs", func(k durable.Kind) *storetest.NameLogs { return storetest.OfNamesInLogs(k) }, sim.ForLogStore[*storetest.NameLogs])
+	runKit(t, c, "logs", func(k durable.Kind) *storetest.NameLogs { return storetest.OfNamesInLogs(k) }, sim.ForLogStore[*storetest.NameLogs])
 }
 
 func runKit[R, S any](
-	t *testing.T, name string, store func(durable.Kind) R,
+	t *testing.T, c *mongotest.Cluster, name string, store func(durable.Kind) R,
 	newKit func(open func(*testing.T) R) *sim.Kit[R, *backends.Error, string, string, string, S, int],
 ) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		h := newDB(t, replicaSet)
+		h := newDB(t, c)
 		check(t, h.logs.Register(t.Context(), "kit"))
 		kit := newKit(func(*testing.T) R { return store(h.Kind("test")) })
 		kit.Histories = 10
-		kit.Reopen = func(t *testing.T, _ R) R { return store(h.another(t, replicaSet).Kind("test")) }
+		kit.Reopen = func(t *testing.T, _ R) R { return store(h.another(t, c).Kind("test")) }
 		kit.SecondHandle = kit.Reopen
 		if name == "rows" { // Network faults are slow, and rows use the same transactions as views.
 			kit.Test(t)
@@ -122,7 +127,7 @@ func runKit[R, S any](
 		address := command(t, h.admin(), `{"hello": 1}`).Lookup("me").StringValue()
 		kit.Server.Address = func(*testing.T) string { return address }
 		kit.Server.Dial = func(t *testing.T, proxy string) R {
-			return store(connect(t, "mongodb://"+proxy+"/?directConnection=true", h.database.Name()).open(t).Kind("test"))
+			return store(connect(t, "mongodb://"+proxy+"/?directConnection=true", h.database.Name()).openWith(t, mongodb.Config{}).Kind("test"))
 		}
 		kit.Test(t)
 	})

@@ -169,8 +169,8 @@ func TestBadBatchFailsAlone(t *testing.T) {
 	}
 }
 
+// It is not parallel: its largest transaction needs most of the cache that the server allows for writes.
 func TestLimits(t *testing.T) {
-	t.Parallel()
 	h := newDB(t, replicaSet)
 	longest := strings.Repeat("\xff", 4096)
 	tests := []struct {

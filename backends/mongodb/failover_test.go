@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"go.mongodb.org/mongo-driver/v2/bson"
+
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
@@ -23,9 +25,10 @@ func loseTail(t *testing.T, c *mongotest.Cluster, isolated func()) *mongotest.Se
 	primary, err := c.Primary(t.Context(), 0)
 	check(t, err)
 	stopReplication := func(mode string) {
+		failpoint := bson.D{{Key: "configureFailPoint", Value: "stopReplProducer"}, {Key: "mode", Value: mode}}
 		for _, s := range c.Members(0) {
-			if s != primary {
-				command(t, adminOf(s), `{"configureFailPoint": "stopReplProducer", "mode": %q}`, mode)
+			if s != primary { // A former primary drops its connections when it rolls back.
+				eventually(t, func() error { return adminOf(s).RunCommand(t.Context(), failpoint).Err() })
 			}
 		}
 	}

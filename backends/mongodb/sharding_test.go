@@ -21,6 +21,7 @@ import (
 // It is not parallel: see failover_test.go.
 func TestSharded(t *testing.T) {
 	c := startCluster(t, mongotest.Config{Shards: 1})
+	command(t, connect(t, c.URI(""), newName()).admin(), `{"balancerStop": 1}`) // Only the test moves ranges.
 	withOne := requestsPerCall(t, c, 1)
 
 	l := startLoad(t, c)
@@ -40,6 +41,7 @@ func TestSharded(t *testing.T) {
 		t.Errorf("the new shard has %d of %d logs, want some", n, loadKeys)
 	}
 
+	check(t, setLifetime(c, 2, longLifetime))
 	if withTwo := requestsPerCall(t, c, 2); !slices.Equal(withOne, withTwo) {
 		t.Errorf("got requests %v with one shard and %v with two", withOne, withTwo)
 	}
@@ -51,11 +53,12 @@ func TestSharded(t *testing.T) {
 
 // shardOutage kills the shard that has the view's collection. A key on the other must stay writable.
 func shardOutage(t *testing.T, c *mongotest.Cluster) {
+	check(t, setLifetime(c, 2, 10))
 	h := connect(t, c.URI(""), newName())
 	command(t, h.admin(), `{"enableSharding": %q, "primaryShard": "shard1"}`, h.database.Name())
 	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
 	check(t, h.database.CreateCollection(t.Context(), "counts"))
-	write := newWrite(newCounter(h.open(t).DB), true)
+	write := newWrite(newCounter(h.openWith(t, mongodb.Config{}).DB), true)
 	for k := range loadKeys {
 		_, err := write.Call(t.Context(), fmt.Sprint(k), []string{"before"})
 		check(t, err)

@@ -101,7 +101,8 @@ func (c *Cluster) join(ctx context.Context, shard int) error {
 // startSet starts a replica set and waits until all members have joined it.
 func (c *Cluster) startSet(ctx context.Context, name string, size int, flags ...string) ([]*Server, error) {
 	flags = append(flags, "--replSet="+name, "--dbpath=.", "--wiredTigerCacheSizeGB=0.25", "--oplogSize=256",
-		"--setParameter=transactionLifetimeLimitSeconds=10")
+		"--setParameter=transactionLifetimeLimitSeconds=10",
+		"--setParameter=maxTransactionLockRequestTimeoutMillis=3000") // A busy machine exceeds the default of 5 ms.
 	set := make([]*Server, size)
 	var all errgroup.Group
 	for i := range set {
@@ -117,7 +118,8 @@ func (c *Cluster) startSet(ctx context.Context, name string, size int, flags ...
 	for i, s := range set {
 		members = append(members, bson.M{"_id": i, "host": s.addr})
 	}
-	settings := bson.M{"electionTimeoutMillis": 3000, "heartbeatIntervalMillis": 500, "catchUpTimeoutMillis": 2000}
+	// The election timeout stays at 10 s. With less, a busy machine causes unplanned elections.
+	settings := bson.M{"heartbeatIntervalMillis": 500, "catchUpTimeoutMillis": 2000}
 	if err := set[0].run(ctx, "replSetInitiate", bson.M{"_id": name, "members": members, "settings": settings}).Err(); err != nil {
 		return nil, fmt.Errorf("mongotest: initiate %s: %w", name, err)
 	}
@@ -126,6 +128,7 @@ func (c *Cluster) startSet(ctx context.Context, name string, size int, flags ...
 			return nil, err
 		}
 	}
+	_ = set[0].run(ctx, "replSetStepUp", 1) // If this fails, the election timeout has the same effect.
 	_, err := primaryOf(ctx, set)
 	return set, err
 }
@@ -184,7 +187,9 @@ func (c *Cluster) Close() error {
 	cancelled, cancel := context.WithCancel(context.Background())
 	cancel()
 	for _, s := range c.servers {
-		_ = s.client.Disconnect(cancelled) // The server may be down, so do not wait for it.
+		if s.client != nil {
+			_ = s.client.Disconnect(cancelled) // The server may be down, so do not wait for it.
+		}
 		s.Kill()
 	}
 	return os.RemoveAll(c.dir)

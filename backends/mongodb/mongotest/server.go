@@ -1,10 +1,11 @@
 package mongotest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,9 +29,9 @@ type Server struct {
 
 var errExited = errors.New("the server exited")
 
-// startServer tries several ports, because another process can take one before the server binds it.
+// startServer tries several ports, because the one that it picks may be in use.
 func (c *Cluster) startServer(ctx context.Context, program string, flags ...string) (s *Server, err error) {
-	for range 3 {
+	for range 5 {
 		if s, err = c.newServer(append([]string{program}, flags...)); err == nil {
 			err = s.start(ctx)
 		}
@@ -38,22 +39,21 @@ func (c *Cluster) startServer(ctx context.Context, program string, flags ...stri
 			break
 		}
 	}
-	return s, err
-}
-
-func (c *Cluster) newServer(args []string) (*Server, error) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{addr: free.Addr().String()}
-	free.Close()
-	s.args = append(args, "--bind_ip=127.0.0.1", fmt.Sprint("--port=", free.Addr().(*net.TCPAddr).Port), "--nounixsocket", "--quiet",
-		"--setParameter=enableTestCommands=1", "--setParameter=diagnosticDataCollectionEnabled=false")
-	if s.dir, err = os.MkdirTemp(c.dir, args[0]); err != nil {
+	if s.client, err = mongo.Connect(options.Client().SetHosts([]string{s.addr}).SetDirect(true)); err != nil {
 		return nil, err
 	}
-	if s.client, err = mongo.Connect(options.Client().SetHosts([]string{s.addr}).SetDirect(true)); err != nil {
+	return s, nil
+}
+
+func (c *Cluster) newServer(args []string) (s *Server, err error) {
+	port := 10_000 + rand.N(16_000) // Not ephemeral: the system could give that away before a restart.
+	s = &Server{addr: fmt.Sprint("127.0.0.1:", port)}
+	s.args = append(args, "--bind_ip=127.0.0.1", fmt.Sprint("--port=", port), "--nounixsocket", "--quiet",
+		"--setParameter=enableTestCommands=1", "--setParameter=diagnosticDataCollectionEnabled=false")
+	if s.dir, err = os.MkdirTemp(c.dir, args[0]); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
@@ -62,7 +62,8 @@ func (c *Cluster) newServer(args []string) (*Server, error) {
 	return s, nil
 }
 
-// start runs the process and waits until it replies.
+// start runs the process and waits until its log says that it listens. A reply on the port would
+// not prove that, because it could come from another server.
 func (s *Server) start(ctx context.Context) error {
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	if err != nil {
@@ -83,7 +84,10 @@ func (s *Server) start(ctx context.Context) error {
 		cancel(fmt.Errorf("%w (%v): %s", errExited, cmd.ProcessState, text[max(0, len(text)-2000):]))
 	}()
 	return poll(ctx, func() error {
-		_, err := s.hello(ctx)
+		text, err := os.ReadFile(log.Name())
+		if err == nil && !bytes.Contains(text, []byte("Waiting for connections")) {
+			return fmt.Errorf("%s is not listening on %s", s.args[0], s.addr)
+		}
 		return err
 	})
 }
