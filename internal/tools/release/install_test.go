@@ -44,6 +44,7 @@ func TestInstallFromGit(t *testing.T) {
 			u.goTool("build", pkg)
 			if pkg == core+"/backends/sqlite" {
 				u.writesToSQLite()
+				u.testsAnEngine()
 			}
 		})
 	}

@@ -44,6 +44,18 @@ func (u user) writesToSQLite() {
 	u.t.Log(u.goTool("test", "-vet=off", "-v", "./ledger", "-fixtures", filepath.Join(installed, "testdata")))
 }
 
+// testsAnEngine builds testdata/engine in the module, and runs one check of its suite.
+func (u user) testsAnEngine() {
+	u.t.Helper()
+	if err := os.CopyFS(filepath.Join(u.dir, "engine"), os.DirFS("testdata/engine")); err != nil {
+		u.t.Fatal(err)
+	}
+	const check = "TestEngine/identities"
+	if out := u.goTool("test", "-mod=mod", "-vet=off", "-v", "-run", check, "./engine"); !strings.Contains(out, "--- PASS: "+check) {
+		u.t.Errorf("%s did not run:\n%s", check, out)
+	}
+}
+
 // emptyModuleCache returns an environment with an empty module cache. Modules come from these
 // proxies, then from the module cache of this machine, then from its usual proxy.
 func emptyModuleCache(t *testing.T, r repository, proxies ...string) []string {
