@@ -30,21 +30,17 @@ type cell struct {
 	view      bool // Each write is a commit and a projection of its rows.
 	ungrouped bool // To the store that does not group writes.
 	patient   bool // A write that failed is retried after a delay.
-	hand      bool // By hand, without goferry.
 }
 
 var cells = []cell{
 	{name: "seq1", writers: 1, batch: 1},
-	{name: "seq1 by hand", writers: 1, batch: 1, hand: true},
 	{name: "seq64", writers: 1, batch: 64},
-	{name: "seq64 by hand", writers: 1, batch: 64, hand: true},
 	{name: "64 keys", writers: 64, batch: 1},
 	{name: "64 keys ungrouped", writers: 64, batch: 1, ungrouped: true},
 	{name: "64x64", writers: 64, batch: 64},
 	{name: "many64", writers: 64, batch: 1, inStep: true},
 	{name: "proj1", writers: 1, batch: 1, view: true},
 	{name: "proj64", writers: 1, batch: 64, view: true},
-	{name: "proj64 by hand", writers: 1, batch: 64, view: true, hand: true},
 	{name: "hot8", writers: slots, batch: 1, hot: true},
 	{name: "hot8 lanes", writers: slots, batch: 1, hot: true, lanes: true},
 }
@@ -155,8 +151,6 @@ func newRun(c cell, name string, t target) (r *run, end func(context.Context) er
 	}
 	end = func(context.Context) error { return nil }
 	switch {
-	case c.hand:
-		r.call = byHand(t.hand, c.view)
 	case c.patient:
 		r.call = patient.Provide(p).Call
 	case c.view:
@@ -260,7 +254,7 @@ func (c cell) measure(ctx context.Context, name string, t target, w load.Window)
 	if err := errors.Join(writers.Wait(), end(ctx)); err != nil {
 		return figures{}, err
 	}
-	if t.work != nil && !c.hand {
+	if t.work != nil {
 		f.Work = t.work().since(before)
 	}
 	p := r.probe

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -32,7 +31,6 @@ type store interface {
 type target struct {
 	store
 	work func() work // Nil if the engine counts nothing.
-	hand hand        // Nil for the memory store, which has no engine below it.
 }
 
 // work is what an engine has counted.
@@ -118,18 +116,12 @@ func startSQLite(ctx context.Context, dir string) (*server, error) {
 	if err != nil {
 		return nil, errors.Join(err, grouped.Close())
 	}
-	hand, err := openSQLiteHand(filepath.Join(dir, "grouped.db"))
-	if err != nil {
-		return nil, errors.Join(err, ungrouped.Close(), grouped.Close())
-	}
-	s := &server{
+	return &server{
 		grouped:   onSQLite(grouped),
 		ungrouped: onSQLite(ungrouped),
 		kinds:     kindsOf(grouped.Kind, ungrouped.Kind),
-		close:     func() error { return errors.Join(hand.Close(), ungrouped.Close(), grouped.Close()) },
-	}
-	s.grouped.hand = hand
-	return s, nil
+		close:     func() error { return errors.Join(ungrouped.Close(), grouped.Close()) },
+	}, nil
 }
 
 func onSQLite(db *sqlite.DB) target {
@@ -163,14 +155,12 @@ func startPostgres(ctx context.Context, dir string) (*server, error) {
 	if err != nil {
 		return nil, errors.Join(err, grouped.Close(), end())
 	}
-	s := &server{
+	return &server{
 		grouped:   onPostgres(grouped),
 		ungrouped: onPostgres(ungrouped),
 		kinds:     kindsOf(grouped.Kind, ungrouped.Kind),
 		close:     func() error { return errors.Join(grouped.Close(), ungrouped.Close(), end()) },
-	}
-	s.grouped.hand = postgresHand{pool, "grouped"}
-	return s, nil
+	}, nil
 }
 
 func openPostgres(ctx context.Context, pool *pgxpool.Pool, config postgres.Config) (*postgres.DB, error) {
@@ -203,20 +193,14 @@ func startEtcd(nodes int) func(context.Context, string) (*server, error) {
 			cluster.Close()
 			return nil, err
 		}
-		client, err := clientv3.New(clientv3.Config{Endpoints: cluster.Endpoints(), Logger: zap.NewNop()})
-		if err != nil {
-			err = errors.Join(err, db.Close())
-			cluster.Close()
-			return nil, err
-		}
 		work := func() work {
 			n := uint64(cluster.Writes()) // Counted at the servers, so that hidden retries of the client show.
 			return work{Operations: n, Transactions: n}
 		}
 		return &server{
-			grouped: target{store: onEtcd(db), work: work, hand: etcdHand{client}},
+			grouped: target{store: onEtcd(db), work: work},
 			close: func() error {
-				err := errors.Join(client.Close(), db.Close())
+				err := db.Close()
 				cluster.Close()
 				return err
 			},
