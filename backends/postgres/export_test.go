@@ -153,3 +153,9 @@ func (d *DB) Texts() (all map[string]string, replace func(name, text string)) {
 
 // Engine returns all that the stores of a kind are made of.
 func (d *DB) Engine(kind string) engine { return engine{d, kind} }
+
+// OptionalTexts returns the statements of the optional interfaces, which Texts lacks.
+func (d *DB) OptionalTexts() map[string]string {
+	e := engine{DB: d}
+	return map[string]string{"makeOneMark": e.inSchema(makeOneMark), "selectRegistering": e.inSchema(selectRegistering), "renewMark": e.inSchema(renewMark)}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -109,6 +110,7 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 		useRecords(t, db, phase)
 		useLogs(t, db, phase)
 		all, _ := db.Texts()
+		maps.Copy(all, db.OptionalTexts())
 		for name, text := range all {
 			if len(plans[text]) == 0 && !strings.HasPrefix(text, "LOCK") && name != "takeTurn" {
 				t.Errorf("%s: %s has not run", phase, name)
@@ -175,6 +177,9 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	noError(t, err)
 	copied := durable.StoredLog{Len: 1, State: body, Marks: log.Marks, Found: []durable.StoredEntry{{ID: "a", Body: body}}}
 	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, copied))))
+	noError(t, e.RepairView(ctx, "hot", "v", writeNothing))
+	noError(t, e.RegisterKey(ctx, "hot", "new"))
+	must(e.Registering(ctx, "new"))
 	noError(t, e.Register(ctx, "new"))
 	noError(t, e.Drop(ctx, "new"))
 }
