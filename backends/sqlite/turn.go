@@ -29,15 +29,18 @@ func (e engine) contended(key string) bool {
 // TakeTurn adds a ticket, an empty file named after the time, and waits until that is the oldest.
 // Errors of the file system only mean that there is no turn.
 func (e engine) TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func()) {
-	queue, ticket := e.queueOf(key), fmt.Sprintf("%020d", time.Now().UnixNano())
+	queue := e.queueOf(key)
+	ticket, err := addTicket(queue, time.Now())
+	if err != nil {
+		os.Remove(queue)
+		return nil
+	}
 	release = func() {
 		os.Remove(filepath.Join(queue, ticket))
 		os.Remove(queue) // Fails while others wait.
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	os.Mkdir(queue, 0o755)
-	err := os.WriteFile(filepath.Join(queue, ticket), nil, 0o644)
 	for err == nil && hasEarlier(queue, ticket, wait+hold) {
 		err = schedule.Sleep(ctx, 500*time.Microsecond)
 	}
@@ -46,6 +49,21 @@ func (e engine) TakeTurn(ctx context.Context, key string, wait, hold time.Durati
 		return nil
 	}
 	return release
+}
+
+// addTicket retries if another writer has the same time, or has just removed the empty queue.
+func addTicket(queue string, now time.Time) (ticket string, err error) {
+	const attempts = 16
+	for i := range int64(attempts) {
+		ticket = fmt.Sprintf("%020d", now.UnixNano()+i)
+		os.Mkdir(queue, 0o755)
+		var file *os.File
+		if file, err = os.OpenFile(filepath.Join(queue, ticket), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err == nil {
+			file.Close() // Nothing was written.
+			break
+		}
+	}
+	return ticket, err
 }
 
 // hasEarlier reports whether another ticket comes first. It removes those that have expired.

@@ -170,11 +170,13 @@ func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err e
 	if err != nil {
 		return -1, err
 	}
+	// After a panic, closing conn would wait for the transaction. The error does not matter: without
+	// a COMMIT nothing is written.
+	defer begun.Rollback()
 	t := &tx{Tx: begun, conn: conn, stmts: d.write, stats: &d.stats, adHoc: map[string]*sql.Stmt{}}
 	for n, i := range left {
 		errs[i] = group[i](t)
 		if errs[i] != nil && !errors.Is(errs[i], errConflict) {
-			t.Rollback() // Its error does not matter: without a COMMIT nothing is written.
 			return n, errs[i]
 		}
 	}
