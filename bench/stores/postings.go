@@ -19,17 +19,19 @@ const (
 	// postingsPage is written from its heading Results on. The text before that is kept.
 	postingsPage    = "../docs/benchmarks-postings"
 	defaultAccounts = 100_000
+	defaultRounds   = 5
 )
 
 var (
 	accounts   = flag.Int("accounts", defaultAccounts, "postings: the number of accounts")
+	rounds     = flag.Int("rounds", defaultRounds, "postings: the number of interleaved rounds")
 	contenders = flag.String("contenders", "", "postings: contenders to run, such as 'transaction,goferry service'; empty is all of them")
 )
 
 // comparePostings runs the section postings. Its arguments are the values of the flags.
 func comparePostings(ctx context.Context, parent, only, workloads string, isQuick, write bool) (err error) {
 	config := postings.Config{
-		Accounts: *accounts, Callers: 256, Rounds: 3, Window: load.Window{Warm: 250 * time.Millisecond, Measure: time.Second},
+		Accounts: *accounts, Callers: 256, Rounds: *rounds, Window: load.Window{Warm: 250 * time.Millisecond, Measure: time.Second},
 		Workloads: names(workloads), Contenders: names(*contenders),
 	}
 	if isQuick {
@@ -39,7 +41,9 @@ func comparePostings(ctx context.Context, parent, only, workloads string, isQuic
 	switch {
 	case *accounts < 1:
 		return fmt.Errorf("-accounts %d: want at least 1", *accounts)
-	case write && (only+workloads+*contenders != "" || config.Accounts != defaultAccounts):
+	case *rounds < 1:
+		return fmt.Errorf("-rounds %d: want at least 1", *rounds)
+	case write && (only+workloads+*contenders != "" || config.Accounts != defaultAccounts || config.Rounds != defaultRounds):
 		return errPartial
 	case only != "":
 		if databases, err = program.Chosen("-only", only, databases, func(d postings.Database) string { return d.Name }); err != nil {
@@ -85,9 +89,6 @@ func publishPostings(origin string, tables []postings.Table) error {
 		return err
 	}
 	intro, _, _ := strings.Cut(string(old), heading)
-	page := []byte(intro + heading + "\n" + origin)
-	for _, t := range tables {
-		page = fmt.Append(page, "\n", t)
-	}
+	page := []byte(intro + heading + "\n" + origin + "\n" + postings.Summary(tables))
 	return errors.Join(os.WriteFile(postingsPage+".md", page, 0o644), os.WriteFile(postingsPage+".svg", postings.Chart(tables), 0o644))
 }

@@ -70,3 +70,16 @@ func TestChartShowsGainsAndLosses(t *testing.T) {
 		t.Errorf("got %q, %v, want both ratios", got.Texts, err)
 	}
 }
+
+func TestSummaryShowsRatiosAndErrors(t *testing.T) {
+	t.Parallel()
+	page := Summary([]Table{{"DB", "load", map[string][]Sample{
+		transaction: {{PerSecond: 400, P99: time.Second}},
+		pipeline:    {{PerSecond: 1200, P99: time.Millisecond}},
+		service:     {{PerSecond: 600, P99: 2 * time.Millisecond, Errors: 7}},
+	}}})
+	const want = "| DB, load | 400 (1000) | - | - | 3.00x (1.00) | 1.50x (2.00), 7 errors | - | 0.50 |"
+	if got := strings.Join(strings.Fields(page), " "); !strings.HasSuffix(got, want) {
+		t.Errorf("got %s, want the row %s", got, want)
+	}
+}

@@ -3,7 +3,6 @@ package postings
 import (
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
@@ -14,6 +13,8 @@ type Table struct {
 	Database, Workload string
 	Samples            map[string][]Sample // By contender, one per round.
 }
+
+var reportOrder = []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx}
 
 func perSecond(s Sample) float64 { return s.PerSecond }
 
@@ -28,7 +29,7 @@ func (t Table) ratio(name string) float64 {
 // String returns the medians in Markdown.
 func (t Table) String() string {
 	var rows [][]string
-	for _, name := range []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx} {
+	for _, name := range reportOrder {
 		if t.Samples[name] != nil {
 			rows = append(rows, t.row(name))
 		}
@@ -46,19 +47,19 @@ func (t Table) row(name string) []string {
 		}
 		return "-"
 	}
-	least, most, errors := math.Inf(1), 0.0, 0
+	least, most := math.Inf(1), 0.0
 	for _, s := range t.Samples[name] {
-		least, most, errors = min(least, s.PerSecond), max(most, s.PerSecond), errors+s.Errors
+		least, most = min(least, s.PerSecond), max(most, s.PerSecond)
 	}
 	return []string{
 		name, median(perSecond), fmt.Sprintf("%.0f-%.0f", least, most), report.Number(t.ratio(name)),
-		median(func(s Sample) float64 { return float64(s.P99) / float64(time.Millisecond) }),
+		median(p99Millis),
 		median(func(s Sample) float64 { return s.Trips }),
 		median(func(s Sample) float64 { return s.Transactions }),
 		median(func(s Sample) float64 { return s.ClientCPU }),
 		median(func(s Sample) float64 { return s.ServerCPU }),
 		median(func(s Sample) float64 { return s.Bytes }),
 		median(func(s Sample) float64 { return float64(s.Heap) / 1e6 }),
-		fmt.Sprint(errors),
+		fmt.Sprint(errorsOf(t.Samples[name])),
 	}
 }
