@@ -61,15 +61,20 @@ func TestKillsConserveMoney(t *testing.T) {
 	})
 }
 
-// total returns the sum of all balances once no transfer is in transit.
-func total(t *testing.T, store string) (sum int64) {
-	wallets := openWallets(t, connect(t, store), definition())
+func settle(t *testing.T, wallets *Wallets) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), instances.Patience)
 	defer cancel()
 	must(t, wallets.WaitIdle(ctx))
-	for key, err := range wallets.Keys(ctx) {
+}
+
+// total returns the sum of all balances once no transfer is in transit.
+func total(t *testing.T, store string) (sum int64) {
+	wallets := openWallets(t, connect(t, store), definition())
+	settle(t, wallets)
+	for key, err := range wallets.Keys(t.Context()) {
 		must(t, err)
-		wallet, _, err := wallets.State(ctx, key)
+		wallet, _, err := wallets.State(t.Context(), key)
 		must(t, err)
 		sum += wallet.Balance
 	}

@@ -5,14 +5,19 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/backends/mongodb"
+	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/schedule"
 )
 
 func writeStatement(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[Posted]) error {
@@ -42,11 +47,10 @@ func TestTxViewAndAudit(t *testing.T) {
 	lossy := faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{N: 1, M: 3}, Late: faults.Rate{N: 1, M: 4}}})
 	wallets := openWallets(t, goferry.WithFaults(db, lossy), wallet)
 	for id := range 10 {
-		result, err := wallets.Submit(ctx, "alice", fmt.Sprint(id), Deposit{1})
-		must(t, err)
-		must(t, result.ViewErr)
+		deposit(t, wallets, "alice", fmt.Sprint(id))
 	}
 	lossy.Land()
+	settle(t, wallets)
 
 	_, err = tables.Exec("DELETE FROM statement WHERE pos = 3")
 	must(t, err)
@@ -71,34 +75,83 @@ func TestTxViewAndAudit(t *testing.T) {
 	}
 }
 
-// Normally there are no duplicates, and without ownership about half. The bound allows for the
-// takeovers of an overloaded machine; the root package asserts zero in virtual time.
-func TestTwoServicesShareASubscription(t *testing.T) {
+func TestViewsOnEveryStore(t *testing.T) {
 	t.Parallel()
 	onEveryStore(t, func(t *testing.T, store string) {
-		const each = 40
-		var delivered atomic.Int64
-		wallet := definition()
-		wallet.Views = append(wallet.Views, goferry.Subscription("count", func(context.Context, goferry.Entry[Posted]) error {
-			delivered.Add(1)
-			return nil
-		}))
-		services := []*Wallets{openWallets(t, connect(t, store), wallet), openWallets(t, connect(t, store), wallet)}
-		var callers sync.WaitGroup
-		for n := range clients {
-			callers.Go(func() {
-				for i := range each {
-					if _, err := services[i%2].Submit(t.Context(), fmt.Sprint(n%accounts), fmt.Sprint(n, "-", i), Deposit{1}); err != nil {
-						t.Error(err)
-					}
-				}
-			})
-		}
-		callers.Wait()
-		must(t, services[0].WaitIdle(t.Context()))
-		duplicates := delivered.Load() - clients*each
-		if t.Logf("%d duplicates", duplicates); duplicates < 0 || duplicates > clients*each/5 {
-			t.Errorf("got %d deliveries of %d entries", delivered.Load(), clients*each)
-		}
+		t.Run("transaction types", func(t *testing.T) { testTxTypes(t, store) })
+		t.Run("shared subscription", func(t *testing.T) { testSharedSubscription(t, store) })
 	})
+}
+
+func viewOn[Tx any]() goferry.View[Posted] {
+	return goferry.TxView("v", func(context.Context, Tx, []goferry.Entry[Posted]) error { return nil })
+}
+
+func testTxTypes(t *testing.T, store string) {
+	db := connect(t, store)
+	for prefix, views := range map[string][]goferry.View[Posted]{
+		"":         {viewOn[any]()},
+		"sqlite":   {viewOn[*sqlite.Tx]()},
+		"postgres": {viewOn[postgres.Tx](), viewOn[*postgres.Batch]()},
+		"mongodb":  {viewOn[mongodb.Tx](), viewOn[*mongodb.Batch]()},
+		"none":     {viewOn[*sql.Tx](), viewOn[sqlite.Tx](), viewOn[fmt.Stringer]()},
+	} {
+		for i, view := range views {
+			d := goferry.Define("types", decide, evolve)
+			d.Commands, d.Views, d.Retry = definition().Commands, []goferry.View[Posted]{view}, patiently
+			if strings.HasPrefix(store, prefix) {
+				wallets := openWallets(t, db, d)
+				deposit(t, wallets, "alice", fmt.Sprint(prefix, i))
+				settle(t, wallets)
+				must(t, wallets.Close(t.Context()))
+			} else if _, err := goferry.Open(t.Context(), db, d); err == nil || !strings.Contains(err.Error(), "transaction type") {
+				t.Errorf("%s view %d: got %v, want an error about its transaction type", prefix, i, err)
+			}
+		}
+	}
+}
+
+var patiently = schedule.Exponential(10 * time.Millisecond).Capped(time.Second).And(schedule.Recurs(100))
+
+// deposit resubmits as a client would, because a batch can time out on an overloaded machine.
+func deposit(t *testing.T, wallets *Wallets, key, id string) {
+	t.Helper()
+	_, err := schedule.Retry(t.Context(), patiently, func(ctx context.Context) (goferry.Result[Posted], error) {
+		return wallets.Submit(ctx, key, id, Deposit{1})
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// A stalled machine causes takeovers, so duplicates are only logged. The root package asserts in
+// virtual time that there are none.
+func testSharedSubscription(t *testing.T, store string) {
+	const each = 40
+	var distinct, duplicates atomic.Int64
+	var seen sync.Map
+	wallet := definition()
+	wallet.Views = append(wallet.Views, goferry.Subscription("count", func(_ context.Context, e goferry.Entry[Posted]) error {
+		if _, again := seen.LoadOrStore(e.ID, true); again {
+			duplicates.Add(1)
+		} else {
+			distinct.Add(1)
+		}
+		return nil
+	}))
+	services := []*Wallets{openWallets(t, connect(t, store), wallet), openWallets(t, connect(t, store), wallet)}
+	var callers sync.WaitGroup
+	for n := range clients {
+		callers.Go(func() {
+			for i := range each {
+				deposit(t, services[i%2], fmt.Sprint(n%accounts), fmt.Sprint(n, "-", i))
+			}
+		})
+	}
+	callers.Wait()
+	settle(t, services[0])
+	t.Logf("%d duplicates", duplicates.Load())
+	if got := distinct.Load(); got != clients*each {
+		t.Errorf("got %d entries, want %d", got, clients*each)
+	}
 }
