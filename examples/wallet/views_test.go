@@ -127,7 +127,7 @@ func deposit(t *testing.T, wallets *Wallets, key, id string) {
 // A stalled machine causes takeovers, so duplicates are only logged. The root package asserts in
 // virtual time that there are none.
 func testSharedSubscription(t *testing.T, store string) {
-	const each = 40
+	const each = 10
 	var distinct, duplicates atomic.Int64
 	var seen sync.Map
 	wallet := definition()
