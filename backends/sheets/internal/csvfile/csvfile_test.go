@@ -67,6 +67,7 @@ func TestDialects(t *testing.T) {
 		"semicolons":     "sep=;\n" + delimited(";"),
 		"tabs":           delimited("\t"),
 		"padded":         delimited(", "),
+		"partly padded":  strings.Replace(plain, ",", ", ", 2),
 		"header":         " ID,V\u00a0" + plain[4:],
 		"title":          "Report: id; all,\n\n" + plain,
 		"empty rows":     strings.Replace(plain, "\n", "\n,\n\n \n", 2) + ",,\n",
@@ -108,6 +109,8 @@ func TestValuesFollowTheColumn(t *testing.T) {
 		{stored: []any{"12.50"}, fields: "12.50", asked: csvfile.Number, want: []any{12.5}},
 		{stored: []any{1.0, "n/a"}, fields: "12.50|none", want: []any{12.5, "none"}},
 		{fields: "12.50|3", want: []any{12.5, 3.0}},
+		{fields: "12,5|1 300,25", want: []any{12.5, 1300.25}},
+		{fields: "555 123 456", want: []any{"555 123 456"}},
 		{fields: "TRUE|False", want: []any{true, false}},
 		{fields: "007|+49301|1e5|12345678901234567890|192.168.100.200", want: []any{"007", "+49301", "1e5", "12345678901234567890", "192.168.100.200"}},
 	}
@@ -163,7 +166,7 @@ func TestErrorsNameThePlace(t *testing.T) {
 func TestExportReadsBack(t *testing.T) {
 	t.Parallel()
 	cell := rapid.OneOf(
-		rapid.StringMatching(`'{0,2} ?(=1\+1|@a|-|TRUE|true|1\.10|1,300|1\.234|007|12|1E\+21|\r\n|")`).AsAny(),
+		rapid.StringMatching(`'{0,2} ?(=1\+1|@a|-|TRUE|true|1\.10|1,300|1 300[.,]5|1\.234|007|12|1E\+21|\r\n|")`).AsAny(),
 		rapid.StringMatching(`[^\x00\x1f]{1,4}`).AsAny(), rapid.Float64().AsAny(), rapid.Bool().AsAny(), rapid.Just[any](nil))
 	rapid.Check(t, func(t *rapid.T) {
 		want, forExcel := rapid.SliceOfN(cell, 1, 3).Draw(t, "cells"), rapid.Bool().Draw(t, "forExcel")

@@ -12,6 +12,9 @@ import (
 // maxDigits is how many significant digits a cell always keeps.
 const maxDigits = 15
 
+// groupMarks separate thousands in any notation.
+const groupMarks = " '’\u00a0\u202f"
+
 // notation is a way to write numbers. None has leading zeros: they mark a code, such as 007.
 type notation struct {
 	syntax *regexp.Regexp
@@ -21,7 +24,7 @@ type notation struct {
 var point, comma = newNotation(".", ","), newNotation(",", ".")
 
 func newNotation(decimal, group string) notation {
-	whole := `(0|[1-9]\d*|[1-9]\d{0,2}([` + group + " '’\u00a0\u202f" + `]\d{3})+)?`
+	whole := `(0|[1-9]\d*|[1-9]\d{0,2}([` + group + groupMarks + `]\d{3})+)?`
 	return notation{
 		regexp.MustCompile(`^[-+−]?` + whole + `([` + decimal + `]\d+)?([eE][-+]?\d+)?$`),
 		strings.NewReplacer(decimal, ".", "−", "-", group, "", " ", "", "'", "", "’", "", "\u00a0", "", "\u202f", ""),
@@ -60,8 +63,8 @@ func literal(text string) any {
 	return text
 }
 
-// guess returns the type that text suggests in a column without one. Signs, spaces and exponents
-// that [Format] would not write suggest a phone number or a code.
+// guess returns the type that text suggests in a column without one. Spaces in an integer, and signs
+// and exponents that [Format] would not write, suggest a phone number or a code.
 func guess(text string) Type {
 	text = strings.TrimSpace(text)
 	if t := typeOf(literal(strings.ToLower(text))); t == Bool || t == Number {
@@ -69,7 +72,7 @@ func guess(text string) Type {
 	}
 	_, byPoint := point.parse(text)
 	_, byComma := comma.parse(text)
-	if (byPoint || byComma) && strings.ContainsAny(text, ".,") && strings.Trim(text, "-0123456789.,") == "" && (byPoint || strings.Contains(text, ",")) {
+	if (byPoint || byComma) && strings.ContainsAny(text, ".,") && strings.Trim(text, "-0123456789.,"+groupMarks) == "" && (byPoint || strings.Contains(text, ",")) {
 		return Number
 	}
 	return Text

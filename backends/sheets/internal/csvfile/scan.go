@@ -28,7 +28,7 @@ func (s *scanner) next() (Record, error) {
 		line, empty := s.line, true
 		fields = fields[:0]
 		var quoted []int
-		for more := true; more; s.rest, more = strings.CutPrefix(s.rest, s.delimiter) {
+		for more := true; more; s.rest, more = s.cutDelimiter(s.rest) {
 			hasQuotes := strings.HasPrefix(s.rest, `"`)
 			field, err := s.field()
 			if hasQuotes && !needsQuotes(field) {
@@ -53,6 +53,14 @@ func (s *scanner) next() (Record, error) {
 	return Record{}, nil
 }
 
+// cutDelimiter removes a leading delimiter. The space of a padded one may be missing before a quote.
+func (s *scanner) cutDelimiter(text string) (rest string, found bool) {
+	if len(text) > 1 && text[0] == s.delimiter[0] && text[1] == '"' {
+		return text[1:], true
+	}
+	return strings.CutPrefix(text, s.delimiter)
+}
+
 // field consumes a field, up to the delimiter or the end of the line.
 func (s *scanner) field() (string, error) {
 	if strings.HasPrefix(s.rest, `"`) {
@@ -63,7 +71,10 @@ func (s *scanner) field() (string, error) {
 
 func (s *scanner) bare() (field string) {
 	end := 0
-	for end < len(s.rest) && s.rest[end] != '\r' && s.rest[end] != '\n' && !strings.HasPrefix(s.rest[end:], s.delimiter) {
+	for end < len(s.rest) && s.rest[end] != '\r' && s.rest[end] != '\n' {
+		if _, found := s.cutDelimiter(s.rest[end:]); found {
+			break
+		}
 		end++
 	}
 	field, s.rest = s.rest[:end], s.rest[end:]
