@@ -10,8 +10,8 @@ import (
 )
 
 // Write writes rows so that a [Parser] reads the same cells back, also into an empty table. Text that
-// looks like a number or a bool is quoted, which other CSV readers ignore. If it needs quotes anyway,
-// as 1,300 does, and would be misread, an apostrophe precedes it.
+// would be read as a number or a bool is quoted, which other CSV readers ignore. If it needs quotes
+// anyway, as 1,300 does, an apostrophe precedes it.
 //
 // With forExcel the file has a byte order mark, and the apostrophe precedes all text that looks like
 // a formula, a number or a bool, so that no formula runs.
@@ -23,9 +23,9 @@ func Write(w io.Writer, columns []string, rows []sheets.Row, forExcel bool) erro
 		for i, row := range rows {
 			field := Format(row[name])
 			if _, isText := row[name].(string); isText {
-				respelled := (guessed == Number || guessed == Bool) && needsQuotes(field)
-				field = escape(field, forExcel || respelled)
-				field = quote(field, guess(field) != Text)
+				misread := guessed == Number || guessed == Bool || literal(field) != field
+				field = escape(field, forExcel || misread && needsQuotes(field))
+				field = quote(field, misread && guess(field) != Text)
 			}
 			records[1+i] = append(records[1+i], field)
 		}
