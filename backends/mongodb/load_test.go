@@ -78,6 +78,7 @@ func writeForever(uri string) {
 			write := newWrite(newCounter(db), k%2 == 0)
 			for n := 0; ; n++ {
 				ids := []string{fmt.Sprint("shared", n), fmt.Sprint(os.Getpid(), "-", n)}
+				began := time.Now()
 				outcomes, err := write.Call(context.Background(), fmt.Sprint(k), ids)
 				if err != nil {
 					log.Fatal(err)
@@ -85,7 +86,8 @@ func writeForever(uri string) {
 				for i, o := range outcomes {
 					fmt.Println("ack", k, ids[i], o.Result)
 				}
-				time.Sleep(50 * time.Millisecond) // Leave the servers some CPU to restart.
+				// Leave the key to the other process, and CPU to the servers, for longer on a busy machine.
+				time.Sleep(50*time.Millisecond + min(time.Since(began), 2*time.Second))
 			}
 		}()
 	}
@@ -117,19 +119,23 @@ func startLoad(t *testing.T, c *mongotest.Cluster) load {
 	return l
 }
 
-// awaitProgress waits until each process has completed a new call on every key.
+// awaitProgress waits for a new call on every key, and one from each process. It does not wait for
+// each process on each key: conflicts have no queue, so one can keep losing to the other.
 func (l load) awaitProgress(t *testing.T) {
 	t.Helper()
-	began := time.Now()
+	began, from := time.Now(), []int{l.writers[0].Printed(), l.writers[1].Printed()}
 	for _, w := range l.writers {
-		for from, k := w.Printed(), 0; k < loadKeys; {
-			acks := slices.DeleteFunc(w.Lines()[from:], func(line string) bool { return !strings.HasPrefix(line, fmt.Sprint(k, " ")) })
-			if len(acks) >= 4 {
-				k++
-			} else {
-				check(t, w.Await(1, patience-time.Since(began)))
+		check(t, w.Await(1, patience))
+	}
+	for k := range loadKeys {
+		eventually(t, func() error {
+			acks := slices.Concat(l.writers[0].Lines()[from[0]:], l.writers[1].Lines()[from[1]:])
+			acks = slices.DeleteFunc(acks, func(line string) bool { return !strings.HasPrefix(line, fmt.Sprint(k, " ")) })
+			if len(acks) <= 4 { // So many can come from the two calls that were already running.
+				return fmt.Errorf("key %d has only %d new acknowledgements", k, len(acks))
 			}
-		}
+			return nil
+		})
 	}
 	t.Logf("progress after %v", time.Since(began).Round(time.Millisecond))
 }
