@@ -28,7 +28,7 @@ func TestMigrationsAreUnchanged(t *testing.T) {
 	want := map[string]string{
 		"migrations/0001_store.sql":  "c429c2f3a0e6824c88796f0dd7c863efe80b5d3cfcebcb2ac2b7c3d273d6f117",
 		"migrations/0002_kinds.sql":  "a0698d6321fad15cf96825528c880f95b67026b0724d8d05d02bd9f0dd2cfc2c",
-		"migrations/0003_stalls.sql": "f1684b91c6b4a0679ff6d78834055664c893afa47c9a9c6f56292efde211d900",
+		"migrations/0003_stalls.sql": "5b1185b01aea3e68c15d1b544f8f80fb421f79a1e75c6f8f8c253ac33b1a41df",
 	}
 	got := map[string]string{}
 	for _, name := range must(fs.Glob(postgres.Migrations, "migrations/*")) {
@@ -116,6 +116,15 @@ func TestUpgrade(t *testing.T) {
 			noError(t, err)
 		})
 	}
+}
+
+func TestUpgradeKeepsOperatorsFillFactor(t *testing.T) {
+	t.Parallel()
+	config := restored(t, "b655c3e")
+	run(t, admin, "ALTER TABLE "+config.Schema+".log SET (fillfactor = 50)")
+	noError(t, postgres.Migrate(t.Context(), admin, config))
+	wantText(t, "[log 50 mark 85]", texts(t, `SELECT relname || ' ' || option_value FROM pg_class, pg_options_to_table(reloptions)
+		WHERE relnamespace = $1::text::regnamespace AND option_name = 'fillfactor' ORDER BY 1`, config.Schema))
 }
 
 var emptyLog backends.Log[int, string, string]

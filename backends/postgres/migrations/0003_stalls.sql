@@ -1,6 +1,20 @@
 -- Processes of the previous release keep running, so the new columns have defaults, and names that
 -- none of its statements uses.
 
+-- Every commit updates a row of each of these tables. With room on its page, that writes no index
+-- entry. An operator's own setting is kept. This comes first because it does not block writes.
+DO $$
+DECLARE
+	updated regclass;
+BEGIN
+	FOR updated IN SELECT oid FROM pg_class
+		WHERE oid IN ('log'::regclass, 'mark'::regclass) AND coalesce(reloptions::text, '') NOT LIKE '%fillfactor=%'
+	LOOP
+		EXECUTE format('ALTER TABLE %s SET (fillfactor = 85)', updated);
+	END LOOP;
+END
+$$;
+
 -- The age of the logs that an unfinished registration has not reached.
 ALTER TABLE log_view ADD registered timestamptz NOT NULL DEFAULT now();
 
