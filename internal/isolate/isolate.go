@@ -13,7 +13,7 @@ import (
 // isolates the entries that [Copy] cannot.
 type DecodeKey struct{}
 
-// Immutable, as the first field of a struct, promises that nothing modifies the struct or what it
+// Immutable as the first field of a struct promises that nothing modifies the struct or what it
 // refers to. [Copy] then shares pointers to it.
 type Immutable struct{}
 
