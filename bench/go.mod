@@ -7,7 +7,7 @@ go 1.26.0
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
 	github.com/go-analyze/charts v0.6.4
-	github.com/goferry/goferry v0.0.0-20261225082309-bf31bd15224a
+	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225082320-5ff966bf89c1
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261225082320-5ff966bf89c1
