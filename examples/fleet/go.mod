@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261225082320-5ff966bf89c1
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 )

@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261225082320-5ff966bf89c1
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261225102105-83e80becc089
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 

@@ -14,7 +14,7 @@ require (
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261225082320-5ff966bf89c1
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )

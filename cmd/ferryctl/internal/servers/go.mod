@@ -22,10 +22,10 @@ require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261225082320-5ff966bf89c1 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261225082320-5ff966bf89c1
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261225082320-5ff966bf89c1 // indirect
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261225082320-5ff966bf89c1 // indirect
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089 // indirect
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20261225102105-83e80becc089
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261225102105-83e80becc089 // indirect
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261225102105-83e80becc089 // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
