@@ -162,7 +162,8 @@ func head() string {
 	return fmt.Sprintf(`# Benchmarks
 
 goferry and its alternatives, run alternately in one process; figures are medians over rounds. The stores only sleep: see also
-[real stores](benchmarks-stores.md) and [Sheets](benchmarks-sheets.md). goferry runs with cancellable contexts, an observer and
+[plain SQL](benchmarks-postings.md), [records on real stores](benchmarks-stores.md) and [Sheets](benchmarks-sheets.md).
+goferry runs with cancellable contexts, an observer and
 queue limits. The peers are in bench/internal/peer, with %s.
 %[2]smake bench%[2]s writes this page.
 `, program.Versions("google.golang.org/api", "gocloud.dev", "github.com/failsafe-go/failsafe-go"), "`")
