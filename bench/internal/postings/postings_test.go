@@ -21,15 +21,20 @@ func TestContendersDoTheJob(t *testing.T) {
 	}
 	config := Config{Accounts: 50, Callers: 8, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}, Workloads: []string{catchUp.name, zipf.name}}
 	for _, d := range Databases {
-		dir, err := os.MkdirTemp("", "postings") // A server may run as another user, who cannot enter t.TempDir.
-		if err = errors.Join(err, os.Chmod(dir, 0o711)); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { os.RemoveAll(dir) })
-		if _, err := d.Measure(t.Context(), io.Discard, dir, config); err != nil {
+		if _, err := d.Measure(t.Context(), io.Discard, serverDir(t), config); err != nil {
 			t.Errorf("%s: %v", d.Name, err)
 		}
 	}
+}
+
+func serverDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "postings") // A server may run as another user, who cannot enter t.TempDir.
+	if err = errors.Join(err, os.Chmod(dir, 0o711)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
 }
 
 func TestVerify(t *testing.T) {
