@@ -217,14 +217,14 @@ var tableScenarios = []struct {
 	name string
 	run  func(b book, other *sheets.Queue)
 }{
-	{"first sync of the visible sheet", func(b book, _ *sheets.Queue) { b.must(b.queue.ResyncProjection(b.Context(), "Orders")) }},
 	{"first submit of a process", func(b book, _ *sheets.Queue) { b.submit([]sheets.Transaction{order("first")}) }},
+	{"first sync of the visible sheet", func(b book, _ *sheets.Queue) { b.must(b.queue.ResyncProjection(b.Context(), "Orders")) }},
 	{"submit, steady state", func(b book, _ *sheets.Queue) { b.submit([]sheets.Transaction{order("second")}) }},
 	{"submit after one of another process", func(b book, other *sheets.Queue) {
 		b.queue = other
 		b.submit([]sheets.Transaction{order("third")})
 	}},
-	{"sync of one new row", func(b book, _ *sheets.Queue) { b.must(b.queue.SyncProjection(b.Context(), "Orders")) }},
+	{"sync of two new rows", func(b book, _ *sheets.Queue) { b.must(b.queue.SyncProjection(b.Context(), "Orders")) }},
 }
 
 // TestTables measures what the size of a table costs.
@@ -242,7 +242,7 @@ func TestTables(t *testing.T) {
 			b.submit([]sheets.Transaction{order("other")})
 			b.queue = b.open()
 			for _, s := range tableScenarios {
-				time.Sleep(10 * time.Minute)
+				time.Sleep(2 * time.Minute) // The quota refills, but no full comparison becomes due.
 				got := measure(func() { s.run(b, other) })
 				steady[s.name] = got
 				fmt.Fprintf(&table, "| %d | %s | %d | %d | %.1f | %d |\n", n, s.name, got.reads, got.writes, got.seconds, got.bytes/1024)
