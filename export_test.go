@@ -3,18 +3,17 @@ package goferry
 import (
 	"context"
 
-	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
 // Store returns the logs of s.
 func (s *Service[S, C, E]) Store() envelope.Store { return s.store }
 
-// Delete deletes a key of an in-memory service, as an operator could in a database.
+// Delete deletes a key, as an operator could in a database.
 func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	log, err := s.store.Read(ctx, key)
 	if err != nil {
 		return err
 	}
-	return s.maintainer.(*memory.LogStore[string, envelope.Head, string, *envelope.Entry]).Delete(ctx, key, log)
+	return s.logs.Delete(ctx, key, log)
 }

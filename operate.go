@@ -95,5 +95,5 @@ func (s *Service[S, C, E]) Trim(ctx context.Context, key string, before int64) (
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
-	return s.maintainer.Trim(ctx, key, before)
+	return s.logs.Trim(ctx, key, before)
 }

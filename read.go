@@ -119,5 +119,5 @@ func retryRead[T any](ctx context.Context, retry schedule.Schedule, key string, 
 
 // Keys yields every key that has entries, in no particular order.
 func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
-	return s.maintainer.Keys(ctx)
+	return s.logs.Keys(ctx)
 }

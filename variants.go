@@ -22,7 +22,6 @@ type variants[T any] struct {
 type variant[T any] struct {
 	codec.Codec[T, []byte]
 	name     string
-	typ      reflect.Type
 	flat     bool // Copies share no mutable memory, so one decoded value serves every reader.
 	lossless bool // The original value can stand in for the decoded one.
 }
@@ -45,7 +44,7 @@ func newVariants[T any](field string, samples map[string]T) (variants[T], error)
 		if other, taken := v.byType[t]; taken {
 			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other.name, name)
 		}
-		c := &variant[T]{codec.JSONVariant(sample), name, t, isolate.IsFlat(t), isLossless(t)}
+		c := &variant[T]{codec.JSONVariant(sample), name, isolate.IsFlat(t), isLossless(t)}
 		v.byType[t], v.byName[name] = c, c
 	}
 	return v, nil
@@ -77,7 +76,7 @@ func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
 	if !ok {
 		return value, fmt.Errorf("%w: %q is not in %s", backends.ErrUndecodable, stored.Type, v.field)
 	}
-	if reflect.TypeOf(stored.Decoded) == c.typ { // In Memory, it may be from a definition with other types.
+	if stored.Decoded != nil {
 		return stored.Decoded.(T), nil
 	}
 	if value, err = c.Decode([]byte(stored.Data)); err != nil {
