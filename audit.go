@@ -6,18 +6,10 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// auditable is a [Definition] with any type arguments.
-type auditable interface {
-	viewOf(name string) (view envelope.View, decode any, err error)
-}
+// auditable lets package audit call [Definition.viewOf].
+type auditable[E any] = envelope.Auditable[Entry[E]]
 
-func init() {
-	envelope.ViewOf = func(definition any, name string) (envelope.View, any, error) {
-		return definition.(auditable).viewOf(name)
-	}
-}
-
-func (d Definition[S, C, E]) viewOf(name string) (envelope.View, any, error) {
+func (d Definition[S, C, E]) viewOf(name string) (envelope.View, envelope.Decoder[Entry[E]], error) {
 	m, err := newModel(d)
 	if err != nil {
 		return envelope.View{}, nil, err

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -53,6 +54,7 @@ type Definition[S, C, E any] struct {
 	name   string
 	decide func(S, C) ([]E, error)
 	evolve func(S, E) S
+	auditable[E]
 }
 
 // Define returns a definition whose data is stored under name: 1 to 64 ASCII letters, digits,
@@ -66,7 +68,7 @@ type Definition[S, C, E any] struct {
 // side effects. evolve must also be deterministic. decide may read the clock or generate random
 // values for its events; in a command, such values would make a retry an [ErrMismatch].
 func Define[S, C, E any](name string, decide func(state S, command C) ([]E, error), evolve func(state S, event E) S) Definition[S, C, E] {
-	return Definition[S, C, E]{name: name, decide: decide, evolve: evolve}
+	return Definition[S, C, E]{name: name, decide: decide, evolve: evolve, auditable: envelope.NewAuditable(Definition[S, C, E].viewOf)}
 }
 
 func (d Definition[S, C, E]) withDefaults() Definition[S, C, E] {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/repair"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 var (
@@ -101,7 +101,7 @@ func (l entries[R, K, S, ID, T]) restore(ctx context.Context, key K, log backend
 	if !failure.IsConflict(err) {
 		return rejected, err
 	}
-	locked := repair.With(ctx, l.view.Name, func(ctx context.Context) (err error) {
+	locked := callctx.WithRepair(ctx, l.view.Name, func(ctx context.Context) (err error) {
 		defer failure.Recover(&err) // This may run in a goroutine of the store.
 		ctx, cancel := context.WithTimeout(ctx, lockedCheckTimeout)
 		defer cancel()

@@ -22,11 +22,10 @@ func Service[S, C, E any](
 	find func(ctx context.Context, entries []goferry.Entry[E]) (map[string]bool, error),
 ) (View[string, string], func(context.Context) iter.Seq2[string, error]) {
 	mustBeSingle("Service", view, false, find == nil)
-	projection, decoder, err := envelope.ViewOf(definition, view)
+	projection, decode, err := envelope.ViewOf[goferry.Entry[E]](definition, view)
 	if err != nil {
 		panic("audit: Service: " + err.Error())
 	}
-	decode := decoder.(func(string, []envelope.Row) ([]goferry.Entry[E], error))
 	store := durable.NewLogOf[envelope.Store](engine)
 	return Entries(envelope.Store(store), projection, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) (map[string]bool, error) {
 		entries, err := decode(key, rows)

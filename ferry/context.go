@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/provisional"
+	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -133,7 +133,7 @@ func (c *callContext[K, I, O]) Value(key any) any {
 		return c.anyCaller(key)
 	case callersKey:
 		return c.callers
-	case schedule.SlotKey, provisional.Key:
+	case schedule.SlotKey, callctx.TellerKey:
 		return c
 	}
 	if standard != nil {
@@ -162,7 +162,7 @@ func (c *callContext[K, I, O]) anyCaller(ferry ferryKey) any {
 	return nil
 }
 
-// Tell implements [provisional.Teller].
+// Tell implements [callctx.Teller].
 func (c *callContext[K, I, O]) Tell(answers any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/provisional"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 // L10: if a call does not return in time, its callers get what it has told before.
@@ -25,7 +25,7 @@ func TestL10WhatACallHasToldIsTheAnswer(t *testing.T) {
 				p := open(t, ferry.Config{Linger: time.Second, BatchTimeout: time.Second, CancelGrace: time.Second})
 				tickets := []*ticket{p.submit("a1"), p.submit("a2")}
 				pass(time.Second)
-				teller := p.trip("a").ctx.Value(provisional.Key{}).(provisional.Teller)
+				teller := p.trip("a").ctx.Value(callctx.TellerKey{}).(callctx.Teller)
 				teller.Tell(func(string) (string, bool) { return "told earlier", true })
 				teller.Tell(tt.told)
 				pass(2 * time.Second)

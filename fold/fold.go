@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/turn"
+	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -140,7 +140,7 @@ func (f *FoldWrite[R, E, K, I, ID, S, O]) Run(env R, ctx context.Context, key K,
 	}()
 	outs = make([]O, len(inputs))
 	ids := f.idsOf(inputs)
-	writer := &turn.Writer{Context: ctx}
+	writer := &callctx.Writer{Context: ctx}
 	defer writer.End(false)
 	_, err = schedule.RetryFailures[E](ctx, f.Retry, func(ctx context.Context) (_ struct{}, err error) {
 		at.Attempts++

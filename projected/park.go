@@ -63,13 +63,7 @@ func refusedAgain(r backends.Refusal, err error) backends.Refusal {
 	return r
 }
 
-// parkKey is the key of the Park in the context of a visit.
-type parkKey struct{}
-
-func parkOf(ctx context.Context) Park {
-	p, _ := ctx.Value(parkKey{}).(Park)
-	return p
-}
+func parkOf(ctx context.Context) Park { return sweepingOf(ctx).park }
 
 // parking is how a pipeline parks what it writes. Only lag is set for logs, whose views do the rest.
 type parking[R any, K comparable, S any] struct {

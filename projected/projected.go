@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
-	"github.com/goferry/goferry/internal/provisional"
+	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -187,7 +187,7 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 	if err != nil {
 		return nil, err
 	}
-	if teller, ok := ctx.Value(provisional.Key{}).(provisional.Teller); ok {
+	if teller, ok := callctx.TellerOf(ctx); ok {
 		teller.Tell(b.committed(inputs, outs))
 		defer teller.Tell(nil)
 	}

@@ -157,7 +157,7 @@ func (r *sweep[K, ID]) listing() (first error) {
 		silence.Stop()
 		cancel(nil)
 	}()
-	for key, err := range r.list(context.WithValue(ctx, wiringKey{}, &r.wiring)) {
+	for key, err := range r.list(sweeping{wiring: &r.wiring}.in(ctx)) {
 		if err == nil {
 			silence.Reset(patience)
 			err = r.note(key)
@@ -351,7 +351,7 @@ func (r *sweep[K, ID]) visitOne(key K) {
 	var asked time.Duration
 	var raced bool
 	err := contained(func() (err error) {
-		left, err = r.visit(context.WithValue(context.WithValue(ctx, paceKey{}, r.pace), parkKey{}, r.Park), key, &r.wiring)
+		left, err = r.visit(sweeping{pace: r.pace, park: r.Park}.in(ctx), key, &r.wiring)
 		asked, raced = toWait(left, err), failure.IsConflict(err) || errors.Is(err, ErrBehind)
 		return err
 	})

@@ -80,11 +80,8 @@ func waitFor(ctx context.Context, earlier []*turn) bool {
 	return true
 }
 
-// hurryKey is the key, in the context of a visit, of a context that ends when another turn waits.
-type hurryKey struct{}
-
 func hurryOf(ctx context.Context) context.Context {
-	if hurried, ok := ctx.Value(hurryKey{}).(context.Context); ok {
+	if hurried := sweepingOf(ctx).hurried; hurried != nil {
 		return hurried
 	}
 	return ctx
@@ -104,7 +101,9 @@ func (b *bound[R, E, K, I, ID, S, O]) visitInTurn(ctx context.Context, key K, wi
 		b.stallUndecoded(ctx, key, wired, err)
 		return nil, err
 	}
-	left, err := b.project(context.WithValue(ctx, hurryKey{}, hurried), key, &record)
+	visit := sweepingOf(ctx)
+	visit.hurried = hurried
+	left, err := b.project(visit.in(ctx), key, &record)
 	if log, ok := any(&record).(checkpointed); ok && !b.w.Pending(record) {
 		return nil, wired.check(log)
 	}

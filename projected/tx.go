@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/internal/isolate"
-	"github.com/goferry/goferry/internal/txtype"
 )
 
 // TxStore is a store of logs that runs functions of its users in its transactions. tx is what the
@@ -75,13 +75,13 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 					return err
 				}
 				// The decoder is for these rows, not for those of a pipeline that show calls.
-				return show(env, context.WithValue(ctx, isolate.DecodeKey{}, nil), typed, key, rows)
+				return show(env, callctx.WithDecoder[backends.At[ID, T]](ctx, nil), typed, key, rows)
 			})
 		}
 	}
 	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
 		err := p.moveBy(ctx, rows[0].Pos, next, func(next backends.Move) error {
-			moved, err := p.env.MoveWith(txtype.With[Tx](ctx), p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows))
+			moved, err := p.env.MoveWith(callctx.WithTx[Tx](ctx), p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows))
 			if err == nil {
 				p.at.Mark = moved
 			}
@@ -102,13 +102,13 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 			return nil, nil
 		}
 		// The mark stays where it is. Its fence keeps the rows from being written twice.
-		_, err := env.MoveWith(txtype.With[Tx](ctx), key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows))
+		_, err := env.MoveWith(callctx.WithTx[Tx](ctx), key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows))
 		return nil, err
 	}
 	view.Commit = func(env R, ctx context.Context, key K, read, next backends.Log[S, ID, T]) (backends.Log[S, ID, T], error) {
 		added, err := next.AddedTo(read)
 		if mark, _ := read.Mark(name); err == nil && mark.Shown == read.Len {
-			log, err := env.CommitWith(txtype.With[Tx](ctx), key, read, next, name, write(env, key, added))
+			log, err := env.CommitWith(callctx.WithTx[Tx](ctx), key, read, next, name, write(env, key, added))
 			if !isRefused(err) {
 				return log, err
 			}
@@ -122,7 +122,7 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 // the copy must share nothing with them.
 func isolated[Row any](ctx context.Context, rows []Row) ([]Row, error) {
 	rows, complete := isolate.Copy(rows)
-	if decode, ok := ctx.Value(isolate.DecodeKey{}).(func() ([]Row, error)); ok && !complete {
+	if decode := callctx.DecoderOf[Row](ctx); decode != nil && !complete {
 		return decode()
 	}
 	return rows, nil

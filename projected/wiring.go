@@ -18,13 +18,10 @@ type wiring struct {
 	noStalls atomic.Bool // as in position
 }
 
-// wiringKey is the key of the wiring in the context of a listing.
-type wiringKey struct{}
-
 // noteListing tells the sweeper of ctx, if any, that it lists the keys of view.
 func noteListing(ctx context.Context, view string) {
-	w, ok := ctx.Value(wiringKey{}).(*wiring)
-	if !ok {
+	w := sweepingOf(ctx).wiring
+	if w == nil {
 		return
 	}
 	w.mu.Lock()

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/repair"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 // repairer is a [TxEngine] that can lock a checkpoint without knowing its fence.
@@ -15,12 +15,12 @@ type repairer interface {
 	RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error
 }
 
-// moveOrRepair is MoveMarkWith, unless the move changes nothing and ctx asks for a [repair].
+// moveOrRepair is MoveMarkWith, unless the move changes nothing and ctx asks for a repair.
 func moveOrRepair(
 	ctx context.Context, engine TxEngine, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error,
 ) (backends.Mark, error) {
 	locking, ok := engine.(repairer)
-	check := repair.From(ctx, read.View)
+	check := callctx.RepairOf(ctx, read.View)
 	if !ok || check == nil || move.Shown != read.Shown || len(move.Left)+len(move.Done) > 0 {
 		return engine.MoveMarkWith(ctx, key, read, move, write)
 	}

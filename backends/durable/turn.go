@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goferry/goferry/internal/turn"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 // TurnEngine is an [Engine] or [LogEngine] that can queue the processes that write one key, so that
@@ -21,7 +21,7 @@ type TurnEngine interface {
 // call happens in its turn.
 func readInTurn(ctx context.Context, engine any, key string, read func() (contended bool)) {
 	turns, ok := engine.(TurnEngine)
-	writer := turn.Of(ctx)
+	writer := callctx.WriterOf(ctx)
 	if !ok || writer == nil {
 		read()
 		return

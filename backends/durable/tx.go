@@ -6,8 +6,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/isolate"
-	"github.com/goferry/goferry/internal/txtype"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 // TxEngine is a [LogEngine] whose transactions also write what a function of its users writes. tx
@@ -42,7 +41,7 @@ func (s *LogStore[K, S, ID, T]) CommitWith(
 		func(ctx context.Context, key string, fence backends.Fence, state []byte, added []StoredEntry) (backends.Fence, []backends.Mark, error) {
 			return engine.CommitLogWith(ctx, key, fence, state, added, view, func(ctx context.Context, tx any) error {
 				decode := func() ([]backends.At[ID, T], error) { return s.decodeCopies(added) }
-				return write(context.WithValue(ctx, isolate.DecodeKey{}, decode), tx)
+				return write(callctx.WithDecoder(ctx, decode), tx)
 			})
 		})
 }
@@ -82,7 +81,7 @@ type txChooser interface {
 
 func (s *LogStore[K, S, ID, T]) txEngine(ctx context.Context, op string, key K) (TxEngine, error) {
 	if chooser, ok := s.engine.(txChooser); ok {
-		return chooser.ForTx(txtype.Zero(ctx)), nil
+		return chooser.ForTx(callctx.ZeroTx(ctx)), nil
 	}
 	engine, ok := s.engine.(TxEngine)
 	if !ok {

@@ -8,11 +8,6 @@ import (
 	"time"
 )
 
-// DecodeKey is a context key. In the transaction of a commit, a durable store sets it to a
-// func() ([]backends.At[ID, T], error) that decodes the new entries from their stored form. That
-// isolates the entries that [Copy] cannot.
-type DecodeKey struct{}
-
 // Immutable as the first field of a struct promises that nothing modifies the struct or what it
 // refers to. [Copy] then shares pointers to it.
 type Immutable struct{}

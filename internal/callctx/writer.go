@@ -1,6 +1,4 @@
-// Package turn connects a fold, which knows when a read-modify-write begins and ends, with a store
-// that can queue the writers of a key.
-package turn
+package callctx
 
 import (
 	"context"
@@ -9,14 +7,16 @@ import (
 )
 
 const (
-	// limit bounds the wait for a turn, and its length.
-	limit = time.Second
-	// grace is how long a turn outlasts a conflict. The rival that was already writing when the turn
+	// turnLimit bounds the wait for a turn, and its length.
+	turnLimit = time.Second
+	// turnGrace is how long a turn outlasts a conflict. The rival that was already writing when the turn
 	// began must find it taken, but should not wait through a long backoff.
-	grace = 100 * time.Millisecond
+	turnGrace = 100 * time.Millisecond
 )
 
-// Writer is the context of the reads of one fold. It holds at most one turn.
+// Writer is the context of the reads of one fold. It connects the fold, which knows when a
+// read-modify-write begins and ends, with a store that can queue the writers of a key. It holds at
+// most one turn.
 type Writer struct {
 	context.Context
 
@@ -26,17 +26,17 @@ type Writer struct {
 	expiry     *time.Timer // guarded by mu; calls release, and is nil without a turn
 }
 
-type key struct{}
+type writerKey struct{}
 
-// Of returns the Writer that ctx derives from, or nil if ctx is not that of a fold's read.
-func Of(ctx context.Context) *Writer {
-	w, _ := ctx.Value(key{}).(*Writer)
+// WriterOf returns the Writer that ctx derives from, or nil if ctx is not that of a fold's read.
+func WriterOf(ctx context.Context) *Writer {
+	w, _ := ctx.Value(writerKey{}).(*Writer)
 	return w
 }
 
 // Value implements [context.Context].
 func (w *Writer) Value(k any) any {
-	if k == (key{}) {
+	if k == (writerKey{}) {
 		return w
 	}
 	return w.Context.Value(k)
@@ -54,16 +54,16 @@ func (w *Writer) Take(take func(wait, hold time.Duration) (release func())) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.expiry != nil && w.expiry.Stop() {
-		w.expiry.Reset(limit)
+		w.expiry.Reset(turnLimit)
 		return
 	}
-	wait := limit
+	wait := turnLimit
 	if deadline, ok := w.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/4)
 	}
-	if release := take(wait, limit); release != nil {
+	if release := take(wait, turnLimit); release != nil {
 		w.release = sync.OnceFunc(release)
-		w.expiry = time.AfterFunc(limit, w.release)
+		w.expiry = time.AfterFunc(turnLimit, w.release)
 	}
 }
 
@@ -76,7 +76,7 @@ func (w *Writer) End(conflict bool) {
 		return
 	}
 	if w.expiry.Stop() && conflict {
-		w.expiry.Reset(grace)
+		w.expiry.Reset(turnGrace)
 		return
 	}
 	w.release()

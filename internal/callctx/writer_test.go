@@ -1,4 +1,4 @@
-package turn
+package callctx
 
 import (
 	"testing"
@@ -9,9 +9,9 @@ import (
 func TestTurnExpires(t *testing.T) {
 	t.Parallel()
 	for want, then := range map[time.Duration]func(*Writer){
-		0:     func(w *Writer) { w.End(false) },
-		grace: func(w *Writer) { w.End(true) },
-		limit: func(w *Writer) { w.End(true); w.Take(nil) },
+		0:         func(w *Writer) { w.End(false) },
+		turnGrace: func(w *Writer) { w.End(true) },
+		turnLimit: func(w *Writer) { w.End(true); w.Take(nil) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w, began, released := &Writer{Context: t.Context()}, time.Now(), make(chan struct{})
