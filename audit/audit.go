@@ -59,46 +59,47 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// View is a view and its source. The functions of this package make it for the stores that there are.
-// For others fill in Compare, and those of the next three that you need. They are called concurrently.
+// View pairs a view with its source. This package's functions make one for the bundled stores. For
+// other stores, set Compare and, as needed, Write, Replace and Remove. They are called
+// concurrently.
 //
-// Set the other fields before Verify and Rebuild, which may run at the same time.
+// Set the other fields before calling Verify or Rebuild, which may run concurrently.
 type View[K, ID comparable] struct {
-	// Compare yields what it finds in a key, part by part, and writes nothing. It yields as wrong only
-	// what no concurrent write explains. An error ends it. If it has yielded nothing else, it is called
-	// again soon, unless the error is permanent. So it may fail because the key has changed meanwhile.
+	// Compare yields a key's differences, page by page, and writes nothing. It must not report as
+	// damage what a concurrent write explains. An error ends it. If it had yielded nothing else and
+	// the error is not permanent, it is retried shortly, so it may fail when the key changes under
+	// it.
 	Compare func(ctx context.Context, key K) iter.Seq2[backends.Comparison[ID], error]
 
-	// Write writes entries that are missing, Replace those that are different, and Remove removes
-	// orphans. Each looks at the source again first, and returns those that it has left as they were.
-	// After an error it is called again, unless that is permanent. One that is nil mends nothing.
+	// Write writes missing entries, Replace rewrites different ones, and Remove removes orphans.
+	// Each rechecks the source first, and returns the entries that it left unchanged. Errors are
+	// retried unless they are permanent. A nil function repairs nothing.
 	Write, Replace, Remove func(ctx context.Context, key K, ids []ID) (left map[ID]error, err error)
 
-	// RemoveOrphans lets Rebuild remove what the view shows and the source does not have. It may be
-	// the only copy.
+	// RemoveOrphans lets Rebuild remove rows that have no entry in the source. They may be the only
+	// copy.
 	RemoveOrphans bool
-	// Concurrency bounds how many keys are looked at at the same time. Default 8.
+	// Concurrency limits how many keys are compared at once. Default 8.
 	Concurrency int
-	// Rate bounds how many entries Rebuild writes or removes per second, all keys together. What was
-	// left over in the last second may be written at once. Default 10,000.
+	// Rate limits how many entries Rebuild writes or removes per second, across all keys, with a
+	// burst of up to one second's worth. Default 10,000.
 	Rate int
-	// OnFinding, if it is not nil, is told of each entry that is not as it should be. It is called
-	// concurrently.
+	// OnFinding, if not nil, is called for each finding. It is called concurrently.
 	OnFinding func(Finding[K, ID])
 
 	_ struct{}
 }
 
-// Verify compares the views of keys with their sources, and writes nothing. It blocks until it has seen
-// them all or ctx ends. An error says that the comparison is incomplete, and why: it is the first of
-// all. Other keys were compared all the same.
+// Verify compares the views of keys with their sources, and writes nothing. It blocks until it has
+// compared them all or ctx ends. An error means that the comparison is incomplete. It is the first
+// one that occurred; the other keys were still compared.
 func (v View[K, ID]) Verify(ctx context.Context, keys iter.Seq2[K, error]) (Summary, error) {
 	return v.walk(ctx, keys, false)
 }
 
-// Rebuild is Verify, and mends what it finds: see the package for what that is. It blocks for as long as
-// Rate asks for. If it is interrupted, call it again: it writes only what is missing then. An error may
-// also say why an entry was not mended.
+// Rebuild is Verify that also repairs what it finds, as the package documentation describes. It
+// blocks as long as Rate requires. If it is interrupted, call it again: it writes only what is
+// still missing. An error may also say why an entry was not repaired.
 func (v View[K, ID]) Rebuild(ctx context.Context, keys iter.Seq2[K, error]) (Summary, error) {
 	return v.walk(ctx, keys, true)
 }

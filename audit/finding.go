@@ -6,33 +6,33 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// Verdict is what is the matter with an entry.
+// Verdict classifies a [Finding].
 type Verdict string
 
 const (
-	// Late means that the view does not show the entry yet. It is pending, and nothing is wrong.
+	// Late means that the entry is pending. It is not damage.
 	Late Verdict = "late"
-	// Missing means that the view should show the entry, and does not.
+	// Missing means that the entry counts as projected but is not in the view.
 	Missing Verdict = "missing"
-	// Different means that the view shows the entry otherwise than this program would.
+	// Different means that the entry's row differs from what this program would write.
 	Different Verdict = "different"
-	// Orphaned means that the view shows what the source does not have.
+	// Orphaned means that the view has a row without an entry in the source.
 	Orphaned Verdict = "orphaned"
 )
 
-// Finding is an entry that is not in the view as it should be.
+// Finding is a difference between a view and its source, for one entry.
 type Finding[K, ID comparable] struct {
 	Key K
-	// ID is the identity of the entry. For a view of one object it is the key.
+	// ID is the entry's ID, or the key if the view is a single object.
 	ID ID
 	Verdict
-	// Mended says that [View.Rebuild] has mended it.
+	// Mended means that [View.Rebuild] has repaired it.
 	Mended bool
-	// Err is why Rebuild has not mended it although it may. It is nil for what it leaves as it is.
+	// Err says why Rebuild's repair failed. It is nil if no repair was attempted.
 	Err error
 }
 
-// String returns the finding without what the entry says.
+// String describes the finding. It omits the entry's contents.
 func (f Finding[K, ID]) String() string {
 	text := fmt.Sprintf("%s: entry %s of key %s", f.Verdict, failure.Quote(f.ID), failure.Quote(f.Key))
 	switch {
@@ -61,21 +61,21 @@ func (f Finding[K, ID]) count() (s Summary) {
 	return s
 }
 
-// Summary says what a run has seen and done.
+// Summary counts what a run found and repaired.
 type Summary struct {
-	// Keys and Entries are how many were compared, and Failed how many keys were not, or not to the
-	// end.
+	// Keys and Entries count what was compared, and Failed the keys whose comparison did not
+	// finish.
 	Keys, Entries, Failed int
-	// Late, Missing, Different and Orphaned are how many entries were found to be so.
+	// Late, Missing, Different and Orphaned count the findings by [Verdict].
 	Late, Missing, Different, Orphaned int
-	// Mended is how many of these are as they should be now.
+	// Mended is how many of these were repaired.
 	Mended int
 	// Trimmed is how many entries could not be compared because their log has trimmed them. They
 	// are not included in Entries.
 	Trimmed int
 }
 
-// Wrong returns how many entries are still wrong. Those that are late are not.
+// Wrong returns how many entries are still damaged. It excludes Late ones.
 func (s Summary) Wrong() int { return s.Missing + s.Different + s.Orphaned - s.Mended }
 
 func (s Summary) plus(t Summary) Summary {

@@ -13,19 +13,20 @@ import (
 // pageSize is how many entries of a log are compared at a time.
 const pageSize = 256
 
-// Entries is for a view with one row for each entry of a log, made by [projected.Tail] or
-// [projected.InTx]. find looks for the rows of some entries. It returns those that have one, and whether
-// it is what the view would write now. Rebuild writes by the functions of the view. The log is read page
-// by page, however long it is.
+// Entries audits a view with one row per log entry, made by [projected.Tail] or [projected.InTx].
+// find looks up the rows of some entries. It returns those that have one, and whether it matches
+// what the view would write now. Rebuild writes with the view's own functions. The log is read in
+// pages.
 //
-// What a view of [projected.InTx] writes beside the rows, such as sums, is not compared, and would be
-// written again with a row: keep those in a view of their own.
+// Anything else that a [projected.InTx] view writes, such as sums, is not compared, and a repaired
+// row would apply it twice: keep such data in a separate view.
 //
 // If commits keep advancing the checkpoint of such a view, Rebuild locks it and calls find again
 // before it writes a page. Commits wait for that call (on SQLite, those of every key), so find must
 // only read, and must return soon after its context ends.
 //
-// Entries panics if find is nil, or if view was made by [projected.Views]: take these one by one.
+// Entries panics if find is nil, or if view was made by [projected.Views]: audit its parts
+// separately.
 func Entries[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	store R, view projected.LogView[R, K, ID, backends.Log[S, ID, T]],
 	find func(env R, ctx context.Context, key K, entries []backends.At[ID, T]) (map[ID]bool, error),
@@ -132,11 +133,11 @@ func (l entries[R, K, S, ID, T]) page(ctx context.Context, key K, from, to int64
 	return part, err
 }
 
-// Orphans returns view, made by [Entries], such that it also finds rows without an entry in the log.
-// rows yields the identities of the rows of a key, in any order. remove removes rows, and may be nil. If
-// an entry is committed while its old row is removed, the row is written again.
+// Orphans extends view, made by [Entries], to also find rows that have no log entry. rows yields
+// the IDs of a key's rows, in any order. remove removes rows, and may be nil. If an entry is
+// committed while its old row is removed, the row is written again.
 //
-// Only look for orphans while nobody deletes logs: it is the log that says whose rows are right.
+// Do not look for orphans while logs are being deleted: the log decides which rows belong.
 func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	store R, view View[K, ID],
 	rows func(env R, ctx context.Context, key K) iter.Seq2[ID, error],

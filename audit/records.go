@@ -51,10 +51,10 @@ type RowStore[K comparable, B any, ID comparable, Row any] interface {
 
 var errNoRecord = failure.New("audit: the key has no record, so its rows cannot be removed under a fence")
 
-// Rows is for a store with a view of one row per entry of a record. It reads all rows of a key at once.
+// Rows audits a store with one view row per entry of a record. It reads all rows of a key at once.
 //
-// If the records forget their entries by [backends.StepForgetting], every row of a forgotten entry is
-// Orphaned, and is the only copy of it.
+// With [backends.StepForgetting], the row of every forgotten entry is reported as Orphaned, and is
+// that entry's only copy.
 func Rows[K comparable, B any, ID comparable, Row any](store RowStore[K, B, ID, Row]) View[K, ID] {
 	return View[K, ID]{
 		Compare: records[K, B, ID]{store: store, compare: store.Compare}.parts,

@@ -43,22 +43,22 @@ import (
 	"iter"
 )
 
-// Fence is what a conditional write compares. It has no meaning but to be equal or not, and every
-// write of a record gives it a new value. A key that the store does not hold has fence 0.
+// Fence is the version token that a conditional write compares. Only equality is meaningful, and
+// every write of a record gives it a new value. An absent key has fence 0.
 type Fence uint64
 
 // Record is what a store keeps for one key.
 type Record[B any] struct {
-	// Body is the user's part: the entries, or whatever their identities and the view can be told
-	// from.
+	// Body is the application's data: the entries, or enough to detect duplicates and derive the
+	// view.
 	Body B
 	// Fence is set by the store. A step must not change it.
 	Fence Fence
-	// Behind is the marker: it is true while the view does not show the body yet. A commit of a
-	// changed body sets it, and only a projection clears it.
+	// Behind is the pending marker, a dirty flag: it is true until the body has been projected to
+	// the view. Committing a changed body sets it, and only a projection clears it.
 	Behind bool
-	// Refused is set by the store, for a record whose view was refused: see [Parker]. It is nil for
-	// all others. Do not change what it points to.
+	// Refused is set by the store if the record's projection has failed permanently, and is
+	// otherwise nil: see [Parker]. Do not modify what it points to.
 	Refused *Refusal
 }
 
@@ -73,8 +73,8 @@ func (r Record[B]) Refusal() Refusal {
 	return *r.Refused
 }
 
-// Step returns step as a step on records, as fold.New asks for it. If step reports a change, the
-// record gets the new body and is marked as pending. Otherwise it stays as it is.
+// Step adapts a step on bodies to a step on records, for fold.New. If step reports a change, the
+// record gets the new body and is marked pending. Otherwise it is unchanged.
 func Step[B, I, O any](step func(body B, input I) (next B, out O, changed bool)) func(Record[B], I) (Record[B], O, bool) {
 	return func(record Record[B], input I) (Record[B], O, bool) {
 		next, out, changed := step(record.Body, input)
@@ -85,28 +85,27 @@ func Step[B, I, O any](step func(body B, input I) (next B, out O, changed bool))
 	}
 }
 
-// RowsOf returns a function that yields the rows of a record, as projected.Rows asks for it. of
-// yields the rows of a body.
+// RowsOf adapts of, which yields the rows of a body, to yield those of a record, for
+// projected.Rows.
 func RowsOf[B any, ID comparable, Row any](of func(B) iter.Seq2[ID, Row]) func(Record[B]) iter.Seq2[ID, Row] {
 	return func(record Record[B]) iter.Seq2[ID, Row] { return of(record.Body) }
 }
 
-// Store keeps records. Its methods may be called by any number of goroutines at once, and those of
-// a durable store by any number of processes. They return soon after their context ends. Their
-// errors are [*Error]s.
+// Store keeps records. Its methods are safe for concurrent use, by several processes if the store
+// is durable. They return soon after their context ends. Their errors are [*Error]s.
 type Store[K comparable, B any] interface {
 	// Read returns the record of key, or the zero record if there is none. It sees every write that
 	// had returned before Read was called.
 	Read(ctx context.Context, key K) (Record[B], error)
 
-	// Commit stores the body and the marker of next if the store still holds read, and fails with
-	// [ErrConflict] otherwise. It returns the record as stored, with its new fence. It never clears
-	// a marker: if the stored record is pending it stays so, whatever next says.
+	// Commit stores the body and marker of next if the store still holds read, and otherwise fails
+	// with [ErrConflict]. It returns the record as stored, with its new fence. It never clears a
+	// marker: a pending record stays pending, regardless of next.
 	Commit(ctx context.Context, key K, read, next Record[B]) (Record[B], error)
 
 	// PendingKeys yields the keys of pending records, in no particular order: at least those that
-	// were pending before the call and still are. It leaves out parked ones: see [Parker]. For what
-	// it cannot list it yields an error.
+	// were pending before the call and still are. It omits parked ones: see [Parker]. It yields an
+	// error for anything that it cannot list.
 	PendingKeys(ctx context.Context) iter.Seq2[K, error]
 }
 
@@ -123,21 +122,20 @@ type ViewStore[K comparable, B any] interface {
 type RowStore[K comparable, B any, ID comparable, Row any] interface {
 	Store[K, B]
 
-	// Missing returns the identities of the entries of record that have no row in the view.
+	// Missing returns the IDs of the entries of record that have no row in the view.
 	Missing(ctx context.Context, key K, record Record[B]) ([]ID, error)
 
-	// Put writes each of rows unless the view has a row with the same identity already, which is no
-	// error. It returns one error per row, in their order, nil for each that the view has now.
+	// Put inserts rows, and silently skips those whose ID is already in the view. It returns one
+	// error per row, in order: nil if the view now has the row.
 	Put(ctx context.Context, key K, rows []Row) []error
 
 	// Clear clears the marker of record if the store still holds record. It fails with
 	// [ErrConflict] otherwise.
 	Clear(ctx context.Context, key K, record Record[B]) error
 
-	// ProjectRows is a whole projection: it puts the rows of record that are missing and clears its
-	// marker, in one write if the store can, if the store still holds record. It fails with
-	// [ErrConflict] otherwise. If the rows of some entries can never be put, it returns these
-	// entries, each with the reason; the other rows are put, and the marker stays set. ProjectRows
-	// has the type of function that projected.New takes.
+	// ProjectRows is a complete projection, for projected.New. If the store still holds record, it
+	// inserts the missing rows and clears the marker, atomically if it can. Otherwise it fails with
+	// [ErrConflict]. If some rows fail permanently, it returns their errors by entry ID; the other
+	// rows are inserted, and the marker stays set.
 	ProjectRows(ctx context.Context, key K, record Record[B]) (left map[ID]error, err error)
 }

@@ -1,23 +1,23 @@
 package backends
 
-// Comparison is how the view of a key differs from its source. It names entries by their
-// identities. For a view of one object it names the key.
+// Comparison is the difference between a key's view and its source. It lists entries by ID, or the
+// key if the view is a single object.
 type Comparison[ID comparable] struct {
 	// Entries is how many entries of the source were compared.
 	Entries int
 	// Trimmed is how many entries could not be compared because the log has trimmed them.
 	Trimmed int
-	// Late has the entries that the view does not show yet. They are pending, and nothing is wrong.
+	// Late lists pending entries, which are not projected yet. They are not damage.
 	Late []ID
-	// Missing has those that the view should show and does not.
+	// Missing lists entries that count as projected but are not in the view.
 	Missing []ID
-	// Different has those that the view shows otherwise than this build would.
+	// Different lists entries whose rows differ from what this build would write.
 	Different []ID
-	// Orphaned has what the view shows and the source does not have.
+	// Orphaned lists rows that have no entry in the source.
 	Orphaned []ID
 }
 
-// IsRight reports whether nothing is wrong. What is late is not.
+// IsRight reports whether the view is undamaged. It ignores Late.
 func (c Comparison[ID]) IsRight() bool {
 	return len(c.Missing)+len(c.Different)+len(c.Orphaned) == 0
 }

@@ -10,33 +10,32 @@ import (
 
 // The classes of an [Error]. Each error has exactly one, which errors.Is finds.
 var (
-	// ErrConflict says that the store no longer holds the record that was read, because another
-	// write came first. Nothing was written.
+	// ErrConflict means that a concurrent write changed the record after it was read. Nothing was
+	// written.
 	ErrConflict = errors.New("conflict: the record is not the one that was read")
-	// ErrRefused says that the store did not do what it was asked, and will not do it later: it was
-	// busy or throttled, or nothing was sent. Another attempt may succeed unless the cause is
-	// permanent, as [ErrTooLarge], [ErrInvalid] and [ErrUndecodable] are.
+	// ErrRefused is a definite failure: the operation did not happen and will not happen later, for
+	// example because the store was busy or throttled, or nothing was sent. A retry may succeed
+	// unless the cause is permanent, as [ErrTooLarge], [ErrInvalid] and [ErrUndecodable] are.
 	ErrRefused = errors.New("refused")
-	// ErrUnknown says that the write may have happened, or may still happen.
+	// ErrUnknown means that the write may have happened, or may still happen.
 	ErrUnknown = errors.New("outcome unknown")
 )
 
-// ErrHeldUp is the cause if a log was not trimmed as far as it should be, because a view does not
-// show its entries yet. The text of the error has the name of the view.
+// ErrHeldUp is the cause if a trim stopped early at an entry that a view has not projected yet. The
+// error's text names the view.
 var ErrHeldUp = errors.New("held up by a view")
 
-// Causes for which an operation is refused for good. Each is a [failure.Permanent], so that it is
-// not retried. A store may have others, made by [failure.New].
+// Permanent causes of a failure. Each is a [failure.Permanent] and is not retried. A store may
+// define others with [failure.New].
 var (
-	// ErrTooLarge says that a key, a body, a view or a row is larger than the store takes.
+	// ErrTooLarge means that a key, body, view or row exceeds the store's size limit.
 	ErrTooLarge = failure.New("too large")
-	// ErrInvalid says that a value cannot be stored, or would not be read back as it is.
+	// ErrInvalid means that a value cannot be stored, or would not be read back unchanged.
 	ErrInvalid = failure.New("invalid")
-	// ErrUndecodable says that this build cannot decode what is stored. The build that wrote it
-	// can.
+	// ErrUndecodable means that this build cannot decode what another build has stored.
 	ErrUndecodable = failure.New("the record cannot be decoded")
-	// ErrCommitted: an entry of a [Log] is there already, under the identity of another that was to
-	// be added. The step has not looked for it.
+	// ErrCommitted means that a commit appends an ID that the [Log] already holds, because the step
+	// did not check for duplicates.
 	ErrCommitted = failure.New("an entry of this identity is committed already")
 )
 
@@ -79,16 +78,15 @@ func (e *Error) NotWritten() bool { return !errors.Is(e.Class, ErrUnknown) }
 // Conflict reports whether another write came first. It implements [failure.Conflict].
 func (e *Error) Conflict() bool { return errors.Is(e.Class, ErrConflict) }
 
-// Permanent reports whether the same operation will never succeed, because it was refused for a
-// permanent cause. It implements [failure.Permanent].
+// Permanent reports whether the operation was rejected for a permanent cause, so that retrying it
+// is useless. It implements [failure.Permanent].
 func (e *Error) Permanent() bool { return errors.Is(e.Class, ErrRefused) && failure.IsPermanent(e.Err) }
 
 // FailedKey returns the key. It implements [failure.Keyed].
 func (e *Error) FailedKey() any { return e.Key }
 
-// Ended returns nil while ctx has not ended, and otherwise an [*Error] around the error of ctx. Its
-// class is [ErrUnknown], because a write may have been sent before ctx ended. It is for those who
-// write a store.
+// Ended returns nil until ctx ends, and then an [*Error] that wraps ctx.Err(). Its class is
+// [ErrUnknown], because a write may already have been sent. It is for store implementations.
 func Ended(ctx context.Context, op string, key any) error {
 	if err := ctx.Err(); err != nil {
 		return &Error{Op: op, Key: key, Class: ErrUnknown, Err: err}

@@ -11,56 +11,54 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// At is an entry of a [Log], with its identity and its place: the first entry of a key is at 0.
+// At is an entry of a [Log] with its ID (idempotency key) and its offset, Pos. A key's first entry
+// is at offset 0.
 type At[ID comparable, T any] struct {
 	Pos   int64
 	ID    ID
 	Entry T
-	// Trimmed says that the store has removed the entry, and kept its place and its identity. Entry
-	// is the zero value then.
+	// Trimmed means that the store has removed the entry and kept only its offset and ID. Entry is
+	// then the zero value.
 	Trimmed bool
 }
 
-// Mark says how far a view of a log has come.
+// Mark is a view's checkpoint in one log.
 type Mark struct {
 	// View is the name of the view.
 	View string
-	// Shown is the number of entries, from the first, that the view shows, apart from those that it
-	// has left out. It never falls.
+	// Shown is the offset of the next entry to project. Every earlier entry is projected or
+	// skipped. It never decreases.
 	Shown int64
-	// First is where the view begins: that of the log when the view was registered. Entries before
-	// it had been trimmed, so the view never gets them, and Shown counts them all the same.
+	// First is the offset at which the view begins: the log's First when the view was registered.
+	// Earlier entries had been trimmed, so the view never gets them, although Shown counts them.
 	First int64
-	// Left is the number of entries that the view has left out: see [LogStore].Left.
+	// Left is the number of skipped entries: see [LogStore].Left.
 	Left int
-	// Behind reports whether the log has entries that the view does not show, also if all of them
-	// are parked.
+	// Behind reports whether the log has unprojected entries, even if all of them are parked.
 	Behind bool
-	// Fence is the mark's own: a commit does not change it, and a move of another view's mark
-	// neither.
+	// Fence is the checkpoint's own version token. Commits and other views do not change it.
 	Fence Fence
 	// Stall is the last recorded reason why the view cannot get past the offset Shown. It is empty
 	// if there is none, and as soon as Shown changes.
 	Stall string
 }
 
-// Left is an entry that a view has left out, because its row was refused for good.
+// Left is an entry that a view has skipped after a permanent error, and that is kept for retry.
 type Left struct {
 	Pos int64
 	Refusal
 }
 
-// Move says what a projection has done since it read a mark.
+// Move advances a checkpoint: it records what a projection has done since it read the [Mark].
 type Move struct {
-	// Shown is that of the next mark.
+	// Shown is the new checkpoint's offset.
 	Shown int64
-	// Left are the entries before Shown that the view leaves out from now on. One that it has left
-	// out already replaces what is known of it.
+	// Left lists entries before Shown that the view has skipped. An entry that was already skipped
+	// has its recorded failure replaced.
 	Left []Left
-	// Done are the places of entries that were left out, and are in the view now. Others are
-	// ignored.
+	// Done lists the offsets of skipped entries that are now projected. Other offsets are ignored.
 	Done []int64
-	// Stall, unless it is empty, becomes the Stall of the next mark.
+	// Stall, unless it is empty, becomes the new checkpoint's Stall.
 	Stall string
 	// Age is the longest that the entries from Shown on can have waited. The store lowers the age of
 	// the key (see [Lag]) to it, and never raises it.
@@ -70,7 +68,8 @@ type Move struct {
 // KeepAge is the Age of a [Move] that leaves the age of the key unchanged.
 const KeepAge = 100 * 365 * 24 * time.Hour
 
-// StallAfter returns the Stall of the mark that results from applying m to read. It is for stores.
+// StallAfter returns the Stall of the checkpoint that results from applying m to read. It is for
+// store implementations.
 func (m Move) StallAfter(read Mark) string {
 	if m.Stall == "" && m.Shown == read.Shown {
 		return read.Stall
@@ -78,7 +77,8 @@ func (m Move) StallAfter(read Mark) string {
 	return m.Stall
 }
 
-// Check returns why a view with the mark read cannot make this move. It is for stores.
+// Check returns an error if m is not a valid move from the checkpoint read. It is for store
+// implementations.
 func (m Move) Check(read Mark) error {
 	if m.Shown < read.Shown {
 		return fmt.Errorf("%w: the view %q shows %d entries, and cannot go back to %d", ErrInvalid, read.View, read.Shown, m.Shown)
@@ -91,24 +91,22 @@ func (m Move) Check(read Mark) error {
 	return nil
 }
 
-// Log is what a store keeps for one key of which the entries are not read and written as a whole,
-// as a call sees it: the state that they have led to, how many there are, and what the store knows
-// of the inputs of the call. So a call costs what its batch costs, however many entries there are.
+// Log is a call's snapshot of one key's append-only log: the folded state, the length, and the
+// stored entries that have the IDs of the call's inputs. A call's cost therefore depends on its
+// batch and not on the length of the log.
 //
-// The zero Log is that of a key that the store does not hold. A Log is immutable and may be used
-// concurrently.
+// The zero Log represents an absent key. A Log is immutable and safe for concurrent use.
 type Log[S any, ID comparable, T any] struct {
-	// State is what the entries have led to. It is read and written as a whole: keep it small.
+	// State is the result of folding the entries. It is read and written whole, so keep it small.
 	State S
-	// Len is the number of entries, those that this call has added included.
+	// Len is the number of entries, including those that this call has appended.
 	Len int64
-	// First is the place of the first entry that the store still has: those before it were trimmed.
-	// It is below Len. A store that never trims leaves it at 0, and others set it on what [NewLog]
-	// returns.
+	// First is the offset of the first entry that has not been trimmed. It is below Len. A store
+	// that never trims leaves it 0; others set it on the result of [NewLog].
 	First int64
-	// Fence is the store's.
+	// Fence is set by the store.
 	Fence Fence
-	// Marks are those of all registered views.
+	// Marks are the checkpoints of all registered views.
 	Marks []Mark
 
 	known map[ID]*At[ID, T] // nil for an identity that was asked for and is not in the log
@@ -124,8 +122,8 @@ type batch[ID comparable, T any] struct {
 	places  map[ID]int  // guarded by mu; in entries
 }
 
-// NewLog returns a log as a store has read it. asked are the identities that the call asked for,
-// and found those of their entries that the log holds. It is for stores.
+// NewLog returns a log as a store has read it. asked lists the IDs that the call asked for, and
+// found the stored entries with those IDs. It is for store implementations.
 func NewLog[S any, ID comparable, T any](state S, length int64, fence Fence, marks []Mark, asked []ID, found []At[ID, T]) Log[S, ID, T] {
 	l := Log[S, ID, T]{State: state, Len: length, Fence: fence, Marks: marks, known: make(map[ID]*At[ID, T], len(asked))}
 	for _, id := range asked {
@@ -137,9 +135,8 @@ func NewLog[S any, ID comparable, T any](state S, length int64, fence Fence, mar
 	return l
 }
 
-// Find returns the entry with this identity, if the log holds it or the call has added it. It
-// panics if the call did not ask for id when it read a log that has entries: see
-// fold.FoldWrite.For.
+// Find returns the entry with this ID, if it is stored or the call has appended it. It panics if
+// the log had entries when it was read and the call did not ask for id: see fold.FoldWrite.For.
 func (l Log[S, ID, T]) Find(id ID) (At[ID, T], bool) {
 	if l.n > 0 {
 		l.added.mu.Lock()
@@ -158,8 +155,8 @@ func (l Log[S, ID, T]) Find(id ID) (At[ID, T], bool) {
 	return *found, true
 }
 
-// Append returns the log with one more entry, at the place Len, and next as its state. l stays as
-// it is.
+// Append returns the log with one more entry, at offset Len, and with next as its state. l is
+// unchanged.
 func (l Log[S, ID, T]) Append(id ID, entry T, next S) Log[S, ID, T] {
 	if l.added == nil {
 		l.added = &batch[ID, T]{places: map[ID]int{}}
@@ -188,8 +185,8 @@ func (b *batch[ID, T]) fork(n int) *batch[ID, T] {
 	return fork
 }
 
-// Added returns the entries that the call has added since it read the log, in their order. Do not
-// change them.
+// Added returns the entries that the call has appended since it read the log, in order. Do not
+// modify them.
 func (l Log[S, ID, T]) Added() []At[ID, T] {
 	if l.n == 0 {
 		return nil
@@ -199,9 +196,9 @@ func (l Log[S, ID, T]) Added() []At[ID, T] {
 	return l.added.entries[:l.n:l.n]
 }
 
-// AddedTo returns the entries that were added to read, the log that a commit is to replace. Its
-// error is the cause of a refusal: nothing was added to read, or an identity for the second time.
-// It is for stores.
+// AddedTo returns the entries appended to read, the log that a commit replaces. It fails if nothing
+// was appended or an ID is duplicated; the store must then reject the commit with that cause. It is
+// for store implementations.
 func (l Log[S, ID, T]) AddedTo(read Log[S, ID, T]) ([]At[ID, T], error) {
 	before, all := read.Added(), l.Added() // A log that a commit has returned still has what it added.
 	same := func(a, b At[ID, T]) bool { return a.ID == b.ID }
@@ -219,8 +216,8 @@ func (l Log[S, ID, T]) AddedTo(read Log[S, ID, T]) ([]At[ID, T], error) {
 	return all[n:], nil
 }
 
-// Own returns the entries of those inputs of the call that the log holds: those that it held
-// before, and those that the call has added, in no order.
+// Own returns the entries of the call's inputs, whether already stored or just appended, in no
+// particular order.
 func (l Log[S, ID, T]) Own() []At[ID, T] {
 	own := slices.Clone(l.Added())
 	for _, at := range l.known {
@@ -231,13 +228,13 @@ func (l Log[S, ID, T]) Own() []At[ID, T] {
 	return own
 }
 
-// Stored returns the log as it is after its commit. It is for stores.
+// Stored returns the log as it is after its commit. It is for store implementations.
 func (l Log[S, ID, T]) Stored(fence Fence, marks []Mark) Log[S, ID, T] {
 	l.Fence, l.Marks = fence, marks
 	return l
 }
 
-// Mark returns the mark of a view, and whether there is one: the store may not know the view.
+// Mark returns a view's checkpoint, and false if the log has none for that view.
 func (l Log[S, ID, T]) Mark(view string) (Mark, bool) {
 	for _, m := range l.Marks {
 		if m.View == view {
@@ -247,16 +244,16 @@ func (l Log[S, ID, T]) Mark(view string) (Mark, bool) {
 	return Mark{}, false
 }
 
-// LogStep makes the step of a fold on logs. step folds an input into the state, and returns the
-// next state, the entry to be kept at the place pos, and the answer to the input; or accepted false
-// if it rejects the input, of which nothing is kept then. For an input whose entry is in the log,
-// replay returns the answer instead, so there is no replay to look for. If the entry was trimmed,
-// its place is all that is left to answer with: see [At].
+// LogStep makes the step of a fold on logs. step applies an input to the state, and returns the
+// next state, the entry to store at offset pos, and the input's result. It returns accepted false
+// to reject the input, and nothing is stored. For a duplicate input, replay is called instead and
+// returns the result, so step need not deduplicate. If the original entry was trimmed, replay gets
+// only its offset and ID: see [At].
 //
-// A rejection is not final: a retry, or a delayed commit of an earlier attempt, may still accept the
-// input. To make it final, accept the input with an entry that records the rejection. Also, only
-// IDs are compared: a different input under a used ID, even the empty one, gets the first input's
-// result. Package goferry handles both.
+// A rejection is not final: a retry, or a delayed commit of an earlier attempt, may still accept
+// the input. To make it final, accept the input with an entry that records the rejection. Also,
+// only IDs are compared: a different input under a used ID, even the empty one, gets the first
+// input's result. Package goferry handles both.
 func LogStep[S, I, T, O any, ID comparable](
 	id func(input I) ID,
 	step func(state S, input I, pos int64) (next S, entry T, output O, accepted bool),
@@ -275,50 +272,48 @@ func LogStep[S, I, T, O any, ID comparable](
 	}
 }
 
-// LogStore keeps logs. Its methods may be called by any number of goroutines, and those of durable
-// stores by any number of processes. They return soon after their context ends. Their errors are
-// [*Error]s.
+// LogStore keeps logs. Its methods are safe for concurrent use, by several processes if the store
+// is durable. They return soon after their context ends. Their errors are [*Error]s.
 type LogStore[K comparable, S any, ID comparable, T any] interface {
 	// Read returns the log of key, the zero Log if there is none.
 	Read(ctx context.Context, key K) (Log[S, ID, T], error)
 
-	// ReadFor is Read with those entries of ids that the log holds. Log and entries are those of
-	// one moment: otherwise an entry could be missed, and appended twice.
+	// ReadFor is Read that also fetches the entries with the given IDs. Both come from one
+	// snapshot: otherwise an entry could be missed and appended twice.
 	ReadFor(ctx context.Context, key K, ids []ID) (Log[S, ID, T], error)
 
-	// Commit stores what next has added to read, and its state, if the store still holds the log
-	// that was read, and returns the log as stored, with its new fence and its marks. It refuses,
-	// for good and with nothing written, an identity that the log holds already, and a next that
-	// has added nothing: no view would learn of it. It marks every view of the key as behind, and
-	// moves none.
+	// Commit stores the state of next and the entries that it appends to read, if the store still
+	// holds read. It returns the log as stored, with its new fence and its checkpoints. It fails
+	// permanently, writing nothing, if an ID is already in the log, or if next appends nothing,
+	// because no view would see the change. It marks every view of the key as pending and advances
+	// none.
 	Commit(ctx context.Context, key K, read, next Log[S, ID, T]) (Log[S, ID, T], error)
 
-	// Entries yields the entries of key from the place from to before the place to, in their order.
-	// Entries never change. It reads page by page, and holds nothing of the store while it yields.
-	// It begins at the First of the log if from is before that. If the log is trimmed beyond the
-	// next entry meanwhile, it yields an [ErrConflict], and ends.
+	// Entries yields the entries of key at offsets [from, to), in order, starting no earlier than
+	// the log's First. Entries are immutable. It reads in pages, and holds no lock or connection
+	// while it yields. If a concurrent trim removes the next entry, it yields an [ErrConflict] and
+	// stops.
 	Entries(ctx context.Context, key K, from, to int64) iter.Seq2[At[ID, T], error]
 
-	// Move stores what a projection has done, if the store still holds the mark that was read, and
-	// returns the next mark, with its new fence. That is behind unless it shows every entry of the
-	// log and has left out none. What [Move.Check] returns is refused for good, and a Shown beyond
-	// the log. Entries that were trimmed cannot be left out any more, and are ignored.
+	// Move advances the checkpoint if the store still holds read, and returns the new checkpoint
+	// with its new fence. The result is Behind unless it is at the end of the log with no skipped
+	// entries. A move that fails [Move.Check], or goes past the end of the log, is a permanent
+	// error. Trimmed entries in move.Left are ignored.
 	Move(ctx context.Context, key K, read Mark, move Move) (Mark, error)
 
-	// Left returns the entries of key that view has left out, in their order.
+	// Left returns the entries of key that view has skipped, in order.
 	Left(ctx context.Context, key K, view string) ([]Left, error)
 
-	// Behind lists the keys of which view is behind: all that were before the call and still are,
-	// in no order that a caller may rely on. It leaves out those of which view lacks only entries
-	// that are parked.
+	// Behind yields the keys that are pending in view, in no particular order: at least those that
+	// were pending before the call and still are. It omits keys whose only unprojected entries are
+	// parked.
 	Behind(ctx context.Context, view string) iter.Seq2[K, error]
 
-	// Lag returns how late view is, and of how many keys it lacks only entries that are parked.
-	// Keys that an unfinished Register has not reached count as pending since it began.
+	// Lag returns how far view is behind, and how many keys have only parked entries left. Keys
+	// that an unfinished Register has not reached count as pending since it began.
 	Lag(ctx context.Context, view string) (Lag, error)
 
-	// Register has the store keep a mark of view for every key from now on, whoever commits to it.
-	// A key that it holds already is marked as behind, from the first entry that the store still
-	// has. Registering again does nothing.
+	// Register makes the store keep a checkpoint of view for every key, whichever process commits
+	// to it. Existing keys become pending from their first untrimmed entry. Register is idempotent.
 	Register(ctx context.Context, view string) error
 }

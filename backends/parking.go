@@ -5,22 +5,21 @@ import (
 	"time"
 )
 
-// Refusal says how often a view has refused something for good: a record, or an entry that it has
-// left out. Stores keep it, so that any process can give up at some time what can never be shown,
-// and people see why.
+// Refusal records the permanent failures of a projection, for a record or a skipped entry. It is
+// stored so that any process can eventually park the key, and operators can see why.
 type Refusal struct {
-	// Since is when it was refused first, to the millisecond.
+	// Since is the time of the first failure, to the millisecond.
 	Since time.Time
-	// Tries is how many times it was refused.
+	// Tries is the number of failures.
 	Tries int
-	// Cause is the beginning of the text of the last refusal.
+	// Cause is the beginning of the last error's text.
 	Cause string
-	// Parked says that it was given up: no sweeper tries it again. A commit to a parked record, and
-	// a person, have it tried again.
+	// Parked means that sweepers no longer retry it. Retries resume when an operator unparks it or,
+	// for a record, after a commit.
 	Parked bool
 }
 
-// Reopened returns r as it is after a commit: not parked. It is for stores.
+// Reopened returns r as it is after a commit: not parked. It is for store implementations.
 func (r *Refusal) Reopened() *Refusal {
 	if r == nil || !r.Parked {
 		return r
@@ -30,29 +29,29 @@ func (r *Refusal) Reopened() *Refusal {
 	return &again
 }
 
-// Parked is a key whose view was given up, and why.
+// Parked is a key that sweepers no longer retry, with the reason.
 type Parked[K comparable] struct {
 	Key K
 	Refusal
 }
 
-// Parker is what a [Store] has beside its own methods if it keeps refusals. A pipeline that uses it
-// can give up records: see projected.ProjectedWrite.Parking.
+// Parker is implemented by a [Store] that records permanent projection failures, so that a pipeline
+// can park records: see projected.ProjectedWrite.Parking.
 type Parker[K comparable, B any] interface {
-	// Refuse stores next as the refusal of record if the store still holds record. It fails with
-	// [ErrConflict] otherwise, and if record is not pending. The zero Refusal takes away the one
-	// that is there. The record gets a new fence, and stays pending.
+	// Refuse stores next as the record's [Refusal]; the zero Refusal clears it. It fails with
+	// [ErrConflict] unless the store still holds record and record is pending. The record gets a
+	// new fence and stays pending.
 	//
-	// A parked record is pending, but [Store].PendingKeys does not yield it. A commit lists it
-	// again, and leaves the rest of the refusal as it is. A projection takes the refusal away.
+	// A parked record is pending, but [Store].PendingKeys omits it. A commit unparks it and keeps
+	// the rest of the Refusal. A projection clears the Refusal.
 	Refuse(ctx context.Context, key K, record Record[B], next Refusal) error
 
-	// Lag returns how late the view is, and how many records are parked.
+	// Lag returns how far the view is behind, and how many records are parked.
 	Lag(ctx context.Context) (Lag, error)
 }
 
-// Reopen returns those of left that are parked, as they are when a person has had them tried again:
-// as if they had just been left out. It is for stores.
+// Reopen returns the parked entries of left, unparked and reset as if they had just been skipped.
+// It is for store implementations.
 func Reopen(left []Left) (again []Left) {
 	for _, l := range left {
 		if l.Parked {

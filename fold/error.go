@@ -16,7 +16,7 @@ const (
 	Writing  Phase = "write"
 )
 
-// Error is the error of a call. It has the last failure, and says whether anything may have been
+// Error is the error of a call. It holds the last failure, and says whether anything may have been
 // written.
 type Error struct {
 	// Key is the key of the call.
@@ -26,12 +26,12 @@ type Error struct {
 	Attempts int
 	// Phase is where the last attempt failed.
 	Phase Phase
-	// Unknown says that the write of an attempt may have happened, or may still happen. To find
-	// out, submit the same inputs again: Step finds those that the record holds already. If Unknown
-	// is false nothing was written, and nothing will be.
+	// Unknown means that an attempt's write may have happened, or may still happen. To find out,
+	// resubmit the same inputs: Step detects those that are already stored. If Unknown is false,
+	// nothing was or will be written.
 	Unknown bool
-	// Err is the last failure: a typed failure that was not retried any more, a defect such as a
-	// [*failure.PanicError], or the error of the context, together with the last failure before it.
+	// Err is the last failure: a typed failure that is no longer retried, a defect such as a
+	// [*failure.PanicError], or the context's error joined with the failure before it.
 	Err error
 
 	refused  bool // The last write failed with a permanent error.
@@ -54,9 +54,9 @@ func (e *Error) Unwrap() error { return e.Err }
 // FailedKey returns the key. It implements [failure.Keyed].
 func (e *Error) FailedKey() any { return e.Key }
 
-// NotWritten reports whether nothing was written, and nothing will be. It implements
-// [failure.NotWritten]. It speaks for the whole call, where the last failure speaks only for the
-// last attempt: if that was a conflict, an earlier one may still have written.
+// NotWritten reports whether nothing was or will be written. It implements [failure.NotWritten]. It
+// covers the whole call, whereas Err covers only the last attempt: even if that was a conflict, an
+// earlier attempt may have written.
 func (e *Error) NotWritten() bool { return !e.Unknown }
 
 // Conflict reports whether the last attempt failed because another write came first. It implements
@@ -65,13 +65,13 @@ func (e *Error) NotWritten() bool { return !e.Unknown }
 func (e *Error) Conflict() bool { return !e.Unknown && failure.IsConflict(e.Err) }
 
 // Permanent reports whether the same call will never succeed. It implements [failure.Permanent]. If
-// a write was refused for good, but an earlier one may have happened, it returns false: calling
-// again finds out whether it has.
+// the last write failed permanently but an earlier one may have happened, it returns false, because
+// a retry resolves the outcome.
 func (e *Error) Permanent() bool { return failure.IsPermanent(e.Err) && !(e.refused && e.Unknown) }
 
-// Divisible reports whether nothing was written and a call with fewer of the inputs may succeed,
-// because Step panicked for one of them or the write was refused for good. It implements
-// [failure.Divisible]: a ferry then sends the inputs again in parts.
+// Divisible reports whether nothing was written and a subset of the inputs may succeed, because
+// Step panicked for one of them or the write failed permanently. It implements [failure.Divisible]:
+// a ferry then splits the batch and retries the parts.
 func (e *Error) Divisible() bool { return !e.Unknown && (e.refused || e.stepping > 0) }
 
 // Culprit returns the index of the input for which Step panicked, -1 if it did not panic.

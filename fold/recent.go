@@ -7,9 +7,8 @@ import (
 	"hash/maphash"
 )
 
-// Recent has the identities of the last inputs of a record, each with its output. It is for a field
-// of a record that would otherwise keep every entry to recognize replays, and so would grow for
-// ever:
+// Recent is a bounded deduplication window: the IDs and results of a record's latest inputs. Use it
+// in a record that would otherwise grow without limit to detect duplicates:
 //
 //	type Account struct {
 //		Cents  int64
@@ -25,15 +24,15 @@ import (
 //		return a, a.Cents, true
 //	}
 //
-// A replay that is older than the window is not recognized: it is a new entry, and is applied
-// again. So the window must hold all that a key gets while a client may still submit the same
-// input. If replays may come at any time, keep every identity.
+// A duplicate that is older than the window is applied again. The window must therefore cover all
+// inputs that a key receives while a client may still retry. If retries may come at any time, keep
+// every ID.
 //
-// A window of at most 1,000 inputs is recommended, because the record is read and written whole,
-// and the window with it: BenchmarkRecent shows the cost.
+// Keep the window to at most 1,000 inputs, because it is read and written with the record.
+// BenchmarkRecent measures the cost.
 //
-// A Recent is immutable, and may be used concurrently. The zero value is empty and ready to use.
-// Two that hold the same are equal to [reflect.DeepEqual]. It is stored as JSON.
+// A Recent is immutable and safe for concurrent use. The zero value is empty and ready to use. Two
+// with the same contents are equal under [reflect.DeepEqual]. It is stored as JSON.
 type Recent[ID comparable, O any] struct {
 	chains      *chains[ID, O] // Nil if there are none, and never written to.
 	first, last ID
@@ -77,7 +76,7 @@ func (c *chains[ID, O]) toWrite(id ID) **applied[ID, O] {
 	return &copied[j]
 }
 
-// Find returns the output of the input with this identity, and whether it is among the last ones.
+// Find returns the result of the input with this ID, and whether it is in the window.
 func (r Recent[ID, O]) Find(id ID) (output O, ok bool) {
 	if r.chains == nil {
 		return output, false
@@ -100,11 +99,11 @@ func (a *applied[ID, O]) find(id ID) *applied[ID, O] {
 	return a
 }
 
-// Add returns r with one more input, and without the oldest ones if there are more than window
-// then. r stays as it is. If r has the identity already, Add returns r.
+// Add returns r with one more input, evicting the oldest ones beyond window. r is unchanged. If r
+// already has the ID, Add returns r.
 //
-// The time that Add takes hardly depends on the window, up to some thousand inputs. Add panics if
-// window is not positive, or if id is not equal to itself, like NaN.
+// Add takes nearly constant time for windows of up to a few thousand inputs. It panics if window is
+// not positive, or if id is not equal to itself, like NaN.
 func (r Recent[ID, O]) Add(id ID, output O, window int) Recent[ID, O] {
 	if window < 1 {
 		panic(fmt.Sprintf("fold: Recent.Add: a window of %d", window))
@@ -154,7 +153,7 @@ func (a *applied[ID, O]) withoutOldest() (rest *applied[ID, O], next ID) {
 	return &copied, next
 }
 
-// IDs returns the identities in the order in which they were added.
+// IDs returns the IDs in the order in which they were added.
 func (r Recent[ID, O]) IDs() []ID { return r.stored().IDs }
 
 // storedRecent is a Recent as it is stored. The n-th output belongs to the n-th identity.
@@ -178,16 +177,16 @@ func (r Recent[ID, O]) stored() (s storedRecent[ID, O]) {
 	return s
 }
 
-// ForJSON returns what MarshalJSON writes, as a value of exported fields. By it [codec.JSON]
-// refuses identities and outputs of which encoding/json would leave something out.
+// ForJSON returns what MarshalJSON encodes, as a value with exported fields. [codec.JSON] uses it
+// to reject IDs and results that encoding/json would encode with loss.
 //
 // [codec.JSON]: https://pkg.go.dev/github.com/goferry/goferry/backends/codec#JSON
 func (r Recent[ID, O]) ForJSON() any { return r.stored() }
 
-// MarshalJSON writes r with all identities and outputs. It implements [json.Marshaler].
+// MarshalJSON encodes all IDs and results. It implements [json.Marshaler].
 func (r Recent[ID, O]) MarshalJSON() ([]byte, error) { return json.Marshal(r.stored()) }
 
-// UnmarshalJSON reads what MarshalJSON has written, and refuses fields that O does not have. It
+// UnmarshalJSON decodes the output of MarshalJSON, and rejects fields that O does not have. It
 // implements [json.Unmarshaler].
 func (r *Recent[ID, O]) UnmarshalJSON(text []byte) error {
 	var s storedRecent[ID, O]

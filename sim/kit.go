@@ -17,10 +17,10 @@ import (
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 
-// Kit tests a store of yours: it calls the real store, through the FoldWrite or ProjectedWrite that
-// you use it with. [ForProjected], [ForRows] and [ForFold] make a Kit from these; [ForViewStore]
-// and [ForRowStore] make one for a store with the methods of the backends package. Fill in the
-// fields, and call [Kit.Test]. If a field is missing, the test fails and names it.
+// Kit is a conformance suite for your store. It calls the real store through your FoldWrite or
+// ProjectedWrite. Make one from a pipeline with [ForProjected], [ForRows] or [ForFold], or from a
+// store of package backends with [ForViewStore] or [ForRowStore]. Fill in the fields and call
+// [Kit.Test]. If a field is missing, the test fails and names it.
 //
 // The zero value is not usable. A Kit may be used by one test at a time.
 type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
@@ -30,17 +30,16 @@ type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 	// Failure returns an error of the type that the pipeline retries. The errors that the Kit
 	// injects wrap it.
 	Failure func() E
-	// Key returns the n-th key, and Input the n-th input for a key. Both count from 0, and return
-	// the same value whenever they are called with the same n. No two keys may be equal, and no two
-	// inputs for one key may have the same identity. The step must accept every input, in any
-	// order. Make keys and identities with [AnyText] or [AnyBytes], because these return strings
-	// that some stores do not keep as they are.
+	// Key returns the n-th key, and Input the n-th input for a key. Both count from 0 and must be
+	// deterministic. Keys must be distinct, and so must the IDs of one key's inputs. The step must
+	// accept every input, in any order. Make keys and IDs with [AnyText] or [AnyBytes], which
+	// return strings that some stores alter.
 	Key   func(n int) K
 	Input func(key K, n int) I
-	// Log returns the identities of the entries that a record holds.
+	// Log returns the IDs of the entries in a record.
 	Log func(record S) []ID
-	// View returns the identities of the entries that the view of a key shows. For a key without a
-	// view it returns none, and no error.
+	// View returns the IDs of the entries in a key's view. For a key without a view it returns
+	// none, and no error.
 	View func(env R, ctx context.Context, key K) ([]ID, error)
 	// PendingKeys yields the keys whose records are pending, as a sweeper needs them.
 	PendingKeys func(env R, ctx context.Context) iter.Seq2[K, error]
@@ -51,8 +50,8 @@ type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 	// Delete removes the record and the view of a key if the store still holds the record that was
 	// read. Otherwise it fails.
 	Delete func(env R, ctx context.Context, key K, read S) error
-	// Park gives up the view of a record if the store still holds the record that was read: see
-	// backends.Parker. Otherwise it fails.
+	// Park parks a record if the store still holds the record that was read, and otherwise fails:
+	// see backends.Parker.
 	Park func(env R, ctx context.Context, key K, read S) error
 	// Reopen closes a store, as a crash or a restart does, and opens its data again.
 	Reopen func(t *testing.T, env R) R
@@ -68,8 +67,8 @@ type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 	// take no real time. It is for stores without sockets and files whose goroutines end with the
 	// subtest.
 	VirtualTime bool
-	// Histories is the number of histories that the simulation makes. 0 means as many as the store
-	// makes in about two seconds, or 5,000 in virtual time.
+	// Histories is the number of simulated histories. 0 means as many as run in about two seconds,
+	// or 5,000 in virtual time.
 	Histories int
 	// Seed is the seed of the random choices. To repeat the histories of an earlier test, take the
 	// seed from its log. 0 means a new seed.
@@ -82,13 +81,12 @@ type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 	write       projected.ProjectedWrite[R, E, K, I, ID, S, O]
 }
 
-// Child says how to start another process that calls [Kit.WriteForever] on a store with its data in
-// a folder. The test kills this process 20 times, at random moments, over the same data. After each
-// kill it checks that the store holds every input that was acknowledged, that no entry is there
-// twice, that no call was written by half, and that a sweep projects what is pending.
+// Child says how to start a process that calls [Kit.WriteForever] on a store with its data in a
+// directory. The test kills this process 20 times, at random moments, over the same data. After
+// each kill it checks that every acknowledged input is stored, that no entry is duplicated, that
+// every batch was atomic, and that a sweep projects what is pending.
 //
-// Start usually returns a command that runs the binary of the test itself, whose TestMain then
-// writes instead of testing:
+// Start usually runs the test binary itself, whose TestMain then writes instead of testing:
 //
 //	kit.Child.Start = func(t *testing.T, dir string) *exec.Cmd {
 //		cmd := exec.Command(os.Args[0])
@@ -106,17 +104,16 @@ type Child[R any] struct {
 	// Start returns the command of a process that writes to a store with its data in dir.
 	Start func(t *testing.T, dir string) *exec.Cmd
 	// Open opens the data that such a process has left in dir, and closes the store with t.Cleanup.
-	// If the process had sent a write to a server, that write must have happened when Open returns,
-	// or can never happen any more.
+	// When it returns, any write that the process sent to a server must have completed or be unable
+	// to.
 	Open func(t *testing.T, dir string) R
-	// PowerCuts lets the process write to a disk of its own, an ext4 file system in a file. The
-	// test cuts its power five times, and everything that was not synced is lost. This needs Linux,
-	// root, loop devices and mkfs.ext4. Without them the test leaves it out, and its log says so.
+	// PowerCuts gives the process its own disk, an ext4 file system in a file. The test cuts its
+	// power five times, losing everything that was not synced. This needs Linux, root, loop devices
+	// and mkfs.ext4. Without them the test skips it and logs that.
 	PowerCuts bool
-	// SyncFaults is for a process that syncs its files itself, as an embedded store does and the
-	// client of a server does not. The test makes the syncs slow, and later makes them fail. After
-	// that the process must not acknowledge anything. This needs strace. Without it the test leaves
-	// this out, and its log says so.
+	// SyncFaults is for a process that syncs its own files, as an embedded store does. The test
+	// slows its syncs, and later fails them. After that the process must not acknowledge anything.
+	// This needs strace. Without it the test skips this and logs that.
 	SyncFaults bool
 }
 
@@ -210,19 +207,17 @@ func (k *Kit[R, E, K, I, ID, S, O]) Limit(tooLarge error, fits, over func(key K)
 
 // Test checks the store, in four parts:
 //
-//  1. One short script for each law.
-//  2. A simulation. Two writers and a sweeper use one key of your store, one operation at a time.
-//     It tries many orders of their operations, with errors, lost replies, late writes and crashes
-//     in between. If a law is broken, it looks for a short history that shows this.
-//  3. Many goroutines that use the store at the same time. There must be one order of their reads
-//     and commits that explains what they returned. Run the tests with the race detector to find
-//     races in the store.
-//  4. Faults outside of the store, as far as the fields of the Kit allow them: its process is
-//     killed, the power of its disk is cut, its syncs fail, its connections lose requests and
-//     replies, its server is killed.
+//  1. One short script for each invariant ("law").
+//  2. A simulation. Two writers and a sweeper use one key, one operation at a time, in many
+//     interleavings, with errors, lost replies, delayed writes and crashes. A failing history is
+//     shrunk.
+//  3. Concurrent goroutines, whose reads and commits must be linearizable. Use the race detector
+//     to also find data races in the store.
+//  4. The external faults that the Kit's fields enable: killed processes and servers, power cuts,
+//     failing syncs, and lost requests and replies.
 //
-// If a law is broken, the test names it, says what to fix, and shows the history if there is one.
-// Parts that come after a failure are left out.
+// A failure names the broken invariant, says what to fix, and prints the history if there is one.
+// The remaining parts are skipped.
 func (k *Kit[R, E, K, I, ID, S, O]) Test(t *testing.T) {
 	t.Helper()
 	must(t, k.prepare())

@@ -13,9 +13,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// ContractKit is the [Kit] of a store with the methods of the backends package. Its inputs are
-// names. A name is also its own identity and its own row, and the body of a record is a list of
-// names.
+// ContractKit is the [Kit] of a store that implements an interface of package backends. Its inputs
+// are names. A name is also its own ID and its own row, and a record's body is a list of names.
 type ContractKit[R any] = Kit[R, *backends.Error, string, string, string, backends.Record[[]string], int]
 
 // ForViewStore returns the Kit of a store that implements [backends.ViewStore]. It sets the fields

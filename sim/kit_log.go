@@ -17,17 +17,16 @@ import (
 // LogKit is the [Kit] of a store that keeps logs: see [ForLogStore].
 type LogKit[R any] = Kit[R, *backends.Error, string, string, string, NameLog, int]
 
-// NameLog is a log of names with the identities of all its entries, which the kit reads to compare
-// them.
+// NameLog is a log of names, with the IDs of all its entries for the kit to compare.
 type NameLog struct {
 	backends.Log[int, string, string]
 	all []string
 }
 
-// ForLogStore returns the kit of a store that keeps the contract of [backends.LogStore]. Its states
-// are the numbers of entries, and an entry is a name, which is also its own identity. The kit
-// registers a view, "kit", that shows what its mark says, without what the store has noted as left
-// out. It sets Delete if the store has that method. [ForViewStore] says more of such kits.
+// ForLogStore returns the kit of a [backends.LogStore]. The state is the number of entries, and an
+// entry is a name, which is also its ID. The kit registers a view, "kit", that consists of the
+// entries below its checkpoint, except those recorded as skipped. It sets Delete if the store has
+// that method. See also [ForViewStore].
 //
 // Finally it registers the view "kit-late" and checks Register, Lag and duplicate IDs, as well as
 // Keys, Trim and Drop if the store has them. For an engine of package durable, also run
@@ -71,9 +70,9 @@ func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *
 	return k
 }
 
-// ForLogView is [ForLogStore] with a view of yours, and a function that returns the names that it
-// shows of a key. The kit looks at what is between a commit and its projection: give a view of
-// [projected.InTx] the Commit of the store, but not in a process of [Child].
+// ForLogView is [ForLogStore] with your own view, and a function that returns the names in a key's
+// view. The kit inspects the state between a commit and its projection: give a view of
+// [projected.InTx] the store's Commit, except in a [Child] process.
 func ForLogView[R backends.LogStore[string, int, string, string]](
 	open func(t *testing.T) R,
 	view projected.LogView[R, string, string, backends.Log[int, string, string]],

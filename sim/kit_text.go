@@ -16,11 +16,10 @@ var awkwardTexts = []string{
 
 var awkwardBytes = []string{"\x00", "a\x00b", "\x00\x00", "\x7f", "\x80", "\xff", "\xc3", "\xff\xfe", "a\xffb"}
 
-// AnyText returns the n-th string of an endless list without repetitions. A few plain ones come
-// first, then strings that some stores do not keep as they are: with separators, quotes, wild
-// cards, spaces at the ends, different cases of one letter, two forms of one accent, the empty
-// string and a very long one. Each is valid UTF-8 without a zero byte. Use them as keys and
-// identities for a [Kit].
+// AnyText returns the n-th of an endless list of distinct strings. A few plain ones come first,
+// then strings that some stores alter: with separators, quotes, wildcards, leading and trailing
+// spaces, different cases, two Unicode forms of one accent, the empty string and a very long one.
+// Each is valid UTF-8 without a zero byte. Use them as keys and IDs for a [Kit].
 func AnyText(n int) string { return anyOf(awkwardTexts, n) }
 
 // AnyBytes is [AnyText] for stores that keep strings of any bytes. After the plain strings it

@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 
-// Scenario says who takes part in a history that [Kit.Play] makes, and what may go wrong in it.
+// Scenario lists the processes and the fault budget of a history of [Kit.Play].
 type Scenario struct {
 	// Writers has one string for each writer, whose names are w1, w2 and so on. A string has the
 	// calls of the writer, separated by spaces, and each letter is an input: "a bc" submits the
@@ -18,7 +18,7 @@ type Scenario struct {
 	// Sweepers is the number of sweepers, whose names are s1, s2 and so on. Each resumes the key
 	// once.
 	Sweepers int
-	// Retries is how often a call tries again.
+	// Retries is the maximum number of retries per call.
 	Retries int
 	// Faults is how many operations may fail, and Crashes is how many times a process may crash.
 	Faults, Crashes int

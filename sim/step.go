@@ -17,29 +17,27 @@ import (
 //
 // The zero value is not usable. A StepKit may be used by one test at a time.
 type StepKit[I any, ID comparable, B, O any] struct {
-	// Input draws inputs. Let it draw from few identities, so that some inputs have the same
-	// identity and different contents, because a client may submit an entry under an identity that
-	// is taken. The StepKit repeats inputs without changes by itself.
+	// Input draws inputs. Draw from few IDs, so that some inputs have the same ID and different
+	// contents, as when a client reuses an ID. The StepKit adds exact duplicates itself.
 	Input *rapid.Generator[I]
-	// Log returns the identities of the entries that a body holds.
+	// Log returns the IDs of the entries in a body.
 	Log func(body B) []ID
 
 	// The fields below are optional. What they are for is not tested if they are not set.
 
-	// Forgets reports whether next, which a step returned, may lack the entry id although that was
-	// applied before. It is for steps that remove old entries. If it is nil, no entry may be
-	// removed. Be careful with rows: if an entry is removed before its row was written, the row
-	// will never be written. backends.StepForgetting removes only entries whose rows are in the
-	// view.
+	// Forgets reports whether next, which a step returned, may omit the previously applied entry
+	// id. It is for steps that remove old entries. If it is nil, no entry may be removed. An entry
+	// that is removed before its row is written never gets one; backends.StepForgetting avoids
+	// that.
 	Forgets func(next B, id ID) bool
-	// SameOutput reports whether again, the output for a replay, means the same as first, the
-	// output for its entry. It is for steps that return "accepted" the first time and "duplicate"
-	// after that. If it is nil, the two must be equal.
+	// SameOutput reports whether again, the output for a duplicate, is equivalent to first, the
+	// original output. It is for steps that return "accepted" the first time and "duplicate" after
+	// that. If it is nil, the two must be equal.
 	SameOutput func(first, again O) bool
 	// Codec is the codec that stores the bodies. The stores of the durable package use [codec.JSON]
 	// unless you give them another one.
 	Codec codec.Codec[B, []byte]
-	// Rows yields the rows of a body, each with the identity of its entry. Make it with [RowsOf].
+	// Rows yields the rows of a body, each with its entry's ID. Make it with [RowsOf].
 	Rows func(body B) iter.Seq2[ID, any]
 	// View returns the view of a whole body. Make it with [ViewOf].
 	View func(body B) any
@@ -49,9 +47,9 @@ type StepKit[I any, ID comparable, B, O any] struct {
 	applied bool // Some step has changed a body.
 }
 
-// ForStep returns the StepKit of a step. id returns the identity of an input, as for fold.New. The
-// step may be one for backends.Step, which works on bodies, or one for fold.New. In that case the
-// body is the whole record.
+// ForStep returns the StepKit of a step. id returns an input's idempotency key, as for fold.New.
+// The step may be one for backends.Step, which works on bodies, or one for fold.New, in which case
+// the body is the whole record.
 func ForStep[I any, ID comparable, B, O any](
 	id func(input I) ID, step func(body B, input I) (next B, output O, changed bool),
 ) *StepKit[I, ID, B, O] {
@@ -76,13 +74,13 @@ func ViewOf[B, V any](show func(body B) V) func(B) any {
 	return func(body B) any { return show(body) }
 }
 
-// Test applies random inputs to the zero body, which is that of a key without a record, and checks
-// the laws of steps, each in a subtest that is named after the law. It ends with the first law that
-// is broken, because the others rely on it. The failure says what to fix, and shows a small number
-// of inputs that break the law.
+// Test applies random inputs to the zero body, that of an absent key, and checks each invariant
+// ("law") of steps in a subtest named after it. It stops at the first broken one, because the
+// others rely on it. The failure says what to fix, and prints a short list of inputs that breaks
+// it.
 //
-// The inputs are drawn by the rapid module, whose flags set the number of checks (-rapid.checks)
-// and repeat a failure.
+// Inputs are drawn by the rapid module, whose flags set the number of checks (-rapid.checks) and
+// repeat a failure.
 func (k *StepKit[I, ID, B, O]) Test(t *testing.T) {
 	t.Helper()
 	must(t, k.prepare())

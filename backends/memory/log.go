@@ -65,7 +65,7 @@ func (s *LogStore[K, S, ID, T]) Read(ctx context.Context, key K) (backends.Log[S
 	return s.ReadFor(ctx, key, nil)
 }
 
-// ReadFor is Read with those entries of ids that the log holds, in one step.
+// ReadFor is Read that atomically also fetches the entries with the given IDs.
 func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (none backends.Log[S, ID, T], err error) {
 	if err := backends.Ended(ctx, "read", key); err != nil {
 		return none, err
@@ -89,8 +89,8 @@ func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (n
 	return read, nil
 }
 
-// Commit stores what next has added to read, and its state, if the store still holds the log that
-// was read, and returns the log as stored, with its new fence and its marks.
+// Commit stores the state of next and the entries that it appends to read, if the store still holds
+// read. It returns the log as stored, with its new fence and its checkpoints.
 func (s *LogStore[K, S, ID, T]) Commit(ctx context.Context, key K, read, next backends.Log[S, ID, T]) (none backends.Log[S, ID, T], err error) {
 	entries, err := next.AddedTo(read)
 	if err = cmp.Or(backends.Ended(ctx, "commit", key), refusedFor("commit", key, err)); err != nil {
@@ -143,8 +143,8 @@ func refusedFor(op string, key any, cause error) error {
 	return &backends.Error{Op: op, Key: key, Class: backends.ErrRefused, Err: cause}
 }
 
-// Entries yields the entries of key from the place from to before the place to, in their order. It
-// begins where the log begins, if that is after from.
+// Entries yields the entries of key at offsets [from, to), in order, starting no earlier than the
+// first untrimmed one.
 func (s *LogStore[K, S, ID, T]) Entries(ctx context.Context, key K, from, to int64) iter.Seq2[backends.At[ID, T], error] {
 	return func(yield func(backends.At[ID, T], error) bool) {
 		if err := backends.Ended(ctx, "entries", key); err != nil {
@@ -171,8 +171,8 @@ func (s *LogStore[K, S, ID, T]) entries(key K, from, to int64) []backends.At[ID,
 	return held.entries[min(max(from, held.first), to)-held.first : to-held.first]
 }
 
-// Move stores what a projection has done, if the store still holds the mark that was read, and
-// returns the next mark, with its new fence.
+// Move advances the checkpoint if the store still holds read, and returns the new checkpoint with
+// its new fence.
 func (s *LogStore[K, S, ID, T]) Move(ctx context.Context, key K, read backends.Mark, move backends.Move) (none backends.Mark, err error) {
 	if err := cmp.Or(backends.Ended(ctx, "move", key), refusedFor("move", key, move.Check(read))); err != nil {
 		return none, err
@@ -221,7 +221,7 @@ func (l *log[S, ID, T]) leave(view string, move backends.Move) int {
 	return len(l.left[view])
 }
 
-// Left returns the entries of key that view has left out, in their order.
+// Left returns the entries of key that view has skipped, in order.
 func (s *LogStore[K, S, ID, T]) Left(ctx context.Context, key K, view string) ([]backends.Left, error) {
 	if err := backends.Ended(ctx, "left", key); err != nil {
 		return nil, err
@@ -235,8 +235,8 @@ func (s *LogStore[K, S, ID, T]) Left(ctx context.Context, key K, view string) ([
 	return slices.SortedFunc(maps.Values(held.left[view]), func(a, b backends.Left) int { return cmp.Compare(a.Pos, b.Pos) }), nil
 }
 
-// Behind lists the keys of which view is behind at the moment that the listing is ranged over, in
-// no order, without those of which it lacks only entries that are parked.
+// Behind yields the keys that are pending in view when iteration starts, in no particular order. It
+// omits keys whose only unprojected entries are parked.
 func (s *LogStore[K, S, ID, T]) Behind(ctx context.Context, view string) iter.Seq2[K, error] {
 	return list(ctx, func() (keys []K) {
 		s.mu.Lock()
@@ -251,7 +251,7 @@ func (s *LogStore[K, S, ID, T]) Behind(ctx context.Context, view string) iter.Se
 	})
 }
 
-// Keys yields the keys of all logs at the moment that the listing is ranged over, in no order.
+// Keys yields the keys of the logs that exist when iteration starts, in no particular order.
 func (s *LogStore[K, S, ID, T]) Keys(ctx context.Context) iter.Seq2[K, error] {
 	return list(ctx, func() []K {
 		s.mu.Lock()
@@ -260,7 +260,7 @@ func (s *LogStore[K, S, ID, T]) Keys(ctx context.Context) iter.Seq2[K, error] {
 	})
 }
 
-// Progress returns how many logs there are, and of how many view lacks entries.
+// Progress returns the number of logs, and how many have entries that view has not projected.
 func (s *LogStore[K, S, ID, T]) Progress(ctx context.Context, view string) (behind, logs int64, err error) {
 	if err := backends.Ended(ctx, "progress", nil); err != nil {
 		return 0, 0, err
@@ -275,8 +275,7 @@ func (s *LogStore[K, S, ID, T]) Progress(ctx context.Context, view string) (behi
 	return behind, int64(len(s.logs)), nil
 }
 
-// Lag returns of how many logs view lacks entries, and for how long, and of how many it lacks only
-// entries that are parked.
+// Lag returns how far view is behind, and how many logs have only parked entries left.
 func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.Lag, error) {
 	if err := backends.Ended(ctx, "lag", nil); err != nil {
 		return backends.Lag{}, err
@@ -301,8 +300,8 @@ func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.
 	return lag, nil
 }
 
-// Drop has the store forget view: its marks, and what it has left out. Registered again, it is a
-// new view.
+// Drop unregisters view and deletes its checkpoints and skipped entries. If it is registered again,
+// it is a new view.
 func (s *LogStore[K, S, ID, T]) Drop(ctx context.Context, view string) error {
 	if err := backends.Ended(ctx, "drop", nil); err != nil {
 		return err
@@ -319,12 +318,11 @@ func (s *LogStore[K, S, ID, T]) Drop(ctx context.Context, view string) error {
 	return nil
 }
 
-// Trim removes the entries of key before the place before. It keeps their places and identities, so
-// that each of them is still recognized when it is submitted again, and the state. The last entry
-// always stays.
+// Trim removes the entries of key at offsets below before. It keeps the state, the last entry, and
+// all offsets and IDs, so duplicates are still detected.
 //
-// If a registered view lacks an entry, Trim stops there, and its error is a [backends.ErrHeldUp]
-// that names the view. It returns the place of the first entry that is left, also then.
+// Trim stops at an entry that a registered view has not projected, with a [backends.ErrHeldUp] that
+// names the view. Even then it returns the offset of the first remaining entry.
 func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (first int64, err error) {
 	if err := backends.Ended(ctx, "trim", key); err != nil {
 		return 0, err
@@ -355,11 +353,11 @@ func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (
 	return held.first, err
 }
 
-// Delete removes the log of key with all that the store knows of it, if the store still holds read.
-// It fails with [backends.ErrConflict] otherwise, and also if read is the zero Log.
+// Delete removes the log of key and its checkpoints, if the store still holds read. It fails with
+// [backends.ErrConflict] otherwise, or if read is the zero Log.
 //
-// What views show of the log is theirs, and stays. The identities are forgotten: an entry that is
-// submitted again begins a new log. So delete a log when nobody submits to its key any more.
+// Rows in views remain. The IDs are forgotten, so a resubmitted entry starts a new log. Delete a
+// log only once clients have stopped submitting to its key.
 func (s *LogStore[K, S, ID, T]) Delete(ctx context.Context, key K, read backends.Log[S, ID, T]) error {
 	if err := backends.Ended(ctx, "delete", key); err != nil {
 		return err

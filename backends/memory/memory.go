@@ -70,8 +70,8 @@ func (s *Store[K, B, V]) View(ctx context.Context, key K) (V, bool, error) {
 	return view, ok, nil
 }
 
-// Compare returns how the view of key differs from that of record, and writes nothing. It is for the
-// audit package, which knows what to make of the answer while others write.
+// Compare returns how the view of key differs from that of record, and writes nothing. It is for
+// package audit, which filters out differences caused by concurrent writes.
 func (s *Store[K, B, V]) Compare(ctx context.Context, key K, record backends.Record[B]) (backends.Comparison[K], error) {
 	view, shown, err := s.View(ctx, key)
 	if err != nil {
@@ -80,12 +80,11 @@ func (s *Store[K, B, V]) Compare(ctx context.Context, key K, record backends.Rec
 	return compare.Object(key, record, shown, func() (bool, error) { return reflect.DeepEqual(view, s.view(record.Body)), nil })
 }
 
-// Delete removes the record of key and its view, atomically, if the store still holds read. It
-// fails with [backends.ErrConflict] otherwise, and also if read is the zero record.
+// Delete atomically removes the record of key and its view, if the store still holds read. It fails
+// with [backends.ErrConflict] otherwise, or if read is the zero record.
 //
-// The store does not remember the entries of a deleted record. If one of them is submitted again
-// afterwards, as by a client that did not get the reply, it is applied as a new entry, and the key
-// exists again. So delete a key only when nobody submits to it any more.
+// The record's IDs are forgotten, so a client's late retry is applied as a new entry and recreates
+// the key. Delete a key only once clients have stopped submitting to it.
 func (s *Store[K, B, V]) Delete(ctx context.Context, key K, read backends.Record[B]) error {
 	return s.rewrite(ctx, "delete", key, read, func(backends.Record[B]) {
 		s.drop(key)

@@ -83,8 +83,8 @@ func (l *log[S, ID, T]) parked(m backends.Mark) bool {
 	return m.Left > 0 && m.Shown == l.length() && !l.waits(m.View)
 }
 
-// Parked yields the keys of which view lacks only entries that are parked when the loop over them
-// begins, each with the refusal of the first of these, in no order.
+// Parked yields the keys whose only unprojected entries in view are parked when iteration starts,
+// in no particular order. Each comes with the Refusal of its first parked entry.
 func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Seq2[backends.Parked[K], error] {
 	return list(ctx, func() (all []backends.Parked[K]) {
 		s.mu.Lock()
@@ -99,8 +99,8 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 	})
 }
 
-// Unpark has sweepers try the parked entries of key again, with a new budget, as if view had just
-// left them out. It returns nil if none is parked, and has done nothing then.
+// Unpark makes sweepers retry the parked entries of key with a new budget, as if view had just
+// skipped them. If none is parked, it does nothing and returns nil.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
 	return s.reopen(ctx, "unpark", key, view, redrive.Unpark)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// Register has the store keep a mark of view for every key from now on.
+// Register makes the store keep a checkpoint of view for every key.
 func (s *LogStore[K, S, ID, T]) Register(ctx context.Context, view string) error {
 	if err := backends.Ended(ctx, "register", nil); err != nil {
 		return err

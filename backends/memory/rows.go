@@ -12,8 +12,8 @@ import (
 
 var _ backends.RowStore[string, int, string, int] = (*RowStore[string, int, string, int])(nil)
 
-// RowStore keeps records with bodies B, and for each key the rows of its view by their identities.
-// The zero value is not usable: make one with [NewRows].
+// RowStore keeps records with bodies B, and each key's view rows by ID. The zero value is not
+// usable: make one with [NewRows].
 type RowStore[K comparable, B any, ID comparable, Row any] struct {
 	table[K, B]
 	of    func(B) iter.Seq2[ID, Row]
@@ -27,9 +27,9 @@ type rows[ID comparable, Row any] struct {
 	inOrder []Row // in the order in which they were first written
 }
 
-// NewRows makes an empty store. Only the type of the keys must be written: NewRows[string](of, id).
-// of yields the rows of a body, each with the identity of its entry, and id returns the identity of
-// the entry that a row belongs to. Both must be pure. NewRows panics if one is nil, and names it.
+// NewRows makes an empty store. Only the key type must be written: NewRows[string](of, id). of
+// yields the rows of a body, each with its entry's ID, and id returns the ID of a row's entry. Both
+// must be pure. NewRows panics if one is nil, and names it.
 func NewRows[K comparable, B any, ID comparable, Row any](of func(body B) iter.Seq2[ID, Row], id func(row Row) ID) *RowStore[K, B, ID, Row] {
 	switch {
 	case of == nil:
@@ -40,8 +40,7 @@ func NewRows[K comparable, B any, ID comparable, Row any](of func(body B) iter.S
 	return &RowStore[K, B, ID, Row]{table: newTable[K, B](), of: of, id: id, views: map[K]*rows[ID, Row]{}}
 }
 
-// Missing returns the identities of the entries of record that have no row, in the order in which
-// the record yields them.
+// Missing returns the IDs of the entries of record that have no row, in the record's order.
 func (s *RowStore[K, B, ID, Row]) Missing(ctx context.Context, key K, record backends.Record[B]) ([]ID, error) {
 	if err := backends.Ended(ctx, "missing", key); err != nil {
 		return nil, err
@@ -58,8 +57,8 @@ func (s *RowStore[K, B, ID, Row]) Missing(ctx context.Context, key K, record bac
 	return ids, nil
 }
 
-// Put writes each of added unless the view has a row with the same identity already, all of them
-// atomically. It returns one error per row. All are nil unless ctx had ended.
+// Put atomically inserts the rows of added whose IDs are not yet in the view. It returns one error
+// per row. All are nil unless ctx had ended.
 func (s *RowStore[K, B, ID, Row]) Put(ctx context.Context, key K, added []Row) []error {
 	errs := make([]error, len(added))
 	if err := backends.Ended(ctx, "put", key); err != nil {
@@ -127,8 +126,8 @@ func (s *RowStore[K, B, ID, Row]) Rows(ctx context.Context, key K) ([]Row, error
 	return nil, nil
 }
 
-// Compare returns how the rows of key differ from those that record asks for, and writes nothing. It
-// is for the audit package, which knows what to make of the answer while others write.
+// Compare returns how the rows of key differ from those of record, and writes nothing. It is for
+// package audit, which filters out differences caused by concurrent writes.
 func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record backends.Record[B]) (backends.Comparison[ID], error) {
 	rows, err := s.Rows(ctx, key)
 	if err != nil {
@@ -143,9 +142,10 @@ func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record bac
 	})
 }
 
-// RemoveRows removes the rows with these identities from the view of key, if the store still holds
-// record, and fails with [backends.ErrConflict] otherwise. So no row is removed whose entry is being
-// committed. Remove only rows that record does not ask for: no marker tells that others are missing.
+// RemoveRows removes the rows with these IDs from the view of key if the store still holds record,
+// and otherwise fails with [backends.ErrConflict], so it cannot remove the row of a concurrently
+// committed entry. Remove only orphans: the record is not marked pending, so other rows would stay
+// missing.
 func (s *RowStore[K, B, ID, Row]) RemoveRows(ctx context.Context, key K, record backends.Record[B], ids []ID) error {
 	return s.rewrite(ctx, "remove rows", key, record, func(backends.Record[B]) {
 		view := s.views[key]
@@ -159,15 +159,14 @@ func (s *RowStore[K, B, ID, Row]) RemoveRows(ctx context.Context, key K, record 
 	})
 }
 
-// Delete removes the record of key and its rows, atomically, if the store still holds read. It
-// fails with [backends.ErrConflict] otherwise, and also if read is the zero record.
+// Delete atomically removes the record of key and its rows, if the store still holds read. It fails
+// with [backends.ErrConflict] otherwise, or if read is the zero record.
 //
-// The store does not remember the entries of a deleted record. If one of them is submitted again
-// afterwards, as by a client that did not get the reply, it is applied as a new entry, and the key
-// exists again. So delete a key only when nobody submits to it any more.
+// The record's IDs are forgotten, so a client's late retry is applied as a new entry and recreates
+// the key. Delete a key only once clients have stopped submitting to it.
 //
-// A [RowStore.Put] that happens after Delete writes its rows, and they stay. A
-// [RowStore.ProjectRows] then fails, and writes none.
+// A [RowStore.Put] after Delete leaves orphaned rows. A [RowStore.ProjectRows] fails and writes
+// none.
 func (s *RowStore[K, B, ID, Row]) Delete(ctx context.Context, key K, read backends.Record[B]) error {
 	return s.rewrite(ctx, "delete", key, read, func(backends.Record[B]) {
 		s.drop(key)

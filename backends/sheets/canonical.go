@@ -9,12 +9,12 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// ReadCanonical returns the rows of a table in the order of the sheet, as far as transactions have
-// been applied. It always reads the spreadsheet, by one response, so that no writer gets in its
-// way. Values are string, float64, bool or nil. For a formula that fails it is the text that people
-// see, such as #REF!. Rows with a blank key are left out. The error has [CodeSheetNotFound] if the
-// table is not set up, and [CodeSchemaDrift] if two rows have the same key or the header lacks a
-// needed column.
+// ReadCanonical returns a table's rows in sheet order, with the effects of all applied
+// transactions. It always reads the spreadsheet, in one response, so concurrent writers cannot
+// interfere. Values are string, float64, bool or nil; a failing formula yields its displayed text,
+// such as #REF!. Rows with a blank key are omitted. The error has [CodeSheetNotFound] if the table
+// is not set up, and [CodeSchemaDrift] if two rows have the same key or a required column is
+// missing.
 func (q *Queue) ReadCanonical(ctx context.Context, sheet string) ([]Row, error) {
 	ctx, cancel := patient(ctx)
 	defer cancel()

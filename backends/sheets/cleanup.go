@@ -12,10 +12,10 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// CleanupOptions say what [Queue.Cleanup] removes.
+// CleanupOptions select what [Queue.Cleanup] removes.
 type CleanupOptions struct {
-	// MinRetention is how long a transaction stays after its verdict, and with that, how long a
-	// replay of it is recognised. At least 24 hours. Default 7 days.
+	// MinRetention is how long a transaction is kept after it ends, and so how long a duplicate of
+	// it is detected. At least 24 hours. Default 7 days.
 	MinRetention time.Duration
 	// RedactFailedAfter is how long a failed transaction keeps its payloads. Default MinRetention.
 	RedactFailedAfter time.Duration
@@ -39,11 +39,10 @@ const (
 // maxDeletes is how many runs of rows one commit removes. It is a third of what fits a request.
 const maxDeletes = 5_000
 
-// Cleanup removes the rows of transactions that ended long ago, and redacts the payloads of failed
-// ones. It keeps a transaction that an open one depends on, and sequences are never used again. It
-// takes as many commits as there is to do. After an error it returns what those before have done.
-// The error has [CodeConfiguration] if MinRetention is below 24 hours or RedactFailedAfter is
-// negative.
+// Cleanup removes the rows of transactions whose retention has expired, and redacts the payloads of
+// failed ones. It keeps a transaction that an open one depends on, and sequences are never reused.
+// It may take several commits; after an error it returns the counts so far. The error has
+// [CodeConfiguration] if MinRetention is below 24 hours or RedactFailedAfter is negative.
 func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, error) {
 	if opts.MinRetention == 0 {
 		opts.MinRetention = defaultRetention

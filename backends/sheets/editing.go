@@ -7,14 +7,13 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 )
 
-// EditPolicy says what a sync does with people's edits of a table's visible sheet.
-// [Queue.Initialize] stores it in the spreadsheet. The zero value keeps the stored policy, which at
-// first is [OverwriteEdits].
+// EditPolicy says what a sync does with manual edits of a table's visible sheet. [Queue.Initialize]
+// stores it in the spreadsheet. The zero value keeps the stored policy, initially [OverwriteEdits].
 //
 // Importing adds two columns to the sheet. _sync_stamp identifies the values that the row was last
 // synced with; it may be hidden, and must be sorted with its row. _sync_note says why an edit was
-// rejected, and what was entered. Only processes that have an importing policy in their own [Config]
-// save edits, and they apply pending transactions first. The others leave edits in place.
+// rejected, and what was entered. Only processes that have an importing policy in their own
+// [Config] save edits, and they apply pending transactions first. The others leave edits in place.
 type EditPolicy string
 
 const (
@@ -23,7 +22,7 @@ const (
 	// ImportEdits turns each changed row, and each new row with a key, into a transaction. An edit
 	// is rejected if the row has changed in the table since it was synced. Deleted rows come back.
 	ImportEdits EditPolicy = "import"
-	// ImportEditsAndDeletes also deletes rows from the table that people removed from the sheet.
+	// ImportEditsAndDeletes also deletes rows from the table that users removed from the sheet.
 	ImportEditsAndDeletes EditPolicy = "import-and-delete"
 )
 

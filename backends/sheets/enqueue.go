@@ -14,13 +14,13 @@ type EnqueueOptions struct {
 	_       struct{}
 }
 
-// EnqueueTasks puts whole transactions into the queue, in one write: all of them or none. It
-// returns their receipts in the same order, without waiting for a verdict. A transaction that the
-// queue holds already keeps its sequence, and its receipt has its verdict if there is one.
+// EnqueueTasks adds transactions to the queue in one atomic write. It returns their receipts in the
+// same order, without waiting for them to be applied. A transaction that is already queued keeps
+// its sequence, and its receipt has its final status if it has ended.
 //
-// The error is an [*Error], or wraps one. A refusal names the transaction and the task. With
-// [EnqueueOptions].Process the receipts are returned even if processing fails: the transactions are
-// in the queue then.
+// The error is or wraps an [*Error]. A rejection names the transaction and the task. With
+// [EnqueueOptions].Process the receipts are returned even if processing fails, because the
+// transactions are queued.
 func (q *Queue) EnqueueTasks(ctx context.Context, txs []Transaction, opts EnqueueOptions) ([]Receipt, error) {
 	if err := checkAll(txs); err != nil {
 		return nil, err

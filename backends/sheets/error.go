@@ -11,37 +11,37 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// Code names a kind of failure. The codes below are all there are, and they never change.
+// Code names a kind of failure. The codes below are complete and stable.
 type Code string
 
-// The codes. The code of a failed transaction also stands in the column lastErrorCode of the queue.
+// The error codes. A failed transaction's code is also stored in the queue's lastErrorCode column.
 const (
 	// CodeInvalidTask: a task or its queue row is malformed or was edited. Not retried.
 	CodeInvalidTask Code = "invalid_task"
 	// CodeSchemaDrift: the table cannot be written safely, because of its headers, its versions, or
 	// two rows with the same key. Not retried: repair the table, then call [Queue.Reset].
 	CodeSchemaDrift Code = "schema_drift"
-	// CodeConflict of a transaction: the key of an insert is there already, or the row of an update
-	// or a delete is missing or at another version. Not retried. As the error of an operation:
-	// other writers came first each time. Call it again.
+	// CodeConflict, for a transaction: an insert's key exists, or the row of an update or delete is
+	// missing or at another version. Not retried. For an operation: every attempt lost to a
+	// concurrent writer. Call it again.
 	CodeConflict Code = "conflict"
-	// CodePartialApply: another kind of writer, or a person, left the transaction half way, and the
-	// tables do not show whether all of it was applied. Not retried.
+	// CodePartialApply: other software or a user left the transaction unfinished, and the tables do
+	// not reveal whether all of it was applied. Not retried.
 	CodePartialApply Code = "partial_apply"
-	// CodeProcessorTimeout: [ProcessOptions].MaxRuntime ended between the claim of the transaction
-	// and its application. It keeps its attempts. Retried.
+	// CodeProcessorTimeout: [ProcessOptions].MaxRuntime expired after the transaction was claimed
+	// and before it was applied. Retried, without using an attempt.
 	CodeProcessorTimeout Code = "processor_timeout"
 	// CodeInternalError: an unexpected failure, for example of the service. Retried until the
 	// attempts are used up.
 	CodeInternalError Code = "internal_error"
-	// CodeRetryLimitExceeded: the attempts are used up, or thirty processes in a row have claimed the
-	// transaction and did not finish it.
+	// CodeRetryLimitExceeded: the attempts are used up, or thirty consecutive claims of the
+	// transaction were abandoned.
 	CodeRetryLimitExceeded Code = "retry_limit_exceeded"
 	// CodeDuplicateTask: the task's id is taken by another task.
 	CodeDuplicateTask Code = "duplicate_task"
 	// CodeDuplicateTransaction: the transaction's id is taken by another transaction.
 	CodeDuplicateTransaction Code = "duplicate_transaction"
-	// CodeDiscarded: the transaction had failed, and [Queue.Discard] gave it up.
+	// CodeDiscarded: the transaction failed and was abandoned with [Queue.Discard].
 	CodeDiscarded Code = "discarded"
 	// CodeDependencyFailed: the transaction that this one depends on failed, or is not in the
 	// queue.
@@ -50,16 +50,16 @@ const (
 	CodeSheetNotFound Code = "sheet_not_found"
 	// CodeSheetProtected: the caller may not edit a sheet that the transaction needs.
 	CodeSheetProtected Code = "sheet_protected"
-	// CodeSystemSheetNameCollision: a sheet that is not this package's has the title or the id that
-	// an internal one needs. Rename or remove it.
+	// CodeSystemSheetNameCollision: an unrelated sheet has the title or ID that an internal sheet
+	// needs. Rename or remove it.
 	CodeSystemSheetNameCollision Code = "system_sheet_name_collision"
 	// CodeInvalidMeta: a row of the meta sheet cannot be read. Restore it from the version history.
 	CodeInvalidMeta Code = "invalid_meta"
 	// CodeFenceBroken: the fence sheet is gone or was edited, or the spreadsheet is a copy. Call
 	// [Queue.RepairFence].
 	CodeFenceBroken Code = "fence_broken"
-	// CodeFenceRewound: the fence shows an older commit than before, for example because somebody
-	// restored an old version of the spreadsheet. Call [Queue.RepairFence].
+	// CodeFenceRewound: the fence is at an older commit than before, for example because an old
+	// version of the spreadsheet was restored. Call [Queue.RepairFence].
 	CodeFenceRewound Code = "fence_rewound"
 	// CodeTooLarge: a value, a task or a transaction exceeds what a cell or a request holds. Or, if
 	// the error names no transaction, the spreadsheet is full.
@@ -80,7 +80,7 @@ type Error struct {
 	// is a row number of that sheet, from 1. Each is zero if it does not apply.
 	Transaction, Task, Sheet string
 	Row                      int
-	// Detail says what is wrong, in words of this package.
+	// Detail describes the problem. It never quotes the service.
 	Detail string
 	// Err is the cause, such as a context's error, or nil.
 	Err error
@@ -89,7 +89,7 @@ type Error struct {
 	_     struct{}
 }
 
-// Error names the code, the place, the detail and the cause.
+// Error names the code, the location, the detail and the cause.
 func (e *Error) Error() string {
 	var b strings.Builder
 	b.WriteString("sheets: " + string(e.Code))
@@ -120,8 +120,8 @@ func (e *Error) NotWritten() bool { return e.Code != CodeUnknownOutcome && !e.wr
 // Conflict reports whether another write came first.
 func (e *Error) Conflict() bool { return e.Code == CodeConflict }
 
-// Permanent reports whether the same call will always fail. After other failures it may succeed,
-// some of them only when somebody has repaired the spreadsheet.
+// Permanent reports whether the same call will always fail. After other failures a retry may
+// succeed, in some cases only once the spreadsheet is repaired.
 func (e *Error) Permanent() bool {
 	switch e.Code {
 	case CodeInvalidTask, CodeInvalidMeta, CodeDuplicateTask, CodeDuplicateTransaction:
@@ -132,8 +132,8 @@ func (e *Error) Permanent() bool {
 	return false
 }
 
-// RetryAfter returns how long to wait before trying again. It is ten minutes if somebody has to
-// repair the spreadsheet first, and otherwise 0.
+// RetryAfter returns how long to wait before a retry: ten minutes if the spreadsheet needs a manual
+// repair, and otherwise 0.
 func (e *Error) RetryAfter() time.Duration {
 	if e.Code == CodeSheetProtected || e.Code == CodeSystemSheetNameCollision || e.Code == CodeTooLarge && !e.Permanent() {
 		return 10 * time.Minute

@@ -53,19 +53,18 @@ func (q *Queue) Tables(ctx context.Context) ([]Table, error) {
 	return tables, nil
 }
 
-// Finding is something that is wrong in the spreadsheet of a queue. It holds no payload and no key
-// value.
+// Finding is a problem in a queue's spreadsheet. It holds no payload and no key value.
 type Finding struct {
-	// Sheet is the title of the sheet, "" if it is the spreadsheet as a whole, and Row the number of
-	// the row, from 1, 0 if it is no single one.
+	// Sheet is the sheet's title, or "" for the whole spreadsheet. Row is the row number, from 1,
+	// or 0 if the problem is not in a single row.
 	Sheet string
 	Row   int
-	// Problem says what is wrong, and Cure what to do about it.
+	// Problem says what is wrong, and Cure how to fix it.
 	Problem, Cure string
 	_             struct{}
 }
 
-// String is the finding in one line.
+// String formats the finding as one line.
 func (f Finding) String() string {
 	text := f.Problem + ": " + f.Cure
 	if f.Row > 0 {
@@ -83,11 +82,11 @@ const (
 	manyRows  = 50_000 // Of the queue.
 )
 
-// Examine looks for what people, or other programs, have broken: the fence, headers, keys, rows of
-// the queue, the sheets of tables, manual edits that a sync would overwrite or has rejected,
-// protections, and sizes near the limits of the service. It reads
-// all of the spreadsheet and writes nothing. A finding may be a read that was stale: examine again
-// before you act on it. The error says that the spreadsheet could not be read.
+// Examine looks for damage by users or other programs. It checks the fence, headers, keys, queue
+// rows, table sheets, protections, sizes near the service's limits, and manual edits that a sync
+// would overwrite or has rejected. It reads the whole spreadsheet and writes nothing. A stale read
+// can cause a false finding, so examine again before acting on one. An error means that the
+// spreadsheet could not be read.
 func (q *Queue) Examine(ctx context.Context) ([]Finding, error) {
 	tabs, err := patiently(ctx, q.client.Tabs)
 	if err != nil {

@@ -8,18 +8,19 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// Initialize sets up what is missing: the internal sheets, the fence, and the tables of the
-// configuration. It blocks until that is done or ctx ends. Call it as often as you like, also from
-// several processes at once, and again after an error.
+// Initialize creates what is missing of the internal sheets, the fence and the configured tables.
+// It blocks until that is done or ctx ends. It is idempotent: call it from several processes at
+// once, or again after an error.
 //
-// If a table has a visible sheet already, its rows are imported, once, with those that people add
-// until the import ends. Rows that are deleted later do not come back. The queue of another kind of writer is taken over: Initialize adds the columns
-// and the fingerprints that it lacks, and redacts the payloads of what is done.
+// If a table already has a visible sheet, its rows are imported once, including those that users
+// add before the import ends. Rows that are deleted later do not come back. A queue written by
+// other software is adopted: Initialize adds the missing columns and fingerprints, and redacts the
+// payloads of completed transactions.
 //
-// Initialize also hides and protects the internal sheets again that people have shown or opened. If
-// the account may not protect them, that is logged to the default logger, and is no error.
+// Initialize also hides and protects internal sheets that users have unhidden or unprotected. If
+// the account lacks permission to protect them, it logs that to the default logger and succeeds.
 //
-// Initialize refuses a queue whose fence is missing or broken: see [Queue.RepairFence].
+// Initialize fails if the queue's fence is missing or broken: see [Queue.RepairFence].
 func (q *Queue) Initialize(ctx context.Context) error {
 	for _, t := range q.config.Tables {
 		if err := t.check(); err != nil {

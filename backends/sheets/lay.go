@@ -43,10 +43,9 @@ func (q *Queue) layFirstFence(ctx context.Context) error {
 	return q.lay(ctx, s, remains, meta, nil, requests)
 }
 
-// RepairFence replaces a fence that is gone, was edited, or went back, or that belongs to the
-// spreadsheet of which this one is a copy. Sequences go on where they were. Stop the other writers
-// first if you can. Their batches that are under way are refused, because the sheets that these
-// name are deleted.
+// RepairFence replaces a fence that was deleted, edited, rewound, or copied from another
+// spreadsheet. Sequences continue where they were. Stop other writers first if you can. Their
+// batches in flight are rejected, because the sheets that they refer to are deleted.
 func (q *Queue) RepairFence(ctx context.Context) error {
 	ctx, cancel := patient(ctx)
 	defer cancel()

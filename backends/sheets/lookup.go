@@ -7,9 +7,10 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Wait blocks until the transaction has its verdict, ctx ends, or the spreadsheet cannot be read for
-// two minutes. It reads at growing intervals of up to ten seconds, and does not apply anything: some
-// process must do that. It returns the zero Verdict if the queue no longer holds the transaction.
+// Wait blocks until the transaction has its final status, ctx ends, or the spreadsheet is
+// unreadable for two minutes. It polls with a backoff of up to ten seconds and applies nothing, so
+// some process must run the queue. It returns the zero Verdict if the queue no longer holds the
+// transaction.
 func (r Receipt) Wait(ctx context.Context) (Verdict, error) {
 	if r.Verdict.Final() {
 		return r.Verdict, nil
@@ -37,9 +38,8 @@ func (r Receipt) Wait(ctx context.Context) (Verdict, error) {
 	}
 }
 
-// Lookup returns the receipt of a transaction that any process has enqueued, with what is known of it
-// now. Its Verdict is the zero one if the queue does not hold the transaction: then it was never
-// enqueued, or [Queue.Cleanup] has removed it.
+// Lookup returns the receipt and current status of a transaction that any process has enqueued. Its
+// Verdict is zero if the transaction was never enqueued, or if [Queue.Cleanup] has removed it.
 func (q *Queue) Lookup(ctx context.Context, transactionID string) (Receipt, error) {
 	st, err := q.readWhole(ctx, q.clock.Add(1))
 	if err != nil {

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// WaitingError says why a transaction that is in the queue has no verdict yet. It has not failed: a
-// later pass goes on with it.
+// WaitingError says why a queued transaction has no final status yet. It has not failed: a later
+// pass continues it.
 type WaitingError struct {
 	// Transaction is the id of the transaction that waits, and Why the reason.
 	Transaction string
 	Why         Why
-	// Behind is the id of the earlier transaction that holds it back. Set for WaitingBehind.
+	// Behind is the ID of the earlier transaction that blocks it. Set for WaitingBehind.
 	Behind string
 	// Until is when other processes may take over a claimed transaction, or when an incomplete one
 	// fails. Set for WaitingClaimed and WaitingIncomplete.
@@ -36,7 +36,7 @@ const (
 	WaitingBehind Why = "behind"
 	// WaitingIncomplete: some of its rows are missing. They may still come.
 	WaitingIncomplete Why = "incomplete"
-	// WaitingRetry: its last attempt failed, and a later pass makes another one.
+	// WaitingRetry: its last attempt failed, and a later pass retries it.
 	WaitingRetry Why = "retry"
 	// WaitingClaimed: another process has claimed it.
 	WaitingClaimed Why = "claimed"

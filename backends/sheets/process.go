@@ -11,36 +11,35 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// ProcessOptions bound one call of [Queue.ProcessTaskQueue]. The zero value bounds nothing.
+// ProcessOptions limit one call of [Queue.ProcessTaskQueue]. The zero value sets no limits.
 type ProcessOptions struct {
 	// MaxTransactions is how many transactions the call may run. Default all.
 	MaxTransactions int
-	// MaxRuntime is how long the call may go on starting transactions. After it the call returns
-	// what it has done so far, without an error. A transaction that is claimed and not tried by
-	// then goes back into the queue, and keeps its attempts. If the service does not let that
-	// through, the call fails, ten seconds after MaxRuntime at the latest. Default no limit.
+	// MaxRuntime is how long the call may start transactions. It then returns its progress without
+	// an error. A transaction that is claimed but not yet tried is released, and keeps its
+	// attempts. If the service blocks the release, the call fails at most ten seconds after
+	// MaxRuntime. Default no limit.
 	MaxRuntime time.Duration
 	_          struct{}
 }
 
-// Progress is what one call has done, and what it left.
+// Progress reports what one call did and what remains.
 type Progress struct {
 	// Done counts the transactions that the call applied to the tables, and Failed those that it
 	// ended with a [Code].
 	Done, Failed int
-	// Recovered counts the transactions that a person, or another kind of writer, had left half
-	// way. The call compared them with the tables, and marked them as done, as failed, or as
-	// pending again. Only the last ones may count in Done or Failed, too.
+	// Recovered counts the transactions that a user or other software had left unfinished. The call
+	// compared them with the tables and marked them done, failed or pending. Only those marked
+	// pending may also count in Done or Failed.
 	Recovered int
-	// Waiting has a [*WaitingError] for every transaction that is in the queue and has no verdict
-	// yet, by its id.
+	// Waiting has a [*WaitingError] for every queued transaction without a final status, by ID.
 	Waiting map[string]error
 }
 
-// ProcessTaskQueue applies the transactions in the queue, one in each batch, and blocks until none
-// is left that can run, the options end it, or ctx ends. When other writers get in its way it tries
-// again. After an error call it again, from any process: everything that it did is complete, and
-// the returned Progress counts it.
+// ProcessTaskQueue applies queued transactions, one per batch. It blocks until none can run, a
+// limit in the options is reached, or ctx ends. It retries conflicts with other writers. After an
+// error, call it again from any process: everything that it did is complete and counted in the
+// returned Progress.
 func (q *Queue) ProcessTaskQueue(ctx context.Context, opts ProcessOptions) (Progress, error) {
 	return q.process(ctx, opts, 1)
 }
@@ -67,8 +66,8 @@ func (q *Queue) process(ctx context.Context, opts ProcessOptions, batch int) (Pr
 // grace is how much longer than MaxRuntime a call may take to finish what is under way.
 const grace = 10 * time.Second
 
-// Resume applies what is in the queue, whoever left it there. It returns the transactions that
-// still wait, by id, each with a [*WaitingError].
+// Resume applies the queued transactions of all processes. It returns a [*WaitingError] for each
+// that still waits, by ID.
 func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 	if _, err := q.fresh(ctx); err != nil {
 		return nil, err
@@ -76,11 +75,10 @@ func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 	return write.Provide(&caller{Queue: q}).Resume(ctx, q.id)
 }
 
-// Run applies the queue whenever something is in it, until ctx ends, and returns ctx.Err(). With
-// [SyncSweeper] it also brings the visible sheets up to date. Any number of processes may run it at
-// once. An idle queue costs about four reads a minute. Run calls sweeper
-// with each of its sweepers before that starts, to set the hooks. If it is nil, failures are logged
-// to the default logger.
+// Run applies transactions as they are queued, until ctx ends, and returns ctx.Err(). With
+// [SyncSweeper] it also syncs the visible sheets. Any number of processes may run it at once. An
+// idle queue costs about four reads a minute. Run passes each of its sweepers to sweeper before
+// starting it, so that hooks can be set. If sweeper is nil, failures go to the default logger.
 //
 // Run also cleans up if [Config].Cleanup is set, and with SyncSweeper imports edits about once a
 // minute ([Table].Edits). Failures of these two always go to the default logger.

@@ -19,14 +19,13 @@ type Config struct {
 	// Tables are those that [Queue.Initialize] sets up. A process that does not call it needs none.
 	Tables []Table
 	// MaxAttempts is how many attempts a transaction has before it fails with
-	// [CodeRetryLimitExceeded]. One is used up when the service refuses what it writes. None is when
-	// the service is throttled or away, or the spreadsheet is full. Default 3.
+	// [CodeRetryLimitExceeded]. A write that the service rejects uses one. Throttling, outages and
+	// a full spreadsheet use none. Default 3.
 	MaxAttempts int
-	// Lease is how long other processes leave a transaction alone that one has claimed, and how
-	// long they wait for missing rows. A wrong clock costs time and never safety. Default 5
-	// minutes.
+	// Lease is how long a process's claim on a transaction excludes other processes, and how long
+	// they wait for missing rows. Clock skew costs time, never safety. Default 5 minutes.
 	Lease time.Duration
-	// Sync says who brings the visible sheets up to date. Default [SyncOff].
+	// Sync selects how visible sheets are updated. Default [SyncOff].
 	Sync Sync
 	// Cleanup makes [Queue.Run] call [Queue.Cleanup] with these options about a minute after it
 	// starts, and then about every six hours. Default nil: the queue grows until the program cleans up.
@@ -61,7 +60,7 @@ func (c Config) table(name string) Table {
 	return Table{}
 }
 
-// Sync says who brings the visible sheets up to date.
+// Sync selects how visible sheets are updated.
 type Sync int
 
 const (
@@ -108,9 +107,9 @@ type Queue struct {
 	met map[string]time.Time
 }
 
-// Open returns the queue of the spreadsheet with that id. It reads and writes nothing. It panics,
-// with the name of the field, if service is nil, if a number in config is negative, or if the
-// ferry's or the cleanup's part of it is not valid.
+// Open returns the queue of the spreadsheet with that ID. It does no I/O. It panics, naming the
+// field, if service is nil, a number in config is negative, or config.Ferry or config.Cleanup is
+// invalid.
 func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	switch {
 	case service == nil:

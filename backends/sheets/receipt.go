@@ -7,16 +7,16 @@ type Receipt struct {
 	// Sequence is the number of the first task of the transaction. Transactions are applied in this
 	// order.
 	Sequence int64
-	// Verdict is what was known of the transaction when the receipt was made.
+	// Verdict is the transaction's status when the receipt was made.
 	Verdict Verdict
 
 	queue *Queue
 }
 
-// Verdict is what became of a transaction.
+// Verdict is the status of a transaction.
 type Verdict struct {
-	// Status is StatusDone, StatusFailed, or StatusPending while there is no verdict. The zero
-	// value means that it is not known.
+	// Status is StatusDone, StatusFailed, or StatusPending until the transaction ends. The zero
+	// value means unknown.
 	Status Status
 	// Code says why a transaction failed. It is empty for the others.
 	Code Code

@@ -10,10 +10,10 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// Reset gives a failed transaction another run, with all its attempts. It keeps its sequence, and
-// so it runs before everything that was enqueued later. Reset does not run it: the next pass does.
-// The error has [CodeInvalidTask] if the transaction has not failed, lacks rows, was edited, or has
-// lost its payloads.
+// Reset makes a failed transaction pending again, with all its attempts. It keeps its sequence, so
+// the next pass runs it before everything that was enqueued later. Reset itself does not run it.
+// The error has [CodeInvalidTask] if the transaction has not failed, is missing rows, was edited,
+// or was redacted.
 func (q *Queue) Reset(ctx context.Context, transactionID string) error {
 	return q.turn(ctx, func(ctx context.Context) error {
 		st, g, err := q.failedGroup(ctx, transactionID)
@@ -42,9 +42,9 @@ func (g *group) missing() string {
 	return g.haveWant()
 }
 
-// Discard gives up a failed transaction for good: its payloads are redacted at once, it can no longer
-// be reset, and its code becomes [CodeDiscarded], so that [QueueStatus] does not count it as a
-// failure any more. The error has [CodeInvalidTask] if the transaction has not failed.
+// Discard abandons a failed transaction permanently. Its payloads are redacted at once, it can no
+// longer be reset, and its code becomes [CodeDiscarded], which [QueueStatus] does not count as a
+// failure. The error has [CodeInvalidTask] if the transaction has not failed.
 func (q *Queue) Discard(ctx context.Context, transactionID string) error {
 	return q.turn(ctx, func(ctx context.Context) error {
 		st, g, err := q.failedGroup(ctx, transactionID)

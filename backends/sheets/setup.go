@@ -16,23 +16,23 @@ import (
 type Table struct {
 	// Name is the name of the table in a [Task], and the title of its visible sheet.
 	Name string
-	// Key is the header of the column that tells rows apart. It must be one of Columns.
+	// Key is the header of the primary key column. It must be one of Columns.
 	Key string
-	// Columns are the headers of its columns. To add one, add it here and call [Queue.Initialize]:
-	// processes that do not know it yet go on as before. Columns are never removed, and their order
-	// in a sheet is people's. _version need not be among them.
-	// If the visible sheet already has a column with the new header, its values are imported.
+	// Columns are the column headers; _version need not be among them. To add a column, list it
+	// here and call [Queue.Initialize]; processes that do not know it keep working. If the visible
+	// sheet already has a column with that header, its values are imported. Columns are never
+	// removed, and users may reorder them in the sheet.
 	Columns []string
 	// Types declares the types of columns, so that sheetsq import writes only values that the program
 	// can read. A type is "string", "bool", "time" or the name of a Go integer or float type, followed
 	// by ",optional" if cells may be blank. Initialize stores the types; other columns keep their
 	// stored ones. The queue does not check transactions against them.
 	Types map[string]string
-	// Edits says what happens to people's edits of the visible sheet. Default: the stored policy.
+	// Edits says what happens to manual edits of the visible sheet. Default: the stored policy.
 	Edits EditPolicy
-	// CheckEdit validates a row that a person changed or added, with all its fields. Its error
-	// rejects the edit and is shown in the sheet. It must not call the queue. Default: a column that
-	// holds only numbers, or only booleans, takes nothing else.
+	// CheckEdit validates a row that a user changed or added, with all its fields. Its error
+	// rejects the edit and is displayed in the sheet. It must not call the queue. Default: a column
+	// that holds only numbers, or only booleans, accepts nothing else.
 	CheckEdit func(Row) error
 	_         struct{}
 }

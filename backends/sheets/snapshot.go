@@ -13,13 +13,13 @@ type Snapshot struct {
 	// Sheet is the title of the sheet that holds them, and Numbers[i] the number of Rows[i] there.
 	Sheet   string
 	Numbers []int
-	// Settled is a sequence: every transaction up to it had its verdict, and is in Rows if it was
-	// done. Later ones may be, too.
+	// Settled is the sequence up to which every transaction has ended. Rows includes the successful
+	// ones, and possibly later ones.
 	Settled int64
 }
 
-// ReadSnapshot is [Queue.ReadCanonical] for a caller who needs to know where the rows stand, or
-// which transactions they include.
+// ReadSnapshot is [Queue.ReadCanonical] that also reports the row numbers, and which transactions
+// the rows include.
 func (q *Queue) ReadSnapshot(ctx context.Context, table string) (Snapshot, error) {
 	ctx, cancel := patient(ctx)
 	defer cancel()
@@ -46,7 +46,7 @@ func (s *state) settled() int64 {
 	return s.counter
 }
 
-// PendingTask is a task whose transaction has no verdict yet. It may still fail.
+// PendingTask is a task whose transaction has not ended. It may still fail.
 type PendingTask struct {
 	TransactionID string
 	Operation     Operation
@@ -56,9 +56,9 @@ type PendingTask struct {
 	Row Row
 }
 
-// ReadPending returns what the queue holds for a table and has not applied yet, in the order in
-// which it will be. The result may be two seconds old, but includes everything that this Queue has
-// written. Tasks that cannot be read are left out: their transactions will fail.
+// ReadPending returns a table's queued tasks, in the order in which they will be applied. The
+// result may be two seconds old, but includes everything that this Queue has written. Unreadable
+// tasks are omitted: their transactions will fail.
 func (q *Queue) ReadPending(ctx context.Context, table string) ([]PendingTask, error) {
 	st, err := q.read(ctx)
 	if err != nil {

@@ -30,20 +30,19 @@ type QueueStatus struct {
 	// Pending, Processing, Done and Failed count transactions. Those that [Queue.Cleanup] removed
 	// are not included.
 	Pending, Processing, Done, Failed int
-	// Discarded counts those that failed and were given up by [Queue.Discard]. Failed does not
-	// include them.
+	// Discarded counts those abandoned with [Queue.Discard]. Failed does not include them.
 	Discarded int
 	// OldestPending is when the transaction that has waited longest was enqueued. It is zero if
 	// none waits.
 	OldestPending time.Time
 	// RecentFailures are the last ten transactions that failed, newest first.
 	RecentFailures []Failure
-	// Tampered counts the edits of internal sheets that were noticed. Holes counts sequences whose
-	// rows are gone although no cleanup removed them.
+	// Tampered counts the detected edits of internal sheets. Holes counts sequences whose rows are
+	// missing although no cleanup removed them.
 	Tampered, Holes int64
 	// Quarantined counts rows without a readable transaction id. They are left alone.
 	Quarantined int
-	// Waiting counts the transactions that have no verdict yet.
+	// Waiting counts the transactions that have not ended.
 	Waiting int
 	// Cells is how many of the spreadsheet's 10,000,000 cells are in use, blank ones included. It may
 	// be a minute old.

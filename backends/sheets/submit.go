@@ -11,17 +11,17 @@ import (
 
 // Outcome is the result of [Queue.Submit]. If its Status is Projected, the transaction has ended,
 // and the Verdict says how; it is pending only if it could not be read. If the Status is Committed,
-// the transaction is in the queue, and Err says why it has not ended yet.
+// the transaction is queued, and Err says why it has not ended.
 type Outcome = projected.Outcome[*Error, Receipt]
 
-// Submit puts a transaction into the queue and applies it. Transactions of concurrent callers share
-// one append and one apply. Submit blocks until both are done or ctx ends. A transaction that
-// fails, for example by a conflict, is no error: its Verdict says so.
+// Submit enqueues a transaction and applies it. Concurrent callers share one append and one apply.
+// Submit blocks until both are done or ctx ends. A transaction that fails, for example with a
+// conflict, is reported in its Verdict and not as an error.
 //
-// The error is an [*Error] if the transaction was refused: then nothing of it is in the queue.
-// Otherwise it is an error of the ferry or of the commit, and [ferry.NotSent] and [fold.Error] say
-// what is known. If the transaction may have been stored, submit it again: the queue recognises it
-// by its ids.
+// The error is an [*Error] if the transaction was rejected and nothing was queued. Otherwise it
+// comes from the ferry or the commit, and [ferry.NotSent] and [fold.Error] say whether anything was
+// written. If the outcome is unknown, resubmit the transaction: the queue deduplicates it by its
+// IDs.
 func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 	if err := tx.check(); err != nil {
 		return Outcome{}, err
@@ -37,8 +37,8 @@ func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 	return Outcome{Status: out.Status, Result: out.Result.Receipt, Err: out.Err}, nil
 }
 
-// Close makes every later [Queue.Submit] fail, and blocks until those under way have ended or ctx
-// ends. See [ferry.Ferry.Close]. The other methods work as before.
+// Close makes every later [Queue.Submit] fail, and blocks until those in flight have ended or ctx
+// ends. See [ferry.Ferry.Close]. The other methods keep working.
 func (q *Queue) Close(ctx context.Context) error { return q.lanes.Close(ctx) }
 
 // submitted is an outcome inside the ferry, where a refusal is a result and not yet an error.

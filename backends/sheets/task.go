@@ -34,7 +34,7 @@ type Row = map[string]any
 // Task changes one row of a table. Make one with [Insert], [Update] or [Delete]. The queue checks
 // every task when it is enqueued, also one that was filled in by hand.
 type Task struct {
-	// ID must be unique in the spreadsheet. The queue recognises a repeated task by it.
+	// ID is the task's idempotency key. It must be unique in the spreadsheet.
 	ID        string
 	Operation Operation
 	// Sheet is the name of the table, KeyHeader the header of its key column, and KeyValue the key
@@ -63,8 +63,8 @@ type Transaction struct {
 
 func (t Transaction) id() string { return t.ID }
 
-// Insert returns the task that adds a row. It fails with [CodeConflict] if the key is there
-// already. If row has no JSON form, the task is refused when it is enqueued.
+// Insert returns a task that adds a row. It fails with [CodeConflict] if the key exists. If row
+// cannot be encoded as JSON, the task is rejected when it is enqueued.
 func Insert(id, sheet, keyHeader string, row Row) Task {
 	return newTask(id, OpInsert, sheet, keyHeader, row, nil, map[string]any{"row": row})
 }
@@ -77,10 +77,10 @@ func Update(id, sheet, keyHeader string, expected float64, row Row) Task {
 		map[string]any{"expectedVersion": expected, "rowToWrite": row})
 }
 
-// Delete returns the task that removes a row. It fails with [CodeConflict] unless the row is at
-// version expected. Give all fields of the row as last seen: if another kind of writer is
-// interrupted while it applies the task, they show whether the row is still the same.
-// If they do not fit a cell together, the task holds only the key.
+// Delete returns a task that removes a row. It fails with [CodeConflict] unless the row is at
+// version expected. Pass all fields of the row as last read: if other software is interrupted while
+// applying the task, recovery uses them to tell whether the row has changed. If they do not fit in
+// one cell, the task holds only the key.
 func Delete(id, sheet, keyHeader string, expected float64, row Row) Task {
 	task := func(row Row) Task {
 		return newTask(id, OpDelete, sheet, keyHeader, row, &expected,

@@ -131,28 +131,28 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 	}
 }
 
-// SyncProjection brings the visible sheet of a table up to date with its canonical sheet, and
-// blocks until that is done or ctx ends. If no transaction has changed the table since the last
-// time, it does nothing, and people's edits stay: see [Queue.ResyncProjection].
+// SyncProjection updates a table's visible sheet from its canonical sheet, and blocks until that is
+// done or ctx ends. If no transaction has changed the table since the last sync, it does nothing
+// and manual edits remain: see [Queue.ResyncProjection].
 //
-// Rows are told apart by their keys. They stay where people have put them, with everything that
-// stands in columns that are not the table's; new rows come below the others. Rows without a key
-// are people's own and are left alone. Every other edit in the columns of the table is overwritten.
-// A row whose key is not in the table is deleted, also if somebody has just typed it; if people wrote
-// something beside it, only the cells of the table are cleared.
+// Rows are matched by key. They stay where users have moved them, along with the cells of columns
+// that are not the table's; new rows are appended. Rows without a key are left alone. Every other
+// edit in the table's columns is overwritten. A row whose key is not in the table is deleted, even
+// if a user has just typed it; if it has cells in other columns, only the table's cells are
+// cleared.
 //
 // In a table of more than 500 rows it reads only the rows that transactions changed, and compares
 // all rows at most every 15 minutes. A table that imports edits ([Table].Edits) is compared in full
 // by every call, and its edits are saved instead of overwritten.
 //
-// A visible sheet that was renamed is found again, and one that was deleted is made anew. The error
-// has [CodeSheetNotFound] if the table is not set up.
+// A renamed visible sheet is still found, and a deleted one is recreated. The error has
+// [CodeSheetNotFound] if the table is not set up.
 func (q *Queue) SyncProjection(ctx context.Context, sheet string) error {
 	return q.sync(ctx, sheet, q.clock.Add(1), false)
 }
 
-// ResyncProjection is [Queue.SyncProjection] for a sheet that shows something wrong although no
-// transaction has changed the table, for example because somebody edited it.
+// ResyncProjection is [Queue.SyncProjection] that also runs if no transaction has changed the
+// table. Use it to undo manual edits.
 func (q *Queue) ResyncProjection(ctx context.Context, sheet string) error {
 	return q.sync(ctx, sheet, q.clock.Add(1), true)
 }

@@ -8,10 +8,9 @@ import (
 	"google.golang.org/api/sheets/v4"
 )
 
-// Edit makes the edits of a person, all at once: no call sees half of them. Late writes stay late.
-// The server holds no lock while edit runs; when a write came in between, edit runs again on top of
-// it. Edit returns the first error of its edits and then changes nothing. It is also the quick way
-// to fill a large tab.
+// Edit applies manual edits atomically. Delayed writes stay delayed. The server holds no lock while
+// edit runs; after a concurrent write, edit runs again on the new state. If an edit fails, Edit
+// returns the first error and changes nothing. It is also the fastest way to fill a large tab.
 func (s *Server) Edit(spreadsheetID string, edit func(*Editor)) error {
 	for {
 		base := s.newest(spreadsheetID)
@@ -41,7 +40,7 @@ func (s *Server) replace(base, b *book) bool {
 	return true
 }
 
-// Editor makes edits as a person does. After an error its methods do nothing.
+// Editor simulates a user's manual edits. After an error its methods do nothing.
 type Editor struct {
 	draft *draft
 	err   error

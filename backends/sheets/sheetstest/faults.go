@@ -39,15 +39,15 @@ type Fault struct {
 	// Kind is the failure.
 	Kind Kind
 
-	// Delay passes before anything else, in package time.
+	// Delay is slept first. It follows synctest's virtual clock.
 	Delay time.Duration
 
-	// Before runs when the request has arrived and nothing is applied yet. It is the place for
-	// people's edits between a read and a write, and may call the server.
+	// Before runs after the request arrives and before anything is applied. Use it for manual edits
+	// between a read and a write. It may call the server.
 	Before func()
 
-	// Stale makes a read show the spreadsheet as it was that many commits ago, or from the oldest
-	// of the last 64 versions. An append looks there for the row to write to.
+	// Stale makes a read return the spreadsheet as it was that many commits ago, at most as old as
+	// the last 64 versions. An append picks its row from that version.
 	Stale int
 
 	_ struct{}
@@ -74,15 +74,15 @@ const (
 	// Late replies with a 503, and the write is applied just before the next one that reaches the
 	// spreadsheet, or by [Server.DeliverLate]. On a read it is Unavailable.
 	Late Kind = "late"
-	// CutAnswer does the call and drops the connection instead of replying.
+	// CutAnswer applies the call and drops the connection instead of replying.
 	CutAnswer Kind = "cut answer"
-	// TruncatedAnswer does the call and sends the first half of the response.
+	// TruncatedAnswer applies the call and sends the first half of the response.
 	TruncatedAnswer Kind = "truncated answer"
-	// JunkAnswer does the call and replies with a 200 and an HTML page.
+	// JunkAnswer applies the call and replies with a 200 and an HTML page.
 	JunkAnswer Kind = "junk answer"
 	// HangUnapplied never replies: the call ends with its context. Nothing is applied.
 	HangUnapplied Kind = "hang unapplied"
-	// HangApplied does the call and never replies: the call ends with its context.
+	// HangApplied applies the call and never replies: the call ends with its context.
 	HangApplied Kind = "hang applied"
 )
 

@@ -7,22 +7,21 @@ import (
 	"unicode/utf8"
 )
 
-// Profile picks one of the ways in which the live service may behave where its documentation does
-// not say. Code that is right under [P1] and [P2] does not depend on which it is. The zero value is
-// P1.
+// Profile selects how the fake behaves where the service's documentation is silent. Code that
+// passes under [P1] and [P2] does not depend on the difference. The zero value is P1.
 type Profile int
 
 const (
-	// P1 is the strict way: lengths count UTF-16 units, NUL is kept, an empty text makes a blank
-	// cell, reads are never stale, 429 means that nothing was applied, the reply to every bad
-	// request is a 400, and values.get and values.update refuse what lies beyond the grid.
+	// P1 is strict: lengths count UTF-16 units, NUL is kept, an empty string makes a blank cell,
+	// reads are never stale, 429 means that nothing was applied, every bad request gets a 400, and
+	// values.get and values.update reject ranges beyond the grid.
 	P1 Profile = iota
-	// P2 is the lenient way: lengths count runes, a text holding NUL is refused, an empty text is
-	// kept as a text, reads within three seconds of a commit may miss the last two, a write is
-	// applied although the reply is a 429, the reply to a bad write is a 500, the refusal of a
-	// duplicate metadata id has another text, values.get shows nothing beyond the grid, and
-	// values.update adds the rows that it needs. The refusals whose status is well known (such as
-	// that of a protected cell, or of a payload that does not decode) are 400 here, too.
+	// P2 is lenient: lengths count runes, a string with NUL is rejected, an empty string is kept,
+	// reads within three seconds of a commit may miss the last two, a write that gets a 429 is
+	// applied, a bad write gets a 500, a duplicate metadata ID has a different error message,
+	// values.get returns nothing beyond the grid, and values.update adds the rows that it needs.
+	// Errors with a well-known status, such as a protected cell or an undecodable payload, are
+	// still 400.
 	P2
 )
 

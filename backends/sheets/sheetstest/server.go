@@ -20,9 +20,9 @@ type Options struct {
 	// Profile picks the behaviour that the service does not document. Default P1.
 	Profile Profile
 
-	// TB, if it is set, fails at a request of a kind that the server does not model. A *testing.T,
-	// a *testing.B and a *rapid.T will do. Without it the reply to such a request is only a 400,
-	// and [Server.Unsupported] lists it.
+	// TB, if set, fails the test on a request that the server does not model. It may be a
+	// *testing.T, *testing.B or *rapid.T. Without it such a request only gets a 400, and
+	// [Server.Unsupported] lists it.
 	TB interface {
 		Errorf(format string, args ...any)
 	}
@@ -30,8 +30,8 @@ type Options struct {
 	// MaxCells limits the cells of one spreadsheet, blank ones included. Default 10,000,000.
 	MaxCells int64
 
-	// Quota allows 60 reads and 60 writes in a minute of package time. The reply to the others is a
-	// 429. Default off.
+	// Quota allows 60 reads and 60 writes per minute, in virtual time under synctest. Further calls
+	// get a 429. Default off.
 	Quota bool
 
 	// Account is the email address of the client. If it is set, the editors of a protected range
@@ -105,8 +105,8 @@ func (s *Server) Service(ctx context.Context) (*sheets.Service, error) {
 	return sheets.NewService(ctx, option.WithHTTPClient(s.Client()))
 }
 
-// Listen serves on a free local port. The returned function closes the port and waits for the calls
-// that are under way.
+// Listen serves on a free local port. The returned function closes the port and waits for calls in
+// flight.
 func (s *Server) Listen() (url string, shut func(), err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -129,8 +129,8 @@ func (s *Server) Create(title string) string {
 	return b.id
 }
 
-// Copy makes a copy of a spreadsheet, with its tabs, ids and metadata, as a person does in Drive,
-// and returns the copy's id.
+// Copy copies a spreadsheet with its tabs, IDs and metadata, as Drive does, and returns the copy's
+// ID.
 func (s *Server) Copy(spreadsheetID string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,7 +169,7 @@ func (s *Server) ResetStats() {
 	clear(s.stats)
 }
 
-// Unsupported lists the requests that the server refused because it does not model their kind.
+// Unsupported lists the requests that the server rejected because it does not model them.
 func (s *Server) Unsupported() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

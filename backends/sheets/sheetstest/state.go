@@ -12,9 +12,9 @@ func (s *Server) newest(id string) *book {
 	return nil
 }
 
-// Rows returns the values of a tab as they are now: nil, string, float64, bool or [Formula].
-// Trailing blanks are left out. It returns nil when there is no such spreadsheet or tab, and an
-// empty slice for an empty tab.
+// Rows returns the current values of a tab: nil, string, float64, bool or [Formula]. Trailing
+// blanks are omitted. It returns nil if there is no such spreadsheet or tab, and an empty slice for
+// an empty tab.
 func (s *Server) Rows(spreadsheetID, title string) [][]any {
 	b := s.newest(spreadsheetID)
 	if b == nil || b.titled(title) == nil {

@@ -19,8 +19,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// DB is the tables of one queue. Make one with [NewDB] for each queue and share it: only writes
-// through the same DB are seen by its reads at once. Any number of goroutines may use it.
+// DB holds the tables of one queue. Make one per queue with [NewDB] and share it: its reads reflect
+// writes immediately only if they go through the same DB. It is safe for concurrent use.
 type DB struct {
 	queue *sheets.Queue
 	ttl   time.Duration
@@ -33,13 +33,13 @@ type DB struct {
 // Option changes a setting of [NewDB].
 type Option func(*DB)
 
-// CacheFor makes reads return what was read up to d ago, unless the DB has written the table since.
-// With 0 every read looks at the spreadsheet. The default is 5 seconds.
+// CacheFor caches reads for up to d, or until the DB writes the table. With 0 every read goes to
+// the spreadsheet. The default is 5 seconds.
 func CacheFor(d time.Duration) Option { return func(db *DB) { db.ttl = d } }
 
-// ReadByRow makes [Table.Find] in a transaction read only its row, as it does outside of one. Use it
-// for large tables. Two rows that a transaction reads may then be of different moments; writes are
-// still checked against their versions. By default a transaction reads a snapshot of the whole table.
+// ReadByRow makes [Table.Find] in a transaction read only its row, as it does outside of one. Use
+// it for large tables. A transaction's reads may then come from different commits; writes are still
+// checked against their versions. By default a transaction reads a snapshot of the whole table.
 func ReadByRow() Option { return func(db *DB) { db.byRow = true } }
 
 // NewDB returns the tables of a queue. It reads and writes nothing.
@@ -96,16 +96,15 @@ func (db *DB) read(ctx context.Context, s *schema, key string, least *sheets.Rec
 	}
 }
 
-// Transact calls f once, and then applies what f has written, to all tables or to none. If f
-// returns an error, Transact returns it and writes nothing.
+// Transact calls f once, then applies its writes atomically across tables. If f returns an error,
+// Transact returns it and writes nothing.
 //
-// If the error is nil, the rows are written, and the objects are at their new versions. Otherwise
-// nothing was written, unless the error is an [*UnsettledError]. It is a [*ConflictError] if
-// another writer has changed a row of an object since that was read. Rows that f has only read may
-// change meanwhile.
+// On success the rows are written and the objects have their new versions. Otherwise nothing was
+// written, unless the error is an [*UnsettledError]. It is a [*ConflictError] if another writer has
+// changed an object's row since it was read. Rows that f only reads may change meanwhile.
 //
-// Transact blocks until the transaction has its verdict or ctx ends. If [sheets.Queue.Submit]
-// returns without a verdict, Transact submits it again, for up to a minute.
+// Transact blocks until the transaction or ctx ends. If [sheets.Queue.Submit] returns without a
+// final status, Transact resubmits for up to a minute.
 func (db *DB) Transact(ctx context.Context, f func(*Tx) error) error {
 	u, err := db.collect(f)
 	if err != nil || len(u.Tasks) == 0 {
@@ -114,9 +113,9 @@ func (db *DB) Transact(ctx context.Context, f func(*Tx) error) error {
 	return u.settle(ctx, false)
 }
 
-// Enqueue is [DB.Transact] without the application: it returns when the transaction is in the
-// queue, where it may still fail. Some process must run the queue. The receipt tells the verdict,
-// and [Table.AtLeast] reads what the transaction has written.
+// Enqueue is like [DB.Transact], but returns once the transaction is queued, where it may still
+// fail. Some process must run the queue. The receipt reports the final status, and [Table.AtLeast]
+// reads the transaction's writes.
 func (db *DB) Enqueue(ctx context.Context, f func(*Tx) error) (sheets.Receipt, error) {
 	u, err := db.collect(f)
 	if err != nil || len(u.Tasks) == 0 {

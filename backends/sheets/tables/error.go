@@ -16,11 +16,10 @@ var (
 	ErrTxDone = failure.New("tables: the transaction has ended")
 )
 
-// ConflictError says that an object is not what is in its table, because another writer came first
-// or because the object was not read from it. Nothing was written. Read the object again.
+// ConflictError reports that an object's version differs from its row's, because of a concurrent
+// write or because the object was not read from the table. Nothing was written. Reread the object.
 type ConflictError struct {
-	// Table is the name of the table, and Key the key of the row. The text of the error leaves out
-	// the key.
+	// Table is the table's name and Key the row's key. The error's text omits the key.
 	Table, Key string
 	// Object is the version of the object, 0 for a new one, and Row that of the row, 0 if there is
 	// none.
@@ -37,11 +36,11 @@ func (e *ConflictError) Unwrap() error {
 	return &sheets.Error{Code: sheets.CodeConflict, Sheet: e.Table}
 }
 
-// UnsettledError says that a transaction may be in the queue, and has no verdict yet: it may still
-// be applied. Call Settle to find out.
+// UnsettledError reports an unknown outcome: the transaction may be queued and may still be
+// applied. Call Settle to find out.
 type UnsettledError struct {
 	unit *unit
-	// Err says why there is no verdict.
+	// Err says why the outcome is unknown.
 	Err error
 }
 
@@ -62,6 +61,6 @@ func (e *UnsettledError) Conflict() bool { return false }
 // TransactionID returns the id of the transaction in the queue.
 func (e *UnsettledError) TransactionID() string { return e.unit.ID }
 
-// Settle sends the same transaction again, which applies it once however often it is sent. It
-// blocks, and returns an error, as [DB.Transact] does.
+// Settle resubmits the transaction, which is applied at most once. It blocks and fails as
+// [DB.Transact] does.
 func (e *UnsettledError) Settle(ctx context.Context) error { return e.unit.settle(ctx, true) }

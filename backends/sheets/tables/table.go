@@ -9,11 +9,11 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 )
 
-// Table keeps objects of type T. Make one with [Of]. Its methods block while they read or write the
-// spreadsheet. Any number of goroutines may use it.
+// Table stores objects of type T. Make one with [Of]. Its methods block while they read or write
+// the spreadsheet, and are safe for concurrent use.
 //
-// What a Table reads was applied, and not only queued. Outside of a transaction each read is of its
-// own moment, and each write a transaction of its own, with the errors of [DB.Transact].
+// Reads return applied rows, not queued ones. Outside a transaction each read is independent, and
+// each write is its own transaction, with the errors of [DB.Transact].
 type Table[T any] struct {
 	db     *DB
 	schema *schema
@@ -33,9 +33,9 @@ func (t Table[T]) In(tx *Tx) Table[T] {
 	return t
 }
 
-// AtLeast returns the table for reads that include the transaction of the receipt and all before
-// it, except those that failed. They block until all of these have their verdicts. In a transaction
-// this goes for the first read of the table, which the others repeat.
+// AtLeast returns the table for reads that include the receipt's transaction and all earlier ones,
+// except those that failed. Reads block until all of these have ended. In a transaction this
+// applies to the table's first read, which later reads reuse.
 func (t Table[T]) AtLeast(receipt sheets.Receipt) Table[T] {
 	t.least = &receipt
 	return t
@@ -63,8 +63,8 @@ func (t Table[T]) Find(ctx context.Context, key string) (*T, error) {
 	return t.object(row)
 }
 
-// All returns the objects in the order of the sheet. A row that holds no T yields an error with its
-// number, and the ones below it follow. Writes during the iteration do not change it.
+// All yields the objects in sheet order. A row that does not decode yields an error with its
+// number, and iteration continues. Writes during the iteration do not affect it.
 func (t Table[T]) All(ctx context.Context) iter.Seq2[*T, error] {
 	return func(yield func(*T, error) bool) {
 		rows, err := t.view().all(ctx, t.schema, t.least)
@@ -111,7 +111,7 @@ func (t Table[T]) write(ctx context.Context, object *T, op func(*Tx, context.Con
 	return t.db.Transact(ctx, do)
 }
 
-// Pending is a write that is in the queue and has no verdict yet. It may still fail.
+// Pending is a queued write whose transaction has not ended. It may still fail.
 type Pending[T any] struct {
 	TransactionID string
 	Operation     sheets.Operation
@@ -121,8 +121,8 @@ type Pending[T any] struct {
 	Object *T
 }
 
-// FindPending returns what the queue is going to do to the row with the key, in this order. It is
-// the only method that shows what is queued.
+// FindPending returns the queued writes to the row with the key, in order. It is the only method
+// that reads queued writes.
 func (t Table[T]) FindPending(ctx context.Context, key string) ([]Pending[T], error) {
 	tasks, err := t.db.queue.ReadPending(ctx, t.schema.table)
 	if err != nil {

@@ -9,9 +9,8 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 )
 
-// Tx is a transaction under way, as the function sees it that [DB.Transact] or [DB.Enqueue] calls.
-// It ends when that function returns: then its tables return [ErrTxDone]. Any number of goroutines
-// may use it.
+// Tx is the transaction that [DB.Transact] or [DB.Enqueue] passes to its function. It ends when
+// that function returns; its tables then return [ErrTxDone]. It is safe for concurrent use.
 type Tx struct {
 	db    *DB
 	byRow bool // find reads one row, not a snapshot of the table
