@@ -39,10 +39,11 @@ func (p *position) aged(next backends.Move) backends.Move {
 }
 
 // save advances the checkpoint, even if the view has used up the deadline: otherwise a slow view
-// would get the same entries forever. The fence makes the second attempt safe.
+// would get the same entries forever. A visit does so after cancellation too, or a clean shutdown
+// would repeat what was delivered. The fence makes the second attempt safe.
 func (p *position) save(ctx context.Context, next backends.Move) error {
 	moved, err := p.move(ctx, p.Mark, p.aged(next))
-	if err != nil && expired(ctx) {
+	if err != nil && (expired(ctx) || p.inputs == 0 && ctx.Err() != nil) {
 		extra, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTime)
 		defer cancel()
 		moved, err = p.move(extra, p.Mark, p.aged(next))

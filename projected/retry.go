@@ -32,9 +32,9 @@ func (r *sweep[K, ID]) poll(key K) {
 	defer r.mu.Unlock()
 	e := r.keys[key]
 	if requested {
-		e.until, e.woken = time.Now(), true
+		e.until, e.jitter, e.woken = time.Now(), 0, true
 	}
-	r.release(key, e)
+	r.release(key, e, false)
 }
 
 // retryRequested reports whether the checkpoint of key in one of views has a retry request.

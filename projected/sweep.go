@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/fair"
 	"github.com/goferry/goferry/internal/pace"
 	"github.com/goferry/goferry/schedule"
 )
@@ -54,7 +55,7 @@ type sweep[K, ID comparable] struct {
 
 	mu      sync.Mutex
 	keys    map[K]*entry    // guarded by mu; from the listing of a key until it is known not to be pending
-	due     []K             // guarded by mu; those of keys that wait for a visit, the next one first
+	shares  [3]share[K]     // guarded by mu; those of keys that wait for a visit
 	running map[K]time.Time // guarded by mu; the keys that are being visited, and since when
 	rounds  int             // guarded by mu; the number of listings begun
 	found   Round           // guarded by mu; what the latest listing has found so far
@@ -63,11 +64,14 @@ type sweep[K, ID comparable] struct {
 	outcome error           // guarded by mu; of the latest listing that has ended
 	stopped bool            // guarded by mu; Run only waits for the last visits
 	hookErr error           // guarded by mu; the last panic of a hook, until it is reported
+
+	failing       int // guarded by mu; the number of keys whose last visit failed, as of the last round
+	failedRetries int // guarded by mu; since the last retry that succeeded
 }
 
 // entry is what a sweep remembers of a key.
 type entry struct {
-	active  bool          // it is in due or running
+	active  bool          // it waits in a share, or is running
 	woken   bool          // Wake has asked for a visit that has not begun yet
 	until   time.Time     // it is not visited before then
 	backoff *schedule.Run // nil before the first failure
@@ -75,6 +79,12 @@ type entry struct {
 
 	phase      int       // spreads the polls of the keys over the rounds
 	retryAfter time.Time // Its error has asked for no call before then, so it is not polled either.
+
+	share    int        // its index, while the entry is active
+	slot     *fair.Slot // nil unless it is running
+	more     bool       // its last visit has asked for the next: see [fair.ErrMore]
+	failures int        // in a row
+	jitter   float64    // the part of the view's backoff that applies to it
 }
 
 // start checks the fields of s, fills in the defaults, and returns the state of a new Run.
@@ -108,6 +118,7 @@ func (s *Sweeper[K, ID]) start(ctx context.Context) *sweep[K, ID] {
 	}
 	r.every, r.patience = r.Every.Start(), r.Timeout
 	r.pace = pace.New(s.Rate)
+	r.makeShares()
 	return r
 }
 
@@ -190,8 +201,7 @@ func (r *sweep[K, ID]) note(key K) (err error) {
 	mine := r.Share == nil || r.Share(key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := time.Now()
-	r.heard = now
+	r.heard = time.Now()
 	r.found.Listed++
 	if !mine && r.rounds%8 != 0 {
 		r.found.Left++
@@ -204,7 +214,7 @@ func (r *sweep[K, ID]) note(key K) (err error) {
 	e.listed = r.rounds
 	switch {
 	case e.active:
-	case now.Before(e.until):
+	case r.backsOff(e):
 		r.found.BackingOff++
 		if r.shouldPoll(e) {
 			r.enqueue(key, e)
@@ -222,7 +232,7 @@ func (r *sweep[K, ID]) wake(key K) {
 	}
 	e := r.entryOf(key)
 	e.listed = r.rounds // A listing in progress may have passed the key before its commit.
-	if e.woken = !time.Now().Before(e.until); e.woken && !e.active {
+	if e.woken = !r.backsOff(e); e.woken && (!e.active || e.slot == nil && e.share != r.shareOf(e)) {
 		r.enqueue(key, e)
 	}
 }
@@ -235,26 +245,21 @@ func (r *sweep[K, ID]) entryOf(key K) *entry {
 	return r.keys[key]
 }
 
-// enqueue has key visited as soon as Concurrency allows. r.mu is held.
-func (r *sweep[K, ID]) enqueue(key K, e *entry) {
-	e.active = true
-	r.due = append(r.due, key)
-	r.fillPlaces()
-}
-
 // forget drops what is known of keys that are not pending any more, because somebody else has
 // finished them. complete says that a listing has just ended without an error: then every key that
 // it did not yield is one. Without complete listings, a key is dropped if it was not visited again
 // for MaxBackoff after its back-off. r.mu is held.
 func (r *sweep[K, ID]) forget(complete bool) {
+	r.failing = 0
 	for key, e := range r.keys {
+		r.failing += min(e.failures, 1)
 		_, running := r.running[key]
-		absent := complete && e.listed != r.rounds && !running && !e.woken
-		if absent || !e.active && time.Since(e.until) > r.MaxBackoff {
+		absent := complete && e.listed != r.rounds && !running && !e.woken && !e.more
+		if absent || !e.active && time.Since(r.backoffEnds(e)) > r.MaxBackoff {
 			delete(r.keys, key)
 		}
 	}
-	r.due = slices.DeleteFunc(r.due, func(key K) bool { return r.keys[key] == nil })
+	r.compact()
 }
 
 // pause returns the next pause of Every. It begins Every anew when that has ended. If Every has no
@@ -304,7 +309,12 @@ func (r *sweep[K, ID]) report(meanwhile bool, err error) {
 		r.forget(false)
 	}
 	round := r.found
-	round.Meanwhile, round.Waiting, round.Running, round.Stuck = meanwhile, len(r.due), len(r.running), r.stuck()
+	round.Meanwhile, round.Running, round.Stuck = meanwhile, len(r.running), r.stuck()
+	for _, e := range r.keys {
+		if e.active && e.slot == nil {
+			round.Waiting++
+		}
+	}
 	err, r.hookErr = errors.Join(err, r.hookErr), nil
 	r.mu.Unlock()
 	r.tell(func() {
@@ -328,31 +338,21 @@ func (r *sweep[K, ID]) stuck() (all []Stuck) {
 	return all
 }
 
-// fillPlaces starts visits, while keys wait for one and fewer than Concurrency are under way. r.mu
-// is held.
-func (r *sweep[K, ID]) fillPlaces() {
-	for len(r.running) < r.Concurrency && len(r.due) > 0 && r.ctx.Err() == nil {
-		key := r.due[0]
-		r.due = r.due[1:]
-		r.running[key], r.keys[key].woken = time.Now(), false
-		if time.Now().Before(r.keys[key].until) {
-			r.visits.Go(func() { r.poll(key) })
-			continue
-		}
-		r.visits.Go(func() { r.visitOne(key) })
-	}
-}
-
 // visitOne visits key and reports how that went.
-func (r *sweep[K, ID]) visitOne(key K) {
+func (r *sweep[K, ID]) visitOne(key K, share int) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
 	defer cancel()
 	var left Projection[ID]
 	var asked time.Duration
-	var raced bool
+	var raced, more bool
+	visit := sweeping{pace: r.pace, park: r.Park}
+	if share == wokenShare {
+		visit.pace = nil
+	}
 	err := contained(func() (err error) {
-		left, err = r.visit(sweeping{pace: r.pace, park: r.Park}.in(ctx), key, &r.wiring)
+		left, err = r.visit(visit.in(ctx), key, &r.wiring)
 		asked, raced = toWait(left, err), failure.IsConflict(err) || errors.Is(err, ErrBehind)
+		more = errors.Is(err, fair.ErrMore)
 		return err
 	})
 	cutShort := err != nil && r.ctx.Err() != nil
@@ -361,7 +361,7 @@ func (r *sweep[K, ID]) visitOne(key K) {
 			r.OnVisit(key, left, err)
 		}
 	})
-	r.visited(key, err == nil && len(left) == 0, raced, asked)
+	r.visited(key, err == nil && len(left) == 0, raced, more, asked)
 }
 
 // toWait returns how long to wait before the next visit, as far as the errors of this one say. If
@@ -394,11 +394,14 @@ func (r *sweep[K, ID]) tell(hook func()) {
 
 // visited ends the visit of key and starts the next one. If the visit lost a race to another write,
 // key does not back off: that says nothing about it.
-func (r *sweep[K, ID]) visited(key K, done, raced bool, asked time.Duration) {
+func (r *sweep[K, ID]) visited(key K, done, raced, more bool, asked time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.keys[key]
-	e.retryAfter = time.Now().Add(asked)
+	e.retryAfter, e.more = time.Now().Add(asked), more && r.Isolate
+	if (done || e.more) && e.failures > 0 {
+		e.failures, e.jitter, e.backoff, r.failedRetries = 0, 0, nil, 0
+	}
 	switch {
 	case done:
 		delete(r.keys, key)
@@ -410,18 +413,24 @@ func (r *sweep[K, ID]) visited(key K, done, raced bool, asked time.Duration) {
 		}
 		delay, _ := e.backoff.Next(nil)
 		e.until = time.Now().Add(max(delay, asked))
+		r.failed(e)
 	}
-	r.release(key, e)
+	r.release(key, e, done || more)
 }
 
 // release frees the slot of key for the next visit. r.mu is held.
-func (r *sweep[K, ID]) release(key K, e *entry) {
+func (r *sweep[K, ID]) release(key K, e *entry, succeeded bool) {
+	share := e.share
+	r.shares[share].Release(e.slot, succeeded)
 	delete(r.running, key)
+	e.slot = nil
 	e.active = false
 	if e.woken {
 		r.wake(key)
+	} else if e.more {
+		r.enqueue(key, e)
 	}
-	r.fillPlaces()
+	r.fillSlots(share)
 }
 
 // contained runs f in a goroutine of its own and waits for it. If f panics or calls runtime.Goexit,

@@ -2,11 +2,7 @@ package projected
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"iter"
-	"log/slog"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,11 +20,11 @@ var ErrGoexit = failure.New("projected: the store called runtime.Goexit")
 // key that is still pending after its visit backs off, twice as long each time, and is visited
 // again in a later round. Any number of sweepers may run concurrently, in any number of processes.
 //
-// No key is skipped for ever. Every round lists all pending keys from the beginning, and a listing
+// No key starves. Every round lists all pending keys from the beginning, and a listing
 // may take as long as it needs: see Timeout. A listed key is visited unless it backs off, which
 // takes at most MaxBackoff, or as long as the error of the store asks for: see
-// [failure.RetryAfter]. A key that cannot be finished does not delay others. It is visited for ever,
-// unless Park says when to give it up. Then every round counts it.
+// [failure.RetryAfter] and Isolate. A key that keeps failing does not delay others. It is retried
+// indefinitely, unless Park says when to park it. Then every round counts it.
 //
 // The Retry method of a log store ends the backoff of a blocked key in every process. To notice it,
 // each round reads about eight of the logs that are in backoff, in turn.
@@ -45,34 +41,44 @@ var ErrGoexit = failure.New("projected: the store called runtime.Goexit")
 // Make a Sweeper with [NewSweeper], and set its fields before Run.
 type Sweeper[K, ID comparable] struct {
 	// Every has the pauses between two rounds. A pause is at least 50 ms long. When the schedule
-	// ends it begins anew. If it has no pause at all, as the zero value has none, or if it panics,
+	// ends it restarts. If it has no pause at all, as the zero value has none, or if it panics,
 	// the pause is about a second, with jitter.
 	Every schedule.Schedule
-	// Concurrency bounds the number of visits at the same time. Default 8.
+	// Concurrency bounds the number of visits at the same time, unless Isolate is set. Default 8.
 	Concurrency int
+	// Isolate keeps hanging keys, failing keys and backlogs from delaying other keys:
+	//   - Woken keys, listed keys and retries each get Concurrency visits of their own.
+	//   - A visit that takes four times as long as is typical, and at least 50 ms, stops counting
+	//     towards them. Each of the three shares may have 2,048 such visits.
+	//   - Rate does not apply to woken keys.
+	//   - While all retries fail, the view backs off as a whole: about ten keys a second are retried,
+	//     and each within ten minutes after its own backoff. One success ends this.
+	//
+	// Default false.
+	Isolate bool
 	// Timeout is how long the context of a visit lasts. The context of a listing ends when it has
 	// yielded no key for this long. The next listing may then take twice as long between two keys,
 	// and so on until a listing ends by itself, so that no key stays hidden behind a slow page.
 	// Default one minute.
 	//
-	// A visit that does not return when its context has ended still counts towards Concurrency, but
-	// does not delay the rounds.
+	// A visit that does not return when its context has ended keeps its slot, but does not delay the
+	// rounds.
 	Timeout time.Duration
 	// MinBackoff is how long a key is not visited after the first visit that left it pending, and
 	// MaxBackoff the longest that this time grows to. Jitter shortens it by up to a half, and an
 	// error may ask for more. Defaults 100 ms and one minute.
 	MinBackoff, MaxBackoff time.Duration
-	// Rate bounds how many entries of logs the visits show per second, all keys together, so that a
-	// view that is born late or was down leaves the store to the writers. What was left over in the
-	// last second may be shown at once. Records are not bounded. Default 10,000.
+	// Rate bounds how many entries of logs the visits deliver per second, all keys together, so that
+	// a backfill or a recovery leaves the store to the writers. The unused allowance of the last
+	// second may be delivered at once. Records are not bounded. Default 10,000.
 	Rate int
 	// Share, if it is not nil, reports whether a key is among those that this sweeper visits, so that
 	// several processes can divide the work, for example by a hash of the key. Every eighth round
 	// ignores it. So a key that no process takes for its own, because of a mistake or of a process that
 	// is gone, is only late.
 	Share func(key K) bool
-	// Park says when a key whose view is refused for good is given up. By default it never is. It
-	// needs a store that keeps refusals: see [ProjectedWrite.Parking].
+	// Park says when a key whose view fails permanently is parked. By default it never is. It needs
+	// a store that records such failures: see [ProjectedWrite.Parking].
 	Park Park
 	// OnVisit, if it is not nil, is called after each visit, with the entries that are still
 	// pending and the error. It is called concurrently. It is not called for a visit that failed
@@ -104,15 +110,15 @@ type Round struct {
 	// BackingOff is the number of those keys that are not visited in this round, because an earlier
 	// visit left them pending and their back-off has not ended.
 	BackingOff int
-	// Parked is the number of keys that were given up, whoever did, and that no round lists. It is 0
+	// Parked is the number of keys that any process has parked, and that no round lists. It is 0
 	// unless the sweeper has a Park.
 	Parked int64
 	// Waiting is the number of keys that wait for their visit, and Running that of keys that are
 	// being visited.
 	Waiting, Running int
 	// Stuck are the visits that have taken longer than Timeout, and the listing if it has yielded
-	// no key for so long, the oldest first. When Concurrency visits are stuck no other key is
-	// visited.
+	// no key for so long, the oldest first. Without Isolate, no other key is visited while
+	// Concurrency visits are stuck.
 	Stuck []Stuck
 }
 
@@ -165,54 +171,5 @@ func (s *Sweeper[K, ID]) Wake(key K) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.wake(key)
-	}
-}
-
-// LogTo sets OnVisit and OnRound to functions that write to log. They log what each visit left
-// pending and why, each key that it gave up, listings that failed, and each visit or listing that is
-// stuck, once. Visits after which nothing is pending, that lost a race to another write, or that did
-// as much as one may ([ErrBehind]), are logged at debug level.
-// Neither records nor inputs are logged. LogTo panics if log is nil.
-func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
-	if log == nil {
-		panic("projected: Sweeper.LogTo: log is nil")
-	}
-	s.OnVisit = func(key K, left Projection[ID], err error) {
-		switch {
-		case failure.IsConflict(err):
-			log.Debug("another write came before the sweep", "key", key)
-		case errors.Is(err, ErrParked):
-			log.Warn("gave up a view", "key", key, "error", err)
-		case errors.Is(err, ErrBehind):
-			log.Debug("the view has come further", "key", key)
-		case err != nil:
-			log.Warn("sweeping failed", "key", key, "error", err)
-		case len(left) > 0:
-			log.Info("still pending after a sweep", "key", key, "entries", len(left), "causes", fmt.Sprint(left))
-		default:
-			log.Debug("swept", "key", key)
-		}
-	}
-	var told []Stuck
-	s.OnRound = func(round Round, err error) {
-		if err != nil {
-			log.Warn("listing pending keys failed", "listed", round.Listed, "error", err)
-		}
-		for _, stuck := range round.Stuck {
-			if !slices.Contains(told, stuck) {
-				stuck.log(log)
-			}
-		}
-		told = round.Stuck
-	}
-}
-
-// log writes a warning about s.
-func (s Stuck) log(log *slog.Logger) {
-	took := slog.Duration("for", time.Since(s.Since))
-	if s.Key == nil {
-		log.Warn("listing pending keys is stuck", took)
-	} else {
-		log.Warn("a visit is stuck", "key", s.Key, took)
 	}
 }

@@ -1,0 +1,68 @@
+// Package fair limits concurrency so that work that hangs does not keep other work waiting.
+package fair
+
+import (
+	"container/list"
+	"errors"
+	"time"
+)
+
+// ErrMore is wrapped by the error of a sweeper's visit that has made progress on a backlog. A
+// sweeper that isolates keys continues it without waiting for the next scan.
+var ErrMore = errors.New("more of the backlog follows")
+
+// Slots admits Limit operations at a time. An operation that takes much longer than is typical
+// stops counting, up to MaxSlow of them. If all operations slow down, as under overload, the typical
+// duration rises with them and the limit holds. The caller provides the locking.
+type Slots struct {
+	Limit, MaxSlow int
+	// MinPatience is the shortest time for which an operation counts.
+	MinPatience time.Duration
+
+	counted list.List // of *Slot, the oldest first
+	slow    int
+	typical time.Duration // a moving average of the successful operations
+}
+
+// Slot is an admitted operation.
+type Slot struct {
+	began   time.Time
+	counted *list.Element // nil once it is slow
+}
+
+// Patience returns the duration after which an operation is slow.
+func (s *Slots) Patience() time.Duration { return max(s.MinPatience, 4*s.typical) }
+
+// Take returns a slot, or nil and the time after which one is free even without a release. That
+// time is 0 if only a release can free one.
+func (s *Slots) Take() (*Slot, time.Duration) {
+	now := time.Now()
+	if s.counted.Len() >= s.Limit {
+		if s.slow >= s.MaxSlow {
+			return nil, 0
+		}
+		oldest, _ := s.counted.Front().Value.(*Slot)
+		if wait := s.Patience() - now.Sub(oldest.began); wait > 0 {
+			return nil, wait
+		}
+		s.counted.Remove(oldest.counted)
+		oldest.counted = nil
+		s.slow++
+	}
+	slot := &Slot{began: now}
+	slot.counted = s.counted.PushBack(slot)
+	return slot, 0
+}
+
+// Release frees slot. Only operations that succeeded say how long one takes, and an outlier counts
+// no more than one that was just slow.
+func (s *Slots) Release(slot *Slot, succeeded bool) {
+	if slot.counted == nil {
+		s.slow--
+	} else {
+		s.counted.Remove(slot.counted)
+	}
+	if succeeded {
+		s.typical += (min(time.Since(slot.began), s.Patience()) - s.typical) / 16
+	}
+}
