@@ -41,12 +41,6 @@ func loseTail(t *testing.T, c *mongotest.Cluster, isolated func()) *mongotest.Se
 	return primary
 }
 
-func within(t *testing.T, limit time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 // probe makes one commit to a primary that is about to lose it.
 type probe struct {
 	*handle

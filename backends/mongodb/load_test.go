@@ -173,6 +173,12 @@ func (l load) verify(t *testing.T) {
 	}
 }
 
+func within(t *testing.T, limit time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
 	check(t, retry(try))

@@ -100,30 +100,42 @@ func migrateOpenClose(t *testing.T, c *mongotest.Cluster) {
 	}
 }
 
-var newFixture = flag.String("fixture", "", "write the fixture of a new format to this `file`")
+var newFixture = flag.String("fixture", "", "write the fixture of a new release to this `file`")
 
-// What format 1 stored must read like the same history written by this build, and stay writable.
+// What a release stored must read like the same history written by this build, and stay writable.
 func TestFormat1(t *testing.T) {
 	t.Parallel()
-	fresh, old := newDB(t, replicaSet), newDB(t, replicaSet)
-	if writeHistory(t, fresh); *newFixture != "" {
-		dump(t, fresh, *newFixture)
+	if *newFixture != "" {
+		h := newDB(t, replicaSet)
+		writeHistory(t, h)
+		writeService(t, h)
+		dump(t, h, *newFixture)
 	}
-	fixture, err := os.ReadFile("testdata/format1.jsonl")
+	for _, path := range []string{"testdata/format1.jsonl", "testdata/c609059.jsonl"} {
+		fresh, old := newDB(t, replicaSet), restored(t, path)
+		writeHistory(t, fresh)
+		for range 2 {
+			if got, want := describe(t, old), describe(t, fresh); got != want {
+				t.Errorf("%s: got\n%swant\n%s", path, got, want)
+			}
+			for _, h := range []*handle{old, fresh} {
+				h.add(t, fixtureKey, 1)
+				check(t, h.logs.Register(t.Context(), "unfinished"))
+				check(t, h.Kind("test").Put(t.Context(), fixtureKey, []durable.StoredRow{{ID: "next", Body: []byte{}}}))
+			}
+		}
+	}
+}
+
+// restored opens a database with the documents of a dump.
+func restored(t *testing.T, path string) *handle {
+	h := newDB(t, replicaSet)
+	fixture, err := os.ReadFile(path)
 	check(t, err)
-	command(t, old.database, `{"delete": "goferry", "deletes": [{"q": {}, "limit": 0}]}`)
-	command(t, old.database, `{"insert": "goferry", "documents": [%s]}`, bytes.ReplaceAll(bytes.TrimSpace(fixture), []byte("\n"), []byte(",")))
-	check(t, mongodb.Migrate(t.Context(), old.database, mongodb.Config{}))
-	for range 2 {
-		if got, want := describe(t, old), describe(t, fresh); got != want {
-			t.Errorf("got\n%swant\n%s", got, want)
-		}
-		for _, h := range []*handle{old, fresh} {
-			h.add(t, fixtureKey, 1)
-			check(t, h.logs.Register(t.Context(), "unfinished"))
-			check(t, h.Kind("test").Put(t.Context(), fixtureKey, []durable.StoredRow{{ID: "next", Body: []byte{}}}))
-		}
-	}
+	command(t, h.database, `{"delete": "goferry", "deletes": [{"q": {}, "limit": 0}]}`)
+	command(t, h.database, `{"insert": "goferry", "documents": [%s]}`, bytes.ReplaceAll(bytes.TrimSpace(fixture), []byte("\n"), []byte(",")))
+	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
+	return h
 }
 
 const fixtureKey = "a/é !\xff"
