@@ -187,8 +187,8 @@ func TestLongLivedContext(t *testing.T) {
 		t.Error(err)
 	}
 	group.Close()
-	if left := long.waiting.Load(); asked != 1 || left != 0 {
-		t.Errorf("%d waited for the end of the context, and %d still do, want 1 and 0", asked, left)
+	if left := long.waiting.Load(); asked != 0 || left != 0 {
+		t.Errorf("%d waited for the end of the context, and %d still do, want none", asked, left)
 	}
 }
 
