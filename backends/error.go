@@ -36,7 +36,7 @@ var (
 	ErrUndecodable = failure.New("the record cannot be decoded")
 	// ErrCommitted means that a commit appends an ID that the [Log] already holds, because the step
 	// did not check for duplicates.
-	ErrCommitted = failure.New("an entry of this identity is committed already")
+	ErrCommitted = failure.New("an entry with this ID is already committed")
 )
 
 // Error is the error of all stores.

@@ -81,11 +81,11 @@ func (m Move) StallAfter(read Mark) string {
 // implementations.
 func (m Move) Check(read Mark) error {
 	if m.Shown < read.Shown {
-		return fmt.Errorf("%w: the view %q shows %d entries, and cannot go back to %d", ErrInvalid, read.View, read.Shown, m.Shown)
+		return fmt.Errorf("%w: the checkpoint of view %q is at offset %d and cannot move back to %d", ErrInvalid, read.View, read.Shown, m.Shown)
 	}
 	for _, left := range m.Left {
 		if left.Pos < 0 || left.Pos >= m.Shown {
-			return fmt.Errorf("%w: the view %q shows %d entries, and cannot leave out the one at place %d", ErrInvalid, read.View, m.Shown, left.Pos)
+			return fmt.Errorf("%w: the checkpoint of view %q is at offset %d and cannot skip the entry at %d", ErrInvalid, read.View, m.Shown, left.Pos)
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func (l Log[S, ID, T]) Find(id ID) (At[ID, T], bool) {
 	}
 	found, asked := l.known[id]
 	if !asked && l.Len > int64(l.n) {
-		panic(fmt.Sprintf("backends: Log.Find: nobody has asked the store for %v: give the fold ReadFor, by FoldWrite.For, and Refs for identities of other inputs", failure.Quote(id)))
+		panic(fmt.Sprintf("backends: Log.Find: ID %v was not read: set ReadFor with FoldWrite.For, and Refs for the IDs of other inputs", failure.Quote(id)))
 	}
 	if found == nil {
 		return At[ID, T]{}, false

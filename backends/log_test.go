@@ -111,7 +111,7 @@ func TestWhatNobodyHasAskedFor(t *testing.T) {
 		t.Error("a new log has an entry that nobody has added")
 	}
 	defer func() {
-		if got := fmt.Sprint(recover()); !strings.Contains(got, `nobody has asked the store for "b"`) {
+		if got := fmt.Sprint(recover()); !strings.Contains(got, `ID "b" was not read`) {
 			t.Errorf("got panic %q, want the identity", got)
 		}
 	}()
@@ -167,8 +167,8 @@ func TestMovesAreChecked(t *testing.T) {
 		}
 	}
 	for want, move := range map[string]backends.Move{
-		`the view "v" shows 3 entries, and cannot go back to 2`:                 {Shown: 2},
-		`the view "v" shows 5 entries, and cannot leave out the one at place 6`: {Shown: 5, Left: left(6)},
+		`the checkpoint of view "v" is at offset 3 and cannot move back to 2`:      {Shown: 2},
+		`the checkpoint of view "v" is at offset 5 and cannot skip the entry at 6`: {Shown: 5, Left: left(6)},
 	} {
 		if err := move.Check(backends.Mark{View: "v", Shown: 3}); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

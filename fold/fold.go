@@ -9,62 +9,59 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// FoldWrite describes how inputs are folded into the records of a store that takes one fenced write
-// per key. Its functions are the user's. They take the environment R, such as a store or a
-// connection pool, first, where a method has its receiver, so that method expressions such as
-// Store.Read fit as they are.
+// FoldWrite describes a batched read-modify-write on a store with compare-and-swap per key. You
+// supply its functions. They take the environment R, such as a store or a connection pool, as their
+// first parameter, so method expressions such as Store.Read fit.
 //
 // The type parameters are: R the environment, E the typed failure that is retried, K a key, I an
-// input, ID the identity of an input, S the record of a key, and O what Step returns for an input.
+// input, ID an input's idempotency key, S a key's record, and O the result of Step for an input.
 //
 // The zero value is not usable: make one with [New], or fill in every function. A FoldWrite is
-// immutable and may be used concurrently.
+// immutable and safe for concurrent use.
 type FoldWrite[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
-	// ID returns the identity of an input. This package calls it only for ReadFor, because Step
-	// recognizes replays. It is also here for packages that build on this one, such as projected.
+	// ID returns an input's idempotency key. This package calls it only for ReadFor, because Step
+	// detects duplicates. Packages that build on this one, such as projected, also use it.
 	ID func(input I) ID
 
-	// Read returns the record of key, with the fence that Write compares. For a key that the store
-	// does not have it returns the zero record, and no error.
+	// Read returns the record of key, with the fence that Write compares. For an absent key it
+	// returns the zero record and no error.
 	Read func(env R, ctx context.Context, key K) (S, error)
 
-	// ReadFor, if it is not nil, is used instead of Read by calls with inputs. ids are the
-	// identities of the inputs, in their order, and then those that Refs returns. It is for stores
-	// that keep more of a key than a record holds, and bring with the record what they know of
-	// these identities: see [FoldWrite.For].
+	// ReadFor, if not nil, replaces Read in calls with inputs. ids are the IDs of the inputs, in
+	// order, followed by those that Refs returns. It is for stores that keep entries outside the
+	// record, and fetch the matching ones with it: see [FoldWrite.For].
 	ReadFor func(env R, ctx context.Context, key K, ids []ID) (S, error)
 
-	// Refs returns the identities of further inputs that Step looks for, as a refund does for its
-	// payment. It may be nil.
+	// Refs returns the IDs of other inputs that Step looks up, as a refund does its payment. It may
+	// be nil.
 	Refs func(input I) []ID
 
-	// Step folds one input into record. It returns the next record, the answer to the input, and
-	// whether the record changed. If it did not, next is ignored.
+	// Step applies one input to record. It returns the next record, the input's result, and whether
+	// the record changed. If it did not, next is ignored.
 	//
-	// Step must be pure, because it is called again when an attempt fails. It must not change
-	// record in place, because records may share memory. If record already holds the input, Step
-	// must return its answer without applying it again: that is what makes retries safe.
+	// Step must be pure, because it runs again on each retry. It must not modify record in place,
+	// because records may share memory. If record already holds the input, Step must return its
+	// result without applying it again: that makes retries safe.
 	Step func(record S, input I) (next S, out O, changed bool)
 
 	// Write stores next if the store still holds read, and otherwise fails. It returns the record
 	// as stored, with its new fence.
 	//
-	// Its error says what is known. If it is or wraps a [failure.NotWritten] that reports true,
-	// nothing was written, as after a conflict or a refusal. After any other error the write may
-	// have happened, or may still happen. A write that will never succeed fails with a
-	// [failure.Permanent], which is not retried.
+	// If the error is or wraps a [failure.NotWritten] that reports true, nothing was written, as
+	// after a conflict or a rejection. After any other error the write may have happened, or may
+	// still happen. A write that can never succeed must fail with a [failure.Permanent], which is
+	// not retried.
 	Write func(env R, ctx context.Context, key K, read, next S) (stored S, err error)
 
-	// Retry says whether and when there is another attempt after a typed failure. Each begins with
-	// a new read. The zero value allows no retries.
+	// Retry is the backoff schedule for typed failures. Each retry begins with a new read. The zero
+	// value allows no retries.
 	Retry schedule.Schedule
 
 	_ struct{}
 }
 
-// New makes a FoldWrite. The typed failure E is in the signature of no function, so it cannot be
-// inferred, and is the only type argument to write: New[*StoreError](...). New panics if a function
-// is nil, and names it.
+// New makes a FoldWrite. The typed failure E cannot be inferred, and is the only type argument to
+// write: New[*StoreError](...). New panics if a function is nil, and names it.
 func New[E error, R any, K comparable, I any, ID comparable, S, O any](
 	id func(I) ID,
 	read func(R, context.Context, K) (S, error),
@@ -112,21 +109,19 @@ func (f FoldWrite[R, E, K, I, ID, S, O]) Provide(env R) Provided[K, I, O] {
 	}}
 }
 
-// Call folds inputs into the record of key, with one read and at most one write per attempt. The
-// n-th answer belongs to the n-th input. Call blocks until an attempt succeeds or there is no
-// further retry. When ctx ends it returns as soon as the functions of the store do. Without inputs
-// it does nothing.
+// Call folds inputs into the record of key, with one read and at most one write per attempt. Result
+// n belongs to input n. Call blocks until an attempt succeeds or the retries run out. When ctx ends
+// it returns as soon as the store's functions do. Without inputs it does nothing.
 //
-// Its error is an [*Error], and holds for every input. Call may be called concurrently, for the
-// same key too, because the fence of the store keeps the writes apart. In a call of a ferry it
-// gives the slot away between two attempts: see [schedule.Pause].
+// Its error is an [*Error] and applies to every input. Call is safe for concurrent use, even on one
+// key, because the fence serializes the writes. Under a ferry it releases its concurrency slot
+// during backoff: see [schedule.Pause].
 func (p Provided[K, I, O]) Call(ctx context.Context, key K, inputs []I) ([]O, error) {
 	return p.call(ctx, key, inputs)
 }
 
-// Run is [Provided.Call] for packages that go on to work with the record. It sets record to what
-// Write returned, or to what was read if no input changed it. That is a pointer, because records may
-// be large and copying them takes time.
+// Run is [Provided.Call] for packages that need the resulting record. It sets *record to what Write
+// returned, or to what was read if no input changed it. The pointer avoids copying large records.
 func (f *FoldWrite[R, E, K, I, ID, S, O]) Run(env R, ctx context.Context, key K, inputs []I, record *S) (outs []O, err error) {
 	if len(inputs) == 0 {
 		return nil, nil
@@ -189,8 +184,8 @@ func (f *FoldWrite[R, E, K, I, ID, S, O]) attempt(env R, ctx, readCtx context.Co
 	return err
 }
 
-// ReadAgain reads the record of key as a call with inputs does. It is for packages that go on to
-// work with the record.
+// ReadAgain reads the record of key as a call with inputs does. It is for packages that build on
+// this one.
 func (f *FoldWrite[R, E, K, I, ID, S, O]) ReadAgain(env R, ctx context.Context, key K, inputs []I, record *S) error {
 	return f.read(env, ctx, key, f.idsOf(inputs), record)
 }

@@ -109,7 +109,7 @@ func (r Recent[ID, O]) Add(id ID, output O, window int) Recent[ID, O] {
 		panic(fmt.Sprintf("fold: Recent.Add: a window of %d", window))
 	}
 	if other := id; other != id {
-		panic("fold: Recent.Add: the identity is not equal to itself")
+		panic("fold: Recent.Add: the ID is not equal to itself")
 	}
 	if _, ok := r.Find(id); ok {
 		return r

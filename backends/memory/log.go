@@ -188,7 +188,7 @@ func (s *LogStore[K, S, ID, T]) Move(ctx context.Context, key K, read backends.M
 	case mark == nil || mark.Fence != read.Fence:
 		return none, conflict("move", key)
 	case move.Shown > held.length():
-		return none, refusedFor("move", key, fmt.Errorf("%w: the log has no %d entries", backends.ErrInvalid, move.Shown))
+		return none, refusedFor("move", key, fmt.Errorf("%w: checkpoint %d is past the end of the log", backends.ErrInvalid, move.Shown))
 	}
 	s.move(held, mark, move)
 	return *mark, nil

@@ -44,7 +44,7 @@ func (e engine) check(texts ...string) error {
 	return nil
 }
 
-// maxName bounds the bytes of a key and the identity of a row together. An entry of an index has at
+// maxName bounds the bytes of a key and the ID of a row together. An entry of an index has at
 // most 2704 bytes, and also has the kind.
 const maxName = 2600
 

@@ -27,8 +27,8 @@ var (
 // Causes of writes that are refused without being sent, because the server would refuse their
 // statement or end the session, and the other writes in the statement would have to run again.
 var (
-	errText = fmt.Errorf("%w: a key or identity is not UTF-8 without NUL", backends.ErrInvalid)
-	errName = fmt.Errorf("%w: a key and the identity of a row have more than %d bytes", backends.ErrTooLarge, maxName)
+	errText = fmt.Errorf("%w: a key or ID is not UTF-8 without NUL", backends.ErrInvalid)
+	errName = fmt.Errorf("%w: a key and the ID of a row have more than %d bytes", backends.ErrTooLarge, maxName)
 	errSize = fmt.Errorf("%w: a write has more than %d MiB", backends.ErrTooLarge, maxStatement>>20)
 )
 

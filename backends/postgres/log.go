@@ -378,7 +378,7 @@ func (d *DB) moveStatement(ctx context.Context, ops []*moveOp, errs []error) sta
 			return err
 		}
 		if fence == nil {
-			errs[n-1] = classed(ctx, fmt.Errorf("%w: the log has no %d entries", backends.ErrInvalid, shown[n-1]))
+			errs[n-1] = classed(ctx, fmt.Errorf("%w: checkpoint %d is past the end of the log", backends.ErrInvalid, shown[n-1]))
 			return nil
 		}
 		ops[n-1].mark.First = ops[n-1].read.First

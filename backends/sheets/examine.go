@@ -161,7 +161,7 @@ func (e *examination) fence(ctx context.Context) error {
 	case err != nil:
 		e.find(fence.Title, 2, "the fence was edited", cure)
 	case m.Number > f.Number || m.Epoch > f.Epoch:
-		e.find(fence.Title, 2, "the fence went back: somebody restored an old version of it", cure)
+		e.find(fence.Title, 2, "the fence went back: an old version was restored", cure)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (e *examination) tables(ctx context.Context) error {
 		if err := e.visible(ctx, *sheets, key); err != nil {
 			return err
 		}
-		canonical, err := e.whole(ctx, sheets.Canonical, restore+"; to give up the table, remove its rows from "+metaTitle)
+		canonical, err := e.whole(ctx, sheets.Canonical, restore+"; to drop the table, remove its rows from "+metaTitle)
 		if err != nil {
 			return err
 		}
@@ -234,7 +234,7 @@ func (e *examination) tables(ctx context.Context) error {
 	}
 	for _, tab := range e.sorted() {
 		if strings.HasPrefix(tab.Title, dataPrefix) && !used[tab.Title] {
-			e.find(tab.Title, 0, "no table uses the sheet", "delete it if nobody needs its rows")
+			e.find(tab.Title, 0, "no table uses the sheet", "delete it if its rows are not needed")
 		}
 	}
 	return nil
@@ -244,7 +244,7 @@ func (e *examination) tables(ctx context.Context) error {
 func (e *examination) visible(ctx context.Context, sheets sheetMapping, key string) error {
 	shown := sheets.shown(e.tabs)
 	if shown == nil {
-		e.find(sheets.Projection, 0, "the visible sheet is gone", "call SyncProjection, which makes it anew")
+		e.find(sheets.Projection, 0, "the visible sheet is gone", "call SyncProjection, which recreates it")
 		return nil
 	}
 	if shown.Protected {
@@ -255,7 +255,7 @@ func (e *examination) visible(ctx context.Context, sheets sheetMapping, key stri
 		return err
 	}
 	if drift, ok := errors.AsType[*Error](usable(view.Tabs[shown.Title], key)); ok {
-		e.find(shown.Title, 1, drift.Detail, "write the header again, in any column, or delete the sheet: SyncProjection makes it anew")
+		e.find(shown.Title, 1, drift.Detail, "write the header again, in any column, or delete the sheet: SyncProjection recreates it")
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ func TestExamine(t *testing.T) {
 	const (
 		restore = ": restore it from the version history"
 		repair  = ": stop all writers, then call RepairFence (sheetsq repair)"
-		anew    = ": write the header again, in any column, or delete the sheet: SyncProjection makes it anew"
+		anew    = ": write the header again, in any column, or delete the sheet: SyncProjection recreates it"
 	)
 	tests := []struct {
 		name string
@@ -41,7 +41,7 @@ func TestExamine(t *testing.T) {
 		{"a key header", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 0, "ID") }, []string{usersTitle + `: row 1: the header lacks "id" or "_version": restore the header from the version history`}},
 		{"a version header", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 2, "v") }, []string{usersTitle + `: row 1: the header lacks "id" or "_version": restore the header from the version history`}},
 		{"a header twice", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 3, "name") }, []string{usersTitle + ": row 1: the header of column D is there twice: restore the header from the version history"}},
-		{"a table", func(e *sheetstest.Editor) { e.Tab(usersTitle).Delete() }, []string{usersTitle + ": the sheet is gone" + restore + "; to give up the table, remove its rows from " + metaTitle}},
+		{"a table", func(e *sheetstest.Editor) { e.Tab(usersTitle).Delete() }, []string{usersTitle + ": the sheet is gone" + restore + "; to drop the table, remove its rows from " + metaTitle}},
 		{"rows of the queue", func(e *sheetstest.Editor) {
 			e.Tab(queueTitle).Set(1, colTransaction, nil)
 			e.Tab(queueTitle).SetRow(2, 0, "x-1", "x", 0, 9, "pending", "insert", "Users", "id", "u9", nil, "{}", 0)
@@ -62,10 +62,10 @@ func TestExamine(t *testing.T) {
 		}},
 		{"a mapping", func(e *sheetstest.Editor) { e.Tab(metaTitle).Set(4, 1, "{") }, []string{
 			metaTitle + ": row 5: the row does not hold the JSON that belongs there: restore the row from the version history",
-			usersTitle + ": no table uses the sheet: delete it if nobody needs its rows",
+			usersTitle + ": no table uses the sheet: delete it if its rows are not needed",
 		}},
 		{"an import", func(e *sheetstest.Editor) { e.Tab(metaTitle).Set(2, 1, `{"status":"importing"}`) }, []string{"Users: the table is still being imported: call Initialize with the table"}},
-		{"a visible sheet", func(e *sheetstest.Editor) { e.Tab("Users").Delete() }, []string{"Users: the visible sheet is gone: call SyncProjection, which makes it anew"}},
+		{"a visible sheet", func(e *sheetstest.Editor) { e.Tab("Users").Delete() }, []string{"Users: the visible sheet is gone: call SyncProjection, which recreates it"}},
 		{"a visible header", func(e *sheetstest.Editor) { e.Tab("Users").Set(0, 0, "ID") }, []string{`Users: row 1: the header lacks the column "id"` + anew}},
 		{"a visible sheet that is protected", func(e *sheetstest.Editor) { e.Tab("Users").Protect() }, []string{"Users: this account may not edit the sheet: add it to the editors of the protected ranges"}},
 		{"protections", func(e *sheetstest.Editor) {

@@ -120,7 +120,7 @@ func (e engine) moveMark(ctx context.Context, key string, read backends.Mark, mo
 		case err != nil:
 			return err
 		case beyond:
-			return fmt.Errorf("%w: the log has no %d entries", backends.ErrInvalid, move.Shown)
+			return fmt.Errorf("%w: checkpoint %d is past the end of the log", backends.ErrInvalid, move.Shown)
 		case len(move.Left)+len(move.Done) > 0:
 			if err := tx.leave(log, view, move); err != nil {
 				return err

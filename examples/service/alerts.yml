@@ -6,20 +6,20 @@ groups:
         expr: max(goferry_view_lag_seconds) > 60
         for: 1m
         annotations:
-          summary: Statements lack postings that were booked a minute ago or longer.
+          summary: Statements lag behind postings by more than a minute.
       - alert: ViewParked
         expr: max(goferry_view_parked) > 0
         annotations:
-          summary: Statements lack postings that were refused for a day, and nobody tries to show them any more.
+          summary: Postings are parked after a day of permanent errors. Fix the cause, then unpark them.
       - alert: SweeperStuck
         expr: goferry_sweeper_stuck > 0
         for: 5m
         annotations:
-          summary: A visit or a listing of the sweeper does not return.
+          summary: A resume attempt or a scan of the sweeper is stuck.
       - alert: StoreHangs
         expr: goferry_batch_oldest_seconds > 30
         annotations:
-          summary: A batch has been with the store for half a minute.
+          summary: A store call has been in flight for more than 30 seconds.
       - alert: QueueLong
         expr: goferry_queue_oldest_wait_seconds > 5
         for: 1m

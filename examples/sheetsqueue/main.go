@@ -30,7 +30,7 @@ import (
 func main() {
 	spreadsheet := flag.String("spreadsheet", "", "the id of a real spreadsheet; the default is an in-memory one")
 	orders := flag.Int("orders", 40, "orders that each process writes")
-	timeout := flag.Duration("timeout", 10*time.Minute, "when to give up")
+	timeout := flag.Duration("timeout", 10*time.Minute, "the time limit of the command")
 	flag.Parse()
 	log.SetFlags(0)
 	ctx, cancel := context.WithTimeout(context.Background(), *timeout)

@@ -14,11 +14,11 @@ import (
 func Gauges[K comparable](cfg Config, stats func() ferry.Stats[K]) (metric.Registration, error) {
 	i := instruments{meter: cfg.meter()}
 	lanes := i.sum("goferry.lane.count", "{lane}", "Keys with something waiting, queued or in flight.")
-	waiting := i.sum("goferry.queue.waiting", "{caller}", "Callers that wait for room.")
+	waiting := i.sum("goferry.queue.waiting", "{caller}", "Callers blocked by backpressure.")
 	size := i.sum("goferry.queue.size", "{input}", "Inputs accepted and not yet handed to a call.")
 	weight := i.sum("goferry.queue.weight", "1", "Weight of the inputs accepted and not yet handed to a call.")
 	inFlight := i.sum("goferry.batch.in_flight", "{batch}", "Calls that have not returned.")
-	pausing := i.sum("goferry.batch.pausing", "{batch}", "Calls that wait for their next try.")
+	pausing := i.sum("goferry.batch.pausing", "{batch}", "Calls in backoff before a retry.")
 	longest := i.oldest("goferry.batch.oldest", "How long the oldest call in flight has been running.")
 	oldest := i.oldest("goferry.queue.oldest_wait", "How long the oldest input has been queued.")
 	if err := i.err(); err != nil {

@@ -27,10 +27,10 @@ const lagTimeout = 2 * time.Second
 // instrument.
 func Lag(cfg Config, lag func(context.Context) (backends.Lag, error)) (metric.Registration, error) {
 	i := instruments{meter: cfg.meter()}
-	pending := i.sum("goferry.view.pending", "{key}", "Keys of which the view lacks something.")
-	parked := i.sum("goferry.view.parked", "{key}", "Keys of which the view lacks something that was given up.")
+	pending := i.sum("goferry.view.pending", "{key}", "Keys with entries that are not projected yet.")
+	parked := i.sum("goferry.view.parked", "{key}", "Parked keys, which sweepers no longer retry.")
 	backlog := i.sum("goferry.view.backlog", "{entry}", "Log entries of pending keys that are not projected yet.")
-	age := i.oldest("goferry.view.lag", "How long the oldest of them has been pending.")
+	age := i.oldest("goferry.view.lag", "How long the oldest pending key has been pending.")
 	if err := i.err(); err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func Observer(cfg Config) (ferry.Observer, error) {
 		size:     i.sizes("goferry.batch.size", "Inputs of each call."),
 		wait:     i.seconds("goferry.batch.wait", "How long the first input of each call had been waiting."),
 		duration: i.seconds("goferry.batch.duration", "How long each call took."),
-		refusals: i.counter("goferry.refusals", "{input}", "Inputs refused because a bound had no room."),
+		refusals: i.counter("goferry.refusals", "{input}", "Inputs rejected because a queue limit was reached."),
 		overdue:  i.counter("goferry.batch.overdue", "{batch}", "Calls that had not returned when their callers stopped waiting."),
 		retries:  i.counter("goferry.retries", "{retry}", "Retries in calls."),
 	}

@@ -16,12 +16,12 @@ import (
 // before [projected.Sweeper.Run]. The error is that of a meter that refuses an instrument.
 func Sweeps[K, ID comparable](cfg Config, s *projected.Sweeper[K, ID]) error {
 	i := instruments{meter: cfg.meter()}
-	visits := i.counter("goferry.sweeper.visits", "{visit}", "Visits of pending keys, by their result.")
-	rounds := i.counter("goferry.sweeper.rounds", "{round}", "Listings of the pending keys.")
-	pending := i.gauge("goferry.sweeper.pending", "{key}", "Pending keys in the latest complete listing.")
-	backingOff := i.gauge("goferry.sweeper.backing_off", "{key}", "Pending keys that were not visited because they had failed.")
-	stuck := i.gauge("goferry.sweeper.stuck", "{operation}", "Visits and listings that take longer than the sweeper's Timeout.")
-	oldest := i.gauge("goferry.sweeper.oldest_stuck", "s", "How long the oldest of them has taken.")
+	visits := i.counter("goferry.sweeper.visits", "{visit}", "Attempts to resume a pending key, by result.")
+	rounds := i.counter("goferry.sweeper.rounds", "{round}", "Scans of the pending keys.")
+	pending := i.gauge("goferry.sweeper.pending", "{key}", "Pending keys in the latest complete scan.")
+	backingOff := i.gauge("goferry.sweeper.backing_off", "{key}", "Pending keys in backoff after a failure.")
+	stuck := i.gauge("goferry.sweeper.stuck", "{operation}", "Resume attempts and scans that exceed the sweeper's Timeout.")
+	oldest := i.gauge("goferry.sweeper.oldest_stuck", "s", "How long the oldest stuck operation has been running.")
 	if err := i.err(); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ type UnsettledError struct {
 
 // Error names the transaction and the reason.
 func (e *UnsettledError) Error() string {
-	return fmt.Sprintf("tables: transaction %s has no verdict yet: %v", e.unit.ID, e.Err)
+	return fmt.Sprintf("tables: transaction %s has no final status yet: %v", e.unit.ID, e.Err)
 }
 
 // Unwrap returns Err.

@@ -45,8 +45,8 @@ type finding struct {
 // Keys lists the keys of a store, as its method Keys does.
 type Keys[K comparable] = func(ctx context.Context) iter.Seq2[K, error]
 
-// Records is for the view of the records of a kind. of makes the store, as the service does, and
-// returns how its view is compared, by [audit.WholeRecord] or [audit.Rows], and its method Keys.
+// Records declares the view of a namespace of records. of opens the store as the service does, and
+// returns its audit, from [audit.WholeRecord] or [audit.Rows], and its Keys method.
 func Records[K, ID comparable](kind string, of func(engine durable.Engine) (audit.View[K, ID], Keys[K])) View {
 	return View{kind: kind, audit: func(ctx context.Context, e durable.Engine, how how) (audit.Summary, error) {
 		view, keys := of(e)
@@ -107,22 +107,22 @@ func auditCommands(views []View) []*cli.Command {
 	}
 	return []*cli.Command{{
 		Name: "verify", Usage: "compare views with their sources; exit with status 1 if something is wrong", ArgsUsage: "STORE [KEY]...",
-		Description: "It writes nothing, and may run beside the service. " + ownCode,
+		Description: "It writes nothing and is safe while the service runs. " + ownCode,
 		Flags:       []cli.Flag{jsonFlag, kindFlag, limitFlag},
 		Action:      action(false),
 	}, {
-		Name: "rebuild", Usage: "verify, and write what a view has lost", ArgsUsage: "STORE [KEY]...",
-		Description: "It may run beside the service, and goes on if it is run again. " + ownCode,
+		Name: "rebuild", Usage: "verify views and restore their missing rows", ArgsUsage: "STORE [KEY]...",
+		Description: "It is safe while the service runs, and resumes if it is run again. " + ownCode,
 		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag,
-			&cli.IntFlag{Name: "rate", Usage: "write `N` entries per second at most", Value: 10_000},
-			&cli.BoolFlag{Name: "remove-orphans", Usage: "remove rows whose entry the source does not have: they may be the only copy"},
+			&cli.IntFlag{Name: "rate", Usage: "write at most `N` entries per second", Value: 10_000},
+			&cli.BoolFlag{Name: "remove-orphans", Usage: "remove rows that have no source entry; they may be the only copy"},
 		},
 		Action: action(true),
 	}}
 }
 
-const ownCode = "It needs the code that makes your views:\n" +
-	"build ferryctl with a main of your own, as the documentation of its package ctl shows."
+const ownCode = "It needs the code of your views:\n" +
+	"build ferryctl with your own main, as the documentation of package ctl describes."
 
 // auditJSON is what verify -json and rebuild -json print.
 type auditJSON struct {

@@ -18,13 +18,13 @@ import (
 
 func copyCommands() []*cli.Command {
 	return []*cli.Command{{
-		Name: "copy", Usage: "copy a store to another one, which may be of another sort", ArgsUsage: "FROM TO",
-		Description: "TO is made if there is none. Records, logs, markers and views are copied, and compared afterwards.\n" +
-			"Run it again to go on after an interruption, and to bring what was written since.\n" +
-			"Never run it again once TO is in use: it would write over what is new there.",
+		Name: "copy", Usage: "copy a store, also to a different database", ArgsUsage: "FROM TO",
+		Description: "TO is created if it does not exist. Records, logs, markers and views are copied, and compared afterwards.\n" +
+			"Run it again to resume after an interruption, or to copy newer writes.\n" +
+			"Never run it again once TO is in use: it would overwrite new data.",
 		Flags: []cli.Flag{jsonFlag, kindFlag,
 			&cli.BoolFlag{Name: "delete", Usage: "remove the keys, views and kinds that only TO has, and replace logs that have diverged"},
-			&cli.BoolFlag{Name: "quick", Usage: "do not compare again the entries of logs that TO has already"},
+			&cli.BoolFlag{Name: "quick", Usage: "do not compare log entries that TO already has"},
 			&cli.StringSliceFlag{Name: "remake", Usage: "reset the checkpoints of this `VIEW` in TO, so that sweepers backfill it; repeatable"},
 		},
 		Action: func(ctx context.Context, cmd *cli.Command) error {
@@ -125,7 +125,7 @@ func copyKinds(ctx context.Context, cmd *cli.Command, from, to *stores.Store, ki
 	out.Keys = meter.total
 	for i, c := range copies {
 		if err := c.Run(ctx); err != nil {
-			return fmt.Errorf("%s: %w; run the command again to go on", kinds[i], err)
+			return fmt.Errorf("%s: %w; run the command again to resume", kinds[i], err)
 		}
 	}
 	meter.end()
@@ -160,7 +160,7 @@ func explain(kind string, err error) error {
 	case errors.Is(err, copying.ErrNoLogs):
 		return fmt.Errorf("%s has logs, and %w: name the other kinds with -kind", kind, err)
 	case errors.Is(err, copying.ErrForeign):
-		return fmt.Errorf("the target has the key %w in %s: it is no copy, or the key was deleted since; -delete removes such keys", err, kind)
+		return fmt.Errorf("the target has the key %w in %s: it is not a copy, or the key was deleted since; -delete removes such keys", err, kind)
 	}
 	return err
 }

@@ -30,10 +30,10 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// Main runs the command line of the process, and ends it: with status 0, with 1 if a command has
-// found what it looks for, such as a difference, and with 2 if it failed.
+// Main runs the command line and exits: with status 0, with 1 if something needs attention, such as
+// a difference, and with 2 if the command failed.
 //
-// views are those that verify and rebuild know. The other commands need none.
+// views are used by verify and rebuild. The other commands need none.
 func Main(views ...View) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := app(views).Run(ctx, os.Args)
@@ -56,7 +56,7 @@ func (e *foundError) Error() string { return e.what }
 func foundf(format string, args ...any) error { return &foundError{fmt.Sprintf(format, args...)} }
 
 func usagef(format string, args ...any) error {
-	return fmt.Errorf(format+" (-h shows how to use it)", args...)
+	return fmt.Errorf(format+" (see -h for usage)", args...)
 }
 
 const about = `A STORE is the path of an SQLite file, or
@@ -70,7 +70,7 @@ The exit status is 0, 1 if something was found that somebody should look at, and
 func app(views []View) *cli.Command {
 	root := &cli.Command{
 		Name:        "ferryctl",
-		Usage:       "look after the stores of goferry",
+		Usage:       "inspect, repair and copy goferry stores",
 		Description: about,
 		Commands:    slices.Concat(statusCommands(), keysCommands(), retryCommands(), inspectCommands(), auditCommands(views), copyCommands()),
 	}
@@ -96,7 +96,7 @@ type session struct {
 
 var (
 	jsonFlag = &cli.BoolFlag{Name: "json", Usage: "print JSON"}
-	kindFlag = &cli.StringSliceFlag{Name: "kind", Usage: "only the records and logs of this `KIND`; may be given again"}
+	kindFlag = &cli.StringSliceFlag{Name: "kind", Usage: "only the records and logs of this `KIND`; repeatable"}
 )
 
 // on makes an action of a function that needs a store and, after it, as many arguments as usage

@@ -16,7 +16,7 @@ import (
 
 func inspectCommands() []*cli.Command {
 	return []*cli.Command{{
-		Name: "inspect", Usage: "tell all that a store knows of a key, but for what users have stored", ArgsUsage: "STORE KEY",
+		Name: "inspect", Usage: "print a key's sizes, checkpoints and failures, without payloads", ArgsUsage: "STORE KEY",
 		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
 		Action: on(inspect),
 	}}
@@ -86,7 +86,7 @@ func inspect(ctx context.Context, s *session) error {
 		}
 	}
 	if len(out.Records)+len(out.Logs) == 0 {
-		return foundf("%s has nothing of the key %s", s.Store.Name, failure.Quote(out.Key))
+		return foundf("%s has no key %s", s.Store.Name, failure.Quote(out.Key))
 	}
 	return s.print(out, out.text)
 }
@@ -102,7 +102,7 @@ func (out *inspectJSON) text(w io.Writer) {
 	for _, l := range out.Logs {
 		fmt.Fprintf(w, "%s: a log of %d entries, %d of them trimmed, with a state of %d bytes, fence %d\n", l.Kind, l.Entries, l.Trimmed, l.StateBytes, l.Fence)
 		for _, m := range l.Marks {
-			fmt.Fprintf(w, "  the view %s is %s: its mark is at %d, fence %d\n", m.View, orLate(m.Pending), m.Shown, m.Fence)
+			fmt.Fprintf(w, "  the view %s is %s: its checkpoint is at %d, fence %d\n", m.View, orLate(m.Pending), m.Shown, m.Fence)
 			if m.Stall != nil {
 				fmt.Fprintf(w, "    %s\n", m.Stall)
 			}

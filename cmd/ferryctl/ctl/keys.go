@@ -18,17 +18,17 @@ import (
 
 func keysCommands() []*cli.Command {
 	return []*cli.Command{{
-		Name: "pending", Usage: "list the keys of which a view lacks something, and why", ArgsUsage: "STORE",
+		Name: "pending", Usage: "list pending keys and why their views lag", ArgsUsage: "STORE",
 		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
 		Action: on(func(ctx context.Context, s *session) error { return s.listKeys(ctx, false) }),
 	}, {
-		Name: "parked", Usage: "list the keys of which a view was given up, and why; exit with status 1 if there are any", ArgsUsage: "STORE",
+		Name: "parked", Usage: "list parked keys and their errors; exit with status 1 if there are any", ArgsUsage: "STORE",
 		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
 		Action: on(func(ctx context.Context, s *session) error { return s.listKeys(ctx, true) }),
 	}}
 }
 
-var limitFlag = &cli.IntFlag{Name: "limit", Usage: "list `N` at most; 0 for all", Value: 100}
+var limitFlag = &cli.IntFlag{Name: "limit", Usage: "list at most `N`; 0 for all", Value: 100}
 
 // keysJSON is what pending -json and parked -json print.
 type keysJSON struct {
@@ -83,9 +83,9 @@ func refusal(r backends.Refusal) refusalJSON {
 // String returns the reason for people.
 func (r refusalJSON) String() string {
 	if r.Tries == 0 && r.Cause == "" {
-		return "not yet shown"
+		return "not yet projected"
 	}
-	return fmt.Sprintf("refused %d times since %s, %s ago: %s", r.Tries, r.Since.Format(time.RFC3339), age(time.Since(r.Since)), r.Cause)
+	return fmt.Sprintf("failed %d times since %s, %s ago: %s", r.Tries, r.Since.Format(time.RFC3339), age(time.Since(r.Since)), r.Cause)
 }
 
 func (s *session) listKeys(ctx context.Context, parked bool) error {

@@ -22,8 +22,8 @@ func retryCommands() []*cli.Command {
 		}
 	}
 	return []*cli.Command{{
-		Name: "retry", Usage: "have the running sweepers retry blocking, skipped and parked work", ArgsUsage: "STORE [KEY]...",
-		Description: "It does not wait for the result, which the pending command shows.",
+		Name: "retry", Usage: "make running sweepers retry blocking, skipped and parked work", ArgsUsage: "STORE [KEY]...",
+		Description: "It does not wait. Check the result with the pending command.",
 		Flags:       flags(),
 		Action:      on(func(ctx context.Context, s *session) error { return s.redrive(ctx, view.retry, "nothing to retry") }),
 	}, {
@@ -66,7 +66,7 @@ func (s *session) redrive(ctx context.Context, do func(view, context.Context, st
 				return err
 			}
 			if retried {
-				s.report(v, key, "is tried again")
+				s.report(v, key, "will be retried")
 				missing = slices.DeleteFunc(missing, func(name string) bool { return name == key })
 			}
 		}

@@ -14,9 +14,9 @@ import (
 
 func statusCommands() []*cli.Command {
 	return []*cli.Command{{
-		Name: "status", Usage: "tell for each view how many keys are pending, and for how long", ArgsUsage: "STORE",
+		Name: "status", Usage: "report each view's pending keys and lag", ArgsUsage: "STORE",
 		Flags: []cli.Flag{jsonFlag, kindFlag,
-			&cli.DurationFlag{Name: "max-age", Usage: "exit with status 1 if a view has been late for longer"},
+			&cli.DurationFlag{Name: "max-age", Usage: "exit with status 1 if a view's lag exceeds this"},
 		},
 		Action: on(status),
 	}}

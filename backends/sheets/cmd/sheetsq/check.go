@@ -13,14 +13,14 @@ import (
 
 func checkCommands() []*cli.Command {
 	return []*cli.Command{{
-		Name: "doctor", Usage: "look for what people have broken, and say how to mend it",
+		Name: "doctor", Usage: "check the spreadsheet for damage and suggest fixes",
 		Action: on(doctor),
 	}, {
-		Name: "repair", Usage: "replace a fence that is gone, was edited or went back",
-		Description: "Stop everything else that writes to the queue first. What is pending stays, and sequences go on\nwhere they were. doctor says when this is needed. Then run init, which protects the new sheet.",
+		Name: "repair", Usage: "replace a deleted, edited or rewound fence",
+		Description: "Stop everything else that writes to the queue first. Pending transactions are kept, and sequences\ncontinue. doctor says when this is needed. Then run init, which protects the new sheet.",
 		Action:      on(func(ctx context.Context, s *session) error { return s.queue.RepairFence(ctx) }),
 	}, {
-		Name: "probe", Usage: "ask the service what its documentation does not say",
+		Name: "probe", Usage: "test the undocumented behaviour of the service",
 		Description: "It prints a report for an issue. With -spreadsheet it adds two scratch sheets there and removes them.\n" +
 			"Otherwise it creates a spreadsheet, which a service account cannot. It uses most of a minute's write quota.",
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "throttle", Usage: "also use up the quota of a minute"}},

@@ -33,7 +33,7 @@ func csvCommands() []*cli.Command {
 		DisableSliceFlagSeparator: true,
 		Flags: []cli.Flag{
 			table(),
-			&cli.BoolFlag{Name: "enqueue", Usage: "leave it to others to apply them"},
+			&cli.BoolFlag{Name: "enqueue", Usage: "only enqueue the rows; another process applies them"},
 			&cli.StringFlag{Name: "decimal", Usage: "the decimal `SEPARATOR`, point or comma, for numbers such as 1,300"},
 			&cli.StringSliceFlag{Name: "type", Usage: "`COLUMN=TYPE` reads a column as text, number, bool or date"},
 			&cli.StringSliceFlag{Name: "allow-blank", Usage: "accept blanks in a `COLUMN` of numbers, bools or dates that has none"},

@@ -15,14 +15,14 @@ func failedCommands() []*cli.Command {
 		return []cli.Flag{
 			&cli.StringFlag{Name: "code", Usage: "all that failed with this `CODE`"},
 			&cli.BoolFlag{Name: "all", Usage: "all that failed and were not discarded"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only say which"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "list the transactions and change nothing"},
 		}
 	}
 	return []*cli.Command{{
 		Name: "retry", Usage: "put failed transactions back into the queue; process runs them", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
 		Action: on(func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "reset", s.queue.Reset) }),
 	}, {
-		Name: "discard", Usage: "give up failed transactions for good", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
+		Name: "discard", Usage: "abandon failed transactions permanently", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
 		Action: on(func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "discarded", s.queue.Discard) }),
 	}}
 }

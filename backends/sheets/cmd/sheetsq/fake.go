@@ -26,9 +26,9 @@ func fakeCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "addr", Usage: "the `ADDRESS` to listen on", Value: "127.0.0.1:0"},
 			&cli.IntFlag{Name: "profile", Usage: "`1` is strict and 2 lenient where the behaviour of the service is not documented", Value: 1},
-			&cli.BoolFlag{Name: "quota", Usage: "refuse more than 60 reads or writes a minute"},
-			&cli.StringSliceFlag{Name: "fault", Usage: "a `KIND` of fault; several take turns"},
-			&cli.IntFlag{Name: "every", Usage: "how often a call has a fault: every `N`th of its method", Value: 7},
+			&cli.BoolFlag{Name: "quota", Usage: "allow only 60 reads and 60 writes a minute"},
+			&cli.StringSliceFlag{Name: "fault", Usage: "a `KIND` of fault; repeat it to alternate between kinds"},
+			&cli.IntFlag{Name: "every", Usage: "inject a fault into every `N`th call of each method", Value: 7},
 		},
 		Action: serveFake,
 	}

@@ -40,7 +40,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	err := root.Run(ctx, args)
 	switch usage := (*usageError)(nil); {
 	case errors.As(err, &usage):
-		fmt.Fprintf(stderr, "sheetsq: %v (-h shows how to use it)\n", err)
+		fmt.Fprintf(stderr, "sheetsq: %v (see -h for usage)\n", err)
 		return 2
 	case err != nil:
 		fmt.Fprintln(stderr, "sheetsq:", err)
@@ -57,14 +57,14 @@ func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(fo
 func app() *cli.Command {
 	root := &cli.Command{
 		Name:  "sheetsq",
-		Usage: "look after a write queue in a Google spreadsheet",
+		Usage: "inspect, run and repair a write queue in a Google spreadsheet",
 		Description: "Credentials are the application-default ones, or those of -credentials. The exit status is\n" +
 			"0, 1 after an error or if doctor found something, and 2 for a wrong command line.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "spreadsheet", Usage: "the `ID` of the spreadsheet, from its address", Sources: cli.EnvVars("SHEETSQ_SPREADSHEET")},
 			&cli.StringFlag{Name: "credentials", Usage: "the key `FILE` of a service account or a user", Sources: cli.EnvVars("SHEETSQ_CREDENTIALS")},
 			&cli.StringFlag{Name: "endpoint", Usage: "the `URL` of another service, such as that of the command fake", Sources: cli.EnvVars("SHEETSQ_ENDPOINT")},
-			&cli.DurationFlag{Name: "timeout", Usage: "when to give up", Value: 10 * time.Minute},
+			&cli.DurationFlag{Name: "timeout", Usage: "the time limit of the command", Value: 10 * time.Minute},
 		},
 		Commands: slices.Concat(statusCommands(), runCommands(), failedCommands(), csvCommands(), checkCommands(), []*cli.Command{fakeCommand()}),
 	}

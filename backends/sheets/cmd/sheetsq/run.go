@@ -15,14 +15,14 @@ import (
 func runCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "init", Usage: "set up the queue, and a table in it",
-		Description: "An existing sheet with the name of the table is imported, once. To run it again does no harm.",
+		Description: "An existing sheet with the name of the table is imported, once. It is safe to run again.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "table", Usage: "the `NAME` of a table, and the title of its visible sheet"},
-			&cli.StringFlag{Name: "key", Usage: "the `HEADER` of the column that tells its rows apart", Value: "id"},
-			&cli.StringSliceFlag{Name: "columns", Usage: "the `HEADERS` of all its columns, with commas in between"},
+			&cli.StringFlag{Name: "key", Usage: "the `HEADER` of its primary key column", Value: "id"},
+			&cli.StringSliceFlag{Name: "columns", Usage: "the comma-separated `HEADERS` of all its columns"},
 			&cli.StringFlag{Name: "edits", Usage: "the `POLICY` for edits of the visible sheet: overwrite, import or import-and-delete"},
 			&cli.StringSliceFlag{Name: "editor", Usage: "the `ADDRESS` of an account that may edit the internal sheets, besides the owner"},
-			&cli.BoolFlag{Name: "warn-only", Usage: "only warn people who edit the internal sheets, because several accounts write"},
+			&cli.BoolFlag{Name: "warn-only", Usage: "protect internal sheets with a warning only, so that several accounts can write"},
 		},
 		Action: on(initialize),
 	}, {
@@ -38,13 +38,13 @@ func runCommands() []*cli.Command {
 	}, {
 		Name: "sync", Usage: "bring visible sheets up to date", ArgsUsage: "[TABLE...]",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "force", Usage: "overwrite edits of the visible sheet, also if no transaction has changed the table"},
+			&cli.BoolFlag{Name: "force", Usage: "overwrite edits of the visible sheet, even if no transaction has changed the table"},
 			&cli.BoolFlag{Name: "import-edits", Usage: "save the edits of tables that import them, without your program's CheckEdit"},
 		},
 		Action: on(sync),
 	}, {
-		Name: "cleanup", Usage: "remove the rows of transactions that ended long ago",
-		Flags:  []cli.Flag{&cli.DurationFlag{Name: "retention", Usage: "how long a transaction stays after its end", Value: 7 * 24 * time.Hour}},
+		Name: "cleanup", Usage: "remove the rows of old transactions",
+		Flags:  []cli.Flag{&cli.DurationFlag{Name: "retention", Usage: "how long to keep a transaction after it ends", Value: 7 * 24 * time.Hour}},
 		Action: on(cleanup),
 	}}
 }

@@ -17,7 +17,7 @@ func statusCommands() []*cli.Command {
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print it as JSON"}},
 		Action: on(status),
 	}, {
-		Name: "show", Usage: "show the tasks of transactions, without what they write", ArgsUsage: "TRANSACTION...",
+		Name: "show", Usage: "print the tasks of transactions, without payloads", ArgsUsage: "TRANSACTION...",
 		Action: on(show),
 	}}
 }
@@ -74,7 +74,7 @@ func status(ctx context.Context, s *session) error {
 		s.printf("warning: %s\n", got.Warning)
 	}
 	if got.Tampered+got.Holes+int64(got.Quarantined) > 0 {
-		s.printf("somebody edited the internal sheets: %d edits, %d missing rows, %d rows of nobody; run doctor\n", got.Tampered, got.Holes, got.Quarantined)
+		s.printf("the internal sheets were edited: %d edits, %d missing rows, %d rows without a transaction; run doctor\n", got.Tampered, got.Holes, got.Quarantined)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	errNoVerdict = errors.New("its verdict could not be read")
+	errNoVerdict = errors.New("its final status could not be read")
 	retries      = schedule.Exponential(500 * time.Millisecond).Capped(10 * time.Second).Jittered().UpTo(time.Minute)
 )
 

@@ -33,9 +33,9 @@ var (
 	// ErrNoLogs says that the target is of a sort that keeps none.
 	ErrNoLogs = errors.New("the target keeps no logs")
 	// ErrChanging says that a key was written to whenever it had been copied.
-	ErrChanging = errors.New("the source was written to meanwhile")
+	ErrChanging = errors.New("the source changed during the copy")
 	// ErrOther says that the target has a log that does not begin as that of the source.
-	ErrOther = failure.New("the target has a log of other entries")
+	ErrOther = failure.New("the log in the target has different entries")
 	// ErrAhead says that a checkpoint would have to move back, as when the source has rebuilt a view.
 	ErrAhead = failure.New("a checkpoint of the target is ahead of the source")
 )

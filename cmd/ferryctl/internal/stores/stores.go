@@ -49,7 +49,7 @@ func Open(ctx context.Context, address string, create bool) (*Store, error) {
 	u, err := url.Parse(address)
 	if err != nil {
 		// The error would tell a part of the password, if that is what is wrong.
-		return nil, fmt.Errorf("the address of the %s store is no URL: a password with characters such as / # @ %% has to be escaped", scheme)
+		return nil, fmt.Errorf("the address of the %s store is not a URL: escape characters such as / # @ %% in a password", scheme)
 	}
 	switch scheme {
 	case "postgres", "postgresql":
