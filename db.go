@@ -2,6 +2,7 @@ package goferry
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"sync"
 
@@ -14,7 +15,7 @@ import (
 // DB is a database that stores logs, such as a *sqlite.DB or a *postgres.DB. Several services may
 // share one. Close it after them.
 type DB interface {
-	// Kind returns the namespace with this name.
+	// Kind returns the namespace with this name. Services use only its logs: see [durable.LogsOnly].
 	Kind(name string) durable.Kind
 }
 
@@ -63,13 +64,29 @@ func newStorage(engine durable.LogEngine) storage {
 	return storage{engine, logs, logs}
 }
 
-// checkTx returns an error if the database is known to have no transactions of type t.
-func (s storage) checkTx(t reflect.Type) error {
-	switch engine := s.engine.(type) {
-	case interface{ CheckTx(t reflect.Type) error }:
-		return engine.CheckTx(t)
-	case durable.TxEngine:
-		return nil
+// checkTx returns an error if the database is known to have no transactions of type t. checked is
+// false if it has transactions but cannot say of which types.
+func (s storage) checkTx(t reflect.Type) (checked bool, err error) {
+	engine, hasTx := durable.As[durable.TxEngine](s.engine)
+	_, chooses := engine.(durable.TxChooser)
+	if _, inner := durable.As[durable.TxChooser](engine); inner && !chooses {
+		return false, fmt.Errorf("%T is a durable.TxEngine around a durable.TxChooser, so it needs a ForTx method", engine)
 	}
-	return errors.New("the database has no transactions for a TxView")
+	if checker, ok := durable.As[durable.TxChecker](s.engine); ok {
+		return true, checker.CheckTx(t)
+	}
+	if !hasTx {
+		return false, errors.New("the database has no transactions for a TxView (a wrapper must be a durable.Wrapper to keep them)")
+	}
+	return false, nil
+}
+
+// checkWriting returns an error if the database has stopped writing until it is reopened.
+func (s storage) checkWriting() error {
+	if reporter, ok := durable.As[durable.StopReporter](s.engine); ok {
+		if err := reporter.Stopped(); err != nil {
+			return fmt.Errorf("goferry: %w", err)
+		}
+	}
+	return nil
 }

@@ -79,8 +79,12 @@ func open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E
 		if view.kind != transactional {
 			continue
 		}
-		if err := s.checkTx(view.tx); err != nil {
+		switch checked, err := s.checkTx(view.tx); {
+		case err != nil:
 			return nil, fmt.Errorf("the transaction type of the view %q: %w", view.name, err)
+		case !checked:
+			m.Logger.WarnContext(ctx, "goferry: cannot check the view's transaction type: the engine is neither a durable.TxChecker nor a durable.Wrapper around one",
+				"view", view.name, "type", view.tx.String())
 		}
 	}
 	w := s.wire()

@@ -13,8 +13,9 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Live is a liveness probe. It fails after Close, or if background work has ignored its deadline
-// for a minute. It does no I/O, and stays healthy during a database outage.
+// Live is a liveness probe. It fails after Close, if background work has ignored its deadline for a
+// minute, or if the database has stopped writing until it is reopened, as with sqlite.ErrStopped.
+// It does no I/O, and stays healthy during a database outage.
 func (s *Service[S, C, E]) Live() error {
 	if s.life.Err() != nil {
 		return ferry.ErrClosed
@@ -24,17 +25,17 @@ func (s *Service[S, C, E]) Live() error {
 			return fmt.Errorf("goferry: view %q: %w", sw.view, err)
 		}
 	}
-	return nil
+	return s.checkWriting()
 }
 
-// Health is a check for alerts. It fails if the database cannot be read, and with
+// Health is a check for alerts. It fails if the database cannot be read or has stopped writing, and with
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
 // The error names the view; ferryctl pending lists the keys and causes.
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
 	if _, err := s.store.Read(ctx, reserved+"health"); err != nil {
 		return fmt.Errorf("goferry: %w", err)
 	}
-	var errs []error
+	errs := []error{s.checkWriting()}
 	for _, view := range s.views {
 		if err := projected.Health(s.lagOf(view), maxLag)(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view.Name, err))

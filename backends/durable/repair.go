@@ -7,19 +7,11 @@ import (
 	"github.com/goferry/goferry/internal/callctx"
 )
 
-// repairer is a [TxEngine] that can lock a checkpoint without knowing its fence.
-type repairer interface {
-	// RepairView runs write in a transaction that gives the checkpoint of view a new fence and
-	// changes nothing else about it. While write runs, the checkpoint is locked and every earlier
-	// write of the view for key is visible to readers.
-	RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error
-}
-
 // moveOrRepair is MoveMarkWith, unless the move changes nothing and ctx asks for a repair.
 func moveOrRepair(
 	ctx context.Context, engine TxEngine, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error,
 ) (backends.Mark, error) {
-	locking, ok := engine.(repairer)
+	locking, ok := As[ViewRepairer](engine)
 	check := callctx.RepairOf(ctx, read.View)
 	if !ok || check == nil || move.Shown != read.Shown || len(move.Left)+len(move.Done) > 0 {
 		return engine.MoveMarkWith(ctx, key, read, move, write)

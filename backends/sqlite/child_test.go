@@ -10,10 +10,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 	driver "modernc.org/sqlite"
 
+	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
@@ -93,6 +95,10 @@ func childFileLimit(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	service, err := goferry.Open(ctx, db, counter)
+	if err != nil {
+		return err
+	}
 	signal.Ignore(syscall.SIGXFSZ)
 	limit := uint64(300_000)
 	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: limit, Max: limit}); err != nil {
@@ -111,7 +117,10 @@ func childFileLimit(ctx context.Context, args []string) error {
 	if _, err := s.Read(ctx, "k0"); err != nil {
 		return fmt.Errorf("reading after the failure: %w", err)
 	}
-	return db.Close()
+	if live, health := service.Live(), service.Health(ctx, time.Hour); !isStopped(live) || !isStopped(health) {
+		return fmt.Errorf("the probes returned %w and %w, want ErrStopped", live, health)
+	}
+	return errors.Join(service.Close(ctx), db.Close())
 }
 
 // childReadOnly reads from a file that it may not write to, and tries to write. If it runs as root,

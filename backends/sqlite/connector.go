@@ -78,6 +78,9 @@ func (c connector) settings(readOnly bool) url.Values {
 		// overflow the cache and be followed by a checkpoint. Both are now about 32 MiB.
 		settings.Add("_pragma", "cache_size(-32768)")
 		settings.Add("_pragma", "wal_autocheckpoint(8000)")
+		// A long reader makes the log grow without bound, and by default it never shrinks. The limit
+		// is above the usual size, because syncing a file that grows is slower.
+		settings.Add("_pragma", "journal_size_limit(50331648)")
 	}
 	return settings
 }

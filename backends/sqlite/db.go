@@ -94,7 +94,7 @@ type DB struct {
 
 	closed  atomic.Bool
 	closing sync.Mutex
-	stopped error // Why the DB writes no more, or nil. Only the writing goroutine uses it.
+	stopped atomic.Pointer[error] // Why the DB writes no more, or nil.
 	stats   stats
 }
 

@@ -20,6 +20,9 @@
 // The fsync is not retried, because the operating system could then report success for lost data.
 // Reopen the file to see what was committed. A full disk only fails writes until space is freed.
 //
+// The -wal file is normally about 32 MiB. It grows while a long read transaction is open, such as a
+// backup, and later writes shrink it to 48 MiB.
+//
 // # Group commit
 //
 // One goroutine puts all waiting writes into one transaction with one fsync. There is no timer: an

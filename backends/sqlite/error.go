@@ -73,3 +73,21 @@ func code(err error) int {
 }
 
 func isBusy(err error) bool { return code(err) == codes.SQLITE_BUSY }
+
+// isFull reports whether the disk had no space for the log or for its index, the -shm file. The
+// index grows after the log is synced, so such a commit may still be recovered after a crash.
+func isFull(err error) bool {
+	e, ok := errors.AsType[*sqlite3.Error](err)
+	return ok && (code(e) == codes.SQLITE_FULL || e.Code() == codes.SQLITE_IOERR_SHMSIZE)
+}
+
+// stopCause returns an [ErrStopped] if the DB writes no more.
+func (d *DB) stopCause() error {
+	if err := d.stopped.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Stopped implements durable.StopReporter.
+func (e engine) Stopped() error { return e.stopCause() }

@@ -81,7 +81,7 @@ func increment(ctx context.Context, s storetest.Subject, key, name string, write
 }
 
 // In another process, files may not grow any more. A COMMIT fails, so its outcome is unknown, and
-// later writes are refused.
+// later writes are refused. The probes of a service fail.
 func TestFileLimit(t *testing.T) {
 	t.Parallel()
 	path := newFile(t)

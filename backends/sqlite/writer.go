@@ -158,8 +158,8 @@ func (d *DB) commit(_ context.Context, group []write) []error {
 // attempt runs the writes that are left in one transaction. If it fails, it returns the index in
 // left of the write that failed, or -1 if it was the transaction itself.
 func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err error) {
-	if d.stopped != nil {
-		return -1, d.stopped
+	if err := d.stopCause(); err != nil {
+		return -1, err
 	}
 	conn, err := d.writer.Conn(context.Background())
 	if err != nil {
@@ -189,14 +189,13 @@ func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err e
 	case code(err) == codes.SQLITE_CONSTRAINT:
 		// Deferred constraints are checked before anything is written, so the disk is fine.
 		return -1, &backends.Error{Class: backends.ErrRefused, Err: err}
-	case code(err) == codes.SQLITE_FULL:
-		// The log could not grow, so nothing was synced, and the next transaction writes over what
-		// this one has left there.
+	case isFull(err):
+		// No sync has failed, and the next transaction overwrites what this one left in the log.
 		return -1, &commitError{err}
 	default:
 		// What is on the disk is unknown. Another sync could succeed without having written the
 		// data, because the operating system reports a failed write only once.
-		d.stopped = fmt.Errorf("%w: %w", ErrStopped, err)
+		d.stopped.Store(new(fmt.Errorf("%w: %w", ErrStopped, err)))
 		return -1, &commitError{err}
 	}
 }

@@ -12,6 +12,8 @@
 // so close the database with [testing.T.Cleanup]. Ages are compared with the local clock, so run the
 // server on the same machine.
 //
+// With -v, the suite lists the optional interfaces that the engine lacks; see [Lacks].
+//
 // The suite injects no crashes or network faults; package sim does. Later releases may add checks.
 package enginetest
 
@@ -48,6 +50,7 @@ func (o Options) largeValue(t *testing.T) int {
 func Records[E durable.Engine](t *testing.T, kind func(name string) E, options Options) {
 	t.Helper()
 	open, large := numbered(t, "records", kind), options.largeValue(t)
+	logLacks(t, open())
 	views := func(e E) storetest.Views { return durable.New[string](e, storetest.Show) }
 	rows := func(e E) storetest.RowsAtOnce { return durable.NewRows[string](e, storetest.Of, storetest.Entry.Ident) }
 	storetest.Test(t, storetest.Kinds(views, rows), func(*testing.T) E { return open() })
@@ -64,7 +67,9 @@ func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options O
 	open, large := numbered(t, "logs", kind), options.largeValue(t)
 	store := func() storetest.KeyLedger { return durable.NewLogOf[storetest.Ledger](open()) }
 	storetest.Logs(t, func() storetest.Ledger { return store() })
-	if _, ok := durable.LogEngine(open()).(durable.KeyRegistrar); ok {
+	engine := open()
+	logLacks(t, engine)
+	if has[durable.KeyRegistrar](engine) {
 		storetest.RegistersKeys(t, store)
 	}
 	t.Run("large entry", func(t *testing.T) { storetest.LargeEntry(t, store(), large) })

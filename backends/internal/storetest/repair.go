@@ -9,16 +9,15 @@ import (
 
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/projected"
 )
 
 // repairedUnderLoad commits before every attempt to restore rows, so that no compare-and-swap can
 // succeed. Concurrent rebuilds must still write each lost row exactly once.
 func repairedUnderLoad[Tx any](t *testing.T, s *till[Tx], write provided) {
-	if _, ok := s.tables.Kind("repairer").(interface {
-		RepairView(ctx context.Context, key, view string, write func(context.Context, any) error) error
-	}); !ok {
-		t.Skip("the engine lacks the optional method RepairView")
+	if _, ok := durable.As[durable.ViewRepairer](s.tables.Kind("repairer")); !ok {
+		t.Skip("the engine is not a durable.ViewRepairer")
 	}
 	const key = "repaired"
 	wantProjected(t, write, key, 3, inputs(0, 1, 2)...)

@@ -1,0 +1,164 @@
+package durable
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// This file has every optional interface of an engine. Find them with As, never with a type
+// assertion, and add each new one to the list in package enginetest.
+
+// Wrapper is an engine that wraps another, for example to add metrics. Embedding a [Kind] in a struct
+// hides the optional interfaces of the engine inside; an Unwrap method keeps them all.
+//
+// Calls of an optional interface go to the outermost engine that implements it, and so may bypass the
+// wrapper. A wrapper that changes keys or bytes must therefore omit Unwrap, and implement the
+// interfaces that it wants to keep.
+type Wrapper interface {
+	// Unwrap returns the wrapped [Engine], [LogEngine] or [Kind].
+	Unwrap() any
+}
+
+// As returns the first engine that implements T, starting at engine and following [Wrapper].Unwrap.
+func As[T any](engine any) (T, bool) {
+	for ; engine != nil; engine = unwrap(engine) {
+		if found, ok := engine.(T); ok {
+			return found, true
+		}
+	}
+	var none T
+	return none, false
+}
+
+func unwrap(engine any) any {
+	if wrapper, ok := engine.(Wrapper); ok {
+		return wrapper.Unwrap()
+	}
+	return nil
+}
+
+// TxEngine is a [LogEngine] that runs the function of a view inside its own transactions. tx is the
+// database's handle for that transaction; only the engine may commit or roll it back.
+//
+// write gets the context of the call, returns soon after that ends, and does not panic. If write or
+// anything else fails before the commit, nothing is written and the error is a
+// [backends.ErrRefused]. The engine may run write again.
+//
+// Without it, transactional views (projected.InTx, goferry.TxView) fail.
+type TxEngine interface {
+	LogEngine
+
+	// CommitLogWith is CommitLog. If view was up to date, the same transaction runs write and
+	// advances the view's checkpoint to the end of the log.
+	CommitLogWith(ctx context.Context, key string, fence backends.Fence, state []byte, added []StoredEntry,
+		view string, write func(ctx context.Context, tx any) error) (backends.Fence, []backends.Mark, error)
+
+	// MoveMarkWith is MoveMark. If the checkpoint has the fence of read, the same transaction runs
+	// write, and keeps other writers from changing the checkpoint until it ends.
+	MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error)
+}
+
+// TxChecker is a [TxEngine] that knows its transaction types.
+//
+// Without it, goferry.Open can only log a warning, and a view that takes the wrong type stalls at
+// its first entry.
+type TxChecker interface {
+	// CheckTx returns an error unless the function of a view may take a t.
+	CheckTx(t reflect.Type) error
+}
+
+// TxChooser is a [TxEngine] with several transaction types. A [Wrapper] around one that implements
+// TxEngine itself must implement TxChooser too, by wrapping the engine that ForTx returns.
+//
+// Without it, every view gets the same type.
+type TxChooser interface {
+	// ForTx returns the engine for view functions that take the type of tx. tx is a zero value, and
+	// so nil for an interface type.
+	ForTx(tx any) TxEngine
+}
+
+// ViewRepairer is a [TxEngine] that can lock a checkpoint without knowing its fence.
+//
+// Without it, package audit restores the rows of a transactional view by compare-and-swap, which may
+// never succeed on a key that is written continuously.
+type ViewRepairer interface {
+	// RepairView runs write in a transaction that gives the checkpoint of view a new fence and
+	// changes nothing else about it. While write runs, the checkpoint is locked and every earlier
+	// write of the view for key is visible to readers.
+	RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error
+}
+
+// KeyRegistrar is a [LogEngine] that can create the checkpoint of a view for a single log.
+//
+// Without it, a call that finds no checkpoint waits until Register has visited every log.
+type KeyRegistrar interface {
+	LogEngine
+
+	// RegisterKey makes view known, like a Register that is interrupted before its first log. Then it
+	// gives the log of key a checkpoint that is behind and starts at the log's first entry. If that
+	// log has the checkpoint already, or does not exist, it is left alone. The cost does not depend on
+	// other logs.
+	RegisterKey(ctx context.Context, key, view string) error
+
+	// Registering reports whether view is known and no Register of it has finished. It writes nothing.
+	// Every listing of pending keys calls it, so it must be cheap.
+	Registering(ctx context.Context, view string) (bool, error)
+}
+
+// TurnEngine is an [Engine] or [LogEngine] that can queue the processes that write one key. A fold
+// joins the queue after a conflict, or if its read is Contended. Turns only avoid conflicts: safety
+// rests on the fences.
+//
+// Without it, a process can starve while another writes the same key continuously.
+type TurnEngine interface {
+	// TakeTurn waits for the earlier turns of key, for about wait at most, and returns a function
+	// that ends this one. It returns nil if it cannot provide a turn. A turn that lasts much longer
+	// than hold belongs to a frozen or dead process, and must expire.
+	TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func())
+}
+
+// StopReporter is an [Engine] or [LogEngine] that can stop writing until it is reopened, for example
+// after a failed fsync.
+//
+// Without it, the Live and Health probes of a service pass while every write fails.
+type StopReporter interface {
+	// Stopped returns why the engine has stopped writing, or nil. It does no I/O and does not block.
+	// An outage from which the engine recovers by itself is not a stop.
+	Stopped() error
+}
+
+// Copier is an [Engine] that can import the records of another database. Read, View and Rows export
+// a record, Commit and Settle import most of it, and PutView imports a view that lags.
+//
+// Without it, ferryctl cannot copy records.
+type Copier interface {
+	Engine
+
+	// PutView stores view if the record of key has this nonzero fence, and fails with
+	// [backends.ErrConflict] otherwise. The marker and the fence do not change.
+	PutView(ctx context.Context, key string, fence backends.Fence, view []byte) error
+}
+
+// LogCopier is a [LogEngine] that can export everything it stores, and import it from another
+// database.
+//
+// Without it, ferryctl cannot copy or inspect logs.
+type LogCopier interface {
+	LogEngine
+
+	// Views returns the names of the registered views, sorted.
+	Views(ctx context.Context) ([]string, error)
+
+	// Identities is like Entries, but includes trimmed entries and omits the bodies.
+	Identities(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
+
+	// RestoreLog is CommitLog for a part of another database's log. log.Found are the entries to
+	// add, possibly none. Afterwards the log starts at log.First, and the checkpoint of each view in
+	// log.Marks starts where that one does. MoveMark restores the rest of a checkpoint.
+	//
+	// Between two calls, all entries of a log may be trimmed.
+	RestoreLog(ctx context.Context, key string, fence backends.Fence, log StoredLog) (backends.Fence, error)
+}
