@@ -130,7 +130,7 @@ lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 $(TOOLS): internal/tools/go.sum
 	go -C internal/tools build -o $(CURDIR)/bin/ tool
 
-bench: ## side-by-side benchmarks; writes the benchmark pages of docs/
+bench: ## side-by-side benchmarks; updates docs/benchmarks.md
 	go -C bench run ./stores -write
 	go -C bench run ./stores -section postings -write
 	go -C bench run . -write

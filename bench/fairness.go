@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/peer"
+	"github.com/goferry/goferry/bench/internal/report"
 )
 
 const fairnessText = `Four concurrent store calls of 1 ms. Each hot key has 64 busy callers, whose throughput is shown. Each of 50 cold keys has one caller that waits
@@ -23,7 +24,7 @@ const (
 func fairness(r *results, s scale) error {
 	r.Text(fairnessText)
 	batching := peer.All[:peer.Mutex]
-	var rows [][]string
+	var rows, summary [][]string
 	for _, keys := range []int{16, 40} {
 		name := fmt.Sprintf("%d hot keys", keys)
 		got, err := load.Turns(s.rounds, len(batching), func(i int) ([]load.Sample, error) { return mixed(batching[i], keys, s) })
@@ -35,12 +36,20 @@ func fairness(r *results, s scale) error {
 		r.figures[name+": share of the cold load that is served"] = load.Median(cold[peer.Goferry], served)
 		r.figures[name+": hot entries/s to first come, first served"] = load.Ratio(hot[peer.Goferry], hot[peer.Actor], perSecond)
 		r.figures[name+": hot entries/s to bundler"] = load.Ratio(hot[peer.Goferry], hot[peer.Bundler], perSecond)
+		brief := []string{name}
 		for i, p := range batching {
+			brief = append(brief, seconds(load.Median(cold[i], p99)))
 			rows = append(rows, slices.Concat([]string{name, p.Name}, rate(hot[i]), []string{
 				seconds(load.Median(cold[i], p50)), seconds(load.Median(cold[i], p99)), fmt.Sprintf("%.0f %%", 100*load.Median(cold[i], served)),
 			}))
 		}
+		summary = append(summary, brief)
 	}
+	header := []string{"p99 of quiet keys beside"}
+	for _, p := range batching {
+		header = append(header, p.Name)
+	}
+	r.summary = report.Table(header, summary)
 	r.Table("", slices.Concat([]string{"", ""}, rates, []string{"cold p50", "cold p99", "served"}), rows)
 	return nil
 }

@@ -3,7 +3,7 @@
 //	go run .                           measures everything, in about eight minutes
 //	go run . -section goals            measures what has goals, in about four minutes
 //	go run . -section outage,writes    measures these sections
-//	go run . -write                    also puts the results into the document: other sections stay as they are
+//	go run . -write                    also updates the page with the summaries of throughput, fairness and writes
 //	go run . -quick                    measures everything for too short a time, to see that it runs
 //
 // It exits with 1 if a goal is missed. The contenders take turns within seconds, in several rounds,
@@ -11,14 +11,11 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"log"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -27,10 +24,7 @@ import (
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-// docs is relative to the folder of the module, in which `go run .` runs.
-const docs = "../docs"
-
-// section is one part of the document.
+// section is one part of the report.
 type section struct {
 	name  string // Selects the section.
 	title string
@@ -54,7 +48,7 @@ const judged = "throughput,fairness,pipelines"
 type results struct {
 	report.Report
 	figures map[string]float64 // By what they compare. Some have a goal.
-	files   map[string][]byte  // Charts, by their names.
+	summary string             // For the published page. It may be empty.
 }
 
 // scale says how much is run.
@@ -77,7 +71,7 @@ func main() {
 	log.SetFlags(0)
 	only := flag.String("section", "", "names of the sections to run, such as fairness,outage; goals is "+judged+"; empty is all of them")
 	isQuick := flag.Bool("quick", false, "one short round, to see that everything runs; the figures mean little")
-	write := flag.Bool("write", false, "put the results into "+docs)
+	write := flag.Bool("write", false, "update "+report.Page)
 	flag.Parse()
 	s := full
 	if *isQuick {
@@ -87,11 +81,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	fmt.Println("Peers:", program.Versions("google.golang.org/api", "gocloud.dev", "github.com/failsafe-go/failsafe-go"))
 	missed := 0
 	for _, section := range chosen {
 		r, n, err := section.measure(os.Stdout, s)
 		if err == nil && *write {
-			err = r.keep(docs)
+			err = r.publish(report.Page, section.name)
 		}
 		if err != nil {
 			log.Fatalf("section %s: %v", section.name, err)
@@ -114,7 +109,7 @@ func selected(only string) ([]section, error) {
 
 // measure runs a section, and returns what it found and the number of goals that it missed.
 func (sec section) measure(show io.Writer, s scale) (r *results, missed int, err error) {
-	r = &results{figures: map[string]float64{}, files: map[string][]byte{}}
+	r = &results{figures: map[string]float64{}}
 	r.Show = show
 	r.Text("\n## %s\n", sec.title)
 	run := program.Begin()
@@ -122,49 +117,21 @@ func (sec section) measure(show io.Writer, s scale) (r *results, missed int, err
 		return nil, 0, err
 	}
 	missed = r.judge(sec.name, goals)
+	origin := "Measured " + run.Origin()
 	if s.short {
-		r.Text("**A short run, whose figures mean little.**")
+		origin = "**A short run, whose figures mean little.** " + origin
 	}
-	r.Text("Measured %s", run.Origin())
+	r.Text("%s", origin)
+	if r.summary != "" {
+		r.summary += "\n" + origin
+	}
 	return r, missed, nil
 }
 
-// keep puts the results of a section into the document, and its charts beside it.
-func (r *results) keep(dir string) error {
-	path := filepath.Join(dir, "benchmarks.md")
-	old, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+// publish puts the section's summary on the page. Sections without one are only printed.
+func (r *results) publish(page, section string) error {
+	if r.summary == "" {
+		return nil
 	}
-	err = os.WriteFile(path, []byte(merged(string(old), r.Body())), 0o644)
-	for name, content := range r.files {
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), content, 0o644))
-	}
-	return err
-}
-
-// merged returns the document with a new text for a section. It leaves out sections that no longer exist.
-func merged(old, text string) string {
-	texts := map[string]string{}
-	for _, part := range strings.Split(old+text, "\n## ")[1:] {
-		its, _, _ := strings.Cut(part, "\n")
-		texts[its] = "\n## " + strings.TrimSpace(part) + "\n"
-	}
-	doc := head()
-	for _, s := range sections {
-		doc += texts[s.title]
-	}
-	return doc
-}
-
-// head returns the beginning of the document.
-func head() string {
-	return fmt.Sprintf(`# Benchmarks
-
-goferry and its alternatives, run alternately in one process; figures are medians over rounds. The stores only sleep: see also
-[plain SQL](benchmarks-postings.md), [records on real stores](benchmarks-stores.md) and [Sheets](benchmarks-sheets.md).
-goferry runs with cancellable contexts, an observer and
-queue limits. The peers are in bench/internal/peer, with %s.
-%[2]smake bench%[2]s writes this page.
-`, program.Versions("google.golang.org/api", "gocloud.dev", "github.com/failsafe-go/failsafe-go"), "`")
+	return report.Publish(page, section, r.summary)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/peer"
+	"github.com/goferry/goferry/bench/internal/report"
 )
 
 // No section leaves a goroutine behind.
@@ -27,7 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // during calls without cost.
 var tiny = scale{rounds: 1, window: load.Window{Warm: 100 * time.Microsecond, Measure: time.Millisecond}, fewer: 64}
 
-// Every section runs, gets no wrong output, and has a figure for each of its goals.
+// Every section runs, gets no wrong output, has a figure for each of its goals, and can be published.
 func TestSections(t *testing.T) {
 	t.Parallel()
 	for _, s := range sections {
@@ -44,6 +46,14 @@ func TestSections(t *testing.T) {
 			}
 			if text := r.Body(); strings.Contains(text, "%!") || strings.Count(text, "\n## ") != 1 {
 				t.Errorf("got a verb that was not filled in, or a second heading:\n%s", text)
+			}
+			page, err := os.ReadFile(report.Page)
+			copied := filepath.Join(t.TempDir(), "page.md")
+			if err := errors.Join(err, os.WriteFile(copied, page, 0o644), r.publish(copied, s.name)); err != nil {
+				t.Error(err)
+			}
+			if marked := strings.Contains(string(page), "<!-- "+s.name+" -->"); marked != (r.summary != "") {
+				t.Errorf("got markers on the page: %v, and the summary %q", marked, r.summary)
 			}
 		})
 	}
@@ -78,27 +88,6 @@ func TestSelected(t *testing.T) {
 	}
 	if _, err := selected("outage,x"); err == nil || !strings.Contains(err.Error(), `"x"`) {
 		t.Errorf("got %v, want an error that names x", err)
-	}
-}
-
-// A section that is measured anew takes its old place, and the others stay.
-func TestKeep(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	first, last := sections[0].title, sections[len(sections)-1].title
-	for _, part := range []struct{ title, text string }{{last, "old"}, {"Gone", "gone"}, {first, "first"}, {last, "new"}} {
-		r := &results{files: map[string][]byte{"chart.svg": []byte(part.text)}}
-		r.Text("\n## %s\n\n%s", part.title, part.text)
-		if err := r.keep(dir); err != nil {
-			t.Fatal(err)
-		}
-	}
-	doc, err := os.ReadFile(filepath.Join(dir, "benchmarks.md"))
-	if want := "\n## " + first + "\n\nfirst\n\n## " + last + "\n\nnew\n"; err != nil || !strings.HasPrefix(string(doc), "# ") || !strings.HasSuffix(string(doc), want) || strings.Contains(string(doc), "gone") {
-		t.Errorf("got %v and a document that does not end with %q:\n%s", err, want, doc)
-	}
-	if chart, err := os.ReadFile(filepath.Join(dir, "chart.svg")); err != nil || string(chart) != "new" {
-		t.Errorf("got the chart %q: %v", chart, err)
 	}
 }
 

@@ -18,10 +18,10 @@ type workload struct {
 	callers int
 }
 
-// costs are the columns of the charts.
+// costs are the latencies of the store.
 var costs = []time.Duration{0, 100 * time.Microsecond, time.Millisecond, 5 * time.Millisecond}
 
-// workloads returns those of the charts with even keys, those with hot keys, and two callers.
+// workloads returns those with even keys, those with hot keys, and two callers.
 func workloads() (all []workload) {
 	for _, hot := range []bool{false, true} {
 		for _, cost := range costs {
@@ -78,8 +78,19 @@ func toBest(got [][]load.Sample, of func(load.Sample) float64, worst func(a, b f
 	return ratio
 }
 
+// gain returns the throughput and p99 of a mutex per key, the best of the peers that batch, and goferry.
+func gain(got [][]load.Sample) (row []string) {
+	for _, contenders := range [][][]load.Sample{{got[peer.Mutex]}, got[peer.Batcher:peer.Mutex], {got[peer.Goferry]}} {
+		most, soonest := 0.0, math.Inf(1)
+		for _, samples := range contenders {
+			most, soonest = max(most, load.Median(samples, perSecond)), min(soonest, load.Median(samples, p99))
+		}
+		row = append(row, fmt.Sprintf("%s (%s)", report.Number(most), seconds(soonest)))
+	}
+	return row
+}
+
 func throughput(r *results, s scale) error {
-	var gains []gain
 	var table, details [][]string
 	for _, w := range workloads() {
 		contenders := peer.All
@@ -98,18 +109,15 @@ func throughput(r *results, s scale) error {
 		r.figures[w.String()+": entries/s to the best batching peer"] = toBest(got, perSecond, math.Min)
 		r.figures[w.String()+": p50 to the best batching peer"] = toBest(got, p50, math.Max)
 		r.figures[w.String()+": allocations per entry"] = load.Median(got[peer.Goferry], allocations)
-		g := gainOf(got)
-		gains, table = append(gains, g), append(table, append([]string{w.String()}, g.columns()...))
+		table = append(table, append([]string{w.String()}, gain(got)...))
 		for i, c := range contenders {
 			row := append([]string{w.String(), c.Name}, rate(got[i])...)
 			details = append(details, append(row, report.Number(load.Median(got[i], allocations))))
 		}
 	}
 	r.Text(gainText)
-	r.Table("", []string{"", "mutex per key", "best batching peer", "goferry", "p99 of the mutex", "of the best peer", "of goferry"}, table)
-	if err := r.draw(gains); err != nil {
-		return err
-	}
+	r.summary = report.Table([]string{"store latency, keys", "mutex per key", "best batcher", "goferry"}, table)
+	r.Text("%s", r.summary)
 	r.Text(throughputText)
 	r.Table("", slices.Concat([]string{"", ""}, rates, []string{"allocs/entry"}), details)
 	return nil

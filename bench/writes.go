@@ -98,6 +98,11 @@ func crowded(r *results, s scale) error {
 			report.Number(load.Median(got[i], perSecond)))
 	}
 	r.Table("", header, rows)
+	var summary [][]string
+	for _, row := range rows { // Each schedule has three columns. The second is the recommended one.
+		summary = append(summary, []string{row[0], row[6], row[5], row[4], row[1]})
+	}
+	r.summary = report.Table([]string{"processes", "entries/s", "p99", "failed batches", "with 5 retries"}, summary)
 	return nil
 }
 

@@ -2,55 +2,37 @@ package sheets_test
 
 import (
 	"flag"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/goferry/goferry/bench/internal/report"
 )
 
-var write = flag.Bool("write", false, "write the tables, with date and commit, to the documentation")
+var write = flag.Bool("write", false, "update the benchmark page")
 
-// benchmarks is the page with the tables, relative to the root of the repository.
-const benchmarks = "docs/benchmarks-sheets.md"
+var pageMu sync.Mutex // The tests run in parallel.
 
-var (
-	documents sync.Mutex // held by who writes to one of the files
-	dateLine  = regexp.MustCompile(`(?m)^- Date: .*$`)
-)
-
-// publish logs a table with its date and commit. With -write it also replaces the table in file that
-// has the same header, so that no figure is copied by hand.
-func publish(t *testing.T, file, table string) {
+// publish logs a table. With -write it also puts the rows of some scenarios on the page, between
+// the markers of name.
+func publish(t *testing.T, name, table string, scenarios ...string) {
 	t.Helper()
-	commit, err := exec.Command("git", "rev-parse", "--short", "HEAD").Output()
-	if err != nil {
-		t.Logf("the commit is not known: %v", err) // As in a copy without its history.
-	}
-	date := "- Date: " + time.Now().Format(time.DateOnly) + ", commit " + strings.TrimSpace(string(commit))
-	t.Log("\n" + date + "\n\n" + table)
+	t.Log("\n" + table)
 	if !*write {
 		return
 	}
-	documents.Lock()
-	defer documents.Unlock()
-	path := filepath.Join("..", "..", file)
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
+	var kept strings.Builder
+	for i, line := range slices.Collect(strings.Lines(table)) {
+		if i < 2 || slices.ContainsFunc(scenarios, func(s string) bool { return strings.Contains(line, "| "+s+" |") }) {
+			kept.WriteString(line)
+		}
 	}
-	header, _, _ := strings.Cut(table, "\n")
-	before, after, found := strings.Cut(dateLine.ReplaceAllLiteralString(string(text), date), header+"\n")
-	if !found {
-		t.Fatalf("%s has no table with the header %s", file, header)
-	}
-	for strings.HasPrefix(after, "|") {
-		_, after, _ = strings.Cut(after, "\n")
-	}
-	if err := os.WriteFile(path, []byte(before+table+after), 0o644); err != nil {
+	pageMu.Lock()
+	defer pageMu.Unlock()
+	if err := report.Publish(filepath.Join("..", report.Page), name, kept.String()+"\nMeasured "+time.Now().Format(time.DateOnly)+"."); err != nil {
 		t.Fatal(err)
 	}
 }

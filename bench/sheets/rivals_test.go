@@ -113,5 +113,5 @@ func TestRivals(t *testing.T) {
 			}
 		}
 	}
-	publish(t, benchmarks, table.String())
+	publish(t, "sheets-processes", table.String(), "Submit")
 }

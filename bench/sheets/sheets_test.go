@@ -5,7 +5,7 @@
 //	go test ./sheets -v
 //	go test ./sheets -v -callers 1,64,1024 -rows 100,10000,100000 -write
 //
-// With -write the tables of the documentation are made anew.
+// With -write it updates docs/benchmarks.md.
 package sheets_test
 
 import (
@@ -252,7 +252,7 @@ func TestTables(t *testing.T) {
 			t.Errorf("%d rows: a submit takes %d bytes, want at most 50,000", n, got)
 		}
 	}
-	publish(t, benchmarks, table.String())
+	publish(t, "sheets-tables", table.String(), "first submit of a process", "submit, steady state")
 }
 
 func TestReport(t *testing.T) {
@@ -272,5 +272,5 @@ func TestReport(t *testing.T) {
 			}
 		}
 	}
-	publish(t, benchmarks, table.String())
+	publish(t, "sheets-batching", table.String(), "submit, steady state", "one append and one process per write")
 }

@@ -1,5 +1,5 @@
 // Stores measures goferry's stores side by side, and checks every entry that it wrote.
-// docs/benchmarks-stores.md has the results.
+// docs/benchmarks.md has a summary.
 //
 // The cells of an engine run in turns. The goals for speed are mostly ratios within a round,
 // because absolute figures depend on the machine. Counts hold on any machine. The program fails if
@@ -7,7 +7,7 @@
 // never fails because of a speed, except in the section growth, which fails if a batch costs more
 // on a key with a long history.
 //
-//	go run ./stores -write               everything, in about three minutes, and writes the document
+//	go run ./stores -write               everything, in about three minutes, and updates the page
 //	go run ./stores -only sqlite,etcd    some of memory, sqlite, postgres and etcd, or etcd1, which has one node
 //	go run ./stores -cells seq1,proj64   some of the cells, and nothing else
 //	go run ./stores -section growth      what a batch costs on a key with a million entries, in ten minutes
@@ -39,9 +39,6 @@ import (
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-// where is relative to the folder of the module, in which `go run ./stores` runs.
-const where = "../docs/benchmarks-stores.md"
-
 // scale says what is run, and for how long.
 type scale struct {
 	rounds int
@@ -64,7 +61,7 @@ func main() {
 	section := flag.String("section", "", "run only this: growth (a batch on a long log and on a short one) or postings (against hand-written SQL)")
 	isQuick := flag.Bool("quick", false, "one short round of the cells, to see that everything runs and counts; the speeds mean little")
 	asJSON := flag.Bool("json", false, "write figures and goals to standard output as JSON, and the tables to standard error")
-	write := flag.Bool("write", false, "write "+where+", if everything is measured at full length")
+	write := flag.Bool("write", false, "update "+report.Page+", if everything is measured at full length")
 	dir := flag.String("dir", os.TempDir(), "where the engines keep their data; its disk is measured with them")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -114,7 +111,7 @@ func main() {
 		failed = errors.Join(failed, json.NewEncoder(os.Stdout).Encode(all))
 	}
 	if *write && len(all) == len(chosen) {
-		failed = errors.Join(failed, os.WriteFile(where, []byte(doc), 0o644))
+		failed = errors.Join(failed, report.Publish(report.Page, "records", doc))
 	}
 	if failed != nil {
 		log.Fatal(failed)
@@ -133,8 +130,8 @@ func cellsOf(names string) ([]cell, error) {
 	return program.Chosen("-cells", names, cells, func(c cell) string { return c.name })
 }
 
-// document measures engines, and returns the document of those that could be measured. The error
-// says which could not, and which counts miss their goals.
+// document measures engines, prints the detail, and returns the summary of those that could be
+// measured. The error says which could not, and which counts miss their goals.
 func document(ctx context.Context, show io.Writer, dir string, chosen []engine, s scale) (doc string, all []measured, failed error) {
 	run := program.Begin()
 	sync, err := syncTime(dir)
@@ -142,6 +139,7 @@ func document(ctx context.Context, show io.Writer, dir string, chosen []engine, 
 		return "", nil, err
 	}
 	r := &report.Report{Show: show}
+	r.Text("%s", legend(s.cuts))
 	for _, e := range chosen {
 		m, err := e.measure(ctx, show, dir, s)
 		if err != nil {
@@ -159,7 +157,8 @@ func document(ctx context.Context, show io.Writer, dir string, chosen []engine, 
 	compare(r, all)
 	r.Text("**Disk and network**\n\n%s", disturbances(all))
 	fmt.Fprintln(show, acceptance(all))
-	return head(run, sync, s.cuts) + "\n" + r.Body(), all, failed
+	r.Text("%s", origin(run, sync))
+	return summary(all) + "\n" + origin(run, sync), all, failed
 }
 
 // measure starts the engine, runs its cells in turns, and stops it.

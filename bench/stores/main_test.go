@@ -299,21 +299,26 @@ func TestDocument(t *testing.T) {
 	t.Parallel()
 	missing := engine{name: "missing", title: "Missing", start: func(context.Context, string) (*server, error) { return nil, io.ErrUnexpectedEOF }}
 	brief := scale{rounds: 1, window: load.Window{Measure: time.Millisecond}, cells: cells}
-	doc, all, err := document(t.Context(), io.Discard, t.TempDir(), []engine{missing, engines[0]}, brief)
+	var printed strings.Builder
+	page, all, err := document(t.Context(), &printed, t.TempDir(), []engine{missing, engines[0]}, brief)
+	doc := printed.String()
 	if fmt.Sprint(err) != "missing: unexpected EOF" || len(all) != 1 {
 		t.Errorf("got %d engines and %v, want one and the other's error", len(all), err)
 	}
-	for _, want := range []string{"# Store benchmarks\n", "**Disk and network**", "| doubled ", "**Memory**", "| hot8 lanes", "**Side by side**"} {
+	for _, want := range []string{"- seq1, seq64: ", "**Disk and network**", "| doubled ", "**Memory**", "| hot8 lanes", "**Side by side**"} {
 		if !strings.Contains(doc, want) {
 			t.Errorf("got a document without %q:\n%s", want, doc)
 		}
+	}
+	if !strings.Contains(page, "Memory |") || !strings.Contains(page, "| One writer ") || !strings.Contains(page, "\nMeasured ") {
+		t.Errorf("got a summary without its table or origin:\n%s", page)
 	}
 	if strings.Contains(doc, "%!") {
 		t.Error("got a document with a verb that was not filled in")
 	}
 }
 
-// The page gets the figures that no cell has, without their goals.
+// The report gets the figures that no cell has, without their goals.
 func TestDisturbances(t *testing.T) {
 	t.Parallel()
 	m := measured{title: "A", Others: map[string]other{syncsAlone: {Got: 2}}}

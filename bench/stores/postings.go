@@ -16,8 +16,7 @@ import (
 )
 
 const (
-	// postingsPage is written from its heading Results on. The text before that is kept.
-	postingsPage    = "../docs/benchmarks-postings"
+	postingsChart   = "../docs/benchmarks-postings.svg"
 	defaultAccounts = 100_000
 	defaultRounds   = 5
 )
@@ -68,11 +67,13 @@ func comparePostings(ctx context.Context, parent, only, workloads string, isQuic
 		tables = append(tables, more...)
 	}
 	sync, err := syncTime(parent)
-	origin := fmt.Sprintf("Measured %s An fsync takes %s.\n", run.Origin(), report.Duration(sync))
-	if fmt.Print(origin); err != nil || !write {
+	measured := origin(run, sync)
+	if fmt.Print(measured); err != nil || !write {
 		return err
 	}
-	return publishPostings(origin, tables)
+	return errors.Join(
+		report.Publish(report.Page, "postings", postings.Summary(tables)+"\n"+measured),
+		os.WriteFile(postingsChart, postings.Chart(tables), 0o644))
 }
 
 func names(list string) []string {
@@ -80,15 +81,4 @@ func names(list string) []string {
 		return nil
 	}
 	return strings.Split(list, ",")
-}
-
-func publishPostings(origin string, tables []postings.Table) error {
-	const heading = "## Results\n"
-	old, err := os.ReadFile(postingsPage + ".md")
-	if err != nil {
-		return err
-	}
-	intro, _, _ := strings.Cut(string(old), heading)
-	page := []byte(intro + heading + "\n" + origin + "\n" + postings.Summary(tables))
-	return errors.Join(os.WriteFile(postingsPage+".md", page, 0o644), os.WriteFile(postingsPage+".svg", postings.Chart(tables), 0o644))
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/goferry/goferry/bench/internal/load"
 )
 
 // The layout of the chart, in pixels.
-const chartWidth, plotLeft, plotRight, plotTop, rowHeight = 860, 205, 715, 84, 23
+const chartWidth, plotLeft, plotRight, plotTop, rowHeight = 900, 270, 755, 84, 23
 
 // series are the contenders in the chart. Their shapes differ, so it can be read without colour.
 var series = []struct {
@@ -21,7 +23,7 @@ var series = []struct {
 	{service, `circle r="4.5" fill="#0969da"`, 24},
 }
 
-// chart is a dot plot on a logarithmic axis, which the chart library of this module cannot draw.
+// chart is a dot plot on a logarithmic axis.
 type chart struct {
 	bytes.Buffer
 	least, most float64
@@ -88,12 +90,14 @@ func (c *chart) frame(bottom int) {
 	c.add(`<path d="M%.1f %dV%d" stroke="#1f2328"/>`, c.x(1), plotTop, bottom)
 	c.text(c.x(1)-8, plotTop-10, `text-anchor="end" fill="#cf222e"`, "slower")
 	c.text(c.x(1)+8, plotTop-10, "", "faster")
+	c.text(plotLeft-12, plotTop-10, `text-anchor="end"`, "1× in requests/s")
 	c.text(chartWidth-84, plotTop-10, `text-anchor="end"`, "service")
 	c.text(chartWidth-16, plotTop-10, `text-anchor="end"`, "pipeline")
 }
 
 func (c *chart) row(t Table, y int) {
 	c.text(26, y, "", t.Workload)
+	c.text(plotLeft-12, y, `text-anchor="end" fill="#59636e"`, fmt.Sprintf("%.0f", load.Median(t.Samples[transaction], perSecond)))
 	c.add(`<path d="M%d %dH%d" stroke="#eaeef2"/>`, plotLeft, y, plotRight)
 	for _, s := range series {
 		r := t.ratio(s.name)

@@ -71,8 +71,8 @@ func TestChartShowsGainsAndLosses(t *testing.T) {
 	var got struct {
 		Texts []string `xml:"text"`
 	}
-	if err := xml.Unmarshal(svg, &got); err != nil || !strings.HasSuffix(strings.Join(got.Texts, " "), "DB load 3.0× 0.25×") {
-		t.Errorf("got %q, %v, want both ratios", got.Texts, err)
+	if err := xml.Unmarshal(svg, &got); err != nil || !strings.HasSuffix(strings.Join(got.Texts, " "), "DB load 4 3.0× 0.25×") {
+		t.Errorf("got %q, %v, want the baseline and both ratios", got.Texts, err)
 	}
 }
 

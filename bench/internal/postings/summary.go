@@ -9,21 +9,20 @@ import (
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-// Summary returns a complete run in Markdown: one row per workload, then the full tables of uniform
-// keys and of catching up.
+// Summary returns a complete run in Markdown: one row per workload, then the rates of catching up.
 func Summary(tables []Table) string {
 	var rows [][]string
-	var details []string
+	var notes strings.Builder
 	for _, t := range tables {
 		if t.Workload != catchUp.name {
 			rows = append(rows, t.summary())
+			continue
 		}
-		if t.Workload == catchUp.name || t.Workload == uniform.name {
-			details = append(details, t.String())
-		}
+		fmt.Fprintf(&notes, "\nOn %s, a backfill delivers %s entries/s to a batched view, and %s with Tx.\n", t.Database,
+			report.Number(load.Median(t.Samples[pipeline], perSecond)), report.Number(load.Median(t.Samples[pipelineTx], perSecond)))
 	}
 	header := []string{"", "transaction, entries/s", "single statement", "group commit", "pipeline", "service", "with Tx", "service / pipeline"}
-	return report.Table(header, rows) + "\n" + strings.Join(details, "\n")
+	return report.Table(header, rows) + notes.String()
 }
 
 func (t Table) summary() []string {

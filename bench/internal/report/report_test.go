@@ -3,6 +3,8 @@ package report_test
 import (
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +34,24 @@ func TestShowsAsItComes(t *testing.T) {
 	r.Text("How fast it is.")
 	if !strings.Contains(shown.String(), "How fast") {
 		t.Errorf("got %q shown", shown.String())
+	}
+}
+
+// Publish replaces one part of the page and leaves the rest. Without both markers it changes nothing.
+func TestPublish(t *testing.T) {
+	t.Parallel()
+	const page = "# Title\n<!-- a -->\n%s\n<!-- /a -->\nProse.\n<!-- b -->\nother\n<!-- /b -->\n<!-- open -->\n"
+	path := filepath.Join(t.TempDir(), "page.md")
+	if err := os.WriteFile(path, fmt.Appendf(nil, page, "old"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"a", "a", "open", "missing"} {
+		if err := report.Publish(path, name, "new "+name+"\n"); (err == nil) != (name == "a") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+	if got, err := os.ReadFile(path); err != nil || string(got) != fmt.Sprintf(page, "new a") {
+		t.Errorf("got %v and the page:\n%s", err, got)
 	}
 }
 
