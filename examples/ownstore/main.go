@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+type booking struct{ show, guest string }
+
+type record struct {
+	version int
+	guests  []string
+	pending bool // The view is stale.
+}
+
+// seat is the step. It must detect duplicates, and must not modify r's slices.
+func seat(r record, b booking) (next record, number int, changed bool) {
+	if i := slices.Index(r.guests, b.guest); i >= 0 {
+		return r, i + 1, false
+	}
+	r.guests, r.pending = append(slices.Clip(r.guests), b.guest), true
+	return r, len(r.guests), true
+}
+
+// store stands for yours: anything with a conditional write.
+type store struct {
+	mu      sync.Mutex
+	records map[string]record
+	view    map[string][]string
+}
+
+func (s *store) read(_ context.Context, show string) (record, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.records[show], nil
+}
+
+func (s *store) commit(_ context.Context, show string, read, next record) (record, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.records[show].version != read.version {
+		return record{}, &backends.Error{Class: backends.ErrConflict}
+	}
+	next.version = read.version + 1
+	s.records[show] = next
+	if !next.pending {
+		s.view[show] = next.guests
+	}
+	return next, nil
+}
+
+func (s *store) project(ctx context.Context, show string, r record) error {
+	_, err := s.commit(ctx, show, r, record{guests: r.guests})
+	return err
+}
+
+var (
+	retry  = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(10))
+	commit = fold.New[error](func(b booking) string { return b.guest }, (*store).read, seat, (*store).commit, retry)
+	write  = projected.WholeRecord(commit, func(r record) bool { return r.pending }, (*store).project)
+)
+
+func main() {
+	ctx := context.Background()
+	s := &store{records: map[string]record{}, view: map[string][]string{}}
+	lanes := ferry.PerKey(ferry.Config{}, func(b booking) string { return b.show }, write.Provide(s).Call)
+	defer lanes.Close(ctx)
+
+	for _, guest := range []string{"ann", "bob", "ann"} {
+		outcome, err := lanes.Submit(ctx, booking{"friday", guest})
+		fmt.Println(guest, outcome.Result, outcome.Status, err) // Ann gets seat 1 both times.
+	}
+}
