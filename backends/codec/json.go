@@ -5,9 +5,12 @@ import (
 	"encoding"
 	"encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/goferry/goferry/internal/jsonvalue"
 )
 
 // JSON returns a codec that stores a T as encoding/json writes it. It refuses types and values that
@@ -23,6 +26,7 @@ import (
 // that are infinite or not a number; and for an any that holds a value of a type which JSON
 // refuses. What an any holds is read back as encoding/json decodes it, numbers as float64, for
 // example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
+// It also rejects cycles, and nesting beyond the 10,000 levels that encoding/json decodes.
 // Decode returns an error for unknown fields, and for anything that follows the value.
 func JSON[T any]() Codec[T, []byte] {
 	return typed[T](marshalerOf(reflect.TypeFor[T]()), unmarshal)
@@ -47,7 +51,12 @@ func marshalerOf(t reflect.Type) func(pointer any) ([]byte, error) {
 	}
 	return func(pointer any) ([]byte, error) {
 		if shape.dynamic {
-			if err := checkHeld(reflect.ValueOf(pointer).Elem(), t.String()); err != nil {
+			value := reflect.ValueOf(pointer).Elem()
+			err := jsonvalue.CheckBounds(value, math.MaxInt) // A cycle would overflow the stack of checkHeld.
+			if err == nil {
+				err = checkHeld(value, t.String())
+			}
+			if err != nil {
 				return nil, fmt.Errorf("codec: JSON: %w", err)
 			}
 		}
@@ -55,6 +64,8 @@ func marshalerOf(t reflect.Type) func(pointer any) ([]byte, error) {
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("codec: a %v: %w", t, err)
+		case jsonvalue.Deeper(stored, jsonvalue.MaxDepth):
+			return nil, fmt.Errorf("codec: a %v: %w", t, jsonvalue.ErrTooDeep)
 		case hasReplacement(stored) && !roundTrips(t, stored):
 			return nil, fmt.Errorf("codec: a %v: text in it is not UTF-8", t)
 		}

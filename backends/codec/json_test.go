@@ -260,3 +260,24 @@ func TestL37JSONCodecOfAnyBytes(t *testing.T) {
 		}
 	})
 }
+
+// L37: encoding/json writes deeper values than it reads.
+func TestJSONRefusesDeepAndCyclicValues(t *testing.T) {
+	t.Parallel()
+	nested := func(depth int) []json.RawMessage {
+		return []json.RawMessage{[]byte(strings.Repeat("[", depth-1) + strings.Repeat("]", depth-1))}
+	}
+	c := codec.Checked(codec.JSON[[]json.RawMessage]())
+	if _, err := c.Encode(nested(10_000)); err != nil {
+		t.Error(err)
+	}
+	cycle := map[string]any{}
+	cycle["self"] = cycle
+	_, deepErr := c.Encode(nested(10_001))
+	_, cycleErr := codec.JSON[map[string]any]().Encode(cycle)
+	for _, err := range []error{deepErr, cycleErr} {
+		if err == nil || !strings.Contains(err.Error(), "nested too deeply") {
+			t.Errorf("got %v, want an error about nesting", err)
+		}
+	}
+}

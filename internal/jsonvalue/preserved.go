@@ -1,0 +1,221 @@
+package jsonvalue
+
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// AlwaysPreserved reports whether every value of t that codec.JSON encodes is decoded unchanged.
+func AlwaysPreserved(t reflect.Type) bool { return compiler{}.compile(t, false) == nil }
+
+// Preserved returns a function that reports whether a value is certain to be decoded unchanged if
+// codec.JSON encodes it. Memory that the value refers to twice counts as a change, because decoding
+// makes two copies of it. The function skips the parts of T that are always preserved, such as the
+// elements of a map[string]int.
+func Preserved[T any]() func(T) bool {
+	survives := compiler{}.compile(reflect.TypeFor[T](), false)
+	if survives == nil {
+		return func(T) bool { return true }
+	}
+	return func(value T) bool {
+		var w walk
+		return survives(&w, reflect.ValueOf(&value).Elem()) && w.disjoint()
+	}
+}
+
+// A check reports whether a value is preserved. It is nil for a type whose values all are.
+type check func(w *walk, v reflect.Value) bool
+
+func never(*walk, reflect.Value) bool { return false }
+
+func isZero(_ *walk, v reflect.Value) bool { return v.IsZero() }
+
+// walk is the state of one call.
+type walk struct {
+	depth int
+	spans []span // the memory behind the references seen so far
+}
+
+type span struct{ start, end uintptr }
+
+// follow records the size bytes that the reference v points to, and checks them unless inside is nil.
+func (w *walk) follow(v reflect.Value, size uintptr, inside check) bool {
+	if size > 0 {
+		w.spans = append(w.spans, span{v.Pointer(), v.Pointer() + size})
+		if n := len(w.spans); n >= 1024 && n&(n-1) == 0 && !w.disjoint() { // Shared memory can make the walk endless.
+			return false
+		}
+	}
+	w.depth++
+	ok := inside == nil || w.depth <= MaxDepth && inside(w, v)
+	w.depth--
+	return ok
+}
+
+func (w *walk) disjoint() bool {
+	slices.SortFunc(w.spans, func(a, b span) int { return cmp.Compare(a.start, b.start) })
+	for i := 1; i < len(w.spans); i++ {
+		if w.spans[i].start < w.spans[i-1].end {
+			return false
+		}
+	}
+	return true
+}
+
+// compiler holds the checks of references by type, which ends the recursion of recursive types.
+type compiler map[reflect.Type]*check
+
+// compile returns the check for t. omittable says that the value is, or is a direct part of, a field
+// with omitempty or omitzero.
+func (c compiler) compile(t reflect.Type, omittable bool) check {
+	switch kind := t.Kind(); {
+	case t == reflect.TypeFor[time.Time]():
+		return isPlainTime
+	case t == reflect.TypeFor[json.Number](), hasAny(t, hooks):
+		return never
+	case omittable && (kind == reflect.Float32 || kind == reflect.Float64):
+		return func(_ *walk, v reflect.Value) bool { return v.Float() != 0 || !math.Signbit(v.Float()) }
+	case isScalar(kind), kind == reflect.String:
+		return nil
+	case kind == reflect.Struct:
+		return c.fields(t, omittable)
+	case kind == reflect.Array:
+		return elements(c.compile(t.Elem(), omittable))
+	case kind == reflect.Interface:
+		return c.held()
+	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
+		return c.reference(t, omittable)
+	}
+	return never
+}
+
+// isPlainTime accepts UTC without a monotonic reading. JSON keeps only the offset of other zones.
+func isPlainTime(_ *walk, v reflect.Value) bool {
+	t, _ := reflect.TypeAssert[time.Time](v)
+	return t == t.Round(0).UTC()
+}
+
+var plainTag = regexp.MustCompile(`^[\w.-]*(,omitempty|,omitzero)*$`)
+
+func (c compiler) fields(t reflect.Type, omittable bool) check {
+	var indexes []int
+	var checks []check
+	for field := range t.Fields() {
+		survives := check(never)
+		switch tag := field.Tag.Get("json"); {
+		case tag == "-", field.Anonymous && field.Type.Kind() == reflect.Pointer:
+			survives = isZero
+		case plainTag.MatchString(tag):
+			survives = c.compile(field.Type, omittable || strings.Contains(tag, ","))
+		}
+		if survives != nil {
+			indexes, checks = append(indexes, field.Index[0]), append(checks, survives)
+		}
+	}
+	if checks == nil {
+		return nil
+	}
+	return func(w *walk, v reflect.Value) bool {
+		for i, survives := range checks {
+			if !survives(w, v.Field(indexes[i])) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// held checks an interface, which must hold one of the types that decoding puts there.
+func (c compiler) held() check {
+	object := c.reference(reflect.TypeFor[map[string]any](), false)
+	array := c.reference(reflect.TypeFor[[]any](), false)
+	return func(w *walk, v reflect.Value) bool {
+		switch held := v.Interface().(type) {
+		case nil, bool, float64, string:
+			return true
+		case map[string]any:
+			return held != nil && object(w, v.Elem())
+		case []any:
+			return held != nil && array(w, v.Elem())
+		}
+		return false
+	}
+}
+
+// reference checks a pointer, a slice or a map.
+func (c compiler) reference(t reflect.Type, omittable bool) check {
+	inside, compiled := c[t]
+	if !compiled {
+		inside = new(check)
+		c[t] = inside
+		*inside = c.target(t)
+	}
+	size := t.Elem().Size()
+	return func(w *walk, v reflect.Value) bool {
+		switch kind := v.Kind(); {
+		case v.IsNil():
+			return true
+		case kind == reflect.Pointer:
+			return !decodesAsNil(v.Elem(), omittable) && w.follow(v, size, *inside)
+		case omittable && v.Len() == 0:
+			return false
+		case kind == reflect.Slice:
+			return w.follow(v, size*uintptr(v.Cap()), *inside)
+		}
+		return w.follow(v, 1, *inside)
+	}
+}
+
+// decodesAsNil reports whether a pointer to v may be encoded as null, or be omitted.
+func decodesAsNil(v reflect.Value, omittable bool) bool {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
+		return v.IsNil()
+	}
+	return omittable && v.Type() == reflect.TypeFor[time.Time]() && v.IsZero()
+}
+
+// target returns the check of what a reference of type t points to. It takes the reference.
+func (c compiler) target(t reflect.Type) check {
+	element := c.compile(t.Elem(), false)
+	switch {
+	case t.Kind() == reflect.Map && c.compile(t.Key(), false) != nil:
+		return func(_ *walk, v reflect.Value) bool { return v.Len() == 0 }
+	case element == nil:
+		return nil
+	case t.Kind() == reflect.Pointer:
+		return func(w *walk, v reflect.Value) bool { return element(w, v.Elem()) }
+	case t.Kind() == reflect.Slice:
+		return elements(element)
+	}
+	return func(w *walk, v reflect.Value) bool {
+		value := reflect.New(t.Elem()).Elem()
+		for entries := v.MapRange(); entries.Next(); {
+			if value.SetIterValue(entries); !element(w, value) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// elements returns the check of an array or a slice.
+func elements(element check) check {
+	if element == nil {
+		return nil
+	}
+	return func(w *walk, v reflect.Value) bool {
+		for i := range v.Len() {
+			if !element(w, v.Index(i)) {
+				return false
+			}
+		}
+		return true
+	}
+}
