@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/jsonvalue"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -39,8 +40,17 @@ type Definition[S, C, E any] struct {
 	// trimmed. It must be pure. By default such keys fail with [ErrVersion].
 	Migrate func(version int, state []byte) (S, error)
 
+	// MaxCommandBytes limits the JSON of a command, including that of a [Message]. A larger one fails
+	// with [ErrTooLarge] before decide runs, and is not stored. The default and maximum is 1 GiB,
+	// which leaves only the limit of the database.
+	MaxCommandBytes int
+	// MaxStateBytes limits the JSON of a state in the same way: a command fails if it would grow the
+	// state beyond it. A key whose state is already larger stays usable.
+	MaxStateBytes int
+
 	// Lanes configures batching and backpressure. Two defaults differ from those of package ferry:
-	// MaxInFlight is 256, and Values is [ferry.NoValues].
+	// MaxInFlight is 256, and Values is [ferry.NoValues]. A command weighs the bytes of its JSON, so
+	// MaxWeight and MaxQueuedWeight also lower MaxCommandBytes.
 	Lanes ferry.Config
 	// Retry is the schedule for conflicts and transient store errors. The default is 20 retries
 	// in about 3 seconds.
@@ -62,7 +72,9 @@ type Definition[S, C, E any] struct {
 //
 // decide returns the events of a command, which are committed atomically, or a [Rejection]. Any
 // other error, or a panic, fails that command alone and stores nothing. evolve applies an event to
-// the state, which starts as the zero S, and may modify the state in place.
+// the state, which starts as the zero S, and may modify the state in place. Each entry starts from the
+// state as JSON restores it, however entries are batched: a number in an any is then a float64, and
+// an empty map with omitempty is nil.
 //
 // Both functions run again on a retry, and concurrently for different keys, so they must have no
 // side effects. evolve must also be deterministic. decide may read the clock or generate random
@@ -87,9 +99,10 @@ func (d Definition[S, C, E]) withDefaults() Definition[S, C, E] {
 // model is a valid definition with its codecs. It does no I/O.
 type model[S, C, E any] struct {
 	Definition[S, C, E]
-	states   codec.Codec[S, []byte]
-	commands variants[C]
-	events   variants[E]
+	states    codec.Codec[S, []byte]
+	preserved func(S) bool // reports whether states would decode the value unchanged
+	commands  variants[C]
+	events    variants[E]
 }
 
 // newModel panics where the lower packages do: on an invalid name, and on types that lose data.
@@ -99,14 +112,16 @@ func newModel[S, C, E any](d Definition[S, C, E]) (*model[S, C, E], error) {
 		return nil, errors.New("decide or evolve is nil: pass both to Define")
 	case d.Version < 0:
 		return nil, errors.New("Definition.Version is negative")
+	case d.MaxCommandBytes < 0 || d.MaxStateBytes < 0:
+		return nil, errors.New("Definition.MaxCommandBytes or MaxStateBytes is negative")
 	case reflect.TypeFor[S]().Kind() == reflect.Interface:
 		return nil, fmt.Errorf("the state type %v is an interface", reflect.TypeFor[S]())
 	}
 	durable.CheckKind(d.name)
-	commands, commandsErr := newVariants("Definition.Commands", d.Commands)
-	events, eventsErr := newVariants("Definition.Events", d.Events)
+	commands, commandsErr := newVariants("Definition.Commands", d.Commands, d.commandLimit())
+	events, eventsErr := newVariants("Definition.Events", d.Events, eventLimit)
 	if err := errors.Join(commandsErr, eventsErr, checkViews(d.Views), d.Lanes.Validate()); err != nil {
 		return nil, err
 	}
-	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), commands, events}, nil
+	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), jsonvalue.Preserved[S](), commands, events}, nil
 }

@@ -12,7 +12,7 @@
 //   - Write: [Service.Submit], and a [Message] from one key to another.
 //   - Read: [Service.State], [Service.History], [Service.HistoryBefore], [Service.Follow].
 //   - React: [TxView], [AwaitedView], [Subscription].
-//   - Operate: [Service.Live], [Service.Health], [Service.Lag], [Service.Trim].
+//   - Operate: [Service.Live], [Service.Health], [Service.Lag], [Service.Trim], [Service.RejectMessages].
 //   - Test: [Memory], [WithFaults], [Service.WaitIdle].
 //
 // # Idempotency

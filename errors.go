@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 )
 
@@ -12,8 +13,12 @@ import (
 var (
 	// ErrInvalid means that a request is malformed. Keys, IDs and message destinations must be 1 to
 	// 1,000 bytes of UTF-8 without NUL, an ID must not start with "goferry:", and a command must be
-	// registered and encodable.
+	// registered. The command, and the events, messages and state that it leads to, must be within the
+	// limits for size and nesting, and be decodable once they are encoded.
 	ErrInvalid = failure.New("goferry: invalid request")
+	// ErrTooLarge means that a value exceeds [Definition].MaxCommandBytes or MaxStateBytes, and then
+	// comes with [ErrInvalid], or that a commit exceeds the limit of the database.
+	ErrTooLarge = backends.ErrTooLarge
 	// ErrMismatch means that the ID was already used for a different command on this key.
 	ErrMismatch = failure.New("goferry: the ID was used for a different command")
 	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim].

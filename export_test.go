@@ -17,3 +17,8 @@ func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	}
 	return s.logs.Delete(ctx, key, log)
 }
+
+// OpenIdle is Open without any background work. The service needs no Close.
+func OpenIdle[S, C, E any](ctx context.Context, db DB, d Definition[S, C, E]) (*Service[S, C, E], error) {
+	return open(ctx, db, d)
+}

@@ -41,7 +41,7 @@ func (s *Service[S, C, E]) openLanes(w write[S]) error {
 			s.uninstrument = sync.OnceValue(stop)
 		}
 	}
-	s.lanes = ferry.PerKey(s.model.Lanes, request.key, w.Provide(s.store).Call)
+	s.lanes = ferry.PerKeyWeighed(s.model.Lanes, request.key, s.model.weigher(), w.Provide(s.store).Call)
 	opened.Store(true)
 	return nil
 }

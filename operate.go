@@ -86,15 +86,3 @@ func (s *Service[S, C, E]) checkIdle(ctx context.Context) error {
 	}
 	return err
 }
-
-// Trim deletes the contents of key's entries below the offset before, and returns the offset of the
-// first that remains. The state, the last entry and all IDs are kept. It stops with
-// [backends.ErrHeldUp] at an entry that a view or a message still needs.
-//
-// A trimmed key cannot be rebuilt, so later versions need [Definition].Migrate.
-func (s *Service[S, C, E]) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
-	if err := checkKey("key", key); err != nil {
-		return 0, err
-	}
-	return s.logs.Trim(ctx, key, before)
-}

@@ -14,9 +14,10 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Entry is the stored result of one command or compensation.
+// Entry is the stored result of one command or compensation. [Service.Trim] may add one that has
+// neither events nor a rejection.
 type Entry[E any] struct {
-	// Key and ID are those of the request. The ID of a [Message] is generated.
+	// Key and ID are those of the request. Generated IDs, as of a [Message], start with "goferry:".
 	Key, ID string
 	// Offset is the position in the key's log. Offsets start at 0 and have no gaps.
 	Offset int64

@@ -76,8 +76,8 @@ func (s *Service[S, C, E]) rebuild(ctx context.Context, key string, base envelop
 	case !valid || p.Offset < base.Offset:
 		p = progress{Snapshot: base}
 	}
-	state, err := s.replay(ctx, key, &p, length)
-	if err == nil && p.Offset != length { // It is also beyond length if a later read got here first.
+	state, reached, err := s.replay(ctx, key, &p, length)
+	if err == nil && reached != length { // It is also beyond length if a later read got here first.
 		err = &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict, Err: errLogChanged}
 	}
 	return state, err
@@ -94,13 +94,14 @@ func (s *Service[S, C, E]) matchesLog(ctx context.Context, key string, p progres
 	return false, nil
 }
 
-// replay advances p towards length, also if it fails on the way. It stops at a gap.
-func (s *Service[S, C, E]) replay(ctx context.Context, key string, p *progress, length int64) (S, error) {
-	state, err := s.model.decodeState(p.State)
-	if err != nil {
-		return state, err
+// replay applies the entries from p to length, stops at a gap, and returns the offset that it has
+// reached. It saves its progress in p, also if it fails on the way.
+func (s *Service[S, C, E]) replay(ctx context.Context, key string, p *progress, length int64) (state S, reached int64, err error) {
+	if state, err = s.model.decodeState(p.State); err != nil {
+		return state, p.Offset, err
 	}
 	next := *p // A panic of evolve must leave p consistent.
+	var unstorable error
 	for row, readErr := range s.store.Entries(ctx, key, p.Offset, length) {
 		if err = cmp.Or(readErr, ctx.Err()); err != nil || row.Pos != next.Offset {
 			break
@@ -109,12 +110,15 @@ func (s *Service[S, C, E]) replay(ctx context.Context, key string, p *progress, 
 		if entry, err = s.model.events.entry(key, row); err != nil {
 			break
 		}
-		state = s.model.evolveAll(state, entry.Events)
+		// The entry is committed, so it counts even if the state after it could not be stored.
+		state, next.State, unstorable = s.model.apply(state, entry.Events)
 		next.Offset, next.lastID, next.lastTime = row.Pos+1, row.ID, row.Entry.Time
 	}
-	encoded, encodeErr := s.model.states.Encode(state)
-	if next.State = envelope.JSON(encoded); encodeErr == nil {
+	if next.State == "" && next.Offset > p.Offset && unstorable == nil {
+		next.State, unstorable = s.model.encodeState(state)
+	}
+	if unstorable == nil {
 		*p = next
 	}
-	return state, cmp.Or(err, encodeErr)
+	return state, next.Offset, err
 }

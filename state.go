@@ -2,7 +2,10 @@ package goferry
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
@@ -16,13 +19,31 @@ func (s *Service[S, C, E]) load(store envelope.Store, ctx context.Context, key s
 	switch {
 	case err != nil || loaded.Len == 0:
 	case loaded.State.State == "":
-		err = fmt.Errorf("%w: the log was not written by package goferry", backends.ErrUndecodable)
+		err = envelope.ErrForeign
 	case loaded.State.Version == s.model.Version:
-		loaded.state, err = s.model.decodeState(loaded.State.State)
+		if loaded.state, err = s.model.decodeState(loaded.State.State); err != nil {
+			loaded.state, err = s.salvage(ctx, key, loaded.Log, err)
+		}
 	default:
 		loaded.state, err = s.convert(ctx, key, loaded.Log)
 	}
 	return loaded, err
+}
+
+// salvage rebuilds a state that was stored although it cannot be decoded, or returns cause. The
+// result must encode to the stored bytes: otherwise a build with other types or rules wrote them.
+func (s *Service[S, C, E]) salvage(ctx context.Context, key string, log envelope.Log, cause error) (none S, err error) {
+	if log.First > 0 {
+		return none, cause
+	}
+	state, err := s.rebuild(ctx, key, envelope.Snapshot{}, log.Len)
+	if err != nil && !failure.IsPermanent(err) {
+		return none, err
+	}
+	if encoded, encodeErr := json.Marshal(&state); err != nil || encodeErr != nil || envelope.JSON(encoded) != log.State.State {
+		return none, cause
+	}
+	return state, nil
 }
 
 // convert returns the state of a log that was last written with another version.
@@ -57,11 +78,44 @@ func (m *model[S, C, E]) decodeState(stored envelope.JSON) (state S, err error) 
 	return state, nil
 }
 
-// head returns what replaces the head of read when state is committed.
-func (m *model[S, C, E]) head(read envelope.Log, state S) (head envelope.Head, err error) {
-	defer failure.Recover(&err)
+func (m *model[S, C, E]) encodeState(state S) (envelope.JSON, error) {
 	encoded, err := m.states.Encode(state)
-	head = envelope.Head{Version: m.Version, State: envelope.JSON(encoded)}
+	if err != nil {
+		return "", stateLimit.invalid(err)
+	}
+	return envelope.JSON(encoded), nil
+}
+
+// roundTrip returns the encoding of state and what that decodes to, or state itself with an error.
+func (m *model[S, C, E]) roundTrip(state S) (_ S, encoded envelope.JSON, err error) {
+	value := reflect.ValueOf(state)
+	if err = stateLimit.checkValue(value); err == nil {
+		encoded, err = m.encodeState(state)
+	}
+	if err == nil {
+		decoded, decodeErr := m.states.Decode([]byte(encoded))
+		if decodeErr == nil {
+			return decoded, encoded, nil
+		}
+		err = stateLimit.invalid(fmt.Errorf("it would not be read back: %w", decodeErr))
+	}
+	// A rejection on a new key stores the zero state, which a type such as an enum may not allow.
+	if zero, nullErr := m.decodeState(envelope.ZeroState); nullErr == nil && value.IsZero() {
+		return zero, envelope.ZeroState, nil
+	}
+	return state, "", err
+}
+
+// head returns what replaces the head of read when next is committed.
+func (m *model[S, C, E]) head(read envelope.Log, next stream[S]) (head envelope.Head, err error) {
+	defer failure.Recover(&err)
+	head, err = envelope.Head{Version: m.Version, State: next.encoded}, next.invalid
+	if err == nil && head.State == "" {
+		head.State, err = m.encodeState(next.state)
+	}
+	if err == nil {
+		err = m.stateLimitAfter(read.State.State).checkEncoded(head.State)
+	}
 	switch old := read.State; {
 	case read.Len > 0 && old.Version != m.Version:
 		head.Previous = envelope.Snapshot{Version: old.Version, Offset: read.Len, State: old.State}
@@ -73,8 +127,11 @@ func (m *model[S, C, E]) head(read envelope.Log, state S) (head envelope.Head, e
 
 // commit is the write of the fold.
 func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key string, read, next stream[S]) (_ stream[S], err error) {
-	if next.State, err = s.model.head(read.Log, next.state); err != nil {
-		return next, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", backends.ErrInvalid, err)}
+	if next.State, err = s.model.head(read.Log, next); err != nil {
+		if !errors.Is(err, ErrInvalid) { // A panic. Only a permanent error splits the batch.
+			err = stateLimit.invalid(err)
+		}
+		return next, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: err}
 	}
 	if next.Log, err = s.awaited.Commit(store, ctx, key, read.Log, next.Log); err != nil {
 		return next, err

@@ -13,7 +13,8 @@ import (
 	"github.com/goferry/goferry/internal/isolate"
 )
 
-// request is the input of a lane: a caller's command, a message or a compensation.
+// request is the input of a lane: a caller's command, a message, a compensation, or with neither
+// command nor events, a request to store the state.
 type request struct {
 	envelope.Message
 	id    string
@@ -44,7 +45,9 @@ type reply struct {
 // stream is the record of the fold. Every attempt decodes its own state, so evolve may modify it.
 type stream[S any] struct {
 	envelope.Log
-	state S
+	state   S
+	encoded envelope.JSON // what state was decoded from, if the last step had to encode it
+	invalid error         // why the last step's state cannot be stored; the commit then splits the batch
 }
 
 var errOutOfOrder = errors.New("goferry: an earlier message to this key has not been applied")
@@ -52,6 +55,9 @@ var errOutOfOrder = errors.New("goferry: an earlier message to this key has not 
 // step folds one request into s. A panic of evolve may have damaged the state, so it is left to
 // the fold, which runs the batch again without this request.
 func (m *model[S, C, E]) step(s stream[S], r request) (stream[S], reply, bool) {
+	if s.invalid != nil {
+		return s, reply{err: s.invalid}, false
+	}
 	if row, ok := s.Find(r.id); ok {
 		return s, reply{row: row}, false
 	}
@@ -68,14 +74,22 @@ func (m *model[S, C, E]) step(s stream[S], r request) (stream[S], reply, bool) {
 		r.staged.Store(true)
 	}
 	row := envelope.Row{Pos: s.Len, ID: r.id, Entry: &entry}
-	return stream[S]{s.Append(r.id, &entry, s.State), m.evolveAll(s.state, events)}, reply{row: row}, true
+	s.Log = s.Append(r.id, &entry, s.State)
+	s.state, s.encoded, s.invalid = m.apply(s.state, events)
+	return s, reply{row: row}, true
 }
 
-func (m *model[S, C, E]) evolveAll(state S, events []E) S {
+// apply returns the state after an entry as it would be read from the store, so that it does not
+// matter which entries share a commit. encoded is empty if JSON preserves the state anyway. If the
+// state cannot be stored and read back, it is returned as evolve left it, with an error.
+func (m *model[S, C, E]) apply(state S, events []E) (next S, encoded envelope.JSON, err error) {
 	for _, event := range events {
 		state = m.evolve(state, event)
 	}
-	return state
+	if m.preserved(state) {
+		return state, "", nil
+	}
+	return m.roundTrip(state)
 }
 
 // prepare returns the entry for r, and leaves state unchanged. The events are decoded from the
@@ -89,15 +103,17 @@ func (m *model[S, C, E]) prepare(state S, r request) (entry envelope.Entry, even
 		entry, err = rejected(entry, r, err)
 		return entry, nil, err
 	}
-	if events, err = convertAll(entry.Events, m.events.decode); err != nil {
+	if events, err = convertAll(entry.Events, m.events.readBack); err != nil {
 		return entry, nil, err
 	}
-	entry.Messages, err = m.outgoing(r.To, events)
-	return entry, events, err
+	if entry.Messages, err = m.outgoing(r.To, events); err != nil {
+		return entry, nil, err
+	}
+	return entry, events, m.checkMessages(entry.Messages)
 }
 
 func (m *model[S, C, E]) decideEncoded(state S, encoded envelope.Value) ([]envelope.Value, error) {
-	command, err := m.commands.decode(encoded)
+	command, err := m.commands.readBack(encoded)
 	if err != nil {
 		return nil, err
 	}
@@ -117,11 +133,8 @@ func (m *model[S, C, E]) copyState(state S) (S, error) {
 	if copied, complete := isolate.Copy(state); complete {
 		return copied, nil
 	}
-	encoded, err := m.states.Encode(state)
-	if err != nil {
-		return state, fmt.Errorf("%w: state: %w", backends.ErrInvalid, err)
-	}
-	return m.states.Decode(encoded)
+	copied, _, err := m.roundTrip(state)
+	return copied, err
 }
 
 // rejected records err in entry if it is a rejection, together with the compensation of r.
@@ -133,12 +146,9 @@ func rejected(entry envelope.Entry, r request, err error) (envelope.Entry, error
 	if rejection == "" {
 		return entry, fmt.Errorf("%w: decide returned an empty Rejection", backends.ErrInvalid)
 	}
-	entry.Rejection = strings.ToValidUTF8(string(rejection), "\uFFFD")
+	entry = envelope.Rejected(entry.Time, r.from, r.Message, strings.ToValidUTF8(string(rejection), "\uFFFD"))
 	if text := err.Error(); text != string(rejection) {
 		entry.Detail = strings.ToValidUTF8(text, "\uFFFD")
-	}
-	if len(r.Compensation) > 0 {
-		entry.Messages = []envelope.Message{{To: r.from, Compensation: r.Compensation}}
 	}
 	return entry, nil
 }

@@ -3,6 +3,7 @@ package goferry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -34,7 +35,7 @@ type outcome = projected.Outcome[*backends.Error, reply]
 // failure.IsNotWritten says otherwise, and it is safe to resubmit with the same id.
 func (s *Service[S, C, E]) Submit(ctx context.Context, key, id string, command C) (Result[E], error) {
 	encoded, err := s.model.commands.encode(command)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrInvalid) { // The type is not registered.
 		err = fmt.Errorf("%w: command %w", ErrInvalid, err)
 	}
 	if err = cmp.Or(checkKey("key", key), checkUnreserved("ID", id), err, s.admit(ctx)); err != nil {

@@ -10,10 +10,12 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/jsonvalue"
 )
 
 // variants encodes commands or events. A concrete T is its own only variant, named "".
 type variants[T any] struct {
+	limit
 	field  string // of Definition, for errors
 	byType map[reflect.Type]*variant[T]
 	byName map[string]*variant[T]
@@ -26,8 +28,8 @@ type variant[T any] struct {
 	lossless bool // The original value can stand in for the decoded one.
 }
 
-func newVariants[T any](field string, samples map[string]T) (variants[T], error) {
-	v := variants[T]{field, map[reflect.Type]*variant[T]{}, map[string]*variant[T]{}}
+func newVariants[T any](field string, samples map[string]T, l limit) (variants[T], error) {
+	v := variants[T]{l, field, map[reflect.Type]*variant[T]{}, map[string]*variant[T]{}}
 	switch t := reflect.TypeFor[T](); {
 	case t.Kind() == reflect.Interface && len(samples) == 0:
 		return v, fmt.Errorf("%v is an interface: list its variants in %s", t, field)
@@ -44,7 +46,7 @@ func newVariants[T any](field string, samples map[string]T) (variants[T], error)
 		if other, taken := v.byType[t]; taken {
 			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other.name, name)
 		}
-		c := &variant[T]{codec.JSONVariant(sample), name, isolate.IsFlat(t), isLossless(t)}
+		c := &variant[T]{codec.JSONVariant(sample), name, isolate.IsFlat(t), jsonvalue.AlwaysPreserved(t)}
 		v.byType[t], v.byName[name] = c, c
 	}
 	return v, nil
@@ -56,19 +58,31 @@ func (v variants[T]) encode(value T) (envelope.Value, error) {
 	if !ok {
 		return envelope.Value{}, fmt.Errorf("%w: %v is not in %s", backends.ErrInvalid, t, v.field)
 	}
+	if err := v.checkValue(reflect.ValueOf(value)); err != nil {
+		return envelope.Value{}, err
+	}
 	data, err := c.Encode(value)
 	if err != nil {
-		return envelope.Value{}, fmt.Errorf("%w: %w", backends.ErrInvalid, err)
+		return envelope.Value{}, v.invalid(err)
 	}
 	encoded := envelope.Value{Type: c.name, Data: envelope.JSON(data)}
 	if c.lossless {
 		encoded.Decoded = value
 	} else if c.flat {
-		if decoded, err := c.Decode(data); err == nil { // Otherwise decode reports the error.
+		if decoded, err := c.Decode(data); err == nil { // Otherwise readBack reports the error.
 			encoded.Decoded = decoded
 		}
 	}
-	return encoded, nil
+	return encoded, v.checkEncoded(encoded.Data)
+}
+
+// readBack is decode for a value that is not stored yet, and must not be if this fails.
+func (v variants[T]) readBack(encoded envelope.Value) (T, error) {
+	value, err := v.decode(encoded)
+	if err != nil {
+		err = v.invalid(err)
+	}
+	return value, err
 }
 
 func (v variants[T]) decode(stored envelope.Value) (value T, err error) {

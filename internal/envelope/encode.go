@@ -2,28 +2,31 @@ package envelope
 
 import (
 	"encoding/json"
+	"errors"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 )
 
 // Codecs returns the codecs of a store of envelopes. They write what encoding/json would, but that
-// parses each nested [JSON] again, which costs more than encoding it did. All text must be UTF-8.
+// parses each nested [JSON] again, which costs more than encoding it did. So each JSON must be valid
+// and compact, as a codec's output is. Anything else that would not be decoded unchanged is an error.
 func Codecs() durable.LogCodecs[string, Head, string, *Entry] {
-	heads, entries := codec.JSONVariant(Head{}), codec.JSONVariant(Entry{})
-	decodeEntry := func(stored []byte) (*Entry, error) {
-		entry, err := entries.Decode(stored) // Decoding null into a pointer would leave it nil.
-		return &entry, err
-	}
 	return durable.LogCodecs[string, Head, string, *Entry]{
-		States:  codec.Codec[Head, []byte]{Encode: encodeHead, Decode: heads.Decode},
+		States:  codec.Codec[Head, []byte]{Encode: encodeHead, Decode: decodeHead},
 		Entries: codec.Codec[*Entry, []byte]{Encode: encodeEntry, Decode: decodeEntry},
 	}
 }
 
+var errMalformed = errors.New("envelope: a value is missing, or text is not UTF-8")
+
 func encodeHead(h Head) ([]byte, error) {
+	if h.State == "" || h.Previous.State == "" && h.Previous != (Snapshot{}) {
+		return nil, errMalformed
+	}
 	b := make(buffer, 0, 32+len(h.State)+len(h.Previous.State))
 	b = b.number(`{"version":`, int64(h.Version)).raw(`,"state":`).raw(h.State)
 	if p := h.Previous; p != (Snapshot{}) {
@@ -34,10 +37,22 @@ func encodeHead(h Head) ([]byte, error) {
 }
 
 func encodeEntry(e *Entry) ([]byte, error) {
+	if !e.wellFormed() {
+		return nil, errMalformed
+	}
 	b := make(buffer, 0, 128).number(`{"time":`, e.Time).text(`,"from":`, e.From).command(e.Command)
 	b = list(b, `,"events":`, e.Events, buffer.value)
 	b = b.text(`,"rejection":`, e.Rejection).text(`,"detail":`, e.Detail)
 	return list(b, `,"messages":`, e.Messages, buffer.message).raw("}"), nil
+}
+
+func (e *Entry) wellFormed() bool {
+	ok := utf8.ValidString(e.From) && utf8.ValidString(e.Rejection) && utf8.ValidString(e.Detail)
+	for _, m := range e.Messages {
+		ok = ok && utf8.ValidString(m.To)
+	}
+	e.eachValue(func(v *Value) { ok = ok && v.Data != "" && utf8.ValidString(v.Type) })
+	return ok
 }
 
 // buffer is JSON under construction. Empty text, commands and lists are omitted with their prefix.

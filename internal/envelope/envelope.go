@@ -6,6 +6,8 @@
 package envelope
 
 import (
+	"fmt"
+
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/isolate"
 	"github.com/goferry/goferry/projected"
@@ -43,7 +45,8 @@ type Value struct {
 // Equal reports whether v and other are stored identically.
 func (v Value) Equal(other Value) bool { return v.Type == other.Type && v.Data == other.Data }
 
-// Entry is the result of one command, or a compensation, which has no command.
+// Entry is the result of one command. A compensation has no command, and an entry that was added only
+// to store a state has no events either. Builds ignore fields that they do not know.
 type Entry struct {
 	_ isolate.Immutable `json:"-"`
 
@@ -54,6 +57,22 @@ type Entry struct {
 	Rejection string    `json:"rejection,omitempty"`
 	Detail    string    `json:"detail,omitempty"` // the text of an error that wrapped the rejection
 	Messages  []Message `json:"messages,omitempty"`
+}
+
+// eachValue calls visit for every command and event in e.
+func (e *Entry) eachValue(visit func(*Value)) {
+	visitPair := func(command *Value, events []Value) {
+		if !command.Equal(Value{}) {
+			visit(command)
+		}
+		for i := range events {
+			visit(&events[i])
+		}
+	}
+	visitPair(&e.Command, e.Events)
+	for i := range e.Messages {
+		visitPair(&e.Messages[i].Command, e.Messages[i].Compensation)
+	}
 }
 
 // Message is a command for another key. If that rejects it, the message returns to the sender
@@ -79,3 +98,9 @@ type Snapshot struct {
 	Offset  int64 `json:"offset"`
 	State   JSON  `json:"state"`
 }
+
+// ZeroState stands for the zero value of any state type.
+const ZeroState JSON = "null"
+
+// ErrForeign is the error for a log that has entries but no [Head].
+var ErrForeign = fmt.Errorf("%w: the log was not written by package goferry", backends.ErrUndecodable)

@@ -1,0 +1,177 @@
+// Package stuck inspects and rejects the messages that block a sender. It serves both goferry.Service
+// and ferryctl, and decodes no user type: an undecodable value may be what blocks them.
+package stuck
+
+import (
+	"context"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/schedule"
+)
+
+// Status is what the receiver's log says about a message.
+type Status int
+
+const (
+	// Undelivered means that the receiver has no entry for the message.
+	Undelivered Status = iota
+	// Applied means that the receiver has accepted it.
+	Applied
+	// Rejected means that the receiver has rejected it, and returns any compensation.
+	Rejected
+	// Trimmed means that it was applied or rejected, and the receiver's entry is gone.
+	Trimmed
+)
+
+// Message is a message of an entry.
+type Message struct {
+	envelope.Message
+	Status Status
+	id     string
+}
+
+func statusOf(row envelope.Row, found bool) Status {
+	switch {
+	case !found:
+		return Undelivered
+	case row.Trimmed:
+		return Trimmed
+	case row.Entry.Rejection != "":
+		return Rejected
+	}
+	return Applied
+}
+
+// Entry names the entry of a sender.
+type Entry struct {
+	Store  envelope.Store
+	Key    string
+	Offset int64
+}
+
+// Messages returns the messages of e, each with its current status.
+func (e Entry) Messages(ctx context.Context) ([]Message, error) {
+	row, err := e.row(ctx)
+	if err != nil {
+		return nil, err
+	}
+	messages := make([]Message, len(row.Entry.Messages))
+	for n, m := range row.Entry.Messages {
+		id := envelope.MessageID(e.Key, row, n)
+		receiver, err := e.Store.ReadFor(ctx, m.To, []string{id})
+		if err != nil {
+			return nil, err
+		}
+		messages[n] = Message{m, statusOf(receiver.Find(id)), id}
+	}
+	return messages, nil
+}
+
+func (e Entry) row(ctx context.Context) (envelope.Row, error) {
+	for row, err := range e.Store.Entries(ctx, e.Key, e.Offset, e.Offset+1) {
+		return row, err
+	}
+	return envelope.Row{}, fmt.Errorf("%w: %s has no entry at offset %d", backends.ErrInvalid, failure.Quote(e.Key), e.Offset)
+}
+
+// Reject rejects the undelivered messages of e, which must be the entry that blocks its sender, and
+// moves the sender's checkpoint past it. It returns all messages of e with their final status, and
+// does the same when it is repeated.
+//
+// Each rejection is committed to the receiver's log under the ID of the message. A log holds an ID
+// once, so either this or a concurrent delivery decides the message, and never both.
+func (e Entry) Reject(ctx context.Context, reason string, retry schedule.Schedule) ([]Message, error) {
+	if reason == "" || !utf8.ValidString(reason) {
+		return nil, fmt.Errorf("%w: the reason is empty or not UTF-8", backends.ErrInvalid)
+	}
+	return schedule.RetryFailures[*backends.Error](ctx, retry, func(ctx context.Context) ([]Message, error) {
+		return e.rejectOnce(ctx, reason)
+	})
+}
+
+func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error) {
+	sender, err := e.Store.Read(ctx, e.Key)
+	if err != nil {
+		return nil, err
+	}
+	mark, _ := sender.Mark(envelope.MessagesView)
+	messages, err := e.Messages(ctx)
+	if err == nil {
+		err = e.check(mark, messages)
+	}
+	if err != nil {
+		return nil, err
+	}
+	write := rejection{e.Key, reason, sender.State.Version}.fold().Provide(e.Store)
+	for n, m := range messages {
+		if m.Status != Undelivered {
+			continue
+		}
+		statuses, err := write.Call(ctx, m.To, []Message{m})
+		if err != nil {
+			return nil, err
+		}
+		messages[n].Status = statuses[0]
+	}
+	// A delivery would pass the entry by itself only if it can read the state of every receiver.
+	if mark.Shown == e.Offset {
+		_, err = e.Store.Move(ctx, e.Key, mark, backends.Move{Shown: e.Offset + 1, Age: backends.KeepAge})
+	}
+	return messages, err
+}
+
+// check keeps a mistyped offset from rejecting a healthy message, or one that is not next in order.
+func (e Entry) check(mark backends.Mark, messages []Message) error {
+	blocking := mark.Shown == e.Offset && mark.Stall != ""
+	if !blocking && (mark.Shown <= e.Offset || len(messages) == 0) {
+		return e.notBlocking(mark)
+	}
+	for _, m := range messages {
+		switch {
+		case m.Status != Undelivered:
+		case !blocking: // The entry was discarded.
+			return e.notBlocking(mark)
+		case m.Command.Data == "":
+			return fmt.Errorf("%w: the message to %s is a compensation, which cannot be rejected", backends.ErrInvalid, failure.Quote(m.To))
+		}
+	}
+	return nil
+}
+
+func (e Entry) notBlocking(mark backends.Mark) error {
+	if mark.Stall == "" {
+		return fmt.Errorf("%w: no message of %s is stuck", backends.ErrInvalid, failure.Quote(e.Key))
+	}
+	return fmt.Errorf("%w: the messages of %s are stuck at offset %d, not %d", backends.ErrInvalid, failure.Quote(e.Key), mark.Shown, e.Offset)
+}
+
+// rejection appends the rejections of one sender's messages to their receivers.
+type rejection struct {
+	from, reason string
+	version      int // of the state of a new receiver
+}
+
+// fold retries a conflict at once, because a fold then queues for its turn on a busy key.
+func (r rejection) fold() fold.FoldWrite[envelope.Store, *backends.Error, string, Message, string, envelope.Log, Status] {
+	id := func(m Message) string { return m.id }
+	return fold.New[*backends.Error](id, envelope.Store.Read, r.step, envelope.Store.Commit, schedule.Recurs(3)).For(envelope.Store.ReadFor)
+}
+
+// step leaves the state as it is stored, because a rejection has no events.
+func (r rejection) step(log envelope.Log, m Message) (envelope.Log, Status, bool) {
+	if row, found := log.Find(m.id); found {
+		return log, statusOf(row, found), false
+	}
+	head := log.State
+	if log.Len == 0 {
+		head = envelope.Head{Version: r.version, State: envelope.ZeroState}
+	}
+	entry := envelope.Rejected(time.Now().UnixMicro(), r.from, m.Message, r.reason)
+	return log.Append(m.id, &entry, head), Rejected, true
+}
