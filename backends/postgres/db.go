@@ -190,7 +190,13 @@ func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	if err := checkServer(ctx, pool); err != nil {
 		return err
 	}
-	return checkSchema(ctx, pool, config.Schema)
+	if err := checkSchema(ctx, pool, config.Schema); err != nil {
+		return err
+	}
+	if err := checkGrants(ctx, pool, config.Schema); err != nil {
+		return err
+	}
+	return checkSequences(ctx, pool, config.Schema)
 }
 
 // Close refuses further operations, and waits for the grouped reads and writes that are

@@ -87,7 +87,7 @@ func (d *DB) In(sql string) string {
 
 // MigrateFiles is Migrate with other files.
 func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files fs.FS) error {
-	return migrate(ctx, pool, Config{Schema: schema}, files)
+	return migrate(ctx, pool, Config{Schema: schema}, files, minLockWait)
 }
 
 // IsLockTimeout reports whether the server gave up waiting for a lock.
@@ -153,9 +153,3 @@ func (d *DB) Texts() (all map[string]string, replace func(name, text string)) {
 
 // Engine returns all that the stores of a kind are made of.
 func (d *DB) Engine(kind string) engine { return engine{d, kind} }
-
-// OptionalTexts returns the statements of the optional interfaces, which Texts lacks.
-func (d *DB) OptionalTexts() map[string]string {
-	e := engine{DB: d}
-	return map[string]string{"makeOneMark": e.inSchema(makeOneMark), "selectRegistering": e.inSchema(selectRegistering), "renewMark": e.inSchema(renewMark)}
-}

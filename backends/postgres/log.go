@@ -3,12 +3,14 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -159,7 +161,7 @@ func (e engine) Register(ctx context.Context, view string) error {
 			return rows.Scan(&done)
 		}})
 		if err == nil && !known {
-			err = e.transact(ctx, statement{sql: e.sql.lockOutLogs}, statement{sql: e.sql.register, args: []any{e.kind, view}})
+			err = e.addView(ctx, view)
 		}
 		if err != nil || done {
 			return classed(ctx, err)
@@ -335,10 +337,16 @@ func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 	return []statement{store, flag}
 }
 
-// committed is err, or why the server found an identity for the second time.
+// committed explains a unique violation in the store's tables. Only that of an entry's ID means
+// that the entry is committed.
 func committed(err error) error {
-	if isState(err, "23505") {
+	said, ok := errors.AsType[*pgconn.PgError](err)
+	switch {
+	case !ok || said.Code != "23505":
+	case said.ConstraintName == "entry_id":
 		return fmt.Errorf("%w: %w", backends.ErrCommitted, err)
+	case said.ConstraintName == "log_pkey", said.ConstraintName == "log_view_pkey":
+		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", sequenceError(said.TableName+"_id_seq"), err)}
 	}
 	return err
 }

@@ -5,9 +5,10 @@ import "strings"
 // logQueries are the statements for logs. What is said of [queries] holds for them.
 type logQueries struct {
 	lockViews, createLogs, appendToLogs, updateMarks, moveMarks string
-	lockLogAt, lockMark                                         string
+	lockLogAt, lockMark, renewMark                              string
 	leaveOut                                                    string
 	lockOutLogs, register, makeMarks                            string
+	makeOneMark, registering                                    string
 	drop, dropSome                                              string
 	lockLog, trimSome                                           string
 	deleteLog, lockMarks, deleteSome                            string
@@ -118,6 +119,9 @@ WITH op AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[]) WITH ORDINALITY AS op (kind, key, name, fence, n) ` + inKeyOrder + `
 )
 SELECT n FROM op, LATERAL (` + logOfOp + `) AS log, LATERAL (` + lockMarkOfOp + `) AS mark`),
+		// kind, key, view. It locks the mark and gives it a new fence.
+		renewMark: r.Replace(`
+UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence') WHERE log = ` + logOfKey + ` AND view = ` + viewOfName + ` RETURNING true`),
 
 		// kinds, keys, views, fences, shown, ages in seconds.
 		// The log is locked before its length is compared, so
@@ -185,6 +189,21 @@ WITH view AS MATERIALIZED (
 )
 UPDATE SCHEMA.log_view SET next = CASE WHEN (SELECT count(*) FROM page) = $3::int THEN (SELECT max(key) FROM page) || E'\x01' END
 FROM view WHERE log_view.id = view.id RETURNING log_view.next IS NULL`),
+		// kind, key, view. It is makeMarks for one log, and returns a row if the view is known. The
+		// log is locked so that a concurrent deletion cannot leave the mark behind.
+		makeOneMark: r.Replace(`
+WITH view AS MATERIALIZED (
+	SELECT id FROM SCHEMA.log_view WHERE kind = $1::text AND name = $3::text
+), held AS MATERIALIZED (
+	SELECT id, first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text FOR SHARE
+), made AS (
+	INSERT INTO SCHEMA.mark (log, view, fence, first, shown, behind)
+	SELECT held.id, view.id, nextval('SCHEMA.fence'), first, first, true FROM held, view ON CONFLICT (log, view) DO NOTHING
+)
+SELECT true FROM view`),
+		// kind, view
+		registering: r.Replace(`
+SELECT EXISTS (SELECT FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text AND next IS NOT NULL)`),
 
 		// kind, view. It takes the name away, so that nobody makes another mark of the view.
 		drop: r.Replace(`UPDATE SCHEMA.log_view SET name = NULL, next = '' WHERE kind = $1::text AND name = $2::text`),

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/goferry/goferry/schedule"
 )
 
 // ErrSchema is the error of [Open] and [Migrate] for tables whose version does not fit this build,
@@ -35,16 +35,13 @@ const DefaultKind = "default"
 // minServer is the oldest major version of PostgreSQL that has all the SQL of this package.
 const minServer = 12
 
-// migrationLockTimeout bounds how long writes queue behind a migration that waits for a table. It
-// is below the default deadlock_timeout, so that a deadlock costs the migration and not a write.
-const migrationLockTimeout = 500 * time.Millisecond
-
 // Migrate makes the schema and its tables, or brings them up to date, in one transaction. Any
 // number of processes may call it at once: one does it, and the others wait for that. If the tables
 // have a later version, Migrate fails with [ErrSchema].
 //
-// While a table that must change is locked, as by a backup, Migrate retries until ctx ends, and
-// writes continue between its attempts. Processes of release 38d6b10 must be stopped first.
+// Writers of release b655c3e or later may keep running: they pause while the tables change. If
+// another session keeps a table locked, as a backup does, Migrate waits until ctx ends and lets
+// writes continue meanwhile. Processes of release 38d6b10 must be stopped first.
 //
 // The role of the pool must own the tables. It needs the right to create tables in the schema and,
 // if there is no schema yet, the right to create one. The role that calls [Open] needs none of this.
@@ -52,15 +49,7 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	config, err := config.withDefaults()
 	if err == nil {
 		files, _ := fs.Sub(Migrations, "migrations")
-		err = migrate(ctx, pool, config, files)
-		for isLockTimeout(err) {
-			schedule.Sleep(ctx, 2*migrationLockTimeout)
-			if ctx.Err() != nil {
-				err = fmt.Errorf("%w: %w", ctx.Err(), err)
-				break
-			}
-			err = migrate(ctx, pool, config, files)
-		}
+		err = retryLocked(ctx, pool, config.Schema, func(wait time.Duration) error { return migrate(ctx, pool, config, files, wait) })
 	}
 	if err != nil {
 		return fmt.Errorf("postgres: migrate schema %s: %w", config.Schema, err)
@@ -68,24 +57,14 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	return nil
 }
 
-func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS) error {
+// migrate makes one attempt, in which writers queue behind each lock request for at most wait.
+func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS, wait time.Duration) error {
 	schema := config.Schema
 	names, err := fs.Glob(files, "*.sql")
 	if err != nil {
 		return err
 	}
-	return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		if err := checkServer(ctx, tx); err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, setTimeouts(0, config.IdleTxTimeout)); err != nil {
-			return err
-		}
-		// Without this lock, two processes that create the schema at once could fail because it
-		// exists, even with IF NOT EXISTS.
-		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended($1::text, 0))", "goferry "+schema); err != nil {
-			return err
-		}
+	return maintain(ctx, pool, config, func(tx pgx.Tx) error {
 		version, err := readVersion(ctx, tx, schema)
 		if err != nil {
 			return err
@@ -97,11 +76,29 @@ func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS
 			return err
 		}
 		_, err = tx.Exec(ctx, `SELECT set_config('search_path', $1, true), set_config('goferry.legacy_kind', $2, true), set_config('lock_timeout', $3, true)`,
-			quoted(schema), config.LegacyKind, migrationLockTimeout.String())
+			quoted(schema), config.LegacyKind, wait.String())
 		if err != nil {
 			return err
 		}
-		return apply(ctx, tx, files, names[version:])
+		return apply(ctx, tx, files, names[version:], wait)
+	})
+}
+
+// maintain runs f in a transaction that only ctx limits, and in one process at a time.
+func maintain(ctx context.Context, pool *pgxpool.Pool, config Config, f func(pgx.Tx) error) error {
+	return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		if err := checkServer(ctx, tx); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(ctx, setTimeouts(0, config.IdleTxTimeout)+", set_config('statement_timeout', '0', true)"); err != nil {
+			return err
+		}
+		// Without this lock, two processes that create the schema at once could fail because it
+		// exists, even with IF NOT EXISTS.
+		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended($1::text, 0))", "goferry "+config.Schema); err != nil {
+			return err
+		}
+		return f(tx)
 	})
 }
 
@@ -116,11 +113,14 @@ func createSchema(ctx context.Context, tx pgx.Tx, schema string) error {
 	return err
 }
 
-func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string) error {
+func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string, wait time.Duration) error {
 	for _, name := range names {
 		file, err := fs.ReadFile(files, name)
 		if err != nil {
 			return err
+		}
+		if slices.Contains(altersLogTables, name) {
+			file = append([]byte(lockLogTables(wait)), file...)
 		}
 		// The file has several statements, which only the simple protocol takes at once.
 		if _, err := tx.Conn().PgConn().Exec(ctx, string(file)).ReadAll(); err != nil {
@@ -130,8 +130,8 @@ func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string) error {
 	return nil
 }
 
-func checkSchema(ctx context.Context, pool *pgxpool.Pool, schema string) error {
-	version, err := readVersion(ctx, pool, schema)
+func checkSchema(ctx context.Context, db Tx, schema string) error {
+	version, err := readVersion(ctx, db, schema)
 	if err == nil && version != schemaVersion {
 		return versionError(version, schemaVersion)
 	}
@@ -155,15 +155,39 @@ func checkServer(ctx context.Context, db Tx) error {
 	return err
 }
 
+// The tables and sequences of every release, and the tables that version 2 completes.
+var (
+	recordRelations = []string{"record", "view_row", "fence", "view_row_seq"}
+	logTables       = []string{"log", "entry", "log_view", "mark", "left_out"}
+)
+
 // readVersion returns the version of the tables, or 0 if there are none. It reads the catalog with
 // a query, because the result of to_regclass may be from before the wait for the lock.
 func readVersion(ctx context.Context, db Tx, schema string) (version int, err error) {
-	var exists bool
-	err = db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
-		WHERE nspname = $1::text AND relname = 'schema_version')`, schema).Scan(&exists)
-	if err != nil || !exists {
+	var present []string
+	err = db.QueryRow(ctx, `SELECT ARRAY(SELECT relname::text FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace
+		WHERE nspname = $1::text)`, schema).Scan(&present)
+	if err != nil || !slices.Contains(present, "schema_version") {
 		return 0, err
 	}
+	if err := requireRelations(present, recordRelations); err != nil {
+		return 0, err // Other tools use the name schema_version too.
+	}
 	err = db.QueryRow(ctx, "SELECT version FROM "+quoted(schema)+".schema_version").Scan(&version)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows), err == nil && version < 1:
+		return 0, fmt.Errorf("%w: the table schema_version holds no version; if it is a copy, copy its row too", ErrSchema)
+	case err == nil && 2 <= version && version <= schemaVersion:
+		err = requireRelations(present, logTables)
+	}
 	return version, err
+}
+
+func requireRelations(present, required []string) error {
+	missing := slices.DeleteFunc(slices.Clone(required), func(name string) bool { return slices.Contains(present, name) })
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: it has a table schema_version but lacks %s: if that table is another program's, choose another Config.Schema",
+		ErrSchema, strings.Join(missing, ", "))
 }

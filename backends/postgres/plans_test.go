@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"strings"
 	"testing"
 
@@ -110,7 +109,6 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 		useRecords(t, db, phase)
 		useLogs(t, db, phase)
 		all, _ := db.Texts()
-		maps.Copy(all, db.OptionalTexts())
 		for name, text := range all {
 			if len(plans[text]) == 0 && !strings.HasPrefix(text, "LOCK") && name != "takeTurn" {
 				t.Errorf("%s: %s has not run", phase, name)

@@ -8,20 +8,15 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// renewMark locks a checkpoint and gives it a new fence: kind, key, view.
-const renewMark = `
-UPDATE SCHEMA.mark SET fence = nextval('SCHEMA.fence') WHERE log = ` + logOfKey + ` AND view = ` + viewOfName + ` RETURNING true`
-
 // RepairView runs write while the checkpoint of view is locked. It never locks the log, so it cannot
 // deadlock with a commit.
 func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error {
 	if err := e.check(key, view); err != nil {
 		return classed(ctx, err)
 	}
-	query := e.inSchema(renewMark)
 	return e.withView(ctx, view, maxTimeout, func(conn *pgx.Conn) error {
 		held := false
-		lock := statement{query, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
+		lock := statement{e.sql.renewMark, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
 		if err := send(ctx, conn, append(e.beginInteractive(), lock, unpin)...); err != nil {
 			return err
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable/enginetest"
-	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim"
@@ -44,9 +43,7 @@ func inBatches(t *testing.T, pool *pgxpool.Pool) {
 
 func conform[Tx any](t *testing.T, pool *pgxpool.Pool, exec func(ctx context.Context, tx Tx, sql string, args ...any) error) {
 	t.Helper()
-	config := newSchema(t)
-	config.LockTimeout = storetest.Patience // The suite counts transactions, and a timeout adds one.
-	db := open(t, pool, config)
+	db := open(t, pool, newSchema(t))
 	run(t, admin, db.In("CREATE TABLE SCHEMA.statement (n serial, key text, id text)"))
 	enginetest.InTx(t, enginetest.Tables[Tx]{
 		Kind: db.Kind,

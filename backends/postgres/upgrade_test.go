@@ -75,9 +75,12 @@ func texts(t *testing.T, sql string, args ...any) []string {
 func restored(t *testing.T, release string) postgres.Config {
 	t.Helper()
 	schema := fmt.Sprint("release_", schemas.Add(1))
-	dump := must(os.ReadFile("testdata/releases/" + release + "/dump.sql"))
-	run(t, admin, strings.ReplaceAll(string(dump), "goferry", schema))
+	run(t, admin, strings.ReplaceAll(dumpOf(release), "goferry", schema))
 	return postgres.Config{Schema: schema}
+}
+
+func dumpOf(release string) string {
+	return string(must(os.ReadFile("testdata/releases/" + release + "/dump.sql")))
 }
 
 // layout describes the tables, indexes and sequences of a schema, ignoring the order of columns.
@@ -238,22 +241,6 @@ func TestKilledMigration(t *testing.T) {
 	first, second := child(t, "migrate", args...), child(t, "migrate", args...)
 	noError(t, errors.Join(first.Start(), second.Start(), first.Wait(), second.Wait()))
 	wantReleasedRecords(t, open(t, admin, config), 9)
-}
-
-func TestWaitingMigrationLetsWritesPass(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("waits for a lock timeout and a retry")
-	}
-	config := restored(t, "b655c3e")
-	pool, table := newPool(t, server.ConnString("postgres"), nil), config.Schema+".mark"
-	endBackup := inOpenTx(t, "SELECT FROM "+table)
-	done := make(chan error, 1)
-	go func() { done <- postgres.Migrate(t.Context(), pool, config) }()
-	awaitWaiter(t, table)
-	run(t, pool, "UPDATE "+table+" SET since = now()")
-	endBackup()
-	noError(t, <-done)
 }
 
 // The server reports an old version, through a function that hides the built-in one.

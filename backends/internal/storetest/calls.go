@@ -13,6 +13,8 @@ type Whole interface {
 	durable.TxEngine
 	durable.Copier
 	durable.LogCopier
+	durable.KeyRegistrar
+	RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error
 }
 
 // Args are what a [Call] may be given: a key, an identity or another text, and the name of a view.

@@ -106,6 +106,9 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			_, _, err := e.CommitLogWith(ctx, "l", log.Fence, []byte("1"), entryAt(end+1), "v", write)
 			return err
 		}},
+		{"RegisterKey", func() error { return e.RegisterKey(ctx, "l", "v") }},
+		{"Registering", func() error { _, err := e.Registering(ctx, "v"); return err }},
+		{"RepairView", func() error { return e.RepairView(ctx, "l", "v", write) }},
 		{"TrimLog", func() error { _, _, err := e.TrimLog(ctx, "l", 5); return err }},
 		{"RestoreLog", func() error {
 			_, err := e.RestoreLog(ctx, "m", 0, durable.StoredLog{First: 1, Len: end, State: []byte("1"), Marks: []backends.Mark{{View: "v"}}, Found: entries})

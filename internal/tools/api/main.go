@@ -4,7 +4,7 @@
 //
 // It compares every public package with each release by apidiff, and runs the examples of the first
 // release against the checkout. It needs the git history and PostgreSQL's programs. The releases are
-// extracted into goferry-api in the user's cache directory, which is safe to delete.
+// extracted into goferry-releases in the user's cache directory, which is safe to delete.
 package main
 
 import (
@@ -13,6 +13,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/goferry/goferry/internal/testenv/released"
 )
 
 func main() {
@@ -33,11 +35,11 @@ func run(args []string) error {
 	if !exists(filepath.Join(root, "go.mod")) {
 		return fmt.Errorf("%s is not the root of the repository: it has no go.mod", root)
 	}
-	cache, err := os.UserCacheDir()
+	cache, err := released.Cache()
 	if err != nil {
 		return err
 	}
-	return check(os.Stdout, tree(root), filepath.Join(cache, "goferry-api"), releases)
+	return check(os.Stdout, tree(root), cache, releases)
 }
 
 // check reports the problems with all releases, and writes its progress to out.
@@ -52,12 +54,12 @@ func check(out io.Writer, root tree, cache string, releases []release) error {
 		if err != nil {
 			return err
 		}
-		released, err := old.load()
+		before, err := old.load()
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "== %.7s: %d packages\n", r.commit, len(released))
-		err = r.exceptions.check(incompatible(released, current))
+		fmt.Fprintf(out, "== %.7s: %d packages\n", r.commit, len(before))
+		err = r.exceptions.check(incompatible(before, current))
 		if r.examples {
 			err = errors.Join(err, runExamples(out, old, root, r.skipExamples))
 		}

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"archive/zip"
-	"bytes"
 	"fmt"
 	"go/types"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"strings"
@@ -15,6 +12,7 @@ import (
 	"golang.org/x/tools/go/packages"
 
 	"github.com/goferry/goferry/internal/modules"
+	"github.com/goferry/goferry/internal/testenv/released"
 )
 
 // tree is the absolute path of a copy of the repository.
@@ -24,48 +22,13 @@ func (t tree) path(parts ...string) string { return filepath.Join(string(t), fil
 
 // run runs a command in dir and returns its standard output. An error includes all output.
 func (t tree) run(dir, name string, args ...string) ([]byte, error) {
-	var stderr bytes.Buffer
-	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Stderr = t.path(dir), &stderr
-	cmd.Env = append(cmd.Environ(), "GOWORK=off") // Environ sets PWD, so overlays match under a symbolic link.
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("%s %s in %s: %w\n%s%s", name, args[0], cmd.Dir, err, &stderr, out)
-	}
-	return out, nil
+	return released.Run(t.path(dir), name, args...)
 }
 
-// extract returns the tree of a commit of t, which it keeps under cache. A temporary directory
-// would be compiled again on every run, because the keys of Go's build cache include the path.
+// extract returns the tree of a commit of t, which it keeps under cache.
 func (t tree) extract(commit, cache string) (tree, error) {
-	target := filepath.Join(cache, commit)
-	if exists(target) {
-		return tree(target), nil
-	}
-	archive, err := t.run(".", "git", "archive", "--format=zip", "-0", commit)
-	if err != nil {
-		return "", fmt.Errorf("cannot read the release (in a shallow clone, run git fetch --unshallow): %w", err)
-	}
-	files, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return "", err
-	}
-	partial, err := os.MkdirTemp(cache, "partial")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(partial)
-	if err := os.CopyFS(partial, files); err != nil {
-		return "", err
-	}
-	// The target exists now if a concurrent run finished first.
-	if err := os.Rename(partial, target); err != nil && !exists(target) {
-		return "", err
-	}
-	return tree(target), nil
+	dir, err := released.Extract(string(t), commit, cache)
+	return tree(dir), err
 }
 
 func exists(name string) bool {

@@ -1,0 +1,85 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/schedule"
+)
+
+// Writers queue behind a migration that waits for a table. The first attempt waits minLockWait.
+// Each further one doubles that, so that transactions with slow views can finish.
+const minLockWait, maxLockWait = 500 * time.Millisecond, 4 * time.Second
+
+// altersLogTables lists the migrations that need lockLogTables.
+var altersLogTables = []string{"0003_stalls.sql"}
+
+// lockLogTables returns statements that lock log, mark and log_view without deadlocking with
+// writers. Those lock the tables in several orders, so each is stopped at its first table, while it
+// holds no other:
+//
+//  1. The first locks block no writer, so they can wait until the server cancels an autovacuum,
+//     which it does after deadlock_timeout.
+//  2. Creating a log and registering a view begin with log_view. Other writes can still read it.
+//  3. All other writes begin with log.
+//  4. Only a scan can still hold mark or log_view. It may be waiting for log, so give up soon.
+func lockLogTables(wait time.Duration) string {
+	return fmt.Sprintf(`SET LOCAL lock_timeout = 0; LOCK log, mark IN SHARE UPDATE EXCLUSIVE MODE;
+SET LOCAL lock_timeout = %d; LOCK log_view IN EXCLUSIVE MODE; LOCK log;
+SET LOCAL lock_timeout = %d; LOCK mark, log_view;
+`, wait.Milliseconds(), minLockWait.Milliseconds()/10)
+}
+
+// retryLocked calls attempt until it ends with neither a lock timeout nor a deadlock. Between
+// attempts, writers get at least as much time as they have lost.
+func retryLocked(ctx context.Context, pool *pgxpool.Pool, schema string, attempt func(wait time.Duration) error) error {
+	for wait := minLockWait; ; wait = min(2*wait, maxLockWait) {
+		began := time.Now()
+		err := attempt(wait)
+		if !isLockTimeout(err) && !isState(err, "40P01") {
+			return err
+		}
+		schedule.Sleep(ctx, min(2*time.Since(began), 2*maxLockWait))
+		if waitErr := awaitHolders(ctx, pool, schema); waitErr != nil {
+			return fmt.Errorf("%w: %w", waitErr, err)
+		}
+	}
+}
+
+// awaitHolders polls until the transactions that now hold the tables of lockLogTables have ended.
+// Requesting a lock instead would stall writers again and again for as long as a backup runs.
+func awaitHolders(ctx context.Context, pool *pgxpool.Pool, schema string) error {
+	holders, err := lockHolders(ctx, pool, schema)
+	for err == nil && len(holders) > 0 {
+		schedule.Sleep(ctx, minLockWait/5)
+		var now map[string]int32
+		if now, err = lockHolders(ctx, pool, schema); err != nil {
+			return fmt.Errorf("waiting for the transactions of server processes %v: %w", slices.Sorted(maps.Values(holders)), err)
+		}
+		maps.DeleteFunc(holders, func(transaction string, _ int32) bool { _, held := now[transaction]; return !held })
+	}
+	return err
+}
+
+// lockHolders returns process IDs by transaction; a prepared transaction has 0. It omits vacuums,
+// which an attempt cancels or waits for.
+func lockHolders(ctx context.Context, pool *pgxpool.Pool, schema string) (map[string]int32, error) {
+	rows, _ := pool.Query(ctx, `SELECT virtualtransaction, coalesce(pid, 0)
+		FROM pg_locks JOIN pg_class AS c ON c.oid = relation JOIN pg_namespace AS n ON n.oid = relnamespace
+		WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND nspname = $1::text
+		AND relname IN ('log', 'mark', 'log_view') AND granted AND mode <> 'ShareUpdateExclusiveLock'`, schema)
+	var transaction string
+	var pid int32
+	holders := map[string]int32{}
+	_, err := pgx.ForEachRow(rows, []any{&transaction, &pid}, func() error {
+		holders[transaction] = pid
+		return nil
+	})
+	return holders, err
+}

@@ -1,0 +1,197 @@
+package postgres_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
+	"github.com/goferry/goferry/internal/testenv/released"
+)
+
+func ownServer(t *testing.T, settings ...string) *pgserver.Server {
+	own := must(pgserver.Start(settings...))
+	t.Cleanup(func() { own.Close() })
+	return own
+}
+
+// migration is a call of Migrate in the background, and what the server has seen of it.
+type migration struct {
+	done                       chan error
+	timeouts, deadlocks, polls atomic.Int64
+}
+
+func startMigration(ctx context.Context, t *testing.T, connString string, config postgres.Config) *migration {
+	m := &migration{done: make(chan error, 1)}
+	pool := newPool(t, connString, func(c *pgxpool.Config) {
+		c.ConnConfig.Tracer = m
+		c.ConnConfig.OnPgError = func(_ *pgconn.PgConn, err *pgconn.PgError) bool {
+			if count := map[string]*atomic.Int64{"55P03": &m.timeouts, "40P01": &m.deadlocks}[err.Code]; count != nil {
+				count.Add(1)
+			}
+			return true
+		}
+	})
+	go func() { m.done <- postgres.Migrate(ctx, pool, config) }()
+	return m
+}
+
+func (m *migration) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
+	if strings.Contains(query.SQL, "pg_locks") {
+		m.polls.Add(1)
+	}
+	return ctx
+}
+
+func (*migration) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+func (m *migration) wait(t *testing.T) error {
+	t.Helper()
+	storetest.Until(t, "the end of the migration", func() bool { return len(m.done) > 0 })
+	return <-m.done
+}
+
+// L80: no write of the previous schema's release fails or is lost. The test has its own server,
+// because the writers need many connections.
+func TestMigrateUnderWriters(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("builds an earlier release")
+	}
+	program := released.Build(t, "b655c3ea56381236e0f6e102f4e5f9ae69707a97", "backends/postgres", must(filepath.Abs("testdata/writers/main.go")))
+	own := ownServer(t)
+	var complaints strings.Builder
+	writers := exec.CommandContext(t.Context(), program, own.ConnString("postgres"), "goferry")
+	writers.Stderr = &complaints
+	in, out := must(writers.StdinPipe()), must(writers.StdoutPipe())
+	noError(t, writers.Start())
+	var committed atomic.Int64
+	var started, ended atomic.Bool
+	go func() {
+		defer ended.Store(true)
+		for lines := bufio.NewScanner(out); lines.Scan(); {
+			if lines.Text() == "started" {
+				started.Store(true)
+			} else {
+				committed.Add(1)
+			}
+		}
+	}()
+	awaitCommits := func() {
+		want := committed.Load() + 200
+		storetest.Until(t, "commits", func() bool { return ended.Load() || started.Load() && committed.Load() >= want })
+	}
+	awaitCommits()
+	m := startMigration(t.Context(), t, own.ConnString("postgres"), postgres.Config{})
+	noError(t, m.wait(t))
+	t.Logf("%d attempts timed out", m.timeouts.Load())
+	awaitCommits()
+	noError(t, in.Close())
+	storetest.Until(t, "the end of the writers", ended.Load)
+	if err := writers.Wait(); err != nil {
+		t.Fatalf("writers: %v: %s", err, &complaints)
+	}
+	db := open(t, newPool(t, own.ConnString("postgres"), nil), postgres.Config{})
+	var entries, projected int64
+	noError(t, db.Pool().QueryRow(t.Context(), "SELECT count(*), (SELECT sum(shown) FROM goferry.mark) FROM goferry.entry").Scan(&entries, &projected))
+	wantText(t, fmt.Sprint(committed.Load(), committed.Load()), entries, projected)
+}
+
+// L80: a backup or an idle transaction costs writers one wait, however long it lasts.
+func TestMigrateWaitsForALongTransaction(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("waits for lock timeouts")
+	}
+	for _, sql := range []string{"SELECT FROM %s.log", "SELECT FROM %s.log_view", "UPDATE %s.mark SET since = now()"} {
+		t.Run(sql, func(t *testing.T) {
+			t.Parallel()
+			config := restored(t, "b655c3e")
+			end := inOpenTx(t, fmt.Sprintf(sql, config.Schema))
+			holder := texts(t, `SELECT DISTINCT pid::text FROM pg_locks JOIN pg_class c ON c.oid = relation
+				WHERE relnamespace = $1::text::regnamespace AND mode <> 'ShareUpdateExclusiveLock'`, config.Schema)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			patient := startMigration(t.Context(), t, server.ConnString("postgres"), config)
+			impatient := startMigration(ctx, t, server.ConnString("postgres"), config)
+			storetest.Until(t, "polls", func() bool {
+				return patient.timeouts.Load() > 1 || min(patient.polls.Load(), impatient.polls.Load()) > 10
+			})
+			run(t, admin, fmt.Sprintf("UPDATE %s.log SET len = len", config.Schema))
+			wantText(t, "1", patient.timeouts.Load())
+			cancel()
+			if err := impatient.wait(t); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), holder[0]) {
+				t.Errorf("got %v, want the cancellation and process %s", err, holder[0])
+			}
+			end()
+			noError(t, patient.wait(t))
+		})
+	}
+}
+
+// A trigger reports the deadlock, because the victim of a real one depends on timing.
+func TestMigrateRetriesADeadlock(t *testing.T) {
+	t.Parallel()
+	config := restored(t, "b655c3e")
+	run(t, admin, "SET LOCAL search_path = "+config.Schema+`; CREATE SEQUENCE attempt;
+		CREATE FUNCTION once() RETURNS trigger LANGUAGE plpgsql AS $$
+			BEGIN IF nextval('attempt') = 1 THEN RAISE deadlock_detected; END IF; RETURN NULL; END $$;
+		CREATE TRIGGER once AFTER UPDATE ON schema_version EXECUTE FUNCTION once()`)
+	m := startMigration(t.Context(), t, server.ConnString("postgres"), config)
+	noError(t, m.wait(t))
+	wantText(t, "1", m.deadlocks.Load())
+}
+
+// The server cancels an autovacuum only for a session that has waited for deadlock_timeout.
+func TestMigrateInterruptsAutovacuum(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
+	own := ownServer(t, "autovacuum_naptime = 1", "autovacuum_vacuum_cost_delay = 100", "autovacuum_vacuum_cost_limit = 1")
+	pool := newPool(t, own.ConnString("postgres"), nil)
+	run(t, pool, dumpOf("b655c3e")+`; INSERT INTO goferry.mark (log, view, fence, shown, behind) SELECT 99, generate_series(1, 50000), 1, 0, true;
+		DELETE FROM goferry.mark WHERE log = 99; ALTER TABLE goferry.mark SET (autovacuum_vacuum_threshold = 0)`)
+	storetest.Until(t, "the autovacuum", func() bool {
+		return must(pool.Exec(t.Context(), "SELECT FROM pg_stat_progress_vacuum WHERE relid = 'goferry.mark'::regclass")).RowsAffected() > 0
+	})
+	m := startMigration(t.Context(), t, own.ConnString("postgres"), postgres.Config{})
+	noError(t, m.wait(t))
+	wantText(t, "0", m.timeouts.Load())
+}
+
+func TestForeignSchemaVersion(t *testing.T) {
+	t.Parallel()
+	const foreign = "CREATE SCHEMA SCHEMA_; CREATE TABLE SCHEMA_.schema_version AS SELECT "
+	for setup, want := range map[string]string{
+		foreign + "3 AS version":             "lacks record, view_row, fence, view_row_seq",
+		foreign + "99 AS version":            "another program",
+		foreign + "'1.2'::text AS version":   "another program",
+		"DROP TABLE SCHEMA_.entry":           "lacks entry",
+		"DELETE FROM SCHEMA_.schema_version": "holds no version",
+	} {
+		config := postgres.Config{Schema: fmt.Sprint("foreign ", schemas.Add(1))}
+		if !strings.HasPrefix(setup, foreign) {
+			config = newSchema(t)
+		}
+		run(t, admin, strings.ReplaceAll(setup, "SCHEMA_", fmt.Sprintf("%q", config.Schema)))
+		_, err := postgres.Open(t.Context(), admin, config)
+		for _, err := range []error{err, postgres.Migrate(t.Context(), admin, config), postgres.RepairSequences(t.Context(), admin, config)} {
+			if !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: got %v, want ErrSchema with %q", setup, err, want)
+			}
+		}
+	}
+}

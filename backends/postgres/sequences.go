@@ -1,0 +1,104 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// sequence says where the values of a sequence are stored. Only the column id has an index.
+type sequence struct {
+	name, column string
+	tables       []string
+}
+
+var sequences = []sequence{
+	{"fence", "fence", []string{"record", "log", "mark"}},
+	{"view_row_seq", "seq", []string{"view_row"}},
+	{"log_id_seq", "id", []string{"log"}},
+	{"log_view_id_seq", "id", []string{"log_view"}},
+}
+
+// RepairSequences advances each of the store's four sequences that is behind the stored rows. Call
+// it after copying the tables without their sequences, as logical replication does: when the copy
+// has stopped, and before anything writes to it. It reads the tables record, view_row, log and mark
+// completely, never lowers a sequence, and may be repeated. The role of the pool must own the tables.
+func RepairSequences(ctx context.Context, pool *pgxpool.Pool, config Config) error {
+	config, err := config.withDefaults()
+	if err == nil {
+		err = maintain(ctx, pool, config, func(tx pgx.Tx) error { return repairSequences(ctx, tx, config.Schema) })
+	}
+	if err != nil {
+		return fmt.Errorf("postgres: repair the sequences of schema %s: %w", config.Schema, err)
+	}
+	return nil
+}
+
+func repairSequences(ctx context.Context, tx Tx, schema string) error {
+	// The margin covers values that writers draw between the comparison and setval.
+	const advance = `SELECT setval($1::text::regclass, $2::bigint + 1000000) WHERE nextval($1::text::regclass) <= $2::bigint`
+	if err := checkSchema(ctx, tx, schema); err != nil {
+		return err
+	}
+	for _, s := range sequences {
+		highest, err := s.highest(ctx, tx, schema, false)
+		if err == nil && highest > 0 {
+			_, err = tx.Exec(ctx, advance, quoted(schema)+"."+s.name, highest)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+// checkSequences fails if a sequence would return a value that is already stored. It skips what
+// the session may not read, and sessions that cannot write.
+func checkSequences(ctx context.Context, db Tx, schema string) error {
+	const usable = `SELECT current_setting('transaction_read_only') = 'off' AND coalesce(has_sequence_privilege(to_regclass($1::text), 'USAGE'), false)
+		AND bool_and(has_table_privilege($2::text || '.' || name, 'SELECT')) FROM unnest($3::text[]) AS name`
+	// last_value is NULL until the first call, also after ALTER SEQUENCE RESTART.
+	const isBehind = `SELECT coalesce(last_value + 1, nextval($1::text::regclass)) <= $2::bigint FROM pg_sequences
+		WHERE schemaname = $3::text AND sequencename = $4::text`
+	for _, s := range sequences {
+		var ok, behind bool
+		var highest int64
+		name := quoted(schema) + "." + s.name
+		err := db.QueryRow(ctx, usable, name, quoted(schema), s.tables).Scan(&ok)
+		if err == nil && ok {
+			highest, err = s.highest(ctx, db, schema, s.column != "id")
+		}
+		if err == nil && highest > 0 {
+			err = db.QueryRow(ctx, isBehind, name, highest, schema, s.name).Scan(&behind)
+		}
+		if err != nil {
+			return fmt.Errorf("check the sequence %s: %w", s.name, err)
+		}
+		if behind {
+			return sequenceError(s.name)
+		}
+	}
+	return nil
+}
+
+// highest returns the highest stored value of s, or 0. With sample, it reads about a MiB of each
+// table, which is all of a small one.
+func (s sequence) highest(ctx context.Context, db Tx, schema string, sample bool) (highest int64, err error) {
+	values := []string{"0"}
+	for _, table := range s.tables {
+		from := quoted(schema) + "." + table
+		if sample {
+			from += fmt.Sprintf(" TABLESAMPLE SYSTEM (100 * 2^20 / greatest(2^20, pg_relation_size('%s')))", from)
+		}
+		values = append(values, fmt.Sprintf("(SELECT max(%s) FROM %s)", s.column, from))
+	}
+	err = db.QueryRow(ctx, "SELECT greatest("+strings.Join(values, ", ")+")").Scan(&highest)
+	return highest, err
+}
+
+func sequenceError(name string) error {
+	return fmt.Errorf("%w: the sequence %s is behind the stored rows, as after logical replication: call postgres.RepairSequences", ErrUnsafe, name)
+}
