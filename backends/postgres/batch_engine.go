@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
 )
 
 // ForTx returns the engine for views whose function takes the type of tx.
@@ -64,7 +65,11 @@ func (e batchEngine) MoveMarkWith(ctx context.Context, key string, read backends
 			return backends.Mark{}, classed(ctx, err)
 		}
 	}
-	return e.engine.MoveMarkWith(ctx, key, read, move, batch.send)
+	mark, err := e.engine.MoveMarkWith(ctx, key, read, move, batch.send)
+	if e.knowsTypes() && mayBeStaleTypes(err) { // Make sure before an entry is skipped.
+		return e.engine.MoveMarkWith(ctx, key, read, move, batch.sendUncached)
+	}
+	return mark, err
 }
 
 // RepairView calls write inside the transaction, because it checks the view under the lock.
@@ -94,4 +99,17 @@ func (b *Batch) send(ctx context.Context, tx any) error {
 	ctx, cancel := context.WithTimeout(ctx, timeShare(ctx, 2, viewTime))
 	defer cancel()
 	return sendQueued(ctx, tx.(*pgx.Conn), nil, b.queued)
+}
+
+// sendUncached is send with the current types of the parameters, at two round trips per statement.
+func (b *Batch) sendUncached(ctx context.Context, tx any) (err error) {
+	defer failure.Recover(&err) // As in sendQueued.
+	ctx, cancel := context.WithTimeout(ctx, timeShare(ctx, 2, viewTime))
+	defer cancel()
+	for _, s := range b.queued {
+		if _, err := tx.(*pgx.Conn).Exec(ctx, s.sql, append([]any{pgx.QueryExecModeDescribeExec}, s.args...)...); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -110,6 +110,11 @@ type DB struct {
 	stats  stats
 	config Config
 
+	queryMode pgx.QueryExecMode
+	// plainSessions means that neither a hook nor a pooler prepares the pool's sessions, so that
+	// resetting one loses nothing.
+	plainSessions bool
+
 	slots       *viewSlots
 	unconfirmed unconfirmed
 
@@ -136,13 +141,15 @@ func Open(ctx context.Context, pool *pgxpool.Pool, config Config) (*DB, error) {
 		panic("postgres: Open: pool is nil")
 	}
 	config, err := config.withDefaults()
+	pooled := false
 	if err == nil {
-		err = check(ctx, pool, config)
+		pooled, err = check(ctx, pool, config)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("postgres: open schema %s: %w", config.Schema, err)
 	}
 	d := &DB{pool: pool, sql: newQueries(config.Schema), config: config}
+	d.queryMode, d.plainSessions = pool.Config().ConnConfig.DefaultQueryExecMode, !pooled && !hasHooks(pool.Config())
 	d.slots = &viewSlots{used: make(chan struct{}, cmp.Or(config.MaxViewConns, int(pool.Stat().MaxConns())*3/4, 1))}
 	d.barriers = group.New(1, config.MaxGroup, d.commitBarrier)
 	d.creates = group.New(config.Writers, config.MaxGroup, d.create)
@@ -163,11 +170,12 @@ func (d *DB) startReaders() {
 	d.pageReads = group.New(d.config.Writers, d.config.MaxGroup, d.readPages)
 }
 
-func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
+// check fails if the server or the schema is unfit, and reports whether there is a pooler.
+func check(ctx context.Context, pool *pgxpool.Pool, config Config) (pooled bool, err error) {
 	var fsync, synchronousCommit string
-	var standby, pooled bool
+	var standby bool
 	// Any connection will do, because these are settings of the server, the database or the role.
-	err := pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+	err = pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
 		var pid uint32
 		err := conn.QueryRow(ctx, `SELECT current_setting('fsync'), current_setting('synchronous_commit'), pg_is_in_recovery(), pg_backend_pid()`,
 			pgx.QueryExecModeExec).Scan(&fsync, &synchronousCommit, &standby, &pid)
@@ -176,27 +184,26 @@ func check(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	})
 	switch {
 	case err != nil:
-		return err
+		return false, err
 	case standby:
 		pool.Reset() // The next Open may find the primary.
-		return fmt.Errorf("%w: the server is a standby", ErrUnsafe)
+		return false, fmt.Errorf("%w: the server is a standby", ErrUnsafe)
 	case config.Durability == Full && fsync == "off":
-		return fmt.Errorf("%w: the server has fsync off", ErrUnsafe)
+		return false, fmt.Errorf("%w: the server has fsync off", ErrUnsafe)
 	case config.Durability == Full && synchronousCommit == "off":
-		return fmt.Errorf("%w: the server has synchronous_commit off", ErrUnsafe)
+		return false, fmt.Errorf("%w: the server has synchronous_commit off", ErrUnsafe)
 	case pooled && pool.Config().ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeDescribeExec:
-		return fmt.Errorf("%w: behind a pooler, pgx's query mode %q may run what another client has prepared", ErrUnsafe, pgx.QueryExecModeDescribeExec)
+		return false, fmt.Errorf("%w: behind a pooler, pgx's query mode %q may run what another client has prepared", ErrUnsafe, pgx.QueryExecModeDescribeExec)
 	}
 	if err := checkServer(ctx, pool); err != nil {
-		return err
+		return false, err
 	}
-	if err := checkSchema(ctx, pool, config.Schema); err != nil {
-		return err
+	for _, next := range []func(context.Context, Tx, string) error{checkSchema, checkGrants, checkSequences} {
+		if err := next(ctx, pool, config.Schema); err != nil {
+			return false, err
+		}
 	}
-	if err := checkGrants(ctx, pool, config.Schema); err != nil {
-		return err
-	}
-	return checkSequences(ctx, pool, config.Schema)
+	return pooled, nil
 }
 
 // Close refuses further operations, and waits for the grouped reads and writes that are

@@ -128,7 +128,7 @@ func (v *sharedView) attempt(ctx context.Context, limit time.Duration, write fun
 			return err
 		}
 		committing = true
-		return send(ctx, conn, statement{sql: commit})
+		return send(ctx, conn, v.restoreAndCommit(conn)...)
 	})
 	if committing || isUnsent(err) {
 		return err

@@ -60,14 +60,14 @@ func submit(t *testing.T, write pipeline, n int, id string) []string {
 	})
 }
 
-// beforeTrips calls a function with the first statement of each round trip.
+// beforeTrips calls a function with the last statement of each round trip.
 type beforeTrips struct {
 	statements
 	do func(sql string)
 }
 
 func (b *beforeTrips) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
-	b.do(data.Batch.QueuedQueries[0].SQL)
+	b.do(data.Batch.QueuedQueries[data.Batch.Len()-1].SQL)
 	return b.statements.TraceBatchStart(ctx, conn, data)
 }
 

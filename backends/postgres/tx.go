@@ -19,9 +19,10 @@ import (
 // goroutines, and not for later. A statement that fails is the end of it: nothing is written then,
 // whatever the function returns.
 //
-// The function may use SET LOCAL, including SET LOCAL ROLE. Transactions of different keys run
-// concurrently at READ COMMITTED: to read and then modify a row that keys share, lock it with
-// SELECT ... FOR UPDATE.
+// The function may use SET LOCAL, including SET LOCAL ROLE. Its settings end before the commit, so
+// they cannot make that less durable: see "Settings in views" in the package documentation.
+// Transactions of different keys run concurrently at READ COMMITTED: to read and then modify a row
+// that keys share, lock it with SELECT ... FOR UPDATE.
 //
 // Each key has its own transaction. A function that only writes is faster with a [Batch].
 type Tx interface {
@@ -71,9 +72,7 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 	}
 	err = e.withView(ctx, read.View, maxTimeout, func(conn *pgx.Conn) error {
 		held := []bool{false}
-		var role string
 		first := append(e.beginInteractive(),
-			statement{sql: "SELECT current_setting('role')", each: func(rows pgx.Rows) error { return rows.Scan(&role) }},
 			statement{sql: e.sql.lockLogAt, args: []any{e.kind, key, read.Shown}},
 			e.lockStatement([]*moveOp{op}, held), unpin)
 		if err := send(ctx, conn, first...); err != nil || !held[0] {
@@ -83,8 +82,8 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 			return err
 		}
 		// This cannot share a round trip with store: pgx would prepare that under the view's role.
-		restoreRole := statement{sql: "SELECT set_config('role', $1::text, true)", args: []any{role}}
-		if err := send(ctx, conn, statement{sql: checkDeferred}, restoreRole); err != nil {
+		timeouts := statement{sql: setTimeouts(e.config.LockTimeout, e.config.IdleTxTimeout)}
+		if err := send(ctx, conn, statement{sql: checkDeferred}, restoreSettings(conn), timeouts); err != nil {
 			return &backends.Error{Class: backends.ErrRefused, Err: viewCause(err)}
 		}
 		err := send(ctx, conn, pin, store)
@@ -99,7 +98,7 @@ func (d *DB) beginInteractive() []statement { return d.beginWithin(d.config.Lock
 
 // beginWithin is beginInteractive with another lock timeout. Send unpin before a view runs.
 func (d *DB) beginWithin(lockTimeout time.Duration) []statement {
-	return []statement{{sql: begin}, {sql: setTimeouts(lockTimeout, d.config.IdleTxTimeout) + ", " + savePlanner}, pin}
+	return []statement{{sql: begin}, saveSettings, {sql: setTimeouts(lockTimeout, d.config.IdleTxTimeout) + ", " + savePlanner}, pin}
 }
 
 // setTimeouts returns a statement that sets the timeouts of a transaction. Zero disables one.
@@ -126,10 +125,14 @@ func (e engine) withView(ctx context.Context, view string, wait time.Duration, f
 func (e engine) alone(ctx context.Context, f func(*pgx.Conn) error) error {
 	e.stats.operations.Add(1)
 	return classed(ctx, e.connected(ctx, func(conn *pgx.Conn) error {
-		if err := f(conn); err != nil {
-			return err
+		err := f(conn)
+		if err == nil {
+			err = e.commitSame(ctx, conn)
 		}
-		return commitSame(ctx, conn)
+		if err != nil {
+			e.abandon(ctx, conn, err)
+		}
+		return err
 	}))
 }
 
@@ -137,10 +140,10 @@ var errEndedTx = errors.New("the function of a view has ended the transaction")
 
 // commitSame commits only if the transaction is still the one of beginInteractive. After a view's
 // ROLLBACK AND CHAIN, the setting of savePlanner is empty, and its cast fails.
-func commitSame(ctx context.Context, conn *pgx.Conn) error {
+func (d *DB) commitSame(ctx context.Context, conn *pgx.Conn) error {
 	same := false
 	guard := statement{sql: "SELECT current_setting('goferry.jit')::bool IS NOT NULL", each: func(rows pgx.Rows) error { return rows.Scan(&same) }}
-	err := send(ctx, conn, guard, statement{sql: checkDeferred}, statement{sql: commit})
+	err := send(ctx, conn, append([]statement{guard, {sql: checkDeferred}}, d.restoreAndCommit(conn)...)...)
 	if !same && isState(err, "22P02") {
 		return &backends.Error{Class: backends.ErrUnknown, Err: errEndedTx}
 	}
@@ -158,6 +161,8 @@ func (e engine) run(ctx context.Context, conn *pgx.Conn, view string, write func
 		err = errors.New("the function of a view ignored a statement that failed, or left its rows open")
 	case err == nil:
 		return nil
+	case !e.knowsTypes() && isBytesAsText(err):
+		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", errBytesAsText, redact(err))}
 	case isLockTimeout(err):
 		e.slots.shed(viewName{e.kind, view})
 	}

@@ -1,0 +1,67 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// sessionSettings are saved before a view runs and restored before the commit. The roles come
+// first, because changing the others may need their privileges. Saving every setting would take
+// longer than the commit, and pg_settings omits custom ones.
+const sessionSettings = `'{session_authorization, role, synchronous_commit, search_path, session_replication_role, row_security,
+	statement_timeout, lock_timeout, idle_in_transaction_session_timeout, default_transaction_read_only, default_transaction_isolation,
+	client_encoding, standard_conforming_strings, bytea_output, TimeZone, DateStyle, IntervalStyle, application_name, work_mem,
+	plan_cache_mode, enable_seqscan, enable_bitmapscan, enable_sort, jit}'::text[]`
+
+// savedSettings is the key of their values in the data of a connection. The server cannot keep
+// them, because RESET ALL would clear them.
+const savedSettings = "goferry.settings"
+
+var saveSettings = statement{sql: "SELECT ARRAY(SELECT current_setting(unnest(" + sessionSettings + ")))", each: func(rows pgx.Rows) error {
+	var values []string
+	err := rows.Scan(&values)
+	rows.Conn().PgConn().CustomData()[savedSettings] = values
+	return err
+}}
+
+// restoreSettings undoes both SET and SET LOCAL. It tries RESET first, so that a setting keeps
+// following the server's configuration.
+func restoreSettings(conn *pgx.Conn) statement {
+	return statement{
+		sql: `SELECT CASE WHEN set_config(name, NULL, false) <> saved THEN set_config(name, saved, false) END
+FROM unnest(` + sessionSettings + `, $1::text[]) AS setting (name, saved) WHERE current_setting(name) <> saved`,
+		args: []any{conn.PgConn().CustomData()[savedSettings]},
+	}
+}
+
+// hasHooks reports whether the application may prepare the sessions of a pool.
+func hasHooks(c *pgxpool.Config) bool {
+	//lint:ignore SA1019 Applications still set BeforeAcquire.
+	return c.BeforeAcquire != nil || c.PrepareConn != nil || c.AfterRelease != nil || c.AfterConnect != nil || c.ConnConfig.AfterConnect != nil
+}
+
+const unlockAll = "SELECT pg_advisory_unlock_all()"
+
+// restoreAndCommit returns the end of a transaction that began with saveSettings. The server reads
+// synchronous_commit at the COMMIT, so a view's value has no effect.
+func (d *DB) restoreAndCommit(conn *pgx.Conn) []statement {
+	end := []statement{restoreSettings(conn), {sql: commit}}
+	if d.plainSessions {
+		return append([]statement{{sql: "RESET ALL"}, {sql: unlockAll}}, end...)
+	}
+	return end
+}
+
+// abandon cleans up what a ROLLBACK would leave of a view that failed with err.
+func (d *DB) abandon(ctx context.Context, conn *pgx.Conn, err error) {
+	switch {
+	case errors.Is(err, errEndedTx), // The view may have committed its settings.
+		isBatchEncoding(err): // pgx keeps the parameter types, even if ALTER TABLE has changed them.
+		conn.Close(ctx)
+	case d.plainSessions && conn.PgConn().TxStatus() != 'I':
+		conn.Exec(ctx, "ROLLBACK; "+unlockAll) // If it fails, the pool closes the connection.
+	}
+}
