@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/relay"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -27,11 +26,12 @@ type Service[S, C, E any] struct {
 	lanes    *ferry.Ferry[string, request, outcome]
 	views    []envelope.View // all of them, that of the messages first
 	awaited  envelope.View   // those that Submit waits for, joined
-	relays   []*relay        // one for each of the others
+	relays   []*relay.Relay  // one for each of the others
+	courier  *relay.Courier
 	sweepers []sweeper
 
 	rebuilds  rebuilds
-	followers followers
+	followers *relay.Followers
 	commits   atomic.Uint64
 
 	closing      atomic.Bool
@@ -72,8 +72,7 @@ func open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E
 	}
 	s := &Service[S, C, E]{
 		storage: openStorage(db, m.name), model: m,
-		rebuilds:  rebuilds{keys: map[string]chan progress{}},
-		followers: followers{keys: map[string][]chan struct{}{}},
+		rebuilds: rebuilds{keys: map[string]chan progress{}},
 	}
 	for _, view := range m.Views {
 		if view.kind != transactional {
@@ -106,15 +105,19 @@ func (s *Service[S, C, E]) registerViews(ctx context.Context) error {
 
 // wire creates the views and their sweepers, and returns the write that the lanes call.
 func (s *Service[S, C, E]) wire() write[S] {
+	s.followers, s.courier = relay.NewFollowers(s.store), relay.NewCourier(s.store, s.submitLetters)
 	s.views = append([]envelope.View{s.outbox()}, s.model.viewsOf(background)...)
 	for _, view := range s.views {
-		s.addRelay(view)
+		r := relay.New(s.store, view)
+		s.relays = append(s.relays, r)
+		s.addSweeper(r.Sweeper, view.Name, background)
 	}
+	s.relays[0].Sweeper.Concurrency = 256                                        // The checkpoints of messages must keep pace with the lanes.
 	views := append(s.model.viewsOf(transactional), s.model.viewsOf(awaited)...) // Only the first joins the commit.
 	s.views, s.awaited = append(s.views, views...), joinViews(views)
 	w := s.newWrite(s.awaited)
 	if len(views) > 0 {
-		s.addSweeper(w, s.awaited, awaited)
+		s.addSweeper(projected.NewSweeper(w, s.store, s.awaited.PendingKeys), s.awaited.Name, awaited)
 	}
 	return w
 }
@@ -134,27 +137,17 @@ func (s *Service[S, C, E]) newWrite(view envelope.View) write[S] {
 		})
 }
 
-func (s *Service[S, C, E]) addRelay(view envelope.View) {
-	r := newRelay(view)
-	view.Project, view.PendingKeys = r.project, r.pendingKeys
-	sw := s.addSweeper(s.newWrite(view), view, background)
-	sw.Rate = math.MaxInt32 // It carries all traffic of its view, not only repairs.
-	r.wake = sw.Wake
-	s.relays = append(s.relays, r)
-}
-
-func (s *Service[S, C, E]) addSweeper(w write[S], view envelope.View, kind viewKind) sweeper {
-	sw := sweeper{projected.NewSweeper(w, s.store, view.PendingKeys), view.Name, kind}
-	sw.Concurrency = 64 // Stores group concurrent visits, but a backfill must leave room for commands.
-	sw.LogTo(s.model.Logger.With("view", view.Name))
-	s.sweepers = append(s.sweepers, sw)
-	return sw
+func (s *Service[S, C, E]) addSweeper(sw *projected.Sweeper[string, string], view string, kind viewKind) {
+	sw.Concurrency, sw.Isolate = 64, true // Stores group concurrent visits, but a backfill must leave room for commands.
+	sw.LogTo(s.model.Logger.With("view", view))
+	s.sweepers = append(s.sweepers, sweeper{sw, view, kind})
 }
 
 func (s *Service[S, C, E]) start() {
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.stopped = make(chan struct{})
 	var running sync.WaitGroup
+	running.Go(s.courier.Start(s.life))
 	for _, sw := range s.sweepers {
 		running.Go(func() { _ = sw.Run(context.WithValue(s.life, s, sw.kind)) }) // It ends only with its context.
 	}
@@ -167,9 +160,10 @@ func (s *Service[S, C, E]) start() {
 // drainTime bounds how long Close waits for background work, which other processes can keep adding.
 const drainTime = 5 * time.Second
 
-// Close rejects new commands with [ferry.ErrClosed], finishes the accepted ones, gives this
-// process's messages and subscriptions up to 5 seconds to catch up, and stops. Unfinished work is
-// durable, and another process or the next [Open] resumes it.
+// Close rejects new commands with [ferry.ErrClosed], finishes the accepted ones, gives messages and
+// subscriptions up to 5 seconds to catch up, and stops. That includes what a crashed process has
+// left, but not what a running one is delivering. Unfinished work is durable, and another process
+// or the next [Open] resumes it.
 //
 // If ctx ends first, Close cancels what is running and returns the error of ctx. It does not close
 // the database. It may be called repeatedly, but not from a view.
@@ -195,10 +189,18 @@ func (s *Service[S, C, E]) Close(ctx context.Context) error {
 func (s *Service[S, C, E]) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
+	for _, r := range s.relays {
+		if s.life.Err() == nil {
+			r.Adopt(ctx)
+		}
+	}
 	for s.life.Err() == nil {
 		before := s.commits.Load() // A commit may give work to a relay that was already checked.
-		idle := !slices.ContainsFunc(s.relays, (*relay).busy) && s.commits.Load() == before
-		if idle || schedule.Sleep(ctx, 5*time.Millisecond) != nil {
+		busy := s.courier.Busy()
+		for _, r := range s.relays {
+			busy = r.Busy() || busy
+		}
+		if !busy && s.commits.Load() == before || schedule.Sleep(ctx, 5*time.Millisecond) != nil {
 			return
 		}
 	}

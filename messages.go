@@ -3,21 +3,20 @@ package goferry
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/relay"
 )
 
 // Message is a command from one key of a service to another: see [Definition].Messages. It is
 // committed with the event that caused it, and then applied exactly once, in the background.
 // Messages from one key to the same destination are applied in order.
 //
-// If decide fails with anything but a [Rejection], the message is retried until it succeeds. It may
-// hold back the sender's later messages, and shows as lag of the view "goferry:messages".
+// If decide fails with anything but a [Rejection], the message is retried until it succeeds. It holds
+// back only the sender's later messages to the same destination, and counts as lag of the view
+// "goferry:messages". While deliveries fall behind, [Service.Submit] delays the commands that send.
 type Message[C, E any] struct {
 	// To is the destination key. If it is malformed, the sender's command fails with [ErrInvalid].
 	To string
@@ -30,17 +29,14 @@ type Message[C, E any] struct {
 	_ struct{}
 }
 
-// messagesView is the name of the checkpoint that tracks the delivery of messages.
-const messagesView = reserved + "messages"
-
 // outbox returns the view that delivers messages. A build that sends none must still deliver those
 // of other builds. It does not register the view, which would add a checkpoint to every key.
 func (s *Service[S, C, E]) outbox() envelope.View {
-	view := orderedView(messagesView, s.deliverMessages)
+	view := orderedView(envelope.MessagesView, s.courier.Deliver)
 	if s.model.Messages == nil {
 		view.Register = func(envelope.Store, context.Context) error { return nil }
 		view.Pending = func(log envelope.Log) bool { // Projecting without a checkpoint would register it.
-			mark, _ := log.Mark(messagesView)
+			mark, _ := log.Mark(envelope.MessagesView)
 			return mark.Behind
 		}
 	}
@@ -65,34 +61,21 @@ func (m *model[S, C, E]) outgoing(key string, events []E) ([]envelope.Message, e
 	})
 }
 
-// messageID returns the idempotency key of a row's nth message. It is part of the stored format.
-// The time distinguishes the logs of a key that was deleted and used again.
-func messageID(key string, row envelope.Row, n int) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%d\x00%d\x00%d", key, row.ID, row.Pos, row.Entry.Time, n))
-	return fmt.Sprintf("%s%x", reserved, sum[:16])
-}
-
-// deliverMessages submits the messages of rows together, so that they share commits. It runs in a
-// sweeper, and lanes never wait for it, so transfers in opposite directions cannot deadlock.
-func (s *Service[S, C, E]) deliverMessages(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
-	var requests []request
-	var rowOf []int
-	latest := map[string]string{} // by destination
-	for i, row := range rows {
-		for n, message := range row.Entry.Messages {
-			r := request{Message: message, id: messageID(key, row, n), from: key, after: latest[message.To]}
-			requests, rowOf, latest[r.To] = append(requests, r), append(rowOf, i), r.id
+// submitLetters is the [relay.Submit] of the service. The letters share commits.
+func (s *Service[S, C, E]) submitLetters(ctx context.Context, letters []relay.Letter) (applied int, err error) {
+	requests := make([]request, len(letters))
+	for i, letter := range letters {
+		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After}
+	}
+	for applied < len(requests) {
+		n, err := s.submitAll(ctx, requests[applied:])
+		applied += n
+		// There may be more of them than the queue holds.
+		if err != nil && (n == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
+			return applied, err
 		}
 	}
-	for next := 0; next < len(requests); {
-		applied, err := s.submitAll(ctx, requests[next:])
-		next += applied
-		// One entry may have more messages than the queue holds.
-		if err != nil && (applied == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
-			return rowOf[next], fmt.Errorf("message to %s: %w", failure.Quote(requests[next].To), err)
-		}
-	}
-	return len(rows), nil
+	return applied, nil
 }
 
 // submitAll returns the number of requests before the first that failed.

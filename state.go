@@ -139,10 +139,11 @@ func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key
 	if read.State.Version != s.model.Version {
 		s.rebuilds.forget(key)
 	}
+	s.courier.Committed(key, next.Log)
 	for _, r := range s.relays {
-		r.committed(key, read.Len, next.Log)
+		r.Committed(key, read.Len, next.Log)
 	}
 	s.commits.Add(1)
-	s.followers.notify(key)
+	s.followers.Notify(key, next.Len)
 	return next, nil
 }

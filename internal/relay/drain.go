@@ -1,0 +1,50 @@
+package relay
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// maxAdopted bounds the pending keys that a closing process examines.
+	maxAdopted = 1024
+	// adoptedPoll is how often it reads one that it may not deliver yet.
+	adoptedPoll = 200 * time.Millisecond
+)
+
+// Adopt makes [Relay.Busy] include the keys that are pending now, until another process is seen to
+// deliver them. Without it, a short-lived program would never finish what a crash has left.
+func (r *Relay) Adopt(ctx context.Context) {
+	n := 0
+	for key, err := range r.view.PendingKeys(r.store, ctx) {
+		if n++; err != nil || n > maxAdopted {
+			return
+		}
+		r.mu.Lock()
+		if r.keys[key] == nil {
+			r.keys[key] = &claim{since: time.Now()} // The first visit fills it in.
+		}
+		r.keys[key].adopted = true
+		r.mu.Unlock()
+	}
+}
+
+// Busy reports whether this process has deliveries left that are not failing. It wakes the adopted
+// keys among them, so call it repeatedly.
+func (r *Relay) Busy() (busy bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for key, c := range r.keys {
+		switch {
+		case c.failed:
+		case c.mine:
+			busy = true
+		case c.adopted && (!c.taken || time.Since(c.since) >= takeover):
+			if busy = true; time.Since(c.nudged) >= adoptedPoll {
+				c.nudged, c.urgent = time.Now(), true
+				r.Sweeper.Wake(key)
+			}
+		}
+	}
+	return busy
+}

@@ -1,0 +1,230 @@
+// Package relay runs the background views of a service: it decides which process delivers a key,
+// and carries messages between keys.
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/fair"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+const (
+	// heartbeat is how often a process rewrites the checkpoint during a slow delivery.
+	heartbeat = time.Second
+	// takeover is how long a checkpoint must stay unchanged before another process claims it.
+	takeover = 3 * heartbeat
+	// shortBacklog is the number of older entries that a new one takes along at live speed.
+	shortBacklog = 64
+)
+
+// errMore has the sweeper continue a key at the rate of backlogs.
+var errMore = fmt.Errorf("%w: %w", projected.ErrBehind, fair.ErrMore)
+
+// Relay delivers one background view. The process whose commit found the view caught up delivers
+// the key until it is caught up again, and others take over only a checkpoint whose fence has
+// stopped changing. This only avoids duplicates: safety rests on the fences. See docs/adr/0066.
+type Relay struct {
+	// Sweeper does the deliveries. The caller configures and runs it.
+	Sweeper *projected.Sweeper[string, string]
+
+	store envelope.Store
+	view  envelope.View
+
+	mu   sync.Mutex
+	keys map[string]*claim // guarded by mu; the pending keys that this process knows
+}
+
+// claim is what this process knows of the checkpoint of a pending key.
+type claim struct {
+	fence backends.Fence
+	since time.Time // when this process first saw fence
+	mine  bool      // This process delivers from fence.
+	taken bool      // Another process was seen to write the checkpoint.
+
+	backlog int64     // The entries before this offset are delivered at the rate of backlogs.
+	nudged  time.Time // when a commit last asked for a key that is not mine
+	urgent  bool      // The next visit may have been woken by that.
+	failed  bool      // The last delivery failed, so Close does not wait for the key.
+	adopted bool      // Close waits until the key is delivered or taken.
+}
+
+// record is a log as a visit has read it.
+type record struct {
+	envelope.Log
+	known backends.Fence // of the claim before the read
+}
+
+// New returns the relay of view.
+func New(store envelope.Store, view envelope.View) *Relay {
+	r := &Relay{store: store, view: view, keys: map[string]*claim{}}
+	// A sweeper only reads and projects, so this fold takes no inputs.
+	reading := fold.New[*backends.Error](func(id string) string { return id }, r.read,
+		func(stored record, _ string) (record, struct{}, bool) { return stored, struct{}{}, false },
+		func(envelope.Store, context.Context, string, record, record) (record, error) {
+			return record{}, errors.ErrUnsupported
+		}, schedule.Recurs(0))
+	pending := func(stored record) bool { return view.Pending(stored.Log) }
+	r.Sweeper = projected.NewSweeper(projected.New(reading, pending, r.project), store, r.pendingKeys)
+	return r
+}
+
+// Committed is called after this process has appended to a log of length before.
+func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
+	mark, ok := stored.Mark(r.view.Name)
+	if !ok {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if mark.Shown == before {
+		r.keys[key] = &claim{fence: mark.Fence, since: time.Now(), mine: true}
+		r.Sweeper.Wake(key)
+		return
+	}
+	// The key may be abandoned, or far back in the queue of a backfill.
+	if c := r.claimOf(key, mark.Fence, before); !c.mine && time.Since(c.nudged) >= takeover {
+		c.nudged, c.urgent = time.Now(), true
+		r.Sweeper.Wake(key)
+		time.AfterFunc(takeover-time.Since(c.since), func() { r.Sweeper.Wake(key) })
+	}
+}
+
+// claimOf returns the claim of key, which it adds if necessary. r.mu is held.
+func (r *Relay) claimOf(key string, fence backends.Fence, length int64) *claim {
+	if r.keys[key] == nil {
+		r.keys[key] = &claim{fence: fence, since: time.Now(), backlog: length}
+	}
+	return r.keys[key]
+}
+
+func (r *Relay) read(store envelope.Store, ctx context.Context, key string) (stored record, err error) {
+	r.update(key, func(c *claim) { stored.known = c.fence })
+	stored.Log, err = store.Read(ctx, key)
+	r.update(key, func(c *claim) {
+		c.failed = c.failed || err != nil
+		// A commit that found the view caught up keeps its fence, but makes a claim that is mine.
+		if err == nil && !r.view.Pending(stored.Log) && c.fence == stored.known && (!c.mine || c.fence != fenceOf(stored.Log, r.view.Name)) {
+			delete(r.keys, key)
+		}
+	})
+	return stored, err
+}
+
+func fenceOf(log envelope.Log, view string) backends.Fence {
+	mark, _ := log.Mark(view)
+	return mark.Fence
+}
+
+// update calls change with the claim of key, if there is one.
+func (r *Relay) update(key string, change func(*claim)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.keys[key]; c != nil {
+		change(c)
+	}
+}
+
+// moved keeps the key while its view is behind, and then releases it.
+func (r *Relay) moved(key string, from, to backends.Mark) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if to.Behind {
+		c := r.claimOf(key, to.Fence, 0)
+		c.fence, c.since, c.mine = to.Fence, time.Now(), true
+		c.failed = c.failed && to.Shown == from.Shown
+	} else if c := r.keys[key]; c != nil && c.fence == from.Fence { // Otherwise a newer commit has claimed it.
+		delete(r.keys, key)
+	}
+}
+
+// observe notes the checkpoint that a visit has read, and returns the claim.
+func (r *Relay) observe(key string, stored record, mark backends.Mark) claim {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.claimOf(key, mark.Fence, stored.Len)
+	switch {
+	case c.fence == mark.Fence:
+	case c.fence == 0: // It was adopted from a scan.
+		c.fence, c.since, c.backlog = mark.Fence, time.Now(), stored.Len
+	case c.fence != stored.known: // The claim may be newer than the read. The next visit decides.
+		return claim{since: time.Now(), taken: true}
+	default:
+		c.fence, c.since, c.mine, c.taken = mark.Fence, time.Now(), false, true
+	}
+	return *c
+}
+
+// mayDeliver reports whether this process may deliver from mark. Where a duplicate is harmless or
+// follows a failure anyway, it does not wait for a process that it has never seen at work.
+func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, c claim) bool {
+	switch {
+	case c.mine || time.Since(c.since) >= takeover:
+		return true
+	case c.taken:
+		return false
+	case mark.Stall != "":
+		return true
+	case r.view.Name == envelope.MessagesView:
+		for row, err := range r.store.Entries(ctx, key, mark.Shown, mark.Shown+1) {
+			return err == nil && time.Since(time.UnixMicro(row.Entry.Time)) >= takeover
+		}
+	}
+	return false
+}
+
+// project is the Project of the view, if this process may deliver the key.
+func (r *Relay) project(store envelope.Store, ctx context.Context, key string, stored record) (projected.Projection[string], error) {
+	mark, registered := stored.Mark(r.view.Name)
+	if !registered {
+		return r.view.Project(store, ctx, key, stored.Log)
+	}
+	c := r.observe(key, stored, mark)
+	if !r.mayDeliver(ctx, key, mark, c) {
+		return nil, projected.ErrBehind
+	}
+	if r.update(key, func(c *claim) { c.urgent = false }); c.urgent && !c.failed && c.backlog-mark.Shown > shortBacklog {
+		return nil, errMore
+	}
+	// If another process may think the same, a write of the checkpoint decides. Messages need none:
+	// their IDs remove duplicates.
+	contested := (!c.mine || time.Since(c.since) >= heartbeat) && r.view.Name != envelope.MessagesView
+	d := &delivery{Store: store, relay: r, key: key, lock: make(chan struct{}, 1), mark: mark}
+	err := d.run(ctx, stored.Log, contested)
+	switch {
+	case err != nil && !errors.Is(err, projected.ErrBehind):
+		r.update(key, func(c *claim) { c.failed = true })
+	case !d.mark.Behind || d.mark.Shown == mark.Shown:
+	case d.mark.Shown < c.backlog || c.failed:
+		return nil, errMore
+	default:
+		r.Sweeper.Wake(key)
+	}
+	return nil, err
+}
+
+// pendingKeys is that of the view. A complete scan also forgets the keys that are no longer pending.
+func (r *Relay) pendingKeys(store envelope.Store, ctx context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		began, listed := time.Now(), map[string]bool{}
+		for key, err := range r.view.PendingKeys(store, ctx) {
+			if !yield(key, err) || err != nil {
+				return
+			}
+			listed[key] = true
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		maps.DeleteFunc(r.keys, func(key string, c *claim) bool { return !listed[key] && c.since.Before(began) })
+	}
+}

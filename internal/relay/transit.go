@@ -1,0 +1,105 @@
+package relay
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+const (
+	// maxTransit is the number of undelivered messages at which senders wait, and maxTransitOfKey
+	// the same for one key. Messages that are held for a failing or hanging destination do not count.
+	maxTransit, maxTransitOfKey = 2048, 1024
+	// shareOfKey is the most that one key adds to the total, so that a fan-out delays only its key.
+	shareOfKey = 256
+)
+
+// transit applies backpressure to the commands that send messages.
+type transit struct {
+	total    int
+	commands map[string]bool // the stored names of the variants that have sent messages
+	room     chan struct{}   // closed when there may be room again; nil unless a caller waits
+}
+
+// sent is a message in the entry at an offset.
+type sent struct {
+	offset int64
+	to     string
+}
+
+// Admit waits while too many messages are in transit, if commands of this variant have sent some.
+// It returns the error of ctx if that ends first.
+func (c *Courier) Admit(ctx context.Context, key, variant string) error {
+	for {
+		c.mu.Lock()
+		s := c.senders[key]
+		if !c.transit.commands[variant] || c.transit.total < maxTransit && (s == nil || len(s.sent) < maxTransitOfKey) {
+			c.mu.Unlock()
+			return nil
+		}
+		if c.transit.room == nil {
+			c.transit.room = make(chan struct{})
+		}
+		room := c.transit.room
+		c.mu.Unlock()
+		select {
+		case <-room:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Busy reports whether messages that this process has committed are in transit.
+func (c *Courier) Busy() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.transit.total > 0
+}
+
+// count adds the messages of row. c.mu is held.
+func (c *Courier) count(s *sender, row envelope.Row) {
+	if row.Entry.From == "" {
+		c.transit.commands[row.Entry.Command.Type] = true
+	}
+	before := len(s.sent)
+	for _, message := range row.Entry.Messages {
+		s.sent = append(s.sent, sent{row.Pos, message.To})
+	}
+	c.recount(s, before)
+}
+
+// settle stops counting the messages of s before offset. c.mu is held.
+func (c *Courier) settle(s *sender, offset int64) {
+	before := len(s.sent)
+	for len(s.sent) > 0 && s.sent[0].offset < offset {
+		s.sent = s.sent[1:]
+	}
+	c.recount(s, before)
+}
+
+func (c *Courier) settleAll(s *sender) { c.settle(s, math.MaxInt64) }
+
+// settleDetour stops counting the messages that the detour has passed, unless their destination is
+// merely busy: its senders must slow down. c.mu is held.
+func (c *Courier) settleDetour(s *sender) {
+	before := len(s.sent)
+	s.sent = slices.DeleteFunc(s.sent, func(m sent) bool {
+		h := s.detour.held[m.to]
+		return m.offset < s.detour.next && (h == nil || m.offset < h.from || h.backoff > 0 || c.silent(m.to))
+	})
+	c.recount(s, before)
+}
+
+// recount updates the total after s.sent has changed from the length before. c.mu is held.
+func (c *Courier) recount(s *sender, before int) {
+	t := &c.transit
+	full := t.total >= maxTransit || before >= maxTransitOfKey
+	t.total += min(len(s.sent), shareOfKey) - min(before, shareOfKey)
+	if full && t.room != nil && len(s.sent) < before && t.total < maxTransit {
+		close(t.room)
+		t.room = nil
+	}
+}

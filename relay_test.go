@@ -1,0 +1,255 @@
+package goferry_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/projected"
+)
+
+// counter counts the store calls of one kind.
+func counter(db goferry.DB, op faults.Op) (goferry.DB, *atomic.Int64) {
+	var calls atomic.Int64
+	return goferry.WithFaults(db, faults.New(faults.Plan{Hook: func(e faults.Event) {
+		if e.Op == op {
+			calls.Add(1)
+		}
+	}})), &calls
+}
+
+// lines counts what a logger writes.
+type lines struct{ atomic.Int64 }
+
+func (l *lines) Write(line []byte) (int, error) {
+	l.Add(1)
+	return len(line), nil
+}
+
+func atMost(t tb, what string, got, want int64) {
+	t.Helper()
+	if got > want {
+		t.Errorf("got %d %s, want at most %d", got, what, want)
+	}
+}
+
+// crashed returns after a process has committed these commands to key, and died before any delivery.
+func crashed(t *testing.T, db goferry.DB, d goferry.Definition[int, Command, Event], key string, commands ...Command) {
+	dead := make(chan struct{})
+	d.Instrument = func(p goferry.Pipeline) (func() error, error) {
+		for _, sweeper := range p.Sweepers {
+			sweeper.Concurrency, sweeper.Isolate = 1, false
+			sweeper.OnVisit = func(string, projected.Projection[string], error) { <-dead }
+			defer time.AfterFunc(time.Millisecond, func() { sweeper.Wake("occupies the slot") })
+		}
+		return nil, nil
+	}
+	f := faults.New(faults.Plan{})
+	s := open(t, goferry.WithFaults(db, f), d)
+	time.Sleep(2 * time.Millisecond)
+	for id, command := range commands {
+		submit(t, s, key, id, command, nil)
+	}
+	process{s, f}.kill()
+	close(dead)
+}
+
+func TestL90HangingKeysDoNotDelayASubscription(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var seen recorder
+		s := open(t, db, bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
+			if !strings.HasPrefix(e.Key, "healthy") {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			return seen.handle(ctx, e)
+		})))
+		deposit(t, []*Bank{s}, 1000, 1)
+		submit(t, s, "healthy", 1, Deposit{1}, nil)
+		time.Sleep(time.Second)
+		seen.want(t, "healthy", 1)
+	})
+}
+
+func TestL90BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		const keys, rate = 600, 20
+		deposit(t, []*Bank{open(t, db, bank())}, keys, 1)
+		var seen recorder
+		var handled atomic.Int64
+		d := bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
+			handled.Add(1)
+			return seen.handle(ctx, e)
+		}))
+		d.Instrument = func(p goferry.Pipeline) (func() error, error) {
+			equal(t, p.Sweepers["mail"].Rate, 0) // The default applies.
+			p.Sweepers["mail"].Rate = rate
+			return nil, nil
+		}
+		s := open(t, db, d)
+		time.Sleep(10 * time.Second)
+		atMost(t, "entries of the backfill", handled.Load(), 11*rate)
+		submit(t, s, "new", 1, Deposit{1}, nil)
+		synctest.Wait()
+		seen.want(t, "new", 1)
+
+		// A commit takes its key out of the queue, unless the backfill has already started on it.
+		var commits, late int64
+		for i := 0; commits < 40; i++ {
+			if key := fmt.Sprint(i); len(seen.of(key)) == 0 {
+				submit(t, s, key, "live", Deposit{1}, nil)
+				synctest.Wait()
+				if commits++; len(seen.of(key)) < 2 {
+					late++
+				}
+			}
+		}
+		atMost(t, "late commits of 40", late, 25)
+		settle(t, s)
+		equal(t, handled.Load(), keys+1+commits)
+	})
+}
+
+func TestL90FailingViewBacksOff(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		const keys = 500
+		deposit(t, []*Bank{open(t, db, bank())}, keys, 1)
+		var fixed atomic.Bool
+		var logged lines
+		var seen recorder
+		d := bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
+			if !fixed.Load() && e.Key != "healthy" {
+				return errBroken
+			}
+			return seen.handle(ctx, e)
+		}))
+		d.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		counted, writes := counter(db, faults.Clear)
+		s := open(t, counted, d)
+		time.Sleep(10 * time.Second)
+		writes.Store(0)
+		time.Sleep(20 * time.Second)
+		atMost(t, "writes in 20 s", writes.Load(), 400)
+		atMost(t, "log lines", logged.Load(), 21)
+		submit(t, s, "healthy", 1, Deposit{1}, nil)
+		synctest.Wait()
+		seen.want(t, "healthy", 1)
+
+		fixed.Store(true) // The first success ends the backoff of the view.
+		time.Sleep(10 * time.Second)
+		wantErr(t, s.Health(t.Context(), 0), nil)
+	})
+}
+
+func TestShortRunsFinishWhatACrashLeft(t *testing.T) {
+	for name, subscribed := range map[string]bool{"message": false, "subscription": true} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, db goferry.DB) {
+				var seen recorder
+				d := bank()
+				if subscribed {
+					d = bank(goferry.Subscription("mail", seen.handle))
+				}
+				crashed(t, db, d, "a", Deposit{5}, Transfer{"b", 2})
+				time.Sleep(time.Minute)
+				began, s := time.Now(), open(t, slow(db, 1), d)
+				wantState(t, s, "b", 0)
+				wantErr(t, s.Close(t.Context()), nil)
+				wantState(t, s, "b", 2)
+				if subscribed {
+					seen.want(t, "a", 2)
+				} else {
+					atMost(t, "virtual ms for an old message", time.Since(began).Milliseconds(), 500)
+				}
+			})
+		})
+	}
+}
+
+func TestCloseWaitsNeitherForOtherProcessesNorForBlockedKeys(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		seen := recorder{takes: 20 * time.Second}
+		d := bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
+			if e.Key == "blocked" {
+				return errBroken
+			}
+			return seen.handle(ctx, e)
+		}))
+		owner := open(t, db, d)
+		submit(t, owner, "slow", 1, Deposit{1}, nil)
+		submit(t, owner, "blocked", 1, Deposit{1}, nil)
+		time.Sleep(5 * time.Second)
+		began := time.Now()
+		wantErr(t, open(t, db, d).Close(t.Context()), nil)
+		atMost(t, "virtual ms", time.Since(began).Milliseconds(), 1500)
+		time.Sleep(time.Minute)
+		seen.want(t, "slow", 1)
+	})
+}
+
+func TestCloseSavesProgress(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		seen := recorder{takes: 70 * time.Millisecond}
+		d := bank(goferry.Subscription("mail", seen.handle))
+		s := open(t, db, d)
+		deposit(t, []*Bank{s}, 3, 200)
+		wantErr(t, s.Close(t.Context()), nil)
+		atMost(t, "entries before Close", int64(len(seen.of("0"))), 100)
+		settle(t, open(t, db, d))
+		for _, key := range []string{"0", "1", "2"} {
+			seen.want(t, key, 200)
+		}
+	})
+}
+
+func TestADeliveryStopsWhenItsKeyIsTaken(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var cancelled atomic.Bool
+		f := faults.New(faults.Plan{})
+		cutOff := open(t, goferry.WithFaults(db, f), bank(goferry.Subscription("mail", func(ctx context.Context, _ Entry) error {
+			<-ctx.Done()
+			cancelled.Store(true)
+			return ctx.Err()
+		})))
+		submit(t, cutOff, "k", 1, Deposit{1}, nil)
+		synctest.Wait()
+		f.Break()
+		var seen recorder
+		settle(t, open(t, db, bank(goferry.Subscription("mail", seen.handle))))
+		seen.want(t, "k", 1)
+		equal(t, cancelled.Load(), false)
+		f.Heal()
+		time.Sleep(2 * time.Second)
+		equal(t, cancelled.Load(), true)
+	})
+}
+
+func TestFollowersSharePolls(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		counted, reads := counter(db, faults.Read)
+		s, other := open(t, counted, bank()), open(t, db, bank())
+		var followers sync.WaitGroup
+		for range 100 {
+			followers.Go(func() {
+				for e, err := range s.Follow(t.Context(), "k", 0) {
+					equal(t, fmt.Sprint(e.ID, err), "remote<nil>")
+					return
+				}
+			})
+		}
+		time.Sleep(time.Minute)
+		reads.Store(0)
+		time.Sleep(time.Minute)
+		atMost(t, "reads in an idle minute", reads.Load(), 13)
+		submit(t, other, "k", "remote", Deposit{1}, nil)
+		followers.Wait()
+	})
+}
