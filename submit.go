@@ -38,7 +38,7 @@ func (s *Service[S, C, E]) Submit(ctx context.Context, key, id string, command C
 	if err != nil && !errors.Is(err, ErrInvalid) { // The type is not registered.
 		err = fmt.Errorf("%w: command %w", ErrInvalid, err)
 	}
-	if err = cmp.Or(checkKey("key", key), checkUnreserved("ID", id), err, s.admit(ctx, key, encoded)); err != nil {
+	if err = cmp.Or(checkKey("key", key), checkUnreserved("ID", id), err, s.admitCommand(ctx, key, encoded)); err != nil {
 		return Result[E]{}, &ferry.Error{Key: key, Err: err}
 	}
 	var staged atomic.Bool
@@ -69,14 +69,15 @@ func (s *Service[S, C, E]) result(key string, out outcome) (Result[E], error) {
 	return Result[E]{entry, out.Status, out.Err}, err
 }
 
-// admit waits while messages are backed up, and returns why the caller may not submit. The
-// contexts of a service's sweepers hold
+// admitCommand is admit after the backpressure of undelivered messages.
+func (s *Service[S, C, E]) admitCommand(ctx context.Context, key string, command envelope.Value) error {
+	return cmp.Or(s.courier.Admit(ctx, key, command.Type), s.admit(ctx))
+}
+
+// admit returns why the caller with ctx may not submit. The contexts of a service's sweepers hold
 // their viewKind under the service as key. An awaited view could deadlock on its own lane, whereas
 // subscriptions may finish their work during Close.
-func (s *Service[S, C, E]) admit(ctx context.Context, key string, command envelope.Value) error {
-	if err := s.courier.Admit(ctx, key, command.Type); err != nil {
-		return err
-	}
+func (s *Service[S, C, E]) admit(ctx context.Context) error {
 	switch caller := ctx.Value(s); {
 	case caller == awaited:
 		return ferry.ErrReentrant
