@@ -27,11 +27,12 @@ type batch[K comparable, I, O any] struct {
 	told      Batch      // what observers are told, if there are any
 
 	// The outcome. Only the goroutine that makes the call touches these.
-	outs    []O
-	err     error
-	unknown bool // err does not say that nothing was written
-	split   bool // nothing was written, and the inputs are to be sent again in parts
-	culprit int  // the index of the input at fault, -1 if the error does not tell it
+	outs     []O
+	err      error
+	unknown  bool // err does not say that nothing was written
+	timedOut bool // err is that of a deadline
+	split    bool // nothing was written, and the inputs are to be sent again in parts
+	culprit  int  // the index of the input at fault, -1 if the error does not tell it
 }
 
 // newBatch returns an empty batch with a new context.
@@ -51,9 +52,10 @@ func (f *Ferry[K, I, O]) recycleBatch(b *batch[K, I, O]) {
 // fill moves as many inputs from the queue of l to b as a batch may have, and gives b a slot. Parts
 // of a batch that was split are not mixed, nor joined by later inputs.
 func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Duration) {
+	limit := f.batchLimit(l.key)
 	n, first := 0, l.queue.head.value
 	for w := range l.queue.all {
-		if n == f.cfg.MaxBatch || w.weight > f.cfg.MaxWeight-b.weight || w.part != first.part {
+		if n == limit || w.weight > f.cfg.MaxWeight-b.weight || w.part != first.part {
 			break
 		}
 		n++
@@ -81,6 +83,9 @@ func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Dura
 	}
 	l.stage, l.batch = busy, b
 	f.unanswered.push(&b.node, now)
+	if f.commitsStall {
+		f.watch(b.context, now)
+	}
 	f.admit(l)
 }
 
@@ -120,6 +125,7 @@ func (b *batch[K, I, O]) run() {
 		return
 	}
 	b.unknown = !failure.IsNotWritten(b.err) // Here and not under the lock, because it calls methods of the user's error.
+	b.timedOut = isTimeout(b.err)
 	if len(b.inputs) > 1 {
 		b.culprit, b.split = failure.Divide(b.err)
 	}
@@ -129,12 +135,21 @@ func (b *batch[K, I, O]) run() {
 // answer when the lock is released.
 func (f *Ferry[K, I, O]) finish(b *batch[K, I, O]) (waiters list[*waiter[K, I, O]]) {
 	f.callsOut.remove(&b.calling)
+	f.unwatch(b.context)
+	f.resize(b)
+	if b.err == nil {
+		f.noteSuccess(b.context)
+	}
+	wasStalled := b.context.isStalled()
 	f.freeSlot(b.context)
 	b.lane.stage, b.lane.batch = empty, nil
 	if b.split {
 		f.putBack(b)
 	} else {
 		waiters = f.settle(b)
+	}
+	if wasStalled {
+		f.admit(b.lane) // The key may use the reserved capacity again.
 	}
 	f.updateStage(b.lane)
 	return waiters
@@ -171,6 +186,7 @@ func (f *Ferry[K, I, O]) settle(b *batch[K, I, O]) list[*waiter[K, I, O]] {
 func (f *Ferry[K, I, O]) abandon(b *batch[K, I, O]) {
 	f.overdue++
 	key, told, waiters, answers := b.key, b.info(), f.settle(b), b.context.provisional()
+	b.context.unanswered = answers == nil && b.context.followUp == nil
 	f.workers.alive.Go(func() {
 		f.cfg.Observer.overdue(told)
 		for w := range waiters.all {

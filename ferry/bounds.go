@@ -50,10 +50,11 @@ func (f *Ferry[K, I, O]) hasRoom(w *waiter[K, I, O]) bool {
 
 // hasNumber reports whether one more input of the key of w may be queued. What is kept of MaxQueued
 // is for keys that have less in the queue than is left of it. So however many keys are flooded,
-// they leave as much as each of them holds.
+// they leave as much as each of them holds. Stalled keys get none of it, because many of them with
+// small backlogs would use it up.
 func (f *Ferry[K, I, O]) hasNumber(w *waiter[K, I, O]) bool {
 	left := f.cfg.MaxQueued - f.queuedInputs
-	return left > f.kept || w.lane.queue.len < left
+	return left > f.kept || w.lane.queue.len < left && !w.lane.isStalled()
 }
 
 func (f *Ferry[K, I, O]) hasWeight(w *waiter[K, I, O]) bool {

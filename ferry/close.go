@@ -94,6 +94,9 @@ func (f *Ferry[K, I, O]) giveUp() (drained bool) {
 	for b := range f.unanswered.all {
 		out = append(out, b.context)
 	}
+	for _, u := range f.detached {
+		u.cancel()
+	}
 	f.unlock()
 	for _, c := range out {
 		c.end(false)
@@ -131,7 +134,7 @@ func (f *Ferry[K, I, O]) dropQueue(l *lane[K, I, O]) {
 // checkDrained lets Close return if the ferry is closing and no lane is left. Close asks, because
 // the ferry may be idle, and forget does, which may have dropped the last lane just before.
 func (f *Ferry[K, I, O]) checkDrained() {
-	if !f.closing || len(f.lanes) > 0 {
+	if !f.closing || len(f.lanes) > 0 || len(f.detached) > 0 {
 		return
 	}
 	if !f.isDrained() {
@@ -146,4 +149,6 @@ func (f *Ferry[K, I, O]) retire() {
 	f.workers.stop()
 	f.linger.stop()
 	f.unanswered.stop()
+	f.watched.stop()
+	f.setbacks.expiry.stop()
 }

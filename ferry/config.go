@@ -35,6 +35,15 @@ type Config struct {
 	// calls that pause between two tries, and those that have gone on after a pause although their
 	// context had ended. Default 64.
 	MaxInFlight int
+	// StallAfter is how long a call may hold its slot. It then continues without one, so that stuck
+	// keys do not block the others. Up to 1,024 calls stall before their commit, and none while the
+	// store is merely overloaded. Up to 4,096 more stall while a pipeline of package projected waits
+	// for its view.
+	//
+	// The default is 250 ms. But if MaxInFlight is set, by default only the wait for a view stalls,
+	// after one second. With a negative value every call keeps its slot and its key until its view
+	// has returned.
+	StallAfter time.Duration
 	// MaxPausing bounds the number of calls that pause. One more that would pause is not tried
 	// again: it fails, with [ErrCrowded] beside its last failure. A call that pauses takes about 10
 	// KB of memory, that of its callers included. Default a quarter of MaxQueued, at least 1.
@@ -112,6 +121,10 @@ func (c Config) withDefaults() Config {
 	c.MaxQueued = bound(c.MaxQueued, 16384)
 	c.MaxQueuedWeight = bound(c.MaxQueuedWeight, -1)
 	c.MaxQueuedPerKey = bound(c.MaxQueuedPerKey, max(c.MaxQueued/4, 1))
+	if c.MaxInFlight != 0 {
+		c.StallAfter = cmp.Or(c.StallAfter, time.Second)
+	}
+	c.StallAfter = cmp.Or(c.StallAfter, 250*time.Millisecond)
 	c.MaxInFlight = bound(c.MaxInFlight, 64)
 	c.MaxPausing = bound(c.MaxPausing, max(c.MaxQueued/4, 1))
 	c.BatchTimeout = cmp.Or(c.BatchTimeout, 30*time.Second)

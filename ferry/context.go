@@ -28,6 +28,11 @@ type callContext[K comparable, I, O any] struct {
 	pause node[*callContext[K, I, O]] // in Ferry.pausing; since is when the pause began
 	turn  chan struct{}               // made when the call asks for its slot again; closed when it need not wait
 
+	watched    node[*callContext[K, I, O]] // in Ferry.watched, or without a value
+	followUp   *followUp                   // that the call is waiting for, or nil
+	slow       bool                        // it has run for Config.StallAfter outside a follow-up
+	unanswered bool                        // its callers were given ErrStillOut
+
 	mu       sync.Mutex         // guards what follows
 	standard context.Context    // nil until Done is called
 	cancel   context.CancelFunc // ends standard

@@ -19,10 +19,12 @@ type Ferry[K comparable, I, O any] struct {
 	weigh func(I) int
 	call  func(context.Context, K, []I) ([]O, error)
 
-	clock      clock
-	checkHash  bool      // a K may hold a value that cannot be hashed
-	waiterPool sync.Pool // of *waiter
-	batchPool  sync.Pool // of *batch
+	clock        clock
+	commitsStall bool      // Config.StallAfter applies to whole calls, not only to their follow-ups
+	checkHash    bool      // a K may hold a value that cannot be hashed
+	waiterPool   sync.Pool // of *waiter
+	batchPool    sync.Pool // of *batch
+	timerPool    sync.Pool // of *time.Timer, stopped
 
 	// mu guards the fields below, and those of all lanes, waiters and batches unless they say
 	// otherwise. It is never held while a function of the user runs, because that may block, panic
@@ -48,6 +50,16 @@ type Ferry[K comparable, I, O any] struct {
 	overdue        uint64                      // calls so far that had not returned when their callers were answered
 	slotsTaken     int                         // of callsOut: those that hold a slot
 	pausing        list[*callContext[K, I, O]] // of callsOut: those that have given their slot away for a pause
+	lastReturn     time.Duration               // when a call last returned
+
+	// See stall.go, followup.go and setback.go.
+	watched          timeline[*callContext[K, I, O]] // of callsOut: those that checkStall has yet to see
+	stalledCommits   int                             // of callsOut
+	stalledFollowUps int                             // of callsOut
+	congestedUntil   time.Duration                   // no commit stalls before then
+	detached         map[K]*followUp                 // still running, although their calls have returned
+	hangs            int                             // follow-ups found hanging since one last succeeded
+	setbacks         setbacks[K]
 }
 
 // PerKey makes a ferry that carries inputs to call, in batches of one key.
@@ -93,6 +105,7 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 		lanes:     map[K]*lane[K, I, O]{},
 		refused:   map[Bound]uint64{},
 		drained:   make(chan struct{}),
+		detached:  map[K]*followUp{},
 	}
 	f.waiterPool.New = func() any { return newWaiter[K, I, O]() }
 	f.batchPool.New = func() any { return &batch[K, I, O]{} }
@@ -102,6 +115,10 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 	if f.cfg.BatchTimeout > 0 && f.cfg.CancelGrace >= 0 && longest > 0 {
 		f.unanswered = timeline[*batch[K, I, O]]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: longest, due: f.abandon}
 	}
+	f.commitsStall = cfg.StallAfter > 0 || cfg.StallAfter == 0 && cfg.MaxInFlight == 0
+	f.watched = timeline[*callContext[K, I, O]]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: f.cfg.StallAfter, due: f.checkStall}
+	f.setbacks.byKey = map[K]*keptSetback[K]{}
+	f.setbacks.expiry = timeline[K]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: setbackLife, due: f.setbacks.forget}
 	f.kept = max(0, min(f.cfg.MaxQueued/4, f.cfg.MaxQueued-f.cfg.MaxQueuedPerKey))
 	f.slotQueue.slots = f.cfg.MaxInFlight
 	f.workers.mu = &f.mu
@@ -125,7 +142,9 @@ func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
 		var none O
 		return none, err
 	}
-	if !f.await(w) {
+	cd := f.startCountdown(ctx)
+	defer f.stopCountdown(&cd)
+	if !f.await(w, nil, &cd) {
 		return f.leave(w)
 	}
 	return f.collect(w)
@@ -158,8 +177,15 @@ func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []erro
 			break
 		}
 	}
+	for i, err := range errs {
+		if err != nil {
+			waiters[i] = nil // It may have been recycled.
+		}
+	}
+	cd := f.startCountdown(ctx)
+	defer f.stopCountdown(&cd)
 	for i, w := range waiters {
-		if errs[i] == nil && !f.await(w) {
+		if errs[i] == nil && !f.await(w, waiters[i+1:], &cd) {
 			for j := last; j >= i; j-- {
 				if errs[j] == nil {
 					outs[j], errs[j] = f.leave(waiters[j])

@@ -30,6 +30,7 @@ type model struct {
 	waitingForRoom []*parcel // those that have a place of their key
 	calls          []*modelCall
 	fls            []*modelFlush
+	limits         map[string]int // of the batches of keys that have timed out
 	now            time.Time
 	turn           int  // the number of times that a lane has begun to linger or become ready
 	given          int  // the number of times that a lane has got a slot
@@ -367,7 +368,7 @@ func (m *model) take(v *voyage) error {
 		return fmt.Errorf("a call of key %s: no slot is free", v.key)
 	}
 	n, weight := 0, 0
-	for n < len(l.queue) && n < m.cfg.MaxBatch && l.queue[n].part == l.queue[0].part && weight+l.queue[n].weight <= m.cfg.MaxWeight {
+	for n < len(l.queue) && n < cmp.Or(m.limits[v.key], m.cfg.MaxBatch) && l.queue[n].part == l.queue[0].part && weight+l.queue[n].weight <= m.cfg.MaxWeight {
 		weight += l.queue[n].weight
 		n++
 	}
@@ -393,6 +394,20 @@ func (m *model) settle(c *modelCall, want string) {
 	for _, p := range c.parcels {
 		p.landed = true
 		p.want = cmp.Or(p.want, want)
+	}
+}
+
+// resize is L88. It is called before c is settled by its return.
+func (m *model) resize(c *modelCall, ok bool) {
+	key, size, took, timeout := c.trip.key, len(c.trip.ids), m.now.Sub(c.start), m.cfg.BatchTimeout
+	if m.limits == nil {
+		m.limits = map[string]int{}
+	}
+	switch {
+	case size > 1 && (c.settled || !ok && took >= timeout):
+		m.limits[key] = max(1, int(time.Duration(size)*timeout/(2*max(took, timeout))))
+	case ok && size == m.limits[key] && took < timeout/4:
+		m.limits[key] = min(2*size, m.cfg.MaxBatch)
 	}
 }
 
@@ -730,6 +745,7 @@ func (m *machine) complete(t *rapid.T) {
 		return c.trip.ids, nil
 	}
 	synctest.Wait()
+	m.resize(c, how == "ok")
 	switch {
 	case how != "split":
 		m.returned(c, how)

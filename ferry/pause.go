@@ -12,10 +12,12 @@ import (
 type slotState int
 
 const (
-	noSlot     slotState = iota // the call has returned, or goes on without one because its context has ended
-	holdsSlot                   // it counts towards Config.MaxInFlight
-	lentSlot                    // others may have it, because the call pauses
-	awaitsSlot                  // the pause is over, and the lane is in Ferry.slotQueue
+	noSlot          slotState = iota // the call has returned, or goes on without one because its context has ended
+	holdsSlot                        // it counts towards Config.MaxInFlight
+	lentSlot                         // others may have it, because the call pauses
+	awaitsSlot                       // the pause is over, and the lane is in Ferry.slotQueue
+	stalledCommit                    // it has given up its slot permanently: see stall.go
+	stalledFollowUp                  // the same, while it waited for its follow-up
 )
 
 // Yield implements [schedule.Slot]. If several goroutines of a call pause, the first gives the slot
@@ -87,6 +89,10 @@ func (f *Ferry[K, I, O]) freeSlot(c *callContext[K, I, O]) {
 	case awaitsSlot:
 		f.slotQueue.leave(c.lane)
 		close(c.turn)
+	case stalledCommit:
+		f.stalledCommits--
+	case stalledFollowUp:
+		f.stalledFollowUps--
 	}
 	c.slot = noSlot
 }

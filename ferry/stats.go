@@ -27,6 +27,10 @@ type Stats[K comparable] struct {
 	// OldestPause how long the longest of these waits has taken so far.
 	Pausing     int
 	OldestPause time.Duration
+	// Stalled is the number of calls in flight that have given up their slot: see Config.StallAfter.
+	Stalled int
+	// Detached is the number of projections that are still running although their calls have returned.
+	Detached int
 	// OldestWait is the time since the submission of the oldest input that is queued.
 	OldestWait time.Duration
 	// Refused is the number of inputs refused so far, for each bound that had no room.
@@ -46,6 +50,8 @@ func (f *Ferry[K, I, O]) Stats() Stats[K] {
 		InFlight:     f.callsOut.len,
 		Overdue:      f.overdue,
 		Pausing:      f.pausing.len,
+		Stalled:      f.stalledCommits + f.stalledFollowUps,
+		Detached:     len(f.detached),
 		Refused:      maps.Clone(f.refused),
 	}
 	now := f.clock.now()

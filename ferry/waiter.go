@@ -21,6 +21,7 @@ type waiter[K comparable, I, O any] struct {
 	input     I
 	weight    int
 	impatient bool // only the caller reads it: it has to wait for room, and may not for ever
+	early     *O   // only the caller reads it: the provisional answer that it has left with
 
 	// The answer, written before answered is sent to. That has room for one message, so that
 	// whoever answers never waits for the caller.
@@ -53,34 +54,40 @@ func (w *waiter[K, I, O]) answer(err error) {
 }
 
 // answerStillOut answers w, whose call has not returned in time. If the call has told its answers
-// beforehand (see the provisional package) w gets its own, otherwise ErrStillOut.
+// beforehand (see [callctx.Teller]) w gets its own, otherwise ErrStillOut.
 func (w *waiter[K, I, O]) answerStillOut(key K, answers func(I) (O, bool)) {
 	err := error(&Error{Key: key, Sent: true, Unknown: true, Err: ErrStillOut})
-	defer func() {
-		_ = recover() // answers calls functions of the user. If one panics, w gets ErrStillOut.
-		w.answer(err)
-	}()
-	if answers == nil {
-		return
-	}
-	if out, known := answers(w.input); known {
+	defer func() { w.answer(err) }() // Deferred, because user code may call runtime.Goexit.
+	if out, known := provisionalAnswer(answers, w.input); known {
 		w.out, err = out, nil
 	}
 }
 
 // await blocks until w is answered, or the context of its caller ends: then it returns false.
-func (f *Ferry[K, I, O]) await(w *waiter[K, I, O]) (answered bool) {
+// later are the other waiters of the same caller, and may be nil.
+func (f *Ferry[K, I, O]) await(w *waiter[K, I, O], later []*waiter[K, I, O], cd *countdown) (answered bool) {
 	leave := w.ctx.Done()
 	if leave == nil {
 		<-w.answered
 		return true
 	}
-	select {
-	case <-w.answered:
-		return true
-	case <-leave:
-		return false
+	for w.early == nil {
+		select {
+		case <-w.answered:
+			return true
+		case <-leave:
+			return false
+		case <-cd.fired:
+		}
+		cd.next()
+		f.nearDeadline(w, cd.firings >= lastCall)
+		for _, other := range later {
+			if other != nil {
+				f.nearDeadline(other, cd.firings >= lastCall)
+			}
+		}
 	}
+	return true
 }
 
 // awaitRoom returns false when the time is up that w may wait for room. It returns true at once if
@@ -103,6 +110,9 @@ func (f *Ferry[K, I, O]) awaitRoom(w *waiter[K, I, O]) bool {
 
 // collect returns the answer of w.
 func (f *Ferry[K, I, O]) collect(w *waiter[K, I, O]) (O, error) {
+	if w.early != nil {
+		return *w.early, nil // Its batch still has w.
+	}
 	out, err := w.out, w.err
 	f.recycleWaiter(w)
 	return out, err
@@ -120,6 +130,12 @@ func (f *Ferry[K, I, O]) recycleWaiter(w *waiter[K, I, O]) {
 // and returns what is known of it. If the answer is there already, it returns that.
 func (f *Ferry[K, I, O]) leave(w *waiter[K, I, O]) (O, error) {
 	reason := w.ctx.Err() // Before the lock is taken, because a context is code of the user.
+	if isTimeout(reason) {
+		f.nearDeadline(w, true)
+	}
+	if w.early != nil {
+		return f.collect(w)
+	}
 	f.mu.Lock()
 	was := w.state
 	left := &Error{Sent: was == inFlight || w.part != 0, Unknown: was == inFlight, Err: reason}

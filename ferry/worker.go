@@ -54,6 +54,7 @@ func (f *Ferry[K, I, O]) next(me *worker[K, I, O]) (stay bool) {
 	if done == nil {
 		f.workers.waking = false
 	} else {
+		f.lastReturn = now
 		waiters = f.finish(done)
 	}
 	f.resumePaused()

@@ -181,19 +181,25 @@ func bind[R any, E error, K comparable, I any, ID comparable, S, O any](w Projec
 
 func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []I) ([]Outcome[E, O], error) {
 	earlier, leave := b.w.turns.take(ctx, b.place(key), nil)
-	defer leave()
+	defer func() { leave() }()
 	var record S
 	outs, err := b.commit(ctx, key, inputs, &record)
 	if err != nil {
 		return nil, err
 	}
-	if teller, ok := callctx.TellerOf(ctx); ok {
+	teller, inFerry := callctx.TellerOf(ctx)
+	if inFerry {
 		teller.Tell(b.committed(inputs, outs))
 		defer teller.Tell(nil)
 	}
-	left, cause := b.projectInTurn(ctx, key, inputs, &record, earlier)
-	if isFailure[E](ctx, cause) && !b.wasRefused(&record) {
-		left, cause = b.resume(ctx, key, inputs)
+	var left Projection[ID]
+	var cause error
+	if inFerry && b.isPending(&record) {
+		ownLeave := leave
+		leave = noTurn // The turn lasts as long as the projection, which may outlive this call.
+		left, cause = b.followUp(ctx, teller, key, inputs, record, earlier, ownLeave)
+	} else {
+		left, cause = b.projectCommitted(ctx, key, inputs, &record, earlier)
 	}
 	outcomes := make([]Outcome[E, O], len(outs))
 	for i, out := range outs {
@@ -209,8 +215,52 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 	return outcomes, nil
 }
 
+// projectCommitted is the projection of a call, with its retries.
+func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(ctx context.Context, key K, inputs []I, record *S, earlier []*turn) (Projection[ID], error) {
+	left, cause := b.projectInTurn(ctx, key, inputs, record, earlier)
+	if isFailure[E](ctx, cause) && !b.wasRefused(record) {
+		left, cause = b.resume(ctx, key, inputs)
+	}
+	return left, cause
+}
+
+// followUp is projectCommitted in a call of a ferry, which may stop waiting for it. It calls leave
+// when the projection has ended.
+func (b *bound[R, E, K, I, ID, S, O]) followUp(
+	ctx context.Context, teller callctx.Teller, key K, inputs []I, record S, earlier []*turn, leave func(),
+) (Projection[ID], error) {
+	inputs = slices.Clone(inputs) // The caller may reuse the slice after the call.
+	var left Projection[ID]
+	cause := ErrGoexit
+	progress := teller.FollowUp(ctx, func(ctx context.Context) error {
+		defer leave()
+		cause = recovered(func() (err error) {
+			left, err = b.projectCommitted(ctx, key, inputs, &record, earlier)
+			return err
+		})
+		if cause == nil && len(left) > 0 {
+			return ErrBehind
+		}
+		return cause
+	})
+	if progress == callctx.Finished {
+		return left, cause
+	}
+	if progress == callctx.Skipped {
+		leave()
+	}
+	return nil, ErrStillProjecting
+}
+
+// isPending is Pending, and false if that panics: the projection then reports the panic.
+func (b *bound[R, E, K, I, ID, S, O]) isPending(record *S) bool {
+	var err error
+	defer failure.Recover(&err)
+	return b.w.Pending(*record)
+}
+
 // committed returns the function that a ferry calls if the projection does not return in time: see
-// the provisional package. It finds the answer to an input by its identity.
+// [callctx.Teller]. It finds the outcome of an input by its ID.
 func (b *bound[R, E, K, I, ID, S, O]) committed(inputs []I, outs []O) func(I) (Outcome[E, O], bool) {
 	return func(input I) (o Outcome[E, O], known bool) {
 		id := b.w.Fold.ID(input)

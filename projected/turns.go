@@ -22,6 +22,10 @@ type turn struct {
 	done    chan struct{}
 	expires time.Time // Others stop waiting then, so a function that hangs does not block the key.
 	hurry   func()    // asks a visit to stop after its current page; nil for a call
+
+	// patience returns until when calls wait for this visit: a time that begins with the first wait,
+	// so that they do not each wait for a view that hangs. It is nil for a call.
+	patience func() time.Time
 }
 
 // checkpointed is a record that is a [backends.Log].
@@ -40,6 +44,9 @@ func (t *turns[K]) take(ctx context.Context, at place[K], hurry func()) (earlier
 		deadline = time.Now().Add(hungAfter)
 	}
 	mine := &turn{done: make(chan struct{}), expires: deadline.Add(saveTime), hurry: hurry}
+	if hurry != nil {
+		mine.patience = sync.OnceValue(func() time.Time { return time.Now().Add(showTime) })
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, other := range t.queues[at] {
@@ -74,10 +81,21 @@ func waitFor(ctx context.Context, earlier []*turn) bool {
 		case <-other.done:
 		case <-time.After(time.Until(other.expires)):
 		case <-ctx.Done():
-			return false
+			if !other.isOver() {
+				return false
+			}
 		}
 	}
 	return true
+}
+
+func (t *turn) isOver() bool {
+	select {
+	case <-t.done:
+		return true
+	default:
+		return !time.Now().Before(t.expires)
+	}
 }
 
 func hurryOf(ctx context.Context) context.Context {
@@ -117,10 +135,14 @@ func (b *bound[R, E, K, I, ID, S, O]) projectInTurn(ctx context.Context, key K, 
 	if len(earlier) == 0 || !b.w.Pending(*record) {
 		return b.project(ctx, key, record)
 	}
-	patience, cancel := inTime(ctx)
+	patience, cancel := inTime(ctx, showTime)
 	defer cancel()
-	if !waitFor(patience, earlier) {
-		return nil, ErrBehind
+	for i, visit := range earlier {
+		patience, cancel := context.WithDeadline(patience, visit.patience())
+		defer cancel()
+		if !waitFor(patience, earlier[i:i+1]) {
+			return nil, ErrBehind
+		}
 	}
 	return b.visit(ctx, key, inputs)
 }

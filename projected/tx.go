@@ -31,6 +31,10 @@ type TxStore[K comparable, S any, ID comparable, T any] interface {
 // connection that writes to a file.
 const showTime = 5 * time.Second
 
+// commitShowTime is how long it may delay a commit. A slower one runs again after the commit, where
+// callers need not wait for it.
+const commitShowTime = time.Second
+
 // InTx returns a view in tables of your own, in the database that has the logs: name is its name in
 // the store. show writes what the view shows of some entries, in the transaction that moves the
 // mark of the view. Both happen or neither does, so that the view has every entry exactly once, and
@@ -61,13 +65,13 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 	if show == nil {
 		panic("projected: InTx: show is nil")
 	}
-	write := func(env R, key K, rows []backends.At[ID, T]) func(ctx context.Context, tx any) error {
+	write := func(env R, key K, rows []backends.At[ID, T], limit time.Duration) func(ctx context.Context, tx any) error {
 		return func(ctx context.Context, tx any) error {
 			typed, ok := tx.(Tx)
 			if !ok {
 				return fmt.Errorf("the view %q takes a %v, and the store has a %T", name, reflect.TypeFor[Tx](), tx)
 			}
-			ctx, cancel := inTime(ctx)
+			ctx, cancel := inTime(ctx, limit)
 			defer cancel()
 			return contained(func() error {
 				rows, err := isolated(ctx, rows)
@@ -81,7 +85,7 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 	}
 	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
 		err := p.moveBy(ctx, rows[0].Pos, next, func(next backends.Move) error {
-			moved, err := p.env.MoveWith(callctx.WithTx[Tx](ctx), p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows))
+			moved, err := p.env.MoveWith(callctx.WithTx[Tx](ctx), p.key, p.at.Mark, p.at.aged(next), write(p.env, p.key, rows, showTime))
 			if err == nil {
 				p.at.Mark = moved
 			}
@@ -102,13 +106,13 @@ func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T 
 			return nil, nil
 		}
 		// The mark stays where it is. Its fence keeps the rows from being written twice.
-		_, err := env.MoveWith(callctx.WithTx[Tx](ctx), key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows))
+		_, err := env.MoveWith(callctx.WithTx[Tx](ctx), key, mark, backends.Move{Shown: mark.Shown, Age: backends.KeepAge}, write(env, key, rows, showTime))
 		return nil, err
 	}
 	view.Commit = func(env R, ctx context.Context, key K, read, next backends.Log[S, ID, T]) (backends.Log[S, ID, T], error) {
 		added, err := next.AddedTo(read)
 		if mark, _ := read.Mark(name); err == nil && mark.Shown == read.Len {
-			log, err := env.CommitWith(callctx.WithTx[Tx](ctx), key, read, next, name, write(env, key, added))
+			log, err := env.CommitWith(callctx.WithTx[Tx](ctx), key, read, next, name, write(env, key, added, commitShowTime))
 			if !isRefused(err) {
 				return log, err
 			}
@@ -130,8 +134,7 @@ func isolated[Row any](ctx context.Context, rows []Row) ([]Row, error) {
 
 // inTime returns a context for a function of a view. It leaves half of the time to what comes
 // after.
-func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	limit := showTime
+func inTime(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)
 	}

@@ -12,13 +12,28 @@ package callctx
 
 import "context"
 
-// Teller lets a call of a ferry say what it would return if it ended now. A projection uses it after
-// the commit, so that callers learn that their entries are durable even if the view hangs.
-//
-// Tell takes a func(I) (O, bool), where I and O are the input and output types of the call. That
-// function returns the output for an input, if there is one, and may be called concurrently.
-// Tell(nil) removes it.
-type Teller interface{ Tell(answers any) }
+// Teller is what a call of a ferry uses after its commit, so that a view that hangs fails no caller.
+type Teller interface {
+	// Tell says what the call would return if it ended now. It takes a func(I) (O, bool), where I and
+	// O are the input and output types of the call. That function returns the output for an input, if
+	// there is one, and may be called concurrently. Tell(nil) removes it.
+	Tell(answers any)
+	// FollowUp runs work, which the commit does not depend on, and waits for it for as long as the
+	// ferry can afford. work must not panic. Its error only tells the ferry whether it succeeded.
+	FollowUp(ctx context.Context, work func(context.Context) error) Progress
+}
+
+// Progress is the state of the work when [Teller].FollowUp returns.
+type Progress int
+
+const (
+	// Finished means that the work has returned.
+	Finished Progress = iota
+	// Detached means that it continues in the background, until the deadline of the call.
+	Detached
+	// Skipped means that it was not started, because earlier work still hangs.
+	Skipped
+)
 
 // TellerKey is the key of the [Teller] in the context of a ferry's call.
 type TellerKey struct{}

@@ -55,6 +55,7 @@ func (w *world) look() {
 	for _, t := range w.ended {
 		l := t.p.lane(t.key)
 		l.trip, l.since = nil, t.end
+		l.shrunk = l.shrunk || len(t.inputs) > 1 && (t.end.Sub(t.start) >= w.s.Config.BatchTimeout || errors.Is(t.err, context.DeadlineExceeded))
 		w.coverage[coverageOfEnd[t.defect]]++
 	}
 	for _, c := range w.callers {
@@ -147,7 +148,7 @@ func (w *world) checkCall(t *trip) {
 
 // checkTurn checks that it is the turn of l, with n inputs.
 func (w *world) checkTurn(l *lane, n int) {
-	if want := min(len(l.queue), w.s.Config.MaxBatch); n < want {
+	if want := min(len(l.queue), w.s.Config.MaxBatch); n < want && !l.shrunk {
 		w.broke(Whole, "%s: a call of %s carries %d inputs, and %d could go", l.p.name, l.key, n, want)
 	}
 	if l.due == 0 {

@@ -51,6 +51,8 @@ type lane struct {
 	// Since then: p.turns at that time, and whether a single input was all that it had.
 	joined int
 	single bool
+
+	shrunk bool // a call with several inputs has timed out, so later ones may carry fewer
 }
 
 // caller is one input and its client.

@@ -1,0 +1,168 @@
+package ferry_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/schedule"
+)
+
+// stuckBelowZero returns a ferry whose calls for negative keys block until the test ends, and
+// submits to n such keys.
+func stuckBelowZero(t *testing.T, cfg ferry.Config, n int) *ferry.Ferry[int, int, int] {
+	release := make(chan struct{})
+	f := ferry.PerKey(cfg, func(input int) int { return input }, func(_ context.Context, key int, inputs []int) ([]int, error) {
+		if key < 0 {
+			<-release
+		}
+		return inputs, nil
+	})
+	t.Cleanup(func() {
+		close(release)
+		if err := f.Close(context.Background()); err != nil || f.Stats().Stalled != 0 {
+			t.Errorf("Close: got %v and %+v, want no error and nothing stalled", err, f.Stats())
+		}
+	})
+	for i := range n {
+		go f.Submit(context.Background(), -1-i)
+	}
+	pass(0)
+	return f
+}
+
+func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		cfg             ferry.Config
+		stuck, inFlight int
+		healthy         error
+	}{
+		"by default":        {ferry.Config{}, 200, 200, nil},
+		"as in a service":   {ferry.Config{MaxInFlight: 256, StallAfter: 250 * time.Millisecond}, 1000, 1000, nil},
+		"beyond the limit":  {ferry.Config{MaxInFlight: 512, StallAfter: time.Millisecond}, 2000, 512 + 1024, context.DeadlineExceeded},
+		"with explicit max": {ferry.Config{MaxInFlight: 8}, 20, 8, context.DeadlineExceeded},
+		"switched off":      {ferry.Config{StallAfter: -1}, 100, 64, context.DeadlineExceeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				f := stuckBelowZero(t, tt.cfg, tt.stuck)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				if _, err := f.Submit(ctx, 1); !errors.Is(err, tt.healthy) {
+					t.Errorf("a healthy key: got %v, want %v", err, tt.healthy)
+				}
+				pass(time.Second)
+				if got := f.Stats().InFlight; got != tt.inFlight {
+					t.Errorf("in flight: got %d, want %d", got, tt.inFlight)
+				}
+			})
+		})
+	}
+}
+
+// L86: more concurrency would only make the calls to an overloaded store time out.
+func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		store := make(chan struct{}, 1)
+		f := ferry.PerKey(ferry.Config{}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+			store <- struct{}{}
+			time.Sleep(50 * time.Millisecond)
+			<-store
+			return inputs, nil
+		})
+		for key := range 1000 {
+			go f.Submit(context.Background(), key)
+		}
+		pass(20 * time.Second)
+		if got := f.Stats().InFlight; got != 64 {
+			t.Errorf("in flight: got %d, want 64", got)
+		}
+		if err := f.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestL86StalledKeysLeaveTheReservedCapacity(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := stuckBelowZero(t, ferry.Config{MaxQueued: 40}, 20)
+		pass(time.Second)
+		for i := range 100 {
+			go f.Submit(context.Background(), -1-i%20)
+			pass(0)
+		}
+		if _, errs := f.SubmitAll(t.Context(), []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}); errors.Join(errs...) != nil || f.Stats().Queued != 30 {
+			t.Errorf("got %v and %d queued, want no error and 30", errors.Join(errs...), f.Stats().Queued)
+		}
+	})
+}
+
+func TestLive(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := stuckBelowZero(t, ferry.Config{}, 3)
+		want := func(when string, live bool) {
+			if err := f.Live(); (err == nil) != live {
+				t.Errorf("%s: got %v, want live: %v", when, err, live)
+			}
+		}
+		pass(90 * time.Second)
+		want("a minute after the deadline", true)
+		pass(time.Second)
+		want("later", false)
+		if _, err := f.Submit(t.Context(), 1); err != nil {
+			t.Error(err)
+		}
+		want("after another key has made progress", true)
+	})
+}
+
+// L88: the call fails at an earlier deadline than the batch's, as that of a pipeline does.
+func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
+	t.Parallel()
+	for each, want := range map[time.Duration][]int{100 * time.Millisecond: {256, 128, 128}, time.Second: {256, 15, 15}} {
+		t.Run(fmt.Sprint(each), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				var cost atomic.Int64
+				cost.Store(int64(each))
+				var sizes []int
+				f := ferry.PerKey(ferry.Config{Linger: time.Millisecond}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+					sizes = append(sizes, len(inputs))
+					took := time.Duration(cost.Load()) * time.Duration(len(inputs))
+					if time.Sleep(took); took > 22*time.Second {
+						return nil, context.DeadlineExceeded
+					}
+					return inputs, nil
+				})
+				retry := schedule.Spaced(4 * time.Minute).And(schedule.Recurs(1)) // The lane disappears meanwhile.
+				var callers sync.WaitGroup
+				for i := range 256 {
+					callers.Go(func() {
+						if _, err := schedule.Retry(t.Context(), retry, func(ctx context.Context) (int, error) { return f.Submit(ctx, i) }); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				callers.Wait()
+				if !slices.Equal(sizes[:min(3, len(sizes))], want) {
+					t.Errorf("batch sizes: got %v, want %v first", sizes, want)
+				}
+				cost.Store(int64(time.Millisecond))
+				sizes = nil
+				f.SubmitAll(t.Context(), make([]int, 1000))
+				if got := slices.Max(sizes); got != 256 {
+					t.Errorf("after the recovery: got batches of %v, want some of 256", sizes)
+				}
+				if err := f.Close(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,221 @@
+package projected_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+type viewOutcome = projected.Outcome[*storeError, int]
+
+// viewCall returns the call of a pipeline whose commits take 5 ms and always leave view pending.
+func viewCall(view func(ctx context.Context, key int) error) func(context.Context, int, []int) ([]viewOutcome, error) {
+	commit := fold.New[*storeError](func(input int) int { return input },
+		func(struct{}, context.Context, int) (bool, error) { return false, nil },
+		func(_ bool, input int) (bool, int, bool) { return true, input, true },
+		func(_ struct{}, ctx context.Context, _ int, _, next bool) (bool, error) {
+			return next, schedule.Sleep(ctx, 5*time.Millisecond)
+		}, schedule.Stop())
+	return projected.WholeRecord(commit, func(pending bool) bool { return pending },
+		func(_ struct{}, ctx context.Context, key int, _ bool) error { return view(ctx, key) }).Provide(struct{}{}).Call
+}
+
+// lanesOf returns a ferry whose inputs are spread over so many keys. It is closed with the test.
+func lanesOf[O any](t *testing.T, cfg ferry.Config, keys int, call func(context.Context, int, []int) ([]O, error)) *ferry.Ferry[int, int, O] {
+	f := ferry.PerKey(cfg, func(input int) int { return input % keys }, call)
+	t.Cleanup(func() {
+		if err := f.Close(context.Background()); err != nil || f.Stats().Detached != 0 {
+			t.Errorf("Close: got %v and %+v, want no error and nothing detached", err, f.Stats())
+		}
+	})
+	return f
+}
+
+// hanging returns a view that blocks until the test ends, or until its context does if it listens.
+func hanging(t *testing.T, listens bool) func(context.Context, int) error {
+	return func(ctx context.Context, _ int) error {
+		if !listens {
+			ctx = context.Background()
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-t.Context().Done():
+			return nil
+		}
+	}
+}
+
+// wantCommitted submits inputs with a timeout, checks that each is answered before it, and returns
+// how long that took.
+func wantCommitted(t *testing.T, f *ferry.Ferry[int, int, viewOutcome], timeout time.Duration, inputs ...int) time.Duration {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	began := time.Now()
+	outs, errs := f.SubmitAll(ctx, inputs)
+	for i, out := range outs {
+		if errs[i] != nil || out.Status != projected.Committed || out.Result != inputs[i] || out.Err == nil || ctx.Err() != nil {
+			t.Errorf("input %d: got %+v, %v after %v, want it committed in time", inputs[i], out, errs[i], time.Since(began))
+		}
+	}
+	return time.Since(began)
+}
+
+func TestL87AHangingViewFailsNoCaller(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		cfg     ferry.Config
+		keys    int
+		listens bool
+	}{
+		{ferry.Config{}, 1, true},
+		{ferry.Config{}, 20, false},
+		{ferry.Config{}, 1 << 30, true},
+		{ferry.Config{MaxInFlight: 64}, 1 << 30, false},
+	} {
+		t.Run(fmt.Sprint(tt.keys, " keys, listens ", tt.listens), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				f := lanesOf(t, tt.cfg, tt.keys, viewCall(hanging(t, tt.listens)))
+				var callers sync.WaitGroup
+				for i := range 2500 { // 50 a second, beyond BatchTimeout.
+					callers.Go(func() {
+						if took := wantCommitted(t, f, 5*time.Second, i); i >= 300 && took > 200*time.Millisecond {
+							t.Errorf("input %d: waited %v for a view that is known to hang", i, took)
+						}
+					})
+					time.Sleep(20 * time.Millisecond)
+				}
+				callers.Wait()
+				if s := f.Stats(); s.Detached > min(tt.keys, 2048+8) {
+					t.Errorf("got %d projections in the background, want at most one a key and about 2,048", s.Detached)
+				}
+			})
+		})
+	}
+}
+
+func TestL87WithoutDeadlinesOnlyTheFirstCallerWaits(t *testing.T) {
+	t.Parallel()
+	for _, listens := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			var healed atomic.Bool
+			hang := hanging(t, listens)
+			f := lanesOf(t, ferry.Config{}, 2, viewCall(func(ctx context.Context, key int) error {
+				if key == 1 || healed.Load() {
+					return schedule.Sleep(ctx, time.Duration(key)*time.Second)
+				}
+				return hang(ctx, key)
+			}))
+			wantCommitted(t, f, time.Hour, 0)
+			for range 10 {
+				if took := wantCommitted(t, f, time.Hour, 0); took > time.Second {
+					t.Errorf("waited %v for a view that is known to hang", took)
+				}
+				time.Sleep(20 * time.Second)
+			}
+			if out, err := f.Submit(t.Context(), 1); out.Status != projected.Projected {
+				t.Errorf("another key: got %+v, %v, want it projected", out, err)
+			}
+			healed.Store(true)
+			time.Sleep(30 * time.Second)
+			if out, err := f.Submit(t.Context(), 0); listens && out.Status != projected.Projected {
+				t.Errorf("after the recovery: got %+v, %v, want it projected", out, err)
+			}
+		})
+	}
+}
+
+func TestL87ASlowViewIsAwaited(t *testing.T) {
+	t.Parallel()
+	for takes, timeout := range map[time.Duration]time.Duration{2 * time.Second: 5 * time.Second, 20 * time.Second: time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			f := lanesOf(t, ferry.Config{}, 100, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, takes) }))
+			var callers sync.WaitGroup
+			for i := range 300 {
+				callers.Go(func() {
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
+					defer cancel()
+					if out, err := f.Submit(ctx, i); out.Status != projected.Projected {
+						t.Errorf("a view of %v, input %d: got %+v, %v, want it projected", takes, i, out, err)
+					}
+				})
+				time.Sleep(10 * time.Millisecond)
+			}
+			callers.Wait()
+		})
+	}
+}
+
+func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, 10*time.Second) }))
+		go wantCommitted(t, f, time.Second, 1, 2)
+		if out, err := f.Submit(t.Context(), 3); out.Status != projected.Projected {
+			t.Errorf("got %+v, %v, want it projected", out, err)
+		}
+	})
+}
+
+func TestL87SubmitAllBehindHangingViews(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := lanesOf(t, ferry.Config{}, 50, viewCall(hanging(t, true)))
+		inputs := make([]int, 50)
+		for i := range inputs {
+			inputs[i] = i
+		}
+		go f.SubmitAll(context.Background(), inputs)
+		synctest.Wait()
+		wantCommitted(t, f, time.Second, inputs...)
+	})
+}
+
+// L87: the ferry cannot answer for a wrapper that changes the types, so the call has to return.
+// Under Holding it must not, because the view may be using what the wrapper holds.
+func TestL87WrappedCalls(t *testing.T) {
+	t.Parallel()
+	for holding, want := range map[bool]error{false: nil, true: context.DeadlineExceeded} {
+		synctest.Test(t, func(t *testing.T) {
+			call := viewCall(hanging(t, true))
+			f := lanesOf(t, ferry.Config{}, 1, func(ctx context.Context, key int, inputs []int) ([]string, error) {
+				if holding {
+					ctx = schedule.Holding(ctx)
+				}
+				outs, err := call(ctx, key, inputs)
+				return []string{outs[0].Status.String()}, err
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			if out, err := f.Submit(ctx, 0); !errors.Is(err, want) || err == nil && out != "committed" {
+				t.Errorf("holding %v: got %q, %v, want the error %v", holding, out, err, want)
+			}
+		})
+	}
+}
+
+func TestL24CloseCancelsDetachedProjections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := lanesOf(t, ferry.Config{}, 1, viewCall(hanging(t, true)))
+		wantCommitted(t, f, 5*time.Second, 0)
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		before := f.Stats()
+		if err := f.Close(ctx); !errors.Is(err, context.DeadlineExceeded) || before.Detached != 1 || before.Lanes != 0 || f.Stats().Detached != 0 {
+			t.Errorf("got %v, and %+v before and %+v after, want it to wait for the projection and then cancel it", err, before, f.Stats())
+		}
+	})
+}
