@@ -17,6 +17,7 @@ type fate struct {
 	key         any
 	call        int // Its number among all calls and rows, from 1.
 	fault       error
+	hangs       []*hang // Those in force when the call began.
 	there, back time.Duration
 	draw        float64 // From 0 to 1: how late a late write is, and how much of a lost listing arrives.
 }
@@ -35,7 +36,7 @@ func (f *Faults) decide(op Op, key any) fate {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.calls++
-	t := fate{op: op, key: key, call: f.calls}
+	t := fate{op: op, key: key, call: f.calls, hangs: f.hangs}
 	s := f.ops[op]
 	switch {
 	case f.crashed:
@@ -115,6 +116,9 @@ func (t fate) failed(class, cause error) error {
 
 // goThere waits for the time that the call takes to reach the store.
 func (t fate) goThere(ctx context.Context) error {
+	for _, h := range t.hangs {
+		h.wait(ctx, t.op, t.key)
+	}
 	if err := schedule.Sleep(ctx, t.there); err != nil {
 		return t.failed(backends.ErrUnknown, err)
 	}

@@ -7,8 +7,8 @@
 //	store := faults.Rows(f, memory.NewRows[string](Log.Rows, Row.Ident))
 //
 // For exact timing, [Faults.Break] and [Faults.Heal] control an outage, [Faults.Crash] and
-// [Faults.Restart] simulate a crash, and [Faults.Land] applies delayed writes. A Faults represents
-// one process; to simulate two, wrap the store once for each.
+// [Faults.Restart] simulate a crash, [Faults.Hang] blocks calls, and [Faults.Land] applies delayed
+// writes. A Faults represents one process; to simulate two, wrap the store once for each.
 //
 // # Errors
 //
@@ -60,6 +60,7 @@ type Faults struct {
 	calls   int             // guarded by mu
 	crashed bool            // guarded by mu
 	late    []lateWrite     // guarded by mu
+	hangs   []*hang         // guarded by mu; the elements of a slice never change
 }
 
 // New returns a Faults for plan. The outages of the plan are counted from now on. New panics if

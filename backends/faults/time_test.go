@@ -127,3 +127,26 @@ func TestOutageWindows(t *testing.T) {
 		}
 	})
 }
+
+func TestHang(t *testing.T) {
+	t.Parallel()
+	for _, o := range operations {
+		synctest.Test(t, func(t *testing.T) {
+			f := faults.New(faults.Plan{})
+			s := newStores(f)
+			defer f.Hang(func(_ faults.Op, key any) bool { return key == "another key" })()
+			release := f.Hang(func(op faults.Op, _ any) bool { return op == o.op })
+			defer release()
+			short, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if err := o.call(short, s); !errors.Is(err, backends.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("%s: got %v, want an unknown outcome at the deadline", o.op, err)
+			}
+			began := time.Now()
+			time.AfterFunc(time.Hour, release)
+			if err := o.call(t.Context(), s); err != nil || time.Since(began) != time.Hour {
+				t.Errorf("%s: got %v after %v, want success at the release", o.op, err, time.Since(began))
+			}
+		})
+	}
+}
