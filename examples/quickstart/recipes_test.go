@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/sqlite"
+)
+
+// These tests follow the workarounds in docs/services.md.
+
+type service = goferry.Service[int, int, int]
+
+func TestDeleteAKeyAndDropAView(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), database(t)
+	old := open(t, db, "wallet", goferry.Subscription("mail", func(context.Context, goferry.Entry[int]) error { return nil }))
+	submit(t, old, "1", 5)
+	must(t, old.Close(ctx))
+	wallets := open(t, db, "wallet")
+	submit(t, wallets, "2", 5)
+	submit(t, wallets, "3", 5)
+	if _, err := wallets.Trim(ctx, "alice", 2); !errors.Is(err, backends.ErrHeldUp) {
+		t.Errorf("Trim with a removed view: got %v, want ErrHeldUp", err)
+	}
+
+	logs := durable.NewLog[string, json.RawMessage, string, json.RawMessage](db.Kind("wallet"))
+	must(t, logs.Drop(ctx, "mail"))
+	_, err := wallets.Trim(ctx, "alice", 2)
+	must(t, err)
+
+	log, err := logs.Read(ctx, "alice")
+	if err == nil {
+		err = logs.Delete(ctx, "alice", log)
+	}
+	must(t, err)
+	wantBalance(t, wallets, 0)
+	submit(t, wallets, "1", 7) // The ID is forgotten.
+	wantBalance(t, wallets, 7)
+}
+
+func TestForwardNewEntriesToAnotherService(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), database(t)
+	old, points := open(t, db, "wallet"), open(t, db, "points")
+	submit(t, old, "before", 100)
+	history, err := old.History(ctx, "alice", 0, 1)
+	must(t, errors.Join(err, old.Close(ctx)))
+	launch := history[0].Time.Add(time.Microsecond)
+
+	forward := goferry.Subscription("points", func(ctx context.Context, e goferry.Entry[int]) error {
+		if e.Time.Before(launch) || len(e.Events) == 0 {
+			return nil
+		}
+		_, err := points.Submit(ctx, e.Key, fmt.Sprint("wallet/", e.Key, "/", e.Offset), e.Events[0])
+		if _, rejected := errors.AsType[goferry.Rejection](err); rejected {
+			return nil // It is final, and would block the key's later entries.
+		}
+		return err
+	})
+	wallets := open(t, db, "wallet", forward)
+	submit(t, wallets, "rejected by points", -50)
+	submit(t, wallets, "after", 3)
+	must(t, wallets.WaitIdle(ctx))
+	wantBalance(t, points, 3)
+}
+
+func TestMoveAPipelineToAService(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), database(t)
+	logs := durable.NewLog[string, int, string, int](db.Kind("accounts"))
+	var empty backends.Log[int, string, int]
+	_, err := logs.Commit(ctx, "alice", empty, empty.Append("1", 9, 9).Append("2", -4, 5))
+	must(t, err)
+	if _, _, err := open(t, db, "accounts").State(ctx, "alice"); !errors.Is(err, backends.ErrUndecodable) {
+		t.Errorf("a service on the pipeline's namespace: got %v, want ErrUndecodable", err)
+	}
+
+	wallets := open(t, db, "wallet")
+	for range 2 { // The copy can be repeated.
+		for entry, err := range logs.Entries(ctx, "alice", 0, 2) {
+			must(t, err)
+			submit(t, wallets, entry.ID, entry.Entry)
+		}
+	}
+	wantBalance(t, wallets, 5)
+}
+
+func database(t *testing.T) *sqlite.DB {
+	t.Helper()
+	db, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "test.db"), sqlite.Config{})
+	must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+func open(t *testing.T, db goferry.DB, name string, views ...goferry.View[int]) *service {
+	t.Helper()
+	definition := goferry.Define(name, decide, evolve)
+	definition.Views = views
+	s, err := goferry.Open(t.Context(), db, definition)
+	must(t, err)
+	t.Cleanup(func() { s.Close(context.Background()) })
+	return s
+}
+
+func submit(t *testing.T, s *service, id string, cents int) {
+	t.Helper()
+	_, err := s.Submit(t.Context(), "alice", id, cents)
+	must(t, err)
+}
+
+func wantBalance(t *testing.T, s *service, want int) {
+	t.Helper()
+	if got, _, err := s.State(t.Context(), "alice"); got != want || err != nil {
+		t.Errorf("got a balance of %d, %v, want %d", got, err, want)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
