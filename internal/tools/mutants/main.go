@@ -5,7 +5,7 @@
 //	go -C internal/tools run ./mutants -run REGEXP those whose name matches
 //	go -C internal/tools run ./mutants -due DATE   a fifth of them: each is due every five days
 //	go -C internal/tools run ./mutants -v          with the output of the tests
-//	go -C internal/tools run ./mutants -docs       runs no tests, but updates docs/verification-tables.md
+//	go -C internal/tools run ./mutants -docs       runs no tests, but updates sim/verification-tables.md
 //
 // A mutant is a section "-- NAME --" of the archive testdata/PACKAGE.txtar. It has lines of the form
 // "key: value", and after them its edits:

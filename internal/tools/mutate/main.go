@@ -21,7 +21,7 @@
 // reason.
 //
 // A sample is the same for everybody on a day. It fails if fewer than seven in ten of its mutants are
-// noticed, which is not by chance, as the rates of whole packages are in docs/verification.md. A
+// noticed, which is not by chance, as the scores in docs/verification.md are far higher. A
 // single new survivor is printed and does not fail it: otherwise the next contributor would have to
 // write the test that somebody else forgot.
 package main

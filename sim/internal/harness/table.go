@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/explore"
 )
 
-// Table is the part of docs/verification-tables.md that begins with Heading. It says what one
+// Table is the part of sim/verification-tables.md that begins with Heading. It says what one
 // package has explored.
 type Table struct {
 	Heading string
@@ -33,7 +33,7 @@ func (table *Table) Check(t *testing.T, r Row, write bool) {
 	t.Helper()
 	table.mu.Lock()
 	defer table.mu.Unlock()
-	page := filepath.Join("docs", "verification-tables.md")
+	page := filepath.Join("sim", "verification-tables.md")
 	for !exists(page) {
 		page = filepath.Join("..", page)
 	}

@@ -140,7 +140,7 @@ func TestPartialHeal(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			checkAll(t, world.Scenario{
-				Name:   "refused for good: " + test.name,
+				Name:   "permanent error: " + test.name,
 				Layout: test.layout,
 				Broken: []world.Broken{test.broken},
 				Limits: world.Limits{Faults: 1, Kinds: usual, Crashes: 1, Preemptions: 1},
