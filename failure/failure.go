@@ -96,9 +96,9 @@ func After(err error) time.Duration {
 	return max(0, ask(err, RetryAfter.RetryAfter, func(a, b time.Duration) time.Duration { return max(a, b) }))
 }
 
-// Divide reports whether err says that the inputs of the operation may be tried again in parts.
-// culprit is the index of the input at fault, -1 if that is not known. If errors were joined, the
-// inputs are not divisible.
+// Divide reports whether err says that the operation's inputs may be split and retried. culprit is
+// the index of the input at fault, or -1 if that is unknown. If errors were joined, the inputs are
+// not divisible.
 func Divide(err error) (culprit int, divisible bool) {
 	for ; err != nil; err = errors.Unwrap(err) {
 		if d, ok := itself[Divisible](err); ok {

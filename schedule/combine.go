@@ -52,8 +52,8 @@ func (s Schedule) Then(next Schedule) Schedule {
 	}}
 }
 
-// Repeated begins s anew each time it ends, on the same step. It ends if s, having begun, does not
-// go on even once.
+// Repeated restarts s each time it ends, on the same step. It ends if a fresh run of s ends at
+// once.
 func (s Schedule) Repeated() Schedule {
 	return Schedule{func(now time.Duration) stepFunc {
 		step, fresh := s.at(now), true
@@ -69,8 +69,8 @@ func (s Schedule) Repeated() Schedule {
 	}}
 }
 
-// ResetAfter begins s anew on the first step that is d or more after the step on which it last
-// began, even if it has ended meanwhile. It panics if d is negative.
+// ResetAfter restarts s on the first step that is d or more after the step on which it last
+// started, even if it has ended meanwhile. It panics if d is negative.
 func (s Schedule) ResetAfter(d time.Duration) Schedule {
 	require(d >= 0, "ResetAfter: d must not be negative, got %v", d)
 	return Schedule{func(now time.Duration) stepFunc {

@@ -7,9 +7,9 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// Logs wraps a store of logs. To read entries, or which of them a view has left out, meets the
-// faults of [Read], to list the keys of which a view is behind those of [List], and to move a mark
-// those of [Clear]. To register a view meets none. Logs panics if f or inner is nil, and names it.
+// Logs wraps a store of logs. Reading entries or skipped entries gets the faults of [Read], listing
+// pending keys those of [List], and advancing a checkpoint those of [Clear]. Registering a view
+// gets none. Logs panics if f or inner is nil, and names it.
 func Logs[K comparable, S any, ID comparable, T any](f *Faults, inner backends.LogStore[K, S, ID, T]) backends.LogStore[K, S, ID, T] {
 	mustWrap("Logs", f, inner)
 	return logStore[K, S, ID, T]{inner, f}

@@ -56,9 +56,9 @@ type Mix struct {
 	// Lost says which calls are carried out, but lose their reply. The error is a
 	// [backends.ErrUnknown]. A listing yields the error after at most seven keys, and ends.
 	Lost Rate
-	// Late says which writes are carried out later, before another call. The error is a
-	// [backends.ErrUnknown]. When the write is carried out the store compares its fence, as always,
-	// and nobody gets the result. The end of its context does not stop it. Only writes can be late.
+	// Late says which writes are delayed until just before a later call. The error is a
+	// [backends.ErrUnknown]. The store still checks the delayed write's fence, and its result is
+	// discarded. Cancellation does not stop it. Only writes can be late.
 	Late Rate
 	// Latency is how long a call takes. The store carries it out at a random moment of that time.
 	// If the context ends in between, the call fails at once with a [backends.ErrUnknown], whether

@@ -24,9 +24,9 @@ func Rows[K comparable, B any, ID comparable, Row any](f *Faults, inner backends
 	return rowStore[K, B, ID, Row]{store[K, B]{f, inner}, inner}
 }
 
-// Parker returns what inner does, but with the faults of f: to refuse a record meets those of [Clear],
-// and to ask for the lag meets none. Embed it beside the store that [View] or [Rows] returns, if that
-// keeps refusals. Parker panics if f or inner is nil, and names it.
+// Parker wraps inner with the faults of f: Refuse gets those of [Clear], and Lag gets none. Embed
+// it next to the store that [View] or [Rows] returns, if that supports parking. Parker panics if f
+// or inner is nil, and names it.
 func Parker[K comparable, B any](f *Faults, inner backends.Parker[K, B]) backends.Parker[K, B] {
 	mustWrap("Parker", f, inner)
 	return parker[K, B]{inner, f}
