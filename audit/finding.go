@@ -37,9 +37,9 @@ func (f Finding[K, ID]) String() string {
 	text := fmt.Sprintf("%s: entry %s of key %s", f.Verdict, failure.Quote(f.ID), failure.Quote(f.Key))
 	switch {
 	case f.Mended:
-		text += ", mended"
+		text += ", repaired"
 	case f.Err != nil:
-		text += ", not mended: " + f.Err.Error()
+		text += ", not repaired: " + f.Err.Error()
 	}
 	return text
 }
@@ -90,7 +90,7 @@ func (s Summary) plus(t Summary) Summary {
 func (s Summary) String() string {
 	text := fmt.Sprintf("%d keys with %d entries: %d late, %d missing, %d different, %d orphaned", s.Keys, s.Entries, s.Late, s.Missing, s.Different, s.Orphaned)
 	if s.Mended > 0 {
-		text += fmt.Sprintf(", %d mended", s.Mended)
+		text += fmt.Sprintf(", %d repaired", s.Mended)
 	}
 	if s.Trimmed > 0 {
 		text += fmt.Sprintf("; %d trimmed entries not checked", s.Trimmed)

@@ -64,7 +64,7 @@ func TestRebuildInPace(t *testing.T) {
 		if !errors.Is(err, context.DeadlineExceeded) || sum.Mended < 45_000 || sum.Mended > 51_300 {
 			t.Errorf("got %v, %v in 50 s, want about 50000 entries mended and the end of the time", sum, err)
 		}
-		one(t, view.Rebuild, fmt.Sprintf("1 keys with 100000 entries: 0 late, %d missing, 0 different, 0 orphaned, %[1]d mended", 100_000-sum.Mended))
+		one(t, view.Rebuild, fmt.Sprintf("1 keys with 100000 entries: 0 late, %d missing, 0 different, 0 orphaned, %[1]d repaired", 100_000-sum.Mended))
 		if took := time.Since(began); took < 98*time.Second || took > 110*time.Second {
 			t.Errorf("it took %v, want 100 s", took)
 		}
@@ -149,7 +149,7 @@ func TestRefusedRows(t *testing.T) {
 		if sum.Mended != 1 || sum.Wrong() != 1 || err == nil || !strings.Contains(err.Error(), "it is full") {
 			t.Errorf("got %v, %v, want one of two mended, and why", sum, err)
 		}
-		if got, want := strings.Join(told, "\n"), "missing: entry \"e1\" of key \"k\", mended\nmissing: entry \"e3\" of key \"k\", not mended: it is full"; got != want {
+		if got, want := strings.Join(told, "\n"), "missing: entry \"e1\" of key \"k\", repaired\nmissing: entry \"e3\" of key \"k\", not repaired: it is full"; got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	})
@@ -174,7 +174,7 @@ func TestOrphansThatComeBack(t *testing.T) {
 		})
 		one(t, view.Rebuild, "1 keys with 5 entries: 0 late, 0 missing, 0 different, 2 orphaned")
 		view.RemoveOrphans = true
-		one(t, view.Rebuild, "1 keys with 5 entries: 0 late, 0 missing, 0 different, 2 orphaned, 2 mended")
+		one(t, view.Rebuild, "1 keys with 5 entries: 0 late, 0 missing, 0 different, 2 orphaned, 2 repaired")
 		one(t, view.Verify, "1 keys with 6 entries: 0 late, 0 missing, 0 different, 0 orphaned")
 		if _, there := store.rows["k"]["orphan"]; there {
 			t.Error("the orphan is still there")

@@ -42,7 +42,7 @@ func TestL65ReplacedUnderTheFence(t *testing.T) {
 		store := racing{held, new(int), func(read backends.Record[account]) {
 			must(held.Project(t.Context(), "k", commit(read, true)))
 		}}
-		one(t, audit.WholeRecord(store).Rebuild, "1 keys with 1 entries: 0 late, 1 missing, 0 different, 0 orphaned, 1 mended")
+		one(t, audit.WholeRecord(store).Rebuild, "1 keys with 1 entries: 0 late, 1 missing, 0 different, 0 orphaned, 1 repaired")
 		if view, _, err := held.View(t.Context(), "k"); view.Entries != 2 || err != nil {
 			t.Errorf("got %+v, %v, want both entries", view, err)
 		}
@@ -64,7 +64,7 @@ func TestForgottenEntriesStay(t *testing.T) {
 		}
 		_, err := store.Commit(t.Context(), "k", backends.Record[account]{}, backends.Record[account]{})
 		must(err)
-		one(t, view.Rebuild, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 2 orphaned, 2 mended")
+		one(t, view.Rebuild, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 2 orphaned, 2 repaired")
 		one(t, view.Verify, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 0 orphaned")
 	})
 }

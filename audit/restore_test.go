@@ -65,7 +65,7 @@ func TestCallbacksMayModifyTheirArguments(t *testing.T) {
 				t.Errorf("got %v, want e1", f)
 			}
 		}
-		one(t, view.Rebuild, "1 keys with 5 entries: 0 late, 1 missing, 0 different, 0 orphaned, 1 mended")
+		one(t, view.Rebuild, "1 keys with 5 entries: 0 late, 1 missing, 0 different, 0 orphaned, 1 repaired")
 		one(t, view.Verify, "1 keys with 5 entries: 0 late, 0 missing, 0 different, 0 orphaned")
 	})
 }

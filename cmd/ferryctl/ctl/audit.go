@@ -212,7 +212,7 @@ func (out *auditJSON) text(w io.Writer) {
 	for _, f := range out.Findings {
 		mended := ""
 		if f.Mended {
-			mended = "mended"
+			mended = "repaired"
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s%s\n", f.Kind, label(f.View), failure.Quote(f.Key), failure.Quote(f.Identity), f.Verdict, mended, f.Cause)
 	}
