@@ -309,7 +309,7 @@ type LogStore[K comparable, S any, ID comparable, T any] interface {
 	// parked.
 	Behind(ctx context.Context, view string) iter.Seq2[K, error]
 
-	// Lag returns how far view is behind, and how many keys have only parked entries left. Keys
+	// Lag returns how far view is behind, and how many keys have a parked entry. Keys
 	// that an unfinished Register has not reached count as pending since it began.
 	Lag(ctx context.Context, view string) (Lag, error)
 

@@ -110,7 +110,7 @@ type Round struct {
 	// BackingOff is the number of those keys that are not visited in this round, because an earlier
 	// visit left them pending and their back-off has not ended.
 	BackingOff int
-	// Parked is the number of keys that any process has parked, and that no round lists. It is 0
+	// Parked is the number of keys with work that any process has parked. It is 0
 	// unless the sweeper has a Park.
 	Parked int64
 	// Waiting is the number of keys that wait for their visit, and Running that of keys that are

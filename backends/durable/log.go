@@ -57,7 +57,7 @@ type LogEngine interface {
 	// DeleteLog: a move that was read before could pass for a current one.
 	//
 	// A mark that lacks only entries that are parked is behind, and is parked itself until a commit
-	// comes: ListBehind and LagOf tell it from the others.
+	// comes: ListBehind and Lag.Pending tell it from the others.
 	MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error)
 
 	// Left returns the entries of key that view has left out, in their order.
@@ -80,7 +80,8 @@ type LogEngine interface {
 
 	// LagOf is Lag for the marks of a view that are behind. A move lowers their age to its Age,
 	// unless the view had left out entries before that are not parked. Logs that an unfinished
-	// Register has not reached count as pending since it began.
+	// Register has not reached count as pending since it began. Lag.Parked counts every mark with a
+	// parked entry, pending or not.
 	LagOf(ctx context.Context, view string) (backends.Lag, error)
 
 	// Drop makes the view unknown first, so that nobody makes new marks of it, and then deletes its
@@ -391,8 +392,8 @@ func (s *LogStore[K, S, ID, T]) Progress(ctx context.Context, view string) (behi
 	return behind, logs, named(ctx, "progress", nil, err)
 }
 
-// Lag returns of how many logs view lacks entries, and for how long, and of how many it lacks only
-// entries that are parked. Its cost grows with the number of these logs alone.
+// Lag returns how far view is behind, and how many logs have a parked entry. Its cost grows only
+// with the number of pending and parked logs.
 func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.Lag, error) {
 	return lagOf(ctx, func(ctx context.Context) (backends.Lag, error) { return s.engine.LagOf(ctx, view) })
 }

@@ -190,10 +190,13 @@ func (m *logMaps) Progress(_ context.Context, view string) (behind, logs int64, 
 func (m *logMaps) LagOf(_ context.Context, view string) (lag backends.Lag, err error) {
 	err = m.locked("", func(*mapLog) error {
 		for _, log := range m.logs {
-			switch {
-			case log.parked(view):
-				lag.Parked++
-			case log.marks[view].Behind:
+			for _, left := range log.left[view] {
+				if left.Parked {
+					lag.Parked++
+					break
+				}
+			}
+			if log.marks[view].Behind && !log.parked(view) {
 				lag.Pending, lag.Age = lag.Pending+1, max(lag.Age, time.Since(log.since[view]))
 				lag.Entries += int64(len(log.entries)+log.marks[view].Left) - log.marks[view].Shown
 			}

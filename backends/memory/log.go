@@ -275,7 +275,7 @@ func (s *LogStore[K, S, ID, T]) Progress(ctx context.Context, view string) (behi
 	return behind, int64(len(s.logs)), nil
 }
 
-// Lag returns how far view is behind, and how many logs have only parked entries left.
+// Lag returns how far view is behind, and how many logs have a parked entry.
 func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.Lag, error) {
 	if err := backends.Ended(ctx, "lag", nil); err != nil {
 		return backends.Lag{}, err
@@ -286,11 +286,10 @@ func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.
 	var parked, entries int64
 	var times []time.Time
 	for _, held := range s.logs {
-		switch mark := held.mark(view); {
-		case mark == nil || !mark.Behind:
-		case held.parked(*mark):
+		if held.hasParked(view) {
 			parked++
-		default:
+		}
+		if mark := held.mark(view); mark != nil && mark.Behind && !held.parked(*mark) {
 			times = append(times, held.since[view])
 			entries += held.length() - mark.Shown + int64(mark.Left)
 		}

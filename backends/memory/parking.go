@@ -78,6 +78,10 @@ func (l *log[S, ID, T]) waits(view string) bool {
 	return false
 }
 
+func (l *log[S, ID, T]) hasParked(view string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(l.left[view])), func(left backends.Left) bool { return left.Parked })
+}
+
 // parked reports whether a view lacks only entries that are parked.
 func (l *log[S, ID, T]) parked(m backends.Mark) bool {
 	return m.Left > 0 && m.Shown == l.length() && !l.waits(m.View)

@@ -20,6 +20,9 @@ type logQueries struct {
 // waits says whether a mark has left out entries that are not parked.
 const waits = `(mark.missed > 0 AND EXISTS (SELECT FROM SCHEMA.left_out WHERE left_out.log = mark.log AND left_out.view = mark.view AND NOT parked))`
 
+// hasParked says whether it has parked ones. OFFSET 0 keeps the planner from hashing all of left_out.
+const hasParked = `(mark.missed > 0 AND EXISTS (SELECT FROM SCHEMA.left_out WHERE left_out.log = mark.log AND left_out.view = mark.view AND parked OFFSET 0))`
+
 // stall is the cause that is stored for the current offset of a mark.
 const stall = `CASE WHEN stall_at = shown THEN stall ELSE '' END`
 
@@ -312,15 +315,16 @@ SELECT key FROM SCHEMA.log WHERE kind = $1::text AND key >= $2::text ORDER BY ke
 WITH asked AS MATERIALIZED (
 	SELECT id, next, registered FROM SCHEMA.log_view WHERE kind = $1::text AND name = $2::text
 ), pending AS (
-	SELECT since, len - shown + missed AS entries FROM (SELECT * FROM SCHEMA.mark WHERE behind AND view = ANY (ARRAY(SELECT id FROM asked)) ORDER BY view, log) AS mark,
+	SELECT since, len - shown + missed AS entries, ` + hasParked + ` AS parked
+	FROM (SELECT * FROM SCHEMA.mark WHERE behind AND view = ANY (ARRAY(SELECT id FROM asked)) ORDER BY view, log) AS mark,
 	LATERAL (SELECT key, len FROM SCHEMA.log WHERE id = mark.log OFFSET 0) AS log WHERE key IS NOT NULL
 	UNION ALL
-	SELECT (SELECT registered FROM asked), len - first FROM SCHEMA.log
+	SELECT (SELECT registered FROM asked), len - first, false FROM SCHEMA.log
 	WHERE (SELECT next IS NOT NULL FROM asked) AND kind = $1::text AND key >= (SELECT next FROM asked)
 	AND NOT EXISTS (SELECT FROM SCHEMA.mark WHERE mark.log = log.id AND view = (SELECT id FROM asked) OFFSET 0)
 )
 SELECT count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
-	(SELECT count(*) FROM SCHEMA.mark WHERE NOT behind AND missed > 0 AND view = (SELECT id FROM asked)),
+	(SELECT count(*) FROM SCHEMA.mark WHERE NOT behind AND missed > 0 AND view = (SELECT id FROM asked)) + count(*) FILTER (WHERE parked),
 	coalesce(sum(entries), 0)::bigint
 FROM pending`),
 

@@ -205,11 +205,12 @@ var readSQL = map[statement]string{
 	selectLogKeys: `SELECT key FROM log WHERE kind = ? AND key >= ? ORDER BY key LIMIT ?`,
 	// The second part has the logs that an unfinished registration has not reached.
 	selectLagOf: `SELECT count(*), coalesce(min(since), ?3),
-			(SELECT count(*) FROM mark WHERE behind = 0 AND missed > 0 AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2)),
+			(SELECT count(*) FROM mark WHERE behind = 0 AND missed > 0 AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2)) + count(*) FILTER (WHERE parked),
 			coalesce(sum(entries), 0)
-		FROM (SELECT since, len - shown + missed AS entries
+		FROM (SELECT since, len - shown + missed AS entries,
+				missed > 0 AND EXISTS (SELECT 1 FROM left_out l WHERE l.log = mark.log AND l.view = mark.view AND l.parked = 1) AS parked
 			FROM mark JOIN log ON log.id = log WHERE behind = 1 AND key IS NOT NULL AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?2)
-			UNION ALL SELECT v.registered, len - first FROM log_view v CROSS JOIN log
+			UNION ALL SELECT v.registered, len - first, 0 FROM log_view v CROSS JOIN log
 			WHERE v.kind = ?1 AND name = ?2 AND log.kind = ?1 AND key >= next AND NOT EXISTS (SELECT 1 FROM mark WHERE mark.log = log.id AND view = v.id))`,
 	selectViews: `SELECT name FROM log_view WHERE kind = ? AND name IS NOT NULL ORDER BY name`,
 	selectIdentities: `SELECT pos, entry.id, NULL, pos < first FROM log CROSS JOIN entry ON log = log.id

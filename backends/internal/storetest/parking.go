@@ -147,12 +147,13 @@ func parkedEntries(t *testing.T, s Ledger) {
 			}
 		})
 	}
+	// Lag counts a key with a parked entry also while it is pending. Parked lists it only when it is not.
 	want := func(what string, pending, parked int64, since moment) {
 		t.Helper()
 		wantLag(t, what, lag, pending, since)
 		now, _ := lag(ctx)
 		found := parkedKeys(t, s.Parked(ctx, "view"))
-		if listed := collect(t, s.Behind(ctx, "view")); int64(len(listed)) != pending || now.Parked != parked || int64(len(found)) != parked {
+		if listed := collect(t, s.Behind(ctx, "view")); int64(len(listed)) != pending || now.Parked != parked || int64(len(found)) != max(parked-pending, 0) {
 			t.Errorf("%s: got %v listed, %+v, and %+v parked, want %d and %d", what, listed, now, found, pending, parked)
 		}
 		if stored, _ := mustRead(t, s, "k").Mark("view"); stored != mark && mark.Fence != 0 {
@@ -163,7 +164,7 @@ func parkedEntries(t *testing.T, s Ledger) {
 	gone := refused
 	gone.Parked = true
 	waiting := move(backends.Move{Shown: 4, Left: []backends.Left{{Pos: 1, Refusal: gone}, {Pos: 2, Refusal: refused}}})
-	want("one of two is parked", 1, 0, waiting)
+	want("one of two is parked", 1, 1, waiting)
 	move(backends.Move{Shown: 4, Left: []backends.Left{{Pos: 2, Refusal: gone}}})
 	want("both are", 0, 1, moment{})
 	if why := parkedKeys(t, s.Parked(ctx, "view"))["k"]; !sameRefusal(why, gone) || !mark.Behind || mark.Left != 2 {
@@ -174,9 +175,9 @@ func parkedEntries(t *testing.T, s Ledger) {
 	}
 
 	committed := during(t, func() { log = mustPost(t, s, "k", log, 4, 5) })
-	want("committed to", 1, 0, committed)
+	want("committed to", 1, 1, committed)
 	further := move(backends.Move{Shown: 5})
-	want("come further", 1, 0, further)
+	want("come further", 1, 1, further)
 	move(backends.Move{Shown: 6})
 	want("complete but for them", 0, 1, moment{})
 
