@@ -2,6 +2,7 @@
 package instances
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"os/exec"
@@ -30,13 +31,15 @@ func Main(m *testing.M, main func()) {
 // Instance is one process of a program that takes -listen and -store, and prints "listening on".
 type Instance struct {
 	*mishap.Process
-	url atomic.Value // of string
+	// Program is the executable for the next start. Default: the test binary.
+	Program string
+	url     atomic.Value // of string
 }
 
 // Start starts the process, and returns when it listens.
 func (i *Instance) Start(t *testing.T, store string) {
 	t.Helper()
-	cmd := exec.Command(os.Args[0], "-listen", "127.0.0.1:0", "-store", store)
+	cmd := exec.Command(cmp.Or(i.Program, os.Args[0]), "-listen", "127.0.0.1:0", "-store", store)
 	cmd.Env = append(os.Environ(), childVariable+"=1")
 	cmd.Stderr = io.Discard // It logs every failure that a kill causes.
 	p, err := mishap.Start(cmd, "listening on ")
@@ -61,8 +64,15 @@ type Pair struct {
 // StartPair starts two instances, which run until the test ends.
 func StartPair(t *testing.T, store string) *Pair {
 	t.Helper()
+	return StartPairOf(t, "", store)
+}
+
+// StartPairOf is [StartPair] with another [Instance.Program].
+func StartPairOf(t *testing.T, program, store string) *Pair {
+	t.Helper()
 	p := &Pair{store: store}
 	for n := range p.Instances {
+		p.Instances[n].Program = program
 		p.Instances[n].Start(t, store)
 		t.Cleanup(func() { p.Instances[n].Kill() })
 	}
