@@ -30,8 +30,8 @@
 // on its row's fence. Rows are locked in key order, and no row lock is held between calls. After a
 // conflict, the writers of a key take turns through an advisory lock, held for a second at most.
 //
-// Fences come from a sequence, which logical replication does not copy. Before writing to a logical
-// replica, set the sequence above every stored fence.
+// Fences and row numbers come from sequences, which logical replication does not copy. Call
+// [RepairSequences] before writing to a logical replica.
 //
 // # Errors
 //
@@ -55,11 +55,22 @@
 // Server messages that may quote values are replaced by their SQLSTATE; errors.As still finds the
 // full *pgconn.PgError.
 //
+// # Settings in views
+//
+// Before the commit, the role and the common settings go back to what they were when the transaction
+// began: synchronous_commit, search_path, timeouts, transaction defaults, session_replication_role,
+// row_security, text formats and those of the planner that the store uses. This takes no round trip.
+//
+// All other settings are reset too, and the session's advisory locks released, unless the pool has
+// hooks such as AfterConnect or leads to a pooler. Then they may be yours, so a view must use SET
+// LOCAL and transaction-level locks. Temporary tables, cursors and prepared statements always stay.
+//
 // # Durability
 //
-// Open fails with [ErrUnsafe] on a standby and, unless [Relaxed], if fsync or synchronous_commit is
-// off. Later connections are not checked for these settings, but reads and scans that reach a
-// standby fail with [ErrStandby]. Failover to an asynchronous standby can lose acknowledged writes.
+// Open fails with [ErrUnsafe] on a standby, if it sees a sequence that is behind and, unless
+// [Relaxed], if fsync or synchronous_commit is off. Later connections are not checked for these
+// settings, but reads and scans that reach a standby fail with [ErrStandby].
+// Failover to an asynchronous standby can lose acknowledged writes.
 //
 // With a synchronous standby, a duplicate is acknowledged only once the standby has the original;
 // for records, only in the process whose commit was interrupted. To stop a session that waits for
@@ -79,7 +90,8 @@
 // Every pgx query mode works on a direct connection. Behind a transaction pooler such as PgBouncer,
 // set default_query_exec_mode:
 //
-//   - exec (recommended), simple_protocol and cache_describe work.
+//   - exec (recommended), simple_protocol and cache_describe work. The first two send a []byte as
+//     bytea, so views must pass JSON as a string.
 //   - cache_statement, the default, needs prepared statement support (PgBouncer 1.21 with
 //     max_prepared_statements). Otherwise calls are rejected with SQLSTATE 26000 or 42P05, which
 //     Open does not detect.

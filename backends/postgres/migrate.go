@@ -15,7 +15,7 @@ import (
 )
 
 // ErrSchema is the error of [Open] and [Migrate] for tables whose version does not fit this build,
-// and of Open if there are no tables.
+// that are incomplete or another program's, and of Open if there are no tables.
 var ErrSchema = errors.New("the schema is not the one this build needs")
 
 // Migrations has the files that make and change the tables. It is for those who do not use
