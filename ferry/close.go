@@ -7,19 +7,18 @@ import (
 	"time"
 )
 
-// Close refuses new inputs, and those that wait for room, with [ErrClosed]. It ends every linger
-// and blocks until all accepted inputs are answered and the goroutines of the ferry have ended. It
-// returns nil then.
+// Close rejects new inputs, and those blocked by backpressure, with [ErrClosed]. It ends every
+// linger, blocks until all accepted inputs have their results and the ferry's goroutines have
+// ended, and returns nil.
 //
-// If ctx ends first, Close gives up: inputs that were not handed to a call are answered with
-// ErrClosed, and the contexts of the calls that are out are cancelled. Calls that return within
-// Config.CancelGrace still answer their callers. The callers of the others are told that the
-// outcome is unknown, and Close returns the error of ctx. The goroutines of those calls stay until
-// the calls return.
+// If ctx ends first, queued inputs fail with ErrClosed and the calls in flight are cancelled. Calls
+// that return within Config.CancelGrace still deliver their results. The callers of the others get
+// an unknown outcome, and Close returns the error of ctx. The goroutines of those calls remain
+// until the calls return.
 //
-// With a context that never ends Close waits as long as a call takes. It may be called more than
-// once, also concurrently. Inside a call of the same ferry, for which it would have to wait, it
-// does nothing and returns [ErrReentrant].
+// With a context that never ends, Close waits as long as a call takes. It is idempotent and safe
+// for concurrent use. Inside a call of the same ferry, where it would deadlock, it does nothing and
+// returns [ErrReentrant].
 func (f *Ferry[K, I, O]) Close(ctx context.Context) error {
 	if ctx.Value(f) != nil {
 		return ErrReentrant

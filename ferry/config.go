@@ -9,31 +9,31 @@ import (
 	"time"
 )
 
-// Config bounds a ferry. In every field zero means the default. In a bound or a timeout a negative
-// value means unlimited.
+// Config sets a ferry's limits. In every field zero means the default. A negative limit or timeout
+// means unlimited.
 //
 // Security: a batch carries the inputs of several callers, and by default its call runs with the
-// context values of the first. If your contexts have identities, tenants or credentials, read
+// context values of the first. If your contexts carry principals, tenants or credentials, read
 // Config.Values.
 type Config struct {
 	// MaxBatch bounds the number of inputs of one call. Default 256.
 	MaxBatch int
-	// MaxWeight bounds the weight of the inputs of one call. An input that weighs more is refused
-	// with [ErrWeight]. Default unlimited.
+	// MaxWeight bounds the weight of the inputs of one call. A heavier input is rejected with
+	// [ErrWeight]. Default unlimited.
 	MaxWeight int
-	// MaxQueued bounds the number of inputs that are accepted and not yet handed to a call. A
-	// quarter of it, or as much as MaxQueuedPerKey leaves, is kept for keys that have fewer inputs
-	// queued than is left of it. So a few flooded keys do not shut out the others. Default 16,384.
+	// MaxQueued bounds the number of inputs that are accepted and not yet handed to a call. The
+	// last min(MaxQueued/4, MaxQueued-MaxQueuedPerKey) is reserved for keys whose backlog is
+	// smaller than the free capacity, so a few flooded keys cannot lock out the others. Default
+	// 16,384.
 	MaxQueued int
-	// MaxQueuedWeight bounds the weight of those inputs. An input that weighs more is refused with
+	// MaxQueuedWeight bounds the weight of those inputs. A heavier input is rejected with
 	// [ErrWeight]. Default unlimited.
 	MaxQueuedWeight int
 	// MaxQueuedPerKey bounds the number of those inputs for each key, so that one hot key does not
 	// fill the queue. Default a quarter of MaxQueued, at least 1.
 	MaxQueuedPerKey int
-	// MaxInFlight bounds the number of calls that are out at once, over all keys. Not counted are
-	// calls that pause between two tries, and those that have gone on after a pause although their
-	// context had ended. Default 64.
+	// MaxInFlight is the number of concurrency slots: it bounds the calls in flight, over all keys.
+	// It excludes calls in backoff, and those that were cancelled during backoff. Default 64.
 	MaxInFlight int
 	// StallAfter is how long a call may hold its slot. It then continues without one, so that stuck
 	// keys do not block the others. Up to 1,024 calls stall before their commit, and none while the
@@ -44,14 +44,14 @@ type Config struct {
 	// after one second. With a negative value every call keeps its slot and its key until its view
 	// has returned.
 	StallAfter time.Duration
-	// MaxPausing bounds the number of calls that pause. One more that would pause is not tried
-	// again: it fails, with [ErrCrowded] beside its last failure. A call that pauses takes about 10
-	// KB of memory, that of its callers included. Default a quarter of MaxQueued, at least 1.
+	// MaxPausing bounds the number of calls in backoff. A further call is not retried: it fails
+	// with [ErrCrowded] joined with its last failure. A call in backoff takes about 10 KB of
+	// memory, including its callers'. Default a quarter of MaxQueued, at least 1.
 	MaxPausing int
 	// BatchTimeout is how long after the start of a call its context ends. Default 30 s.
 	BatchTimeout time.Duration
-	// CancelGrace is how long a call may take to return once its context has ended. After that the
-	// callers of the batch are told that the outcome is unknown. Default 1 s.
+	// CancelGrace is how long a call may take to return once its context has ended. After that its
+	// callers get an unknown outcome. Default 1 s.
 	CancelGrace time.Duration
 	// Linger is how long a batch waits for further inputs before it may be sent. The time begins
 	// with its first input, or, for a batch that formed during a call, when that call returns. An
@@ -59,19 +59,19 @@ type Config struct {
 	// is full, when a bound on what is queued is reached, by a flush and by Close. Default 0: a key
 	// with nothing in flight sends at once. A negative value is not valid.
 	Linger time.Duration
-	// Overflow says what happens to an input for which there is no room. Default Reject.
+	// Overflow says what happens to an input when the queue is full. Default Reject.
 	Overflow Overflow
-	// Values returns the context whose values a call has, given those of its callers, one for each
-	// input and in their order. Default: that of the first caller. [NoValues] gives it none.
+	// Values returns the context that supplies a call's values, given its callers' contexts, one
+	// per input and in order. Default: the first caller's. [NoValues] supplies none.
 	//
-	// Security: with the default, the store sees the inputs of all callers of a batch under the
-	// identity of one of them. If it decides by such values what is allowed, or where to write,
-	// make what they say a part of the key, so that no two of them share a batch, or of each input.
+	// Security: with the default, the store sees all inputs of a batch under one caller's
+	// principal. If context values decide what is allowed or where to write, make them part of the
+	// key, so that different principals never share a batch, or part of each input.
 	//
-	// The context of a call has its own deadline and end, whatever Values returns. Values is called
-	// before each call. If it panics or returns nil the batch fails, and nothing is written.
+	// A call's context has its own deadline and cancellation, whatever Values returns. Values is
+	// called before each call. If it panics or returns nil the batch fails, and nothing is written.
 	Values func(callers []context.Context) context.Context
-	// Observer is told of calls and refusals. Default none.
+	// Observer is notified of calls and rejected inputs. Default none.
 	Observer Observer
 
 	_ struct{}
@@ -80,19 +80,19 @@ type Config struct {
 // NoValues is for Config.Values: calls get no context values of their callers.
 func NoValues([]context.Context) context.Context { return context.Background() }
 
-// Overflow says what happens to an input for which a bound on what is queued has no room: [Reject],
-// [Wait], or [WaitUpTo] a time.
+// Overflow is the backpressure policy for an input that exceeds a queue limit: [Reject], [Wait] or
+// [WaitUpTo].
 type Overflow time.Duration
 
 const (
-	// Reject refuses the input with [ErrOverloaded] at once.
+	// Reject fails the input with [ErrOverloaded] at once.
 	Reject Overflow = 0
-	// Wait blocks the caller until there is room or its context ends. Inputs of one key are
-	// accepted in the order in which they came.
+	// Wait blocks the caller until there is capacity or its context ends. Inputs of one key are
+	// accepted in arrival order.
 	Wait Overflow = -1
 )
 
-// WaitUpTo is [Wait] for at most d: after that the input is refused with [ErrOverloaded]. It panics
+// WaitUpTo is [Wait] for at most d, after which the input fails with [ErrOverloaded]. It panics
 // unless d is positive.
 func WaitUpTo(d time.Duration) Overflow {
 	if d <= 0 {

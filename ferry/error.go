@@ -10,14 +10,14 @@ import (
 // Reasons why an input was not sent. All but ErrOverloaded are permanent: submitting the same input
 // again to this ferry will never succeed.
 var (
-	// ErrOverloaded means that a bound on what is queued had no room. The error is a [*BoundError]
-	// that says which bound.
+	// ErrOverloaded means that a queue limit was reached. The error is a [*BoundError] that names
+	// the limit.
 	ErrOverloaded = errors.New("ferry: overloaded")
-	// ErrClosed means that Close had been called, or that it gave up before the input was sent.
+	// ErrClosed means that Close had been called, or that its context ended before the input was
+	// sent.
 	ErrClosed = failure.New("ferry: closed")
-	// ErrReentrant means that a method that blocks was called from inside a call of the same ferry:
-	// with the context of the call, or one derived from it. The call could wait for itself for
-	// ever.
+	// ErrReentrant means that a blocking method was called from inside a call of the same ferry,
+	// with that call's context or one derived from it. The call could deadlock.
 	ErrReentrant = failure.New("ferry: called from inside a call of the same ferry")
 	// ErrKey means that the key cannot be hashed, or is not equal to itself, as NaN is not.
 	ErrKey = failure.New("ferry: the key cannot be hashed, or is not equal to itself")
@@ -26,15 +26,15 @@ var (
 	ErrWeight = failure.New("ferry: the weight is negative, or larger than a bound")
 )
 
-// ErrCrowded means that a call was not tried again, because Config.MaxPausing calls were waiting
-// for their next try already. The error wraps the last failure of the call, too.
-var ErrCrowded = errors.New("ferry: too many calls wait for their next try")
+// ErrCrowded means that a call was not retried, because Config.MaxPausing calls were already in
+// backoff. The error also wraps the call's last failure.
+var ErrCrowded = errors.New("ferry: too many calls are in backoff")
 
 // Reasons why the outcome of an input that was sent is unknown. The error of the call and that of
 // the caller's context are others.
 var (
 	// ErrStillOut means that the call has not returned in time. It may still succeed.
-	ErrStillOut = errors.New("ferry: the call is still out")
+	ErrStillOut = errors.New("ferry: the batch call has not returned")
 	// ErrGoexit means that the call ended its goroutine with runtime.Goexit. It is permanent.
 	ErrGoexit = failure.New("ferry: the call ended its goroutine")
 )
@@ -48,9 +48,9 @@ type Error struct {
 	// Sent says that the input was handed to a call. If it is false nothing was written, and
 	// nothing will be.
 	Sent bool
-	// Unknown says that the input was sent and may have been written, or may still be. To find out,
-	// submit it again, to a store that applies an input once however often it is submitted. If
-	// Unknown is false nothing was written, and nothing will be.
+	// Unknown means that the input was sent and may have been written, or may still be. To find
+	// out, resubmit it, provided that the store deduplicates inputs. If Unknown is false, nothing
+	// was or will be written.
 	Unknown bool
 	// Err is the reason: an error of this package, of the call, or of the caller's context.
 	Err error
@@ -81,10 +81,9 @@ func (e *Error) FailedKey() any { return e.Key }
 // [failure.NotWritten].
 func (e *Error) NotWritten() bool { return !e.Unknown }
 
-// NotSent reports whether err says that the input was never handed to a call. Then submitting it
-// again cannot apply it twice, even if the store does not recognize inputs that it has applied.
-// NotSent looks at the outermost [*Error] that err wraps: one further inside is of another ferry,
-// which the call used.
+// NotSent reports whether err says that the input was never handed to a call. Resubmitting it is
+// then safe even if the store does not deduplicate. NotSent looks at the outermost [*Error] in err:
+// an inner one belongs to another ferry that the call used.
 func NotSent(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && !e.Sent
@@ -92,7 +91,7 @@ func NotSent(err error) bool {
 
 // BoundError is the [ErrOverloaded] of one bound. errors.Is(err, ErrOverloaded) is true for it.
 type BoundError struct {
-	// Bound is the bound that had no room.
+	// Bound is the limit that was reached.
 	Bound Bound
 }
 
@@ -114,9 +113,8 @@ func (e *BoundError) Error() string {
 // Is reports whether target is [ErrOverloaded].
 func (e *BoundError) Is(target error) bool { return target == ErrOverloaded }
 
-// CountError means that a call returned another number of outputs than it had inputs. Every caller
-// of the batch gets it, because nobody can tell which output belongs to which input. It is
-// permanent.
+// CountError means that a call returned the wrong number of outputs. Every caller of the batch gets
+// it, because outputs cannot be matched to inputs. It is permanent.
 type CountError struct {
 	// Got is the number of outputs, Want that of inputs.
 	Got, Want int
@@ -127,6 +125,5 @@ func (e *CountError) Error() string {
 	return fmt.Sprintf("ferry: the call returned %d outputs for %d inputs", e.Got, e.Want)
 }
 
-// Permanent returns true, because the function that was called has a fault. It implements
-// [failure.Permanent].
+// Permanent returns true, because the batch function has a bug. It implements [failure.Permanent].
 func (e *CountError) Permanent() bool { return true }

@@ -62,17 +62,17 @@ type Ferry[K comparable, I, O any] struct {
 	setbacks         setbacks[K]
 }
 
-// PerKey makes a ferry that carries inputs to call, in batches of one key.
+// PerKey makes a ferry that passes inputs to call, in batches of one key.
 //
-// call gets the inputs of a batch in the order of their acceptance, and returns one output for
-// each, in the same order. It may keep the slice of inputs. It is called concurrently for different
-// keys, and never for the same one. Its error is the error of every caller in the batch; an
-// [*Error] around it names the key.
+// call gets a batch's inputs in acceptance order, and returns one output for each, in the same
+// order. It may keep the slice of inputs. It is called concurrently for different keys, and never
+// for the same one. Its error goes to every caller in the batch, wrapped in an [*Error] that names
+// the key.
 //
-// The context of call ends after Config.BatchTimeout, when Close gives up, and when call has
-// returned. Its values are those that Config.Values chooses; [Callers] returns the contexts of
-// all of them. While call waits between two tries another call may have its slot: if it holds
-// something that others wait for, see [schedule.Holding].
+// The context of call ends after Config.BatchTimeout, when the context of Close ends, and when call
+// returns. Config.Values chooses its values; [Callers] returns the contexts of all callers. During
+// backoff, call releases its concurrency slot: if it holds something that other calls need, see
+// [schedule.Holding].
 //
 // keyOf is called once for each input, by the goroutine that submits it. PerKey panics if a
 // function is nil or cfg is not valid, and names the function or the field.
@@ -125,14 +125,13 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 	return f
 }
 
-// Submit submits input to the lane of its key, and blocks until it is answered or ctx ends. It
-// returns the output of the call for this input. Inputs of one key reach the call in the order of
-// their acceptance.
+// Submit queues input in the lane of its key, and blocks until it has a result or ctx ends. It
+// returns the call's output for this input. Inputs of one key reach the call in acceptance order.
 //
 // The error is an [*Error], which says whether the input was sent and whether the outcome is
-// unknown; see also [NotSent]. If ctx ends before the input is handed to a call, the input is taken
-// back. If ctx ends later, Submit returns at once and the outcome is unknown. If the answer is
-// there when ctx ends, Submit returns the answer.
+// unknown; see also [NotSent]. If ctx ends before the input is handed to a call, the input is
+// withdrawn. If ctx ends later, Submit returns at once and the outcome is unknown. A result that is
+// ready when ctx ends is returned.
 func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
 	w, err := f.enqueue(ctx, input, nil)
 	if err == nil && !f.awaitRoom(w) {
@@ -150,13 +149,13 @@ func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
 	return f.collect(w)
 }
 
-// SubmitAll submits all inputs, in their order, before it waits for the first answer, so that those
-// of one key share batches. It blocks until each is answered or ctx ends. The n-th output and the
-// n-th error belong to the n-th input. Each input is answered on its own, as by [Ferry.Submit]. But
-// if there is no room for one, those of its key that come after it are refused as well, so that
-// what is accepted of a key has no gap.
+// SubmitAll queues all inputs, in order, before it waits for the first result, so that inputs of
+// one key share batches. It blocks until each has a result or ctx ends. Output n and error n belong
+// to input n. Each input succeeds or fails on its own, as in [Ferry.Submit]. But once one is
+// rejected for capacity, the later ones of its key are rejected too, so that a key's accepted
+// inputs have no gap.
 //
-// With [WaitUpTo] the time for which they may wait for room is counted once for all of them.
+// With [WaitUpTo], all inputs share one time limit.
 func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []error) {
 	waiters, outs, errs := make([]*waiter[K, I, O], len(inputs)), make([]O, len(inputs)), make([]error, len(inputs))
 	full := map[K]Bound{}

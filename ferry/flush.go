@@ -15,10 +15,9 @@ type flusher struct {
 	done      chan struct{} // closed when no lane has
 }
 
-// Flush ends every linger and blocks until all inputs that were accepted before the call are
-// answered or taken back by their callers. Inputs that come later do not prolong it. It returns the
-// error of ctx if ctx ends first. Inside a call of the same ferry, for which it would have to wait,
-// it returns [ErrReentrant] at once.
+// Flush ends every linger and blocks until all previously accepted inputs have their results or
+// were withdrawn. Later inputs do not prolong it. It returns the error of ctx if ctx ends first.
+// Inside a call of the same ferry, where it would deadlock, it returns [ErrReentrant] at once.
 func (f *Ferry[K, I, O]) Flush(ctx context.Context) error {
 	if ctx.Value(f) != nil {
 		return ErrReentrant

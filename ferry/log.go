@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// LogObserver makes an observer that writes a warning to log for each batch that failed, for each
-// call that has not returned in time, and for refused inputs. A batch that is sent again in parts
-// is no failure: only its parts may be. The records have the key and the error, and the number of
-// inputs, but never an input. What the error of a call says is up to the call.
+// LogObserver makes an observer that logs a warning for each failed batch, each overdue call, and
+// rejected inputs. A batch that is split is not a failure, although its parts may be. The records
+// have the key, the error and the number of inputs, but never an input. The text of a call's error
+// is up to the call.
 //
-// Refusals are logged at most once a second for each bound, with their number since the last record
-// and the key of the latest. Those that come later in the same second are counted in the next
-// record, which is written at the next refusal. [Ferry.Stats] has the exact numbers at any time.
+// Rejections are logged at most once a second for each limit, with their number since the last
+// record and the latest key. Later ones in the same second are counted in the next record, which is
+// written at the next rejection. [Ferry.Stats] has the exact numbers at any time.
 //
 // LogObserver panics if log is nil.
 func LogObserver(log *slog.Logger) Observer {
@@ -29,7 +29,7 @@ func LogObserver(log *slog.Logger) Observer {
 			}
 		},
 		Overdue: func(b Batch) {
-			logBatch(context.Background(), log, "call still out", b, slog.Any("error", ErrStillOut))
+			logBatch(context.Background(), log, "batch call overdue", b, slog.Any("error", ErrStillOut))
 		},
 		Overloaded: func(key any, bound Bound) {
 			if n := refused.toTell(bound); n > 0 {

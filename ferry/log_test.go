@@ -88,7 +88,7 @@ func TestLogObserverTellsRefusalsOnceASecondForEachBound(t *testing.T) {
 		p.submit("b3", "b4")
 		log.want(t, `msg="inputs refused" bound=MaxQueuedPerKey count=5 key=b`)
 		pass(time.Minute)
-		log.want(t, `msg="call still out" key=z size=1 wait=0s took=31s error="ferry: the call is still out"`) // Logged once.
+		log.want(t, `msg="batch call overdue" key=z size=1 wait=0s took=31s error="ferry: the batch call has not returned"`) // Logged once.
 		p.submit("b5")
 		log.want(t, `msg="inputs refused" bound=MaxQueuedPerKey count=2 key=b`)
 		p.landAll()

@@ -19,11 +19,11 @@ type Observer struct {
 	// context that BatchStarted returned and the error of the call. The callers of the batch get
 	// their answers afterwards.
 	BatchEnded func(ctx context.Context, b Batch, err error)
-	// Overdue is called for each batch whose call has not returned by Config.CancelGrace after the
-	// end of its context, or when Close gives up. Its callers are answered afterwards. Its key and
-	// its slot stay taken until the call returns.
+	// Overdue is called for each batch whose call has not returned within Config.CancelGrace after
+	// its context ended, by its deadline or by Close. Its callers get their errors afterwards. Its
+	// key and its slot stay taken until the call returns.
 	Overdue func(b Batch)
-	// Overloaded is called for each input that was refused because bound had no room.
+	// Overloaded is called for each input that was rejected because the limit bound was reached.
 	Overloaded func(key any, bound Bound)
 
 	_ struct{}
@@ -43,7 +43,7 @@ type Batch struct {
 	// began.
 	Lanes int
 	// Split is set, for BatchEnded only, when the call wrote nothing and may succeed with fewer
-	// inputs. Then the inputs are sent again in parts, and no caller gets the error of this call.
+	// inputs. The batch is then split and retried, and no caller gets the error of this call.
 	Split bool
 }
 

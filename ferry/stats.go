@@ -9,13 +9,13 @@ import (
 type Stats[K comparable] struct {
 	// Lanes is the number of keys with an input that is waiting, queued or in flight.
 	Lanes int
-	// Waiting is the number of inputs that wait for room: see [Overflow].
+	// Waiting is the number of inputs blocked by backpressure: see [Overflow].
 	Waiting int
 	// Queued is the number of inputs that are accepted and not handed to a call, QueuedWeight their
 	// weight.
 	Queued, QueuedWeight int
 	// InFlight is the number of calls that have not returned. It may exceed Config.MaxInFlight,
-	// because it includes calls without a slot, such as those that pause.
+	// because it includes calls without a slot, such as those in backoff.
 	InFlight int
 	// OldestCall is the time since the start of the oldest of these calls, and OldestCallKey is its
 	// key. Overdue is the number of calls so far that had not returned when their callers were
@@ -23,8 +23,8 @@ type Stats[K comparable] struct {
 	OldestCall    time.Duration
 	OldestCallKey K
 	Overdue       uint64
-	// Pausing is the number of calls that wait for their next try without holding a slot, and
-	// OldestPause how long the longest of these waits has taken so far.
+	// Pausing is the number of calls in backoff without a slot, and OldestPause how long the
+	// longest of these waits has taken so far.
 	Pausing     int
 	OldestPause time.Duration
 	// Stalled is the number of calls in flight that have given up their slot: see Config.StallAfter.
@@ -33,7 +33,7 @@ type Stats[K comparable] struct {
 	Detached int
 	// OldestWait is the time since the submission of the oldest input that is queued.
 	OldestWait time.Duration
-	// Refused is the number of inputs refused so far, for each bound that had no room.
+	// Refused is the number of inputs rejected so far, by the limit that was reached.
 	Refused map[Bound]uint64
 }
 

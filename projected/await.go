@@ -16,15 +16,14 @@ import (
 // looking is how often [Provided.Await] reads while nothing of this process shows the key.
 var looking = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
 
-// Await blocks until the view of key includes the entry with this identity, and returns
-// [Projected]. If ctx ends before, it returns [Committed]. It returns [Unknown] at once if the store
-// does not hold the entry, which may still be on its way there. So it answers a client that asks
-// again for an input that was only accepted.
+// Await blocks until the view of key includes the entry with this ID, and returns [Projected]. If
+// ctx ends first, it returns [Committed]. It returns [Unknown] at once if the store does not hold
+// the entry, which may still be in flight. Use it to answer a client that polls after a Committed
+// result.
 //
-// It writes nothing, and reads the store whenever this process has projected the key, and otherwise
-// at growing intervals of up to two seconds. A read that fails is tried again, unless its error is
-// permanent. Await returns an error only if no read has succeeded. It panics if
-// [ProjectedWrite].Find is nil.
+// It writes nothing. It reads the store whenever this process has projected the key, and otherwise
+// with a backoff of up to two seconds. A failed read is retried unless its error is permanent.
+// Await returns an error only if no read has succeeded. It panics if [ProjectedWrite].Find is nil.
 func (p Provided[E, K, I, ID, O]) Await(ctx context.Context, key K, id ID) (Status, error) {
 	return p.await(ctx, key, id)
 }

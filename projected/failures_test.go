@@ -425,7 +425,7 @@ func TestAStoreWithoutMarks(t *testing.T) {
 	}
 	b := &bank{ledger: forgetful{memory.NewLogOf[ledger]()}, statements: map[string][]int{}}
 	outcomes, err := keep.Provide(b).Call(t.Context(), "acme", []posting{{"1", 3}})
-	const want = `the store has registered the view "statement", and has no mark of it "acme"`
+	const want = `the store has registered the view "statement", but has no checkpoint for it "acme"`
 	if err != nil || outcomes[0].Status != projected.Committed || !strings.Contains(outcomes[0].Err.Error(), want) {
 		t.Errorf("got %+v, %v, want it committed: %s", outcomes, err, want)
 	}

@@ -13,7 +13,7 @@ import (
 var (
 	// ErrNotSweeping is the error of [Sweeper.Health] and [Sweeper.Live] while Run is not running.
 	ErrNotSweeping = errors.New("projected: the sweeper is not running")
-	// ErrLate is the error of [Health] if a view has been late for too long.
+	// ErrLate is the error of [Health] if a view's lag exceeds the limit.
 	ErrLate = errors.New("projected: the view is late")
 )
 

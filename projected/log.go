@@ -16,43 +16,45 @@ import (
 	"github.com/goferry/goferry/internal/isolate"
 )
 
-// ErrBehind means that a view has come further, and still lacks entries: one call or visit does
-// only so much. It is the cause of a [Committed] input whose entry the view does not show yet, and
-// a [Sweeper] goes on with such a key without a back-off.
-var ErrBehind = errors.New("projected: the view does not show this entry yet")
+// ErrBehind means that a view has advanced but still has a backlog, because the work of one call or
+// visit is limited. It is the cause of a [Committed] input whose entry is not projected yet. A
+// [Sweeper] continues with such a key without backoff.
+var ErrBehind = errors.New("projected: the entry is not projected yet")
 
-// LogView is a view of the logs of a store. A pipeline takes it, and a sweeper its PendingKeys:
+// LogView is a view of the logs of a store. Pass it to a pipeline, and its PendingKeys to a
+// sweeper:
 //
 //	var write = projected.OnLogs(Entry.Ident, step, replay, retry, statement)
 //	sweeper := projected.NewSweeper(write, store, statement.PendingKeys)
 //
-// A store keeps marks only of the views that it knows. The first projection registers a view. A
-// sweeper finds nothing of it before: call Register when the program starts if entries may be there
-// already. The view gets those that the store still has. Of one that was trimmed before,
-// [Projected] says only that nothing is to come.
+// A store keeps checkpoints only for registered views. The first projection registers a view, and
+// until then a sweeper finds no work for it: call Register at startup if the store may already have
+// entries. The view gets those that have not been trimmed. For an entry that was trimmed earlier,
+// [Projected] means only that no delivery is pending.
 //
 // The function of a view gets a deep copy of its rows or state, which it may modify and keep. Only
 // map keys and what unexported fields refer to stay shared, and must not be modified.
 type LogView[R any, K comparable, ID comparable, L any] struct {
 	// Name is the name of the view in the store.
 	Name string
-	// Register makes the view known to the store. It may be called again and by many processes.
+	// Register makes the view known to the store. It is idempotent, and safe to call from many
+	// processes.
 	Register func(env R, ctx context.Context) error
-	// Commit is that of the store. Only that of a view made by [InTx] does more.
+	// Commit is the store's Commit. For a view made by [InTx] it also projects.
 	Commit func(env R, ctx context.Context, key K, read, next L) (L, error)
-	// Pending reports whether the view of a log lacks entries.
+	// Pending reports whether a log has unprojected entries.
 	Pending func(log L) bool
 	// Project brings the view of a log up to date, page by page, as far as one call may.
 	Project func(env R, ctx context.Context, key K, log L) (Projection[ID], error)
-	// Find reports how far the view is with an entry of the log.
+	// Find reports the [Status] of an entry of the log.
 	Find func(env R, ctx context.Context, key K, log L, id ID) (Status, error)
-	// Restore writes the rows of these entries again, which the view has shown and then lost, or the
-	// object of a [StateView]. log was read for the entries, before anyone looked for their rows. It
-	// returns the entries that it has not written. It is for the audit package, and nil for [Views].
+	// Restore rewrites the rows of entries that were projected and then lost, or the object of a
+	// [StateView]. log must have been read for those entries before their rows were looked up. It
+	// returns the entries that it has not written. It is for package audit, and nil for [Views].
 	Restore func(env R, ctx context.Context, key K, log L, ids []ID) (Projection[ID], error)
-	// PendingKeys lists the keys of which the view lacks entries, without those that are parked.
+	// PendingKeys lists the keys with unprojected entries, except parked ones.
 	PendingKeys func(env R, ctx context.Context) iter.Seq2[K, error]
-	// Lag returns how late the view is, and how many keys are parked.
+	// Lag returns how far the view is behind, and how many keys are parked.
 	Lag func(env R, ctx context.Context) (backends.Lag, error)
 
 	members []string                                                               // the names of the views that [Views] has joined
@@ -83,10 +85,10 @@ func copied[T any](value T) T {
 	return value
 }
 
-// StateView returns a view with one object for each key, made of the state of its log: name is its
-// name in the store. put writes the object with its version, which is the number of entries that it
-// shows. It must leave an object of a higher version alone, and succeed then, because puts may
-// arrive late.
+// StateView returns a view with one object per key, derived from the state of its log. name
+// identifies it in the store. put writes the object with its version, the number of entries that it
+// reflects. Puts may arrive out of order, so if the stored object has a higher version, put must
+// keep it and succeed.
 //
 // StateView panics if name is empty or put is nil.
 func StateView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
@@ -216,17 +218,17 @@ func markOf[K comparable, S any, ID comparable, T any](
 	log, err := env.Read(ctx, key)
 	mark, ok := log.Mark(view)
 	if err == nil && !ok {
-		err = fmt.Errorf("projected: the store has registered the view %q, and has no mark of it%s", view, failure.Key(key, nil))
+		err = fmt.Errorf("projected: the store has registered the view %q, but has no checkpoint for it%s", view, failure.Key(key, nil))
 	}
 	return mark, err
 }
 
-// Views joins views of the same logs into one that is complete when all of them are. Each moves by
-// itself, in the order given, and one that fails holds up no other. A cause names its view. Only
-// the first may be written in the transaction of a commit: see [InTx]. Views panics without views,
-// and if two have the same name, because they would share one checkpoint.
+// Views joins views of the same logs into one that is up to date when all of them are. Each
+// advances independently, in the order given, and one that fails blocks no other. A cause names its
+// view. Only the first may be written in the transaction of a commit: see [InTx]. Views panics
+// without views, and if two have the same name, because they would share one checkpoint.
 //
-// A view that callers need not wait for is left out, and has a sweeper of its own.
+// If callers need not wait for a view, omit it here and give it its own sweeper.
 func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID, L]) LogView[R, K, ID, L] {
 	if len(views) == 0 {
 		panic("projected: Views: there are no views")

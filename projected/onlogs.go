@@ -7,8 +7,8 @@ import (
 )
 
 // OnLogs makes a ProjectedWrite for a store of logs and a view of them: see [Tail], [StateView],
-// [InTx] and [Views]. id returns the identity of an input, and step and replay are those of
-// [backends.LogStep]. The commit and the projection are retried as retry says.
+// [InTx] and [Views]. id returns an input's idempotency key, and step and replay are those of
+// [backends.LogStep]. retry is the schedule of both commit and projection.
 //
 // Rejected inputs are not stored, so the same ID may be accepted later, and inputs that share an ID
 // are not compared: see LogStep. Package goferry handles both.

@@ -2,12 +2,12 @@ package projected
 
 import "errors"
 
-// Status says how far an input has come.
+// Status says whether an input is committed and projected.
 type Status int
 
 const (
-	// Unknown means that the store does not hold the input, or that nobody can tell. No [Outcome]
-	// has it.
+	// Unknown means that the store does not hold the input, or that its status cannot be
+	// determined. No [Outcome] has it.
 	Unknown Status = iota
 	// Projected means that the input is committed, and the view is known to include it.
 	Projected
@@ -32,14 +32,13 @@ var ErrNoCause = errors.New("projected: listed as pending without a cause")
 
 // ErrStillProjecting is the cause of a [Committed] input whose projection had not returned when the
 // ferry stopped waiting for the call. The view may still come to include it.
-var ErrStillProjecting = errors.New("projected: the projection is still out")
+var ErrStillProjecting = errors.New("projected: the projection is still running")
 
 // Outcome is what the caller gets for an input. With either status the input is durable.
 //
-// If the status is Committed, tell the client that its request is accepted, and that the view is
-// late. The view may include it already. Do not submit it again for that reason: a sweeper, or the
-// next batch of the key, finishes the view. If Step refused an input for what it says, that is a
-// Result like any other.
+// If the status is Committed, tell the client that its request is accepted and that the view may
+// lag. Do not resubmit it: a sweeper, or the key's next batch, finishes the projection. A business
+// rejection by Step is a Result like any other.
 type Outcome[E error, O any] struct {
 	_ struct{} // First, because at the end it would need memory.
 

@@ -10,29 +10,27 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// ErrParked is in the error of the visit with which a sweeper gives up a key, or an entry that a
-// view has left out: see [Park].
-var ErrParked = failure.New("projected: the view was given up, until somebody mends it and unparks the key")
+// ErrParked is wrapped by the error of the visit in which a sweeper parks a key or a skipped entry:
+// see [Park].
+var ErrParked = failure.New("projected: the key is parked: fix the view, then unpark it")
 
-// Park says when a [Sweeper] gives up what can never be shown. It has to be refused at least Tries
-// times, the first time at least Age ago. The zero Park never gives up.
+// Park says when a [Sweeper] stops retrying a projection that fails permanently: after at least
+// Tries failures, the first at least Age ago. The zero Park never parks.
 //
-// What is given up is parked: it stays pending, and no sweeper tries it again. The store keeps the
-// reason. People mend it, and have it tried again by the Unpark of the store. A record is also tried
-// again after its next commit, and its refusals go on from where they were. Whatever is shown in the
-// end is not remembered as refused.
+// Parked (dead-lettered) work stays pending, and the store keeps the reason. Fix the cause, then
+// call the store's Unpark. A record is also retried after its next commit, and its failure count
+// continues. A successful projection clears the failures.
 //
-// A record is parked as a whole, and of a log each entry that a view has left out: see [Tail]. An
-// entry that has not been left out, and a [StateView], are tried for ever.
+// A record is parked as a whole; in a log, each skipped entry is parked: see [Tail]. A blocking
+// entry and a [StateView] are retried indefinitely.
 type Park struct {
-	// Tries is how many visits have to be refused. Calls do not count.
+	// Tries is how many visits must fail. Calls do not count.
 	Tries int
-	// Age is how long ago the first of them was.
+	// Age is how long ago the first of them must be.
 	Age time.Duration
-	// Counts reports whether a failure of a projection is a refusal. The default is
-	// [failure.IsPermanent], so that an outage parks nothing. Lost races and the end of the context
-	// never count. If a visit leaves several entries of a record pending, all of their causes have
-	// to count.
+	// Counts reports whether a projection's failure counts towards parking. The default is
+	// [failure.IsPermanent], so that an outage parks nothing. Lost races and cancellation never
+	// count. If a visit leaves several entries of a record pending, all of their causes must count.
 	Counts func(error) bool
 
 	_ struct{}
@@ -72,13 +70,14 @@ type parking[R any, K comparable, S any] struct {
 	lag     func(env R, ctx context.Context) (backends.Lag, error)
 }
 
-// Parking returns w for a store that keeps refusals: see [backends.Parker]. It needs them for the
-// Park of a [Sweeper], and for its calls, which try the projection of a record that was refused
-// before only once. refusal returns what the store has read of them:
+// Parking returns w for a store that records permanent failures: see [backends.Parker]. The Park of
+// a [Sweeper] requires it, and calls then try a previously failed projection only once. refusal
+// returns a record's stored failures:
 //
 //	write.Parking(backends.Record[Account].Refusal, Store.Refuse, Store.Lag)
 //
-// A pipeline made by [OnLogs] needs none of this. Parking panics if a function is nil, and names it.
+// A pipeline made by [OnLogs] needs none of this. Parking panics if a function is nil, and names
+// it.
 func (w ProjectedWrite[R, E, K, I, ID, S, O]) Parking(
 	refusal func(record S) backends.Refusal,
 	refuse func(env R, ctx context.Context, key K, record S, next backends.Refusal) error,
@@ -130,7 +129,7 @@ func (b *bound[R, E, K, I, ID, S, O]) counted(ctx context.Context, key K, record
 	case failed != nil:
 		return errors.Join(err, failed)
 	case next.Parked:
-		return fmt.Errorf("%w: refused %d times since %s: %w", ErrParked, next.Tries, next.Since.Format(time.DateTime), cause)
+		return fmt.Errorf("%w: failed %d times since %s: %w", ErrParked, next.Tries, next.Since.Format(time.DateTime), cause)
 	}
 	return err
 }

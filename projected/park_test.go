@@ -220,7 +220,7 @@ func TestL63TriedAgain(t *testing.T) {
 		}
 		mustHang(t, g, "a")
 		want("refused", 1+3, 3, true)
-		if got := strings.Count(log.String(), `msg="gave up a view" key=k`); got != 1 {
+		if got := strings.Count(log.String(), `msg="parked a key" key=k`); got != 1 {
 			t.Errorf("got it logged %d times, want once:\n%s", got, log.String())
 		}
 		mustHang(t, g, "b")

@@ -43,9 +43,9 @@ type ProjectedWrite[R any, E error, K comparable, I any, ID comparable, S, O any
 	// still pending.
 	Project func(env R, ctx context.Context, key K, record S) (Projection[ID], error)
 
-	// Find reports how far an entry of record is: [Projected] if the view includes it, [Committed]
-	// if only record does, and [Unknown] if record does not. Only [Provided.Await] calls it, and it
-	// may be nil. [OnLogs] sets it.
+	// Find reports the status of an entry of record: [Projected] if the view includes it,
+	// [Committed] if only record does, and [Unknown] if record does not. Only [Provided.Await]
+	// calls it, and it may be nil. [OnLogs] sets it.
 	Find func(env R, ctx context.Context, key K, record S, id ID) (Status, error)
 
 	// Retry is the schedule for a projection that failed with an E. The zero value means that of
@@ -141,7 +141,7 @@ func (w ProjectedWrite[R, E, K, I, ID, S, O]) Provide(env R) Provided[E, K, I, I
 // projection. If it fails or panics, or the context ends, that is the cause in the outcome.
 //
 // If a projection fails with an E, the record is read again and projected if it is still pending,
-// as often as Retry allows. If its view was refused for good before, it is tried only once: see
+// as often as Retry allows. If it has failed permanently before, it is tried only once: see
 // [ProjectedWrite.Parking]. If the record held all inputs already and is pending, it is projected
 // too.
 //
@@ -151,12 +151,13 @@ func (p Provided[E, K, I, ID, O]) Call(ctx context.Context, key K, inputs []I) (
 	return p.call(ctx, key, inputs)
 }
 
-// Resume finishes what another call has left: it reads the record of key and projects it if it is
-// pending. It retries that as Retry says, and does nothing if the record is not pending. It returns
-// the entries that are still pending. If it returns an error, it is not known which are.
+// Resume finishes an interrupted projection: it reads the record of key and projects it if it is
+// pending, retrying as Retry says. It returns the entries that are still pending. After an error it
+// is unknown which are.
 //
-// It may be called at any time: beside batches of the key, in several sweepers, in other processes.
-// It blocks until the projection has succeeded, is not retried any more, or ctx has ended.
+// It may be called at any time, concurrently with the key's batches and with sweepers in any
+// process. It blocks until the projection has succeeded, the retries have run out, or ctx has
+// ended.
 func (p Provided[E, K, I, ID, O]) Resume(ctx context.Context, key K) (Projection[ID], error) {
 	left, err := p.resume(ctx, key)
 	if err != nil {

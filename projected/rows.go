@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// CountError means that a put returned another number of errors than it was given rows. Nothing is
-// known of those rows then, so the marker is not cleared. It is permanent.
+// CountError means that a put returned the wrong number of errors. The outcome of its rows is then
+// unknown, so the marker is not cleared. It is permanent.
 type CountError struct {
 	// Key is the key of the record.
 	Key any
@@ -26,7 +26,7 @@ func (e *CountError) Error() string {
 // FailedKey returns the key. It implements [failure.Keyed].
 func (e *CountError) FailedKey() any { return e.Key }
 
-// Permanent returns true, because put has a fault. It implements [failure.Permanent].
+// Permanent returns true, because put has a bug. It implements [failure.Permanent].
 func (e *CountError) Permanent() bool { return true }
 
 // Rows makes the Project function for a view of one row per entry. It writes only rows that are

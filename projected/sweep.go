@@ -25,7 +25,7 @@ var everySecond = schedule.Spaced(time.Second).Jittered()
 // Run sweeps until ctx ends. Then it waits until the listing and the visits that are under way
 // return, and returns the error of ctx. It must not be called again before it has returned. It
 // panics if Concurrency or a duration is negative, and names the field, and if there is a Park and
-// the store keeps no refusals.
+// the store does not support parking.
 func (s *Sweeper[K, ID]) Run(ctx context.Context) error {
 	r := s.start(ctx)
 	s.current.Store(r)
@@ -105,7 +105,7 @@ func (s *Sweeper[K, ID]) start(ctx context.Context) *sweep[K, ID] {
 	case s.Park.Age < 0:
 		panic("projected: Sweeper.Park.Age is negative")
 	case s.Park.isOn() && s.lag == nil:
-		panic("projected: Sweeper.Park is set, and the store keeps no refusals: give NewSweeper a write with ProjectedWrite.Parking")
+		panic("projected: Sweeper.Park is set, but the store does not support parking: give NewSweeper a write with ProjectedWrite.Parking")
 	}
 	r := &sweep[K, ID]{Sweeper: *s, ctx: ctx, keys: map[K]*entry{}, running: map[K]time.Time{}, outcome: errNoRound}
 	r.Concurrency = cmp.Or(s.Concurrency, 8)

@@ -27,7 +27,7 @@ func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 		case failure.IsConflict(err):
 			log.Debug("another write came before the sweep", "key", key)
 		case errors.Is(err, ErrParked):
-			log.Warn("gave up a view", "key", key, "error", err)
+			log.Warn("parked a key", "key", key, "error", err)
 		case errors.Is(err, ErrBehind):
 			log.Debug("the view has come further", "key", key)
 		case (err != nil || len(left) > 0) && !quota.take():

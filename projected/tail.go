@@ -12,10 +12,9 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// ErrLeftOut means that a view made by [Tail] or [InTx] has left out an entry, because its row was
-// refused for good. It is the cause of a [Committed] input that was submitted again, and the error
-// of a sweeper's visit.
-var ErrLeftOut = errors.New("projected: the view has left out an entry, because its row was refused for good")
+// ErrLeftOut means that a view made by [Tail] or [InTx] has skipped an entry after a permanent
+// error. It is the cause of a resubmitted [Committed] input, and the error of a sweeper's visit.
+var ErrLeftOut = errors.New("projected: the view skipped an entry after a permanent error")
 
 const (
 	// pageSize is how many entries one put is given.
@@ -28,17 +27,17 @@ const (
 	maxLeft = 1000
 )
 
-// Tail returns a view with one row for each entry: name is its name in the store. put writes rows,
-// each only if it is absent, and returns one error for each, in their order, nil for one that is
-// there already. The view shows the entries in their order.
+// Tail returns a view with one row per entry, delivered in log order and at least once. name
+// identifies it in the store. put inserts the rows that are absent, and returns one error per row,
+// in order: nil for a row that already exists.
 //
-// A row that put refuses with a permanent error ([failure.IsPermanent]) is left out, and the view
-// goes on behind it. That is so if put takes other rows of the same page, or is given this one
-// alone. Sweepers try such a row again, after a time that grows from seconds to an hour, unless
-// their [Park] says when to give it up. After any other error the view waits. So put must not call
-// an error permanent that has nothing to do with the row, such as a missing table. The beginning of
-// its text is kept in the store, so it should not contain what the entry says. Once 1,000 entries
-// of a key are left out, the view waits for those too. [LogView.Strict] leaves out nothing.
+// A row that fails with a permanent error ([failure.IsPermanent]) is skipped, provided that put
+// accepts other rows of the same page or was given this row alone. The view continues after it, and
+// sweepers retry it with a backoff from seconds to an hour, until their [Park] parks it. After any
+// other error the view waits. So put must report an error as permanent only if the row is at fault,
+// and not for a missing table, say. The beginning of the error's text is stored, so keep the
+// entry's contents out of it. Once 1,000 entries of a key are skipped, further failures block the
+// view. [LogView.Strict] skips nothing.
 //
 // put gets up to 256 rows. After a repeated failure it gets one, and then twice as many after each
 // success. Rows that it has written before a failure or a deadline are not delivered again.

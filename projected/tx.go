@@ -13,16 +13,16 @@ import (
 	"github.com/goferry/goferry/internal/isolate"
 )
 
-// TxStore is a store of logs that runs functions of its users in its transactions. tx is what the
-// database gives them. If write fails nothing is written, and the error is a refusal.
+// TxStore is a store of logs that can run a view's function in its transactions. tx is the
+// database's transaction. If write fails, nothing is written and the error is a definite failure.
 type TxStore[K comparable, S any, ID comparable, T any] interface {
 	backends.LogStore[K, S, ID, T]
 
-	// CommitWith is Commit. In the same transaction it runs write and moves the mark of view to the
-	// end of the log, if the view shows all of the log that was read.
+	// CommitWith is Commit. If view is up to date with the log that was read, the same transaction
+	// also runs write and advances the checkpoint to the end of the log.
 	CommitWith(ctx context.Context, key K, read, next backends.Log[S, ID, T], view string, write func(ctx context.Context, tx any) error) (backends.Log[S, ID, T], error)
 
-	// MoveWith is Move. In the same transaction it runs write, if the store still holds the mark
+	// MoveWith is Move. The same transaction runs write, if the store still holds the checkpoint
 	// that was read.
 	MoveWith(ctx context.Context, key K, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error)
 }
@@ -35,27 +35,23 @@ const showTime = 5 * time.Second
 // callers need not wait for it.
 const commitShowTime = time.Second
 
-// InTx returns a view in tables of your own, in the database that has the logs: name is its name in
-// the store. show writes what the view shows of some entries, in the transaction that moves the
-// mark of the view. Both happen or neither does, so that the view has every entry exactly once, and
-// show need not look for those that are there. Tx is a type that the database has for it, such as
-// *sqlite.Tx, *postgres.Batch or postgres.Tx.
+// InTx returns a view in your own tables, in the database that holds the logs. name identifies it
+// in the store. show writes the rows of some entries, in the transaction that advances the view's
+// checkpoint. The view therefore gets every entry exactly once, and show need not deduplicate. Tx
+// is one of the database's transaction types, such as *sqlite.Tx, *postgres.Batch or postgres.Tx.
 //
-// Give [LogView.Commit] to the fold. Then a commit shows its entries itself, in its own
-// transaction, if the view lacks no others. If show fails there, the entries are committed without
-// it.
+// Give [LogView.Commit] to the fold. A commit then projects its entries in its own transaction,
+// unless the view has a backlog. If show fails there, the entries are committed without it.
 //
-// show gets the entries in their order, and may be called again with the same ones when the
-// transaction did not happen: it must do nothing that the database cannot take back. It returns
-// soon after its context has ended, which is after 5 seconds at most. What it panics with is its
-// error, which is permanent.
+// show gets the entries in order, and may get them again after a rollback, so it must have no
+// effects outside the transaction. It must return soon after its context ends, which is after 5
+// seconds at most. A panic is a permanent error.
 //
-// If it refuses some entries for good, with a permanent error, it gets them again in halves, until
-// the one at fault is alone. That one is left out, as a [Tail] leaves out a row. When sweepers try
-// it again and show takes it, the store forgets in the same transaction that it was left out. What
-// the database refuses because of the data, such as a row that breaks a constraint, is a permanent
-// error. Entries that take too long are halved as well, but never left out. [LogView.Strict] leaves
-// out nothing.
+// After a permanent error the page is bisected until the entry at fault is alone. That entry is
+// skipped, as in a [Tail]. When a sweeper's retry succeeds, the same transaction removes it from
+// the skipped entries. Database errors caused by the data, such as a constraint violation, are
+// permanent. Pages that take too long are bisected too, but never skipped. [LogView.Strict] skips
+// nothing.
 //
 // InTx panics if name is empty or show is nil.
 func InTx[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](

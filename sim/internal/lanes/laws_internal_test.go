@@ -251,9 +251,9 @@ func TestAnswerLaws(t *testing.T) {
 		{"given up, and known to be committed", func(s stage) {
 			overdue(s)
 			s.parked = append(s.parked, &operation{t: s.named("a")[0].trip, req: store.Request{Op: store.Project}})
-		}, Outcome{}, unknown(ferry.ErrStillOut), "truth: p's caller k a: got ferry: key \"k\": outcome unknown: ferry: the call is still out, and its call has not returned"},
+		}, Outcome{}, unknown(ferry.ErrStillOut), "truth: p's caller k a: got ferry: key \"k\": outcome unknown: ferry: the batch call has not returned, and its call has not returned"},
 		{"still projecting, and overdue", overdue, at(0, projected.Committed, projected.ErrStillProjecting), nil, ""},
-		{"given up, and not overdue", out, Outcome{}, unknown(ferry.ErrStillOut), "truth: p's caller k a: got ferry: key \"k\": outcome unknown: ferry: the call is still out, and its call has not returned"},
+		{"given up, and not overdue", out, Outcome{}, unknown(ferry.ErrStillOut), "truth: p's caller k a: got ferry: key \"k\": outcome unknown: ferry: the batch call has not returned, and its call has not returned"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -108,7 +108,7 @@ func TestScripts(t *testing.T) {
 			[]string{"k a: ferry: key \"k\": outcome unknown: context canceled", "k b: ferry: key \"k\": not sent: context canceled", "k c: committed at 1"}},
 		{"Close gives up", lanes.Scenario{Callers: lanes.Callers("p k a", "p k b"), Config: ferry.Config{CancelGrace: ms}, Limits: lanes.Limits{Closes: 1, Ticks: 1, Preemptions: wait}},
 			[]string{"p's caller k a arrives", "p's caller k b arrives", "p closes", "p's Close gives up", "time passes"},
-			[]string{"k b: ferry: key \"k\": not sent: ferry: closed", "k a: ferry: key \"k\": outcome unknown: ferry: the call is still out"}},
+			[]string{"k b: ferry: key \"k\": not sent: ferry: closed", "k a: ferry: key \"k\": outcome unknown: ferry: the batch call has not returned"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
