@@ -86,7 +86,11 @@ func Define[S, C, E any](name string, decide func(state S, command C) ([]E, erro
 func (d Definition[S, C, E]) withDefaults() Definition[S, C, E] {
 	d.Logger = cmp.Or(d.Logger, slog.Default()).With("service", d.name)
 	d.Lanes.Observer = ferry.Observers(d.Lanes.Observer, ferry.LogObserver(d.Logger))
-	d.Lanes.MaxInFlight = cmp.Or(d.Lanes.MaxInFlight, 256) // Stores group the commits of many keys.
+	if d.Lanes.MaxInFlight == 0 {
+		d.Lanes.MaxInFlight = 256 // Stores group the commits of many keys.
+		// Otherwise package ferry takes that for an explicit, strict limit.
+		d.Lanes.StallAfter = cmp.Or(d.Lanes.StallAfter, 250*time.Millisecond)
+	}
 	if d.Lanes.Values == nil {
 		d.Lanes.Values = ferry.NoValues
 	}

@@ -14,11 +14,15 @@ import (
 )
 
 // Live is a liveness probe. It fails after Close, if background work has ignored its deadline for a
-// minute, or if the database has stopped writing until it is reopened, as with sqlite.ErrStopped.
-// It does no I/O, and stays healthy during a database outage.
+// minute, if commands have done so and none makes progress (see [ferry.Ferry.Live]), or if the
+// database has stopped writing until it is reopened, as with sqlite.ErrStopped. It does no I/O, and
+// stays healthy during a database outage.
 func (s *Service[S, C, E]) Live() error {
 	if s.life.Err() != nil {
 		return ferry.ErrClosed
+	}
+	if err := s.lanes.Live(); err != nil {
+		return fmt.Errorf("goferry: %w", err)
 	}
 	for _, sw := range s.sweepers {
 		if err := sw.Live(); err != nil && !errors.Is(err, projected.ErrNotSweeping) { // It may still be starting.
