@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/backends/faults"
 )
 
 // poolSize is the number of connections of all processes together.
@@ -19,6 +20,7 @@ type client struct {
 	data    string
 	conns   int
 	delay   time.Duration
+	faults  *faults.Faults
 	trips   atomic.Int64
 	closers []func() error
 }

@@ -83,6 +83,9 @@ func openService[Tx any](ctx context.Context, c *client, db goferry.DB, insert i
 		}
 		return insert(ctx, tx, rows)
 	}))
+	if c.faults != nil {
+		db = goferry.WithFaults(db, c.faults)
+	}
 	s, err := goferry.Open(ctx, db, d)
 	if err != nil {
 		return process{}, err

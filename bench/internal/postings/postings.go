@@ -89,7 +89,7 @@ func (d Database) Measure(ctx context.Context, show io.Writer, dir string, confi
 	if err := r.seed(ctx); err != nil {
 		return nil, err
 	}
-	for _, w := range append([]workload{catchUp}, d.workloads...) {
+	for _, w := range slices.Concat([]workload{catchUp}, d.workloads, []workload{besideStuck}) {
 		if !selects(config.Workloads, w.name) {
 			continue
 		}

@@ -88,3 +88,11 @@ func TestSummaryShowsRatiosAndErrors(t *testing.T) {
 		t.Errorf("got %s, want the row %s", got, want)
 	}
 }
+
+func TestSummaryShowsTheRatioBesideStuckKeys(t *testing.T) {
+	t.Parallel()
+	page := Summary([]Table{{"DB", besideStuck.name, map[string][]Sample{service: {{PerSecond: 400}}, serviceStuck: {{PerSecond: 300, Errors: 2}}}}})
+	if want := "keeps 0.75 of its throughput for the others, with 2 errors"; !strings.Contains(page, want) {
+		t.Errorf("got %s, want %q", page, want)
+	}
+}

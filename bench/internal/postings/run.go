@@ -27,7 +27,7 @@ type run struct {
 // with opens the processes of a workload, calls f, and closes them.
 func (c contender) with(ctx context.Context, w workload, f func(*client, []process) error) (err error) {
 	processes := make([]process, max(w.processes, 1))
-	cl := &client{data: c.data, conns: poolSize / len(processes), delay: w.delay}
+	cl := &client{data: c.data, conns: poolSize / len(processes), delay: w.delay, faults: w.faults}
 	for i := 0; i < len(processes) && err == nil; i++ {
 		processes[i], err = c.open(ctx, cl)
 	}
@@ -65,8 +65,11 @@ func (r run) seed(ctx context.Context) error {
 
 // rounds returns the samples of a workload by contender.
 func (r run) rounds(ctx context.Context, w workload) (map[string][]Sample, error) {
-	if w.name == catchUp.name {
+	switch w.name {
+	case catchUp.name:
 		return r.catchUp(ctx)
+	case besideStuck.name:
+		return r.stuckRounds(ctx)
 	}
 	got, err := load.Turns(r.Rounds, len(r.contenders), func(i int) (s Sample, err error) {
 		runtime.GC()

@@ -9,11 +9,16 @@ import (
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-// Summary returns a complete run in Markdown: one row per workload, then the rates of catching up.
+// Summary returns a complete run in Markdown: one row per workload, then the rates of catching up
+// and beside stuck keys.
 func Summary(tables []Table) string {
 	var rows [][]string
 	var notes strings.Builder
 	for _, t := range tables {
+		if t.Workload == besideStuck.name {
+			notes.WriteString("\n" + t.isolation())
+			continue
+		}
 		if t.Workload != catchUp.name {
 			rows = append(rows, t.summary())
 			continue

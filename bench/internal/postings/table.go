@@ -3,6 +3,7 @@ package postings
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
@@ -29,13 +30,17 @@ func (t Table) ratio(name string) float64 {
 // String returns the medians in Markdown.
 func (t Table) String() string {
 	var rows [][]string
-	for _, name := range reportOrder {
+	for _, name := range slices.Concat(reportOrder, []string{serviceStuck}) {
 		if t.Samples[name] != nil {
 			rows = append(rows, t.row(name))
 		}
 	}
 	header := []string{"", "entries/s", "range", "ratio", "p99 ms", "trips", "txns", "client µs", "server µs", "bytes", "heap MB", "errors"}
-	return fmt.Sprintf("### %s, %s\n\n%s", t.Database, t.Workload, report.Table(header, rows))
+	text := fmt.Sprintf("### %s, %s\n\n%s", t.Database, t.Workload, report.Table(header, rows))
+	if t.Workload == besideStuck.name {
+		text += "\n" + t.isolation()
+	}
+	return text
 }
 
 func (t Table) row(name string) []string {

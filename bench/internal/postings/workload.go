@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"time"
+
+	"github.com/goferry/goferry/backends/faults"
 )
 
 // workload is a pattern of requests.
@@ -15,6 +17,7 @@ type workload struct {
 	callers   int // 0 means Config.Callers.
 	processes int // 0 means one.
 	delay     time.Duration
+	faults    *faults.Faults // of the service, or nil
 }
 
 var (
