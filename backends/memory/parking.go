@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"maps"
@@ -106,7 +107,7 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 // Unpark makes sweepers retry the parked entries of key with a new budget, as if view had just
 // skipped them. If none is parked, it does nothing and returns nil.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
-	return s.reopen(ctx, "unpark", key, view, redrive.Unpark)
+	return s.redrive(ctx, "unpark", key, view, infallible(redrive.Unpark))
 }
 
 // Retry asks the sweepers of all processes to retry the entries of key that have failed in view, and
@@ -114,21 +115,7 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 // and parked entries are retried on the key's next visit, with a new budget. If no entry has failed,
 // Retry does nothing.
 func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) error {
-	return s.reopen(ctx, "retry", key, view, redrive.Retry)
-}
-
-// reopen applies the move that plan returns, if any, to the checkpoint of view.
-func (s *LogStore[K, S, ID, T]) reopen(ctx context.Context, op string, key K, view string, plan func(backends.Mark, []backends.Left, int64) *backends.Move) error {
-	if err := backends.Ended(ctx, op, key); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	held, mark, left := s.checkpoint(key, view)
-	if move := plan(*mark, left, held.length()); move != nil {
-		s.move(held, mark, *move)
-	}
-	return nil
+	return s.redrive(ctx, "retry", key, view, infallible(redrive.Retry))
 }
 
 // Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
@@ -137,25 +124,32 @@ func (s *LogStore[K, S, ID, T]) reopen(ctx context.Context, op string, key K, vi
 //
 // The store keeps no record of it: an audit reports the entry as missing, and a rebuild delivers it.
 func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
-	if err := backends.Ended(ctx, "discard", key); err != nil {
+	return s.redrive(ctx, "discard", key, view, func(mark backends.Mark, left []backends.Left, _ int64) (*backends.Move, error) {
+		return redrive.Discard(mark, left, pos)
+	})
+}
+
+// redrivePlan returns the move that an operator has asked for, nil if there is nothing to do.
+type redrivePlan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
+
+func infallible(plan func(backends.Mark, []backends.Left, int64) *backends.Move) redrivePlan {
+	return func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
+		return plan(mark, left, length), nil
+	}
+}
+
+// redrive applies plan to the checkpoint of view, which is empty if the key or the view is unknown.
+func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrivePlan) error {
+	if err := backends.Ended(ctx, op, key); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	held, mark, left := s.checkpoint(key, view)
-	move, err := redrive.Discard(*mark, left, pos)
-	if err == nil {
+	held := cmp.Or(s.logs[key], &log[S, ID, T]{})
+	mark := cmp.Or(held.mark(view), &backends.Mark{})
+	move, err := plan(*mark, slices.Collect(maps.Values(held.left[view])), held.length())
+	if move != nil {
 		s.move(held, mark, *move)
 	}
-	return refusedFor("discard", key, err)
-}
-
-// checkpoint returns the log of key, with the mark and the skipped entries of view. All are empty
-// if the key or the view is unknown. s.mu is held.
-func (s *LogStore[K, S, ID, T]) checkpoint(key K, view string) (*log[S, ID, T], *backends.Mark, []backends.Left) {
-	held := s.logs[key]
-	if held == nil || held.mark(view) == nil {
-		return &log[S, ID, T]{}, &backends.Mark{}, nil
-	}
-	return held, held.mark(view), slices.Collect(maps.Values(held.left[view]))
+	return refusedFor(op, key, err)
 }
