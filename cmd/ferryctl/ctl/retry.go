@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
 )
 
 func retryCommands() []*cli.Command {
@@ -32,9 +33,18 @@ func retryCommands() []*cli.Command {
 		Action: on(func(ctx context.Context, s *session) error { return s.redrive(ctx, view.unpark, "not parked") }),
 	}, {
 		Name: "discard", Usage: "stop delivering a blocking, skipped or parked entry to one view", ArgsUsage: "STORE VIEW KEY OFFSET",
-		Description: "The log and the other views keep the entry. The inspect command lists the offsets.",
-		Flags:       []cli.Flag{kindFlag},
-		Action:      on(discard),
+		Description: "The log and the other views keep the entry. The inspect command lists the offsets.\n" +
+			"For a stuck message of a service, use reject: discard would lose it and its compensation.",
+		Flags:  []cli.Flag{kindFlag, &cli.BoolFlag{Name: "force", Usage: "discard even undelivered messages"}},
+		Action: on(discard),
+	}, {
+		Name: "reject", Usage: "reject the stuck messages of a service's entry, so that the sender is compensated", ArgsUsage: "STORE KEY OFFSET",
+		Description: "KEY and OFFSET are the sender's, as the pending command shows them for goferry:messages.\n" +
+			"Each message is either applied or compensated, exactly once. It is safe to repeat the command.",
+		Flags: []cli.Flag{kindFlag,
+			&cli.StringFlag{Name: "reason", Value: "rejected by an operator", Usage: "the `TEXT` of the rejection that each receiver records"},
+		},
+		Action: on(reject),
 	}}
 }
 
@@ -93,26 +103,37 @@ func (v view) unfinishedKeys(ctx context.Context) iter.Seq2[string, error] {
 }
 
 func discard(ctx context.Context, s *session) error {
-	name, key := s.args[0], s.args[1]
-	offset, err := strconv.ParseInt(s.args[2], 10, 64)
+	key := s.args[1]
+	v, offset, err := s.entry(ctx, s.args[0], s.args[2])
+	if err == nil && v.View == envelope.MessagesView && !s.Bool("force") {
+		err = checkDelivered(ctx, v.sender(key, offset))
+	}
 	if err != nil {
-		return usagef("the offset %q is not a number", s.args[2])
+		return err
+	}
+	if err := v.untypedLogs().Discard(ctx, key, v.View, offset); err != nil {
+		return err
+	}
+	s.report(v, key, fmt.Sprintf("has discarded the entry at offset %d", offset))
+	return nil
+}
+
+// entry resolves the arguments that name a view of logs and an offset.
+func (s *session) entry(ctx context.Context, name, number string) (v view, offset int64, err error) {
+	if offset, err = strconv.ParseInt(number, 10, 64); err != nil {
+		return v, 0, usagef("the offset %q is not a number", number)
 	}
 	views, err := s.views(ctx)
 	if err == nil {
 		views, err = logViewsNamed(views, name)
 	}
 	if err != nil {
-		return err
+		return v, 0, err
 	}
 	if len(views) > 1 {
-		return usagef("several kinds have a view %q: choose one with -kind", name)
+		return v, 0, usagef("several kinds have a view %q: choose one with -kind", name)
 	}
-	if err := views[0].untypedLogs().Discard(ctx, key, name, offset); err != nil {
-		return err
-	}
-	s.report(views[0], key, fmt.Sprintf("has discarded the entry at offset %d", offset))
-	return nil
+	return views[0], offset, nil
 }
 
 func (s *session) report(v view, key, outcome string) {

@@ -1,0 +1,84 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stuck"
+	"github.com/goferry/goferry/schedule"
+)
+
+func reject(ctx context.Context, s *session) error {
+	key := s.args[0]
+	v, offset, err := s.entry(ctx, envelope.MessagesView, s.args[1])
+	if err != nil {
+		return err
+	}
+	retry := schedule.Exponential(5 * time.Millisecond).Capped(time.Second).Jittered().And(schedule.Recurs(20))
+	messages, err := v.sender(key, offset).Reject(ctx, s.String("reason"), retry)
+	if err != nil {
+		return err
+	}
+	if len(messages) == 0 {
+		s.report(v, key, fmt.Sprintf("has no messages at offset %d", offset))
+	}
+	for _, m := range messages {
+		s.report(v, key, describe(m)+" "+outcome(m))
+	}
+	return nil
+}
+
+func outcome(m stuck.Message) string {
+	switch {
+	case m.Status == stuck.Applied:
+		return "was applied"
+	case m.Status == stuck.Trimmed:
+		return "was applied or rejected, and its result has been trimmed"
+	case len(m.Compensation) == 0:
+		return "is rejected"
+	}
+	return "is rejected; the running service will append the compensation"
+}
+
+// describe names a message without its contents.
+func describe(m stuck.Message) string {
+	switch to := failure.Quote(m.To); {
+	case m.Command.Data == "":
+		return "a compensation for " + to
+	case len(m.Compensation) == 0:
+		return "a message to " + to + " without a compensation"
+	default:
+		return "a message to " + to + " with a compensation"
+	}
+}
+
+// checkDelivered returns an error that says what would be lost if the entry were discarded.
+func checkDelivered(ctx context.Context, entry stuck.Entry) error {
+	messages, err := entry.Messages(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot tell which messages would be lost (-force discards them regardless): %w", err)
+	}
+	var lost []string
+	advice := fmt.Sprintf("To compensate the sender instead, run: ferryctl reject STORE %s %d", failure.Quote(entry.Key), entry.Offset)
+	for _, m := range messages {
+		if m.Status != stuck.Undelivered {
+			continue
+		}
+		if lost = append(lost, describe(m)); m.Command.Data == "" {
+			advice = "A compensation cannot be rejected: fix the cause that the pending command shows"
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	return foundf("discarding would permanently lose %s.\n%s\nTo accept the loss, set -force", strings.Join(lost, ", and "), advice)
+}
+
+func (v view) sender(key string, offset int64) stuck.Entry {
+	return stuck.Entry{Store: durable.NewLogWith(v.logs, envelope.Codecs()), Key: key, Offset: offset}
+}
