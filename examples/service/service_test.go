@@ -1,16 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"database/sql"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -203,32 +200,5 @@ func (l *load) goesOn(t *testing.T) {
 // Every metric that an alert is about is there from the start.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	rules, err := os.ReadFile("alerts.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var i instances.Instance
-	i.Start(t, "sqlite:"+filepath.Join(t.TempDir(), "accounts.db"))
-	defer i.Kill()
-	var metrics []byte
-	instances.Await(t, "metrics of the sweeper", func() bool { // Reported after the first round.
-		res, err := http.Get(i.URL() + "/metrics")
-		if err == nil {
-			metrics, err = io.ReadAll(res.Body)
-			res.Body.Close()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		return bytes.Contains(metrics, []byte("goferry_sweeper_stuck"))
-	})
-	names := regexp.MustCompile(`goferry_\w+`).FindAll(rules, -1)
-	if len(names) == 0 {
-		t.Error("there are no rules")
-	}
-	for _, name := range names {
-		if !bytes.Contains(metrics, append([]byte("\n"), append(name, '{')...)) {
-			t.Errorf("%s is not among the metrics", name)
-		}
-	}
+	instances.CheckAlerts(t, "alerts.yml")
 }

@@ -7,7 +7,8 @@
 //	curl localhost:8080/wallets/bob
 //	curl 'localhost:8080/wallets/alice/history?before=2'
 //
-// It has no authentication.
+// /healthz is the liveness probe, which passes during a database outage, and /readyz checks the
+// database. /metrics is for Prometheus, with the rules in alerts.yml. There is no authentication.
 package main
 
 import (
@@ -23,7 +24,11 @@ import (
 	"syscall"
 	"time"
 
+	"go.opentelemetry.io/otel/exporters/prometheus"
+	"go.opentelemetry.io/otel/sdk/metric"
+
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/observe/otelferry"
 )
 
 func main() {
@@ -47,7 +52,13 @@ func run(listen, store string) error {
 	if err != nil {
 		return err
 	}
-	wallets, err := goferry.Open(ctx, db, definition())
+	exporter, err := prometheus.New()
+	if err != nil {
+		return err
+	}
+	wallet := definition()
+	wallet.Instrument = otelferry.Instrument(otelferry.Config{Meters: metric.NewMeterProvider(metric.WithReader(exporter))})
+	wallets, err := goferry.Open(ctx, db, wallet)
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/goferry/goferry"
 )
@@ -33,21 +38,43 @@ func routes(wallets *Wallets) http.Handler {
 		respond(w, entries, err)
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { respond(w, "ok", wallets.Live()) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		respond(w, "ok", wallets.Health(r.Context(), math.MaxInt64)) // Lag is for alerts: fewer instances would not reduce it.
+	})
+	mux.Handle("GET /metrics", promhttp.Handler())
 	return mux
 }
 
 func submit[C Command](wallets *Wallets) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var command C
-		body := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096))
-		body.DisallowUnknownFields()
-		if err := body.Decode(&command); err != nil {
+		command, err := parse[C](http.MaxBytesReader(w, r.Body, 4096))
+		if err != nil {
 			http.Error(w, "invalid body: "+err.Error(), http.StatusBadRequest)
 			return
 		}
 		result, err := wallets.Submit(r.Context(), r.PathValue("name"), r.Header.Get("Idempotency-Key"), command)
 		respond(w, result.Entry, err)
 	}
+}
+
+// parse refuses an incomplete command. Decide would reject it, and that uses up the Idempotency-Key.
+func parse[C Command](body io.Reader) (command C, err error) {
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return command, err
+	}
+	var given struct{ Cents, To any }
+	strict := json.NewDecoder(bytes.NewReader(data))
+	strict.DisallowUnknownFields()
+	err = cmp.Or(json.Unmarshal(data, &given), strict.Decode(&command)) // Only Unmarshal refuses trailing text.
+	switch _, transfer := any(command).(Transfer); {
+	case err != nil:
+	case given.Cents == nil:
+		err = errors.New("the field Cents is missing")
+	case transfer && given.To == nil:
+		err = errors.New("the field To is missing")
+	}
+	return command, err
 }
 
 func respond(w http.ResponseWriter, body any, err error) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
 func must(t *testing.T, err error) {
@@ -38,7 +39,13 @@ func TestRoutes(t *testing.T) {
 		{"POST", "alice/deposit", "2", `{"Cents": 999}`, 409, "different command"},
 		{"POST", "alice/deposit", "", `{"Cents": 1}`, 400, "ID is empty"},
 		{"POST", "alice/deposit", "3", `{"Euros": 1}`, 400, "unknown field"},
-		{"POST", "alice/transfer", "3", `{"Cents": 1}`, 400, "destination is empty"},
+		{"POST", "alice/deposit", "3", `{"Cents": 5} not JSON`, 400, "after top-level value"},
+		{"POST", "alice/deposit", "3", `{"Cents": "5"}`, 400, "cannot unmarshal"},
+		{"POST", "alice/deposit", "3", `{}`, 400, "Cents is missing"},
+		{"POST", "alice/deposit", "3", `null`, 400, "Cents is missing"},
+		{"POST", "alice/deposit", "3", strings.Repeat(" ", 5000), 400, "too large"},
+		{"POST", "alice/transfer", "3", `{"Cents": 999}`, 400, "To is missing"},
+		{"POST", "alice/transfer", "3", `{"To": "", "Cents": 1}`, 400, "destination is empty"},
 		{"POST", "alice/transfer", "3", `{"To": "bob", "Cents": 30}`, 200, `"Offset":2`},
 		{"POST", "alice/transfer", "4", `{"To": "bob", "Cents": -1}`, 422, "positive"},
 		{"POST", "alice/deposit", "5", `{"Cents": 9223372036854775807}`, 422, "limit"},
@@ -57,4 +64,9 @@ func TestRoutes(t *testing.T) {
 		}
 		must(t, wallets.WaitIdle(t.Context()))
 	}
+}
+
+func TestAlerts(t *testing.T) {
+	t.Parallel()
+	instances.CheckAlerts(t, "alerts.yml")
 }

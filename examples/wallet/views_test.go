@@ -47,7 +47,7 @@ func TestTxViewAndAudit(t *testing.T) {
 	lossy := faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{N: 1, M: 3}, Late: faults.Rate{N: 1, M: 4}}})
 	wallets := openWallets(t, goferry.WithFaults(db, lossy), wallet)
 	for id := range 10 {
-		deposit(t, wallets, "alice", fmt.Sprint(id))
+		must(t, deposit(t, wallets, "alice", fmt.Sprint(id)).ViewErr)
 	}
 	lossy.Land()
 	settle(t, wallets)
@@ -79,6 +79,7 @@ func TestViewsOnEveryStore(t *testing.T) {
 	t.Parallel()
 	onEveryStore(t, func(t *testing.T, store string) {
 		t.Run("transaction types", func(t *testing.T) { testTxTypes(t, store) })
+		t.Run("stored data", func(t *testing.T) { testStoredData(t, store) })
 		t.Run("shared subscription", func(t *testing.T) { testSharedSubscription(t, store) })
 	})
 }
@@ -114,20 +115,21 @@ func testTxTypes(t *testing.T, store string) {
 var patiently = schedule.Exponential(10 * time.Millisecond).Capped(time.Second).And(schedule.Recurs(100))
 
 // deposit resubmits as a client would, because a batch can time out on an overloaded machine.
-func deposit(t *testing.T, wallets *Wallets, key, id string) {
+func deposit(t *testing.T, wallets *Wallets, key, id string) goferry.Result[Posted] {
 	t.Helper()
-	_, err := schedule.Retry(t.Context(), patiently, func(ctx context.Context) (goferry.Result[Posted], error) {
+	result, err := schedule.Retry(t.Context(), patiently, func(ctx context.Context) (goferry.Result[Posted], error) {
 		return wallets.Submit(ctx, key, id, Deposit{1})
 	})
 	if err != nil {
 		t.Error(err)
 	}
+	return result
 }
 
-// A stalled machine causes takeovers, so duplicates are only logged. The root package asserts in
-// virtual time that there are none.
+// Normally there are no duplicates, and without ownership about half. The bound allows for the
+// takeovers of an overloaded machine; the root package asserts zero in virtual time.
 func testSharedSubscription(t *testing.T, store string) {
-	const each = 10
+	const each = 40
 	var distinct, duplicates atomic.Int64
 	var seen sync.Map
 	wallet := definition()
@@ -150,7 +152,9 @@ func testSharedSubscription(t *testing.T, store string) {
 	}
 	callers.Wait()
 	settle(t, services[0])
-	t.Logf("%d duplicates", duplicates.Load())
+	if got := duplicates.Load(); got > clients*each/5 {
+		t.Errorf("got %d duplicates of %d entries", got, clients*each)
+	}
 	if got := distinct.Load(); got != clients*each {
 		t.Errorf("got %d entries, want %d", got, clients*each)
 	}

@@ -1,0 +1,33 @@
+# Alert rules for Prometheus. What to do about each is in docs/operations.md.
+groups:
+  - name: goferry
+    rules:
+      - alert: MessagesStuck
+        expr: max by (goferry_name) (goferry_view_lag_seconds{goferry_view="goferry:messages"}) > 60
+        for: 1m
+        annotations:
+          summary: A transfer or a refund has been in transit for more than a minute.
+      - alert: ViewLate
+        expr: max by (goferry_name, goferry_view) (goferry_view_lag_seconds{goferry_view!="goferry:messages"}) > 60
+        for: 1m
+        annotations:
+          summary: A view or a subscription lags by more than a minute.
+      - alert: LagUnknown
+        expr: absent(goferry_view_lag_seconds)
+        for: 2m
+        annotations:
+          summary: No instance can read the lag from the database, so the alerts above cannot fire.
+      - alert: SweeperStuck
+        expr: goferry_sweeper_stuck > 0
+        for: 5m
+        annotations:
+          summary: A delivery or a scan of a sweeper ignores its deadline.
+      - alert: StoreHangs
+        expr: goferry_batch_oldest_seconds > 30
+        annotations:
+          summary: A store call has been in flight for more than 30 seconds.
+      - alert: QueueLong
+        expr: goferry_queue_oldest_wait_seconds > 5
+        for: 1m
+        annotations:
+          summary: Commands wait for more than five seconds before they are sent to the store.
