@@ -27,7 +27,7 @@ type optional[T any] struct {
 	Value T `json:"value,omitempty,omitzero"`
 }
 
-// Decoding is skipped where possible, which must never be observable.
+// L79: decoding is skipped where possible, which must never be observable.
 func TestCallbacksSeeWhatIsStored(t *testing.T) {
 	t.Parallel()
 	type unstored struct {

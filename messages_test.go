@@ -42,6 +42,7 @@ func TestOpposingTransfersWithOneSlot(t *testing.T) {
 	})
 }
 
+// L76.
 func TestCompensationCannotBeRejected(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, slow(db, 1), bank())
@@ -55,6 +56,7 @@ func TestCompensationCannotBeRejected(t *testing.T) {
 	})
 }
 
+// L75.
 func TestStuckMessage(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		d := bankWith(func(balance int, c Command) ([]Event, error) {
@@ -100,6 +102,7 @@ func TestMoreMessagesThanTheQueueHolds(t *testing.T) {
 	})
 }
 
+// L75.
 func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		var fixed atomic.Bool

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/stuck"
 )
 
@@ -22,17 +23,31 @@ func (s *Service[S, C, E]) RejectMessages(ctx context.Context, key string, offse
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
-	messages, err := stuck.Entry{Store: s.store, Key: key, Offset: offset}.Reject(ctx, string(reason), s.model.Retry)
+	entry := stuck.Entry{Store: announcing{s.store, s.committed}, Key: key, Offset: offset}
+	messages, err := entry.Reject(ctx, string(reason), s.model.Retry)
 	if errors.Is(err, backends.ErrInvalid) {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
 	} else if err != nil {
 		return 0, fmt.Errorf("goferry: reject messages: %w", err)
 	}
-	s.commits.Add(1)
 	for _, m := range messages {
 		if m.Status == stuck.Rejected {
 			rejected++
 		}
 	}
 	return rejected, nil
+}
+
+// announcing is a store that reports its commits, so that a compensation need not wait for a scan.
+type announcing struct {
+	envelope.Store
+	committed func(key string, before int64, stored envelope.Log)
+}
+
+func (a announcing) Commit(ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
+	stored, err := a.Store.Commit(ctx, key, read, next)
+	if err == nil {
+		a.committed(key, read.Len, stored)
+	}
+	return stored, err
 }

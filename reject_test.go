@@ -32,7 +32,7 @@ func reject(t tb, s *Bank, key string, offset int64, want int, wantError error) 
 	equal(t, got, want)
 }
 
-// L76
+// L76.
 func TestRejectMessages(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, failingBank(new(atomic.Bool)))
@@ -60,7 +60,7 @@ func TestRejectMessages(t *testing.T) {
 	})
 }
 
-// L76
+// L76.
 func TestRejectMessagesToAnUnreadableReceiver(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		d := bank()

@@ -40,6 +40,7 @@ type simulation struct {
 	answers map[int][]Entry // guarded by mu
 }
 
+// L73, L75 and L76.
 func TestSimulation(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -139,11 +139,16 @@ func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key
 	if read.State.Version != s.model.Version {
 		s.rebuilds.forget(key)
 	}
-	s.courier.Committed(key, next.Log)
+	s.committed(key, read.Len, next.Log)
+	return next, nil
+}
+
+// committed starts the background work for what this process has appended to a log of length before.
+func (s *Service[S, C, E]) committed(key string, before int64, stored envelope.Log) {
+	s.courier.Committed(key, stored)
 	for _, r := range s.relays {
-		r.Committed(key, read.Len, next.Log)
+		r.Committed(key, before, stored)
 	}
 	s.commits.Add(1)
-	s.followers.Notify(key, next.Len)
-	return next, nil
+	s.followers.Notify(key, stored.Len)
 }

@@ -45,6 +45,7 @@ func fill(t *testing.T, store envelope.Store, n, event int) {
 	wantErr(t, err, nil)
 }
 
+// L77.
 func TestTwoBuildsEvolveEachEventOnce(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		var evolved atomic.Int64
@@ -111,6 +112,7 @@ func TestReadsDoNotRepeatARebuild(t *testing.T) {
 	})
 }
 
+// L77.
 func TestRebuildOfARecreatedKey(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, version1(nothing))
@@ -123,6 +125,7 @@ func TestRebuildOfARecreatedKey(t *testing.T) {
 	})
 }
 
+// L77.
 func TestTrimmedLogsNeedMigrate(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		older, d := open(t, db, version0(nothing)), version1(nothing)
@@ -144,6 +147,7 @@ func TestTrimmedLogsNeedMigrate(t *testing.T) {
 	})
 }
 
+// L77.
 func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		forgetful := version1(nothing)

@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
+// L73.
 func TestAnIDKeepsItsAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
@@ -45,6 +46,7 @@ func inOneBatch(calls ...func()) {
 	callers.Wait()
 }
 
+// L74.
 func TestMismatch(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
@@ -62,6 +64,7 @@ func TestMismatch(t *testing.T) {
 	})
 }
 
+// L74.
 func TestANewFieldIsNoMismatch(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		type noted struct {
@@ -78,6 +81,7 @@ func TestANewFieldIsNoMismatch(t *testing.T) {
 	})
 }
 
+// L75.
 func TestInvalidRequests(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
@@ -123,6 +127,7 @@ func tally() goferry.Definition[map[string]float64, string, string] {
 	})
 }
 
+// L79.
 func TestFailuresSpareTheirNeighbours(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		d := tally()
@@ -177,6 +182,7 @@ func TestDecideFailsAfterALateWrite(t *testing.T) {
 	})
 }
 
+// L79.
 func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, goferry.Define("alias", echo, func(_, event []int) []int { event[0]++; return event }))
@@ -197,6 +203,7 @@ func BenchmarkSubmit(b *testing.B) {
 	}
 }
 
+// L79.
 func TestDecideCannotChangeABigInt(t *testing.T) {
 	type account struct{ Cents *big.Int }
 	decide := func(a account, cents int64) ([]int64, error) {

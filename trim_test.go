@@ -57,7 +57,7 @@ func TestTrimPrefersARebuildToMigrate(t *testing.T) {
 	})
 }
 
-// L77
+// L77.
 func TestTrimKeepsTheEntriesOfAnUnreadableState(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		older, forgetful := open(t, db, version0(nothing)), version1(nothing)
@@ -106,7 +106,7 @@ func TestRebuildDuringATrim(t *testing.T) {
 	})
 }
 
-// A short page would tell the caller that it has reached the end.
+// L77: a short page would tell the caller that it has reached the end.
 func TestHistoryDuringATrim(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		hooked, schedule := beforeRead(db)

@@ -99,7 +99,7 @@ func store(t *testing.T, logs envelope.Store, key string, entry envelope.Entry, 
 	wantErr(t, err, nil)
 }
 
-// L78
+// L78.
 func TestTooDeepEntriesOfEarlierBuildsAreRead(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, nesting())
@@ -147,7 +147,7 @@ func tickets() goferry.Definition[ticket, string, string] {
 	})
 }
 
-// L78
+// L78.
 func TestUnreadableStatesAreNotStored(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		d := tickets()
@@ -166,7 +166,7 @@ func TestUnreadableStatesAreNotStored(t *testing.T) {
 	})
 }
 
-// L78
+// L78.
 func TestUnreadableStatesOfEarlierBuildsAreRebuilt(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s, note := open(t, db, tickets()), envelope.Entry{Events: []envelope.Value{{Data: `"note"`}}}
@@ -180,7 +180,7 @@ func TestUnreadableStatesOfEarlierBuildsAreRebuilt(t *testing.T) {
 	})
 }
 
-// L78
+// L78.
 func TestUnreadableCommandsAndEventsAreNotStored(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		var event, message, compensation phase
@@ -197,7 +197,7 @@ func TestUnreadableCommandsAndEventsAreNotStored(t *testing.T) {
 	})
 }
 
-// L78
+// L78.
 func TestCyclicValuesAreRefused(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		type object = map[string]any
