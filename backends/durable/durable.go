@@ -32,14 +32,14 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// StoredRecord is a record as an engine keeps it. For a key that the engine does not hold, the
-// fence is 0.
+// StoredRecord is a record as an engine stores it. Fence is its version token, and is 0 if the key
+// does not exist. Behind is its marker: the dirty flag that says that the view is pending.
 type StoredRecord struct {
 	Fence  backends.Fence
 	Behind bool
 	Body   []byte
-	// Refusal and Parked are what Refuse has stored. Commit does not look at them in what it is
-	// given, nor set them in what it returns.
+	// Refusal and Parked are what Refuse has stored. Commit ignores them in its argument and does
+	// not set them in its result.
 	Refusal string
 	Parked  bool
 	// Contended says that writers are taking turns on the key: see [TurnEngine].
@@ -56,69 +56,70 @@ type StoredRow struct {
 type Listing int
 
 const (
-	// AllKeys are those of all records.
+	// AllKeys are the keys of all records.
 	AllKeys Listing = iota
-	// PendingKeys are those of pending records that are not parked.
+	// PendingKeys are the keys of pending records that are not parked.
 	PendingKeys
-	// ParkedKeys are those of parked records.
+	// ParkedKeys are the keys of parked records.
 	ParkedKeys
 )
 
-// Engine keeps the records of one kind in a database. Its methods may be called by any number of
-// goroutines at once, and return soon after their context ends. The bodies that they are given are
-// never nil.
+// Engine stores the records of one kind (namespace) in a database. Its methods are safe for
+// concurrent use, and return soon after their context ends. The bodies passed to them are never
+// nil.
 //
-// Errors should be [*backends.Error]s with a class and a cause. The stores of this package set the
-// operation and the key. They take any other error for an unknown outcome.
+// Errors should be [*backends.Error]s with a class and a cause. The stores of this package add the
+// operation and the key, and treat any other error as an unknown outcome.
+//
+// The optional interfaces are [TurnEngine], [StopReporter] and [Copier].
 type Engine interface {
 	// Read returns the record of key. It sees every write that had returned before Read was called.
 	Read(ctx context.Context, key string) (StoredRecord, error)
 
 	// Commit stores the body and the marker of next if the record of key has this fence, and fails
 	// with [backends.ErrConflict] otherwise. It returns the record as stored, with its new fence.
-	// It never clears a marker that is set. A record that is parked is not parked any more, and
-	// keeps its refusal.
+	// It never clears a marker. It unparks a parked record, which keeps its refusal.
 	Commit(ctx context.Context, key string, fence backends.Fence, next StoredRecord) (StoredRecord, error)
 
-	// Refuse stores refusal, which is text, or takes away the one that is there if it is "". parked
-	// is whether the record is parked from now on, which it never is without a refusal. It does so
-	// if the record of key has this fence, which is not 0, and is pending, and fails with
-	// [backends.ErrConflict] otherwise.
+	// Refuse stores refusal, a text that describes a permanent failure of the view, or removes it
+	// if refusal is "". parked says whether the record is parked from now on, and is never true
+	// without a refusal. Refuse fails with [backends.ErrConflict] unless the record of key has this
+	// nonzero fence and is pending.
 	Refuse(ctx context.Context, key string, fence backends.Fence, refusal string, parked bool) error
 
-	// Settle clears the marker, and takes away the refusal, if the record of key has this fence,
-	// which is not 0, and fails with [backends.ErrConflict] otherwise. In the same transaction it
-	// stores view, unless that is nil, and those of rows that the view does not have.
+	// Settle clears the marker and the refusal if the record of key has this nonzero fence, and
+	// fails with [backends.ErrConflict] otherwise. In the same transaction it stores view, unless
+	// that is nil, and the rows that the view does not have yet.
 	//
-	// If the rows do not fit into one transaction of the database, Settle may use several. Each
-	// must compare the fence, and the last clears the marker. If one of them fails, the rows of
-	// those before it stay, and the marker is as it was.
+	// If the rows do not fit into one transaction, Settle may use several. Each must compare the
+	// fence, and the last clears the marker. If one fails, the rows of the earlier ones stay and
+	// the marker is unchanged.
 	Settle(ctx context.Context, key string, fence backends.Fence, view []byte, rows []StoredRow) error
 
-	// Put stores those of rows that the view does not have. If it fails, it has stored none of
-	// them, unless they do not fit into one transaction.
+	// Put stores the rows that the view does not have yet. It is atomic, unless they do not fit
+	// into one transaction.
 	Put(ctx context.Context, key string, rows []StoredRow) error
 
-	// Delete removes the record of key, its view and its rows if the record has this fence, which
-	// is not 0. It fails with [backends.ErrConflict] otherwise.
+	// Delete removes the record of key, its view and its rows if the record has this nonzero fence,
+	// and fails with [backends.ErrConflict] otherwise.
 	Delete(ctx context.Context, key string, fence backends.Fence) error
 
 	// View returns the view of key, or nil if there is none.
 	View(ctx context.Context, key string) ([]byte, error)
 
-	// Present returns those of ids that have a row in the view of key, in any order.
+	// Present returns the ids that have a row in the view of key, in any order.
 	Present(ctx context.Context, key string, ids []string) ([]string, error)
 
 	// Rows returns the rows of key, in the order in which they were first stored.
 	Rows(ctx context.Context, key string) ([]StoredRow, error)
 
-	// RemoveRows removes those rows of key that have one of ids, if the record of key has this
-	// fence, which is not 0, and fails with [backends.ErrConflict] otherwise. It leaves the record
-	// as it is, with its fence. If it takes several transactions, each compares the fence.
+	// RemoveRows removes the rows of key with these ids if the record of key has this nonzero
+	// fence, and fails with [backends.ErrConflict] otherwise. The record and its fence do not
+	// change. If it takes several transactions, each compares the fence.
 	RemoveRows(ctx context.Context, key string, fence backends.Fence, ids []string) error
 
-	// Lag returns how many records are pending, how long the one that has waited longest, and how
-	// many are parked. It reads the markers alone.
+	// Lag returns the number of pending records, the age of the oldest, and the number of parked
+	// records. It reads only the markers.
 	Lag(ctx context.Context) (backends.Lag, error)
 
 	// List returns one page of the keys, in an order that the engine chooses. The first page begins
@@ -127,8 +128,8 @@ type Engine interface {
 	List(ctx context.Context, of Listing, from string) (keys []string, next string, err error)
 }
 
-// CheckKind panics unless name can be the name of a kind in every database: 1 to 64 ASCII letters,
-// digits, dashes, dots and underscores. It is for those who write an engine.
+// CheckKind panics unless name is valid for a kind in every database: 1 to 64 ASCII letters,
+// digits, dashes, dots and underscores. It is for authors of engines.
 func CheckKind(name string) {
 	if !kindName.MatchString(name) {
 		panic(fmt.Sprintf("durable: %q does not name a kind: it takes 1 to 64 letters, digits, dashes, dots and underscores", name))
@@ -208,14 +209,14 @@ func (t *table[K, B]) Commit(ctx context.Context, key K, read, next backends.Rec
 	return backends.Record[B]{Body: next.Body, Fence: stored.Fence, Behind: stored.Behind, Refused: read.Refused.Reopened()}, nil
 }
 
-// PendingKeys yields the keys of pending records, without those that are parked. It reads them page
-// by page, and holds no connection or lock of the database while it yields.
+// PendingKeys yields the keys of pending records that are not parked. It reads them page by page,
+// and holds no connection or lock of the database while it yields.
 func (t *table[K, B]) PendingKeys(ctx context.Context) iter.Seq2[K, error] {
 	return t.list(ctx, PendingKeys)
 }
 
-// Lag returns how many records are pending, how long the one that has waited longest, and how many
-// are parked. Its cost grows with the number of these records alone.
+// Lag returns the number of pending records, the age of the oldest, and the number of parked
+// records. Its cost grows only with those numbers.
 func (t *table[K, B]) Lag(ctx context.Context) (backends.Lag, error) {
 	return lagOf(ctx, t.engine.Lag)
 }
@@ -269,12 +270,12 @@ func list[K comparable](ctx context.Context, keys codec.Codec[K, string], page f
 // Delete removes the record of key and its view, in one transaction, if the store still holds read.
 // It fails with [backends.ErrConflict] otherwise, and also if read is the zero record.
 //
-// The store does not remember the entries of a deleted record. If one of them is submitted again
-// afterwards, as by a client that did not get the reply, it is applied as a new entry, and the key
-// exists again. So delete a key only when nobody submits to it any more.
+// The store forgets the idempotency keys of a deleted record. If an entry is submitted again, for
+// example by a client that did not get the reply, it is applied as a new one and the key exists
+// again. So delete a key only when it receives no more submissions.
 //
-// A [RowStore.Put] that happens after Delete writes its rows, and they stay. A
-// [RowStore.ProjectRows] fails then, and writes none, unless it has rows that can never be put.
+// A [RowStore.Put] after Delete writes its rows, and they stay. A [RowStore.ProjectRows] fails and
+// writes none, unless some of its rows are rejected permanently.
 func (t *table[K, B]) Delete(ctx context.Context, key K, read backends.Record[B]) error {
 	return t.fenced(ctx, "delete", key, read.Fence, func(text string) error {
 		return t.engine.Delete(ctx, text, read.Fence)

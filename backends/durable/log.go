@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/internal/undecoded"
 )
 
-// StoredLog is a log as an engine keeps it: without its entries, but for those that were asked for.
-// Its fence is 0 for a key that the engine does not hold.
+// StoredLog is a log as an engine stores it, with only the entries that were asked for. Marks are
+// the checkpoints of its views. Fence is 0 if the key does not exist.
 type StoredLog struct {
 	Fence      backends.Fence
 	First, Len int64
@@ -27,86 +27,92 @@ type StoredEntry struct {
 	Pos     int64
 	ID      string
 	Body    []byte
-	Trimmed bool // There is no body any more. It is set for what ReadLog finds.
+	Trimmed bool // The body was removed. ReadLog sets it in the entries that it finds.
 }
 
-// LogEngine is a database that keeps logs. What is said of [Engine] holds for it.
+// LogEngine stores the logs of one kind in a database, under the rules of [Engine] for concurrency
+// and errors. An entry's Pos is its offset, its ID is its idempotency key, and a [backends.Mark] is
+// the checkpoint of one view for one key.
+//
+// The optional interfaces are [TxEngine], [KeyRegistrar], [TurnEngine], [StopReporter] and
+// [LogCopier].
 type LogEngine interface {
-	// ReadLog returns the log of key, with those entries of ids that it holds, all of one moment.
+	// ReadLog returns the log of key and its entries with these ids, from one consistent snapshot.
 	ReadLog(ctx context.Context, key string, ids []string) (StoredLog, error)
 
-	// CommitLog stores state and added, of which there is at least one, if the log of key has this
-	// fence, which is 0 for a key that the engine does not hold. The places of added go on where
-	// the log with this fence ends. It marks every view of the key as behind, and makes the marks
-	// of a new key for every registered view, whatever this process knows of them. It returns the
-	// new fence and the marks. If an identity is there already it writes nothing, and its error is
-	// a [backends.ErrCommitted].
+	// CommitLog stores state and added, which is not empty, if the log of key has this fence (0 for
+	// a new key). The offsets of added continue from the end of that log. CommitLog marks every
+	// view of the key as behind. For a new key it creates a checkpoint for every registered view,
+	// including views that this process does not know. It returns the new fence and the
+	// checkpoints. If the log already has one of the IDs, it writes nothing and fails with
+	// [backends.ErrCommitted].
 	//
-	// It costs what added costs, however many entries there are.
+	// Its cost depends on added, not on the length of the log.
 	CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []StoredEntry) (backends.Fence, []backends.Mark, error)
 
-	// Entries returns the entries of key from the place from on, in their order: at most a page,
-	// and none that was trimmed, or is at or after to.
+	// Entries returns at most one page of the entries of key with offsets in [from, to), in order.
+	// It omits trimmed entries.
 	Entries(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
 
-	// MoveMark is [backends.LogStore].Move for a move that [backends.Move.Check] has passed. The
-	// Shown of the move is compared with the length of the log while no commit to the key can come
-	// between. If the log has fewer entries than that, the error is a [backends.ErrInvalid].
+	// MoveMark is [backends.LogStore].Move for a move that has passed [backends.Move.Check]. It
+	// compares move.Shown with the length of the log, atomically with respect to commits to the
+	// key, and fails with [backends.ErrInvalid] if the log is shorter.
 	//
-	// No mark gets a fence that one of the same key and view has had, also not after Drop or
-	// DeleteLog: a move that was read before could pass for a current one.
+	// A checkpoint's fence is never reused for the same key and view, even after Drop or DeleteLog:
+	// a stale move could otherwise pass as current.
 	//
-	// A mark that lacks only entries that are parked is behind, and is parked itself until a commit
-	// comes: ListBehind and Lag.Pending tell it from the others.
+	// A checkpoint that lacks only parked entries is behind, and is itself parked until the next
+	// commit. ListBehind and Lag.Pending distinguish it from the others.
 	MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error)
 
-	// Left returns the entries of key that view has left out, in their order.
+	// Left returns the entries of key that view has skipped, in order.
 	Left(ctx context.Context, key, view string) ([]backends.Left, error)
 
-	// ListBehind is List for the keys of which a view is behind: those whose mark is parked, or the
-	// others.
+	// ListBehind is [Engine].List for the keys on which view is behind. parked selects those whose
+	// checkpoint is parked, or else the others.
 	ListBehind(ctx context.Context, view string, parked bool, from string) (keys []string, next string, err error)
 
-	// ListLogs is List for the keys of all logs.
+	// ListLogs is [Engine].List for the keys of all logs.
 	ListLogs(ctx context.Context, from string) (keys []string, next string, err error)
 
-	// Register makes marks of view for all keys, now and from now on. They begin where the logs
-	// begin.
+	// Register creates a checkpoint of view for every existing and future key, at the first
+	// retained entry of its log.
 	Register(ctx context.Context, view string) error
 
-	// Progress returns how many logs there are, and how many of them have no mark of view, or one
-	// that is behind.
+	// Progress returns how many logs have no checkpoint of view or one that is behind, and how many
+	// logs there are.
 	Progress(ctx context.Context, view string) (behind, logs int64, err error)
 
-	// LagOf is Lag for the marks of a view that are behind. A move lowers their age to its Age,
-	// unless the view had left out entries before that are not parked. Logs that an unfinished
-	// Register has not reached count as pending since it began. Lag.Parked counts every mark with a
-	// parked entry, pending or not.
+	// LagOf is [Engine].Lag for the checkpoints of view that are behind. A move lowers a
+	// checkpoint's age to move.Age, unless the view had earlier skipped entries that are not
+	// parked. Logs that an unfinished Register has not reached count as pending since it began.
+	// Lag.Parked counts every checkpoint with a parked entry, pending or not.
 	LagOf(ctx context.Context, view string) (backends.Lag, error)
 
-	// Drop makes the view unknown first, so that nobody makes new marks of it, and then deletes its
-	// marks and what it has left out, page by page. If an earlier Drop was interrupted, it does the
-	// rest of that too.
+	// Drop first unregisters view, so that no new checkpoints are created, and then deletes its
+	// checkpoints and skipped entries page by page. It also finishes any earlier Drop that was
+	// interrupted.
 	Drop(ctx context.Context, view string) error
 
-	// TrimLog removes the bodies of the entries of key before a place, page by page. It leaves the
-	// last entry, and stops before the first that a registered view lacks: one that is beyond its
-	// mark, or that it has left out, and any entry while the view has no mark yet. Between the look
-	// at the views and the removal no view gets registered, and no mark of the key moves.
+	// TrimLog removes the bodies of the entries of key before an offset, page by page. It keeps the
+	// last entry, and stops at the first entry that a registered view lacks: one beyond its
+	// checkpoint, one that it has skipped, or any entry if the view has no checkpoint yet. Between
+	// checking the views and removing the entries, no view may be registered and no checkpoint of
+	// the key may move.
 	//
-	// It returns where the log begins then, and the name of the view that lacks this entry, if it
-	// was to be removed too.
+	// It returns the new first offset of the log and, if it had to stop early, the name of the view
+	// that lacks that entry.
 	TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error)
 
-	// DeleteLog removes the log of key if it has this fence, which is not 0, and fails with
-	// [backends.ErrConflict] otherwise. It takes the log away from the key first, with its marks,
-	// and then deletes the entries page by page: an error that comes then is a
-	// [backends.ErrUnknown]. If an earlier DeleteLog was interrupted, it does the rest of that too,
-	// also after a conflict.
+	// DeleteLog removes the log of key if it has this nonzero fence, and fails with
+	// [backends.ErrConflict] otherwise. It first detaches the log and its checkpoints from the key,
+	// and then deletes the entries page by page; an error in that phase is a [backends.ErrUnknown].
+	// It also finishes any earlier DeleteLog that was interrupted, even after a conflict.
 	DeleteLog(ctx context.Context, key string, fence backends.Fence) error
 }
 
-// Kind is what a database keeps under one name: records, and logs.
+// Kind is one namespace of a database, with records and logs. See [LogsOnly] for a database without
+// records, and [Wrapper] before wrapping one.
 type Kind interface {
 	Engine
 	LogEngine
@@ -114,7 +120,7 @@ type Kind interface {
 
 var _ backends.LogStore[string, int, string, int] = (*LogStore[string, int, string, int])(nil)
 
-// LogStore keeps logs with states S and entries T. Make one with [NewLog] or [NewLogOf]. It is
+// LogStore keeps logs with states S and entries T. Create one with [NewLog] or [NewLogOf]. It is
 // immutable.
 type LogStore[K comparable, S any, ID comparable, T any] struct {
 	engine  LogEngine
@@ -124,13 +130,13 @@ type LogStore[K comparable, S any, ID comparable, T any] struct {
 	entries codec.Codec[T, []byte]
 }
 
-// NewLog makes a store on engine, the logs of one kind in a database:
+// NewLog returns a store on the logs of engine:
 //
 //	store := durable.NewLog[string, Account, string, Posting](db.Kind("accounts"))
 //
-// Keys and identities are stored as text and states and entries as JSON: see [codec.Text] and
-// [codec.JSON]. NewLog panics if engine is nil, and if these do not take a type; [NewLogWith] has
-// codecs for those.
+// Keys and IDs are encoded with [codec.Text], and states and entries with [codec.JSON]. NewLog
+// panics if engine is nil, or if one of these does not support its type. For other types use
+// [NewLogWith].
 func NewLog[K comparable, S any, ID comparable, T any](engine LogEngine) *LogStore[K, S, ID, T] {
 	return NewLogWith(engine, LogCodecs[K, S, ID, T]{})
 }
@@ -141,7 +147,7 @@ func NewLogOf[Store backends.LogStore[K, S, ID, T], K comparable, S any, ID comp
 	return NewLog[K, S, ID, T](engine)
 }
 
-// LogCodecs say how a [LogStore] keeps what it is given. Those left out are the default.
+// LogCodecs are the codecs of a [LogStore]. A zero field means the default.
 type LogCodecs[K comparable, S any, ID comparable, T any] struct {
 	// Keys and IDs are [codec.Text] by default. They are always [codec.Checked].
 	Keys codec.Codec[K, string]
@@ -153,7 +159,7 @@ type LogCodecs[K comparable, S any, ID comparable, T any] struct {
 	_ struct{}
 }
 
-// NewLogWith is [NewLog] for keys, identities, states and entries that are stored otherwise.
+// NewLogWith is [NewLog] with codecs of your own.
 func NewLogWith[K comparable, S any, ID comparable, T any](engine LogEngine, codecs LogCodecs[K, S, ID, T]) *LogStore[K, S, ID, T] {
 	if engine == nil {
 		panic("durable: engine is nil")
@@ -167,12 +173,12 @@ func NewLogWith[K comparable, S any, ID comparable, T any](engine LogEngine, cod
 	}
 }
 
-// Read returns the log of key, the zero Log if there is none.
+// Read returns the log of key, or the zero Log if there is none.
 func (s *LogStore[K, S, ID, T]) Read(ctx context.Context, key K) (backends.Log[S, ID, T], error) {
 	return s.ReadFor(ctx, key, nil)
 }
 
-// ReadFor is Read with those entries of ids that the log holds, all of one moment.
+// ReadFor is Read that also returns the entries with these ids, from the same snapshot.
 func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (none backends.Log[S, ID, T], err error) {
 	text, err := begin(ctx, "read", s.keys, key)
 	if err != nil {
@@ -207,9 +213,9 @@ func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (n
 	return log, nil
 }
 
-// Commit stores what next has added to read, and its state, if the store still holds the log that
-// was read, and returns the log as stored, with its new fence and its marks. An identity that the
-// log holds already is refused for good, with a [backends.ErrCommitted] and nothing written.
+// Commit stores the state of next and the entries that it has added to read, if the store still
+// holds read. It returns the log as stored, with its new fence and checkpoints. If the log already
+// has one of the IDs, Commit writes nothing and fails permanently with [backends.ErrCommitted].
 func (s *LogStore[K, S, ID, T]) Commit(ctx context.Context, key K, read, next backends.Log[S, ID, T]) (backends.Log[S, ID, T], error) {
 	return s.commit(ctx, key, read, next, s.engine.CommitLog)
 }
@@ -263,10 +269,10 @@ func (s *LogStore[K, S, ID, T]) decode(stored StoredEntry) (at backends.At[ID, T
 	return at, err
 }
 
-// Entries yields the entries of key from the place from to before the place to, in their order. It
-// reads page by page, and holds nothing of the database while it yields. An error is the last that
-// it yields. It begins where the log begins, if that is after from, and fails with
-// [backends.ErrConflict] if the log is trimmed beyond the next entry meanwhile.
+// Entries yields the entries of key with offsets in [from, to), in order. It reads page by page,
+// holds no connection or lock while it yields, and stops after an error. If from was trimmed it
+// starts at the first retained entry. It fails with [backends.ErrConflict] if a concurrent trim
+// removes the next entry.
 func (s *LogStore[K, S, ID, T]) Entries(ctx context.Context, key K, from, to int64) iter.Seq2[backends.At[ID, T], error] {
 	return func(yield func(backends.At[ID, T], error) bool) {
 		from = max(from, 0)
@@ -312,9 +318,9 @@ func (s *LogStore[K, S, ID, T]) page(ctx context.Context, key K, from, to int64)
 	return page, nil
 }
 
-// Move stores what a projection has done, if the store still holds the mark that was read, and
-// returns the next mark, with its new fence. What [backends.Move.Check] returns is refused for
-// good, and a Shown beyond the log.
+// Move records the progress of a projection if the store still holds the checkpoint read, and
+// returns the new checkpoint with its new fence. It fails permanently if [backends.Move.Check]
+// fails, or if move.Shown is past the end of the log.
 func (s *LogStore[K, S, ID, T]) Move(ctx context.Context, key K, read backends.Mark, move backends.Move) (backends.Mark, error) {
 	return s.move(ctx, key, read, move, s.engine.MoveMark)
 }
@@ -335,7 +341,7 @@ func (s *LogStore[K, S, ID, T]) move(
 	return moved, named(ctx, "move", key, err)
 }
 
-// Left returns the entries of key that view has left out, in their order.
+// Left returns the entries of key that view has skipped, in order.
 func (s *LogStore[K, S, ID, T]) Left(ctx context.Context, key K, view string) ([]backends.Left, error) {
 	text, err := begin(ctx, "left", s.keys, key)
 	if err != nil {
@@ -345,8 +351,8 @@ func (s *LogStore[K, S, ID, T]) Left(ctx context.Context, key K, view string) ([
 	return left, named(ctx, "left", key, err)
 }
 
-// Behind lists the keys of which view is behind, page by page, without those of which it lacks only
-// entries that are parked. It holds nothing of the database while it yields.
+// Behind yields the keys on which view is behind, except those where it lacks only parked entries.
+// It reads page by page, and holds no connection or lock while it yields.
 //
 // It first completes an unfinished registration of view: see [LogStore.RegisterKey]. If that fails,
 // it lists the keys that have a checkpoint, and then yields the error.
@@ -366,14 +372,14 @@ func (s *LogStore[K, S, ID, T]) Behind(ctx context.Context, view string) iter.Se
 	}
 }
 
-// Keys yields the keys of all logs. It reads them page by page, and holds nothing of the database
-// while it yields.
+// Keys yields the keys of all logs. It reads page by page, and holds no connection or lock while it
+// yields.
 func (s *LogStore[K, S, ID, T]) Keys(ctx context.Context) iter.Seq2[K, error] {
 	return list(ctx, s.keys, func(from string) ([]string, string, error) { return s.engine.ListLogs(ctx, from) })
 }
 
-// Register has the database keep a mark of view for every key from now on, whoever commits to it. A
-// key that it holds already is marked as behind, from the first entry that the database still has.
+// Register makes the database keep a checkpoint of view for every key from now on, whichever
+// process commits to it. Existing keys are marked as behind, from their first retained entry.
 // Registering again does nothing.
 func (s *LogStore[K, S, ID, T]) Register(ctx context.Context, view string) error {
 	if err := backends.Ended(ctx, "register", nil); err != nil {
@@ -382,8 +388,8 @@ func (s *LogStore[K, S, ID, T]) Register(ctx context.Context, view string) error
 	return named(ctx, "register", nil, s.engine.Register(ctx, view))
 }
 
-// Progress returns how many logs there are, and of how many view lacks entries. It counts them all,
-// so do not call it often.
+// Progress returns the number of logs on which view is behind, and the number of all logs. It
+// counts them all, so do not call it often.
 func (s *LogStore[K, S, ID, T]) Progress(ctx context.Context, view string) (behind, logs int64, err error) {
 	if err := backends.Ended(ctx, "progress", nil); err != nil {
 		return 0, 0, err
@@ -398,13 +404,12 @@ func (s *LogStore[K, S, ID, T]) Lag(ctx context.Context, view string) (backends.
 	return lagOf(ctx, func(ctx context.Context) (backends.Lag, error) { return s.engine.LagOf(ctx, view) })
 }
 
-// Drop has the database forget view: nobody makes marks of it from now on, and those that there are
-// get deleted page by page, with what the view has left out. After an error, call it again to go
-// on. Registered again, it is a new view, also while the marks of the old one are still being
-// deleted.
+// Drop unregisters view: no new checkpoints are created, and the existing ones and its skipped
+// entries are deleted page by page. After an error, call it again to continue. If the name is
+// registered again it is a new view, even while the old checkpoints are still being deleted.
 //
-// Every projection registers its view. So drop one only when the last process has stopped that
-// still makes it.
+// Every projection registers its view, so drop one only after the last process that projects it has
+// stopped.
 func (s *LogStore[K, S, ID, T]) Drop(ctx context.Context, view string) error {
 	if err := backends.Ended(ctx, "drop", nil); err != nil {
 		return err
@@ -412,16 +417,15 @@ func (s *LogStore[K, S, ID, T]) Drop(ctx context.Context, view string) error {
 	return named(ctx, "drop", nil, s.engine.Drop(ctx, view))
 }
 
-// Trim removes the entries of key before the place before, to make room. It keeps their places and
-// identities, so that each of them is still recognized when it is submitted again, and the state.
-// The last entry always stays.
+// Trim removes the entries of key before the offset before, to free space. It keeps the state and
+// the last entry. It also keeps every offset and ID, so a duplicate submission is still recognized.
 //
-// Trim removes only what every registered view shows. If one lacks an entry, it stops there, and
-// its error is a [backends.ErrHeldUp] that names the view. Usually that is one that nobody makes
-// any more, and that nobody has dropped.
+// Trim removes only entries that every registered view has projected. If a view lacks one, Trim
+// stops there with a [backends.ErrHeldUp] that names the view. Usually that view was retired and
+// not dropped.
 //
-// It returns the place of the first entry that is left, also with that error. It removes them page
-// by page, and other writes need not wait for all. After another error, call it again to go on.
+// It returns the offset of the first retained entry, also with that error. It works page by page,
+// so other writes need not wait for all of it. After any other error, call it again to continue.
 func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (first int64, err error) {
 	text, err := begin(ctx, "trim", s.keys, key)
 	if err != nil {
@@ -434,16 +438,17 @@ func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (
 	return first, named(ctx, "trim", key, err)
 }
 
-// Delete removes the log of key with all that the database knows of it, if the database still holds
-// read. It fails with [backends.ErrConflict] otherwise, and also if read is the zero Log.
+// Delete removes the log of key and everything stored about it, if the store still holds read. It
+// fails with [backends.ErrConflict] otherwise, and also if read is the zero Log.
 //
-// The log is gone at one moment. Its entries are then deleted page by page. If that is interrupted,
-// the outcome is unknown, and the next Delete goes on, whatever its key and its own outcome.
+// The log disappears atomically, and its entries are then deleted page by page. If that is
+// interrupted the outcome is unknown, and the next Delete continues it, whatever its own key and
+// outcome.
 //
-// What views show of the log is theirs, and stays, whether they were behind or not. A projection
-// that is under way may still write to its view. The identities are forgotten: an entry that is
-// submitted again begins a new log. So delete a log when nobody submits to its key any more, and
-// what its views show first: as long as the log is there, it is known what remains to be done.
+// Rows in views stay, whether or not the views were behind, and a projection in flight may still
+// write more. The IDs are forgotten: an entry that is submitted again starts a new log. So delete a
+// log only when its key receives no more submissions. Delete its rows in views first, while the log
+// still records what remains to be cleaned up.
 func (s *LogStore[K, S, ID, T]) Delete(ctx context.Context, key K, read backends.Log[S, ID, T]) error {
 	text, err := begin(ctx, "delete", s.keys, key)
 	if err != nil {

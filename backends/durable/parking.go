@@ -26,7 +26,7 @@ type refusal struct {
 	Parked bool      `json:"-"`
 }
 
-// Refused returns the refusal of a record, nil for nearly all.
+// Refused returns the recorded permanent failure of the record's view, or nil if there is none.
 func (r StoredRecord) Refused() *backends.Refusal {
 	if r.Refusal == "" {
 		return nil
@@ -38,8 +38,8 @@ func (r StoredRecord) Refused() *backends.Refusal {
 }
 
 // Refuse stores next as the refusal of record if the store still holds record. It fails with
-// [backends.ErrConflict] otherwise, and if record is not pending. The zero Refusal takes away the
-// one that is there. The record gets a new fence, and stays pending.
+// [backends.ErrConflict] otherwise, or if record is not pending. The zero Refusal removes the
+// stored one. The record gets a new fence and stays pending.
 func (t *table[K, B]) Refuse(ctx context.Context, key K, record backends.Record[B], next backends.Refusal) error {
 	return t.fenced(ctx, "refuse", key, record.Fence, func(text string) error {
 		return t.refuse(ctx, text, record.Fence, next)
@@ -93,9 +93,9 @@ func parked[K comparable](keys iter.Seq2[K, error], of func(K) (*backends.Refusa
 	}
 }
 
-// Unpark has sweepers visit a parked record again, with a new budget, as if its view had never
-// refused it. It does not look at the body, so this build need not be able to decode it. It returns
-// nil if key is not parked, or the store does not hold it, and has done nothing then.
+// Unpark makes sweepers retry a parked record with a new budget, as if its view had never rejected
+// it. It does not decode the body. If key does not exist or is not parked, it does nothing and
+// returns nil.
 func (t *table[K, B]) Unpark(ctx context.Context, key K) error {
 	return retryConflicts(ctx, func() error {
 		text, err := t.begin(ctx, "unpark", key)
@@ -119,9 +119,9 @@ func retryConflicts(ctx context.Context, try func() error) error {
 	return err
 }
 
-// Parked yields the keys of which view lacks only entries that are parked, each with the refusal of
-// the first of these. [LogStore.Left] has all of them. It reads the keys page by page, and holds
-// nothing of the database while it yields.
+// Parked yields the keys where view lacks only parked entries, each with the refusal of the first
+// such entry. [LogStore.Left] returns all of them. It reads page by page, and holds no connection
+// or lock while it yields.
 func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Seq2[backends.Parked[K], error] {
 	keys := list(ctx, s.keys, func(from string) ([]string, string, error) { return s.engine.ListBehind(ctx, view, true, from) })
 	return parked(keys, func(key K) (*backends.Refusal, error) {
@@ -133,9 +133,9 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 	})
 }
 
-// Unpark has sweepers try the parked entries of key again, with a new budget, as if view had just
-// left them out. It does not look at state and entries, so this build need not be able to decode
-// them. It returns nil if none is parked, and has done nothing then.
+// Unpark makes sweepers retry the parked entries of key with a new budget, as if view had just
+// skipped them. It decodes neither the state nor the entries. If none is parked, it does nothing
+// and returns nil.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
 	return s.redrive(ctx, "unpark", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
 		return redrive.Unpark(mark, left, length), nil

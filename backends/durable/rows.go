@@ -14,9 +14,9 @@ import (
 
 var _ backends.RowStore[string, int, string, int] = (*RowStore[string, int, string, int])(nil)
 
-// RowStore keeps records with bodies B, and for each key the rows of its view by their identities.
-// The zero value is not usable: make one with [NewRows]. A RowStore may be used by any number of
-// goroutines at once.
+// RowStore keeps records with bodies B, and for each key a view with one row per entry, identified
+// by the entry's ID. Create one with [NewRows]; the zero value is not usable. It is safe for
+// concurrent use.
 type RowStore[K comparable, B any, ID comparable, Row any] struct {
 	table[K, B]
 	of   func(B) iter.Seq2[ID, Row]
@@ -25,19 +25,18 @@ type RowStore[K comparable, B any, ID comparable, Row any] struct {
 	rows codec.Codec[Row, []byte]
 }
 
-// NewRows makes a store of the records that engine keeps. Only the type of the keys must be
-// written: NewRows[string](db.Kind("accounts"), of, id). of yields the rows of a body, each with
-// the identity of its entry, and id returns the identity of the entry that a row belongs to. Both
-// must be pure.
+// NewRows returns a store on the records of engine. Only the key type must be written out:
+// NewRows[string](db.Kind("accounts"), of, id). of yields the rows of a body, each with the ID of
+// its entry, and id returns that ID for a row. Both must be pure.
 //
-// Keys and identities are stored as [codec.Text] encodes them, and bodies and rows as [codec.JSON]
-// does. NewRows panics if one of these does not take the type, or if an argument is nil. For other
-// types use [NewRowsWith].
+// Keys and IDs are encoded with [codec.Text], and bodies and rows with [codec.JSON]. NewRows panics
+// if one of these does not support its type, or if an argument is nil. For other types use
+// [NewRowsWith].
 func NewRows[K comparable, B any, ID comparable, Row any](engine Engine, of func(body B) iter.Seq2[ID, Row], id func(row Row) ID) *RowStore[K, B, ID, Row] {
 	return NewRowsWith(engine, of, id, RowCodecs[K, B, ID, Row]{})
 }
 
-// RowCodecs are the codecs of a [RowStore]. Those that are left out have a default.
+// RowCodecs are the codecs of a [RowStore]. A zero field means the default.
 type RowCodecs[K comparable, B any, ID comparable, Row any] struct {
 	// Keys and IDs are [codec.Text] by default. The store uses [codec.Checked] on them.
 	Keys codec.Codec[K, string]
@@ -67,8 +66,8 @@ func NewRowsWith[K comparable, B any, ID comparable, Row any](engine Engine, of 
 	}
 }
 
-// Missing returns the identities of the entries of record that have no row, in the order in which
-// the record yields them.
+// Missing returns the IDs of the entries of record that have no row, in the order in which the
+// record yields them.
 func (s *RowStore[K, B, ID, Row]) Missing(ctx context.Context, key K, record backends.Record[B]) ([]ID, error) {
 	var ids []ID
 	var texts []string
@@ -110,12 +109,12 @@ func (s *RowStore[K, B, ID, Row]) present(ctx context.Context, op string, key K,
 	return present, nil
 }
 
-// Put writes each of added unless the view has a row with the same identity already. It returns one
+// Put writes each row of added unless the view already has one with the same ID. It returns one
 // error per row.
 //
-// All rows are written in one transaction, if it can take them all. A row that cannot be encoded,
-// or that the database will never take, fails alone, and the others are written. If the database
-// refuses such a row, the others are written in several transactions, some of which may fail.
+// All rows are written in one transaction if they fit. A row that cannot be encoded, or that the
+// database rejects permanently, fails alone. After such a rejection the other rows are written in
+// several transactions, some of which may fail.
 func (s *RowStore[K, B, ID, Row]) Put(ctx context.Context, key K, added []Row) []error {
 	text, err := s.begin(ctx, "put", key)
 	if err != nil {
@@ -180,19 +179,17 @@ func (s *RowStore[K, B, ID, Row]) Clear(ctx context.Context, key K, record backe
 	})
 }
 
-// ProjectRows is a whole projection: it writes the rows of record that are missing and clears its
-// marker, in one transaction, if the store still holds record. It fails with [backends.ErrConflict]
-// otherwise. It has the type of function that projected.New takes, and does in one call what
-// projected.Rows does in three. It sends all rows of record, and those that the view has already
-// stay as they are.
+// ProjectRows is a whole projection: it writes the missing rows of record and clears its marker, in
+// one transaction, if the store still holds record. It fails with [backends.ErrConflict] otherwise.
+// It has the signature that projected.New takes, and does in one call what projected.Rows does in
+// three. It sends all rows of record; rows that exist do not change.
 //
-// If the rows do not fit into one transaction of the database, the missing ones are written in
-// several. Each is only done if the store still holds record, and the last clears the marker. If
-// one of them fails, the rows of those before it stay.
+// If the rows do not fit into one transaction, the missing ones are written in several. Each checks
+// that the store still holds record, and the last clears the marker. If one fails, the rows of the
+// earlier ones stay.
 //
-// If some rows are missing and can never be put, ProjectRows returns their entries, each with the
-// reason. The other rows are put, without a look at what the store holds now, and the marker stays
-// set.
+// If missing rows are rejected permanently, ProjectRows returns their IDs, each with the reason. It
+// then writes the other rows without checking the fence, and the marker stays set.
 func (s *RowStore[K, B, ID, Row]) ProjectRows(ctx context.Context, key K, record backends.Record[B]) (map[ID]error, error) {
 	var rows []StoredRow
 	var ids []ID // The identity of each of rows.
@@ -275,9 +272,8 @@ func (s *RowStore[K, B, ID, Row]) Rows(ctx context.Context, key K) ([]Row, error
 	return rows, nil
 }
 
-// Compare returns how the rows of key differ from those that record asks for, and writes nothing. It
-// reads all rows of key. It is for the audit package, which knows what to make of the answer while
-// others write.
+// Compare returns how the stored rows of key differ from the rows of record, and writes nothing. It
+// reads all rows of key. It is for package audit, which accounts for concurrent writes.
 func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record backends.Record[B]) (c backends.Comparison[ID], err error) {
 	text, err := s.begin(ctx, "compare", key)
 	if err != nil {
@@ -302,9 +298,10 @@ func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record bac
 	return c, nil
 }
 
-// RemoveRows removes the rows with these identities from the view of key, if the store still holds
-// record, and fails with [backends.ErrConflict] otherwise. So no row is removed whose entry is being
-// committed. Remove only rows that record does not ask for: no marker tells that others are missing.
+// RemoveRows removes the rows with these IDs from the view of key if the store still holds record,
+// and fails with [backends.ErrConflict] otherwise. So it never removes the row of an entry that is
+// being committed. Remove only rows that record does not yield: no marker records that others are
+// missing.
 func (s *RowStore[K, B, ID, Row]) RemoveRows(ctx context.Context, key K, record backends.Record[B], ids []ID) error {
 	texts := make([]string, len(ids))
 	for i, id := range ids {

@@ -13,26 +13,24 @@ import (
 var _ backends.ViewStore[string, int] = (*Store[string, int, int])(nil)
 
 // Store keeps records with bodies B, and for each key the view V of its record as it was last
-// projected. The zero value is not usable: make one with [New]. A Store may be used by any number
-// of goroutines at once.
+// projected. Create one with [New]; the zero value is not usable. It is safe for concurrent use.
 type Store[K comparable, B, V any] struct {
 	table[K, B]
 	view  func(B) V
 	views codec.Codec[V, []byte]
 }
 
-// New makes a store of the records that engine keeps. Only the type of the keys must be written:
+// New returns a store on the records of engine. Only the key type must be written out:
 // New[string](db.Kind("accounts"), view). view returns the view of a body. It must be pure, and is
 // also called for projections that then fail.
 //
-// Keys are stored as [codec.Text] encodes them, and bodies and views as [codec.JSON] does. New
-// panics if one of these does not take the type, or if an argument is nil. For other types use
-// [NewWith].
+// Keys are encoded with [codec.Text], and bodies and views with [codec.JSON]. New panics if one of
+// these does not support its type, or if an argument is nil. For other types use [NewWith].
 func New[K comparable, B, V any](engine Engine, view func(body B) V) *Store[K, B, V] {
 	return NewWith(engine, view, Codecs[K, B, V]{})
 }
 
-// Codecs are the codecs of a [Store]. Those that are left out have a default.
+// Codecs are the codecs of a [Store]. A zero field means the default.
 type Codecs[K comparable, B, V any] struct {
 	// Keys is [codec.Text] by default. The store uses [codec.Checked] on it.
 	Keys codec.Codec[K, string]
@@ -85,8 +83,8 @@ func (s *Store[K, B, V]) View(ctx context.Context, key K) (view V, ok bool, err 
 	return view, true, nil
 }
 
-// Compare returns how the view of key differs from that of record, and writes nothing. It is for the
-// audit package, which knows what to make of the answer while others write.
+// Compare returns how the stored view of key differs from the view of record, and writes nothing.
+// It is for package audit, which accounts for concurrent writes.
 func (s *Store[K, B, V]) Compare(ctx context.Context, key K, record backends.Record[B]) (c backends.Comparison[K], err error) {
 	text, err := s.begin(ctx, "compare", key)
 	if err != nil {
