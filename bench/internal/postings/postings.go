@@ -79,16 +79,11 @@ func selects(names []string, name string) bool { return names == nil || slices.C
 // Measure runs the contenders in interleaved rounds, prints their tables to show, and verifies what
 // they have stored.
 func (d Database) Measure(ctx context.Context, show io.Writer, dir string, config Config) (tables []Table, err error) {
-	s, err := d.start(ctx, dir, config.Accounts)
+	r, err := newRun(ctx, d.start, dir, config)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.close()) }()
-	s.contenders = slices.DeleteFunc(s.contenders, func(c contender) bool { return !selects(config.Contenders, c.name) })
-	r := run{Config: config, server: s, acked: map[string]*checksum{}}
-	if err := r.seed(ctx); err != nil {
-		return nil, err
-	}
+	defer func() { err = errors.Join(err, r.close()) }()
 	for _, w := range slices.Concat([]workload{catchUp}, d.workloads, []workload{besideStuck}) {
 		if !selects(config.Workloads, w.name) {
 			continue

@@ -24,6 +24,20 @@ type run struct {
 	acked map[string]*checksum // By data set.
 }
 
+// newRun starts a server and posts the opening balances. The caller closes it.
+func newRun(ctx context.Context, start func(ctx context.Context, dir string, accounts int) (*server, error), dir string, config Config) (run, error) {
+	s, err := start(ctx, dir, config.Accounts)
+	if err != nil {
+		return run{}, err
+	}
+	s.contenders = slices.DeleteFunc(s.contenders, func(c contender) bool { return !selects(config.Contenders, c.name) })
+	r := run{Config: config, server: s, acked: map[string]*checksum{}}
+	if err := r.seed(ctx); err != nil {
+		return run{}, errors.Join(err, s.close())
+	}
+	return r, nil
+}
+
 // with opens the processes of a workload, calls f, and closes them.
 func (c contender) with(ctx context.Context, w workload, f func(*client, []process) error) (err error) {
 	processes := make([]process, max(w.processes, 1))

@@ -3,7 +3,6 @@ package postings
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
@@ -36,20 +35,17 @@ func BenchmarkAccounts(b *testing.B) {
 func seeded(b *testing.B, accounts int, contenders ...string) run {
 	b.Helper()
 	ctx := context.WithoutCancel(b.Context()) // The cleanup needs it too.
-	s, err := startPostgres(ctx, serverDir(b), accounts)
+	r, err := newRun(ctx, startPostgres, serverDir(b), Config{
+		Accounts: accounts, Callers: 256, Rounds: 1, Contenders: contenders,
+		Window: load.Window{Warm: 250 * time.Millisecond, Measure: time.Second},
+	})
 	if err != nil {
 		b.Fatal(err)
 	}
-	s.contenders = slices.DeleteFunc(s.contenders, func(c contender) bool { return !selects(contenders, c.name) })
-	config := Config{Accounts: accounts, Callers: 256, Rounds: 1, Window: load.Window{Warm: 250 * time.Millisecond, Measure: time.Second}}
-	r := run{Config: config, server: s, acked: map[string]*checksum{}}
 	b.Cleanup(func() {
-		if err := errors.Join(r.verify(ctx), s.close()); err != nil {
+		if err := errors.Join(r.verify(ctx), r.close()); err != nil {
 			b.Error(err)
 		}
 	})
-	if err := r.seed(ctx); err != nil {
-		b.Fatal(err)
-	}
 	return r
 }
