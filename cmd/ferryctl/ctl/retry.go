@@ -88,7 +88,8 @@ func (s *session) redrive(ctx context.Context, do func(view, context.Context, st
 }
 
 // unfinishedKeys yields the pending logs, then the parked keys. In the other order a key would come
-// twice, because a retry makes it pending.
+// twice, because a retry makes it pending. unpark needs the pending logs too: a log with a parked
+// entry is listed as pending, not as parked, while it has newer entries to project.
 func (v view) unfinishedKeys(ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		if v.logs != nil {
