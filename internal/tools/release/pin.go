@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"path"
 	"regexp"
@@ -8,13 +9,16 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 
 	"github.com/goferry/goferry/internal/modules"
 )
 
-// pin makes every module require the current code of its siblings, and commits that. A commit
-// cannot name itself, so each level of dependencies takes one commit.
+// pin makes every module require the current code of its siblings, and commits that. The pinned
+// siblings still have their older pins, which is harmless, because minimal version selection takes
+// the newest. Only if those are unusable, as after a rebase, does it take another commit.
 func (r repository) pin() error {
 	if err := r.checkClean(); err != nil {
 		return err
@@ -26,9 +30,6 @@ func (r repository) pin() error {
 	for stale := r.stale(mods); len(stale) > 0; stale = r.stale(mods) {
 		versions := map[string]string{}
 		for _, m := range stale {
-			if len(m.siblings(stale)) > 0 {
-				continue // Its own go.mod changes in this round.
-			}
 			if versions[m.path()], err = r.pseudoVersion(m); err != nil {
 				return err
 			}
@@ -64,17 +65,50 @@ var (
 
 // isCurrent reports whether a version of m is in the history of HEAD and builds the same code.
 func (r repository) isCurrent(m mod, version string, mods []mod) bool {
-	revision, err := module.PseudoVersionRev(version)
-	if err != nil {
-		revision = "refs/tags/" + path.Join(m.dir, version)
-	}
-	if _, err := r.run("", "git", "merge-base", "--is-ancestor", revision, "HEAD"); err != nil {
+	revision, ok := r.revision(m, version)
+	if !ok {
 		return false
 	}
 	changed, err := r.run("", "git", "diff", "--name-only", "--no-renames", revision, "HEAD")
 	return err == nil && !slices.ContainsFunc(strings.Split(changed, "\n"), func(file string) bool {
+		if file == path.Join(m.dir, "go.mod") {
+			return !r.onlyPinsAdvanced(m, revision, mods)
+		}
 		return sourceFile.MatchString(file) && !testFile.MatchString(file) && moduleDir(file, mods) == m.dir
 	})
+}
+
+// revision returns the git revision of a version of m, and whether it is in the history of HEAD.
+func (r repository) revision(m mod, version string) (string, bool) {
+	revision, err := module.PseudoVersionRev(version)
+	if err != nil {
+		revision = "refs/tags/" + path.Join(m.dir, version)
+	}
+	_, err = r.run("", "git", "merge-base", "--is-ancestor", revision, "HEAD")
+	return revision, err == nil
+}
+
+// onlyPinsAdvanced reports whether the go.mod of m at revision differs from the current one only in
+// requiring versions of siblings that exist and are older.
+func (r repository) onlyPinsAdvanced(m mod, revision string, mods []mod) bool {
+	text, err := r.run("", "git", "show", revision+":"+path.Join(m.dir, "go.mod"))
+	if err != nil {
+		return false
+	}
+	old := m
+	if old.file, err = modfile.Parse(m.name, []byte(text), nil); err != nil {
+		return false
+	}
+	for _, sibling := range mods {
+		was, is := old.required(sibling.path()), m.required(sibling.path())
+		if was == is {
+			continue
+		}
+		if _, ok := r.revision(sibling, was); !ok || semver.Compare(was, is) > 0 || old.file.AddRequire(sibling.path(), is) != nil {
+			return false
+		}
+	}
+	return bytes.Equal(modfile.Format(old.file.Syntax), modfile.Format(m.file.Syntax))
 }
 
 // moduleDir returns the folder of the module that a file belongs to.

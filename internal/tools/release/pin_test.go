@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestPin(t *testing.T) {
@@ -17,16 +18,30 @@ func TestPin(t *testing.T) {
 		{"a page changed", func() { r.change(t, "CHANGELOG.md", "All", "Most") }, "", "0"},
 		{"a leaf changed", func() { r.change(t, "a/a.go", "package a", "package a // A.") }, "", "0"},
 		{"a sibling changed", func() { r.change(t, "b/b.go", "package b", "package b // B.") }, "b", "1"},
-		{"the core changed", func() { r.change(t, "m.go", "package m", "package m // M.") }, ".", "2"},
+		{"the core changed", func() { r.change(t, "m.go", "package m", "package m // M.") }, ".", "1"},
+		{"a sibling's go.mod changed", func() { r.change(t, "b/go.mod", "go 1.26.0", "go 1.26.0 // Changed.") }, "b", "1"},
 		{"the pinned commit was squashed", func() {
 			must(t, r, "git", "reset", "--soft", "HEAD~2")
 			must(t, r, "git", "commit", "--message=Squash")
 		}, "b", "1"},
+		{"a commit that a sibling pins was squashed", func() {
+			base := must(t, r, "git", "rev-parse", "HEAD")
+			r.change(t, "m.go", "M.", "M, too.")
+			if err := r.pin(); err != nil {
+				t.Fatal(err)
+			}
+			must(t, r, "git", "reset", "--soft", base)
+			must(t, r, "git", "commit", "--message=Squash")
+		}, ". b", "2"},
 		{"released", func() { r.releaseAfter(t, "v0.0.2") }, "", "0"},
-		{"changed after a release", func() { r.change(t, "m.go", "M.", "N.") }, ".", "2"},
+		{"changed after a release", func() { r.change(t, "m.go", "too.", "again.") }, ".", "1"},
 	}
-	for _, step := range steps {
+	for i, step := range steps {
 		step.do()
+		if step.stale != "" { // Pseudo-versions sort by the second.
+			later := time.Now().Add(time.Duration(i) * time.Hour).Format(time.RFC3339)
+			must(t, r, "env", "GIT_COMMITTER_DATE="+later, "git", "commit", "--amend", "--no-edit")
+		}
 		if got := r.staleDirs(t); got != step.stale {
 			t.Errorf("%s: got stale %q, want %q", step.name, got, step.stale)
 		}
@@ -38,7 +53,7 @@ func TestPin(t *testing.T) {
 			t.Errorf("%s: got %s commits, want %s", step.name, got, step.commits)
 		}
 	}
-	if got, want := r.read(t, "a/go.mod"), "example.com/m/b v0.1.1-0."; !strings.Contains(got, want) {
+	if got, want := r.read(t, "a/go.mod"), "example.com/m v0.1.1-0."; !strings.Contains(got, want) {
 		t.Errorf("got\n%s\nwant %q, which sorts after the release", got, want)
 	}
 }
