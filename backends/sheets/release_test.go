@@ -54,7 +54,7 @@ func (w world) restore(release string) {
 
 func TestSpreadsheetsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
-	for release, discarded := range map[string]string{"38d6b10": "conflict", "38d6b10-swap": "conflict", "b655c3e": "discarded"} {
+	for release, discarded := range map[string]string{"38d6b10": "conflict", "38d6b10-swap": "conflict", "b655c3e": "discarded", "c609059": "discarded"} {
 		t.Run(release, func(t *testing.T) {
 			each(t, func(w world) {
 				w.restore(release)

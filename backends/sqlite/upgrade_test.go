@@ -49,7 +49,7 @@ func TestUpgrade(t *testing.T) {
 	if err := rawFile(t, fresh).QueryRow(schema).Scan(&current); err != nil {
 		t.Fatal(err)
 	}
-	for release, deletedFence := range map[string]string{"38d6b10": "9", "b655c3e": "8"} {
+	for release, deletedFence := range map[string]string{"38d6b10": "9", "b655c3e": "8", "c609059": "0"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			path := fixture(t, release, "")
@@ -57,6 +57,9 @@ func TestUpgrade(t *testing.T) {
 			wantValue(t, path, schema, current)
 			wantValue(t, path, "SELECT fence - (1 << 47) FROM deleted WHERE kind = 'default'", deletedFence)
 			storetest.FixtureRecords(t, db.Kind(sqlite.DefaultKind), release)
+			if release == "c609059" {
+				storetest.FixtureService(t, db)
+			}
 		})
 	}
 }

@@ -71,7 +71,7 @@ func wantKinds(t *testing.T, db *etcd.DB, want ...string) {
 
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"38d6b10", "b655c3e"} {
+	for _, release := range []string{"38d6b10", "b655c3e", "c609059"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			db := openWith(t, direct(), fixture(t, release, ""))

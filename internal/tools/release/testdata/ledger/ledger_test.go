@@ -38,7 +38,7 @@ var write = projected.WholeRecord(
 )
 
 func TestWriteAndProject(t *testing.T) {
-	for release, want := range map[string]string{"new": "b+c", "38d6b10": "a+b+c", "b655c3e": "a+b+c"} {
+	for release, want := range map[string]string{"new": "b+c", "38d6b10": "a+b+c", "b655c3e": "a+b+c", "c609059": "a+b+c"} {
 		t.Run(release, func(t *testing.T) {
 			ctx, file := t.Context(), filepath.Join(t.TempDir(), "ledger.db")
 			if release != "new" {
