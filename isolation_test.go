@@ -10,12 +10,40 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/isolation"
+	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
 func TestL89Isolation(t *testing.T) {
 	t.Parallel()
 	isolation.Run(t, isolation.Store{Open: func(*testing.T) goferry.DB { return goferry.Memory() }, Virtual: true})
+}
+
+// L87: the sweeper's visits hang too, and commits must not wait for them either.
+func TestAHangingAwaitedViewFailsNoCommand(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, bank(goferry.AwaitedView("hung", func(ctx context.Context, _ []Entry) error {
+			select {
+			case <-ctx.Done():
+			case <-t.Context().Done():
+			}
+			return errBroken
+		})))
+		var callers sync.WaitGroup
+		for id := range 1000 { // For longer than a batch and a visit may take.
+			callers.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				began := time.Now()
+				got, err := s.Submit(ctx, fmt.Sprint(id%3), fmt.Sprint(id), Deposit{1})
+				if took := time.Since(began); err != nil || got.Status != projected.Committed || ctx.Err() != nil || id >= 25 && took > time.Second {
+					t.Errorf("command %d: got %v, %v after %v, want it committed promptly", id, got.Status, err, took)
+				}
+			})
+			time.Sleep(200 * time.Millisecond)
+		}
+		callers.Wait()
+	})
 }
 
 // L88: a full batch needs 25.6 seconds, which is more than its commit has.

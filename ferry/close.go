@@ -9,7 +9,7 @@ import (
 
 // Close rejects new inputs, and those blocked by backpressure, with [ErrClosed]. It ends every
 // linger, blocks until all accepted inputs have their results and the ferry's goroutines have
-// ended, and returns nil.
+// ended, including projections that have outlived their calls, and returns nil.
 //
 // If ctx ends first, queued inputs fail with ErrClosed and the calls in flight are cancelled. Calls
 // that return within Config.CancelGrace still deliver their results. The callers of the others get

@@ -21,9 +21,9 @@ type Config struct {
 	// MaxWeight bounds the weight of the inputs of one call. A heavier input is rejected with
 	// [ErrWeight]. Default unlimited.
 	MaxWeight int
-	// MaxQueued bounds the number of inputs that are accepted and not yet handed to a call. The
-	// last min(MaxQueued/4, MaxQueued-MaxQueuedPerKey) is reserved for keys whose backlog is
-	// smaller than the free capacity, so a few flooded keys cannot lock out the others. Default
+	// MaxQueued bounds the number of inputs that are accepted and not yet handed to a call. The last
+	// min(MaxQueued/4, MaxQueued-MaxQueuedPerKey) is reserved for keys that are not stalled and whose
+	// backlog is smaller than the free capacity, so flooded keys cannot lock out the others. Default
 	// 16,384.
 	MaxQueued int
 	// MaxQueuedWeight bounds the weight of those inputs. A heavier input is rejected with
@@ -32,8 +32,9 @@ type Config struct {
 	// MaxQueuedPerKey bounds the number of those inputs for each key, so that one hot key does not
 	// fill the queue. Default a quarter of MaxQueued, at least 1.
 	MaxQueuedPerKey int
-	// MaxInFlight is the number of concurrency slots: it bounds the calls in flight, over all keys.
-	// It excludes calls in backoff, and those that were cancelled during backoff. Default 64.
+	// MaxInFlight is the number of concurrency slots: it bounds the calls in flight, over all keys. It
+	// excludes calls that are stalled (see StallAfter), are in backoff, or were cancelled during
+	// backoff. Default 64.
 	MaxInFlight int
 	// StallAfter is how long a call may hold its slot. It then continues without one, so that stuck
 	// keys do not block the others. Up to 1,024 calls stall before their commit, and none while the
@@ -48,7 +49,8 @@ type Config struct {
 	// with [ErrCrowded] joined with its last failure. A call in backoff takes about 10 KB of
 	// memory, including its callers'. Default a quarter of MaxQueued, at least 1.
 	MaxPausing int
-	// BatchTimeout is how long after the start of a call its context ends. Default 30 s.
+	// BatchTimeout is how long after the start of a call its context ends. After a batch has timed
+	// out, the batches of its key are smaller until quick ones succeed. Default 30 s.
 	BatchTimeout time.Duration
 	// CancelGrace is how long a call may take to return once its context has ended. After that its
 	// callers get an unknown outcome. Default 1 s.

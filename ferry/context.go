@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/failure"
@@ -32,6 +33,8 @@ type callContext[K comparable, I, O any] struct {
 	followUp   *followUp                   // that the call is waiting for, or nil
 	slow       bool                        // it has run for Config.StallAfter outside a follow-up
 	unanswered bool                        // its callers were given ErrStillOut
+
+	following atomic.Bool // its follow-up is running, which is inside the ferry even when detached
 
 	mu       sync.Mutex         // guards what follows
 	standard context.Context    // nil until Done is called
@@ -132,7 +135,7 @@ func (c *callContext[K, I, O]) Value(key any) any {
 	c.mu.Unlock()
 	switch key := key.(type) {
 	case ferryKey:
-		if key == any(c.ferry) && !returned {
+		if key == any(c.ferry) && (!returned || c.following.Load()) {
 			return true
 		}
 		return c.anyCaller(key)

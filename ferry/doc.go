@@ -49,15 +49,21 @@
 // Config.BatchTimeout. It inherits only context values: read Config.Values if yours carry a
 // principal or tenant.
 //
-// A batch that overruns fails its callers, but keeps its key and slot until it returns. A panic or
-// runtime.Goexit becomes the batch's error.
+// A batch that overruns fails its callers, but keeps its key until it returns. The key's next
+// batches are smaller. A panic or runtime.Goexit becomes the batch's error.
+//
+// # Stuck keys
+//
+// A batch that runs for Config.StallAfter gives up its slot, so that stuck keys do not block the
+// others. A view of package projected that hangs fails no caller and holds up no commit: the batch
+// returns Committed and leaves the projection running. [Ferry.Live] detects a deadlock.
 //
 // # Backoff
 //
 // A batch releases its slot during [schedule.Pause], which fold and projected use between retries,
-// so up to Config.MaxPausing failing keys do not block the others. An operation that is slow to
-// fail still holds its slot, and a retry must queue for one. A batch that holds a shared resource,
-// such as a pooled connection, must use [schedule.Holding] to avoid deadlock.
+// so up to Config.MaxPausing failing keys do not block the others. A retry must queue for a slot.
+// A batch that holds a shared resource, such as a pooled connection, must use [schedule.Holding]
+// to avoid deadlock. It then also waits for its projection, which may be using that resource.
 //
 // # Cost
 //

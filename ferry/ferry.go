@@ -132,6 +132,9 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 // unknown; see also [NotSent]. If ctx ends before the input is handed to a call, the input is
 // withdrawn. If ctx ends later, Submit returns at once and the outcome is unknown. A result that is
 // ready when ctx ends is returned.
+//
+// If a pipeline of package projected has committed the input and still waits for its view, Submit
+// returns the status Committed shortly before the deadline of ctx.
 func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
 	w, err := f.enqueue(ctx, input, nil)
 	if err == nil && !f.awaitRoom(w) {

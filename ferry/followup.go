@@ -55,6 +55,7 @@ func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work func(context.C
 		_ = work(ctx)
 		return callctx.Finished
 	}
+	c.following.Store(true)
 	go func() {
 		defer f.workers.alive.Done()
 		err := ErrGoexit
@@ -143,6 +144,7 @@ func (f *Ferry[K, I, O]) detach(c *callContext[K, I, O]) {
 
 func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp, failed, expired bool) {
 	u.cancel()
+	c.following.Store(false)
 	f.mu.Lock()
 	defer f.unlock()
 	switch s, took := f.setbacks.of(key), f.clock.now()-u.began; {

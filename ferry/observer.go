@@ -21,7 +21,7 @@ type Observer struct {
 	BatchEnded func(ctx context.Context, b Batch, err error)
 	// Overdue is called for each batch whose call has not returned within Config.CancelGrace after
 	// its context ended, by its deadline or by Close. Its callers get their errors afterwards. Its
-	// key and its slot stay taken until the call returns.
+	// key stays taken until the call returns, and so does its slot unless it has stalled.
 	Overdue func(b Batch)
 	// Overloaded is called for each input that was rejected because the limit bound was reached.
 	Overloaded func(key any, bound Bound)

@@ -219,3 +219,21 @@ func TestL24CloseCancelsDetachedProjections(t *testing.T) {
 		}
 	})
 }
+
+// L27: Close would wait for the projection that calls it.
+func TestADetachedProjectionIsInsideItsFerry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var f *ferry.Ferry[int, int, viewOutcome]
+		closed := make(chan error, 1)
+		f = lanesOf(t, ferry.Config{}, 1, viewCall(func(ctx context.Context, _ int) error {
+			time.Sleep(10 * time.Second)
+			closed <- f.Close(ctx)
+			return nil
+		}))
+		wantCommitted(t, f, time.Second, 0)
+		if err := <-closed; !errors.Is(err, ferry.ErrReentrant) {
+			t.Errorf("got %v, want %v", err, ferry.ErrReentrant)
+		}
+	})
+}

@@ -30,8 +30,9 @@ func (s Status) String() string {
 // error.
 var ErrNoCause = errors.New("projected: listed as pending without a cause")
 
-// ErrStillProjecting is the cause of a [Committed] input whose projection had not returned when the
-// ferry stopped waiting for the call. The view may still come to include it.
+// ErrStillProjecting is the cause of a [Committed] input whose ferry did not wait for the view,
+// because a deadline was near or the view is known to hang. The running projection or a sweeper
+// finishes the view.
 var ErrStillProjecting = errors.New("projected: the projection is still running")
 
 // Outcome is what the caller gets for an input. With either status the input is durable.

@@ -145,8 +145,10 @@ func (w ProjectedWrite[R, E, K, I, ID, S, O]) Provide(env R) Provided[E, K, I, I
 // [ProjectedWrite.Parking]. If the record held all inputs already and is pending, it is projected
 // too.
 //
-// If the call is made by a ferry that stops waiting for the projection, the ferry answers the
-// inputs [Committed], with [ErrStillProjecting].
+// In a batch of a ferry, Call does not wait for a view that is known to hang or would make a caller
+// miss its deadline. The inputs are then Committed with [ErrStillProjecting], and the projection may
+// continue after Call has returned, until the deadline of ctx. If the environment is valid only
+// during the call, prevent that with [schedule.Holding].
 func (p Provided[E, K, I, ID, O]) Call(ctx context.Context, key K, inputs []I) ([]Outcome[E, O], error) {
 	return p.call(ctx, key, inputs)
 }

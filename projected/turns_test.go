@@ -63,6 +63,23 @@ func TestHungVisitDoesNotBlockCalls(t *testing.T) {
 	})
 }
 
+// L87: only the first call waits for a visit that hangs.
+func TestCallsDoNotEachWaitForAHungVisit(t *testing.T) {
+	onEmptyShelf(t, func(t *testing.T, s *shelf) {
+		s.commitOnly(t, 0, 1)
+		write := stockOn(guardedView(func(ctx context.Context, _ shelfRows) error { return schedule.Sleep(ctx, time.Hour) }))
+		defer sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))()
+		synctest.Wait()
+		for i, want := range []time.Duration{5 * time.Second, 0, 0} {
+			began := time.Now()
+			got, err := write.Provide(s).Call(t.Context(), "k", postings(i+1, i+2))
+			if took := time.Since(began); err != nil || !errors.Is(got[0].Err, projected.ErrBehind) || took != want {
+				t.Errorf("call %d: got %v, %v after %v, want it committed after %v", i, got, err, took, want)
+			}
+		}
+	})
+}
+
 func TestWake(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		sweeper := s.sweeper(guardedView(func(ctx context.Context, _ shelfRows) error { return schedule.Sleep(ctx, time.Second) }))

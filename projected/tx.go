@@ -41,7 +41,8 @@ const commitShowTime = time.Second
 // is one of the database's transaction types, such as *sqlite.Tx, *postgres.Batch or postgres.Tx.
 //
 // Give [LogView.Commit] to the fold. A commit then projects its entries in its own transaction,
-// unless the view has a backlog. If show fails there, the entries are committed without it.
+// unless the view has a backlog. If show fails there or takes more than a second, the entries are
+// committed without it and projected afterwards.
 //
 // show gets the entries in order, and may get them again after a rollback, so it must have no
 // effects outside the transaction. It must return soon after its context ends, which is after 5

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -199,4 +200,23 @@ func TestInTxOfAnotherDatabase(t *testing.T) {
 	if err != nil || outcomes[0].Status != projected.Committed || !strings.Contains(fmt.Sprint(outcomes[0].Err), "takes a *testing.T, and the store has a *[]int") {
 		t.Errorf("got %+v, %v, want it committed, and both types", outcomes, err)
 	}
+}
+
+// L87: a view that hangs delays the commit by only a second.
+func TestInTxLetsTheCommitProceed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newTxBank()
+		b.took = time.Hour
+		call := keepIn(t, b, projected.InTx("rows", (*txBank).show)).Call
+		f := ferry.PerKey(ferry.Config{}, func(posting) string { return "k" }, call)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if got, err := f.Submit(ctx, posting{"a", 1}); err != nil || got.Status != projected.Committed {
+			t.Errorf("got %+v, %v, want it committed in time", got, err)
+		}
+		if err := f.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
