@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // mebibytes is a write of so many.
@@ -34,7 +35,7 @@ func TestStatementsOfABatch(t *testing.T) {
 		{"too large together", []mebibytes{64, 32, 33, 95, 1, 128}, 0, nil, "[64 32] [33 95] [1] [128]", []error{nil, nil, nil, nil, backends.ErrConflict, nil}},
 		{"refused for good", []mebibytes{2, 3, 4, 5, 1}, 4, invalid, "[2 3 4 5 1] [2 3 4] [2 3] [4] [5 1]",
 			[]error{nil, nil, backends.ErrRefused, nil, backends.ErrConflict}},
-		{"refused for now", []mebibytes{2, 3, 1}, 3, locked, "[2 3 1] [2] [3] [1]", []error{nil, backends.ErrRefused, backends.ErrConflict}},
+		{"refused for now", []mebibytes{2, 3, 1}, 3, locked, "[2 3 1]", []error{share.ErrAlone, share.ErrAlone, share.ErrAlone}},
 		{"unknown", []mebibytes{2, 3, 4}, 3, dead, "[2 3 4]", []error{backends.ErrUnknown, backends.ErrUnknown, backends.ErrUnknown}},
 		{"not sent", []mebibytes{2, 3}, 3, &notSentError{dead}, "[2 3]", []error{backends.ErrRefused, backends.ErrRefused}},
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // Durability says what a write survives that has returned without an error.
@@ -47,12 +47,16 @@ type Config struct {
 	// several processes write.
 	MaxViewConns int
 	// LockTimeout is how long the transaction of such a view waits for a lock, and a commit for one
-	// of those connections. After that the entries are committed without the view. Default 1 s.
+	// of those connections. After that the entries are committed without the view. A statement that
+	// keys share waits for a quarter of it. Default 1 s.
 	LockTimeout time.Duration
 	// IdleTxTimeout is how long the server waits for the next statement of a transaction before it
 	// ends the session, which releases the locks of a frozen process. Keep it above the 5 s that a
 	// view function may take. Default 10 s.
 	IdleTxTimeout time.Duration
+	// Timeout bounds a read or write that keys share, so that callers without a deadline get past a
+	// frozen server. Default 20 s.
+	Timeout time.Duration
 	// LegacyKind is the kind that [Migrate] gives the records of release 38d6b10, which had no
 	// kinds, and the kind that [New] and [NewRows] use. Changing it after the migration moves
 	// nothing. Default [DefaultKind].
@@ -84,11 +88,14 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("Config.LockTimeout is not between 0 and %v: %v", maxTimeout, c.LockTimeout)
 	case c.IdleTxTimeout < 0 || c.IdleTxTimeout > maxTimeout:
 		return c, fmt.Errorf("Config.IdleTxTimeout is not between 0 and %v: %v", maxTimeout, c.IdleTxTimeout)
+	case c.Timeout < 0:
+		return c, fmt.Errorf("Config.Timeout is negative: %v", c.Timeout)
 	case !kindOrEmpty.MatchString(c.LegacyKind):
 		return c, fmt.Errorf("Config.LegacyKind is not 1 to 64 ASCII letters, digits, dashes, dots and underscores: %q", c.LegacyKind)
 	}
 	c.LockTimeout = cmp.Or(c.LockTimeout, time.Second)
 	c.IdleTxTimeout = cmp.Or(c.IdleTxTimeout, 10*time.Second)
+	c.Timeout = cmp.Or(c.Timeout, 20*time.Second)
 	c.LegacyKind = cmp.Or(c.LegacyKind, DefaultKind)
 	c.Schema = cmp.Or(c.Schema, "goferry")
 	c.Writers = cmp.Or(c.Writers, 2)
@@ -115,20 +122,23 @@ type DB struct {
 	// resetting one loses nothing.
 	plainSessions bool
 
-	slots       *viewSlots
+	conns       *conns
+	locks       *locks
+	slots       *share.Gate  // For the transactions of views.
+	turns       atomic.Int64 // How many slots hold the turn of a key.
 	unconfirmed unconfirmed
 
 	// There is one group for each sort of write, because only writes of the same sort can share a
 	// statement.
-	creates, updates *group.Group[*commitOp]
-	settles          *group.Group[*settleOp]
-	puts             *group.Group[*putOp]
-	newLogs, appends *group.Group[*logOp]
-	moves            *group.Group[*moveOp]
-	barriers         *group.Group[struct{}]
-	recordReads      *group.Group[*recordRead]
-	logReads         *group.Group[*logRead]
-	pageReads        *group.Group[*pageRead]
+	creates, updates writes[*commitOp]
+	settles          writes[*settleOp]
+	puts             writes[*putOp]
+	newLogs, appends writes[*logOp]
+	moves            writes[*moveOp]
+	barriers         *share.Group[struct{}]
+	recordReads      *share.Group[*recordRead]
+	logReads         *share.Group[*logRead]
+	pageReads        *share.Group[*pageRead]
 	shared           *sharedViews
 }
 
@@ -148,26 +158,30 @@ func Open(ctx context.Context, pool *pgxpool.Pool, config Config) (*DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("postgres: open schema %s: %w", config.Schema, err)
 	}
+	size := int(pool.Stat().MaxConns())
+	config.MaxViewConns = cmp.Or(config.MaxViewConns, size*3/4, 1)
 	d := &DB{pool: pool, sql: newQueries(config.Schema), config: config}
 	d.queryMode, d.plainSessions = pool.Config().ConnConfig.DefaultQueryExecMode, !pooled && !hasHooks(pool.Config())
-	d.slots = &viewSlots{used: make(chan struct{}, cmp.Or(config.MaxViewConns, int(pool.Stat().MaxConns())*3/4, 1))}
-	d.barriers = group.New(1, config.MaxGroup, d.commitBarrier)
-	d.creates = group.New(config.Writers, config.MaxGroup, d.create)
-	d.updates = group.New(config.Writers, config.MaxGroup, d.update)
-	d.settles = group.New(config.Writers, config.MaxGroup, d.settle)
-	d.puts = group.New(config.Writers, config.MaxGroup, d.put)
-	d.newLogs = group.New(config.Writers, config.MaxGroup, d.commitLogs)
-	d.appends = group.New(config.Writers, config.MaxGroup, d.commitLogs)
-	d.moves = group.New(config.Writers, config.MaxGroup, d.moveMarks)
-	d.startReaders()
+	d.conns = &conns{pool: pool, pooled: pooled}
+	d.slots = share.NewGate(config.MaxViewConns, slowView)
+	d.locks = &locks{alone: share.NewGate(max(2, size/2), briefLock)}
+	d.locks.polls = share.New(groupConfig(d, d.findLocked))
+	barriers := groupConfig(d, d.commitBarrier)
+	barriers.Workers = 1
+	d.barriers = share.New(barriers)
+	d.creates, d.updates = newWrites(d, d.create), newWrites(d, d.update)
+	d.settles, d.puts = newWrites(d, d.settle), newWrites(d, d.put)
+	d.newLogs, d.appends = newWrites(d, d.commitLogs), newWrites(d, d.commitLogs)
+	d.moves = newWrites(d, d.moveMarks)
+	d.recordReads = share.New(groupConfig(d, d.readRecords))
+	d.logReads = share.New(groupConfig(d, d.readLogs))
+	d.pageReads = share.New(groupConfig(d, d.readPages))
 	d.shared = &sharedViews{views: map[viewName]*sharedView{}}
 	return d, nil
 }
 
-func (d *DB) startReaders() {
-	d.recordReads = group.New(d.config.Writers, d.config.MaxGroup, d.readRecords)
-	d.logReads = group.New(d.config.Writers, d.config.MaxGroup, d.readLogs)
-	d.pageReads = group.New(d.config.Writers, d.config.MaxGroup, d.readPages)
+func groupConfig[T any](d *DB, run func(context.Context, []T) []error) share.Config[T] {
+	return share.Config[T]{Workers: d.config.Writers, Max: d.config.MaxGroup, Run: run, Timeout: d.config.Timeout, Slow: slowCall}
 }
 
 // check fails if the server or the schema is unfit, and reports whether there is a pooler.
@@ -223,7 +237,9 @@ func (d *DB) Close() error {
 	all.Go(d.logReads.Close)
 	all.Go(d.pageReads.Close)
 	all.Go(d.shared.close)
+	all.Go(d.locks.polls.Close)
 	all.Wait()
+	d.conns.close()
 	return nil
 }
 

@@ -17,8 +17,12 @@
 //
 // A commit or projection takes one round trip, including BEGIN and COMMIT, however many entries it
 // has. Writes of the same type that arrive while a statement runs share the next one. There is no
-// timer: an idle DB writes immediately. If one write makes a shared statement fail, the group is
-// split and retried. [DB.Stats] counts writes and transactions.
+// timer: an idle DB writes immediately. If one write makes a shared statement fail, the others are
+// retried without it. [DB.Stats] counts writes and transactions.
+//
+// A write whose row another session has locked leaves its group. One such write at a time waits in
+// the server, under the session's lock_timeout. The others poll without holding a connection, and are
+// rejected after half of Config.Timeout.
 //
 // Reads are grouped in the same way. A projected.InTx function that takes a [Batch] only queues
 // statements, which share a transaction with the commits of many keys. One that takes a [Tx] runs
@@ -78,14 +82,21 @@
 //
 // # Connection pool
 //
-// You configure the pool. Each of seven write types uses up to Config.Writers connections; a read,
-// delete, scan page or InTx write uses one. A connection to an unresponsive server is closed when
-// its callers cancel, and pgx may count it against the pool for 15 more seconds. A reply from a
-// standby resets the pool.
+// You configure the pool. Each type of grouped read or write uses up to Config.Writers connections,
+// and three times as many while calls are slow; a delete, scan page or InTx write uses one. A reply
+// from a standby resets the pool.
+//
+// If a call gets no reply for a second, the DB asks the server about it on a connection of its own. A
+// dead connection is closed: a read is repeated, and a write has an unknown outcome. Behind a pooler
+// the server cannot tell, so a read is repeated anyway and a write waits for Config.Timeout. If the
+// pool provides no connection for half a second, the DB opens up to four spare ones with the pool's
+// configuration, and closes them when idle. Allow for these five in max_connections.
 //
 // InTx views use at most Config.MaxViewConns connections, under Config.LockTimeout and
-// Config.IdleTxTimeout, so a blocked view does not stop commits. But a process that freezes during
-// a large transfer keeps its locks until its connection closes.
+// Config.IdleTxTimeout, so a blocked view does not stop commits. Keys whose views are unusually slow
+// get a third of those connections: beyond that, their functions are cancelled while others wait, and
+// run again later. A process that freezes during a large transfer keeps its locks until its
+// connection closes.
 //
 // Every pgx query mode works on a direct connection. Behind a transaction pooler such as PgBouncer,
 // set default_query_exec_mode:

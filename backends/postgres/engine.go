@@ -12,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/durable/group"
 )
 
 // Kind returns the engine for the records and logs of one kind, from which the durable package
@@ -65,10 +64,10 @@ func (e engine) checkWrite(key string, size int, ids []string) error {
 }
 
 // write gives op to the group of its sort of writes, and waits for its result.
-func write[T sized](ctx context.Context, e engine, g *group.Group[T], op T, key string, ids []string) error {
+func write[T rowWrite](ctx context.Context, e engine, g writes[T], op T, key string, ids []string) error {
 	err := e.checkWrite(key, op.size(), ids)
 	if err == nil {
-		err = g.Do(ctx, op)
+		err = g.do(ctx, e.DB, op)
 	}
 	return classed(ctx, err)
 }

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"reflect"
@@ -14,35 +15,60 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/durable/group"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // CommitTogether runs commits in one batch, as the goroutine of a group does. Without fences they
 // create records.
 func (d *DB) CommitTogether(ctx context.Context, keys []string, fences []backends.Fence) []error {
-	var ops []*commitOp
+	w, ops := d.creates, commitOps(keys, fences)
+	if fences != nil {
+		w = d.updates
+	}
+	errs := aroundLocks(ctx, d, ops, w.run)
+	for i, err := range errs {
+		if errors.Is(err, share.ErrAlone) {
+			errs[i] = w.do(ctx, d, ops[i])
+		}
+	}
+	return errs
+}
+
+// UpdateAroundLocks is CommitTogether without the retries of the commits that are blocked.
+func (d *DB) UpdateAroundLocks(ctx context.Context, keys []string, fences []backends.Fence) []error {
+	return aroundLocks(ctx, d, commitOps(keys, fences), d.update)
+}
+
+func commitOps(keys []string, fences []backends.Fence) (ops []*commitOp) {
 	for _, key := range keys {
 		ops = append(ops, &commitOp{place: place{"test", key}, record: durable.StoredRecord{Body: []byte("{}")}})
-	}
-	if fences == nil {
-		return d.create(ctx, ops)
 	}
 	for i, fence := range fences {
 		ops[i].fence = int64(fence)
 	}
-	return d.update(ctx, ops)
+	return ops
+}
+
+// FindLocked reports whether the log and the record of key are locked.
+func (d *DB) FindLocked(ctx context.Context, key string) []error {
+	return d.findLocked(ctx, []row{{place{"test", key}, true, 0}, {place{"test", key}, false, 0}})
 }
 
 // Gather makes all groups of d those of storetest.Batches.
 func (d *DB) Gather() {
-	d.Close()
-	d.closed.Store(false)
-	d.startReaders()
-	d.creates, d.updates = storetest.Gathered(d.create), storetest.Gathered(d.update)
-	d.settles, d.puts = storetest.Gathered(d.settle), storetest.Gathered(d.put)
-	d.newLogs, d.appends = storetest.Gathered(d.commitLogs), storetest.Gathered(d.commitLogs)
-	d.moves = storetest.Gathered(d.moveMarks)
+	gather(&d.creates)
+	gather(&d.updates)
+	gather(&d.settles)
+	gather(&d.puts)
+	gather(&d.newLogs)
+	gather(&d.appends)
+	gather(&d.moves)
+}
+
+func gather[T rowWrite](w *writes[T]) {
+	w.Close()
+	w.Group = storetest.Gathered(w.run)
 }
 
 // AppendIn commits one more entry to the log of key, of which there are so many, in a transaction
@@ -119,13 +145,13 @@ func (d *DB) ShareMoves(n int) {
 }
 
 // gatherOnce returns a group that runs its first n operations together, and later ones singly.
-func gatherOnce[T any](n int, run func(context.Context, []T) []error) *group.Group[T] {
+func gatherOnce[T any](n int, run func(context.Context, []T) []error) *share.Group[T] {
 	var arrived atomic.Int64
 	var all sync.WaitGroup
 	all.Add(n)
 	batch := make([]T, n)
 	errs := sync.OnceValue(func() []error { all.Wait(); return run(context.Background(), batch) })
-	return group.New(n, 1, func(ctx context.Context, one []T) []error {
+	return share.New(share.Config[T]{Workers: n, Max: 1, Run: func(ctx context.Context, one []T) []error {
 		i := int(arrived.Add(1)) - 1
 		if i >= n {
 			return run(ctx, one)
@@ -133,7 +159,7 @@ func gatherOnce[T any](n int, run func(context.Context, []T) []error) *group.Gro
 		batch[i] = one[0]
 		all.Done()
 		return errs()[i : i+1]
-	})
+	}})
 }
 
 // Texts returns the texts of all statements, by their names, and a function that replaces one.

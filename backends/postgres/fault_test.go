@@ -353,6 +353,7 @@ func fencesOf(t *testing.T, s storetest.Subject, keys []string) []backends.Fence
 func TestGroupsDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	config := newSchema(t)
+	config.LockTimeout = storetest.Patience
 	var keys []string
 	for n := range 50 {
 		keys = append(keys, fmt.Sprint(n))

@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -175,6 +176,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	noError(t, err)
 	copied := durable.StoredLog{Len: 1, State: body, Marks: log.Marks, Found: []durable.StoredEntry{{ID: "a", Body: body}}}
 	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, copied))))
+	noError(t, errors.Join(db.FindLocked(ctx, "hot")...))
 	noError(t, e.RepairView(ctx, "hot", "v", writeNothing))
 	noError(t, e.RegisterKey(ctx, "hot", "new"))
 	must(e.Registering(ctx, "new"))

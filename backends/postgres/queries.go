@@ -19,12 +19,18 @@ type queries struct {
 	updateOne, settleOne                            string
 	refuse, removeRows                              string
 	read, view, rows, present, keys, behind, parked string
-	lag, putView, nextKind, takeTurn                string
+	lag, putView, nextKind, takeTurn, locked        string
 	logQueries
 }
 
 // inKeyOrder sorts operations into the order in which all statements lock rows.
 const inKeyOrder = `ORDER BY kind COLLATE "C", key COLLATE "C", n`
+
+// lockedIn is a condition: another transaction has locked the row of op in table.
+func lockedIn(table string) string {
+	find := `SELECT FROM SCHEMA.` + table + ` WHERE kind = op.kind AND key = op.key AND op.fence IN (0, fence)`
+	return `EXISTS (` + find + ` OFFSET 0) AND NOT EXISTS (` + find + ` FOR NO KEY UPDATE SKIP LOCKED)`
+}
 
 func newQueries(schema string) queries {
 	r := strings.NewReplacer("SCHEMA", quoted(schema))
@@ -129,6 +135,11 @@ WITH held AS MATERIALIZED (
 		LATERAL (SELECT ctid AS at FROM SCHEMA.view_row WHERE kind = held.kind AND key = held.key AND id = asked.id OFFSET 0) AS found))
 )
 SELECT 1::bigint FROM held`),
+
+		// Arguments: kinds, keys, whether they are logs, fences.
+		locked: r.Replace(`
+SELECT n FROM unnest($1::text[], $2::text[], $3::bool[], $4::bigint[]) WITH ORDINALITY AS op (kind, key, is_log, fence, n)
+WHERE CASE WHEN is_log THEN ` + lockedIn("log") + ` ELSE ` + lockedIn("record") + ` END`),
 
 		// Arguments: kind, key.
 		takeTurn: r.Replace(`SELECT pg_advisory_xact_lock(` + turnLock + `) FROM (SELECT $1::text, $2::text) AS op (kind, key)`),

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 
@@ -11,19 +13,25 @@ import (
 
 var beginRead = "SELECT pg_is_in_recovery(), " + synchronous + ", ARRAY[" + pinPlans + "]"
 
-// query runs a read in one round trip, and reports whether commits wait for a standby.
+// query runs a read in one round trip, and reports whether commits wait for a standby. If its
+// connection is dead, it takes another.
 func (d *DB) query(ctx context.Context, read statement) (replicated bool, err error) {
 	var standby bool
+	var answered atomic.Bool
 	server := statement{sql: beginRead, each: func(rows pgx.Rows) error { return rows.Scan(&standby, &replicated, nil) }}
-	conn, err := d.pool.Acquire(ctx)
-	if err != nil {
-		return false, &notSentError{err}
+	noting := statement{read.sql, read.args, func(rows pgx.Rows) error {
+		answered.Store(true)
+		return read.each(rows)
+	}}
+	for patience := silence; ; patience *= 4 {
+		err = d.conns.use(ctx, patience, &answered, func(conn *pgx.Conn) error { return send(ctx, conn, server, noting) })
+		if standby {
+			return false, d.leaveStandby()
+		}
+		if !errors.Is(err, errDeadConn) || answered.Load() {
+			return replicated, err
+		}
 	}
-	defer conn.Release()
-	if err = send(ctx, conn.Conn(), server, read); standby {
-		err = d.leaveStandby()
-	}
-	return replicated, err
 }
 
 // recordRead is the read of a record and, once it is done, the result.

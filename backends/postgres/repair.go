@@ -14,7 +14,7 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 	if err := e.check(key, view); err != nil {
 		return classed(ctx, err)
 	}
-	return e.withView(ctx, view, maxTimeout, func(conn *pgx.Conn) error {
+	return e.withView(ctx, row{place{e.kind, key}, true, -1}, view, maxTimeout, func(ctx context.Context, conn *pgx.Conn) error {
 		held := false
 		lock := statement{e.sql.renewMark, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
 		if err := send(ctx, conn, append(e.beginInteractive(), lock, unpin)...); err != nil {
@@ -23,6 +23,6 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 		if !held {
 			return &backends.Error{Class: backends.ErrConflict}
 		}
-		return e.run(ctx, conn, view, write)
+		return e.run(ctx, conn, write)
 	})
 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,20 +11,21 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // errRunAlone means that a write is not part of any committed transaction, and needs its own.
-var errRunAlone = errors.New("the shared transaction was rolled back")
+var errRunAlone = share.ErrAlone
 
 // sharedView runs the transactions that the keys of one [Batch] view share. Each view has its own
 // groups, so a blocked one does not delay the others.
 type sharedView struct {
 	*DB
 	name              viewName
-	creating, writing *group.Group[sharedOp[*logOp]]
-	moving            *group.Group[sharedOp[*moveOp]]
+	creating, writing *share.Group[sharedOp[*logOp]]
+	moving            *share.Group[sharedOp[*moveOp]]
 	lastLockFailure   atomic.Int64 // In Unix seconds.
+	lastTimeout       atomic.Int64 // In Unix nanoseconds.
 }
 
 // sharedViews starts a sharedView on first use.
@@ -41,12 +43,19 @@ func (d *DB) sharedView(name viewName) (*sharedView, error) {
 	v := d.shared.views[name]
 	if v == nil {
 		v = &sharedView{DB: d, name: name}
-		v.creating = group.New(d.config.Writers, d.config.MaxGroup, sharing(v, v.commitAll))
-		v.writing = group.New(d.config.Writers, d.config.MaxGroup, sharing(v, v.commitAll))
-		v.moving = group.New(d.config.Writers, d.config.MaxGroup, sharing(v, v.moveAll))
+		v.creating = newViewGroup(v, sharing(v, v.commitAll))
+		v.writing = newViewGroup(v, sharing(v, v.commitAll))
+		v.moving = newViewGroup(v, sharing(v, v.moveAll))
 		d.shared.views[name] = v
 	}
 	return v, nil
+}
+
+func newViewGroup[T rowWrite](v *sharedView, run func(context.Context, []sharedOp[T]) []error) *share.Group[sharedOp[T]] {
+	config := groupConfig(v.DB, run)
+	config.Gate, config.Blame = v.slots, true
+	config.Key = func(s sharedOp[T]) share.Key { return s.row().in(v.name.view) }
+	return share.New(config)
 }
 
 func (s *sharedViews) close() {
@@ -61,11 +70,13 @@ func (s *sharedViews) close() {
 }
 
 // sharedOp is a commit or a move with the statements of its view.
-type sharedOp[T sized] struct {
+type sharedOp[T rowWrite] struct {
 	op     T
 	queued []statement
 	limit  time.Duration // How long the attempt may take and still leave time to run alone.
 }
+
+func (s sharedOp[T]) row() row { return s.op.row() }
 
 // size also limits a transaction to about maxQueued statements of views.
 func (s sharedOp[T]) size() int {
@@ -95,10 +106,10 @@ func (d *DB) shareMove(ctx context.Context, op *moveOp, batch *Batch) error {
 
 // sharing returns the function of a group. write begins a transaction and clears the errors of the
 // operations that it has written.
-func sharing[T sized](
+func sharing[T rowWrite](
 	v *sharedView, write func(ctx context.Context, conn *pgx.Conn, ops []T, queued [][]statement, errs []error) error,
 ) func(context.Context, []sharedOp[T]) []error {
-	return func(ctx context.Context, batch []sharedOp[T]) []error {
+	run := func(ctx context.Context, batch []sharedOp[T]) []error {
 		return together(ctx, v.DB, batch, func(ctx context.Context, part []sharedOp[T], errs []error) error {
 			ops, queued, limit := make([]T, len(part)), make([][]statement, len(part)), maxTimeout
 			for i, s := range part {
@@ -111,32 +122,43 @@ func sharing[T sized](
 			return nil // Retries here would hold up the keys that wait for this worker.
 		})
 	}
+	return func(ctx context.Context, batch []sharedOp[T]) []error {
+		// Keys often get stuck together. Alone, each is found sooner than by another timeout here.
+		if time.Since(time.Unix(0, v.lastTimeout.Load())) < time.Second {
+			return slices.Repeat([]error{errRunAlone}, len(batch))
+		}
+		errs := aroundLocks(ctx, v.DB, batch, run)
+		if slices.ContainsFunc(errs, func(err error) bool { return isLockTimeout(err) || isState(err, "40P01") }) {
+			v.lastLockFailure.Store(time.Now().Unix())
+		}
+		if slices.ContainsFunc(errs, func(err error) bool { return isLockTimeout(err) || errors.Is(err, context.DeadlineExceeded) }) {
+			v.lastTimeout.Store(time.Now().UnixNano())
+		}
+		return errs
+	}
 }
 
 // attempt runs write and commits. The COMMIT has its own round trip, so that whatever a view's
 // statements do, including hanging or ending the session, nothing is written.
 func (v *sharedView) attempt(ctx context.Context, limit time.Duration, write func(context.Context, *pgx.Conn) error) error {
-	if v.slots.acquire(ctx, v.name, limit) != nil {
-		return errRunAlone
-	}
-	defer v.slots.release()
+	everyone := share.Key{Kind: v.name.kind, View: v.name.view, Key: "\x00"} // No key has a NUL.
+	defer v.slots.Clear(everyone)                                            // A slow transaction must not send the next to the back of the queue.
 	committing := false
-	err := v.connected(ctx, func(conn *pgx.Conn) error {
-		limited, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		if err := write(limited, conn); err != nil {
-			return err
-		}
-		committing = true
-		return send(ctx, conn, v.restoreAndCommit(conn)...)
+	err := v.slots.Do(ctx, everyone, limit, func(context.Context) error {
+		return v.connected(ctx, func(conn *pgx.Conn) error {
+			limited, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			if err := write(limited, conn); err != nil {
+				return err
+			}
+			committing = true
+			return send(ctx, conn, v.restoreAndCommit(conn)...)
+		})
 	})
 	if committing || isUnsent(err) {
 		return err
 	}
-	if isLockTimeout(err) || isState(err, "40P01") {
-		v.lastLockFailure.Store(time.Now().Unix())
-	}
-	return errRunAlone
+	return fmt.Errorf("%w: %w", errRunAlone, err)
 }
 
 // begin waits for locks only briefly, because all keys of the transaction wait.

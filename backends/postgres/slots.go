@@ -3,73 +3,48 @@ package postgres
 import (
 	"context"
 	"errors"
-	"sync"
-	"sync/atomic"
+	"fmt"
 	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/share"
 )
 
-var (
-	errViewsBusy   = errors.New("all Config.MaxViewConns connections are in use by views")
-	errViewBlocked = errors.New("the view is blocked: another of its transactions hit the lock timeout")
-)
-
-// viewSlots limits the transactions that run view functions, so that the pool always has
-// connections for commits and reads, including the reads of those functions.
-type viewSlots struct {
-	used   chan struct{}
-	turns  atomic.Int64 // How many of used hold the turn of a key.
-	queues sync.Map     // From viewName to a chan struct{}, which shed closes.
-}
+// slowView is how long the transaction of a view may take before it yields to those of other keys.
+const slowView = 200 * time.Millisecond
 
 type viewName struct{ kind, view string }
 
-// acquire takes a slot. It waits at most for limit, and leaves the caller most of its deadline.
-func (s *viewSlots) acquire(ctx context.Context, view viewName, limit time.Duration) error {
-	select {
-	case s.used <- struct{}{}:
-		return nil
-	default:
-	}
-	queue, _ := s.queues.LoadOrStore(view, make(chan struct{}))
-	select {
-	case s.used <- struct{}{}:
-		return nil
-	case <-queue.(chan struct{}):
-		return errViewBlocked
-	case <-time.After(timeShare(ctx, 4, limit)):
-		return errViewsBusy
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (s *viewSlots) release() { <-s.used }
-
-// shed fails the callers that wait to run a blocked view. Otherwise each would take its turn to
-// wait for the same lock, and keep other views from running.
-func (s *viewSlots) shed(view viewName) {
-	if queue, ok := s.queues.LoadAndDelete(view); ok {
-		close(queue.(chan struct{}))
-	}
-}
-
-// acquireTurn takes a free slot for a turn. Turns get at most half of the slots, because their
-// holders need another one to commit.
-func (s *viewSlots) acquireTurn() bool {
-	if s.turns.Add(1) <= int64(cap(s.used)/2) {
-		select {
-		case s.used <- struct{}{}:
-			return true
-		default:
+// withView is alone for a transaction that runs a view function. Those get only Config.MaxViewConns
+// connections, so that the pool has others for commits and reads, including the reads of those
+// functions. It waits at most for wait, and leaves the caller most of its deadline. f may run again.
+func (e engine) withView(ctx context.Context, r row, view string, wait time.Duration, f func(context.Context, *pgx.Conn) error) error {
+	wait = timeShare(ctx, 4, wait)
+	if e.locks.wary() || e.slots.Suspects(r.in(view)) {
+		err := poll(ctx, min(wait, e.config.LockTimeout), func() (bool, error) {
+			err := e.locks.polls.Do(ctx, r)
+			return isBlocked(err), err
+		})
+		if err != nil {
+			return classed(ctx, err)
 		}
 	}
-	s.turns.Add(-1)
-	return false
-}
-
-func (s *viewSlots) releaseTurn() {
-	s.release()
-	s.turns.Add(-1)
+	err := e.slots.Do(ctx, r.in(view), wait, func(slot context.Context) error {
+		return e.alone(ctx, func(conn *pgx.Conn) error {
+			err := f(slot, conn)
+			if err != nil && !errors.Is(err, errEndedTx) && errors.Is(context.Cause(slot), share.ErrPreempted) {
+				e.locks.alarm() // It may have been waiting for its row.
+				return &backends.Error{Class: backends.ErrRefused, Err: share.ErrPreempted}
+			}
+			return err
+		})
+	})
+	if errors.Is(err, share.ErrBusy) {
+		err = &notSentError{fmt.Errorf("Config.MaxViewConns: %w", err)}
+	}
+	return classed(ctx, err)
 }
 
 // timeShare returns one of so many parts of the time that ctx has left, and at most limit.

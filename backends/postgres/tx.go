@@ -44,7 +44,7 @@ func (e engine) CommitLogWith(
 	if err := e.checkWrite(key, op.size(), append(op.ids(), view)); err != nil {
 		return 0, nil, classed(ctx, err)
 	}
-	err := e.withView(ctx, view, e.config.LockTimeout, func(conn *pgx.Conn) error {
+	err := e.withView(withSize(ctx, op.size()), op.row(), view, e.config.LockTimeout, func(ctx context.Context, conn *pgx.Conn) error {
 		errs := []error{&backends.Error{Class: backends.ErrConflict}}
 		first := slices.Concat(e.beginInteractive(), e.storeLogs([]*logOp{op}, errs), []statement{unpin})
 		err := committed(send(ctx, conn, first...))
@@ -54,7 +54,7 @@ func (e engine) CommitLogWith(
 		if !op.advanced() {
 			return nil // The view lacks other entries, and gets all of them later.
 		}
-		return e.run(ctx, conn, view, write)
+		return e.run(ctx, conn, write)
 	})
 	return op.fence, op.marks, err
 }
@@ -70,7 +70,8 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 	if err != nil {
 		return backends.Mark{}, classed(ctx, err)
 	}
-	err = e.withView(ctx, read.View, maxTimeout, func(conn *pgx.Conn) error {
+	err = e.withView(ctx, op.row(), read.View, maxTimeout, func(ctx context.Context, conn *pgx.Conn) error {
+		errs[0] = &backends.Error{Class: backends.ErrConflict} // An attempt that was rolled back may have cleared it.
 		held := []bool{false}
 		first := append(e.beginInteractive(),
 			statement{sql: e.sql.lockLogAt, args: []any{e.kind, key, read.Shown}},
@@ -78,7 +79,7 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 		if err := send(ctx, conn, first...); err != nil || !held[0] {
 			return cmp.Or(err, errs[0])
 		}
-		if err := e.run(ctx, conn, read.View, write); err != nil {
+		if err := e.run(ctx, conn, write); err != nil {
 			return err
 		}
 		// This cannot share a round trip with store: pgx would prepare that under the view's role.
@@ -112,15 +113,6 @@ func setTimeouts(lock, idle time.Duration) string {
 // be an unknown outcome.
 const checkDeferred = "SET CONSTRAINTS ALL IMMEDIATE"
 
-// withView is alone for a transaction that runs a view function, once a slot is free.
-func (e engine) withView(ctx context.Context, view string, wait time.Duration, f func(*pgx.Conn) error) error {
-	if err := e.slots.acquire(ctx, viewName{e.kind, view}, wait); err != nil {
-		return classed(ctx, &notSentError{err})
-	}
-	defer e.slots.release()
-	return e.alone(ctx, f)
-}
-
 // alone runs f, which begins a transaction, and then commits that.
 func (e engine) alone(ctx context.Context, f func(*pgx.Conn) error) error {
 	e.stats.operations.Add(1)
@@ -151,7 +143,7 @@ func (d *DB) commitSame(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // run runs write. If that fails nothing is written, because there will be no COMMIT.
-func (e engine) run(ctx context.Context, conn *pgx.Conn, view string, write func(ctx context.Context, tx any) error) error {
+func (e engine) run(ctx context.Context, conn *pgx.Conn, write func(ctx context.Context, tx any) error) error {
 	err := write(ctx, Tx(conn))
 	server := conn.PgConn()
 	switch {
@@ -163,8 +155,6 @@ func (e engine) run(ctx context.Context, conn *pgx.Conn, view string, write func
 		return nil
 	case !e.knowsTypes() && isBytesAsText(err):
 		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", errBytesAsText, redact(err))}
-	case isLockTimeout(err):
-		e.slots.shed(viewName{e.kind, view})
 	}
 	return &backends.Error{Class: backends.ErrRefused, Err: viewCause(err)}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -115,8 +116,13 @@ func lockedViewTable(t *testing.T, view shownView) {
 func TestViewReadsItsStore(t *testing.T) {
 	t.Parallel()
 	s := onFourConnections(t, storetest.Patience)
+	var running atomic.Int64
 	callKeys(t, s.pipeline(func(s *shownLogs, ctx context.Context, tx postgres.Tx, key string, rows entries) error {
-		if _, err := s.Read(ctx, key); err != nil {
+		defer running.Add(-1)
+		if running.Add(1) > 3 {
+			t.Error("views have all connections of the pool")
+		}
+		if _, err := s.Read(context.WithoutCancel(ctx), key); err != nil { // On a busy machine the view may be preempted.
 			t.Errorf("read in the view: %v", err)
 		}
 		return s.show(ctx, tx, key, rows)

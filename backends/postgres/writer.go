@@ -3,13 +3,16 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // place says where a record and its rows are.
@@ -183,19 +186,15 @@ func inParts[T sized](ctx context.Context, batch []T, statement func(context.Con
 		for ; n < len(batch) && size+batch[n].size() <= maxStatement; n++ {
 			size += batch[n].size()
 		}
-		errs = append(errs, apart(ctx, batch[:n], statement)...)
+		errs = append(errs, apart(withSize(ctx, size), batch[:n], statement)...)
 		batch = batch[n:]
 	}
 	return errs
 }
 
 // apart runs ops as one statement. If the server refuses it, nothing was written, and only one of
-// ops may be the reason. So they run again in parts, and the others are done.
-//
-// If the statement was refused for good the parts are halves, because this finds the reason with
-// the fewest statements. Otherwise the reason may be a record that is locked. Then every statement
-// with that record takes as long as the lock timeout, so each of ops runs alone, and there is only
-// one more such statement.
+// ops may be the reason. A permanent error comes quickly, so halving finds it with the fewest
+// statements. Any other may take as long as a lock timeout each time, so the result is share.ErrAlone.
 func apart[T any](ctx context.Context, ops []T, statement func(context.Context, []T, []error) error) []error {
 	errs := slices.Repeat([]error{&backends.Error{Class: backends.ErrConflict}}, len(ops))
 	err := classed(ctx, statement(ctx, ops, errs))
@@ -205,12 +204,11 @@ func apart[T any](ctx context.Context, ops []T, statement func(context.Context, 
 	if len(ops) == 1 || !errors.Is(err, backends.ErrRefused) || isUnsent(err) {
 		return slices.Repeat([]error{err}, len(ops))
 	}
-	part := 1
-	if failure.IsPermanent(err) {
-		part = (len(ops) + 1) / 2
+	if !failure.IsPermanent(err) {
+		return slices.Repeat([]error{fmt.Errorf("%w: %w", share.ErrAlone, err)}, len(ops))
 	}
 	errs = errs[:0]
-	for some := range slices.Chunk(ops, part) {
+	for some := range slices.Chunk(ops, (len(ops)+1)/2) {
 		errs = append(errs, apart(ctx, some, statement)...)
 	}
 	return errs
@@ -228,29 +226,43 @@ const begin, commit = "BEGIN ISOLATION LEVEL READ COMMITTED", "COMMIT"
 // transact runs statements in a transaction, in one round trip. It sets the isolation level,
 // because with a stricter default a conflict of one write would fail the whole statement.
 func (d *DB) transact(ctx context.Context, statements ...statement) error {
-	return d.connected(ctx, func(conn *pgx.Conn) error {
-		return send(ctx, conn, slices.Concat([]statement{{sql: begin}, pin}, statements, []statement{{sql: commit}})...)
-	})
+	once := func(ctx context.Context) error {
+		all := slices.Concat([]statement{{sql: begin}, pinWithin(limitsOf(ctx).lock)}, statements, []statement{{sql: commit}})
+		return d.connected(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
+	}
+	if limitsOf(ctx).lock != 0 {
+		return once(ctx)
+	}
+	if d.locks.waiter.TryLock() {
+		defer d.locks.waiter.Unlock()
+		return once(withLockTimeout(ctx, asSession))
+	}
+	if err := once(withLockTimeout(ctx, briefLock)); !isBlocked(err) {
+		return err
+	}
+	return d.despiteLocks(ctx, row{}, once)
 }
 
 // connected gives f a connection for a transaction.
 func (d *DB) connected(ctx context.Context, f func(*pgx.Conn) error) error {
 	d.stats.transactions.Add(1)
-	conn, err := d.pool.Acquire(ctx)
-	if err != nil {
-		return &notSentError{err}
-	}
-	defer conn.Release()
-	err = f(conn.Conn())
-	// The transaction must not be open when the pool gives the connection to another call. If the
-	// ROLLBACK fails, the pool closes the connection.
-	if err != nil && !conn.Conn().IsClosed() && conn.Conn().PgConn().TxStatus() != 'I' {
-		conn.Exec(ctx, "ROLLBACK")
-	}
-	if isState(err, "25006") { // Read-only transaction: see leaveStandby.
-		d.pool.Reset()
-	}
-	return err
+	return d.session(ctx, f)
+}
+
+// session is connected without the statistics.
+func (d *DB) session(ctx context.Context, f func(*pgx.Conn) error) error {
+	return d.conns.use(ctx, d.config.Timeout, new(atomic.Bool), func(conn *pgx.Conn) error {
+		err := f(conn)
+		// The transaction must not be open when the pool gives the connection to another call. If the
+		// ROLLBACK fails, the pool closes the connection.
+		if err != nil && !conn.IsClosed() && conn.PgConn().TxStatus() != 'I' {
+			conn.Exec(ctx, "ROLLBACK")
+		}
+		if isState(err, "25006") { // Read-only transaction: see leaveStandby.
+			d.conns.reset()
+		}
+		return err
+	})
 }
 
 // send runs statements in one round trip. If the last is a COMMIT and the server got that far, the

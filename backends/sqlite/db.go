@@ -15,7 +15,7 @@ import (
 	sqlite3 "modernc.org/sqlite"
 	codes "modernc.org/sqlite/lib"
 
-	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // Durability says what a write survives that has returned without an error.
@@ -84,8 +84,11 @@ func (c Config) withDefaults() (Config, error) {
 type DB struct {
 	writer   *sql.DB // At most one connection.
 	readers  *sql.DB
-	group    *group.Group[write]
-	logReads *group.Group[*logRead]
+	group    *share.Group[write]
+	alone    *share.Group[write] // For the views that stuck suspects.
+	writing  chan struct{}       // A lock that group and alone get in turn.
+	stuck    stuckViews
+	logReads *share.Group[*logRead]
 	path     string // Absolute.
 
 	write, read statements
@@ -132,15 +135,17 @@ func open(ctx context.Context, path string, config Config) (*DB, error) {
 	if path, err = filepath.Abs(path); err != nil {
 		return nil, err
 	}
-	d := &DB{path: path, writer: sql.OpenDB(writing), readers: sql.OpenDB(reading), legacyKind: config.LegacyKind}
+	d := &DB{path: path, writing: make(chan struct{}, 1), writer: sql.OpenDB(writing), readers: sql.OpenDB(reading), legacyKind: config.LegacyKind}
 	d.writer.SetMaxOpenConns(1)
 	d.readers.SetMaxOpenConns(config.Readers)
 	d.readers.SetMaxIdleConns(config.Readers)
 	if err := d.prepare(ctx, config); err != nil {
 		return nil, errors.Join(err, d.closeFile())
 	}
-	d.group = group.New(1, config.MaxGroup, d.commit)
-	d.logReads = group.New((config.Readers+1)/2, config.MaxGroup, d.readLogs)
+	d.group = share.New(share.Config[write]{Workers: 1, Max: config.MaxGroup, Run: d.commit})
+	d.alone = share.New(share.Config[write]{Workers: 1, Max: 1, Run: d.commit})
+	d.stuck.suspects = share.NewGate(1, maxHold)
+	d.logReads = share.New(share.Config[*logRead]{Workers: (config.Readers + 1) / 2, Max: config.MaxGroup, Run: d.readLogs})
 	return d, nil
 }
 
@@ -198,6 +203,7 @@ func (d *DB) Close() error {
 	if d.closed.Swap(true) {
 		return nil
 	}
+	d.alone.Close()
 	d.group.Close()
 	d.logReads.Close()
 	if err := d.closeFile(); err != nil {

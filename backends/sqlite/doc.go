@@ -27,7 +27,7 @@
 //
 // One goroutine puts all waiting writes into one transaction with one fsync. There is no timer: an
 // idle DB writes immediately. A failed write does not fail the others; unless it was a conflict,
-// the transaction is rerun without it. [DB.Stats] counts writes and transactions.
+// the writes before it are rerun once, in a transaction of their own. [DB.Stats] counts writes and transactions.
 //
 // Each write is a compare-and-swap on the fence, and no lock is held between calls. A projection
 // does not rewrite the body. Rows and log entries are inserted 64 per statement, and trimmed or
@@ -35,7 +35,9 @@
 // random ID dirties an index page.
 //
 // A projected.InTx function receives a [Tx] and runs in the commit's transaction. It blocks all
-// other writes, so it must not wait for anything else or write through another connection.
+// other writes, so it must not wait for anything else or write through another connection. While
+// others wait, it is cancelled after a second. A key whose view has failed gets its own transactions
+// until it succeeds, and keys whose views keep hanging get about a fifth of the time.
 // Errors caused by its data are permanent for the entry: constraints (including a trigger's RAISE
 // and, with Config.ForeignKeys, foreign keys), type mismatches, size limits, integer overflow and
 // malformed JSON. Any other error counts as an outage and skips nothing. Such views use the writing

@@ -85,8 +85,8 @@ func TestNeighbours(t *testing.T) {
 	if want := []string{"a1<nil>", "b2<nil>", "c4<nil>", "d6<nil>"}; !slices.Equal(held, want) {
 		t.Errorf("records: got %v, want %v", held, want)
 	}
-	if got := db.Stats(); got.Operations != 8 || got.Transactions != 1 {
-		t.Errorf("got %+v, want one transaction for 8 operations", got)
+	if got := db.Stats(); got.Operations != 8 || got.Transactions != 4 {
+		t.Errorf("got %+v, want 8 operations, and a transaction for each run of them between failures", got)
 	}
 }
 

@@ -20,7 +20,8 @@ import (
 // ROLLBACK. Rows that are still open when the function returns are closed.
 //
 // It is the transaction of other writes too: while the function runs, nothing else is written to
-// the file.
+// the file. So if other writes wait, its context is cancelled after a second, and sooner if views have
+// just hung.
 type Tx struct {
 	tx      *tx
 	err     error        // Why the transaction cannot go on. SQLite may have rolled it back.
@@ -77,16 +78,18 @@ func (e engine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
 	view string, write func(ctx context.Context, tx any) error,
 ) (backends.Fence, []backends.Mark, error) {
+	ctx, run := e.guard(ctx, key, view, write)
 	return e.commitLog(ctx, key, fence, state, added, func(tx *tx, log int64) error {
 		if moved, err := tx.changed(showAdded, log, e.kind, view, added[0].Pos); err != nil || moved == 0 {
 			return err // The view lacks other entries, and gets all of them later.
 		}
-		return tx.run(ctx, write)
+		return run(tx)
 	})
 }
 
 func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error) {
-	return e.moveMark(ctx, key, read, move, func(tx *tx) error { return tx.run(ctx, write) })
+	ctx, run := e.guard(ctx, key, read.View, write)
+	return e.moveMark(ctx, key, read, move, run)
 }
 
 // run runs write between two statements that only succeed together in one transaction. If it fails,

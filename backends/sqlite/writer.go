@@ -130,34 +130,33 @@ func (t *tx) bulk(first statement, n int, owner []any, row func(i int) []any) (i
 // unknown, and would save no time.
 func (d *DB) commit(_ context.Context, group []write) []error {
 	d.stats.operations.Add(uint64(len(group)))
+	d.writing <- struct{}{}
+	defer func() { <-d.writing }()
 	errs := make([]error, len(group))
-	left := make([]int, len(group))
-	for i := range left {
-		left[i] = i
-	}
-	for len(left) > 0 {
-		failed, err := d.attempt(group, left, errs)
-		switch {
-		case err == nil:
-			return errs
-		case failed < 0: // The transaction itself failed, and so did all writes.
-			for _, i := range left {
-				errs[i] = err
-			}
-			return errs
-		}
-		// One statement failed. SQLite may have rolled back the whole transaction, so the other
-		// writes run again without the failed one. This is rare, because engine.do refuses what is
-		// too large.
-		errs[left[failed]] = err
-		left = append(left[:failed], left[failed+1:]...)
-	}
+	d.commitParts(group, errs)
 	return errs
 }
 
-// attempt runs the writes that are left in one transaction. If it fails, it returns the index in
-// left of the write that failed, or -1 if it was the transaction itself.
-func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err error) {
+// commitParts sets the error of each write. One that fails rolls back those before it. They get a
+// transaction of their own, so that they do not run a third time if a later one fails too.
+func (d *DB) commitParts(group []write, errs []error) {
+	for len(group) > 0 {
+		failed, err := d.attempt(group, errs)
+		if err == nil {
+			return
+		}
+		if failed < 0 { // The transaction itself failed, and so did all writes.
+			copy(errs, slices.Repeat([]error{err}, len(errs)))
+			return
+		}
+		d.commitParts(group[:failed], errs[:failed])
+		group, errs = group[failed+1:], errs[failed+1:]
+	}
+}
+
+// attempt runs writes in one transaction. If it fails, it returns the index of the write that failed,
+// or -1 if it was the transaction itself.
+func (d *DB) attempt(group []write, errs []error) (failed int, err error) {
 	if err := d.stopCause(); err != nil {
 		return -1, err
 	}
@@ -174,10 +173,10 @@ func (d *DB) attempt(group []write, left []int, errs []error) (failed int, err e
 	// a COMMIT nothing is written.
 	defer begun.Rollback()
 	t := &tx{Tx: begun, conn: conn, stmts: d.write, stats: &d.stats, adHoc: map[string]*sql.Stmt{}}
-	for n, i := range left {
-		errs[i] = group[i](t)
+	for i, write := range group {
+		errs[i] = write(t)
 		if errs[i] != nil && !errors.Is(errs[i], errConflict) {
-			return n, errs[i]
+			return i, errs[i]
 		}
 	}
 	d.stats.transactions.Add(1)

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -27,6 +28,8 @@ const (
 	maxSuspects = 1 << 16
 	// For this long after a preemption more stuck keys are likely, so calls get an eighth of the time.
 	alert = 2 * time.Second
+	// For this long a success shows that not all keys are stuck.
+	evidence = 10 * time.Second
 )
 
 // Gate limits the calls that keys make alone. It admits them shortest first, by the duration of each
@@ -41,6 +44,7 @@ type Gate struct {
 	slots             int
 	running, waiting  []*pass // waiting is ordered by last, then by arrival.
 	suspects          map[Key]suspect
+	succeeded         map[Key]time.Time // The last success of each view.
 	typical           average
 	timer             *time.Timer
 	preempted, purged time.Time // The last preemption, and the last purge of suspects.
@@ -60,13 +64,12 @@ type pass struct {
 	admitted  chan error
 	cancel    context.CancelCauseFunc
 	preempted bool
-	overtaken bool // Another call of its view has succeeded while it ran.
 }
 
 // NewGate returns a gate with so many slots, of which slow keys get a third, and at least one. A call
 // is slow if it takes longer than slow, and much longer than the others.
 func NewGate(slots int, slow time.Duration) *Gate {
-	return &Gate{slots: slots, share: max(1, slots/3), slow: slow, suspects: map[Key]suspect{}}
+	return &Gate{slots: slots, share: max(1, slots/3), slow: slow, suspects: map[Key]suspect{}, succeeded: map[Key]time.Time{}}
 }
 
 // Do runs call in a slot and returns its error, or [ErrBusy] if there is no slot within wait.
@@ -138,26 +141,23 @@ func (g *Gate) leave(p *pass, err error, abandoned bool) {
 		g.rested = time.Now()
 	case err == nil:
 		g.quick = time.Now()
-		delete(g.suspects, p.key)
-		g.known.Store(int64(len(g.suspects)))
+		g.forget(p.key)
 	}
 	if err == nil {
 		g.typical.add(took)
-		for _, other := range g.running {
-			other.overtaken = other.overtaken || other.key.sameView(p.key)
-		}
-	} else if took >= g.slow && !p.overtaken && !p.preempted && !abandoned {
-		g.shed(p.key)
+		g.succeeded[p.key.view()] = time.Now()
+	} else if took >= g.slow && !p.preempted && !abandoned && time.Since(g.succeeded[p.key.view()]) > evidence {
+		g.shed(p.key.view())
 	}
 }
 
-func (k Key) sameView(other Key) bool { return k.Kind == other.Kind && k.View == other.View }
+func (k Key) view() Key { return Key{Kind: k.Kind, View: k.View} }
 
 // shed rejects the calls that wait for a view that seems to be blocked for all keys. Otherwise each
 // would take its turn to wait for the same lock. It spares new arrivals, which may be healthy.
 func (g *Gate) shed(blocked Key) {
 	g.waiting = slices.DeleteFunc(g.waiting, func(p *pass) bool {
-		doomed := p.key.sameView(blocked) && (p.last > 0 || time.Since(p.since) > 4*g.slow)
+		doomed := p.key.view() == blocked && (p.last > 0 || time.Since(p.since) > 4*g.slow)
 		if doomed {
 			p.admitted <- ErrBusy
 		}
@@ -221,15 +221,15 @@ func (g *Gate) tick() {
 }
 
 // preempt cancels slow calls for next. The oldest keep the share against quick keys, so a view that
-// is slow for all keys makes progress. Within the share, a call yields to a key that was quicker once
-// it has had four times its last duration. So a key that was slow by chance does not wait for all
+// is slow for all keys makes progress. Within the share, a call yields to the next key once it has
+// taken four times as long as that did. So a key that was slow by chance does not wait for all
 // that hang, and one that needs more time gets it eventually.
 func (g *Gate) preempt(slow []*pass, next *pass, limit time.Duration) {
 	for i, p := range slow {
 		took := time.Since(p.since)
 		yields := i >= g.share
 		if next.last >= limit {
-			yields = time.Since(g.quick) < alert && took >= 4*max(limit, p.last, next.last)
+			yields = time.Since(g.quick) < evidence && took >= 4*max(limit, next.last)
 		}
 		if yields && !p.preempted {
 			p.preempted, g.preempted = true, time.Now()
@@ -259,6 +259,9 @@ func (g *Gate) hasSuspects() bool { return g != nil && g.known.Load() > 0 }
 
 // Suspects reports whether key has been slow or has failed, and has not had a quick success since.
 func (g *Gate) Suspects(key Key) bool {
+	if !g.hasSuspects() {
+		return false
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.purge()
@@ -266,11 +269,33 @@ func (g *Gate) Suspects(key Key) bool {
 	return ok
 }
 
-// suspect makes key run alone, without confining it to the share.
-func (g *Gate) suspect(key Key) {
+// Clear forgets that key is a suspect.
+func (g *Gate) Clear(key Key) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.remember(key, g.suspects[key].took)
+	g.forget(key)
+}
+
+func (g *Gate) forget(key Key) {
+	delete(g.suspects, key)
+	g.known.Store(int64(len(g.suspects)))
+}
+
+// Suspect makes key run alone. took is how long its call took, or zero if that says nothing about the key.
+func (g *Gate) Suspect(key Key, took time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.remember(key, cmp.Or(took, g.suspects[key].took))
+}
+
+// Took returns how long the last call of a suspect took, and zero for other keys.
+func (g *Gate) Took(key Key) time.Duration {
+	if !g.hasSuspects() {
+		return 0
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.suspects[key].took
 }
 
 func (g *Gate) remember(key Key, took time.Duration) {

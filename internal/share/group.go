@@ -196,7 +196,7 @@ func (g *Group[T]) next() (replaced bool) {
 	replaced, unusual := g.end(c, time.Since(began))
 	for i, err := range errs {
 		if g.config.Gate != nil && (unusual && g.config.Blame || errors.Is(err, ErrAlone)) {
-			g.config.Gate.suspect(g.config.Key(ops[i]))
+			g.config.Gate.Suspect(g.config.Key(ops[i]), 0)
 		}
 		members[i].answer <- err
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // atOnce is how many writes of a sort come at once in Batches.
@@ -19,11 +19,11 @@ const atOnce = 4
 
 // Gathered is a group that waits for as many operations as come at once in [Batches], and runs them
 // as one batch.
-func Gathered[T any](run func(context.Context, []T) []error) *group.Group[T] {
+func Gathered[T any](run func(context.Context, []T) []error) *share.Group[T] {
 	var mu sync.Mutex
 	var batch []T
 	var answers []chan error
-	return group.New(atOnce, 1, func(ctx context.Context, one []T) []error {
+	return share.New(share.Config[T]{Workers: atOnce, Max: 1, Run: func(ctx context.Context, one []T) []error {
 		answer := make(chan error, 1)
 		mu.Lock()
 		batch, answers = append(batch, one...), append(answers, answer)
@@ -35,7 +35,7 @@ func Gathered[T any](run func(context.Context, []T) []error) *group.Group[T] {
 		}
 		mu.Unlock()
 		return []error{<-answer}
-	})
+	}})
 }
 
 // Batches checks that writes which share a batch do the same as writes that come one by one: each

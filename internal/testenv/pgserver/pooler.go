@@ -11,12 +11,13 @@ import (
 )
 
 // poolerSettings give a client a connection for one transaction at a time. There are fewer
-// connections than clients.
+// connections than clients. The database "stock" is postgres with PgBouncer's default pool size.
 const poolerSettings = `
 [databases]
-* = host=%s port=5432 user=postgres
+stock = host=%[1]s port=5432 user=postgres dbname=postgres pool_size=20
+* = host=%[1]s port=5432 user=postgres
 [pgbouncer]
-unix_socket_dir = %s
+unix_socket_dir = %[2]s
 listen_port = 5432
 auth_type = any
 pool_mode = transaction

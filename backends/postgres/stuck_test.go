@@ -1,0 +1,196 @@
+package postgres_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/testenv/proxy"
+	"github.com/goferry/goferry/projected"
+)
+
+// smallestDefault gives a pool the default size of machines with up to four cores.
+func smallestDefault(c *pgxpool.Config) { c.MaxConns = 4 }
+
+// L83: every connection of the pool drops packets, as after a failover, while new ones work. They
+// are either pinged before their next use, or used at once.
+func TestL83DeadConnections(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("waits for connections to be found dead")
+	}
+	pooler := must(server.Pooler())
+	t.Cleanup(func() { pooler.Close() })
+	for name, socket := range map[string]string{"pinged": server.Socket(), "busy": server.Socket(), "pooler": pooler.Socket()} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := must(proxy.New("unix", socket))
+			pool := newPool(t, connStringOf(p.Addr().String())+" default_query_exec_mode=exec", func(c *pgxpool.Config) {
+				smallestDefault(c)
+				c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return name == "pinged" }
+			})
+			s := newShownLogs(open(t, pool, newSchema(t)))
+			t.Cleanup(func() { p.Close() })
+			for _, conn := range concurrently(4, func(int) *pgxpool.Conn { return must(pool.Acquire(t.Context())) }) {
+				conn.Release()
+			}
+			p.BlackHole()
+			noError(t, errors.Join(concurrently(4, func(int) error { _, err := s.Lag(t.Context(), "kit"); return err })...))
+			noError(t, errors.Join(concurrently(30, func(key int) error {
+				_, err := s.pipelineOf(inBatch).Call(t.Context(), fmt.Sprint(key), []string{"a"})
+				return err
+			})...))
+			if name != "busy" {
+				return
+			}
+			p.BlackHole()
+			_, err := s.Commit(t.Context(), "new", emptyLog, appended(emptyLog))
+			if !errors.Is(err, backends.ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("a write on a dead connection: got %v, want it unknown before its deadline", err)
+			}
+			must(s.Commit(t.Context(), "new", emptyLog, appended(emptyLog)))
+		})
+	}
+}
+
+// L84: the keys below stuck are stuck until the others have finished, and have no deadline. There
+// are more of them than connections and workers.
+func TestL84StuckKeys(t *testing.T) {
+	t.Parallel()
+	const keys, stuck, rounds = 100, 10, 3
+	const lockLogs = "SELECT FROM SCHEMA.log WHERE key::int < 10 FOR UPDATE"
+	var hang atomic.Bool
+	hanging := projected.InTx("kit", func(s *shownLogs, ctx context.Context, tx postgres.Tx, key string, rows entries) error {
+		if hang.Load() && must(strconv.Atoi(key)) < stuck {
+			if _, err := tx.Exec(ctx, "SELECT pg_sleep(60)"); err != nil {
+				return err
+			}
+		}
+		return s.show(ctx, tx, key, rows)
+	})
+	locking := projected.InTx("kit", func(s *shownLogs, ctx context.Context, b *postgres.Batch, key string, rows entries) error {
+		b.Queue(s.db.In("UPDATE SCHEMA.shown SET id = id WHERE key = $1"), key)
+		return s.queue(ctx, b, key, rows)
+	})
+	withoutView := inBatch
+	withoutView.Commit = (*shownLogs).Commit
+	for name, tt := range map[string]struct {
+		view shownView
+		lock string
+	}{
+		"locked logs":         {withoutView, lockLogs},
+		"locked logs, Batch":  {inBatch, lockLogs},
+		"locked logs, Tx":     {inTable, lockLogs},
+		"locked rows of view": {locking, "SELECT FROM SCHEMA.shown WHERE key::int < 10 FOR UPDATE"},
+		"hanging Tx":          {hanging, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if testing.Short() && name != "locked logs" {
+				t.Skip("waits for lock timeouts")
+			}
+			s := newShownLogs(newDB(t, smallestDefault))
+			write := s.pipelineOf(tt.view)
+			submit(t, write, keys, "first")
+			drain(t, write, numbered(keys)...)
+			release := func() { hang.Store(false) }
+			if tt.lock != "" {
+				release = inOpenTx(t, s.db.In(tt.lock))
+			} else {
+				hang.Store(true)
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			var blocked sync.WaitGroup
+			for key := range stuck {
+				blocked.Go(func() {
+					for ctx.Err() == nil {
+						write.Call(ctx, fmt.Sprint(key), []string{"stuck"})
+					}
+				})
+			}
+			patient, stop := context.WithTimeout(t.Context(), storetest.Patience)
+			defer stop()
+			began := time.Now()
+			noError(t, errors.Join(concurrently(keys-stuck, func(n int) error {
+				for _, id := range numbered(rounds) {
+					if _, err := write.Call(patient, fmt.Sprint(stuck+n), []string{id}); err != nil {
+						return err
+					}
+				}
+				return nil
+			})...))
+			t.Logf("the healthy keys took %v", time.Since(began))
+			drain(t, write, numbered(keys)[stuck:]...)
+			cancel()
+			blocked.Wait()
+			release()
+			for _, key := range numbered(stuck) {
+				storetest.Until(t, "a key that was stuck", func() bool {
+					got, err := write.Call(t.Context(), key, []string{"stuck"})
+					return err == nil && got[0].Status == projected.Projected
+				})
+			}
+			s.wantRows(t, keys+stuck+(keys-stuck)*rounds)
+		})
+	}
+}
+
+// L84: a tenth of 1,000 rows are locked. One timeout and one query find them all.
+func TestLockedRowsLeaveTheirStatement(t *testing.T) {
+	t.Parallel()
+	db, keys := newDB(t, nil), numbered(1000)
+	noError(t, errors.Join(db.CommitTogether(t.Context(), keys, nil)...))
+	var fences []backends.Fence
+	for _, fence := range texts(t, db.In("SELECT fence::text FROM SCHEMA.record ORDER BY key::int")) {
+		fences = append(fences, backends.Fence(must(strconv.Atoi(fence))))
+	}
+	unlock := inOpenTx(t, db.In("SELECT FROM SCHEMA.record WHERE key::int < 100 FOR UPDATE"))
+	defer unlock()
+	before := db.Stats().Transactions
+	errs := db.UpdateAroundLocks(t.Context(), keys, fences)
+	noError(t, errors.Join(errs[100:]...))
+	wantText(t, "false 2", slices.Contains(errs[:100], nil), db.Stats().Transactions-before)
+}
+
+// L85: more writers want a turn than PgBouncer has connections. The holder of the turn still commits.
+func TestL85TurnsLeavePoolerConnections(t *testing.T) {
+	t.Parallel()
+	const writers, connections = 24, 20
+	pooler, config := must(server.Pooler()), newSchema(t)
+	t.Cleanup(func() { pooler.Close() })
+	db := open(t, newPool(t, pooler.ConnString("stock")+" default_query_exec_mode=exec pool_max_conns=80", nil), config)
+	take := func() func() {
+		return db.Engine("test").TakeTurn(t.Context(), "k", storetest.Patience, storetest.Patience)
+	}
+	release := take()
+	var all sync.WaitGroup
+	var refused atomic.Int64
+	for range writers - 1 {
+		all.Go(func() {
+			if release := take(); release != nil {
+				release()
+			} else {
+				refused.Add(1)
+			}
+		})
+	}
+	defer all.Wait()
+	defer release()
+	storetest.Until(t, "the waiters", func() bool {
+		return int(refused.Load())+len(texts(t, "SELECT mode FROM pg_locks WHERE locktype = 'advisory' AND NOT granted")) >= connections-1
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	must(newLogs(db).Commit(ctx, "k", emptyLog, appended(emptyLog)))
+}
