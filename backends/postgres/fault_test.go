@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
@@ -337,6 +338,18 @@ func TestTwiceInAGroup(t *testing.T) {
 	}
 	wantOne(db.CommitTogether(t.Context(), []string{"k", "k", "k"}, nil))
 	wantOne(db.CommitTogether(t.Context(), []string{"k", "k", "k"}, fencesOf(t, s, []string{"k", "k", "k"})))
+}
+
+// The statement has each row twice, as when two puts of one page share it.
+func TestOverlappingPutsKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	e := newDB(t, nil).Engine("test")
+	var rows []durable.StoredRow
+	for _, id := range numbered(200) {
+		rows = append(rows, durable.StoredRow{ID: id, Body: []byte{}})
+	}
+	noError(t, e.Put(t.Context(), "k", slices.Concat(rows, rows)))
+	wantText(t, fmt.Sprint(rows), must(e.Rows(t.Context(), "k")))
 }
 
 func fencesOf(t *testing.T, s storetest.Subject, keys []string) []backends.Fence {

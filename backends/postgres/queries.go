@@ -109,13 +109,14 @@ UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = NOT $5::bool,
 WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint AND (behind OR refusal IS NOT NULL)
 RETURNING fence`),
 
-		// Arguments: kinds, keys, ids, bodies.
+		// Arguments: kinds, keys, ids, bodies. Of several rows with one ID the first is inserted, so
+		// puts that overlap keep the order of their rows.
 		put: r.Replace(`
 INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
 SELECT kind, key, id, seq, body FROM (
 	SELECT kind, key, id, body, nextval('SCHEMA.view_row_seq') AS seq
 	FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) AS row (kind, key, id, body)
-) AS row ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C"
+) AS row ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C", seq
 ON CONFLICT (kind, key, id) DO NOTHING`),
 
 		remove: r.Replace(`
