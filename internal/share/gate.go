@@ -136,6 +136,8 @@ func (g *Gate) leave(p *pass, err error, abandoned bool) {
 	g.running = slices.Delete(g.running, i, i+1)
 	took := time.Since(p.since)
 	switch {
+	case took >= g.limit() && err == nil && p.last == 0: // One slow success may be chance.
+		g.remember(p.key, took/4)
 	case took >= g.limit() || p.preempted && err != nil:
 		g.remember(p.key, took)
 		g.rested = time.Now()

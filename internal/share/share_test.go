@@ -192,7 +192,7 @@ func TestQuickKeysDoNotStarveASuspect(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		gate := share.NewGate(3, slow)
-		gate.Do(t.Context(), keyOf(-1), 0, taking(slow))
+		gate.Do(t.Context(), keyOf(-1), 0, taking(4*slow))
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		for key := range 8 {
