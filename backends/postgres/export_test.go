@@ -111,9 +111,9 @@ func (d *DB) In(sql string) string {
 	return strings.ReplaceAll(sql, "SCHEMA", schema)
 }
 
-// MigrateFiles is Migrate with other files.
+// MigrateFiles is one patient attempt of Migrate, with other files.
 func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files fs.FS) error {
-	return migrate(ctx, pool, Config{Schema: schema}, files, minLockWait)
+	return migrate(ctx, pool, Config{Schema: schema}, files, storetest.Patience)
 }
 
 // IsLockTimeout reports whether the server gave up waiting for a lock.

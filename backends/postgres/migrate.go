@@ -76,7 +76,7 @@ func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS
 			return err
 		}
 		_, err = tx.Exec(ctx, `SELECT set_config('search_path', $1, true), set_config('goferry.legacy_kind', $2, true), set_config('lock_timeout', $3, true)`,
-			quoted(schema), config.LegacyKind, wait.String())
+			quoted(schema), config.LegacyKind, fmt.Sprint(wait.Milliseconds()))
 		if err != nil {
 			return err
 		}

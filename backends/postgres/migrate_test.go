@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -107,6 +108,33 @@ func TestMigrateUnderWriters(t *testing.T) {
 	var entries, projected int64
 	noError(t, db.Pool().QueryRow(t.Context(), "SELECT count(*), (SELECT sum(shown) FROM goferry.mark) FROM goferry.entry").Scan(&entries, &projected))
 	wantText(t, fmt.Sprint(committed.Load(), committed.Load()), entries, projected)
+}
+
+// L80: whichever table a writer has begun with, it gets the others while a migration waits for it.
+func TestMigrateLetsWritersFinish(t *testing.T) {
+	t.Parallel()
+	for first, then := range map[string]string{
+		"log_view IN ROW SHARE MODE":         "log, mark IN ROW EXCLUSIVE MODE", // Creates a log.
+		"log, mark IN ROW EXCLUSIVE MODE":    "log_view IN ACCESS SHARE MODE",   // Appends to one.
+		"log, log_view IN ACCESS SHARE MODE": "mark, log IN ROW EXCLUSIVE MODE", // Runs a view.
+	} {
+		config := restored(t, "b655c3e")
+		pool := newPool(t, server.ConnString("postgres")+" search_path="+config.Schema, nil)
+		writer := must(pool.Begin(t.Context()))
+		defer writer.Rollback(t.Context())
+		must(writer.Exec(t.Context(), "LOCK "+first))
+		done := make(chan error, 1)
+		go func() {
+			done <- postgres.MigrateFiles(t.Context(), pool, config.Schema, must(fs.Sub(postgres.Migrations, "migrations")))
+		}()
+		storetest.Until(t, "the migration to wait", func() bool {
+			return len(done) > 0 || len(texts(t, "SELECT mode FROM pg_locks WHERE NOT granted AND $1 = ANY (pg_blocking_pids(pid))", writer.Conn().PgConn().PID())) > 0
+		})
+		if _, err := writer.Exec(t.Context(), "LOCK "+then); err != nil {
+			t.Errorf("after %s: got %v, want %s", first, err, then)
+		}
+		noError(t, errors.Join(writer.Rollback(t.Context()), <-done))
+	}
 }
 
 // L80: a backup or an idle transaction costs writers one wait, however long it lasts.
