@@ -47,10 +47,9 @@ func Deeper[Text ~string | ~[]byte](text Text, limit int) bool {
 
 var (
 	marshalers = []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()}
-	// hooks are all the methods by which a type changes what encoding/json does.
-	hooks = slices.Concat(marshalers, []reflect.Type{
-		reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](), reflect.TypeFor[interface{ IsZero() bool }](),
-	})
+	zeroers    = []reflect.Type{reflect.TypeFor[interface{ IsZero() bool }]()}
+	// hooks are the methods by which a type changes its encoding or decoding.
+	hooks = append([]reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}, marshalers...)
 )
 
 // hasAny reports whether a pointer to t implements one of the interfaces.

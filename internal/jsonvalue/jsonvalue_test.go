@@ -31,10 +31,18 @@ type (
 		List   *[]string
 		Next   *state
 		Big    *big.Int
+		Upper  upper
 		Keyed  map[time.Time]int
 		Cache  int `json:"-"`
 	}
 )
+
+type upper string
+
+func (u *upper) UnmarshalText(text []byte) error {
+	*u = upper(strings.ToUpper(string(text)))
+	return nil
+}
 
 func TestPreserved(t *testing.T) {
 	t.Parallel()
@@ -45,7 +53,7 @@ func TestPreserved(t *testing.T) {
 		{},
 		{inner: inner{1}, Counts: map[string]int{"a": 1}, Lists: map[int][]int{1: list, 2: {}, 3: nil}},
 		{Any: map[string]any{"a": []any{1.5, "b", true, nil}}},
-		{Times: []time.Time{day, {}}, When: &day, List: &[]string{}, Next: &state{Next: &state{}}},
+		{Upper: "A", Times: []time.Time{day, {}}, When: &day, List: &[]string{}, Next: &state{Next: &state{}}},
 	} {
 		var decoded state
 		data, err := json.Marshal(s)
@@ -64,6 +72,7 @@ func TestPreserved(t *testing.T) {
 		"omitted zero time":  {When: new(time.Time)},
 		"pointer to nil":     {List: new([]string)},
 		"cycle":              *cycle,
+		"lossy unmarshaler":  {Upper: "a"},
 		"marshaler":          {Big: big.NewInt(1)},
 		"marshaler as a key": {Keyed: map[time.Time]int{day: 1}},
 		"unstored field":     {Cache: 1},

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/goferry/goferry/internal/isolate"
 )
 
 // AlwaysPreserved reports whether every value of t that codec.JSON encodes is decoded unchanged.
@@ -77,8 +79,13 @@ func (c compiler) compile(t reflect.Type, omittable bool) check {
 	switch kind := t.Kind(); {
 	case t == reflect.TypeFor[time.Time]():
 		return isPlainTime
-	case t == reflect.TypeFor[json.Number](), hasAny(t, hooks):
+	case t == reflect.TypeFor[json.Number](), omittable && hasAny(t, zeroers):
 		return never
+	case hasAny(t, hooks):
+		if !isolate.IsFlat(t) || kind == reflect.Float32 || kind == reflect.Float64 { // Equality would miss aliases and signs.
+			return never
+		}
+		return decodesEqual
 	case omittable && (kind == reflect.Float32 || kind == reflect.Float64):
 		return func(_ *walk, v reflect.Value) bool { return v.Float() != 0 || !math.Signbit(v.Float()) }
 	case isScalar(kind), kind == reflect.String:
@@ -99,6 +106,18 @@ func (c compiler) compile(t reflect.Type, omittable bool) check {
 func isPlainTime(_ *walk, v reflect.Value) bool {
 	t, _ := reflect.TypeAssert[time.Time](v)
 	return t == t.Round(0).UTC()
+}
+
+// decodesEqual tries the methods of a small value, such as an enum or a UUID, which costs less than
+// encoding everything around it. As null, it would make a pointer to it nil.
+func decodesEqual(_ *walk, v reflect.Value) bool {
+	if !v.CanInterface() {
+		return false
+	}
+	original, decoded := reflect.New(v.Type()), reflect.New(v.Type()).Interface()
+	original.Elem().Set(v)
+	data, err := json.Marshal(original.Interface())
+	return err == nil && string(data) != "null" && json.Unmarshal(data, decoded) == nil && reflect.DeepEqual(decoded, original.Interface())
 }
 
 var plainTag = regexp.MustCompile(`^[\w.-]*(,omitempty|,omitzero)*$`)
@@ -156,13 +175,13 @@ func (c compiler) reference(t reflect.Type, omittable bool) check {
 		c[t] = inside
 		*inside = c.target(t)
 	}
-	size := t.Elem().Size()
+	size, asked := t.Elem().Size(), omittable && t.Implements(zeroers[0])
 	return func(w *walk, v reflect.Value) bool {
 		switch kind := v.Kind(); {
 		case v.IsNil():
 			return true
 		case kind == reflect.Pointer:
-			return !decodesAsNil(v.Elem(), omittable) && w.follow(v, size, *inside)
+			return !isNull(v.Elem()) && !(asked && isOmitted(v)) && w.follow(v, size, *inside)
 		case omittable && v.Len() == 0:
 			return false
 		case kind == reflect.Slice:
@@ -172,13 +191,16 @@ func (c compiler) reference(t reflect.Type, omittable bool) check {
 	}
 }
 
-// decodesAsNil reports whether a pointer to v may be encoded as null, or be omitted.
-func decodesAsNil(v reflect.Value, omittable bool) bool {
+// isOmitted reports whether omitzero drops the pointer v, whose type has the method IsZero.
+func isOmitted(v reflect.Value) bool { return v.Interface().(interface{ IsZero() bool }).IsZero() }
+
+// isNull reports whether v is encoded as null, which would make a pointer to it nil.
+func isNull(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
 		return v.IsNil()
 	}
-	return omittable && v.Type() == reflect.TypeFor[time.Time]() && v.IsZero()
+	return false
 }
 
 // target returns the check of what a reference of type t points to. It takes the reference.
