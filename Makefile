@@ -17,7 +17,7 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test race long sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
+.PHONY: help all demo install test race long seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
 .PHONY: formal formal-large services mongodb demo-mongodb clients api pin release release-test check check-all lint bench tidy
 
 help: ## show this list
@@ -43,6 +43,13 @@ race: ## their full tests, kill tests included, under the race detector
 long: ## their tests that are too slow for the race detector: long_test.go and sim_test.go
 	@set -e; for m in backends/sheets backends/sqlite; do echo "== $$m"; go -C $$m test -timeout=20m \
 		-run "^($$(git grep -hoE '^func Test[[:alnum:]]+' -- "$$m/*long_test.go" "$$m/*sim_test.go" | cut -c6- | paste -sd '|' -))$$" ./...; done
+	@# The concurrent checks of sheetstore's conformance suite are quick enough for it. grep fails if none ran.
+	@out=$$(go -C backends/sheets test -race -tags concurrent -v -run '^TestConformance$$/P1/rows/rows_at_once/^at_once' ./sheetstore) \
+		&& echo "$$out" | grep 'PASS: .*/at_once' || { echo "$$out"; exit 1; }
+
+seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
+	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
+	go -C backends/sheets test -count=1 -timeout=20m -run '^TestConformance$$' ./sheetstore -args -seed=0
 
 sim: ## the simulators: every interleaving of small scenarios, and random histories
 	go test -timeout=20m ./sim/internal/... ./sim/worlds/...
@@ -120,7 +127,7 @@ release-test: ## install every module from git and from a release, and test the 
 
 check: lint api race long sim formal services mongodb clients release-test ## what CI runs after make test
 
-check-all: test check sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
+check-all: test check seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
 
 lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 	@files=$$(git ls-files '*.go' | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi

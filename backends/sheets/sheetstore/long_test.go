@@ -1,10 +1,12 @@
-// The simulated histories take minutes under the race detector.
+// The simulated histories take minutes under the race detector. With the tag concurrent,
+// make long runs only the concurrent checks under it.
 
-//go:build !race
+//go:build !race || concurrent
 
 package sheetstore_test
 
 import (
+	"flag"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +16,8 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/sim"
 )
+
+var seed = flag.Uint64("seed", 1, "the seed of the conformance suite's histories; 0 is a new one")
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
@@ -43,6 +47,6 @@ func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable
 		return store(b.engine(t))
 	}
 	kit.SecondHandle = func(t *testing.T, _ R) R { return store(b.engine(t)) }
-	kit.Reopen, kit.VirtualTime, kit.Histories, kit.Seed = kit.SecondHandle, true, 5, 1
+	kit.Reopen, kit.VirtualTime, kit.Histories, kit.Seed = kit.SecondHandle, true, 5, *seed
 	kit.Test(t)
 }
