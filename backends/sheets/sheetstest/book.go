@@ -14,8 +14,11 @@ type Formula string
 
 var hyperlink = regexp.MustCompile(`^=HYPERLINK\("[^"]*", *"([^"]*)"\)$`)
 
-// computed returns the label of a hyperlink, and any other value unchanged.
+// computed returns the result of a formula that has one, and any other value unchanged.
 func computed(v any) any {
+	if c, ok := v.(Computed); ok && c.Value != nil {
+		return c.Value
+	}
 	if f, ok := v.(Formula); ok {
 		if m := hyperlink.FindStringSubmatch(string(f)); m != nil {
 			return m[1]
@@ -28,6 +31,7 @@ func computed(v any) any {
 // the next batch share it without a lock.
 type book struct {
 	id, title string
+	zone      string
 	tabs      []*tab
 	metadata  []*entry
 }
@@ -61,8 +65,8 @@ func (b *book) cells() int64 {
 }
 
 // tab is one sheet of a book: a grid of rows by cols of which data holds the part that was ever
-// written. Missing rows and cells are blank. A cell is nil, a string, a float64, a bool or a
-// [Formula].
+// written. Missing rows and cells are blank. A cell is nil, a string, a float64, a bool, a
+// [Formula] or a [Computed].
 type tab struct {
 	id         int64
 	title      string
@@ -71,7 +75,9 @@ type tab struct {
 	// frozen rows and columns stay in sight when a person scrolls.
 	frozenRows, frozenCols int
 	data                   [][]any
-	notes                  notes // only of cells in data
+	notes                  notes              // only of cells in data
+	formats                notes              // the patterns of number formats
+	merges                 []sheets.GridRange // never changed in place
 	protected              []*sheets.ProtectedRange
 }
 

@@ -196,6 +196,9 @@ func (d *draft) entered(v any) (any, error) {
 			return nil, firmly("A cell cannot hold %v.", v)
 		}
 		return v, nil
+	case Computed:
+		_, err := d.entered(v.Value)
+		return v, err
 	case nil, bool:
 		return v, nil
 	}

@@ -33,8 +33,16 @@ func insertDimension(d *draft, req *sheets.InsertDimensionRequest) (*sheets.Resp
 		return nil, invalid("inheritFromBefore cannot be true when inserting at 0")
 	case r.from > t.size(r.dimension):
 		return nil, invalid("range.startIndex[%d] is beyond the grid", r.from)
+	case r.from == t.size(r.dimension) && !req.InheritFromBefore:
+		return nil, firmly("range.startIndex must be less than the grid size (%d) if inheritFromBefore is false.", r.from)
 	}
-	return &sheets.Response{}, d.insert(t, r.dimension, r.from, r.to-r.from)
+	if err := d.insert(t, r.dimension, r.from, r.to-r.from); err != nil {
+		return nil, err
+	}
+	if r.dimension == "ROWS" {
+		d.tab(t.id).inherit(r.from, r.to-r.from, req.InheritFromBefore)
+	}
+	return &sheets.Response{}, nil
 }
 
 func deleteDimension(d *draft, req *sheets.DeleteDimensionRequest) (*sheets.Response, error) {
@@ -140,8 +148,7 @@ func (d *draft) insert(t *tab, dimension string, at, n int) error {
 	if err := d.fits(); err != nil {
 		return err
 	}
-	t.notes = t.notes.shifted(dimension, at, n)
-	t.moveProtected(dimension, int64(at), int64(n))
+	t.shift(dimension, at, n)
 	if dimension == "ROWS" && at < len(t.data) {
 		t.data = slices.Insert(t.data, at, make([][]any, n)...)
 	}
@@ -155,8 +162,7 @@ func (d *draft) insert(t *tab, dimension string, at, n int) error {
 
 // remove deletes a stretch of rows or columns.
 func (t *tab) remove(s stretch) {
-	t.notes = t.notes.shifted(s.dimension, s.from, s.from-s.to)
-	t.moveProtected(s.dimension, int64(s.from), int64(s.from-s.to))
+	t.shift(s.dimension, s.from, s.from-s.to)
 	frozen := t.frozen(s.dimension)
 	*frozen -= max(0, min(*frozen, s.to)-s.from)
 	if s.dimension == "ROWS" {

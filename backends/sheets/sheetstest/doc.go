@@ -13,7 +13,7 @@
 //
 // The methods are spreadsheets.create, get, getByDataFilter and batchUpdate; values.get, batchGet,
 // update, batchUpdate, append, clear and batchClear; and developerMetadata.get and search. A batch
-// may contain addSheet, deleteSheet, updateSheetProperties, updateCells, appendCells, sortRange,
+// may contain addSheet, deleteSheet, updateSheetProperties, updateCells, appendCells, sortRange, setBasicFilter,
 // appendDimension, insertDimension, deleteDimension, addProtectedRange, deleteProtectedRange,
 // createDeveloperMetadata and deleteDeveloperMetadata.
 //
@@ -29,8 +29,9 @@
 // # Not supported
 //
 // Any other request fails Options.TB, returns 400 and is listed by [Server.Unsupported]. Formulas
-// other than a literal HYPERLINK are stored but not evaluated. Cells have no formats, and
-// typed dates are not parsed. There is no row or column metadata, no named ranges, no Drive, and no
+// other than a literal HYPERLINK are stored but not evaluated; a test supplies results as [Computed].
+// The only formats are those of [TabEditor.Format], filters hide nothing, and typed dates are not
+// parsed. There is no row or column metadata, no named ranges, no Drive, and no
 // user except Options.Account.
 //
 // # Undocumented behaviour

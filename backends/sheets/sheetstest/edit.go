@@ -90,7 +90,7 @@ type TabEditor struct {
 
 func (t *TabEditor) do(what string, f func() error) { t.editor.do(what, t.title, f) }
 
-// Set puts a value into a cell: nil, string, float64, int, bool or [Formula]. The grid grows where
+// Set puts a value into a cell: nil, string, float64, int, bool, [Formula] or [Computed]. The grid grows where
 // it has to.
 func (t *TabEditor) Set(row, col int, value any) { t.SetRow(row, col, value) }
 

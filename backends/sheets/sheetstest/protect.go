@@ -105,23 +105,27 @@ func meet(from, to int, start, end int64) bool {
 func (t *tab) moveProtected(dimension string, at, n int64) {
 	var moved []*sheets.ProtectedRange
 	for _, p := range t.protected {
-		p = copyProtected(p)
-		start, end := &p.Range.StartRowIndex, &p.Range.EndRowIndex
-		if dimension == "COLUMNS" {
-			start, end = &p.Range.StartColumnIndex, &p.Range.EndColumnIndex
-		}
-		open := *end == 0
-		if (*start > at || *start == at && n > 0) && !(open && *start == 0) {
-			*start = max(at, *start+n)
-		}
-		if *end > at {
-			*end = max(at, *end+n)
-		}
-		if open || *start < *end {
+		if p = copyProtected(p); moveRange(p.Range, dimension, at, n) {
 			moved = append(moved, p)
 		}
 	}
 	t.protected = moved
+}
+
+// moveRange does that for one range, and reports whether any of it is left.
+func moveRange(r *sheets.GridRange, dimension string, at, n int64) bool {
+	start, end := &r.StartRowIndex, &r.EndRowIndex
+	if dimension == "COLUMNS" {
+		start, end = &r.StartColumnIndex, &r.EndColumnIndex
+	}
+	open := *end == 0
+	if (*start > at || *start == at && n > 0) && !(open && *start == 0) {
+		*start = max(at, *start+n)
+	}
+	if *end > at {
+		*end = max(at, *end+n)
+	}
+	return open || *start < *end
 }
 
 // copyProtected returns a copy whose range may be changed, and shows the id of its sheet also if that

@@ -1,6 +1,7 @@
 package sheetstest
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -38,7 +39,7 @@ func (b *book) render(v view) *sheets.Spreadsheet {
 	s := &sheets.Spreadsheet{
 		SpreadsheetId:     b.id,
 		SpreadsheetUrl:    "https://docs.google.com/spreadsheets/d/" + b.id + "/edit",
-		Properties:        &sheets.SpreadsheetProperties{Title: b.title, Locale: "en_US", TimeZone: "Etc/GMT", AutoRecalc: "ON_CHANGE"},
+		Properties:        &sheets.SpreadsheetProperties{Title: b.title, Locale: "en_US", TimeZone: cmp.Or(b.zone, "Etc/GMT"), AutoRecalc: "ON_CHANGE"},
 		DeveloperMetadata: b.renderAt(place{book: true}),
 	}
 	for i, t := range b.tabs {
@@ -69,6 +70,9 @@ func (b *book) renderTab(index int, areas []area, grid bool) *sheets.Sheet {
 	s := &sheets.Sheet{Properties: b.properties(index), DeveloperMetadata: b.renderAt(place{sheet: t.id})}
 	for _, p := range t.protected {
 		s.ProtectedRanges = append(s.ProtectedRanges, copyProtected(p))
+	}
+	for _, m := range t.merges {
+		s.Merges = append(s.Merges, &m)
 	}
 	if grid {
 		for _, a := range areas {
@@ -123,6 +127,7 @@ func (a area) renderRow(row int) []*sheets.CellData {
 	for i := range cells {
 		cells[i] = render(a.tab.data[row][a.col+i])
 		cells[i].Note = a.tab.notes[position{row, a.col + i}]
+		a.tab.format(position{row, a.col + i}, cells[i])
 	}
 	return cells
 }
@@ -132,8 +137,11 @@ func render(value any) *sheets.CellData {
 		return &sheets.CellData{}
 	}
 	data := &sheets.CellData{UserEnteredValue: extended(value), EffectiveValue: extended(computed(value)), FormattedValue: formatted(value)}
-	if _, ok := computed(value).(Formula); ok {
+	switch computed(value).(type) {
+	case Formula:
 		data.EffectiveValue = &sheets.ExtendedValue{ErrorValue: &sheets.ErrorValue{Type: "NAME", Message: "Formulas are not computed."}}
+	case Computed:
+		data.EffectiveValue = &sheets.ExtendedValue{ErrorValue: &sheets.ErrorValue{Type: "LOADING"}}
 	}
 	return data
 }
@@ -149,6 +157,10 @@ func extended(v any) *sheets.ExtendedValue {
 	case Formula:
 		text := string(v)
 		return &sheets.ExtendedValue{FormulaValue: &text}
+	case Computed:
+		if v.Formula != "" {
+			return extended(v.Formula)
+		}
 	}
 	return nil
 }
@@ -167,6 +179,8 @@ func formatted(v any) string {
 		return "FALSE"
 	case Formula:
 		return "#NAME?"
+	case Computed:
+		return "Loading..."
 	}
 	return ""
 }

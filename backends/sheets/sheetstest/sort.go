@@ -51,12 +51,13 @@ func sortRange(d *draft, req *sheets.SortRangeRequest) (*sheets.Response, error)
 	for i, from := range sorted {
 		t.update(a.row+i, a.col, a.cols(), func(c int, _ any) any { return rows[from][c] })
 	}
-	t.notes = t.notes.moved(func(p position) (position, bool) {
+	follow := func(p position) (position, bool) {
 		if a.contains(p) {
 			p.row = a.row + slices.Index(sorted, p.row-a.row)
 		}
 		return p, true
-	})
+	}
+	t.notes, t.formats = t.notes.moved(follow), t.formats.moved(follow)
 	return &sheets.Response{}, nil
 }
 
@@ -81,7 +82,7 @@ func rank(v any) int {
 		return 1
 	case bool:
 		return 2
-	case Formula:
+	case Formula, Computed:
 		return 3
 	}
 	return 4

@@ -12,7 +12,7 @@ func (s *Server) newest(id string) *book {
 	return nil
 }
 
-// Rows returns the current values of a tab: nil, string, float64, bool or [Formula]. Trailing
+// Rows returns the current values of a tab: nil, string, float64, bool, [Formula] or [Computed]. Trailing
 // blanks are omitted. It returns nil if there is no such spreadsheet or tab, and an empty slice for
 // an empty tab.
 func (s *Server) Rows(spreadsheetID, title string) [][]any {

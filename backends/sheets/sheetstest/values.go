@@ -79,6 +79,13 @@ func (a area) values(o valueOptions) [][]any {
 }
 
 func (o valueOptions) show(v any) any {
+	if c, ok := v.(Computed); ok && o.render == "FORMULA" {
+		return string(c.Formula)
+	} else if ok && c.Value != nil {
+		v = c.Value
+	} else if ok {
+		return formatted(c)
+	}
 	f, isFormula := v.(Formula)
 	switch {
 	case isFormula && o.render == "FORMULA":
