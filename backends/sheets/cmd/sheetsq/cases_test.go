@@ -194,3 +194,22 @@ func TestTerminalEscapesControlCharacters(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestImportNamesTheFlagForAmountsAndDates(t *testing.T) {
+	for _, amount := range []string{"1 234,5", "(45.25)", "$89.99", "−3"} {
+		t.Run(amount, func(t *testing.T) {
+			inShop(t, func(s shop) {
+				s.wantImport(0, `line 3, column "price" looks like a number, but is stored as text; -type "price=number"`, "id;price\na;n/a\nb;"+amount+"\n")
+			})
+		})
+	}
+	t.Run("date", func(t *testing.T) {
+		inShop(t, func(s shop) {
+			const file = "id,sold\na,31/01/2024\n"
+			s.wantImport(1, "-dates day-first", file, "-type", "sold=date")
+			s.wantImport(1, "nor a month-first date", file, "-type", "sold=date", "-dates", "month-first")
+			s.wantImport(0, "1 rows written", file, "-type", "sold=date", "-dates", "day-first")
+			s.want(0, "2024-01-31T00:00:00Z", "export", "-table", "Items")
+		})
+	})
+}

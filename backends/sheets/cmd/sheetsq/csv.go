@@ -35,6 +35,7 @@ func csvCommands() []*cli.Command {
 			table(),
 			&cli.BoolFlag{Name: "enqueue", Usage: "only enqueue the rows; another process applies them"},
 			&cli.StringFlag{Name: "decimal", Usage: "the decimal `SEPARATOR`, point or comma, for numbers such as 1,300"},
+			&cli.StringFlag{Name: "dates", Usage: "the `ORDER`, day-first or month-first, of dates such as 01/02/2024"},
 			&cli.StringSliceFlag{Name: "type", Usage: "`COLUMN=TYPE` reads a column as text, number, bool or date"},
 			&cli.StringSliceFlag{Name: "allow-blank", Usage: "accept blanks in a `COLUMN` of numbers, bools or dates that has none"},
 			&cli.BoolFlag{Name: "trim", Usage: "remove the spaces around text"},
@@ -122,6 +123,9 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 	opts := csvfile.Options{Decimal: s.String("decimal"), Trim: s.Bool("trim"), SkipUnknown: s.Bool("skip-unknown"), Types: map[string]csvfile.Type{}}
 	if !slices.Contains([]string{"", "point", "comma"}, opts.Decimal) {
 		return opts, usagef("-decimal is point or comma")
+	}
+	if opts.Dates = s.String("dates"); !slices.Contains([]string{"", "day-first", "month-first"}, opts.Dates) {
+		return opts, usagef("-dates is day-first or month-first")
 	}
 	for _, flag := range s.StringSlice("type") {
 		at := strings.LastIndex(flag, "=")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -25,14 +26,18 @@ const (
 type plan struct {
 	batches            [][]sheets.Transaction
 	changed, unchanged int
-	padded             int // the first line that writes text with spaces around it, 0 for none
-	total              int // the line of a new row that looks like a sum, 0 for none
+	padded             int               // the first line that writes text with spaces around it, 0 for none
+	total              int               // the line of a new row that looks like a sum, 0 for none
+	asText             map[string]string // by column: a warning about the first value that is kept as text
 }
 
 // warn reports what is imported as it stands, but may not be meant that way.
 func (p plan) warn(w io.Writer) {
 	if p.padded > 0 {
 		fmt.Fprintf(w, "warning: spaces around text are kept, first in line %d; -trim removes them\n", p.padded)
+	}
+	for _, column := range slices.Sorted(maps.Keys(p.asText)) {
+		fmt.Fprintf(w, "warning: %s\n", p.asText[column])
 	}
 	if p.total > 0 {
 		fmt.Fprintf(w, "warning: line %d looks like a total, and is imported as a row\n", p.total)
@@ -54,7 +59,7 @@ type planner struct {
 
 func newPlan(table sheets.Table, rows []sheets.Row, file *csvfile.File, usedCells int) (_ plan, err error) {
 	p := planner{
-		table: table, file: file, run: "import-" + rand.Text()[:8],
+		plan: plan{asText: map[string]string{}}, table: table, file: file, run: "import-" + rand.Text()[:8],
 		stored: map[string]sheets.Row{}, lines: map[string]int{}, free: max(0, maxCells-usedCells),
 	}
 	for _, row := range rows {
@@ -113,6 +118,11 @@ func (p *planner) add(r csvfile.Record) error {
 		}
 		if cell != old[name] {
 			row[name] = payload(cell)
+		}
+		if p.asText[name] == "" {
+			if t := p.parser.KeptAsText(r, i, cell); t != "" {
+				p.asText[name] = fmt.Sprintf("line %d, column %q looks like a %s, but is stored as text; -type %q converts it", r.Line, name, t, name+"="+string(t))
+			}
 		}
 		if text, _ := row[name].(string); text != strings.TrimSpace(text) {
 			p.padded = cmp.Or(p.padded, r.Line)

@@ -126,7 +126,7 @@ func (f *File) detectPadding() {
 // quotesMarkText reports whether the file is quoted as [Write] does it. Other programs quote every
 // field, or all text, and their quotes say nothing about a number.
 func (f *File) quotesMarkText() bool {
-	if f.body.delimiter != "," || len(f.header.quoted) > 0 {
+	if f.body.delimiter != "," || len(f.header.quoted) > 0 || !strings.Contains(f.body.rest, `"`) {
 		return false
 	}
 	for r := range f.Records() {

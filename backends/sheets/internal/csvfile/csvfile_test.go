@@ -3,8 +3,11 @@ package csvfile_test
 import (
 	"bytes"
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,6 +32,9 @@ func read(file string, stored []sheets.Row, opts csvfile.Options) (cells []any, 
 	if err != nil {
 		return nil, err
 	}
+	if !slices.Contains(f.Columns, "v") {
+		return nil, errors.New("the file lacks v")
+	}
 	p, err := csvfile.NewParser(f, stored)
 	if err != nil {
 		return nil, err
@@ -38,7 +44,7 @@ func read(file string, stored []sheets.Row, opts csvfile.Options) (cells []any, 
 		if len(cells) < len(stored) {
 			old = stored[len(cells)]["v"]
 		}
-		cell, err := p.Cell(r, f.Key+1, old)
+		cell, err := p.Cell(r, slices.Index(f.Columns, "v"), old)
 		if err != nil {
 			return nil, err
 		}
@@ -90,11 +96,11 @@ func TestValuesFollowTheColumn(t *testing.T) {
 	t.Parallel()
 	const date = "2024-02-29T00:00:00Z"
 	tests := []struct {
-		stored  []any
-		fields  string
-		decimal string
-		asked   csvfile.Type
-		want    []any
+		stored         []any
+		fields         string
+		decimal, dates string
+		asked          csvfile.Type
+		want           []any
 	}{
 		{stored: []any{1.5, nil}, fields: "12.50| 3 |1,234.5|1.234|1E3|", want: []any{12.5, 3.0, 1234.5, 1.234, 1000.0, nil}},
 		{stored: []any{1.5}, fields: "12,50|1.234,5|1 300", want: []any{12.5, 1234.5, 1300.0}},
@@ -108,6 +114,9 @@ func TestValuesFollowTheColumn(t *testing.T) {
 		{stored: []any{1.0}, fields: "2024-02-29 18:00", asked: csvfile.Date, want: []any{45351.75}},
 		{stored: []any{"12.50"}, fields: "12.50", asked: csvfile.Number, want: []any{12.5}},
 		{stored: []any{1.0, "n/a"}, fields: "12.50|none", want: []any{12.5, "none"}},
+		{fields: "$89.99|(45.25)|−3|-$1,234.5|5 €|($2)", asked: csvfile.Number, want: []any{89.99, -45.25, -3.0, -1234.5, 5.0, -2.0}},
+		{stored: []any{date}, fields: "29/02/2024|29.2.2024 0:00|2024-02-29", dates: "day-first", want: []any{date, date, date}},
+		{fields: "2/29/2024 12:00 AM", dates: "month-first", asked: csvfile.Date, want: []any{date}},
 		{fields: "12.50|3", want: []any{12.5, 3.0}},
 		{fields: "12,5|1 300,25", want: []any{12.5, 1300.25}},
 		{fields: "555 123 456", want: []any{"555 123 456"}},
@@ -116,7 +125,7 @@ func TestValuesFollowTheColumn(t *testing.T) {
 	}
 	for _, tt := range tests {
 		file := "id;v\nk;" + strings.ReplaceAll(tt.fields, "|", "\nk;")
-		got, err := read(file, rowsOf(tt.stored...), csvfile.Options{Decimal: tt.decimal, Types: map[string]csvfile.Type{"v": tt.asked}})
+		got, err := read(file, rowsOf(tt.stored...), csvfile.Options{Decimal: tt.decimal, Dates: tt.dates, Types: map[string]csvfile.Type{"v": tt.asked}})
 		if err != nil || !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s over %v: got %#v, %v, want %#v", tt.fields, tt.stored, got, err, tt.want)
 		}
@@ -140,7 +149,8 @@ func TestErrorsNameThePlace(t *testing.T) {
 		{1.5, "id,v\na, ", `-allow-blank "v"`},
 		{"2024-02-29T00:00:00Z", "id,v\na,", `-allow-blank "v"`},
 		{true, "id,v\na,secret", "neither true nor false"},
-		{"2024-02-29T00:00:00Z", "id,v\na,01/02/2024", "ISO date"},
+		{"2024-02-29T00:00:00Z", "id,v\na,01/02/2024", "-dates day-first or month-first"},
+		{1.5, "id,v\na,$1.5", `-type "v=number"`},
 		{nil, "id,v\na," + strings.Repeat("secret", 9000), `line 2, column "v": the value is longer`},
 		{nil, "id,v\na" + strings.Repeat(",", 20_000), "so many columns"},
 		{nil, "id,v\na,\"secret\nb,c", "line 2, field 2: the quote is not closed"},
@@ -254,4 +264,32 @@ func TestExcelGetsNoFormula(t *testing.T) {
 	if want := [][]string{{"\ufeff'=h"}, {"'=1+1"}, {"'\t@SUM(A1)"}, {"'+A1"}, {"'-A1"}, {"-1"}, {"'tis"}}; err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
+}
+
+// No file makes the parser panic or allocate out of proportion, and what it reads survives an export.
+func FuzzImport(f *testing.F) {
+	for _, file := range []string{
+		"id,v\na,1.10\nb,\"1.10\"", "id;v\na;1 234,5\nb;($4)", "t\n\nid, v\r\na, '=1\rb,\"\"\"\n\"", "id\tv\na\tTRUE\nb\t−1e21", "\xff\xfei\x00d\x00,\x00v\x00",
+	} {
+		f.Add(file, false)
+	}
+	f.Fuzz(func(t *testing.T, file string, forExcel bool) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		cells, err := read(file, nil, csvfile.Options{})
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; used > 16<<20+4096*uint64(len(file)) {
+			t.Fatalf("%d bytes took %d", len(file), used)
+		}
+		if err != nil {
+			return
+		}
+		var exported bytes.Buffer
+		if err := csvfile.Write(&exported, columns, rowsOf(cells...), forExcel); err != nil {
+			t.Fatal(err)
+		}
+		if again, err := read(exported.String(), nil, csvfile.Options{}); err != nil || !slices.Equal(again, cells) {
+			t.Fatalf("%q: got %#v, %v, want %#v", exported.String(), again, err, cells)
+		}
+	})
 }

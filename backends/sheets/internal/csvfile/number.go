@@ -39,8 +39,8 @@ func (n notation) parse(text string) (float64, bool) {
 	text = n.plain.Replace(text)
 	f, err := strconv.ParseFloat(text, 64)
 	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
-	digits := strings.Trim(strings.ReplaceAll(mantissa, ".", ""), "+-0")
-	return f, err == nil && (len(digits) <= maxDigits || Format(f) == text)
+	significant := strings.Trim(strings.ReplaceAll(mantissa, ".", ""), "+-0")
+	return f, err == nil && (len(significant) <= maxDigits || Format(f) == text)
 }
 
 // Format returns the text of a cell. Huge numbers get an exponent, which tells them from long codes.
@@ -76,4 +76,27 @@ func guess(text string) Type {
 		return Number
 	}
 	return Text
+}
+
+// amount matches text that is probably a number although [guess] does not take it for one: with a
+// currency sign, parentheses, a Unicode minus, or a decimal separator.
+var amount = regexp.MustCompile(`^\s*(` + strings.Join([]string{
+	`[-−(]?\p{Sc}\pZ?[-−(]?` + digits + `\)?`, `[-−(]?` + digits + `\pZ?\p{Sc}\)?`, `\(` + digits + `\)`, `−` + digits,
+	`-?(0|[1-9][\d` + groupMarks + `]*|[1-9]\d{0,2}(,\d{3})+)\.\d+`, `-?(0|[1-9][\d` + groupMarks + `]*|[1-9]\d{0,2}(\.\d{3})+),\d+`,
+}, "|") + `)\s*$`)
+
+const digits = `\d[\d.,` + groupMarks + `]*`
+
+var currency = regexp.MustCompile(`\pZ?\p{Sc}\pZ?`)
+
+// plainAmount removes the currency sign of an amount, and turns its parentheses into a minus.
+func plainAmount(text string) string {
+	if !amount.MatchString(text) {
+		return text
+	}
+	text = currency.ReplaceAllString(strings.TrimSpace(text), "")
+	if strings.HasPrefix(text, "(") && strings.HasSuffix(text, ")") {
+		return "-" + text[1:len(text)-1]
+	}
+	return text
 }

@@ -69,6 +69,8 @@ type Options struct {
 	AllowBlank []string
 	// Decimal is "point", "comma", or "" to accept only numbers whose meaning is clear.
 	Decimal string
+	// Dates is "day-first", "month-first", or "" to accept only ISO dates.
+	Dates string
 	// Trim removes the spaces around every value.
 	Trim bool
 	// SkipUnknown ignores the columns that the table lacks.
@@ -128,8 +130,8 @@ func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
 func (p *Parser) noteSeparators(r Record) {
 	for i, c := range p.columns {
 		if cmp.Or(c.asked, c.declared, c.stored, c.guessed) == Number && p.file.Columns[i] != "" {
-			_, byPoint := point.parse(r.Fields[i])
-			_, byComma := comma.parse(r.Fields[i])
+			_, byPoint := point.parse(plainAmount(r.Fields[i]))
+			_, byComma := comma.parse(plainAmount(r.Fields[i]))
 			p.sawPoint, p.sawComma = p.sawPoint || byPoint && !byComma, p.sawComma || byComma && !byPoint
 		}
 	}
@@ -151,6 +153,8 @@ func (p *Parser) Cell(r Record, i int, old any) (any, error) {
 	case err == nil && cell != nil && cell == old: // Nothing is written.
 	case err == nil:
 		err = cmp.Or(storable(r.Fields[i]), c.constraint.check(cell))
+	case plainAmount(r.Fields[i]) != r.Fields[i] && c.asked == "" && cmp.Or(c.declared, c.stored) == Number:
+		err = fmt.Errorf("%w; to drop currency signs and read parentheses as a minus, set -type %q", err, p.file.Columns[i]+"=number")
 	case c.declared == "":
 		err = fmt.Errorf("%w; to store it as text, set -type %q", err, p.file.Columns[i]+"=text")
 	}
@@ -204,12 +208,14 @@ func (p *Parser) as(t Type, c column, text string) (any, error) {
 		return text, nil
 	case trimmed == "":
 		return nil, nil
+	case t == Number && c.asked == Number:
+		return p.number(plainAmount(trimmed))
 	case t == Number:
 		return p.number(trimmed)
 	case t == Bool:
 		return parseBool(trimmed)
 	default:
-		return parseDate(trimmed, c.stored == Number)
+		return parseDate(trimmed, p.file.opts.Dates, c.stored == Number)
 	}
 }
 
@@ -242,11 +248,46 @@ func parseBool(text string) (bool, error) {
 	return false, errors.New("the value is neither true nor false")
 }
 
+// parseLocalDate reads a date such as 31/01/2024 or 1.31.2024, with an optional time, as UTC.
+func parseLocalDate(text, order string) (time.Time, bool) {
+	date := map[string]string{"day-first": "2/1/2006", "month-first": "1/2/2006"}[order]
+	for _, separator := range []string{"/", ".", "-"} {
+		for _, clock := range []string{"", " 15:04", " 15:04:05", " 3:04 PM", " 3:04:05 PM"} {
+			if t, err := time.Parse(strings.ReplaceAll(date, "/", separator)+clock, text); err == nil {
+				return t, true
+			}
+		}
+	}
+	return time.Time{}, false
+}
+
+// KeptAsText returns what field i of a record looks like, Number or Date, if it is stored as text only
+// because nothing says what type its column has. Otherwise it returns "".
+func (p *Parser) KeptAsText(r Record, i int, cell any) Type {
+	c := p.columns[i]
+	text, isText := cell.(string)
+	if !isText || i == p.file.Key || cmp.Or(c.asked, c.declared, c.stored) != "" || text != p.field(r, i) {
+		return ""
+	}
+	if amount.MatchString(text) {
+		return Number
+	}
+	if _, ok := parseLocalDate(text, p.file.opts.Dates); ok && p.file.opts.Dates != "" {
+		return Date
+	}
+	return ""
+}
+
 // parseDate returns RFC 3339 text, or a date cell if that is wanted and loses nothing.
-func parseDate(text string, asCell bool) (any, error) {
+func parseDate(text, order string, asCell bool) (any, error) {
 	t, ok := serial.Parse(text)
+	if !ok && order != "" {
+		if t, ok = parseLocalDate(text, order); !ok {
+			return nil, fmt.Errorf("the value is neither an ISO date nor a %s date with a four-digit year", order)
+		}
+	}
 	if !ok {
-		return nil, errors.New("the value is not an ISO date such as 2024-01-31 or 2024-01-31T09:30:00Z")
+		return nil, errors.New("the value is not an ISO date such as 2024-01-31 or 2024-01-31T09:30:00Z; for 31/01/2024, set -dates day-first or month-first")
 	}
 	if days, exact := serial.Days(t); asCell && exact {
 		return days, nil
