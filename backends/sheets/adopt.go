@@ -8,18 +8,17 @@ import (
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
-	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// usable returns an error unless the first row of a visible sheet has the key column and no header
-// twice, or is blank without a table below it.
-func usable(tab *grid.Tab, key string) error {
+// usable returns an error unless the first row of a visible sheet has the key column and none of
+// columns twice, or is blank without a table below it.
+func usable(tab *grid.Tab, key string, columns ...string) error {
 	refuse := func(at int, detail string) error {
 		return &Error{Code: CodeSchemaDrift, Sheet: tab.Title, Row: at, Detail: detail}
 	}
 	if tab.Width(1) > 0 {
-		if drift := headerDrift(tab, key); drift != "" {
+		if drift := visibleDrift(tab, []string{key}, columns...); drift != "" {
 			return refuse(1, drift)
 		}
 		return nil
@@ -57,7 +56,7 @@ func adoptable(tab *grid.Tab, key string, columns []string, existing ...string) 
 			}
 		}
 	}
-	return usable(tab, key)
+	return usable(tab, key, slices.Concat(columns, existing)...)
 }
 
 // addColumns returns the requests that add missing columns to both sheets, and import the values
@@ -94,12 +93,13 @@ func columnValues(canonical, visible *table, name string) ([][]any, error) {
 		refuse := func(why string) ([][]any, error) {
 			return nil, &Error{Code: CodeSchemaDrift, Sheet: visible.tab.Title, Row: row.at, Detail: fmt.Sprintf("cannot import the new column %q: %s", name, why)}
 		}
-		v, target := visible.at(row.at, name), canonical.rows[row.key]
-		switch _, ok := ecma.String(v); {
+		v, problem := visible.meant(row.at, name)
+		target := canonical.rows[row.key]
+		switch {
+		case problem != "":
+			return refuse(problem)
 		case v == nil:
 			continue
-		case !ok:
-			return refuse("the cell holds an error")
 		case target == nil || visible.rows[row.key] != row:
 			return refuse("the row's key is repeated or not in the table; correct or clear the key")
 		}

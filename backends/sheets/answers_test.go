@@ -344,7 +344,7 @@ func TestMissingSheetsAreNamed(t *testing.T) {
 	t.Parallel()
 	const fence = `sheets: fence_broken, sheet "_typed_sheets_fence": the fence is gone or was edited; call RepairFence`
 	gone := func(title string) string {
-		return fmt.Sprintf("sheets: sheet_not_found, sheet %q: the sheet is gone; restore it from the version history", title)
+		return fmt.Sprintf("sheets: sheet_not_found, sheet %q: the sheet is gone; copy it back from a copy of an earlier version (restoring a version undoes later writes)", title)
 	}
 	tests := []struct {
 		titles []string

@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -27,6 +28,8 @@ type change struct {
 	edit   func(*fence.State) // changes the fence row further; nil for not at all
 	edits  int64              // how many edits by people the commit counts in the fence row; draft fills it in
 	show   []tableRef         // tables that the response shall show as the commit left them
+	// once says that the requests address cells which people may change, so they must not be resent.
+	once bool
 	// look has further ranges for the response. seen gets the view of them, or nil if it was lost.
 	look []string
 	seen func(*grid.View)
@@ -172,7 +175,8 @@ func (ch change) metaTexts(st *state, next fence.State) map[string]string {
 	texts[fenceKey] = jsonText(mirrorOf(next))
 	for _, t := range ch.tables {
 		var p projectionState
-		_, _ = st.meta.load(stateKey+t.name, &p) // If it cannot be read, the whole visible sheet counts as behind.
+		text := cmp.Or(texts[stateKey+t.name], st.meta.rows[stateKey+t.name].text)
+		_ = json.Unmarshal([]byte(text), &p) // If it cannot be read, the whole visible sheet counts as behind.
 		p.Changed = next.Number
 		texts[stateKey+t.name] = jsonText(p)
 	}

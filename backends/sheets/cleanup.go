@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
+	"github.com/goferry/goferry/schedule"
 )
 
 // CleanupOptions select what [Queue.Cleanup] removes.
@@ -40,7 +41,8 @@ const (
 const maxDeletes = 5_000
 
 // Cleanup removes the rows of transactions whose retention has expired, and redacts the payloads of
-// failed ones. It keeps a transaction that an open one depends on, and sequences are never reused.
+// failed ones. It keeps those until [Queue.Discard], and any that an open transaction depends on.
+// Sequences are never reused. Writers need not wait while it reads the queue.
 // It may take several commits; after an error it returns the counts so far. The error has
 // [CodeConfiguration] if MinRetention is below 24 hours or RedactFailedAfter is negative.
 func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, error) {
@@ -53,45 +55,85 @@ func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, erro
 	if !opts.valid() {
 		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
 	}
-	var total Cleaned
+	ctx, _ = noting(ctx)
+	c := &cleaning{queue: q, opts: opts, redacted: map[string]bool{}}
 	for more := true; more; {
-		err := q.turn(ctx, func(ctx context.Context) (err error) {
-			more, err = q.cleanup(ctx, opts, &total)
-			return err
-		})
-		if err != nil {
-			return total, err
+		var err error
+		if more, err = schedule.Retry(ctx, rescans, c.round); err != nil {
+			return c.total, errorOf(err)
 		}
 	}
-	return total, nil
+	return c.total, nil
 }
 
-// cleanup redacts everything that is due, and removes what one commit may. It reports whether there
-// is more to remove.
-func (q *Queue) cleanup(ctx context.Context, opts CleanupOptions, total *Cleaned) (more bool, err error) {
-	st, rows, err := q.allRows(ctx)
+// rescans bounds how often a cleanup starts over because rows have moved.
+var rescans = schedule.WhileFailure(schedule.Recurs(10), (*Error).overtaken)
+
+// cleaning is one call of [Queue.Cleanup].
+type cleaning struct {
+	queue    *Queue
+	opts     CleanupOptions
+	total    Cleaned
+	redacted map[string]bool // by task ID
+}
+
+// round redacts everything that is due, and removes what one commit may. It reports whether there is
+// more to remove. It reads the queue before it takes the turn, so that writers need not wait.
+func (c *cleaning) round(ctx context.Context) (more bool, err error) {
+	q := c.queue
+	read, rows, err := q.allRows(ctx)
 	if err != nil {
-		return false, err
+		return false, errorOf(err)
 	}
+	layout, moved := q.layoutOf(read), false
+	err = q.turn(ctx, func(ctx context.Context) error {
+		st, err := q.read(ctx)
+		if moved = err == nil && q.layoutOf(st) != layout; moved || err != nil {
+			return err
+		}
+		newer := slices.DeleteFunc(slices.Clone(st.rows), func(r queueRow) bool { return r.at <= read.tail || r.status.terminal() })
+		more, err = c.apply(ctx, st, slices.Concat(rows, newer))
+		return err
+	})
+	if moved && err == nil {
+		err = errorOf(errMoved)
+	}
+	return more, err
+}
+
+// layoutOf returns a number that changes when rows of the queue move, also by people's edits.
+func (q *Queue) layoutOf(st *state) int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return generation(st.fence) + q.edited
+}
+
+func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow) (more bool, err error) {
 	now := time.Now()
-	remove, redact := opts.choose(rows, now)
-	if st, err = q.rewrite(ctx, st, redact, func(n int) { total.Redacted += n }); err != nil {
+	remove, redact := c.opts.choose(rows, now)
+	redact = slices.DeleteFunc(redact, func(r queueRow) bool { return c.redacted[r.task.ID] })
+	st.index.learn(st.fence.Number, st.tail+1, redact) // So that the commit counts them right.
+	st, err = c.queue.rewrite(ctx, st, redact, func(written []queueRow) {
+		for _, r := range written {
+			c.redacted[r.task.ID] = true
+		}
+		c.total.Redacted += len(written)
+	})
+	if rows, more = deletable(remove); err != nil || len(rows) == 0 {
 		return false, err
 	}
-	rows, more = deletable(remove)
-	if len(rows) == 0 {
-		return false, nil
-	}
-	if _, err = q.commit(ctx, st, removal(st, rows, now)); err != nil {
+	ch := removal(st, rows, now)
+	ch.meta = st.cursorsAfter(rows)
+	if _, err = c.queue.commit(ctx, st, ch); err != nil {
 		return false, err
 	}
-	total.Removed += len(rows)
+	c.total.Removed += len(rows)
 	return more, nil
 }
 
 // rewrite writes changed rows of the queue, in as many commits as they need. After each it calls
-// written with the number of its rows.
-func (q *Queue) rewrite(ctx context.Context, st *state, rows []queueRow, written func(int)) (*state, error) {
+// written with its rows.
+func (q *Queue) rewrite(ctx context.Context, st *state, rows []queueRow, written func([]queueRow)) (*state, error) {
 	for len(rows) > 0 {
 		var fits request
 		n := 0
@@ -102,7 +144,7 @@ func (q *Queue) rewrite(ctx context.Context, st *state, rows []queueRow, written
 		if st, err = q.commit(ctx, st, change{rows: fits.rows}); err != nil {
 			return nil, err
 		}
-		written(n)
+		written(rows[:n])
 		rows = rows[n:]
 	}
 	return st, nil
@@ -141,7 +183,7 @@ func (o CleanupOptions) choose(rows []queueRow, now time.Time) (remove []*group,
 		age := now.Sub(g.touched())
 		switch {
 		case g.open():
-		case age >= o.MinRetention && !needed[g.id]:
+		case age >= o.MinRetention && !needed[g.id] && !slices.ContainsFunc(g.rows, queueRow.unhandled):
 			remove = append(remove, g)
 		default:
 			for _, r := range g.rows {
@@ -154,6 +196,11 @@ func (o CleanupOptions) choose(rows []queueRow, now time.Time) (remove []*group,
 		}
 	}
 	return remove, redact
+}
+
+// unhandled reports whether the row has failed and was not discarded.
+func (r queueRow) unhandled() bool {
+	return r.status == StatusFailed && r.code != string(CodeDiscarded)
 }
 
 // removal returns the change that deletes rows. It does so from the bottom up, because each

@@ -81,7 +81,11 @@ func (q *Queue) draft(st *state, ch change) draft {
 // lost.
 func (q *Queue) send(ctx context.Context, d draft) (*grid.View, error) {
 	q.sign(d)
-	view, err := q.fence.Commit(ctx, d.from.fence, d.next, d.batch, d.ranges(d.from)...)
+	commit := q.fence.Commit
+	if d.once {
+		commit = q.fence.CommitOnce
+	}
+	view, err := commit(ctx, d.from.fence, d.next, d.batch, d.ranges(d.from)...)
 	if err != nil {
 		return nil, q.blame(ctx, d, q.failed(d.from, err))
 	}

@@ -21,16 +21,19 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 		return nil
 	}
 	title := sheets.shown(e.tabs).Title
-	view, err := e.read(ctx, fence.Range(), metaRange, changesRange(1), grid.Quote(sheets.Canonical), grid.Quote(title))
+	ranges := []string{fence.Range(), metaRange, changesRange(1), grid.Quote(sheets.Canonical), grid.Quote(title)}
+	view, err := patiently(ctx, func(ctx context.Context) (*grid.View, error) {
+		return e.queue.client.ReadIn(ctx, grid.Formats, ranges...)
+	})
 	if err != nil || view.Tabs[title] == nil {
 		return err
 	}
 	visible := newTable(tableRef{keyHeader: key, visible: true}, view.Tabs[title])
-	if drift, ok := errors.AsType[*Error](usable(visible.tab, key)); ok {
+	if drift, ok := errors.AsType[*Error](usable(visible.tab, key, sheets.Columns...)); ok {
 		e.find(title, drift.Row, drift.Detail, "delete the rows above the header")
 		return nil
 	}
-	if drift := headerDrift(visible.tab, sheets.Columns...); drift != "" {
+	if drift := visibleDrift(visible.tab, sheets.Columns); drift != "" {
 		e.find(title, 1, drift, "restore the header, or the next sync adds the column again")
 		return nil
 	}
@@ -39,10 +42,11 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 	meta := decodeMeta(view.Tabs[metaTitle])
 	_, badState := meta.load(stateKey+sheets.Logical, &state)
 	_, badPolicy := meta.load(editsKey+sheets.Logical, &policy)
+	_, badTypes := meta.load(typesKey+sheets.Logical, &visible.types)
 	canonical, before := newTable(tableRef{keyHeader: key}, view.Tabs[sheets.Canonical]), len(e.findings)
-	switch invalid := cmp.Or(badState, badPolicy); {
+	switch invalid := cmp.Or(badState, badPolicy, badTypes); {
 	case invalid != nil:
-		e.find(metaTitle, invalid.Row, invalid.Detail, "restore the row from the version history")
+		e.find(metaTitle, invalid.Row, invalid.Detail, "copy the row back from a copy of an earlier version (restoring a version undoes later writes)")
 	case policy.imports():
 		e.rejections(visible)
 	case state.Synced >= state.Changed:
@@ -79,7 +83,7 @@ func (e *examination) differences(canonical, visible *table, unsynced map[string
 			e.find(title, row.at, "the key is not in the table", cure)
 		default:
 			want := canonical.writable(current, columns)
-			if i := slices.IndexFunc(columns, func(name string) bool { return visible.at(row.at, name) != want[name] }); i >= 0 {
+			if i := slices.IndexFunc(columns, func(name string) bool { return !visible.displays(row.at, name, want[name]) }); i >= 0 {
 				e.find(title, row.at, fmt.Sprintf("column %q differs from the table", columns[i]), cure)
 			}
 		}

@@ -152,6 +152,7 @@ func TestRepairsSayWhatWasDenied(t *testing.T) {
 			job{name: "Cleanup", prepare: func(w *world, n int) { // One transaction to remove, and one to redact.
 				none++
 				failed(w, 1000+none)
+				w.must(helper.Discard(w.Context(), fmt.Sprint("f", 1000+none)))
 				time.Sleep(50 * time.Hour)
 				none++
 				failed(w, 1000+none)

@@ -3,6 +3,7 @@ package sheets
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 )
@@ -58,31 +59,41 @@ func (t *table) showRow(key string, fields Row) {
 		return
 	}
 	delete(fields, t.keyHeader)
-	maps.DeleteFunc(fields, func(name string, v any) bool { return t.at(row.at, name) == v })
+	maps.DeleteFunc(fields, func(name string, v any) bool { return t.displays(row.at, name, v) })
 	if len(fields) > 0 {
 		row.write = fields
 	}
 }
 
-// dropRow deletes a row, or clears the shared columns if it has anything in others.
+// dropRow deletes a row, or clears the shared columns if it has anything in others, or a formula.
 func (t *table) dropRow(row *tableRow, shared []string) {
-	if row.gone = !t.annotated(row.at, shared); !row.gone {
-		row.clear(shared)
+	if row.gone = !t.annotated(row.at, t.clearable(row, shared)); !row.gone {
+		t.clear(row, shared)
 	}
 }
 
-func (r *tableRow) clear(headers []string) {
-	r.key, r.write = "", Row{}
-	for _, name := range headers {
-		r.write[name] = nil
+func (t *table) clear(row *tableRow, headers []string) {
+	row.key, row.write = "", Row{}
+	for _, name := range t.clearable(row, headers) {
+		row.write[name] = nil
 	}
 }
 
-// annotated reports whether a row has anything in columns that are not shared.
+// clearable returns headers without those whose cell has a formula, because it may fill other rows too.
+func (t *table) clearable(row *tableRow, headers []string) []string {
+	return slices.DeleteFunc(slices.Clone(headers), func(name string) bool {
+		formula := t.cell(row.at, name).Formula
+		return formula != "" && name != t.keyHeader && !strings.HasPrefix(strings.ToUpper(formula), "=HYPERLINK(")
+	})
+}
+
+// annotated reports whether a row has a value or a formula in columns that are not shared.
 func (t *table) annotated(at int, shared []string) bool {
-	cells := t.tab.Row(at, t.tab.Cols)
-	for _, name := range shared {
-		cells[t.columns[name]] = nil
+	for c := range t.tab.Cols {
+		filled := t.tab.At(at, c) != nil || t.tab.Cell(at, c).Formula != ""
+		if filled && !slices.ContainsFunc(shared, func(name string) bool { return t.columns[name] == c }) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(cells, func(v any) bool { return v != nil })
+	return false
 }

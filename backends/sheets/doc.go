@@ -47,8 +47,8 @@
 // cells are read back only under an importing [EditPolicy]. Otherwise [Queue.SyncProjection]
 // overwrites them and deletes rows with unknown keys.
 //
-// If rows move during a sync, table cells are repaired, but a user's note or row may be
-// overwritten; recover it from the version history.
+// If rows or columns move during a sync, its write may overwrite or delete the wrong cells. None of
+// them is imported, and the table's are repaired. The version history has the others.
 //
 // Editing an internal sheet is unsafe between a batch's read and write, a window of up to two
 // seconds that is usually open under load. Moved rows can cause a lost or duplicated transaction,
@@ -69,7 +69,7 @@
 //
 // # Assumptions
 //
-// Safety depends on three properties of the service, of which only the last is documented: a
+// Safety depends on three properties of the service, none of which is documented: a
 // spreadsheet's batches are applied serially, each response is a consistent snapshot, and a
 // metadata ID cannot be created twice. It does not depend on fresh reads, error messages, or
 // whether a write that got a 429 or 500 was applied.

@@ -1,10 +1,13 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/schedule"
 )
 
 // EditPolicy says what a sync does with manual edits of a table's visible sheet. [Queue.Initialize]
@@ -42,6 +45,7 @@ func (s syncer) configure(ctx context.Context, policy EditPolicy) (done bool, er
 			return false, err
 		}
 	}
+	s.edits, s.log = policy, syncLog{Shown: s.log.Shown}
 	meta := s.meta(outdated)
 	meta[editsKey+s.sheets.Logical] = jsonText(policy)
 	return false, s.commit(ctx, change{meta: meta})
@@ -65,6 +69,10 @@ const maxRounds = 4
 // importEdits is the sync of a table that imports edits.
 func (s syncer) importEdits(ctx context.Context) error {
 	config := s.queue.config.table(s.sheets.Logical)
+	changes, err := s.changes(ctx) // First, so that the write follows the read of the sheet at once.
+	if err != nil {
+		return err
+	}
 	for round := 0; ; round++ {
 		from, to, err := s.readAll(ctx, noteHeader, stampHeader)
 		if err != nil {
@@ -73,57 +81,121 @@ func (s syncer) importEdits(ctx context.Context) error {
 		if drift := headerDrift(from.tab, s.sheets.Columns...); drift != "" {
 			return &Error{Code: CodeSchemaDrift, Sheet: s.sheets.Canonical, Row: 1, Detail: drift}
 		}
-		changes, err := s.changes(ctx)
-		if err != nil {
-			return err
-		}
 		edits := newReview(s.view, config, from, to, changes).run()
-		if len(edits) == 0 || round == maxRounds || !config.Edits.imports() || s.st.pending() {
-			return s.writeVerified(ctx, to)
+		due := len(edits) > 0 && round < maxRounds && config.Edits.imports()
+		if due && !s.st.pending() {
+			if err := s.save(ctx, from, to, edits, changes); err != nil {
+				return err
+			}
+			continue
 		}
-		if err := s.save(ctx, from, to, edits); err != nil {
+		switch done, err := s.writeVerified(ctx, from, to); {
+		case err != nil:
 			return err
+		case done && due:
+			return s.awaitOpen(ctx)
+		case done:
+			return nil
 		}
 	}
 }
 
+// claimWait is how long a sync waits for another process to apply a transaction that it has claimed.
+var claimWait = schedule.Exponential(250 * time.Millisecond).Capped(2 * time.Second).UpTo(10 * time.Second)
+
+// awaitOpen waits for the first open transaction, which edits may not overtake. It returns errMoved
+// once that has ended, and otherwise an error that says that the edits are not saved.
+func (s syncer) awaitOpen(ctx context.Context) error {
+	for waits := claimWait.Start(); len(s.st.groups) > 0; {
+		first := s.st.groups[0].id
+		if delay, again := waits.Next(nil); !again || schedule.Sleep(ctx, delay) != nil {
+			return &Error{
+				Code: CodeConflict, Sheet: s.tab.Title, Transaction: first, Err: context.Cause(ctx),
+				Detail: "edits stay in the sheet, unsaved, until this transaction has ended",
+			}
+		}
+		st, err := s.queue.fresh(ctx)
+		if err != nil {
+			return err
+		}
+		if st.group(first) == nil {
+			break
+		}
+	}
+	return errorOf(errMoved)
+}
+
 // save commits as many edits as fit one batch: their queue rows, already done, their effect on the
 // table, and the new stamps. If the stamps came later, a person's next edit of the row would
-// conflict with their own.
-func (s syncer) save(ctx context.Context, from, to *table, edits []manualEdit) error {
+// conflict with their own. It adds the saved keys to changes.
+func (s syncer) save(ctx context.Context, from, to *table, edits []manualEdit, changes map[string]Operation) error {
 	var groups []*group
 	var stamps []*sheetsv4.Request
-	weight := overhead
+	weight := overhead + logSize
 	for i, e := range edits {
 		if weight += e.tx.weight() + len(e.stamp) + 600; weight > maxRequest && i > 0 {
 			break
 		}
 		row := newQueueRow(e.tx, 0, s.st.counter+1+int64(i), StatusPending, time.Now())
 		groups = append(groups, &group{id: e.tx.ID, rows: []queueRow{row}})
-		if e.at > 0 {
-			stamps = append(stamps, to.writeRow(e.at, Row{stampHeader: string(e.stamp), noteHeader: nil})...)
+		if changes != nil {
+			changes[row.task.KeyValue] = opEdit
+		}
+		if fields := (Row{stampHeader: string(e.stamp)}); e.at > 0 {
+			if to.at(e.at, noteHeader) != nil {
+				fields[noteHeader] = nil
+			}
+			stamps = append(stamps, to.writeRow(e.at, fields)...)
 		}
 	}
-	ch, failed := applyGroups(s.st.meta, map[string]*table{from.name: from}, groups)
+	applied, failed := applyGroups(s.st.meta, map[string]*table{from.name: from}, groups)
 	if failed > 0 { // The review has checked everything else.
 		return &Error{Code: CodeSchemaDrift, Sheet: s.sheets.Canonical, Detail: versionHeader + " of an edited row is not a number"}
 	}
-	if err := s.commit(ctx, change{added: ch.rows, tables: ch.tables, requests: stamps}); err != nil {
-		return err
+	if last := len(from.order) - 1; last >= 0 && from.order[last].at == 0 { // A person's new row is in the sheet.
+		s.log.Shown = len(from.order)
+	}
+	log, unverified := s.log, s.log
+	unverified.Write = s.st.fence.Number + 1
+	for _, row := range to.order {
+		if key := to.keyAsRead(row); to.rows[key] != row { // A stamp that reaches a row with the same key looks right there.
+			unverified.doubt(key)
+		}
+	}
+	ch := change{added: applied.rows, tables: applied.tables, requests: stamps, meta: map[string]string{logKey + from.name: jsonText(unverified)}}
+	if s.unsaved {
+		ch.meta[stateKey+from.name] = jsonText(s.projectionState)
+	}
+	// The review's other changes are not sent, so the rows must be where they were read.
+	placed, err := s.commitPlaced(ctx, ch, newTable(tableRef{keyHeader: to.keyHeader, visible: true}, to.tab))
+	if err != nil || !placed {
+		return cmp.Or[error](err, errorOf(errMoved))
 	}
 	s.Changed = s.st.fence.Number
+	s.placed.remember(s.view, func(v *view) { v.log = log })
 	return nil
 }
 
-// writeVerified advances the checkpoint only after the response has shown that the right rows were
-// written. Otherwise, after a crash, a row deleted by mistake would count as a person's deletion.
-func (s syncer) writeVerified(ctx context.Context, to *table) error {
-	if len(to.requests()) > 0 {
-		if err := s.write(ctx, to, outdated); err != nil {
-			return err
+// writeVerified writes the visible sheet, and advances the checkpoint only after the response has
+// shown that the right cells were written. Until then the log makes every process doubt them. It
+// reports false if the sheet has to be read again instead: a response cannot vouch for earlier batches.
+func (s syncer) writeVerified(ctx context.Context, from, to *table) (done bool, err error) {
+	requests, shown := to.requests(), s.log.Shown
+	s.log.Shown = len(from.order)
+	if len(requests) > 0 {
+		s.Synced = outdated
+		s.log.writing(from, to, s.st.fence.Number+1)
+		switch placed, err := s.write(ctx, to, outdated); {
+		case err != nil || !placed:
+			return false, cmp.Or[error](err, errorOf(errMoved))
+		case batchLength(requests) < len(requests):
+			return false, nil
 		}
-	} else if !s.behind() && s.Cursor.valid(s.st.fence) && s.st.tail-s.Cursor.Row < maxBacklog/2 {
-		return nil
+		synced, next, log := s.Changed, s.Cursor.advanced(s.st), syncLog{Shown: s.log.Shown}
+		s.placed.remember(s.view, func(v *view) { v.Synced, v.Cursor, v.log = synced, next, log })
+	} else if !s.behind() && !s.unsaved && s.log.Write == 0 && shown == s.log.Shown &&
+		s.Cursor.valid(s.st.fence) && s.st.tail-s.Cursor.Row < maxBacklog/2 {
+		return true, nil
 	}
-	return s.commit(ctx, change{meta: s.meta(s.Changed)})
+	return true, s.commit(ctx, change{meta: s.meta(s.Changed)})
 }

@@ -72,7 +72,7 @@ func TestImportOfEdits(t *testing.T) {
 		{"renamed key", func(w world, _ queue) { w.typeRow(1, 0, "z") }, "b|B|1 c|C|1 z|A|1", ""},
 		{"cleared key", func(w world, _ queue) { w.typeRow(1, 0, "") }, same, restored},
 		{"invalid", func(w world, _ queue) { w.typeRow(1, 1, "bad") }, same, "Not saved: no such name. You entered: name = bad"},
-		{"formula error", func(w world, _ queue) { w.typeRow(1, 1, sheetstest.Formula("=x")) }, same, "Not saved: a formula has an error. You entered: name = #NAME?"},
+		{"formula error", func(w world, _ queue) { w.typeRow(1, 1, sheetstest.Formula("=x")) }, same, "Not saved: a formula has an error."},
 		{"corrected new row", func(w world, q queue) {
 			w.typeRow(4, 0, "d", "bad")
 			w.shown(q)
@@ -99,7 +99,7 @@ func TestImportOfEdits(t *testing.T) {
 			for i, row := range old {
 				w.typeRow(i, 0, row...)
 			}
-		}, "a|app|2 c|C|1 d|D|1", restored},
+		}, "a|app|2 c|C|1 d|D|1", "Not saved: the row was deleted from the table; to add it again, clear its _sync_stamp. / " + restored},
 		{"renamed column", func(w world, _ queue) { w.typeRow(0, 1, "other") }, same, ""},
 		{"deleted sheet", func(w world, _ queue) { w.edit(func(e *sheetstest.Editor) { e.Tab("Users").Delete() }) }, same, ""},
 		{"process without the option", func(w world, _ queue) {
@@ -117,7 +117,9 @@ func TestImportOfEdits(t *testing.T) {
 			w.enqueue(q, update("1", "a", "app", 1))
 			w.dies(2, func(ctx ctx) { _, _ = w.process().ProcessTaskQueue(ctx, sheets.ProcessOptions{}) })
 			w.typeRow(1, 1, "Ann")
-			w.shown(q)
+			if err := q.SyncProjection(w.Context(), "Users"); w.queueRows(colStatus)[3] != "done" {
+				w.wantError(err, sheets.CodeConflict, "edits stay in the sheet, unsaved")
+			}
 			quiet()
 		}, "a|app|2 b|B|1 c|C|1", "Not saved: the table has another version of this row. You entered: name = Ann"},
 		{"distant row swapped with a deleted one", func(w world, q queue) {
@@ -129,14 +131,15 @@ func TestImportOfEdits(t *testing.T) {
 				w.typeRow(1, 0, rows[4]...)
 				w.typeRow(4, 0, rows[1]...)
 			}})
-		}, "b|B|1 c|C|1 d|D|1", ""},
+		}, "b|B|1 c|C|1 d|D|1", "Not saved: rows or columns may have moved during a sync, which may have overwritten cells or removed a row; " +
+			"see the version history. The row had: id = a. / " + restored},
 		{"crash after deleting the wrong row", func(w world, q queue) {
 			w.enqueue(q, remove("1", "b", "B", 1))
 			w.processAll(q)
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { w.deleteRow(2) }})
 			w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: sheetstest.Forbidden})
 			w.wantCode(q.SyncProjection(w.Context(), "Users"), sheets.CodeConfiguration)
-		}, "a|A|1 c|C|1", ""},
+		}, "a|A|1 c|C|1", restored},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

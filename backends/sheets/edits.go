@@ -101,19 +101,3 @@ func undisturbed(tab *grid.Tab, st *state, ch change) bool {
 	}
 	return true
 }
-
-// inPlace is [table.undisturbed] for a view of the whole key column. It also detects that a distant
-// row was swapped with one that the write deleted.
-func (t *table) inPlace(view *grid.View) bool {
-	tab := view.Tabs[t.tab.Title]
-	if tab == nil {
-		return false
-	}
-	_, keys := t.aftermath()
-	for at, want := range keys {
-		if got, _ := ecma.String(tab.At(at, t.columns[t.keyHeader])); got != want {
-			return false
-		}
-	}
-	return true
-}

@@ -53,7 +53,8 @@ const (
 	// CodeSystemSheetNameCollision: an unrelated sheet has the title or ID that an internal sheet
 	// needs. Rename or remove it.
 	CodeSystemSheetNameCollision Code = "system_sheet_name_collision"
-	// CodeInvalidMeta: a row of the meta sheet cannot be read. Restore it from the version history.
+	// CodeInvalidMeta: a row of the meta sheet cannot be read. Copy it back from a copy of an
+	// earlier version; restoring a version of the file undoes later transactions.
 	CodeInvalidMeta Code = "invalid_meta"
 	// CodeFenceBroken: the fence sheet is gone or was edited, or the spreadsheet is a copy. Call
 	// [Queue.RepairFence].

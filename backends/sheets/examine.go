@@ -143,6 +143,9 @@ func (e *examination) fence(ctx context.Context) error {
 		e.find(fence.Title, 0, "the sheet is gone", cure)
 		return nil
 	}
+	e.queue.mu.Lock()
+	seen := e.queue.seen
+	e.queue.mu.Unlock()
 	ranges := []string{fence.Range()}
 	if e.tabs.Tabs[metaTitle] != nil {
 		ranges = append(ranges, metaRange) // In one read, because every commit writes both.
@@ -162,6 +165,9 @@ func (e *examination) fence(ctx context.Context) error {
 		e.find(fence.Title, 2, "the fence was edited", cure)
 	case m.Number > f.Number || m.Epoch > f.Epoch:
 		e.find(fence.Title, 2, "the fence went back: an old version was restored", cure)
+	case f.Number < seen:
+		e.find("", 0, "the spreadsheet was restored to an earlier version, and the transactions since then are lost",
+			"restore the latest version; or "+cure+", and rebuild the views that it holds")
 	}
 	return nil
 }
@@ -194,7 +200,7 @@ func (e *examination) sorted() []*grid.Tab {
 }
 
 func (e *examination) tables(ctx context.Context) error {
-	const restore = "restore it from the version history"
+	const restore = "copy it back from a copy of an earlier version (restoring a version undoes later writes)"
 	tab, err := e.whole(ctx, metaTitle, restore)
 	if tab == nil {
 		return err
@@ -207,7 +213,7 @@ func (e *examination) tables(ctx context.Context) error {
 	for _, name := range meta.logicals() {
 		sheets, invalid := meta.mapping(name)
 		if invalid != nil {
-			e.find(metaTitle, invalid.Row, invalid.Detail, "restore the row from the version history")
+			e.find(metaTitle, invalid.Row, invalid.Detail, "copy the row back from a copy of an earlier version (restoring a version undoes later writes)")
 			continue
 		}
 		used[sheets.Canonical] = true
@@ -247,14 +253,14 @@ func (e *examination) visible(ctx context.Context, sheets sheetMapping, key stri
 		e.find(sheets.Projection, 0, "the visible sheet is gone", "call SyncProjection, which recreates it")
 		return nil
 	}
-	if shown.Protected {
+	if shown.Protected && !shown.HeaderOnly {
 		e.find(shown.Title, 0, "this account may not edit the sheet", "add it to the editors of the protected ranges")
 	}
 	view, err := e.read(ctx, grid.RowRange(shown.Title, 1))
 	if err != nil {
 		return err
 	}
-	if drift, ok := errors.AsType[*Error](usable(view.Tabs[shown.Title], key)); ok {
+	if drift, ok := errors.AsType[*Error](usable(view.Tabs[shown.Title], key, sheets.Columns...)); ok {
 		e.find(shown.Title, 1, drift.Detail, "write the header again, in any column, or delete the sheet: SyncProjection recreates it")
 	}
 	return nil
@@ -269,7 +275,7 @@ func (e *examination) table(tab *grid.Tab, keyHeader string) {
 		drift = fmt.Sprintf("the header lacks %q or %q", keyHeader, versionHeader)
 	}
 	if drift != "" {
-		e.find(tab.Title, 1, drift, "restore the header from the version history")
+		e.find(tab.Title, 1, drift, "copy the header back from a copy of an earlier version (restoring a version undoes later writes)")
 		return
 	}
 	first := map[string]int{}
@@ -295,25 +301,25 @@ func (e *examination) table(tab *grid.Tab, keyHeader string) {
 
 // rows looks at the queue.
 func (e *examination) rows(ctx context.Context) error {
-	tab, err := e.whole(ctx, queueTitle, "restore it from the version history")
+	tab, err := e.whole(ctx, queueTitle, "copy it back from a copy of an earlier version (restoring a version undoes later writes)")
 	if tab == nil {
 		return err
 	}
 	if !slices.Equal(tab.Row(1, len(queueHeader)), anyTexts(queueHeader)) {
-		e.find(queueTitle, 1, "the header is not the queue's", "restore it from the version history")
+		e.find(queueTitle, 1, "the header is not the queue's", "copy it back from a copy of an earlier version (restoring a version undoes later writes)")
 		return nil
 	}
 	rows, _ := decodeRows(tab, 2)
 	for _, r := range rows {
 		switch {
 		case r.transaction == "":
-			e.find(queueTitle, r.at, "the row belongs to no transaction", "restore it from the version history, or delete it")
+			e.find(queueTitle, r.at, "the row belongs to no transaction", "copy it back from a copy of an earlier version (restoring a version undoes later writes), or delete it")
 		case r.problem != "":
-			e.find(queueTitle, r.at, r.problem, "restore the row from the version history, or discard its transaction when that has failed")
+			e.find(queueTitle, r.at, r.problem, "copy the row back from a copy of an earlier version (restoring a version undoes later writes), or discard its transaction when that has failed")
 		}
 	}
 	old := func(r queueRow) bool {
-		return r.status.terminal() && time.Since(r.updated) > defaultRetention+minRetention
+		return r.status.terminal() && !r.unhandled() && time.Since(r.updated) > defaultRetention+minRetention
 	}
 	if len(rows) > manyRows && slices.ContainsFunc(rows, old) {
 		e.find(queueTitle, 0, fmt.Sprintf("the queue has %d rows", len(rows)), "call Cleanup regularly")

@@ -14,7 +14,7 @@ import (
 func TestExamine(t *testing.T) {
 	t.Parallel()
 	const (
-		restore = ": restore it from the version history"
+		restore = ": copy it back from a copy of an earlier version (restoring a version undoes later writes)"
 		repair  = ": stop all writers, then call RepairFence (sheetsq repair)"
 		anew    = ": write the header again, in any column, or delete the sheet: SyncProjection recreates it"
 	)
@@ -38,16 +38,16 @@ func TestExamine(t *testing.T) {
 			usersTitle + ": row 8: the key is that of row 2, too: delete one of the rows",
 			usersTitle + ": row 9: the key is that of row 5, too: delete one of the rows",
 		}},
-		{"a key header", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 0, "ID") }, []string{usersTitle + `: row 1: the header lacks "id" or "_version": restore the header from the version history`}},
-		{"a version header", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 2, "v") }, []string{usersTitle + `: row 1: the header lacks "id" or "_version": restore the header from the version history`}},
-		{"a header twice", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 3, "name") }, []string{usersTitle + ": row 1: the header of column D is there twice: restore the header from the version history"}},
+		{"a key header", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 0, "ID") }, []string{usersTitle + `: row 1: the header lacks "id" or "_version": copy the header back from a copy of an earlier version (restoring a version undoes later writes)`}},
+		{"a version header", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 2, "v") }, []string{usersTitle + `: row 1: the header lacks "id" or "_version": copy the header back from a copy of an earlier version (restoring a version undoes later writes)`}},
+		{"a header twice", func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(0, 3, "name") }, []string{usersTitle + ": row 1: the header of column D is there twice: copy the header back from a copy of an earlier version (restoring a version undoes later writes)"}},
 		{"a table", func(e *sheetstest.Editor) { e.Tab(usersTitle).Delete() }, []string{usersTitle + ": the sheet is gone" + restore + "; to drop the table, remove its rows from " + metaTitle}},
 		{"rows of the queue", func(e *sheetstest.Editor) {
 			e.Tab(queueTitle).Set(1, colTransaction, nil)
 			e.Tab(queueTitle).SetRow(2, 0, "x-1", "x", 0, 9, "pending", "insert", "Users", "id", "u9", nil, "{}", 0)
 		}, []string{
 			queueTitle + ": row 2: the row belongs to no transaction" + restore + ", or delete it",
-			queueTitle + ": row 3: payload does not fit the operation: restore the row from the version history, or discard its transaction when that has failed",
+			queueTitle + ": row 3: payload does not fit the operation: copy the row back from a copy of an earlier version (restoring a version undoes later writes), or discard its transaction when that has failed",
 		}},
 		{"the header of the queue", func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(0, colStatus, "state") }, []string{queueTitle + ": row 1: the header is not the queue's" + restore}},
 		{"the queue", func(e *sheetstest.Editor) { e.Tab(queueTitle).Delete() }, []string{queueTitle + ": the sheet is gone" + restore}},
@@ -61,7 +61,7 @@ func TestExamine(t *testing.T) {
 			fenceTitle + ": the sheet is gone" + repair, queueTitle + ": the sheet is gone" + restore,
 		}},
 		{"a mapping", func(e *sheetstest.Editor) { e.Tab(metaTitle).Set(4, 1, "{") }, []string{
-			metaTitle + ": row 5: the row does not hold the JSON that belongs there: restore the row from the version history",
+			metaTitle + ": row 5: the row does not hold the JSON that belongs there: copy the row back from a copy of an earlier version (restoring a version undoes later writes)",
 			usersTitle + ": no table uses the sheet: delete it if its rows are not needed",
 		}},
 		{"an import", func(e *sheetstest.Editor) { e.Tab(metaTitle).Set(2, 1, `{"status":"importing"}`) }, []string{"Users: the table is still being imported: call Initialize with the table"}},

@@ -20,8 +20,9 @@ func (q *Queue) importChunk(ctx context.Context, v *view, t Table, m migration) 
 	if v.tab == nil {
 		return &Error{Code: CodeSheetNotFound, Sheet: m.Projection, Detail: "the visible sheet is gone before the import was completed"}
 	}
-	to, from, err := q.twoTables(ctx, v, t.Key)
+	to, from, err := q.twoTables(ctx, v, t.Key, grid.Formats)
 	if err == nil {
+		from.adopting = true
 		t.Columns = slices.Sorted(maps.Keys(to.columns)) // The configuration may have changed since the import began.
 		err = adoptable(from.tab, t.Key, t.Columns)
 	}
@@ -83,12 +84,12 @@ func copyRows(m *migration, t Table, from, to *table) (copied int, err error) {
 		if to.rows[row.key] != nil {
 			continue
 		}
-		fields, ok := from.fieldsAt(row.at, t.header())
+		fields, problem := from.fieldsAt(row.at, t.header())
 		version := fields[versionHeader]
 		_, versioned := ecma.Finite(version)
 		switch {
-		case !ok:
-			return refuse("a cell holds an error")
+		case problem != "":
+			return refuse(problem)
 		case version != nil && !versioned:
 			return refuse(versionHeader + " is not a number")
 		}
@@ -104,17 +105,4 @@ func copyRows(m *migration, t Table, from, to *table) (copied int, err error) {
 		copied++
 	}
 	return copied, nil
-}
-
-// fieldsAt returns the cells of a row under the given headers. It returns false if one of them
-// holds the error of a formula.
-func (t *table) fieldsAt(at int, headers []string) (Row, bool) {
-	fields := Row{}
-	for _, name := range headers {
-		fields[name] = t.at(at, name)
-		if _, ok := ecma.String(fields[name]); !ok {
-			return fields, false
-		}
-	}
-	return fields, true
 }

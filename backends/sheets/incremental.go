@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -28,13 +29,21 @@ type located struct {
 // changesRange returns the range of the queue that changesIn needs, from a row on.
 func changesRange(from int) string { return fmt.Sprintf("%s!E%d:I", grid.Quote(queueTitle), from) }
 
-// changesIn returns the first operation applied to each key of a table, from a row of the queue on.
+// opEdit stands for the changes of a key if the last one was imported from the visible sheet.
+const opEdit Operation = "edit"
+
+// changesIn returns the first operation applied to each key of a table, from a row of the queue on. It
+// returns opEdit only if the view also shows the transaction IDs.
 func changesIn(queue *grid.Tab, from int, name string) map[string]Operation {
 	changes := map[string]Operation{}
 	rows, _ := decodeRows(queue, from)
-	for _, r := range slices.Backward(rows) {
-		if r.task.Sheet == name && r.status == StatusDone {
-			changes[r.task.KeyValue] = r.task.Operation
+	for _, r := range rows {
+		switch key := r.task.KeyValue; {
+		case r.task.Sheet != name || r.status != StatusDone:
+		case strings.HasPrefix(r.transaction, editPrefix):
+			changes[key] = opEdit
+		case changes[key] == "":
+			changes[key] = r.task.Operation
 		}
 	}
 	return changes
@@ -42,13 +51,19 @@ func changesIn(queue *grid.Tab, from int, name string) map[string]Operation {
 
 // changes returns the keys that transactions changed since the last sync, or nil if they are unknown.
 func (s syncer) changes(ctx context.Context) (map[string]Operation, error) {
-	switch from := s.Cursor.Row; {
-	case !s.behind():
+	from, valid := s.Cursor.Row, s.Cursor.valid(s.st.fence)
+	ranges := []string{changesRange(from)}
+	switch {
+	case !s.behind(), valid && from == s.st.tail+1:
 		return map[string]Operation{}, nil
-	case !s.Cursor.valid(s.st.fence) || from > s.st.tail || s.st.tail-from > maxBacklog:
+	case !valid || from > s.st.tail:
+		return nil, nil
+	case s.edits.imports():
+		ranges = append(ranges, grid.ColumnRange(queueTitle, columnTransactionID, from, 0))
+	case s.st.tail-from > maxBacklog:
 		return nil, nil
 	}
-	view, err := s.queue.readAt(ctx, s.st, []string{changesRange(s.Cursor.Row)})
+	view, err := s.queue.readAt(ctx, s.st, ranges)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +86,7 @@ func (s syncer) readChanged(ctx context.Context) (from, to *table, err error) {
 		if max(len(a), len(b)) > maxRuns {
 			break
 		}
-		view, err := s.queue.readAt(ctx, s.st, append(a, b...))
+		view, err := s.queue.readAtIn(ctx, s.st, grid.Formulas, append(a, b...))
 		if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
 			break // Rows are gone.
 		}
@@ -80,8 +95,8 @@ func (s syncer) readChanged(ctx context.Context) (from, to *table, err error) {
 		}
 		from, to = canonical.see(view), visible.see(view)
 		s.keep(canonical.places, located{visible.places, s.Synced})
-		if from != nil && to != nil && headerDrift(to.tab, s.sheets.Columns...) == "" {
-			s.tab = to.tab
+		if from != nil && to != nil && to.tab.ID == s.tab.ID && visibleDrift(to.tab, s.sheets.Columns) == "" {
+			s.tab, to.types = to.tab, s.types
 			return from, to, nil
 		}
 	}

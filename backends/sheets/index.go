@@ -58,12 +58,12 @@ func (x *index) missing() int {
 	return x.from
 }
 
-// complete notes the rows that were missing.
-func (x *index) complete(rows []queueRow) {
+// extend notes the rows that were missing, from the row from on.
+func (x *index) extend(from int, rows []queueRow) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.noteAll(rows)
-	x.from = 2
+	x.from = from
 }
 
 // noteAll notes rows. x.mu is held.

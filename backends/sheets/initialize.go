@@ -98,15 +98,19 @@ func (q *Queue) tidyRows(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	view, err := q.readAt(ctx, st, []string{grid.ColumnRange(queueTitle, columnPayload, 1, 0)})
-	if err != nil {
-		return err
-	}
-	payloads := view.Tabs[queueTitle]
-	if !st.index.any(func(fact taskFact) bool {
-		return fact.fingerprint == "" || fact.status == StatusDone && payloads.At(fact.at, columnPayload) != redacted
+	unredacted := map[int]bool{}
+	payloads := func(first, last int) string { return grid.ColumnRange(queueTitle, columnPayload, first, last) }
+	err = q.eachPage(ctx, st, payloads, func(tab *grid.Tab, first int) {
+		for at := first; at < min(first+pageRows, st.tail+1); at++ {
+			if tab.At(at, columnPayload) != redacted {
+				unredacted[at] = true
+			}
+		}
+	})
+	if err != nil || !st.index.any(func(fact taskFact) bool {
+		return fact.fingerprint == "" || fact.status == StatusDone && unredacted[fact.at]
 	}) {
-		return nil
+		return err
 	}
 	st, rows, err := q.allRows(ctx)
 	if err != nil {
@@ -118,7 +122,7 @@ func (q *Queue) tidyRows(ctx context.Context) error {
 			tidied = append(tidied, r)
 		}
 	}
-	_, err = q.rewrite(ctx, st, tidied, func(int) {})
+	_, err = q.rewrite(ctx, st, tidied, func([]queueRow) {})
 	return err
 }
 

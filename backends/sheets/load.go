@@ -45,7 +45,10 @@ func (q *Queue) readWhole(ctx context.Context, asked int64) (st *state, err erro
 		if st, err = q.readSince(ctx, asked); err != nil {
 			return err
 		}
-		return q.recall(ctx, st.index)
+		for err == nil && st.index.missing() > 2 {
+			err = q.recall(ctx, st.index)
+		}
+		return err
 	})
 	if failed != nil {
 		return nil, failed
@@ -53,11 +56,9 @@ func (q *Queue) readWhole(ctx context.Context, asked int64) (st *state, err erro
 	return st, nil
 }
 
-// recall reads the rows that an index lacks. It returns errMoved if the state has to be read again.
+// recall reads the last page of the rows that an index lacks, so that a call that times out leaves less
+// to the next. It returns errMoved if the state has to be read again.
 func (q *Queue) recall(ctx context.Context, x *index) (err error) {
-	if x.missing() <= 2 {
-		return nil
-	}
 	defer failure.Recover(&err) // In the user's HTTP client.
 	if err := q.reads.Acquire(ctx, 1); err != nil {
 		return &grid.Failure{Err: err}
@@ -67,7 +68,8 @@ func (q *Queue) recall(ctx context.Context, x *index) (err error) {
 	if last < 2 {
 		return nil // Another caller has done it.
 	}
-	view, err := q.client.Read(ctx, append(endedRanges(last), fence.Range())...)
+	first := max(2, last-pageRows+1)
+	view, err := q.client.Read(ctx, append(endedRanges(first, last), fence.Range())...)
 	if err != nil {
 		return err
 	}
@@ -81,12 +83,12 @@ func (q *Queue) recall(ctx context.Context, x *index) (err error) {
 		q.forget()
 		return errMoved
 	}
-	rows, _ := decodeRows(view.Tabs[queueTitle], 2)
+	rows, _ := decodeRows(view.Tabs[queueTitle], first)
 	if slices.ContainsFunc(rows, func(r queueRow) bool { return r.transaction != "" && !r.status.terminal() }) {
 		q.suspect() // Somebody has opened it again by hand.
 		return errMoved
 	}
-	x.complete(rows)
+	x.extend(first, rows)
 	return nil
 }
 
@@ -386,9 +388,9 @@ func (q *Queue) checkTabs(ctx context.Context) error {
 	case missing(fence.Title):
 		return fence.ErrMissing
 	case missing(metaTitle):
-		return &Error{Code: CodeSheetNotFound, Sheet: metaTitle, Detail: "the sheet is gone; restore it from the version history"}
+		return &Error{Code: CodeSheetNotFound, Sheet: metaTitle, Detail: "the sheet is gone; copy it back from a copy of an earlier version (restoring a version undoes later writes)"}
 	case missing(queueTitle):
-		return &Error{Code: CodeSheetNotFound, Sheet: queueTitle, Detail: "the sheet is gone; restore it from the version history"}
+		return &Error{Code: CodeSheetNotFound, Sheet: queueTitle, Detail: "the sheet is gone; copy it back from a copy of an earlier version (restoring a version undoes later writes)"}
 	case view.Tabs[queueTitle].Cols < len(queueHeader):
 		return &Error{Code: CodeConfiguration, Sheet: queueTitle, Detail: "the queue lacks columns; Initialize adds them"}
 	}
@@ -415,25 +417,11 @@ func (q *Queue) tabs(ctx context.Context, titles ...string) (*grid.View, error) 
 	}
 }
 
-// allRows returns every row of the queue, payloads included.
-func (q *Queue) allRows(ctx context.Context) (*state, []queueRow, error) {
-	st, err := q.readWhole(ctx, 0)
-	if err != nil {
-		return nil, nil, err
-	}
-	view, err := q.readAt(ctx, st, []string{grid.Rows(queueTitle, 1, 0, len(queueHeader))})
-	if err != nil {
-		return nil, nil, err
-	}
-	rows, _ := decodeRows(view.Tabs[queueTitle], 2)
-	return st, rows, nil
-}
-
-// endedRanges returns the ranges of what must be known of transactions that have ended, down to a row.
-func endedRanges(last int) []string {
+// endedRanges returns the ranges of what must be known of transactions that have ended, in some rows.
+func endedRanges(first, last int) []string {
 	var ranges []string
 	for _, columns := range [][2]string{{"A", "E"}, {"M", "M"}, {"Q", "S"}} {
-		ranges = append(ranges, fmt.Sprintf("%s!%s2:%s%d", grid.Quote(queueTitle), columns[0], columns[1], last))
+		ranges = append(ranges, fmt.Sprintf("%s!%s%d:%s%d", grid.Quote(queueTitle), columns[0], first, columns[1], last))
 	}
 	return ranges
 }

@@ -79,6 +79,9 @@ func TestAProcessRemembersWhatOthersRead(t *testing.T) {
 			}
 			known := q.last
 			other := open()
+			if _, err := other.readWhole(t.Context(), 0); err != nil {
+				t.Fatalf("%s: %v", step.name, err)
+			}
 			read, rows, err := other.allRows(t.Context())
 			if err != nil {
 				t.Fatalf("%s: %v", step.name, err)

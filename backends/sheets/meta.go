@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// The keys of the meta sheet. The last five are followed by the name of a table. Rows with other
+// The keys of the meta sheet. The last six are followed by the name of a table. Rows with other
 // keys are left alone.
 const (
 	fenceKey      = "fence"
@@ -24,6 +24,7 @@ const (
 	stateKey      = "projectionState:"
 	editsKey      = "edits:"
 	typesKey      = "types:"
+	logKey        = "syncLog:"
 )
 
 // metaSheet is the meta sheet. Each of its rows has a key and a JSON text.
@@ -196,6 +197,29 @@ func (c cursor) valid(f fence.State) bool { return c.Row > 0 && c.Generation == 
 func (c cursor) advanced(st *state) cursor {
 	c.Row, c.Generation = min(st.head(), int(st.fence.Tail)+1), generation(st.fence)
 	return c
+}
+
+// cursorsAfter returns the rows of the meta sheet that keep the cursors valid across a change of the
+// layout, which removes rows of the queue. A cursor that still needs one of them is left to expire.
+func (s *state) cursorsAfter(removed []queueRow) map[string]string {
+	meta := map[string]string{}
+	for _, name := range s.meta.logicals() {
+		var p projectionState
+		_, invalid := s.meta.load(stateKey+name, &p)
+		needed := func(r queueRow) bool { return r.at >= p.Cursor.Row && r.task.Sheet == name && r.status == StatusDone }
+		if invalid != nil || !p.Cursor.valid(s.fence) || slices.ContainsFunc(removed, needed) {
+			continue
+		}
+		from := p.Cursor.Row
+		for _, r := range removed {
+			if r.at < from {
+				p.Cursor.Row--
+			}
+		}
+		p.Cursor.Generation++
+		meta[stateKey+name] = jsonText(p)
+	}
+	return meta
 }
 
 // outdated as Synced says that the visible sheet must be compared with the table in any case.

@@ -19,7 +19,8 @@ const maxCells = 10_000_000
 // batches too. It returns err if it finds nothing. A protected table is not blamed: it stops only
 // the transactions that need it, and these are found by halving.
 func (q *Queue) blame(ctx context.Context, d draft, err error) error {
-	if !errors.Is(err, fence.ErrRefused) && !errors.Is(err, fence.ErrLost) {
+	failure, known := errors.AsType[*grid.Failure](err)
+	if !errors.Is(err, fence.ErrRefused) && !errors.Is(err, fence.ErrLost) || known && failure.Kind == grid.Throttled {
 		return err
 	}
 	if slices.ContainsFunc(d.show, func(ref tableRef) bool { return d.from.places[ref.name] != nil }) {
@@ -33,7 +34,7 @@ func (q *Queue) blame(ctx context.Context, d draft, err error) error {
 	needed := slices.DeleteFunc([]*grid.Tab{view.Tabs[queueTitle], view.Tabs[metaTitle], view.Tabs[fence.Title]},
 		func(tab *grid.Tab) bool { return tab == nil })
 	for _, tab := range view.Tabs {
-		if slices.ContainsFunc(d.requests, func(r *sheetsv4.Request) bool { return edits(r, tab.ID) }) {
+		if slices.ContainsFunc(d.requests, func(r *sheetsv4.Request) bool { return edits(r, tab.ID) && (!tab.HeaderOnly || editsHeader(r)) }) {
 			needed = append(needed, tab)
 		}
 	}
@@ -54,6 +55,10 @@ func edits(r *sheetsv4.Request, sheetID int64) bool {
 		r.AppendDimension != nil && r.AppendDimension.SheetId == sheetID ||
 		r.InsertDimension != nil && r.InsertDimension.Range.SheetId == sheetID ||
 		r.DeleteDimension != nil && r.DeleteDimension.Range.SheetId == sheetID
+}
+
+func editsHeader(r *sheetsv4.Request) bool {
+	return r.UpdateCells != nil && r.UpdateCells.Start.RowIndex == 0
 }
 
 // obstacleOf returns why no spreadsheet with the sheets of view can take the requests, or nil.

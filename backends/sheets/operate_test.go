@@ -360,6 +360,7 @@ func TestCleanup(t *testing.T) {
 			w.Errorf("before the retention: got %+v, want 1 redacted", cleaned)
 		}
 		w.wantColumn(colTransaction, "t1", "t2", "t3", "t4", "t5")
+		w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(2, colCode, string(sheets.CodeDiscarded)) }) // As if at once.
 		cleaned, err = q.Cleanup(w.Context(), sheets.CleanupOptions{MinRetention: 25 * time.Hour})
 		w.must(err)
 		if cleaned != (sheets.Cleaned{Removed: 2}) {

@@ -138,6 +138,7 @@ func TestRetention(t *testing.T) {
 		}
 		w.enqueue(q, update("t1", "none", "x", 1))
 		w.processAll(q)
+		w.must(q.Discard(w.Context(), "t1"))
 		time.Sleep(7*24*time.Hour - time.Minute)
 		cleanup(sheets.CleanupOptions{}, sheets.Cleaned{})
 		time.Sleep(time.Minute)
@@ -146,6 +147,9 @@ func TestRetention(t *testing.T) {
 		w.processAll(q)
 		time.Sleep(24 * time.Hour)
 		cleanup(sheets.CleanupOptions{RedactFailedAfter: 24 * time.Hour}, sheets.Cleaned{Redacted: 2})
+		w.must(q.Discard(w.Context(), "t2"))
+		w.must(q.Discard(w.Context(), "t3"))
+		time.Sleep(24 * time.Hour)
 		cleanup(sheets.CleanupOptions{MinRetention: 24 * time.Hour}, sheets.Cleaned{Removed: 2})
 	})
 }

@@ -160,7 +160,7 @@ func (p *places) see(ref tableRef, tab *grid.Tab) (*places, *table) {
 	columns, _, _ := headerOf(tab)
 	now := &places{title: ref.title, keyHeader: ref.keyHeader, columns: columns}
 	switch {
-	case headerDrift(tab, ref.needed()...) != "":
+	case ref.drift(tab) != "":
 		return now, newTable(ref, tab)
 	case p.title != ref.title || p.keyHeader != ref.keyHeader,
 		!sameColumn(p.columns, columns, ref.keyHeader), !ref.visible && !sameColumn(p.columns, columns, versionHeader):

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
+
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // prepare writes everything that must stand in the queue before transactions are run: failures, the
@@ -71,7 +73,7 @@ func (p *passing) reconcile(ctx context.Context, st *state, groups []*group) (ma
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	tables, err := p.wholeTables(ctx, st, p.refs(st.meta, groups))
+	tables, err := p.wholeTables(ctx, st, grid.Values, p.refs(st.meta, groups))
 	if err != nil {
 		return nil, err
 	}

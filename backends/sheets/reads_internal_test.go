@@ -49,7 +49,8 @@ func TestReadingATable(t *testing.T) {
 		{"blank headers", [][]any{{nil, "id", nil, "_version"}, {"x", "a", "y", 1}}, "2:a@1", 2, ""},
 		{"no key column", [][]any{{"name", "_version"}, {"A", 1}}, `the header lacks the column "id"`, 1, ""},
 		{"no versions", [][]any{{"id", "name"}, {"a", "A"}}, `the header lacks the column "_version"`, 1, "2:a@<nil>"},
-		{"a header twice", [][]any{{"name", "_version", "name"}, {"A", 1}}, "the header of column C is there twice", 1, ""},
+		{"a header twice", [][]any{{"name", "_version", "name"}, {"A", 1}}, "the header of column C is there twice", 1, `the header lacks the column "id"`},
+		{"the key's header twice", [][]any{{"id", "_version", "id"}, {"A", 1}}, "the header of column C is there twice", 1, ""},
 	}
 	for _, tt := range tests {
 		tab := seen(t, tt.rows...)
@@ -307,7 +308,7 @@ func TestWhatTheIndexKnows(t *testing.T) {
 		t.Errorf("got %+v, want y and x, in their order", facts)
 	}
 	x.learn(6, 8, nil) // The note is above.
-	x.complete([]queueRow{row("z", "b", 2, StatusDone)})
+	x.extend(2, []queueRow{row("z", "b", 2, StatusDone)})
 	if fact, _ := x.task("z"); fact.at != 2 || x.missing() != 2 || x.quarantined() != 1 {
 		t.Errorf("got %+v, from row %d, and %d notes", fact, x.missing(), x.quarantined())
 	}

@@ -59,7 +59,7 @@ func (q *Queue) Discard(ctx context.Context, transactionID string) error {
 			}
 			r.payload, r.updated, r.problem = redacted, time.Now(), ""
 		}
-		_, err = q.commit(ctx, st, change{rows: rows, layout: true}) // So that every process learns of it.
+		_, err = q.commit(ctx, st, change{rows: rows, layout: true, meta: st.cursorsAfter(nil)}) // So that every process learns of it.
 		return err
 	})
 }

@@ -105,7 +105,7 @@ func (q *Queue) setUp(ctx context.Context, t Table) (done bool, err error) {
 	if done, err := q.complete(ctx, v, t); !done {
 		return false, err
 	}
-	return syncer{q, v}.configure(ctx, t.Edits)
+	return syncer{q, v, new(placedWrite)}.configure(ctx, t.Edits)
 }
 
 // addTable makes the canonical sheet, and the visible one if there is none. It notes both in the
@@ -141,10 +141,15 @@ func (q *Queue) addTable(ctx context.Context, st *state, t Table) error {
 			return err
 		}
 	}
-	_, err = q.commit(ctx, st, change{requests: requests, meta: map[string]string{
-		mappingKey + t.Name: jsonText(sheets), migrationKey + t.Name: jsonText(m),
-		stateKey + t.Name: jsonText(projectionState{Cursor: cursor{}.advanced(st)}),
-	}})
+	start := cursor{}.advanced(st)
+	meta := map[string]string{
+		mappingKey + t.Name: jsonText(sheets), migrationKey + t.Name: jsonText(m), stateKey + t.Name: jsonText(projectionState{Cursor: start}),
+	}
+	if t.Edits.imports() { // From the start, so that no sync overwrites what people type during the import.
+		meta[editsKey+t.Name], meta[logKey+t.Name] = jsonText(t.Edits), jsonText(syncLog{Cursor: start})
+		meta[stateKey+t.Name] = jsonText(projectionState{Synced: outdated})
+	}
+	_, err = q.commit(ctx, st, change{requests: requests, meta: meta})
 	return err
 }
 
@@ -191,7 +196,7 @@ func (q *Queue) complete(ctx context.Context, v *view, t Table) (done bool, err 
 	if drift := headerDrift(canonical, t.Key, versionHeader); drift != "" {
 		return false, &Error{Code: CodeSchemaDrift, Sheet: sheets.Canonical, Row: 1, Detail: drift}
 	}
-	if err := usable(visible, t.Key); err != nil {
+	if err := usable(visible, t.Key, v.sheets.Columns...); err != nil {
 		return false, err
 	}
 	requests := append(missingColumns(canonical, v.sheets.Columns), missingColumns(visible, v.sheets.Columns)...)
@@ -199,13 +204,14 @@ func (q *Queue) complete(ctx context.Context, v *view, t Table) (done bool, err 
 		return true, nil
 	}
 	if len(requests) > 0 { // Only now are the cells needed.
-		to, from, err := q.twoTables(ctx, v, t.Key)
+		to, from, err := q.twoTables(ctx, v, t.Key, grid.Formats)
 		if err != nil {
 			return false, err
 		}
 		if requests, err = addColumns(to, from, v.sheets.Columns); err != nil {
 			return false, err
 		}
+		v.log.adding(from, v.sheets.Columns)
 	}
 	_, err = q.commit(ctx, v.st, change{requests: requests, meta: v.meta(outdated)})
 	return false, err

@@ -97,7 +97,7 @@ func TestWhatAnImportCopies(t *testing.T) {
 		{"rows", [][]any{header, {"b", "B", 4}, {"a", "A", 1}, {"c", "C"}, {nil, "a note"}}, 2, 1, "insert rows 3-4 A3=b,B,4/c,C,1", true},
 		{"no versions", [][]any{{"name", "id", "more"}, {"B", 5, "m"}}, 1, 1, "insert rows 3-3 A3=5,B,1", true},
 		{"as many as one commit may hold", many, importRows, importRows, "", true},
-		{"a cell with an error", [][]any{header, {"b", "B", 1}, {"c", sheetstest.Formula("=A0"), 1}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 3: a cell holds an error`, true},
+		{"a cell with an error", [][]any{header, {"b", "B", 1}, {"c", sheetstest.Formula("=A0"), 1}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 3: a formula has an error`, true},
 		{"a version that is text", [][]any{header, {"b", "B", "one"}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 2: _version is not a number`, true},
 	}
 	for _, tt := range tests {

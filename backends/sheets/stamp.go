@@ -54,9 +54,28 @@ func (s rowStamp) part(n int) string {
 
 func (s rowStamp) of(key string) bool { return s.part(0) == digest(key) }
 
-func (s rowStamp) holds(column int, cell any) bool { return s.part(2+column) == digest(cell) }
+// unseen is the part of a stamp for a cell that may be blank without anyone clearing it: it is
+// covered by a merge, or filled by an array formula.
+const unseen = "--------"
+
+func (s rowStamp) withUnseen(column int) rowStamp {
+	at := (2 + column) * digestSize
+	return s[:at] + unseen + s[at+digestSize:]
+}
+
+func (s rowStamp) holds(column int, cell any) bool {
+	return s.part(2+column) == digest(cell) || cell == nil && s.part(2+column) == unseen
+}
+
+// covers reports whether the column existed when the stamp was written.
+func (s rowStamp) covers(column int) bool { return len(s) > (2+column)*digestSize }
 
 // matches reports whether s describes the same row as current, which may have more columns.
 func (s rowStamp) matches(current rowStamp) bool {
-	return s != "" && strings.HasPrefix(string(current), string(s))
+	for n := range len(s) / digestSize {
+		if s.part(n) != current.part(n) && (n < 2 || s.part(n) != unseen) {
+			return false
+		}
+	}
+	return s != "" && len(s) <= len(current)
 }

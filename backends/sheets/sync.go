@@ -13,6 +13,7 @@ import (
 type syncer struct {
 	queue *Queue
 	*view
+	placed *placedWrite // shared by the attempts of one sync
 }
 
 // key returns the header of the key column. It is "id" in tables that other kinds of writers set up.
@@ -40,14 +41,22 @@ func (s syncer) run(ctx context.Context, full bool) error {
 		return err
 	}
 	to.show(from)
-	if err := s.write(ctx, to, s.Changed); err != nil {
+	switch placed, err := s.write(ctx, to, s.Changed); {
+	case err != nil:
 		return err
+	case !placed: // The next attempt compares the sheets in full.
+		return cmp.Or[error](s.commit(ctx, change{meta: s.meta(outdated)}), errorOf(errMoved))
 	}
 	s.remember(from, to)
 	return nil
 }
 
 func (s syncer) commit(ctx context.Context, ch change) error {
+	if ch.once && s.queue.fence.Full(s.st.fence) { // Moving the fence takes too long to trust the read afterwards.
+		_, err := s.queue.makeRoom(ctx, s.st)
+		s.queue.outdate(s.st)
+		return cmp.Or[error](err, errorOf(errMoved))
+	}
 	st, err := s.queue.commit(ctx, s.st, ch)
 	if err != nil {
 		return s.queue.whyRefused(ctx, s.view, err)
@@ -59,14 +68,18 @@ func (s syncer) commit(ctx context.Context, ch change) error {
 // readAll reads both sheets whole. First it adds the columns that the visible one lacks: those of
 // the table, and extra.
 func (s syncer) readAll(ctx context.Context, extra ...string) (from, to *table, err error) {
+	detail := grid.Formulas
+	if s.edits.imports() {
+		detail = grid.Formats
+	}
 	for {
-		if from, to, err = s.queue.twoTables(ctx, s.view, s.key()); err != nil {
+		if from, to, err = s.queue.twoTables(ctx, s.view, s.key(), detail); err != nil {
 			return nil, nil, err
 		}
 		if from.drift != "" {
 			return nil, nil, &Error{Code: CodeSchemaDrift, Sheet: s.sheets.Canonical, Detail: from.drift}
 		}
-		if err := usable(to.tab, s.key()); err != nil {
+		if err := usable(to.tab, s.key(), to.shared(from)...); err != nil {
 			return nil, nil, err
 		}
 		s.tab = to.tab
@@ -75,7 +88,8 @@ func (s syncer) readAll(ctx context.Context, extra ...string) (from, to *table, 
 			s.Cursor.Compared = time.Now().Unix()
 			return from, to, nil
 		}
-		s.Synced, s.Cursor = outdated, cursor{}
+		s.Synced = outdated
+		s.log.adding(to, s.sheets.Columns)
 		if err := s.commit(ctx, change{requests: missing, meta: s.meta(outdated)}); err != nil {
 			return nil, nil, err
 		}
@@ -83,30 +97,19 @@ func (s syncer) readAll(ctx context.Context, extra ...string) (from, to *table, 
 }
 
 // write sends the changes of the visible sheet, in as many commits as they need. The last one stores
-// synced as the sheet's checkpoint.
-func (s syncer) write(ctx context.Context, to *table, synced int64) error {
+// synced as the sheet's checkpoint. It reports whether its response shows that no rows or columns had
+// moved since the read.
+func (s syncer) write(ctx context.Context, to *table, synced int64) (placed bool, err error) {
 	requests := to.requests()
 	for n := batchLength(requests); n < len(requests); n = batchLength(requests) {
-		if err := s.commit(ctx, change{requests: requests[:n], meta: s.meta(outdated)}); err != nil {
-			return err
+		if err := s.commit(ctx, change{requests: requests[:n], meta: s.meta(outdated), once: true}); err != nil {
+			return false, err
 		}
 		requests = requests[n:]
 	}
-	ch, moved := change{requests: requests, meta: s.meta(synced)}, false
-	if len(requests) > 0 {
-		look, intact := to.lookAgain(), to.undisturbed
-		if to.keys == nil { // Next to a full read, the whole key column costs little.
-			look, intact = []string{grid.ColumnRange(to.tab.Title, to.columns[to.keyHeader], 1, 0)}, to.inPlace
-		}
-		ch.look, ch.seen = look, func(view *grid.View) { moved = view == nil || !intact(view) }
+	ch := change{requests: requests, meta: s.meta(synced)}
+	if len(requests) == 0 {
+		return true, s.commit(ctx, ch)
 	}
-	if err := s.commit(ctx, ch); err != nil || !moved {
-		return err
-	}
-	// Rows moved between the read and the write, so cells went to the wrong ones. The next attempt
-	// compares the sheets in full.
-	if err := s.commit(ctx, change{meta: s.meta(outdated)}); err != nil {
-		return err
-	}
-	return errorOf(errMoved)
+	return s.commitPlaced(ctx, ch, to)
 }

@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,12 +18,12 @@ type tableRef struct {
 	visible                bool
 }
 
-// needed returns the headers without which the sheet is not a table.
-func (r tableRef) needed() []string {
+// drift returns why the header of tab is not that of the table, or "".
+func (r tableRef) drift(tab *grid.Tab) string {
 	if r.visible {
-		return []string{r.keyHeader}
+		return visibleDrift(tab, []string{r.keyHeader})
 	}
-	return []string{r.keyHeader, versionHeader}
+	return headerDrift(tab, r.keyHeader, versionHeader)
 }
 
 func (r tableRef) same(other tableRef) bool { return r.name == other.name }
@@ -37,9 +38,11 @@ type table struct {
 	columns   map[string]int // by header
 	keys      []string       // the keys of the rows that it was read for, in order
 	rows      map[string]*tableRow
-	order     []*tableRow // rows of the sheet from the top, then new ones
-	last      int         // the last row with a key or a version in the sheet, at least the header's
-	drift     string      // why the table must not be written, "" if it may
+	order     []*tableRow       // rows of the sheet from the top, then new ones
+	last      int               // the last row with a key or a version in the sheet, at least the header's
+	drift     string            // why the table must not be written, "" if it may
+	types     map[string]string // of a visible sheet: the declared types, by header
+	adopting  bool              // its rows are being imported for the first time
 }
 
 type tableRow struct {
@@ -60,22 +63,44 @@ func headerOf(tab *grid.Tab) (columns map[string]int, header []string, drift str
 			continue
 		}
 		if _, twice := columns[name]; twice {
-			return columns, header, fmt.Sprintf("the header of column %s is there twice", grid.Column(c))
+			drift = cmp.Or(drift, repeatedHeader(c))
+			continue
 		}
 		columns[name] = c
 	}
-	return columns, header, ""
+	return columns, header, drift
+}
+
+func repeatedHeader(column int) string {
+	return fmt.Sprintf("the header of column %s is there twice", grid.Column(column))
+}
+
+// visibleDrift is [headerDrift] for a visible sheet. The headers of people's own columns may repeat;
+// those in needed and optional, and the sync's own, may not.
+func visibleDrift(tab *grid.Tab, needed []string, optional ...string) string {
+	columns, header, _ := headerOf(tab)
+	ours := slices.Concat(needed, optional, []string{versionHeader, stampHeader, noteHeader})
+	for c, name := range header {
+		if name != "" && columns[name] != c && slices.Contains(ours, name) {
+			return repeatedHeader(c)
+		}
+	}
+	return lackingHeader(columns, needed)
 }
 
 // headerDrift returns why a sheet cannot be read as a table that needs the given columns, or "".
 func headerDrift(tab *grid.Tab, needed ...string) string {
 	columns, _, drift := headerOf(tab)
+	return cmp.Or(drift, lackingHeader(columns, needed))
+}
+
+func lackingHeader(columns map[string]int, needed []string) string {
 	for _, name := range needed {
-		if _, ok := columns[name]; !ok && drift == "" {
-			drift = fmt.Sprintf("the header lacks the column %q", name)
+		if _, ok := columns[name]; !ok {
+			return fmt.Sprintf("the header lacks the column %q", name)
 		}
 	}
-	return drift
+	return ""
 }
 
 // newTable reads a table from a view that shows its header, its keys and its versions. A visible
@@ -83,7 +108,7 @@ func headerDrift(tab *grid.Tab, needed ...string) string {
 func newTable(ref tableRef, tab *grid.Tab) *table {
 	t := &table{name: ref.name, keyHeader: ref.keyHeader, tab: tab, rows: map[string]*tableRow{}, last: 1}
 	t.columns, _, _ = headerOf(tab)
-	if t.drift = headerDrift(tab, ref.needed()...); t.drift != "" {
+	if t.drift = ref.drift(tab); t.drift != "" {
 		return t
 	}
 	last := tab.Last()

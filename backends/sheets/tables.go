@@ -91,7 +91,11 @@ func (q *Queue) needTables(ctx context.Context, st *state, refs []tableRef) (*st
 
 // readAt reads ranges as the commit of st left them. It returns errMoved if there is a newer one.
 func (q *Queue) readAt(ctx context.Context, st *state, ranges []string) (*grid.View, error) {
-	view, err := q.client.Read(ctx, append([]string{fence.Range()}, ranges...)...)
+	return q.readAtIn(ctx, st, grid.Values, ranges)
+}
+
+func (q *Queue) readAtIn(ctx context.Context, st *state, detail grid.Detail, ranges []string) (*grid.View, error) {
+	view, err := q.client.ReadIn(ctx, detail, append([]string{fence.Range()}, ranges...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -125,12 +129,12 @@ func titles(refs []tableRef) []string {
 
 // wholeTables reads the given tables with all their fields. A table whose sheet is gone is left
 // out.
-func (q *Queue) wholeTables(ctx context.Context, st *state, refs []tableRef) (map[string]*table, error) {
+func (q *Queue) wholeTables(ctx context.Context, st *state, detail grid.Detail, refs []tableRef) (map[string]*table, error) {
 	var ranges []string
 	for _, ref := range refs {
 		ranges = append(ranges, grid.Quote(ref.title))
 	}
-	view, err := q.readAt(ctx, st, ranges)
+	view, err := q.readAtIn(ctx, st, detail, ranges)
 	if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
 		left, err := q.existing(ctx, refs)
 		switch {
@@ -139,7 +143,7 @@ func (q *Queue) wholeTables(ctx context.Context, st *state, refs []tableRef) (ma
 		case len(left) == len(refs):
 			return nil, errMoved
 		}
-		return q.wholeTables(ctx, st, left)
+		return q.wholeTables(ctx, st, detail, left)
 	}
 	if err != nil {
 		return nil, err

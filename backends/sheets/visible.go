@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -22,7 +23,11 @@ type view struct {
 	tabs   *grid.View // all sheets without their cells
 	tab    *grid.Tab  // the visible one, nil if there is none
 	edits  EditPolicy // as stored in the spreadsheet
+	types  map[string]string
+	log    syncLog // of a table that imports edits
 	projectionState
+	// unsaved says that log and projectionState are ahead of the meta sheet.
+	unsaved bool
 }
 
 func (v *view) behind() bool { return v != nil && v.Synced < v.Changed }
@@ -34,10 +39,17 @@ func (v *view) meta(synced int64) map[string]string {
 	if synced != outdated {
 		p.Cursor = v.Cursor.advanced(v.st)
 	}
-	return map[string]string{
+	meta := map[string]string{
 		mappingKey + v.sheets.Logical: jsonText(v.sheets),
 		stateKey + v.sheets.Logical:   jsonText(p),
 	}
+	if log := v.log; v.edits.imports() {
+		if log.Cursor = v.Cursor; synced != outdated {
+			log = syncLog{Shown: log.Shown}
+		}
+		meta[logKey+v.sheets.Logical] = jsonText(log)
+	}
+	return meta
 }
 
 // visible is a second pipeline, beside write. What that one writes to a canonical sheet, this one
@@ -67,6 +79,7 @@ func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
 // sync brings the visible sheet of a table up to date with what had been written at the time asked
 // of q.clock. If it is not behind, sync does that only if it is gone, or forced to.
 func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool) error {
+	var placed placedWrite
 	return q.turn(ctx, func(ctx context.Context) error {
 		if q.config.table(sheet).Edits.imports() {
 			if err := drain(ctx, q, asked); err != nil {
@@ -85,7 +98,8 @@ func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool
 		if err != nil || v.tab != nil && !v.behind() && !forced && !v.edits.imports() {
 			return err
 		}
-		return syncer{q, v}.run(ctx, forced)
+		placed.recall(v)
+		return syncer{q, v, &placed}.run(ctx, forced)
 	})
 }
 
@@ -98,6 +112,14 @@ func (q *Queue) viewOf(ctx context.Context, st *state, sheets sheetMapping) (*vi
 	if _, invalid := st.meta.load(editsKey+sheets.Logical, &v.edits); invalid != nil {
 		return nil, invalid
 	}
+	_, badLog := st.meta.load(logKey+sheets.Logical, &v.log)
+	types, badTypes := st.meta.typesWith(q.config.table(sheets.Logical))
+	if invalid := cmp.Or(badLog, badTypes); invalid != nil {
+		return nil, invalid
+	}
+	if v.types = types; v.Synced == outdated && v.edits.imports() {
+		v.Cursor = v.log.Cursor
+	}
 	var err error
 	v.tabs, err = q.client.Tabs(ctx)
 	if err == nil && (sheets.shown(v.tabs) == nil || v.tabs.Tabs[sheets.Canonical] == nil) {
@@ -107,9 +129,11 @@ func (q *Queue) viewOf(ctx context.Context, st *state, sheets sheetMapping) (*vi
 	case err != nil:
 		return nil, errorOf(err)
 	case v.tabs.Tabs[sheets.Canonical] == nil: // It is not made anew, because its rows would be missing.
-		return nil, &Error{Code: CodeSheetNotFound, Sheet: sheets.Canonical, Detail: "the canonical sheet is gone; restore it from the version history"}
+		return nil, &Error{Code: CodeSheetNotFound, Sheet: sheets.Canonical, Detail: "the canonical sheet is gone; copy it back from a copy of an earlier version (restoring a version undoes later writes)"}
 	}
-	v.tab = sheets.shown(v.tabs)
+	if v.tab = sheets.shown(v.tabs); v.tab != nil && sheets.ProjectionID != nil && v.tab.ID != *sheets.ProjectionID {
+		v.Synced, v.Cursor = outdated, cursor{} // A copy has taken the sheet's place, and may be of any age.
+	}
 	return v, nil
 }
 
@@ -167,7 +191,7 @@ func (q *Queue) whyRefused(ctx context.Context, v *view, err error) error {
 	if readErr != nil {
 		return err
 	}
-	if tab := v.sheets.shown(tabs); tab == nil || tab.Title != v.tab.Title || tab.Rows != v.tab.Rows {
+	if tab := v.sheets.shown(tabs); tab == nil || tab.Title != v.tab.Title || tab.Rows != v.tab.Rows || tab.Cols != v.tab.Cols {
 		return errorOf(errMoved)
 	}
 	return err
@@ -179,9 +203,10 @@ func (q *Queue) addVisible(ctx context.Context, v *view) error {
 		return &Error{Code: CodeSheetNotFound, Sheet: v.sheets.Projection, Detail: "the visible sheet is gone, and its columns are not known; call Initialize"}
 	}
 	v.tab = &grid.Tab{ID: freeID(v.tabs, dataSheetID), Title: v.sheets.Projection}
+	v.Synced, v.Cursor, v.log = outdated, cursor{}, syncLog{}
 	ch := change{requests: newVisible(v.tab.ID, v.tab.Title, v.sheets.Columns), meta: v.meta(outdated)}
 	st, err := q.commit(ctx, v.st, ch)
-	v.st, v.Synced, v.Cursor = st, outdated, cursor{}
+	v.st = st
 	return err
 }
 
@@ -191,12 +216,12 @@ func newVisible(id int64, title string, header []string) []*sheetsv4.Request {
 }
 
 // twoTables reads the canonical and the visible sheet of a table, whole.
-func (q *Queue) twoTables(ctx context.Context, v *view, key string) (canonical, visible *table, err error) {
+func (q *Queue) twoTables(ctx context.Context, v *view, key string, detail grid.Detail) (canonical, visible *table, err error) {
 	refs := []tableRef{
 		{name: v.sheets.Logical, title: v.sheets.Canonical, keyHeader: key},
 		{name: v.sheets.Logical + " (visible)", title: v.tab.Title, keyHeader: key, visible: true},
 	}
-	tables, err := q.wholeTables(ctx, v.st, refs)
+	tables, err := q.wholeTables(ctx, v.st, detail, refs)
 	if err != nil {
 		return nil, nil, errorOf(err)
 	}
@@ -205,5 +230,9 @@ func (q *Queue) twoTables(ctx context.Context, v *view, key string) (canonical, 
 			return nil, nil, &Error{Code: CodeSheetNotFound, Sheet: ref.title, Detail: "the sheet is gone"}
 		}
 	}
+	if tables[refs[1].name].tab.ID != v.tab.ID { // Another sheet has just taken its title.
+		return nil, nil, errorOf(errMoved)
+	}
+	tables[refs[1].name].types = v.types
 	return tables[refs[0].name], tables[refs[1].name], nil
 }

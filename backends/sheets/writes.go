@@ -154,7 +154,7 @@ func requestSize(r *sheetsv4.Request) int {
 
 // batchLength returns how many of the requests fit one commit. The first always does.
 func batchLength(requests []*sheetsv4.Request) int {
-	weight := overhead
+	weight := overhead + logSize
 	for n, r := range requests {
 		if weight += requestSize(r); weight >= maxRequest && n > 0 {
 			return n

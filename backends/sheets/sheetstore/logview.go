@@ -3,13 +3,17 @@ package sheetstore
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
+	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -32,15 +36,7 @@ func LogView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 	if db == nil || row == nil {
 		panic("sheetstore: LogView: db or row is nil")
 	}
-	keys, ids := codec.Checked(codec.Text[K]()), codec.Checked(codec.Text[ID]())
-	insert := func(key K, entry backends.At[ID, T]) (change, error) {
-		keyText, keyErr := keys.Encode(key)
-		id, idErr := ids.Encode(entry.ID)
-		if err := cmp.Or(keyErr, idErr); err != nil {
-			return change{}, rejected(fmt.Errorf("%w: %w", backends.ErrInvalid, err))
-		}
-		return logRow(table, rowKey(keyText, id), row(key, entry))
-	}
+	insert := logInserts(table, row)
 	return projected.Tail(table, func(_ R, ctx context.Context, key K, entries []backends.At[ID, T]) []error {
 		errs := make([]error, len(entries))
 		var valid []change
@@ -56,6 +52,53 @@ func LogView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 		}
 		return errs
 	})
+}
+
+// LogAudit returns the audit of the [LogView] with the same arguments. Its Rebuild writes the rows that
+// the table has lost, for example because the spreadsheet was restored to an earlier version. It panics
+// where LogView does.
+func LogAudit[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
+	store R, db *DB, table string, row func(key K, entry backends.At[ID, T]) sheets.Row,
+) audit.View[K, ID] {
+	view, insert := LogView[R](db, table, row), logInserts(table, row)
+	return audit.Entries(store, view, func(_ R, ctx context.Context, key K, entries []backends.At[ID, T]) (map[ID]bool, error) {
+		wanted := map[ID]change{}
+		for _, entry := range entries {
+			if c, err := insert(key, entry); err == nil { // An invalid row was never written.
+				wanted[entry.ID] = c
+			}
+		}
+		seen, err := db.read(ctx, table, selectRows(slices.Collect(maps.Values(wanted))...))
+		found := map[ID]bool{}
+		for id, c := range wanted {
+			if stored := seen.row(table, c.key); stored != nil {
+				found[id] = c.storedAs(stored)
+			}
+		}
+		return found, err
+	})
+}
+
+// storedAs reports whether a row has the fields of c, which must be valid.
+func (c change) storedAs(row sheets.Row) bool {
+	var cells sheets.Row
+	text, _ := json.Marshal(c.fields) // As in a task, which turns every number into a float64.
+	_ = json.Unmarshal(text, &cells)
+	maps.DeleteFunc(cells, func(name string, v any) bool { return ecma.Equal(v, row[name]) })
+	return len(cells) == 0
+}
+
+// logInserts returns the function that makes the insert of an entry's row.
+func logInserts[K, ID comparable, T any](table string, row func(K, backends.At[ID, T]) sheets.Row) func(K, backends.At[ID, T]) (change, error) {
+	keys, ids := codec.Checked(codec.Text[K]()), codec.Checked(codec.Text[ID]())
+	return func(key K, entry backends.At[ID, T]) (change, error) {
+		keyText, keyErr := keys.Encode(key)
+		id, idErr := ids.Encode(entry.ID)
+		if err := cmp.Or(keyErr, idErr); err != nil {
+			return change{}, rejected(fmt.Errorf("%w: %w", backends.ErrInvalid, err))
+		}
+		return logRow(table, rowKey(keyText, id), row(key, entry))
+	}
 }
 
 // logRow returns the insert of a row, or why it cannot be written.

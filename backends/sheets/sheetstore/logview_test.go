@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
@@ -76,4 +77,23 @@ func TestLogViewWaitsForMissingColumn(t *testing.T) {
 		must(t, err)
 		b.wantPayments(t, 1)
 	}, sheetstore.LogTable("Payments", "account"))
+}
+
+func TestLogAuditRefillsLostRows(t *testing.T) {
+	inBubble(t, func(t *testing.T, b book) {
+		logs, canonical := memory.NewLogOf[Logs](), b.title("_typed_sheets_data_Payments")
+		view := sheetstore.LogView[Logs](b.open(t), payments.Name, paymentRow)
+		_, err := projected.OnLogs(Payment.Ident, pay, paidBefore, schedule.Stop(), view).Provide(logs).
+			Call(t.Context(), "acme", []Payment{{"p1", 1}, {"p2", 2}, {"p3", 3}, {"p4", 4}})
+		must(t, err)
+		must(t, b.Edit(b.id, func(e *sheetstest.Editor) {
+			e.Tab(canonical).Set(1, 2, 9)
+			e.Tab(canonical).DeleteRows(3, 2)
+		}))
+		got, err := sheetstore.LogAudit(logs, b.open(t), payments.Name, paymentRow).Rebuild(t.Context(), audit.Keys("acme"))
+		if err != nil || got.Missing != 2 || got.Mended != 2 || got.Different != 1 {
+			t.Errorf("got %v, %v, want 2 rows refilled and 1 different", got, err)
+		}
+		b.wantPayments(t, 4)
+	}, payments)
 }

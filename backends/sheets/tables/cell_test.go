@@ -275,7 +275,7 @@ func TestEditsMustDecode(t *testing.T) {
 		}))
 		w.must(queue.SyncProjection(w.Context(), "Users"))
 		w.wantName(c, "bob", "Bob")
-		if shown := fmt.Sprint(w.server.Rows(w.id, "Users")); w.find(c, "ann").Age != 30 || !strings.Contains(shown, "holds no int") {
+		if shown := fmt.Sprint(w.server.Rows(w.id, "Users")); w.find(c, "ann").Age != 30 || !strings.Contains(shown, "must be a whole number.") {
 			w.Errorf("got %s, want the fractional age rejected with its reason", shown)
 		}
 	})

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"encoding"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -57,11 +56,13 @@ func Schema[T any]() sheets.Table {
 		}
 	}
 	t.CheckEdit = func(row sheets.Row) error {
-		err := s.decode(reflect.ValueOf(new(T)).Elem(), found{row: row})
-		if drift, ok := errors.AsType[*sheets.Error](err); ok {
-			return errors.New(drift.Detail) // The person who made the edit reads this.
+		object := reflect.ValueOf(new(T)).Elem()
+		for _, c := range s.columns {
+			if v, cell := object.FieldByIndex(c.index), row[c.header]; (cell != nil || !c.optional) && !setCell(v, cell) {
+				return fmt.Errorf("%s must be %s", c.header, describe(v.Type())) // The person who made the edit reads this.
+			}
 		}
-		return err
+		return nil
 	}
 	return t
 }
@@ -75,6 +76,25 @@ func typeName(t reflect.Type) string {
 		return "string"
 	}
 	return t.Kind().String()
+}
+
+// describe says what a field takes, in words for people who do not know Go.
+func describe(t reflect.Type) string {
+	switch declared, _ := coltype.Parse(typeName(t)); {
+	case declared.Kind == coltype.Time:
+		return "a date"
+	case declared.Kind == coltype.Bool:
+		return "TRUE or FALSE"
+	case declared.Kind == coltype.Float:
+		return "a number"
+	case declared.Kind == coltype.String:
+		return "text in the expected form"
+	case declared.Max < ecma.MaxSafeInteger:
+		return fmt.Sprintf("a whole number from %.0f to %.0f", declared.Min, declared.Max)
+	case declared.Min == 0:
+		return "a whole number, 0 or more"
+	}
+	return "a whole number"
 }
 
 // schemaOf reads the tags of a struct. It panics if they make no table, because that is a fault of

@@ -75,6 +75,28 @@ func (f *Fence) Commit(ctx context.Context, from, next State, requests []*sheets
 	return f.commit(ctx, from, next, append(f.Guard(from, next), requests...), ranges...)
 }
 
+// CommitOnce is [Fence.Commit] for requests that are valid only just after a read. It never resends
+// them: after a failure it settles the commit, and returns [ErrLost] if it was not applied. That
+// error wraps the [*grid.Failure].
+func (f *Fence) CommitOnce(ctx context.Context, from, next State, requests []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
+	view, err := f.client.Batch(ctx, append(f.Guard(from, next), requests...), ranges...)
+	failure, failed := errors.AsType[*grid.Failure](err)
+	switch {
+	case !failed:
+		return view, nil
+	case failure.Kind == grid.Denied:
+		return nil, fmt.Errorf("%w: %w", ErrDenied, err)
+	}
+	switch outcome := f.Resolve(ctx, from, next.Token); {
+	case errors.Is(outcome, ErrUnknown):
+		return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
+	case errors.Is(outcome, ErrRefused) && failure.Kind != grid.Refused:
+		return nil, fmt.Errorf("%w: %w", ErrLost, err)
+	default:
+		return nil, outcome
+	}
+}
+
 func (f *Fence) commit(ctx context.Context, from, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
 	waits := grid.Backoff().Start()
 	for tries, unclear := 1, 0; ; tries++ {

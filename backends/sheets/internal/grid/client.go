@@ -13,6 +13,7 @@ import (
 	"google.golang.org/api/googleapi"
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -49,9 +50,12 @@ const (
 	batchFields    = "spreadsheetId,replies,updatedSpreadsheet(" + dataFields + ")"
 )
 
-// longest is how long a request may take. One that takes longer counts as lost, because connections
-// may hang.
-const longest = time.Minute
+const (
+	// longest is how long a request may take before its connection is suspected to hang.
+	longest = time.Minute
+	// longestRead is how long the service works on a request before it gives up.
+	longestRead = 180 * time.Second
+)
 
 // Backoff returns the delays between the tries of a request that was throttled or lost. They soon
 // stay the same, so that who has waited longest for the quota tries as often as who has just come.
@@ -63,16 +67,20 @@ func Backoff() schedule.Schedule {
 // Read returns a view of the given A1 ranges. It repeats requests that were throttled or whose
 // responses were lost until ctx ends. Its error is a [*Failure], or wraps one.
 func (c *Client) Read(ctx context.Context, ranges ...string) (*View, error) {
-	return c.read(ctx, dataFields, ranges)
+	return c.ReadIn(ctx, Values, ranges...)
 }
 
 // Tabs returns every sheet without its cells. It repeats requests as [Client.Read] does.
 func (c *Client) Tabs(ctx context.Context) (*View, error) {
-	return c.read(ctx, tabFields, nil)
+	got, err := c.read(ctx, tabFields, nil)
+	if err != nil {
+		return nil, err
+	}
+	return viewOf(got), nil
 }
 
-func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []string) (*View, error) {
-	return retryRead(ctx, func(ctx context.Context) (*View, error) {
+func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []string) (*sheetsv4.Spreadsheet, error) {
+	return retryRead(ctx, func(ctx context.Context) (*sheetsv4.Spreadsheet, error) {
 		call := c.service.Spreadsheets.Get(c.id).Context(ctx).Fields(fields)
 		if len(ranges) > 0 {
 			call = call.Ranges(ranges...)
@@ -86,14 +94,39 @@ func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []stri
 			return nil, &Failure{Kind: Unclear}
 		}
 		c.observe(start)
-		return viewOf(got), nil
+		return got, nil
 	})
 }
 
+// retryRead repeats a read. A slow one cannot be told from one that hangs, so it is not cancelled after
+// a minute: a second one runs beside it, and the first result counts.
 func retryRead[T any](ctx context.Context, op func(context.Context) (T, error)) (T, error) {
+	return retryWithin(ctx, longestRead, func(ctx context.Context) (got T, err error) {
+		ctx, cancel := context.WithCancel(ctx)
+		second := make(chan T, 1)
+		hedge := time.AfterFunc(longest, func() {
+			defer close(second)
+			defer failure.Recover(new(error)) // In the user's HTTP client. The first read decides then.
+			if got, err := retryWithin(ctx, longest, op); err == nil {
+				second <- got
+				cancel()
+			}
+		})
+		defer func() {
+			if cancel(); !hedge.Stop() {
+				if other, ok := <-second; ok {
+					got, err = other, nil
+				}
+			}
+		}()
+		return op(ctx)
+	})
+}
+
+func retryWithin[T any](ctx context.Context, limit time.Duration, op func(context.Context) (T, error)) (T, error) {
 	passing := schedule.WhileFailure(Backoff(), func(f *Failure) bool { return f.Kind == Unclear || f.Kind == Throttled })
 	return schedule.Retry(ctx, passing, func(ctx context.Context) (T, error) {
-		ctx, cancel := context.WithTimeout(ctx, longest)
+		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		return op(ctx)
 	})

@@ -40,12 +40,15 @@ func extended(v any) *sheetsv4.ExtendedValue {
 
 // Room returns the requests that make n empty rows at row, counting from 1, in a grid of gridRows
 // rows. It inserts them, so that what stands there moves down and is never overwritten, also if
-// somebody has just moved rows there. It returns nothing if n is 0.
+// somebody has just moved rows there. They take the format of the row above, unless that is the
+// header. It returns nothing if n is 0.
 func Room(sheetID int64, row, n, gridRows int) []*sheetsv4.Request {
 	if n == 0 {
 		return nil
 	}
-	insert := &sheetsv4.Request{InsertDimension: &sheetsv4.InsertDimensionRequest{Range: rowSpan(sheetID, row, row+n-1)}}
+	insert := &sheetsv4.Request{InsertDimension: &sheetsv4.InsertDimensionRequest{
+		Range: rowSpan(sheetID, row, row+n-1), InheritFromBefore: row > 2,
+	}}
 	if row <= gridRows {
 		return []*sheetsv4.Request{insert}
 	}

@@ -28,11 +28,18 @@ type Tab struct {
 	// Protected says that the account may not edit some range of the tab. Only [Client.Tabs] fills
 	// it in.
 	Protected bool
+	// HeaderOnly says that all of those ranges are in the first row.
+	HeaderOnly bool
 	// Guarded says that the whole tab is protected, from whomever. Only [Client.Tabs] fills it in.
 	Guarded bool
 	Guard   Protection // That protection, if Guarded.
 	guardID int64
 	blocks  []block
+
+	// Zone is the time zone of the spreadsheet. Only [Client.ReadIn] fills in this and the rest.
+	Zone   string
+	cells  map[[2]int]Cell // by row and column, except zero ones
+	merges []*sheetsv4.GridRange
 }
 
 // block is one rectangle of values. Blank cells at the end of a row, and blank rows at the end,
@@ -105,6 +112,9 @@ func blank(cells []any) bool {
 // ErrorValue is the value of a cell whose formula fails.
 type ErrorValue struct{ Type string }
 
+// Loading is the value of a formula whose result has not arrived yet.
+var Loading = ErrorValue{"LOADING"}
+
 // String returns the text that people see in the cell.
 func (e ErrorValue) String() string {
 	switch e.Type {
@@ -135,7 +145,9 @@ func viewOf(s *sheetsv4.Spreadsheet) *View {
 			t.Rows, t.Cols = int(g.RowCount), int(g.ColumnCount)
 		}
 		for _, p := range sheet.ProtectedRanges {
-			t.Protected = t.Protected || !p.WarningOnly && !p.RequestingUserCanEdit
+			if !p.WarningOnly && !p.RequestingUserCanEdit {
+				t.Protected, t.HeaderOnly = true, (t.HeaderOnly || !t.Protected) && p.Range != nil && p.Range.EndRowIndex == 1
+			}
 			whole := p.Range != nil && p.Range.StartRowIndex+p.Range.EndRowIndex+p.Range.StartColumnIndex+p.Range.EndColumnIndex == 0
 			if whole {
 				t.Guarded, t.Guard, t.guardID = true, protectionOf(p), p.ProtectedRangeId

@@ -1,0 +1,101 @@
+package sheets
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/goferry/goferry/backends/sheets/internal/coltype"
+	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
+	"github.com/goferry/goferry/backends/sheets/internal/serial"
+)
+
+const problemFormula = "a formula has an error"
+
+func (t *table) cell(at int, header string) grid.Cell {
+	if c, ok := t.columns[header]; ok {
+		return t.tab.Cell(at, c)
+	}
+	return grid.Cell{}
+}
+
+// meant returns the value that a cell of a visible sheet stands for in its column's declared type, and
+// why it cannot be imported, if so. The problem does not quote the cell.
+func (t *table) meant(at int, header string) (v any, problem string) {
+	c, present := t.columns[header]
+	switch v := t.at(at, header).(type) {
+	case nil:
+		if present && t.tab.Covered(at, c) {
+			return nil, header + " is part of a merged cell"
+		}
+	case grid.ErrorValue:
+		return v, problemFormula
+	case float64:
+		return t.meantByNumber(v, header, t.cell(at, header))
+	}
+	return t.at(at, header), ""
+}
+
+// meantByNumber undoes the sheet's conversion of what people type, such as 15% or a date, to a number.
+func (t *table) meantByNumber(number float64, header string, cell grid.Cell) (v any, problem string) {
+	declared, _ := coltype.Parse(t.types[header])
+	switch {
+	case declared.Kind == coltype.String && cell.Text != "" && cell.Text != ecma.Number(number):
+		if header == t.keyHeader { // Rows are found by the values of their keys, also by earlier releases.
+			return number, header + " is a formatted number; format the column as plain text and enter it again"
+		}
+		return cell.Text, ""
+	case declared.Kind != coltype.Time || header == t.keyHeader:
+		return number, ""
+	case !cell.Date && !(t.adopting && number > 9999): // A script may have written day numbers, but 2026 is a year.
+		problem = header + " must be a date"
+	}
+	zone, err := serial.Zone(t.tab.Zone)
+	if err != nil {
+		return number, fmt.Sprintf("the program does not know the time zone %q; it needs time/tzdata", t.tab.Zone)
+	}
+	// In a table, a date cell is in UTC, so only text can hold another offset.
+	if local, ok := serial.TimeIn(number, zone); ok {
+		if _, offset := local.Zone(); offset != 0 {
+			return local.Format(time.RFC3339Nano), problem
+		}
+	}
+	return number, problem
+}
+
+// displays reports whether a cell of a visible sheet holds v, or stands for it.
+func (t *table) displays(at int, header string, v any) bool {
+	if t.at(at, header) == v {
+		return true
+	}
+	meant, _ := t.meant(at, header)
+	return meant == v
+}
+
+// fieldsAt returns what the cells of a row stand for, and the problem of the first that has one.
+func (t *table) fieldsAt(at int, headers []string) (fields Row, problem string) {
+	fields = Row{}
+	for _, name := range headers {
+		if fields[name], problem = t.meant(at, name); problem != "" {
+			break
+		}
+	}
+	return fields, problem
+}
+
+// typed returns a cell as the person entered it.
+func (t *table) typed(at int, header string) string {
+	switch cell, v := t.cell(at, header), t.at(at, header); {
+	case cell.Formula != "":
+		return cell.Formula
+	case cell.Text != "":
+		return cell.Text
+	case v == nil:
+		return "(blank)"
+	default:
+		if text, ok := ecma.String(v); ok {
+			return text
+		}
+		return fmt.Sprint(v)
+	}
+}
