@@ -20,6 +20,10 @@ var (
 // been cancelled more are likely to hang, so for alertTime they get only minHold.
 const minHold, maxHold, alertTime = 25 * time.Millisecond, time.Second, 5 * time.Second
 
+// A view that keeps exceeding maxHold may be slow rather than stuck. So one gets trialHold after
+// firstTrial, and the pause doubles after each trial. A success raises the limit for all.
+const trialHold, firstTrial = 5 * time.Second, time.Minute
+
 type viewFunc = func(ctx context.Context, tx any) error
 
 // stuckViews keeps the keys whose views hang or fail from doing so again at the cost of others.
@@ -27,7 +31,24 @@ type stuckViews struct {
 	suspects *share.Gate  // Only its memory is used: the file has one slot, which all writes share.
 	pending  atomic.Int64 // The writes that wait or run.
 
-	alertUntil, restUntil time.Time // guarded by DB.writing
+	// Guarded by DB.writing.
+	alertUntil, restUntil, nextTrial time.Time
+	trialPause                       time.Duration
+	needed                           time.Duration // by the last successful trial
+}
+
+// limit returns how long a view may take whose last run was cancelled after last.
+func (s *stuckViews) limit(last time.Duration) time.Duration {
+	usual := min(max(maxHold, 2*s.needed), trialHold)
+	if last < usual || time.Now().Before(s.nextTrial) {
+		return usual
+	}
+	due := s.trialPause > 0
+	s.trialPause = max(2*s.trialPause, firstTrial)
+	if s.nextTrial = time.Now().Add(s.trialPause); due {
+		return trialHold
+	}
+	return usual
 }
 
 type aloneKey struct{}
@@ -48,12 +69,15 @@ func (e engine) guard(ctx context.Context, key, view string, write viewFunc) (co
 // run calls view, unless key has hung repeatedly and such keys have just had their share of the time.
 // Each retry gets twice as long as the last, so a view that is merely slow succeeds.
 func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.Context) error) error {
-	began, last, hold := time.Now(), s.suspects.Took(key), maxHold
+	began, last, hold := time.Now(), s.suspects.Took(key), s.limit(0)
 	switch {
 	case last >= 2*minHold && began.Before(s.restUntil):
 		return &backends.Error{Class: backends.ErrRefused, Err: errViewResting}
 	case last >= minHold:
-		hold = min(2*last, maxHold)
+		hold = s.limit(last)
+		if hold < trialHold {
+			hold = min(2*last, hold)
+		}
 	case began.Before(s.alertUntil):
 		hold = minHold
 	}
@@ -72,6 +96,9 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 		if s.suspects.Suspects(key) {
 			s.suspects.Clear(key)
 		}
+		if hold == trialHold && took > maxHold {
+			s.needed = took
+		}
 		if took > minHold { // Views are slow rather than stuck.
 			s.alertUntil = time.Time{}
 		}
@@ -86,7 +113,7 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 	}
 	s.suspects.Suspect(key, took)
 	if s.pending.Load() > 1 {
-		s.alertUntil, s.restUntil = time.Now().Add(alertTime), time.Now().Add(4*min(took, maxHold))
+		s.alertUntil, s.restUntil = time.Now().Add(alertTime), time.Now().Add(4*min(took, trialHold))
 	}
 	return err
 }

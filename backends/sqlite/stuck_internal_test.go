@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/schedule"
 )
 
 // commitWith makes the commit of a new key, or one that was rejected before, with a view.
@@ -64,6 +65,28 @@ func TestL84HangingViews(t *testing.T) {
 			})
 		}
 		all.Wait()
+	})
+}
+
+func TestASlowViewSucceedsOnABusyFile(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "store.db"), Config{Durability: Relaxed})
+		if err = errors.Join(err, engine{db, "test"}.Register(t.Context(), "v")); err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		defer time.Sleep(time.Second) // For the timers of views.
+		db.stuck.pending.Add(1)       // Another write always waits.
+		slow := func(ctx context.Context, _ any) error { return schedule.Sleep(ctx, 2*time.Second) }
+		for attempt := 1; commitWith(t.Context(), db, "first", slow) != nil; attempt++ {
+			if time.Sleep(10 * time.Second); attempt == 10 {
+				t.Fatal("the view was cancelled ten times")
+			}
+		}
+		if err := commitWith(t.Context(), db, "second", slow); err != nil {
+			t.Errorf("after the view has succeeded once: %v", err)
+		}
 	})
 }
 

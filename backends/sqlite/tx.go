@@ -20,7 +20,7 @@ import (
 // ROLLBACK. Rows that are still open when the function returns are closed.
 //
 // It is the transaction of other writes too: while the function runs, nothing else is written to
-// the file. So if other writes wait, its context is cancelled after a second, and sooner if views have
+// the file. So if other writes wait, its context is cancelled after a second at first, and sooner if views have
 // just hung.
 type Tx struct {
 	tx      *tx
