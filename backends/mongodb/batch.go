@@ -12,8 +12,8 @@ import (
 )
 
 // Batch collects the writes of a transactional view whose function takes a *Batch instead of a [Tx].
-// They are sent after the function returns. On a replica set they share a transaction with the
-// commits of other keys, which is faster when many keys are active. Each entry is still applied
+// They are sent after the function returns. They share a transaction with the commits of other
+// keys, which is faster when many keys are active. Each entry is still applied
 // exactly once, and a write that fails affects only its key.
 //
 // Use a Tx if the function must read. A Batch is not safe for concurrent use, and is valid only until
@@ -33,14 +33,14 @@ func (b *Batch) Queue(collection string, writes ...mongo.WriteModel) {
 	}
 }
 
-// The queued writes of one key get the time that projected.InTx allows a view. Shared ones get less,
-// so that their keys have time to try alone.
-const viewTime, sharedViewTime = 5 * time.Second, time.Second
+// viewTime is what projected.InTx allows a view.
+const viewTime = 5 * time.Second
 
-func (b *Batch) send(ctx context.Context, database *mongo.Database, limit time.Duration) (err error) {
+// send leaves half of the transaction's time, so that keys can still try alone or without the view.
+func (b *Batch) send(ctx context.Context, database *mongo.Database) (err error) {
 	defer failure.Recover(&err)   // Encoding a value calls its methods.
 	deadline, _ := ctx.Deadline() // Every transaction has one.
-	ctx, cancel := context.WithTimeout(ctx, min(limit, time.Until(deadline)/2))
+	ctx, cancel := context.WithTimeout(ctx, min(viewTime, time.Until(deadline)/2))
 	defer cancel()
 	for collection, writes := range b.writes {
 		if _, err := database.Collection(collection).BulkWrite(ctx, writes); err != nil {
@@ -68,8 +68,8 @@ func (e batchEngine) CommitLogWith(
 	if err := write(ctx, &b); err != nil {
 		return 0, nil, refused(viewCause(err))
 	}
-	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database, viewTime) })
-	c := logCommit{key: key, fence: fence, state: state, added: added, group: e.viewUpdates}
+	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database) })
+	c := logCommit{key: key, fence: fence, state: state, added: added, shared: true}
 	return e.commitWithView(ctx, c, view, func(ctx context.Context, w *writeSet) error {
 		if w.shared == nil {
 			return alone(ctx, w)
@@ -96,6 +96,6 @@ func (e batchEngine) immediately(write viewFunc) viewFunc {
 		if err := write(ctx, &b); err != nil {
 			return err
 		}
-		return b.send(ctx, e.database, viewTime)
+		return b.send(ctx, e.database)
 	}
 }

@@ -15,15 +15,25 @@ type logCommit struct {
 	fence  backends.Fence
 	state  []byte
 	added  []durable.StoredEntry
-	group  *updateGroup // Optional: see logUpdate.
-	finish logFunc      // Optional. It runs in place of putLog, and must call that.
+	view   string  // See logUpdate.
+	shared bool    // See logUpdate.
+	finish logFunc // Optional. It runs in place of putLog, and must call that.
 }
 
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
-	return e.commit(ctx, logCommit{key: key, fence: fence, state: state, added: added, group: e.updates})
+	return e.commit(ctx, logCommit{key: key, fence: fence, state: state, added: added, shared: true})
 }
 
-var errNotReserved = errors.New("the previous log of the key is being deleted")
+var (
+	errDeleting    = errors.New("the previous log of the key is being deleted")
+	errReservation = errors.New("the reservation of the key has changed")
+)
+
+// reservation is the lock of an empty head, and the registry as it was read after that.
+type reservation struct {
+	lock     int64
+	registry registryDoc
+}
 
 func (e engine) commit(ctx context.Context, c logCommit) (backends.Fence, []backends.Mark, error) {
 	size, err := len(c.state), checkNames(c.key)
@@ -31,17 +41,15 @@ func (e engine) commit(ctx context.Context, c logCommit) (backends.Fence, []back
 		size, err = size+len(entry.Body), cmp.Or(err, checkNames(entry.ID))
 	}
 	var stored durable.StoredLog
-	u := logUpdate{p: e.partition(c.key)}
-	if size <= chunkBytes {
-		u.group = c.group
-	}
+	var reserved reservation
+	u := logUpdate{p: e.partition(c.key), view: c.view, shared: c.shared && size <= chunkBytes}
 	u.apply = func(ctx context.Context, w *writeSet, l *logState) error {
-		err := e.append(ctx, w, l, c)
+		err := e.append(ctx, w, l, c, reserved)
 		stored.Fence, stored.Marks = l.head.Fence, l.publicMarks()
 		return err
 	}
 	if err == nil && c.fence == 0 {
-		err = e.createLog(ctx, u)
+		err = e.createLog(ctx, u, &reserved)
 	} else if err == nil {
 		err = e.update(ctx, u)
 	}
@@ -51,37 +59,52 @@ func (e engine) commit(ctx context.Context, c logCommit) (backends.Fence, []back
 	return stored.Fence, stored.Marks, nil
 }
 
-// createLog reserves the key with an empty head before u reads the registry. A concurrent Register
-// therefore either is seen by u, or finds the head and locks it.
-func (e engine) createLog(ctx context.Context, u logUpdate) error {
+// createLog reserves the key with an empty head, reads the registry, and then runs u. A concurrent
+// Register either is in that registry, or finds the head and changes its lock, which makes u start over.
+func (e engine) createLog(ctx context.Context, u logUpdate, reserved *reservation) error {
+	reserve := logUpdate{p: u.p, shared: true, apply: func(_ context.Context, w *writeSet, l *logState) error {
+		switch {
+		case l.head.Fence != 0:
+			return errConflict
+		case l.head.Deleted:
+			return errDeleting
+		case l.head.Lock == 0 && l.head.Doc.Ref.ID != "": // An older release has reserved it.
+			l.head.Lock = randomID()
+			w.put(l.p.head(), l.head)
+		case l.head.Lock == 0:
+			l.head = headDoc{Doc: doc{l.p.head(), []tag{e.logsTag()}}, Lock: randomID()}
+			w.insert(l.head)
+		}
+		reserved.lock = l.head.Lock
+		return nil
+	}}
 	for {
-		if err := e.update(ctx, logUpdate{u.p, e.reserve, e.updates}); err != nil {
-			return err
+		err := e.update(ctx, reserve)
+		if errors.Is(err, errDeleting) {
+			if err = e.purge(ctx, u.p); err == nil {
+				continue
+			}
 		}
-		if err := e.update(ctx, u); !errors.Is(err, errNotReserved) {
-			return err
+		if err == nil {
+			reserved.registry, err = latest[registryDoc](ctx, e.DB, e.registry())
 		}
-		if err := e.purge(ctx, u.p); err != nil {
+		if err == nil {
+			err = e.update(ctx, u)
+		}
+		if !errors.Is(err, errReservation) {
 			return err
 		}
 	}
 }
 
-func (e engine) reserve(_ context.Context, w *writeSet, l *logState) error {
-	if l.head.Doc.Ref.ID == "" {
-		w.insert(headDoc{Doc: doc{l.p.head(), []tag{e.logsTag()}}})
-	}
-	return nil
-}
-
-func (e engine) append(ctx context.Context, w *writeSet, l *logState, c logCommit) error {
+func (e engine) append(ctx context.Context, w *writeSet, l *logState, c logCommit, reserved reservation) error {
 	switch {
 	case l.head.Fence != c.fence:
 		return errConflict
-	case l.head.Deleted || l.head.Doc.Ref.ID == "":
-		return errNotReserved
+	case c.fence == 0 && l.head.Lock != reserved.lock:
+		return errReservation
 	case c.fence == 0:
-		if err := e.syncMarks(ctx, w, l); err != nil {
+		if err := e.syncMarks(ctx, w, l, reserved.registry); err != nil {
 			return err
 		}
 	}

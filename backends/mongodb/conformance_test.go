@@ -34,6 +34,7 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 		"in tx":    func(t *testing.T, h *handle) { inTx(t, h, writeNow) },
 		"in batch": func(t *testing.T, h *handle) { inTx(t, h, queue) },
 		"example":  example,
+		"turns":    func(t *testing.T, h *handle) { storetest.Turns(t, h.Kind("test"), h.another(t, c).Kind("test")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -94,9 +95,7 @@ func TestCancelledCommits(t *testing.T) {
 
 func TestKit(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, mongotest.Config{})
-	// Network faults abandon transactions, which must expire well within the 15 s that the kit waits.
-	check(t, setLifetime(c, 1, 3))
+	c := replicaSet
 	runKit(t, c, "views", func(k durable.Kind) *storetest.NameViews { return storetest.OfNames(k) },
 		func(open func(*testing.T) *storetest.NameViews) *sim.ContractKit[*storetest.NameViews] {
 			return sim.ForViewStore(open, (*storetest.NameViews).View)
@@ -127,7 +126,7 @@ func runKit[R, S any](
 		address := command(t, h.admin(), `{"hello": 1}`).Lookup("me").StringValue()
 		kit.Server.Address = func(*testing.T) string { return address }
 		kit.Server.Dial = func(t *testing.T, proxy string) R {
-			return store(connect(t, "mongodb://"+proxy+"/?directConnection=true", h.database.Name()).openWith(t, mongodb.Config{}).Kind("test"))
+			return store(connect(t, "mongodb://"+proxy+"/?directConnection=true", h.database.Name()).open(t).Kind("test"))
 		}
 		kit.Test(t)
 	})

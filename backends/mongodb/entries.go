@@ -3,6 +3,9 @@ package mongodb
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"github.com/goferry/goferry/backends/durable"
 )
@@ -67,6 +70,41 @@ func (d *DB) entriesByID(ctx context.Context, ids []ref) (map[ref]durable.Stored
 	return entries, err
 }
 
+// offset addresses an entry.
+type offset struct {
+	p   partition
+	pos int64
+}
+
+// sharedEntries is the longest range of entries that shares its request with other reads.
+const sharedEntries = 64
+
+// entriesByOffset returns as much of the short ranges of reads as fits into one page.
+func (d *DB) entriesByOffset(ctx context.Context, reads []*read) (map[offset]durable.StoredEntry, error) {
+	var partitions []partition
+	var ranges []bson.M
+	for _, r := range reads {
+		if !r.log {
+			continue
+		}
+		if from, to := max(r.from, 0), min(r.to, r.result.logs[r.p].head.Len); from < to && to-from <= sharedEntries {
+			partitions = append(partitions, r.p)
+			ranges = append(ranges, bson.M{"_id": bson.M{"$gte": r.p.chunks().at(from).ID, "$lt": r.p.chunks().at(to).ID}})
+		}
+	}
+	if len(ranges) == 0 {
+		return nil, nil
+	}
+	entries, size := map[offset]durable.StoredEntry{}, 0
+	return entries, scan(ctx, d, inRanges(partitions, ranges), func(chunk chunkDoc) bool {
+		for pos := chunk.First; pos < chunk.end(); pos++ {
+			entries[offset{chunk.Doc.Ref.Partition, pos}] = chunk.entry(pos)
+			size += len(chunk.Entries[pos-chunk.First].Body)
+		}
+		return size < pageBytes
+	})
+}
+
 // chunkPage returns the first chunks of a range of offsets that the log has.
 func (d *DB) chunkPage(ctx context.Context, p partition, from, to int64) (chunks []chunkDoc, err error) {
 	if from >= to {
@@ -93,23 +131,39 @@ func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]dura
 }
 
 func (d *DB) entryPage(ctx context.Context, p partition, from, to int64, withTrimmed bool) (page []durable.StoredEntry, err error) {
-	err = d.snapshot(ctx, p, func(ctx context.Context) error {
-		head, err := get[headDoc](ctx, d.docs, p.head())
-		if err != nil {
-			return err
+	result, err := d.read(ctx, read{p: p, log: true, from: from, to: to})
+	if err != nil {
+		return nil, err
+	}
+	head := result.logs[p].head
+	if from, to = max(from, 0), min(to, head.Len); !withTrimmed {
+		from = max(from, head.First)
+	}
+	add := func(entry durable.StoredEntry) {
+		entry.Trimmed = entry.Pos < head.First
+		page, from = append(page, entry), entry.Pos+1
+	}
+	for from < to {
+		entry, ok := result.byOffset[offset{p, from}]
+		if !ok {
+			break
 		}
-		if from, to = max(from, 0), min(to, head.Len); !withTrimmed {
-			from = max(from, head.First)
-		}
+		entry.Body = slices.Clone(entry.Body)
+		add(entry)
+	}
+	if from >= to {
+		return page, nil
+	}
+	bounded, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	err = d.readAt(bounded, result.at, func(ctx context.Context) error {
 		chunks, err := d.chunkPage(ctx, p, from, to)
 		for _, chunk := range chunks {
-			for pos := max(from, chunk.First); pos < min(to, chunk.end()); pos++ {
-				entry := chunk.entry(pos)
-				entry.Trimmed = pos < head.First
-				page = append(page, entry)
+			for from < min(to, chunk.end()) && chunk.First <= from {
+				add(chunk.entry(from))
 			}
 		}
 		return err
 	})
-	return page, err
+	return page, rejected(ctx, err)
 }

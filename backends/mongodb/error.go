@@ -11,8 +11,8 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/mongo/driver"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable/group"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/share"
 )
 
 var (
@@ -35,9 +35,12 @@ var errConflict error = &backends.Error{Class: backends.ErrConflict}
 // Server error codes.
 const (
 	codeUnauthorized      = 13
+	codeInvalidOptions    = 72
+	codeWriteConflict     = 112
 	codeNoSuchTransaction = 251
 	codeNotInTransaction  = 263
 	codeAPIStrict         = 323
+	codeInterrupted       = 11601
 	codeAtlas             = 8000
 )
 
@@ -60,8 +63,14 @@ func hasCode(err error, codes ...int) bool {
 	return ok && slices.ContainsFunc(codes, server.HasErrorCode)
 }
 
+// denied reports whether the user, or the client's API version, may not run a command.
+func denied(err error) bool { return hasCode(err, codeUnauthorized, codeAPIStrict, codeAtlas) }
+
 // isTransient reports whether a transaction was aborted and may succeed if it is run again.
 func isTransient(err error) bool {
+	if hasCode(err, codeInterrupted) { // Another process took it for abandoned.
+		return !errors.Is(err, backends.ErrUnknown)
+	}
 	labeled, ok := errors.AsType[mongo.LabeledError](err)
 	return ok && labeled.HasErrorLabel("TransientTransactionError") && !errors.Is(err, backends.ErrUnknown)
 }
@@ -74,7 +83,7 @@ func rejected(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return unknown(err)
-	case errors.Is(err, group.ErrClosed):
+	case errors.Is(err, share.ErrClosed):
 		err = ErrClosed
 	case hasCode(err, codeNotInTransaction) && strings.Contains(err.Error(), journalSetting):
 		err = errUnjournaled

@@ -9,7 +9,10 @@ import (
 	"testing"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/event"
 	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -30,6 +33,7 @@ func TestOutcomes(t *testing.T) {
 		{"unconfirmed abort", "commitTransaction", `"errorCode": 251, "errorLabels": []`, backends.ErrUnknown, false},
 		{"commit retried by the driver", "commitTransaction", `"writeConcernError": {"code": 262, "errmsg": "late"}, "errorLabels": ["RetryableWriteError"]`, nil, true},
 		{"connection lost before the commit", "insert", `"closeConnection": true`, nil, true},
+		{"session killed before the commit", "update", `"errorCode": 11601`, nil, true},
 		{"write conflict", "update", `"errorCode": 112`, nil, true},
 		{"no permission", "insert", `"errorCode": 13`, backends.ErrRefused, false},
 		{"cache too small", "insert", `"errorCode": 388`, backends.ErrTooLarge, false},
@@ -91,10 +95,42 @@ func TestViewErrors(t *testing.T) {
 			t.Errorf("row %d: got %v, want a permanent %v without the value", i, err, test.want)
 		}
 	}
-	_, _, err := h.logs.CommitLogWith(t.Context(), "k", 0, []byte{}, entries(0, 1), "v", func(ctx context.Context, _ any) error {
-		return mongo.SessionFromContext(ctx).CommitTransaction(ctx)
+}
+
+// L96: a commit is acknowledged only if it has its entries and waits for a journaled majority.
+func TestViewCannotWeakenTheCommit(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet, unsafeClient())
+	check(t, errors.Join(h.logs.Register(t.Context(), "v"), h.database.CreateCollection(t.Context(), "rows")))
+	weak := options.Transaction().SetWriteConcern(writeconcern.W1())
+	tests := map[string]struct {
+		view func(context.Context, *mongo.Session) error
+		want error
+	}{
+		"commit":      {func(ctx context.Context, s *mongo.Session) error { return s.CommitTransaction(ctx) }, backends.ErrUnknown},
+		"end session": {func(ctx context.Context, s *mongo.Session) error { s.EndSession(ctx); return nil }, backends.ErrUnknown},
+		"replace": {func(ctx context.Context, s *mongo.Session) error {
+			return errors.Join(s.AbortTransaction(ctx), s.StartTransaction(weak))
+		}, backends.ErrUnknown},
+		"nest": {func(_ context.Context, s *mongo.Session) error { return s.StartTransaction(weak) }, backends.ErrRefused},
+		"w:1": {func(ctx context.Context, _ *mongo.Session) error {
+			_, err := h.database.Collection("rows", options.Collection().SetWriteConcern(writeconcern.W1())).InsertOne(ctx, bson.M{})
+			return err
+		}, nil},
+	}
+	h.onCommand(func(e *event.CommandStartedEvent) {
+		if concern := e.Command.Lookup("writeConcern").String(); e.CommandName == "commitTransaction" && concern != `{"w": "majority","j": true}` {
+			t.Errorf("a commit has the write concern %s", concern)
+		}
 	})
-	wantError(t, err, backends.ErrUnknown)
+	for name, test := range tests {
+		_, _, err := h.logs.CommitLogWith(t.Context(), name, 0, []byte{}, entries(0, 1), "v", func(ctx context.Context, _ any) error {
+			return test.view(ctx, mongo.SessionFromContext(ctx))
+		})
+		if !errors.Is(err, test.want) {
+			t.Errorf("%s: got %v, want %v", name, err, test.want)
+		}
+	}
 }
 
 // Another transaction holds the view's document.

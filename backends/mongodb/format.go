@@ -46,6 +46,9 @@ func (p partition) head() ref   { return p.log().child("head") }    // A headDoc
 func (p partition) ids() ref    { return p.log().child("ids") }     // An idDoc per ID.
 func (p partition) chunks() ref { return p.log().child("entries") } // Each chunkDoc at its last offset.
 
+// queue is a queueDoc. It follows the checkpoints, so one range has all that a read of a log needs.
+func (p partition) queue() ref { return p.log().child("headQueue") }
+
 // skipped has a skipDoc per offset.
 func (p partition) skipped(view string) ref { return p.log().child("skipped").child(view) }
 
@@ -72,7 +75,7 @@ func (e engine) viewTag(id int64) tag { return tag(fmt.Sprintf("%s/views/%x", e.
 func (t tag) pending() tag            { return t + "/pending" }
 func (t tag) parked() tag             { return t + "/parked" }
 
-// doc has the fields of all documents. Those that were locked also have a meaningless "lock".
+// doc has the fields of all documents. Those that were locked also have a random "lock".
 type doc struct {
 	Ref  ref   `bson:",inline"`
 	Tags []tag `bson:"tags,omitempty"`
@@ -108,6 +111,15 @@ type headDoc struct {
 	State   []byte         `bson:"state,omitempty"`
 	Views   []int64        `bson:"views,omitempty"` // The views that have a checkpoint.
 	Deleted bool           `bson:"deleted,omitempty"`
+	Lock    int64          `bson:"lock,omitempty"` // See engine.createLog.
+}
+
+// queueDoc exists while processes take turns on a key. A build that ignores it is only less fair.
+type queueDoc struct {
+	Tickets []struct {
+		ID    int64         `bson:"id"`
+		Until bson.DateTime `bson:"until"` // By the server's clock.
+	} `bson:"tickets"`
 }
 
 // markDoc is a checkpoint. It is separate from the head so that a view can catch up while commits

@@ -13,9 +13,14 @@ import (
 
 // partitionPage returns the page of a listing that follows an _id, and the _id to continue after.
 func (d *DB) partitionPage(ctx context.Context, q query, after string) (partitions []partition, next string, err error) {
-	bounded, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	refs, err := findLatest[ref](bounded, d, allShards, q.where("_id", "$gt", after).only().first(pageLen))
+	var refs []ref
+	if q = q.where("_id", "$gt", after).only().first(pageLen); q.polled {
+		refs, err = findRecent[ref](ctx, d, q)
+	} else {
+		bounded, cancel := context.WithTimeout(ctx, d.timeout)
+		defer cancel()
+		refs, err = findLatest[ref](bounded, d, allShards, q)
+	}
 	for _, r := range refs {
 		partitions = append(partitions, r.Partition)
 	}
@@ -36,8 +41,14 @@ func (d *DB) keyPage(ctx context.Context, q query, after string) (keys []string,
 
 func (e engine) List(ctx context.Context, of durable.Listing, from string) (keys []string, next string, err error) {
 	all := e.recordsTag()
-	tags := [...]tag{durable.AllKeys: all, durable.PendingKeys: all.pending(), durable.ParkedKeys: all.parked()}
-	return e.keyPage(ctx, tagged(tags[of]), from)
+	queries := [...]query{durable.AllKeys: tagged(all), durable.PendingKeys: pending(all), durable.ParkedKeys: tagged(all.parked())}
+	return e.keyPage(ctx, queries[of], from)
+}
+
+func pending(t tag) query {
+	q := tagged(t.pending())
+	q.polled = true
+	return q
 }
 
 // allLogs omits keys that are only reserved.
@@ -48,15 +59,15 @@ func (e engine) ListLogs(ctx context.Context, from string) (keys []string, next 
 }
 
 func (e engine) ListBehind(ctx context.Context, view string, parked bool, from string) (keys []string, next string, err error) {
-	r, err := latest[registryDoc](ctx, e.DB, e.registry())
-	id := r.view(view).ID
+	v, err := e.pollView(ctx, view)
+	id := v.ID
 	switch {
 	case err != nil || id == 0:
 		return nil, "", err
 	case parked:
 		return e.keyPage(ctx, tagged(e.viewTag(id).parked()), from)
 	}
-	return e.keyPage(ctx, tagged(e.viewTag(id).pending()), from)
+	return e.keyPage(ctx, pending(e.viewTag(id)), from)
 }
 
 // Kinds returns the sorted names of the kinds in the collection.

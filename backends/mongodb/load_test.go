@@ -69,7 +69,7 @@ func writeForever(uri string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	db, err := mongodb.Open(context.Background(), client.Database(os.Args[1]), mongodb.Config{Timeout: 8 * time.Second})
+	db, err := mongodb.Open(context.Background(), client.Database(os.Args[1]), mongodb.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func writeForever(uri string) {
 				for i, o := range outcomes {
 					fmt.Println("ack", k, ids[i], o.Result)
 				}
-				// Leave the key to the other process, and CPU to the servers, for longer on a busy machine.
+				// Leave CPU to the servers, for longer on a busy machine.
 				time.Sleep(50*time.Millisecond + min(time.Since(began), 2*time.Second))
 			}
 		}()
@@ -119,23 +119,21 @@ func startLoad(t *testing.T, c *mongotest.Cluster) load {
 	return l
 }
 
-// awaitProgress waits for a new call on every key, and one from each process. It does not wait for
-// each process on each key: conflicts have no queue, so one can keep losing to the other.
+// awaitProgress waits until each process has made a new call on every key.
 func (l load) awaitProgress(t *testing.T) {
 	t.Helper()
 	began, from := time.Now(), []int{l.writers[0].Printed(), l.writers[1].Printed()}
-	for _, w := range l.writers {
+	for i, w := range l.writers {
 		check(t, w.Await(1, patience))
-	}
-	for k := range loadKeys {
-		eventually(t, func() error {
-			acks := slices.Concat(l.writers[0].Lines()[from[0]:], l.writers[1].Lines()[from[1]:])
-			acks = slices.DeleteFunc(acks, func(line string) bool { return !strings.HasPrefix(line, fmt.Sprint(k, " ")) })
-			if len(acks) <= 4 { // So many can come from the two calls that were already running.
-				return fmt.Errorf("key %d has only %d new acknowledgements", k, len(acks))
-			}
-			return nil
-		})
+		for k := range loadKeys {
+			eventually(t, func() error {
+				acks := slices.DeleteFunc(slices.Clone(w.Lines()[from[i]:]), func(line string) bool { return !strings.HasPrefix(line, fmt.Sprint(k, " ")) })
+				if len(acks) <= 2 { // So many can come from the call that was already running.
+					return fmt.Errorf("process %d has only %d new acknowledgements on key %d", i, len(acks), k)
+				}
+				return nil
+			})
+		}
 	}
 	t.Logf("progress after %v", time.Since(began).Round(time.Millisecond))
 }

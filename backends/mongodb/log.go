@@ -15,6 +15,7 @@ type logState struct {
 	p     partition
 	head  headDoc
 	marks []*markDoc
+	queue queueDoc
 }
 
 // mark returns nil if the view has no checkpoint.
@@ -38,14 +39,17 @@ func (d *DB) loadLogs(ctx context.Context, partitions ...partition) (map[partiti
 	ranges := make([]bson.M, len(partitions))
 	for i, p := range partitions {
 		logs[p] = &logState{p: p}
-		ranges[i] = bson.M{"_id": bson.M{"$gte": p.head().ID, "$lt": p.head().end()}}
+		ranges[i] = bson.M{"_id": bson.M{"$gte": p.head().ID, "$lte": p.queue().ID}}
 	}
-	found, err := find[bson.Raw](ctx, d, query{index: idIndex, filter: bson.M{"k": bson.M{"$in": partitions}, "$or": ranges}})
+	found, err := find[bson.Raw](ctx, d, inRanges(partitions, ranges))
 	for i := 0; i < len(found) && err == nil; i++ {
 		l := logs[partition(found[i].Lookup("k").StringValue())]
-		if found[i].Lookup("view").IsZero() {
+		switch found[i].Lookup("_id").StringValue() {
+		case l.p.head().ID:
 			err = bson.Unmarshal(found[i], &l.head)
-		} else {
+		case l.p.queue().ID:
+			err = bson.Unmarshal(found[i], &l.queue)
+		default:
 			l.marks = append(l.marks, new(markDoc))
 			err = bson.Unmarshal(found[i], l.marks[len(l.marks)-1])
 		}
@@ -53,73 +57,43 @@ func (d *DB) loadLogs(ctx context.Context, partitions ...partition) (map[partiti
 	return logs, err
 }
 
-// lockLogs is loadLogs for maintenance. It locks the heads first, because a transaction that read
-// first would keep losing to the commits of a busy key.
-func (d *DB) lockLogs(ctx context.Context, w *writeSet, partitions ...partition) (map[partition]*logState, error) {
+// lockLogs is loadLogs for maintenance, with the registry of the same snapshot. It locks the heads
+// first, because a transaction that read first would keep losing to the commits of a busy key.
+func (e engine) lockLogs(ctx context.Context, w *writeSet, partitions ...partition) (logs map[partition]*logState, r registryDoc, err error) {
 	for _, p := range partitions {
 		w.lock(p.head())
 	}
-	if err := w.flush(ctx); err != nil {
-		return nil, err
+	if err = w.flush(ctx); err == nil {
+		r, err = get[registryDoc](ctx, e.docs, e.registry())
 	}
-	return d.loadLogs(ctx, partitions...)
+	if err == nil {
+		logs, err = e.loadLogs(ctx, partitions...)
+	}
+	return logs, r, err
 }
 
-// logRead is a call of ReadLog and its result.
-type logRead struct {
-	p   partition
-	ids []ref
-	log durable.StoredLog
-}
-
-func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
+// ReadLog copies all bytes, because callers share a read and their codecs may keep what they decode.
+func (e engine) ReadLog(ctx context.Context, key string, ids []string) (log durable.StoredLog, err error) {
+	if err := checkNames(key); err != nil {
+		return log, err
+	}
 	p := e.partition(key)
-	read := &logRead{p: p, ids: p.ids().children(ids)}
-	err := checkNames(key)
-	if err == nil && e.sharded {
-		err = e.readLogs(ctx, []*logRead{read})[0]
-	} else if err == nil {
-		err = e.reads.Do(ctx, read)
-	}
+	refs := p.ids().children(ids)
+	result, err := e.read(ctx, read{p: p, log: true, ids: refs})
 	if err != nil {
-		return durable.StoredLog{}, rejected(ctx, err) // The group may still be using read.
+		return log, err
 	}
-	return read.log, nil
-}
-
-// readLogs serves reads of one shard from one snapshot.
-func (d *DB) readLogs(ctx context.Context, reads []*logRead) []error {
-	var partitions []partition
-	var ids []ref
-	for _, r := range reads {
-		partitions, ids = append(partitions, r.p), append(ids, r.ids...)
+	l := result.logs[p]
+	if log.Contended = len(l.queue.Tickets) > 0; l.head.Fence == 0 {
+		return log, nil
 	}
-	err := d.snapshot(ctx, partitions[0], func(ctx context.Context) error {
-		logs, err := d.loadLogs(ctx, partitions...)
-		if err != nil {
-			return err
-		}
-		entries, err := d.entriesByID(ctx, slices.DeleteFunc(ids, func(id ref) bool { return logs[id.Partition].head.Fence == 0 }))
-		for _, r := range reads {
-			r.fill(logs[r.p], entries)
-		}
-		return err
-	})
-	return slices.Repeat([]error{err}, len(reads))
-}
-
-// fill copies all bytes, because callers share a read and their codecs may keep what they decode.
-func (r *logRead) fill(l *logState, entries map[ref]durable.StoredEntry) {
-	if l.head.Fence == 0 {
-		return
-	}
-	r.log = durable.StoredLog{
-		Fence: l.head.Fence, First: l.head.First, Len: l.head.Len, State: slices.Clone(orEmpty(l.head.State)), Marks: l.publicMarks(),
-	}
-	for _, id := range r.ids {
-		if entry, ok := entries[id]; ok {
+	log.Fence, log.First, log.Len = l.head.Fence, l.head.First, l.head.Len
+	log.State, log.Marks = slices.Clone(orEmpty(l.head.State)), l.publicMarks()
+	for _, id := range refs {
+		if entry, ok := result.byID[id]; ok {
 			entry.Body, entry.Trimmed = slices.Clone(entry.Body), entry.Pos < l.head.First
-			r.log.Found = append(r.log.Found, entry)
+			log.Found = append(log.Found, entry)
 		}
 	}
+	return log, nil
 }

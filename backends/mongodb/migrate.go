@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -12,7 +13,8 @@ import (
 
 // Migrate creates the collection and its index, and shards the collection if the cluster is
 // sharded. It is safe to call again, also from several processes at once: do so after converting a
-// replica set to a sharded cluster. It panics if database is nil.
+// replica set to a sharded cluster. Only sharding the collection needs more than the readWrite role.
+// It panics if database is nil.
 func Migrate(ctx context.Context, database *mongo.Database, config Config) error {
 	d, err := newDB(ctx, database, config)
 	if err == nil {
@@ -62,12 +64,41 @@ func (d *DB) create(ctx context.Context) error {
 	return err
 }
 
+// shard creates the hashed index only once it may shard, because isSharded relies on that.
 func (d *DB) shard(ctx context.Context) error {
-	key := bson.M{"k": "hashed"}
-	if _, err := d.docs.Indexes().CreateOne(ctx, mongo.IndexModel{Keys: key}); err != nil {
+	if done, err := d.isSharded(ctx); done || err != nil {
 		return err
 	}
-	return d.admin(ctx, bson.D{{Key: "shardCollection", Value: d.database.Name() + "." + d.docs.Name()}, {Key: "key", Value: key}}).Err()
+	key := bson.M{"k": "hashed"}
+	command := bson.D{{Key: "shardCollection", Value: d.namespace()}, {Key: "key", Value: key}}
+	err := d.admin(ctx, command).Err()
+	if hasCode(err, codeInvalidOptions) { // A collection with documents needs the index first.
+		if _, err = d.docs.Indexes().CreateOne(ctx, mongo.IndexModel{Keys: key}); err == nil {
+			err = d.admin(ctx, command).Err()
+		}
+	}
+	if denied(err) {
+		return fmt.Errorf(`the collection is not sharded: run sh.shardCollection(%q, {k: "hashed"}), `+
+			"or Migrate once with the enableSharding right and without the strict Stable API: %w", d.namespace(), err)
+	}
+	return err
+}
+
+// isSharded needs only the read role. The strict Stable API reveals no more than the index.
+func (d *DB) isSharded(ctx context.Context) (bool, error) {
+	indexes, err := d.docs.Indexes().ListSpecifications(ctx)
+	if !slices.ContainsFunc(indexes, func(index mongo.IndexSpecification) bool {
+		kind, _ := index.KeysDocument.Lookup("k").StringValueOK()
+		return kind == "hashed"
+	}) {
+		return false, err
+	}
+	stats, err := d.docs.Database().RunCommand(ctx, bson.D{{Key: "collStats", Value: d.docs.Name()}}).Raw()
+	if hasCode(err, codeAPIStrict) {
+		return true, nil
+	}
+	sharded, _ := stats.Lookup("sharded").BooleanOK()
+	return sharded, err
 }
 
 // checkShards tries a transaction on the shards of p. A mongos does not reveal how they journal, but
@@ -123,7 +154,7 @@ func (d *DB) checkServer(ctx context.Context) error {
 
 func (d *DB) checkJournal(ctx context.Context) error {
 	reply, err := d.admin(ctx, bson.D{{Key: "replSetGetConfig", Value: 1}}).Raw()
-	if hasCode(err, codeUnauthorized, codeAPIStrict, codeAtlas) {
+	if denied(err) {
 		return nil // The check needs the clusterMonitor role. Writes ask for the journal regardless.
 	}
 	if journaled, ok := reply.Lookup("config", journalSetting).BooleanOK(); ok && !journaled {

@@ -59,13 +59,18 @@ func TestUnjournaledMajorityIsRejected(t *testing.T) {
 	unjournaled(t, startCluster(t, mongotest.Config{}))
 }
 
-// A shard with test commands allows unjournaled transactions, so this test puts a script on the PATH
-// that starts mongod without them. It is therefore not parallel.
-func TestShardedUnjournaledIsRejected(t *testing.T) {
-	mongod, err := exec.LookPath("mongod")
-	dir, script := t.TempDir(), fmt.Appendf(nil, "#!/usr/bin/env bash\nexec %q \"${@/TestCommands=1/TestCommands=0}\"\n", mongod)
-	check(t, errors.Join(err, os.WriteFile(dir+"/mongod", script, 0o755)))
+// runWith puts scripts on the PATH that change the arguments of programs. The test cannot be parallel.
+func runWith(t *testing.T, args string, programs ...string) {
+	dir := t.TempDir()
+	for _, name := range programs {
+		program, err := exec.LookPath(name)
+		check(t, errors.Join(err, os.WriteFile(dir+"/"+name, fmt.Appendf(nil, "#!/usr/bin/env bash\nexec %q %s\n", program, args), 0o755)))
+	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+}
+
+func TestShardedUnjournaledIsRejected(t *testing.T) {
+	runWith(t, `"${@/TestCommands=1/TestCommands=0}"`, "mongod") // With test commands, a shard allows unjournaled transactions.
 	unjournaled(t, startCluster(t, mongotest.Config{Shards: 1}))
 }
 

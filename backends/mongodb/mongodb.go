@@ -8,16 +8,17 @@
 //
 // # Sharding
 //
-// Everything is in one collection, sharded by a hash of kind and key. A commit to an existing key
-// involves only that key's shard, unless a transactional view writes elsewhere.
+// Everything is in one collection, sharded by a hash of kind and key. Concurrent calls for the keys
+// of one shard share requests and transactions. A commit to an existing key involves only that key's
+// shard, unless a transactional view writes elsewhere.
 //
 // # Limits
 //
 // Keys, IDs and view names are any bytes, up to 4,096 each. A body, state, entry or row must stay
 // below 15 MiB, and a commit below 32 MiB. Anything larger fails with backends.ErrTooLarge.
 //
-// A process that dies or freezes inside a transaction blocks writes to its keys until the server
-// aborts that transaction. Lower the servers' transactionLifetimeLimitSeconds from 60 to 10.
+// A process that dies or freezes inside a transaction blocks writes to its keys for about 10 s, until
+// a process of the same database user ends that transaction.
 package mongodb
 
 import (
@@ -25,6 +26,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -35,7 +37,6 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/durable/group"
 )
 
 // Config configures a [DB]. In every field, the zero value means the default.
@@ -57,21 +58,23 @@ type DB struct {
 	docs     *mongo.Collection
 	concern  *writeconcern.WriteConcern
 	timeout  time.Duration
+	sharded  bool
 
-	// On a replica set, concurrent callers share requests. On a sharded cluster the groups are nil:
-	// sharing would need two-phase commits, and let one shard's outage stall the keys of others.
-	sharded     bool
-	barriers    *group.Group[*bson.Timestamp]
-	reads       *group.Group[*logRead]
-	updates     *updateGroup
-	viewUpdates *updateGroup // Separate, so that a slow view delays no other write.
+	cluster       *shard // The replica set, or what spans all shards.
+	placement     atomic.Pointer[placement]
+	shards        map[string]*shard // By name. Only the chore of the placement uses it, and Close after that.
+	viewConflicts *arbiter          // Keys of all shards may write the same document of a view.
 
-	mu       sync.Mutex
-	closed   bool // Guarded by mu.
-	sessions sync.WaitGroup
+	life                      context.Context // Of the chores.
+	stop                      context.CancelFunc
+	chores                    sync.WaitGroup
+	placementUsed, conflicted chore
+
+	mu        sync.Mutex
+	closed    bool           // Guarded by mu.
+	committed bson.Timestamp // Guarded by mu. The time of the last transaction.
+	sessions  sync.WaitGroup
 }
-
-const groupWorkers, groupSize = 2, 64
 
 // Open returns a DB on a database of the caller's client. It writes no data. It fails with
 // [ErrSchema] before [Migrate] has run, and with [ErrUnsafe] on an unsuitable server. It panics if
@@ -87,11 +90,13 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	if err != nil {
 		return nil, fmt.Errorf("mongodb: open %s: %w", database.Name(), err)
 	}
-	if !d.sharded {
-		d.barriers = group.New(groupWorkers, groupSize, d.sharedBarrier)
-		d.reads = group.New(groupWorkers, groupSize, d.readLogs)
-		d.updates = group.New(groupWorkers, groupSize, d.updateTogether)
-		d.viewUpdates = group.New(groupWorkers, groupSize, d.updateTogether)
+	d.life, d.stop = context.WithCancel(context.Background())
+	d.conflicted, d.viewConflicts = d.startChore(abandonedPause, d.endAbandoned), newArbiter()
+	if d.sharded {
+		d.cluster, d.shards = d.newShard(allShardsSlots), map[string]*shard{}
+		d.followPlacement(ctx)
+	} else {
+		d.cluster = d.newShard(replicaSetSlots)
 	}
 	return d, nil
 }
@@ -108,12 +113,19 @@ func newDB(ctx context.Context, database *mongo.Database, config Config) (*DB, e
 		concern:  &writeconcern.WriteConcern{W: "majority", Journal: new(true)},
 		timeout:  cmp.Or(config.Timeout, 20*time.Second),
 	}
-	own := database.Client().Database(database.Name(), options.Database().
-		SetWriteConcern(d.concern).SetReadConcern(readconcern.Majority()).SetReadPreference(readpref.Primary()).
-		SetRegistry(bson.NewRegistry()).SetBSONOptions(&options.BSONOptions{}))
-	d.docs = own.Collection(cmp.Or(config.Collection, "goferry"))
+	d.docs = d.ownDatabase(database.Name(), readconcern.Majority()).Collection(cmp.Or(config.Collection, "goferry"))
+	d.committed = *d.signature()
 	return d, d.checkServer(ctx)
 }
+
+// ownDatabase ignores the options of the client.
+func (d *DB) ownDatabase(name string, level *readconcern.ReadConcern) *mongo.Database {
+	return d.database.Client().Database(name, options.Database().
+		SetWriteConcern(d.concern).SetReadConcern(level).SetReadPreference(readpref.Primary()).
+		SetRegistry(bson.NewRegistry()).SetBSONOptions(&options.BSONOptions{}))
+}
+
+func (d *DB) namespace() string { return d.database.Name() + "." + d.docs.Name() }
 
 // Close rejects further operations and waits for those that are running. It does not disconnect
 // the client, and may be called more than once.
@@ -121,11 +133,11 @@ func (d *DB) Close() error {
 	d.mu.Lock()
 	d.closed = true
 	d.mu.Unlock()
-	if !d.sharded {
-		d.updates.Close()
-		d.viewUpdates.Close()
-		d.reads.Close()
-		d.barriers.Close()
+	d.stop()
+	d.chores.Wait()
+	d.cluster.close()
+	for _, s := range d.shards {
+		s.close()
 	}
 	d.sessions.Wait()
 	return nil
@@ -150,4 +162,5 @@ var (
 	_ durable.Copier       = engine{}
 	_ durable.LogCopier    = engine{}
 	_ durable.KeyRegistrar = engine{}
+	_ durable.TurnEngine   = engine{}
 )

@@ -30,10 +30,7 @@ func TestMain(m *testing.M) {
 		writeForever(uri)
 	}
 	var err error
-	if replicaSet, err = mongotest.Start(context.Background(), mongotest.Config{}); err == nil {
-		err = setLifetime(replicaSet, 1, longLifetime)
-	}
-	if err != nil {
+	if replicaSet, err = mongotest.Start(context.Background(), mongotest.Config{}); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -45,19 +42,6 @@ func TestMain(m *testing.M) {
 		status = 1
 	}
 	os.Exit(status)
-}
-
-// longLifetime is MongoDB's default. That of mongotest suits tests that abandon transactions, but on a
-// busy machine it also expires large ones.
-const longLifetime = 60
-
-// setLifetime sets when the first shards of c abort a transaction.
-func setLifetime(c *mongotest.Cluster, shards, seconds int) (err error) {
-	lifetime := bson.D{{Key: "setParameter", Value: 1}, {Key: "transactionLifetimeLimitSeconds", Value: seconds}}
-	for shard := range shards {
-		err = errors.Join(err, adminOf(c.Members(shard)[0]).RunCommand(context.Background(), lifetime).Err())
-	}
-	return err
 }
 
 func check(t testing.TB, err error) {
@@ -89,6 +73,7 @@ type handle struct {
 	*mongodb.DB
 	database *mongo.Database
 	logs     durable.TxEngine
+	status   *mongo.Database // For serverStatus, if the client may not run it.
 
 	mu      sync.Mutex
 	counts  map[string]int                   // Guarded by mu. By command.
@@ -110,16 +95,10 @@ func connect(t testing.TB, uri, name string, opts ...*options.ClientOptions) *ha
 	return h
 }
 
-// open sets a timeout that a busy machine does not reach.
 func (h *handle) open(t testing.TB) *handle {
 	t.Helper()
-	return h.openWith(t, mongodb.Config{Timeout: patience})
-}
-
-func (h *handle) openWith(t testing.TB, config mongodb.Config) *handle {
-	t.Helper()
 	var err error
-	h.DB, err = mongodb.Open(t.Context(), h.database, config)
+	h.DB, err = mongodb.Open(t.Context(), h.database, mongodb.Config{})
 	check(t, err)
 	t.Cleanup(func() { check(t, h.Close()) })
 	h.logs = h.Kind("test").(durable.TxEngine)

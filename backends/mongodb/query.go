@@ -20,6 +20,7 @@ type query struct {
 	filter bson.M
 	fields bson.M // Nil for all.
 	limit  int64  // With a limit, results are in _id order.
+	polled bool   // A listing uses findRecent.
 }
 
 // between selects the documents of a partition in a half-open range of _ids.
@@ -35,6 +36,11 @@ func among(refs []ref) query {
 		ids[i], partitions[i] = r.ID, r.Partition
 	}
 	return query{index: idIndex, filter: bson.M{"k": bson.M{"$in": slices.Compact(partitions)}, "_id": bson.M{"$in": ids}}}
+}
+
+// inRanges selects the documents of partitions that match any of the conditions on _id.
+func inRanges(partitions []partition, ranges []bson.M) query {
+	return query{index: idIndex, filter: bson.M{"k": bson.M{"$in": partitions}, "$or": ranges}}
 }
 
 func tagged(t tag) query { return query{index: tagIndex, filter: bson.M{"tags": t}} }
@@ -121,20 +127,29 @@ func get[T any](ctx context.Context, docs *mongo.Collection, r ref) (document T,
 	return document, ignoreAbsent(err)
 }
 
-// latest is get on a snapshot of its own, outside any transaction of ctx.
-func latest[T any](ctx context.Context, d *DB, r ref) (document T, err error) {
-	err = d.snapshot(ctx, r.Partition, func(ctx context.Context) (err error) {
-		document, err = get[T](ctx, d.docs, r)
-		return err
-	})
-	return document, err
-}
-
 func ignoreAbsent(err error) error {
 	if errors.Is(err, mongo.ErrNoDocuments) {
 		return nil
 	}
 	return err
+}
+
+// findRecent is find for what sweepers poll. It commits nothing, so an idle process costs the shards no
+// writes. It sees what this DB has written or read before. A deposed primary may hide what others have
+// written, until a later poll.
+func findRecent[T any](ctx context.Context, d *DB, q query) ([]T, error) {
+	d.mu.Lock()
+	after := d.committed
+	d.mu.Unlock()
+	session, err := d.sessionAfter(&after)
+	if err != nil {
+		return nil, rejected(ctx, err)
+	}
+	bounded, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	defer d.endSession(bounded, session)
+	all, err := find[T](mongo.NewSessionContext(bounded, session), d, q)
+	return all, rejected(ctx, err)
 }
 
 // findLatest is find on a snapshot of its own.

@@ -2,15 +2,16 @@ package mongodb_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/backends/mongodb/mongotest"
 )
 
 // Each test runs an operation of a second process between two requests of the first.
@@ -52,6 +53,16 @@ func TestRegisterDuringAFirstCommit(t *testing.T) {
 	a, b := twoProcesses(t)
 	a.before(1, "update", func() { check(t, b.logs.Register(t.Context(), "late")) })
 	a.add(t, "k", 1)
+	a.wantLag(t, "late", 1, 1)
+}
+
+// L48: the commit has read the registry, and not yet begun its transaction.
+func TestRegisterBeforeAFirstCommit(t *testing.T) {
+	t.Parallel()
+	a, b := twoProcesses(t)
+	a.before(4, "find", func() { check(t, b.logs.Register(t.Context(), "late")) }) // After reservation, barrier and registry.
+	_, err := a.extend(t.Context(), "k", durable.StoredLog{}, 1)
+	check(t, err)
 	a.wantLag(t, "late", 1, 1)
 }
 
@@ -97,22 +108,32 @@ func TestCommitsDuringACatchUp(t *testing.T) {
 	a.wantLag(t, "v", 1, a.read(t, "k").Len-1)
 }
 
-// The first process stops just before its commit, until the server has expired its transaction.
+// The first process stops just before its commit, until the second has ended its transaction.
 func TestFrozenProcess(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, mongotest.Config{})
-	a := newDB(t, c)
-	b := a.another(t, c)
+	a := newDB(t, replicaSet)
+	frozenProcess(t, a, a.another(t, replicaSet))
+}
+
+// L95: the server would keep the transaction for 60 s, which is longer than a call waits.
+func frozenProcess(t *testing.T, a, b *handle) {
 	log := a.add(t, "k", 1)
+	check(t, a.database.CreateCollection(t.Context(), "mine"))
+	own, err := a.database.Client().StartSession()
+	check(t, errors.Join(err, own.StartTransaction()))
+	defer own.EndSession(t.Context())
+	_, err = a.database.Collection("mine").InsertOne(mongo.NewSessionContext(t.Context(), own), bson.M{})
+	check(t, err)
 	a.before(1, "commitTransaction", func() {
 		b.add(t, "other", 1)
-		eventually(t, func() error {
-			_, err := b.extend(t.Context(), "k", log, 2)
-			return err
-		})
+		_, err := b.extend(t.Context(), "k", log, 2)
+		wantError(t, err, nil)
 	})
 	if _, err := a.extend(t.Context(), "k", log, 1); err == nil || a.read(t, "k").Len != 3 {
 		t.Errorf("got %v, want only the second process to commit", err)
+	}
+	if err := own.CommitTransaction(t.Context()); err != nil {
+		t.Errorf("the application's own idle transaction: %v", err)
 	}
 }
 

@@ -25,8 +25,16 @@ func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, err
 	if err := checkNames(key); err != nil {
 		return durable.StoredRecord{}, err
 	}
-	r, err := latest[recordDoc](ctx, e.DB, e.partition(key).record())
-	return durable.StoredRecord{Fence: r.Fence, Behind: r.Behind, Body: r.Body, Refusal: r.Refusal, Parked: r.Parked}, err
+	p := e.partition(key)
+	result, err := e.read(ctx, read{p: p, docs: []ref{p.record(), p.queue()}})
+	if err != nil {
+		return durable.StoredRecord{}, err
+	}
+	r, err := decode[recordDoc](result, p.record())
+	q, queueErr := decode[queueDoc](result, p.queue())
+	return durable.StoredRecord{
+		Fence: r.Fence, Behind: r.Behind, Body: r.Body, Refusal: r.Refusal, Parked: r.Parked, Contended: len(q.Tickets) > 0,
+	}, cmp.Or(err, queueErr)
 }
 
 // withRecord runs change in a transaction if the record of key has this fence. change must write or
@@ -36,7 +44,7 @@ func (e engine) withRecord(ctx context.Context, key string, fence backends.Fence
 		return err
 	}
 	at := e.partition(key).record()
-	return e.transact(ctx, func(ctx context.Context, w *writeSet) error {
+	return e.transact(ctx, at.Partition, "", func(ctx context.Context, w *writeSet) error {
 		r, err := get[recordDoc](ctx, e.docs, at)
 		if err != nil || r.Fence != fence {
 			return cmp.Or(err, errConflict)

@@ -31,8 +31,16 @@ func (e engine) RegisterKey(ctx context.Context, key, view string) error {
 }
 
 func (e engine) Registering(ctx context.Context, view string) (bool, error) {
-	r, err := latest[registryDoc](ctx, e.DB, e.registry())
-	return r.view(view).Since != 0, err
+	v, err := e.pollView(ctx, view)
+	return v.Since != 0, err
+}
+
+func (e engine) pollView(ctx context.Context, view string) (registration, error) {
+	found, err := findRecent[registryDoc](ctx, e.DB, among([]ref{e.registry()}))
+	if len(found) == 0 {
+		return registration{}, err
+	}
+	return found[0].view(view), err
 }
 
 func (e engine) addView(ctx context.Context, view string) (registryDoc, error) {
@@ -65,10 +73,10 @@ func (e engine) Drop(ctx context.Context, view string) error {
 
 func (e engine) changeRegistry(ctx context.Context, change func(*registryDoc)) (r registryDoc, err error) {
 	at := e.registry()
-	if _, err := e.barrier(ctx, at.Partition); err != nil { // A mongos may otherwise choose an old snapshot.
-		return r, rejected(ctx, err)
+	if _, err := e.read(ctx, read{p: at.Partition}); err != nil { // A mongos may otherwise choose an old snapshot.
+		return r, err
 	}
-	err = e.transact(ctx, func(ctx context.Context, w *writeSet) (err error) {
+	err = e.transact(ctx, at.Partition, "", func(ctx context.Context, w *writeSet) (err error) {
 		if r, err = get[registryDoc](ctx, e.docs, at); err != nil {
 			return err
 		}

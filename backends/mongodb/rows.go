@@ -13,7 +13,8 @@ func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) e
 	if err := checkNames(key); err != nil {
 		return err
 	}
-	return e.transact(ctx, func(ctx context.Context, w *writeSet) error { return e.addRows(ctx, w, e.partition(key), rows) })
+	p := e.partition(key)
+	return e.transact(ctx, p, "", func(ctx context.Context, w *writeSet) error { return e.addRows(ctx, w, p, rows) })
 }
 
 // addRows inserts the rows that are missing. The key's counter orders them, and serializes writers.

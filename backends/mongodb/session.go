@@ -3,6 +3,7 @@ package mongodb
 import (
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/readpref"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/share"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -24,9 +26,18 @@ func (d *DB) startSession(opts *options.SessionOptionsBuilder) (*mongo.Session, 
 	if d.closed {
 		return nil, ErrClosed
 	}
-	session, err := d.database.Client().StartSession(opts.SetCausalConsistency(false))
+	session, err := d.database.Client().StartSession(opts)
 	if err == nil {
 		d.sessions.Add(1)
+	}
+	return session, err
+}
+
+// sessionAfter returns a session that sends at as the afterClusterTime of its first request.
+func (d *DB) sessionAfter(at *bson.Timestamp) (*mongo.Session, error) {
+	session, err := d.startSession(options.Session().SetCausalConsistency(true))
+	if err == nil {
+		_ = session.AdvanceOperationTime(at) // It fails only after the session has ended.
 	}
 	return session, err
 }
@@ -42,87 +53,118 @@ func withoutSession(ctx context.Context) context.Context { return mongo.NewSessi
 // allShards is the partition of reads that span keys.
 const allShards partition = ""
 
-// barrier returns a cluster time that includes every write to p acknowledged before the call.
+// barrier returns a cluster time that includes every write to partitions acknowledged before the call.
 //
 // It commits a read-only transaction. For that the server replicates a no-op, which a deposed primary
 // cannot. A linearizable read does the same, but does not flush the primary's journal, and so takes
 // up to 100 ms whenever the majority needs the primary.
-func (d *DB) barrier(ctx context.Context, p partition) (bson.Timestamp, error) {
+func (d *DB) barrier(ctx context.Context, partitions ...partition) (bson.Timestamp, error) {
 	filter := bson.M{"_id": ""} // No document has it.
-	if p != allShards {
-		filter["k"] = p
+	if d.sharded && !slices.Contains(partitions, allShards) {
+		filter["k"] = bson.M{"$in": partitions}
 	}
 	var session *mongo.Session
-	err := d.transact(ctx, func(ctx context.Context, _ *writeSet) error {
-		session = mongo.SessionFromContext(ctx)
-		return ignoreAbsent(d.docs.FindOne(ctx, filter, options.FindOne().SetHint(idIndex)).Err())
+	err := d.retry(ctx, math.MaxInt, d.timeout, func(work context.Context) error {
+		return d.attempt(ctx, work, func(ctx context.Context, _ *writeSet) error {
+			session = mongo.SessionFromContext(ctx)
+			return ignoreAbsent(d.docs.FindOne(ctx, filter, options.FindOne().SetHint(idIndex)).Err())
+		})
 	})
 	if failed, ok := errors.AsType[*backends.Error](err); ok {
 		return bson.Timestamp{}, failed.Err // Without the class: nothing was written.
 	}
-	if at := session.OperationTime(); at != nil {
+	if at := session.OperationTime(); at.After(*d.signature()) {
 		return *at, nil
 	}
 	return bson.Timestamp{}, errors.New("the server reported no operation time")
 }
 
-func (d *DB) sharedBarrier(ctx context.Context, times []*bson.Timestamp) []error {
-	at, err := d.barrier(ctx, allShards)
-	for _, t := range times {
-		*t = at
-	}
-	return slices.Repeat([]error{err}, len(times))
-}
-
-// snapshot runs read on one majority-committed snapshot that is current for p.
-func (d *DB) snapshot(ctx context.Context, p partition, read func(context.Context) error) (err error) {
-	var at bson.Timestamp
-	if d.sharded {
-		at, err = d.barrier(ctx, p)
-	} else {
-		err = d.barriers.Do(ctx, &at)
-	}
+// snapshot runs body on one majority-committed snapshot that is current for p.
+func (d *DB) snapshot(ctx context.Context, p partition, body func(context.Context) error) error {
+	current, err := d.read(ctx, read{p: p})
 	if err != nil {
-		return rejected(ctx, err)
+		return err
 	}
-	session, err := d.startSession(options.Session().SetSnapshot(true).SetSnapshotTime(at))
-	if err != nil {
-		return rejected(ctx, err)
-	}
-	defer d.endSession(ctx, session)
 	timeout := d.timeout
 	if p == allShards {
 		timeout = max(timeout, 5*time.Minute) // Counts may take as long as the server keeps a snapshot.
 	}
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return rejected(ctx, read(mongo.NewSessionContext(bounded, session)))
+	return rejected(ctx, d.readAt(bounded, current.at, body))
+}
+
+func (d *DB) readAt(ctx context.Context, at bson.Timestamp, body func(context.Context) error) error {
+	session, err := d.startSession(options.Session().SetSnapshot(true).SetSnapshotTime(at))
+	if err != nil {
+		return err
+	}
+	defer d.endSession(ctx, session)
+	return body(mongo.NewSessionContext(ctx, session))
 }
 
 // txFunc is the body of a transaction. It reads through ctx, writes to w, and may run again.
 type txFunc func(ctx context.Context, w *writeSet) error
 
-// transact runs body in a transaction and retries transient errors, such as write conflicts. The
-// driver's WithTransaction would ignore ctx while committing, and hide whether it sent a commit.
-func (d *DB) transact(ctx context.Context, body txFunc) error {
-	deadline := time.Now().Add(d.timeout)
-	for backoff := 2 * time.Millisecond; ; backoff = min(2*backoff, 100*time.Millisecond) {
-		err := d.attempt(ctx, deadline, body)
-		if !isTransient(err) || time.Until(deadline) < 2*backoff {
+// transact runs body in a transaction of its own, and retries transient errors such as write
+// conflicts. view is the transactional view that body may run, or "".
+//
+// The driver's WithTransaction would ignore ctx while committing, and hide whether it sent a commit.
+func (d *DB) transact(ctx context.Context, p partition, view string, body txFunc) error {
+	gate, wait := d.shardOf(p).alone, d.timeout
+	if view != "" {
+		wait = min(wait, viewTime) // Then the caller commits without the view.
+	}
+	tries := 0
+	return d.retry(ctx, math.MaxInt, d.timeout, func(work context.Context) error {
+		run := func() error {
+			return rejected(ctx, gate.Do(work, p.in(view), wait, func(slot context.Context) error {
+				return preempted(slot, d.attempt(ctx, slot, body))
+			}))
+		}
+		if tries++; view == "" {
+			return run()
+		}
+		return d.viewConflicts.run(work, tries == 2 && !d.viewConflicts.futile(), run)
+	})
+}
+
+// preempted tells the gate to run a call again that it has interrupted, unless that may have written.
+func preempted(slot context.Context, err error) error {
+	if errors.Is(context.Cause(slot), share.ErrPreempted) && errors.Is(err, context.Canceled) && !errors.Is(err, backends.ErrUnknown) {
+		return share.ErrPreempted
+	}
+	return err
+}
+
+// maxBackoff keeps the retries of locked keys, three requests each, from loading the server.
+const maxBackoff = 500 * time.Millisecond
+
+// retry repeats try after a transient error. The context of try ends after limit.
+func (d *DB) retry(ctx context.Context, tries int, limit time.Duration, try func(work context.Context) error) error {
+	deadline := time.Now().Add(limit)
+	work, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for backoff := 2 * time.Millisecond; ; backoff = min(2*backoff, maxBackoff) {
+		err := try(work)
+		if tries--; tries == 0 || !isTransient(err) || time.Until(deadline) < 2*backoff {
 			return err
 		}
 		schedule.Sleep(ctx, rand.N(backoff))
 	}
 }
 
-// attempt runs one transaction. Its commit or abort continues after ctx is cancelled: the server
-// would keep the locks of an abandoned transaction until that expires.
-func (d *DB) attempt(ctx context.Context, deadline time.Time, body txFunc) error {
-	session, err := d.startSession(options.Session())
+// attempt runs one transaction. work, which derives from ctx, bounds it up to its commit. The commit
+// or abort continues after ctx is cancelled, or the server would keep the locks.
+func (d *DB) attempt(ctx, work context.Context, body txFunc) error {
+	session, err := d.sessionAfter(d.signature())
 	if err != nil {
 		return rejected(ctx, err)
 	}
-	failed := rejected(ctx, d.prepare(ctx, session, deadline, body))
+	failed := rejected(ctx, d.prepare(work, session, body))
+	if hasCode(failed, codeWriteConflict) {
+		d.conflicted.request()
+	}
 	outcome := make(chan error, 1)
 	go func() { outcome <- d.finish(context.WithoutCancel(ctx), session, failed) }()
 	var slowAbort <-chan time.Time
@@ -139,27 +181,40 @@ func (d *DB) attempt(ctx context.Context, deadline time.Time, body txFunc) error
 	}
 }
 
+// abortTime keeps the aborts for an unavailable shard from using up the client's connections.
+const abortTime = 3 * time.Second
+
 // finish commits the transaction of session, or aborts it if it has failed.
 func (d *DB) finish(ctx context.Context, session *mongo.Session, failed error) error {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	limit := d.timeout
+	if failed != nil {
+		limit = min(limit, abortTime)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer d.endSession(ctx, session)
 	if failed != nil {
 		return failed
 	}
-	return commitError(session.CommitTransaction(ctx))
+	if err := session.CommitTransaction(ctx); err != nil {
+		return commitError(err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if at := session.OperationTime(); at.After(d.committed) {
+		d.committed = *at
+	}
+	return nil
 }
 
 // prepare runs a transaction up to its commit.
-func (d *DB) prepare(ctx context.Context, session *mongo.Session, deadline time.Time, body txFunc) error {
+func (d *DB) prepare(ctx context.Context, session *mongo.Session, body txFunc) error {
 	err := session.StartTransaction(options.Transaction().
 		SetReadConcern(readconcern.Snapshot()).SetReadPreference(readpref.Primary()).SetWriteConcern(d.concern))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithDeadline(mongo.NewSessionContext(ctx, session), deadline)
-	defer cancel()
-	w := &writeSet{docs: d.docs, registries: map[string]registryDoc{}}
+	ctx, w := mongo.NewSessionContext(ctx, session), &writeSet{docs: d.docs}
 	if err := body(ctx, w); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package mongodb_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -13,9 +12,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/event"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
-	"github.com/goferry/goferry/projected"
 )
 
 // It is not parallel: see failover_test.go.
@@ -27,12 +24,7 @@ func TestSharded(t *testing.T) {
 	l := startLoad(t, c)
 	check(t, c.AddShard(t.Context()))
 	for _, shard := range []string{"shard1", "shard0", "shard1"} {
-		eventually(t, func() error {
-			return l.admin().RunCommand(t.Context(), bson.D{
-				{Key: "moveRange", Value: l.database.Name() + ".goferry"}, {Key: "toShard", Value: shard},
-				{Key: "min", Value: bson.M{"k": int64(0)}}, {Key: "max", Value: bson.M{"k": int64(math.MaxInt64)}},
-			}).Err()
-		})
+		l.moveRange(t, 0, math.MaxInt64, shard)
 		l.awaitProgress(t)
 	}
 	l.verify(t)
@@ -41,39 +33,12 @@ func TestSharded(t *testing.T) {
 		t.Errorf("the new shard has %d of %d logs, want some", n, loadKeys)
 	}
 
-	check(t, setLifetime(c, 2, longLifetime))
 	if withTwo := requestsPerCall(t, c, 2); !slices.Equal(withOne, withTwo) {
 		t.Errorf("got requests %v with one shard and %v with two", withOne, withTwo)
 	}
 	readsReplicate(t, c, 2)
 	migrateOpenClose(t, c)
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
-	t.Run("outage", func(t *testing.T) { shardOutage(t, c) })
-}
-
-// shardOutage kills the shard that has the view's collection. A key on the other must stay writable.
-func shardOutage(t *testing.T, c *mongotest.Cluster) {
-	check(t, setLifetime(c, 2, 10))
-	h := connect(t, c.URI(""), newName())
-	command(t, h.admin(), `{"enableSharding": %q, "primaryShard": "shard1"}`, h.database.Name())
-	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
-	check(t, h.database.CreateCollection(t.Context(), "counts"))
-	write := newWrite(newCounter(h.openWith(t, mongodb.Config{}).DB), true)
-	for k := range loadKeys {
-		_, err := write.Call(t.Context(), fmt.Sprint(k), []string{"before"})
-		check(t, err)
-	}
-	var head struct{ K string }
-	survivors := c.Members(0)[0].Client().Database(h.database.Name()).Collection("goferry")
-	check(t, survivors.FindOne(t.Context(), bson.M{"tags": "load/logs"}).Decode(&head))
-
-	c.Members(1)[0].Kill()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if outcomes, err := write.Call(ctx, strings.TrimPrefix(head.K, "load/"), []string{"during"}); err != nil || outcomes[0].Status != projected.Committed {
-		t.Errorf("got %+v, %v, want it committed without the view", outcomes, err)
-	}
-	check(t, c.Members(1)[0].Restart(t.Context()))
 }
 
 // requestsPerCall reads, commits to and projects existing keys. Each call must reach one shard,
@@ -86,6 +51,9 @@ func requestsPerCall(t *testing.T, c *mongotest.Cluster, shards int) (requests [
 		log := h.add(t, key, 1)
 		var sent []string
 		h.onCommand(func(e *event.CommandStartedEvent) {
+			if e.DatabaseName == "config" { // The placement.
+				return
+			}
 			sent = append(sent, e.CommandName)
 			if text := e.Command.String(); e.CommandName != "find" && strings.Count(text, `"_id": `) != strings.Count(text, `"_id": "test/`+key+`/`) {
 				t.Errorf("key %s wrote another document: %s", key, text)

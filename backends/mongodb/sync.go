@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 )
@@ -18,8 +17,8 @@ func (e engine) syncLogs(ctx context.Context, size int, partitions ...partition)
 			return err
 		}
 		if len(part) == 1 {
-			err = e.transact(ctx, body)
-		} else if err = e.attempt(ctx, time.Now().Add(e.timeout), body); errors.Is(err, backends.ErrRefused) {
+			err = e.transact(ctx, part[0], "", body)
+		} else if err = e.retry(ctx, 1, e.timeout, func(work context.Context) error { return e.attempt(ctx, work, body) }); errors.Is(err, backends.ErrRefused) {
 			done, err = true, e.syncLogs(ctx, (len(part)+1)/2, part...)
 		}
 		if done {
@@ -30,13 +29,13 @@ func (e engine) syncLogs(ctx context.Context, size int, partitions ...partition)
 }
 
 func (e engine) lockAndSync(ctx context.Context, w *writeSet, partitions []partition) (done bool, err error) {
-	logs, err := e.lockLogs(ctx, w, partitions...)
+	logs, r, err := e.lockLogs(ctx, w, partitions...)
 	done = true
 	for _, l := range logs {
 		if err == nil && l.head.Fence != 0 {
-			err = e.syncMarks(ctx, w, l)
+			err = e.syncMarks(ctx, w, l, r)
 			e.putLog(w, l)
-			done = done && !slices.ContainsFunc(l.marks, w.registries[e.kind].dropped)
+			done = done && !slices.ContainsFunc(l.marks, r.dropped)
 		}
 	}
 	return done, err
@@ -47,16 +46,9 @@ func (r registryDoc) dropped(m *markDoc) bool { return r.view(m.View).ID != m.Vi
 // syncMarks gives l a checkpoint of every registered view and removes the others. The caller must
 // then call putLog.
 //
-// It reads the registry after the transaction's snapshot was taken, and outside it. Any later change
-// is followed by a pass that locks this head, and so either aborts the transaction or corrects it.
-func (e engine) syncMarks(ctx context.Context, w *writeSet, l *logState) (err error) {
-	r, ok := w.registries[e.kind]
-	if !ok {
-		if r, err = latest[registryDoc](ctx, e.DB, e.registry()); err != nil {
-			return err
-		}
-		w.registries[e.kind] = r
-	}
+// r must have every change whose pass had locked this head by the time of the transaction's snapshot.
+// A later pass either aborts the transaction or corrects it.
+func (e engine) syncMarks(ctx context.Context, w *writeSet, l *logState, r registryDoc) (err error) {
 	for _, m := range slices.Clone(l.marks) {
 		if r.dropped(m) && err == nil {
 			err = e.dropMark(ctx, w, l, m)

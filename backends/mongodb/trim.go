@@ -22,13 +22,13 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (first in
 	for limit, pause := before, time.Duration(0); err == nil && first < limit; {
 		schedule.Sleep(ctx, pause)
 		var began time.Time
-		err = e.transact(ctx, func(ctx context.Context, w *writeSet) error {
+		err = e.transact(ctx, p, "", func(ctx context.Context, w *writeSet) error {
 			began = time.Now()
-			logs, err := e.lockLogs(ctx, w, p)
+			logs, r, err := e.lockLogs(ctx, w, p)
 			if err != nil {
 				return err
 			}
-			limit, lacking, err = e.trimPage(ctx, w, logs[p], before)
+			limit, lacking, err = e.trimPage(ctx, w, logs[p], r, before)
 			head = logs[p].head
 			return err
 		})
@@ -41,6 +41,10 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (first in
 
 // trimBlocker returns the head of a log, and a registered view that allows no trimming at all, if any.
 func (e engine) trimBlocker(ctx context.Context, p partition, before int64) (head headDoc, view string, err error) {
+	r, err := latest[registryDoc](ctx, e.DB, e.registry()) // From now on no snapshot has an older one.
+	if err != nil {
+		return head, "", err
+	}
 	err = e.snapshot(ctx, p, func(ctx context.Context) error {
 		logs, err := e.loadLogs(ctx, p)
 		if err != nil {
@@ -48,11 +52,7 @@ func (e engine) trimBlocker(ctx context.Context, p partition, before int64) (hea
 		}
 		head = logs[p].head
 		limit, lacking, err := e.trimLimit(ctx, logs[p], before)
-		if err != nil || lacking == "" || limit > head.First {
-			return err
-		}
-		r, err := latest[registryDoc](ctx, e.DB, e.registry())
-		if !r.dropped(logs[p].mark(lacking)) {
+		if err == nil && lacking != "" && limit <= head.First && !r.dropped(logs[p].mark(lacking)) {
 			view = lacking
 		}
 		return err
@@ -61,11 +61,11 @@ func (e engine) trimBlocker(ctx context.Context, p partition, before int64) (hea
 }
 
 // trimPage trims one page, and returns the result of trimLimit.
-func (e engine) trimPage(ctx context.Context, w *writeSet, l *logState, before int64) (limit int64, lacking string, err error) {
+func (e engine) trimPage(ctx context.Context, w *writeSet, l *logState, r registryDoc, before int64) (limit int64, lacking string, err error) {
 	if l.head.Fence == 0 {
 		return 0, "", nil
 	}
-	if err := e.syncMarks(ctx, w, l); err != nil {
+	if err := e.syncMarks(ctx, w, l, r); err != nil {
 		return 0, "", err
 	}
 	for _, m := range l.marks {

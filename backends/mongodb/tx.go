@@ -55,8 +55,10 @@ func (d *DB) viewStep(write viewFunc) txFunc {
 			return err
 		}
 		runs++
+		session := mongo.SessionFromContext(ctx)
+		number := transactionNumber(session)
 		err := write(ctx, Tx{d.database})
-		if !mongo.SessionFromContext(ctx).TransactionRunning() {
+		if !session.TransactionRunning() || transactionNumber(session) != number {
 			return unknown(errors.New("the view ended the transaction"))
 		}
 		if err == nil {
@@ -68,6 +70,23 @@ func (d *DB) viewStep(write viewFunc) txFunc {
 	}
 }
 
+// transactionNumber reveals a view that has ended the transaction and started another, whose commit
+// would acknowledge entries that it does not have. The driver has no accessor for the number, and asking
+// the server would add a request to every view. It returns 0 if a later driver has moved the field.
+func transactionNumber(session *mongo.Session) int64 {
+	v := reflect.ValueOf(session)
+	for _, field := range []string{"clientSession", "Server", "TxnNumber"} {
+		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+			return 0
+		}
+		v = v.FieldByName(field)
+	}
+	if !v.CanInt() {
+		return 0
+	}
+	return v.Int()
+}
+
 func (e engine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
 ) (backends.Fence, []backends.Mark, error) {
@@ -75,6 +94,7 @@ func (e engine) CommitLogWith(
 }
 
 func (e engine) commitWithView(ctx context.Context, c logCommit, view string, step txFunc) (backends.Fence, []backends.Mark, error) {
+	c.view = view
 	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
 		m := l.mark(view)
 		if m == nil || m.Shown != c.added[0].Pos { // The view must get earlier entries first.
@@ -95,7 +115,7 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 // RepairView runs write while the checkpoint of view is locked.
 func (e engine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
 	step, at := e.viewStep(write), e.partition(key).head().child(view)
-	return e.transact(ctx, func(ctx context.Context, w *writeSet) error {
+	return e.transact(ctx, at.Partition, view, func(ctx context.Context, w *writeSet) error {
 		w.lock(at)
 		if err := w.flush(ctx); err != nil {
 			return err

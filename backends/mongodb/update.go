@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
+
+	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/internal/share"
 )
 
 // logFunc changes one log in a transaction.
@@ -17,23 +18,26 @@ type logFunc func(ctx context.Context, w *writeSet, l *logState) error
 type logUpdate struct {
 	p     partition
 	apply logFunc
-	// group, unless it is nil, shares a transaction with other keys. apply must then be quick, and
-	// write nothing if it fails.
-	group *group.Group[*logUpdate]
+	view  string // The transactional view that apply may run.
+	// shared lets other keys into the transaction. apply must then be quick, and write nothing if it
+	// fails.
+	shared bool
 }
 
-type updateGroup = group.Group[*logUpdate]
-
-var errRunAlone = errors.New("the update needs its own transaction")
+func (u *logUpdate) key() share.Key { return u.p.in(u.view) }
 
 // update runs u. After an error, u.apply may still be running.
 func (d *DB) update(ctx context.Context, u logUpdate) error {
-	if u.group != nil {
-		if err := u.group.Do(ctx, &u); !errors.Is(err, errRunAlone) {
+	if s := d.shardOf(u.p); u.shared {
+		group := s.updates
+		if u.view != "" {
+			group = s.viewUpdates
+		}
+		if err := group.Do(ctx, &u); !errors.Is(err, share.ErrAlone) {
 			return rejected(ctx, err)
 		}
 	}
-	return d.transact(ctx, func(ctx context.Context, w *writeSet) error {
+	return d.transact(ctx, u.p, u.view, func(ctx context.Context, w *writeSet) error {
 		logs, err := d.loadLogs(ctx, u.p)
 		if err != nil {
 			return err
@@ -42,15 +46,20 @@ func (d *DB) update(ctx context.Context, u logUpdate) error {
 	})
 }
 
-// updateTogether tries one transaction for all updates. If that is rejected, each caller runs its
+// sharedTries is how often a shared transaction runs before it is split. Most conflicts are with
+// another shared transaction, and end with it.
+const sharedTries = 8
+
+// updateTogether runs one transaction for all updates. If that is rejected, each caller runs its
 // own, so a locked key or an invalid entry affects no other.
-func (d *DB) updateTogether(ctx context.Context, updates []*logUpdate) []error {
+func (d *DB) updateTogether(ctx context.Context, s *shard, updates []*logUpdate) []error {
 	partitions := make([]partition, len(updates))
 	for i, u := range updates {
 		partitions[i] = u.p
 	}
 	errs := make([]error, len(updates))
-	err := d.attempt(ctx, time.Now().Add(d.timeout), func(ctx context.Context, w *writeSet) error {
+	var logsFailed, viewsFailed bool
+	body := func(ctx context.Context, w *writeSet) error {
 		logs, err := d.loadLogs(ctx, partitions...)
 		if err != nil {
 			return err
@@ -60,15 +69,31 @@ func (d *DB) updateTogether(ctx context.Context, updates []*logUpdate) []error {
 			errs[i] = u.apply(ctx, w, logs[u.p])
 		}
 		if err := w.flush(ctx); err != nil {
+			logsFailed = true
 			return err
 		}
-		return w.shared.send(ctx, d.database, sharedViewTime)
+		if err = w.shared.send(ctx, d.database); mongo.IsTimeout(err) {
+			return share.ErrAlone // The others must not wait for a slow view twice.
+		}
+		viewsFailed = viewsFailed || err != nil
+		return err
+	}
+	err := d.retry(ctx, sharedTries, d.timeout, func(work context.Context) error {
+		run := func() error {
+			return s.conflicts.run(work, logsFailed, func() error {
+				return s.call(work, func(work context.Context) error { return d.attempt(ctx, work, body) })
+			})
+		}
+		if updates[0].view == "" {
+			return run()
+		}
+		return d.viewConflicts.run(work, viewsFailed, run)
 	})
 	if err == nil {
 		return errs
 	}
 	if errors.Is(err, backends.ErrRefused) {
-		err = errRunAlone
+		err = share.ErrAlone
 	}
 	return slices.Repeat([]error{err}, len(updates))
 }

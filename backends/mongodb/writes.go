@@ -26,8 +26,7 @@ type writeSet struct {
 	size                      int
 	err                       error // Reported by flush.
 
-	shared     *Batch                 // The writes of views, if several keys share the transaction.
-	registries map[string]registryDoc // By kind: see engine.syncMarks.
+	shared *Batch // The writes of views, if several keys share the transaction.
 }
 
 func (w *writeSet) encode(document any) bson.Raw {

@@ -1,7 +1,8 @@
 // Package mongotest runs disposable MongoDB clusters for tests and demonstrations.
 //
 // It starts mongod and mongos from the PATH. They listen on the loopback interface without
-// authentication, accept failpoints, and keep their data in a temporary directory.
+// authentication, accept failpoints, and keep their data in a temporary directory. Their lock
+// timeout and transaction lifetime are MongoDB's defaults.
 package mongotest
 
 import (
@@ -25,6 +26,8 @@ type Config struct {
 	Shards int
 	// Members is the number of servers per replica set. A failover needs 3. Default 1.
 	Members int
+	// Routers is the number of mongos of a sharded cluster. Default 1.
+	Routers int
 	// Dir is where the temporary directory is created. Default [os.TempDir].
 	Dir string
 
@@ -36,7 +39,7 @@ type Cluster struct {
 	dir     string
 	members int
 	shards  [][]*Server
-	router  *Server // Nil for a plain replica set.
+	routers []*Server // Nil for a plain replica set.
 
 	mu      sync.Mutex
 	servers []*Server // Guarded by mu.
@@ -44,8 +47,8 @@ type Cluster struct {
 
 // Start returns a cluster that accepts writes. ctx bounds only the start: call [Cluster.Close].
 func Start(ctx context.Context, config Config) (*Cluster, error) {
-	if config.Shards < 0 || config.Members < 0 {
-		return nil, errors.New("mongotest: Config.Shards or Config.Members is negative")
+	if config.Shards < 0 || config.Members < 0 || config.Routers < 0 {
+		return nil, errors.New("mongotest: Config.Shards, Config.Members or Config.Routers is negative")
 	}
 	for _, program := range []string{"mongod", "mongos"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -61,7 +64,7 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 	if config.Shards == 0 {
 		c.shards[0], err = c.startSet(ctx, shardName(0), c.members)
 	} else {
-		err = c.startSharded(ctx)
+		err = c.startSharded(ctx, cmp.Or(config.Routers, 1))
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
@@ -71,14 +74,15 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 
 func shardName(shard int) string { return fmt.Sprint("shard", shard) }
 
-func (c *Cluster) startSharded(ctx context.Context) error {
+func (c *Cluster) startSharded(ctx context.Context, routers int) error {
 	var all errgroup.Group
 	for shard := range c.shards {
 		all.Go(func() error { return c.startShard(ctx, shard) })
 	}
 	config, err := c.startSet(ctx, "config", 1, "--configsvr")
-	if err == nil {
-		c.router, err = c.startServer(ctx, "mongos", "--configdb=config/"+hosts(config))
+	c.routers = make([]*Server, routers)
+	for i := 0; i < routers && err == nil; i++ {
+		c.routers[i], err = c.startServer(ctx, "mongos", "--configdb=config/"+hosts(config))
 	}
 	err = errors.Join(err, all.Wait())
 	for shard := 0; shard < len(c.shards) && err == nil; shard++ {
@@ -94,15 +98,13 @@ func (c *Cluster) startShard(ctx context.Context, shard int) (err error) {
 
 func (c *Cluster) join(ctx context.Context, shard int) error {
 	return poll(ctx, func() error {
-		return c.router.run(ctx, "addShard", shardName(shard)+"/"+hosts(c.shards[shard])).Err()
+		return c.routers[0].run(ctx, "addShard", shardName(shard)+"/"+hosts(c.shards[shard])).Err()
 	})
 }
 
 // startSet starts a replica set and waits until all members have joined it.
 func (c *Cluster) startSet(ctx context.Context, name string, size int, flags ...string) ([]*Server, error) {
-	flags = append(flags, "--replSet="+name, "--dbpath=.", "--wiredTigerCacheSizeGB=0.25", "--oplogSize=256",
-		"--setParameter=transactionLifetimeLimitSeconds=10",
-		"--setParameter=maxTransactionLockRequestTimeoutMillis=3000") // A busy machine exceeds the default of 5 ms.
+	flags = append(flags, "--replSet="+name, "--dbpath=.", "--wiredTigerCacheSizeGB=0.25", "--oplogSize=256")
 	set := make([]*Server, size)
 	var all errgroup.Group
 	for i := range set {
@@ -143,15 +145,15 @@ func hosts(set []*Server) string {
 
 // URI returns the connection string of a database in the cluster.
 func (c *Cluster) URI(database string) string {
-	if c.router != nil {
-		return "mongodb://" + c.router.addr + "/" + database
+	if c.routers != nil {
+		return "mongodb://" + hosts(c.routers) + "/" + database
 	}
 	return "mongodb://" + hosts(c.shards[0]) + "/" + database + "?replicaSet=" + shardName(0)
 }
 
 // AddShard adds an empty shard to a sharded cluster. Shards are named shard0, shard1 and so on.
 func (c *Cluster) AddShard(ctx context.Context) error {
-	if c.router == nil {
+	if c.routers == nil {
 		return errors.New("mongotest: the cluster is not sharded")
 	}
 	c.shards = append(c.shards, nil)

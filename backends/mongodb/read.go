@@ -1,0 +1,114 @@
+package mongodb
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/share"
+)
+
+// read says what a caller needs of one partition. With nothing but p, it needs only the time.
+type read struct {
+	p        partition
+	docs     []ref
+	log      bool  // The head and the checkpoints.
+	ids      []ref // With log: the entries that have these IDs.
+	from, to int64 // With log: these entries, if they are few and small.
+
+	result *readResult
+}
+
+// key differs from that of a write, because a locked key can still be read.
+func (r *read) key() share.Key { return r.p.in("\x00read") }
+
+// readResult is one snapshot for several reads. Callers must copy the bytes that they pass on.
+type readResult struct {
+	at       bson.Timestamp
+	docs     map[ref]bson.Raw
+	logs     map[partition]*logState
+	byID     map[ref]durable.StoredEntry
+	byOffset map[offset]durable.StoredEntry
+}
+
+// read returns a result that includes every write acknowledged before the call.
+func (d *DB) read(ctx context.Context, r read) (*readResult, error) {
+	s := d.shardOf(r.p)
+	err := s.reads.Do(ctx, &r)
+	if errors.Is(err, share.ErrAlone) {
+		bounded, cancel := context.WithTimeout(ctx, d.timeout)
+		defer cancel()
+		err = s.alone.Do(bounded, r.key(), d.timeout, func(slot context.Context) error {
+			return preempted(slot, d.serve(slot, []*read{&r}))
+		})
+	}
+	if err != nil {
+		return nil, rejected(ctx, err) // The group may still be using r.
+	}
+	return r.result, nil
+}
+
+func (d *DB) readTogether(ctx context.Context, s *shard, reads []*read) []error {
+	if s.call(ctx, func(work context.Context) error { return d.serve(work, reads) }) != nil {
+		return slices.Repeat([]error{share.ErrAlone}, len(reads))
+	}
+	return make([]error, len(reads))
+}
+
+// serve sets the result of reads. The number of its requests does not depend on theirs.
+func (d *DB) serve(ctx context.Context, reads []*read) (err error) {
+	var all, logs []partition
+	var docs, ids []ref
+	result := &readResult{docs: map[ref]bson.Raw{}}
+	for _, r := range reads {
+		r.result, all, docs, ids = result, append(all, r.p), append(docs, r.docs...), append(ids, r.ids...)
+		if r.log {
+			logs = append(logs, r.p)
+		}
+	}
+	if result.at, err = d.barrier(ctx, all...); err != nil {
+		return err
+	}
+	return d.readAt(ctx, result.at, func(ctx context.Context) error {
+		found, err := lookup[bson.Raw](ctx, d, docs)
+		for _, raw := range found {
+			result.docs[ref{raw.Lookup("_id").StringValue(), partition(raw.Lookup("k").StringValue())}] = raw
+		}
+		if err != nil || len(logs) == 0 {
+			return err
+		}
+		if result.logs, err = d.loadLogs(ctx, logs...); err != nil {
+			return err
+		}
+		ids = slices.DeleteFunc(ids, func(id ref) bool { return result.logs[id.Partition].head.Fence == 0 })
+		if result.byID, err = d.entriesByID(ctx, ids); err != nil {
+			return err
+		}
+		result.byOffset, err = d.entriesByOffset(ctx, reads)
+		return err
+	})
+}
+
+// decode returns the zero T if the document does not exist.
+func decode[T any](result *readResult, r ref) (document T, err error) {
+	if raw, ok := result.docs[r]; ok {
+		err = bson.Unmarshal(slices.Clone(raw), &document)
+	}
+	if err != nil {
+		err = refused(err)
+	}
+	return document, err
+}
+
+// latest is get on a snapshot of its own. Never call it in a transaction, which would hold its locks
+// and perhaps the last connection while it waits.
+func latest[T any](ctx context.Context, d *DB, r ref) (document T, err error) {
+	result, err := d.read(ctx, read{p: r.Partition, docs: []ref{r}})
+	if err != nil {
+		return document, err
+	}
+	return decode[T](result, r)
+}
