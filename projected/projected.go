@@ -61,9 +61,9 @@ type ProjectedWrite[R any, E error, K comparable, I any, ID comparable, S, O any
 
 	parking parking[R, K, S] // See Parking.
 
-	watch *watch[K] // That of all copies. It is nil if no function of this package made the value.
-	turns *turns[K] // Likewise, and nil unless the records are logs.
-	_     struct{}
+	watch   *watch[K]   // That of all copies. It is nil if no function of this package made the value.
+	tickets *tickets[K] // Likewise, and nil unless the records are logs.
+	_       struct{}
 }
 
 // New makes a ProjectedWrite for a view of one row per entry: see [Rows] for project. It panics if
@@ -75,7 +75,7 @@ func New[R any, E error, K comparable, I any, ID comparable, S, O any](
 ) ProjectedWrite[R, E, K, I, ID, S, O] {
 	w := ProjectedWrite[R, E, K, I, ID, S, O]{Fold: fold, Pending: pending, Project: project, watch: &watch[K]{waiting: map[place[K]][]chan struct{}{}}}
 	if _, ok := any((*S)(nil)).(checkpointed); ok {
-		w.turns = &turns[K]{queues: map[place[K]][]*turn{}}
+		w.tickets = &tickets[K]{queues: map[place[K]][]*ticket{}}
 	}
 	w.mustBeWhole()
 	return w
@@ -177,13 +177,13 @@ type bound[R any, E error, K comparable, I any, ID comparable, S, O any] struct 
 
 func bind[R any, E error, K comparable, I any, ID comparable, S, O any](w ProjectedWrite[R, E, K, I, ID, S, O], env R) *bound[R, E, K, I, ID, S, O] {
 	if !reflect.ValueOf(env).Comparable() {
-		w.watch, w.turns = nil, nil
+		w.watch, w.tickets = nil, nil
 	}
 	return &bound[R, E, K, I, ID, S, O]{w: w, env: env, store: env}
 }
 
 func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []I) ([]Outcome[E, O], error) {
-	earlier, leave := b.w.turns.take(ctx, b.place(key), nil)
+	earlier, leave := b.w.tickets.take(ctx, b.place(key), nil)
 	defer func() { leave() }()
 	var record S
 	outs, err := b.commit(ctx, key, inputs, &record)
@@ -199,7 +199,7 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 	var cause error
 	if inFerry && b.isPending(&record) {
 		ownLeave := leave
-		leave = noTurn // The turn lasts as long as the projection, which may outlive this call.
+		leave = noTicket // The ticket lasts as long as the projection, which may outlive this call.
 		left, cause = b.followUp(ctx, teller, key, inputs, record, earlier, ownLeave)
 	} else {
 		left, cause = b.projectCommitted(ctx, key, inputs, &record, earlier)
@@ -219,8 +219,8 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 }
 
 // projectCommitted is the projection of a call, with its retries.
-func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(ctx context.Context, key K, inputs []I, record *S, earlier []*turn) (Projection[ID], error) {
-	left, cause := b.projectInTurn(ctx, key, inputs, record, earlier)
+func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(ctx context.Context, key K, inputs []I, record *S, earlier []*ticket) (Projection[ID], error) {
+	left, cause := b.projectInOrder(ctx, key, inputs, record, earlier)
 	if isFailure[E](ctx, cause) && !b.wasRefused(record) {
 		left, cause = b.resume(ctx, key, inputs)
 	}
@@ -230,7 +230,7 @@ func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(ctx context.Context, key 
 // followUp is projectCommitted in a call of a ferry, which may stop waiting for it. It calls leave
 // when the projection has ended.
 func (b *bound[R, E, K, I, ID, S, O]) followUp(
-	ctx context.Context, teller callctx.Teller, key K, inputs []I, record S, earlier []*turn, leave func(),
+	ctx context.Context, teller callctx.Teller, key K, inputs []I, record S, earlier []*ticket, leave func(),
 ) (Projection[ID], error) {
 	inputs = slices.Clone(inputs) // The caller may reuse the slice after the call.
 	var left Projection[ID]

@@ -153,7 +153,7 @@ func NewSweeper[R any, E error, K comparable, I any, ID comparable, S, O any](
 	}
 	return &Sweeper[K, ID]{
 		lag:   lag,
-		visit: b.visitInTurn,
+		visit: b.visitInOrder,
 		list:  func(ctx context.Context) iter.Seq2[K, error] { return pendingKeys(env, ctx) },
 
 		retryRequested: b.retryRequested,

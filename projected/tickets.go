@@ -10,15 +10,15 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// turns keeps the calls and the sweeper visits of one process from delivering the same entries of a
+// tickets keeps the calls and the sweeper visits of one process from delivering the same entries of a
 // log. It only avoids duplicates: safety rests on the fences, and a call waits only after its commit.
-type turns[K comparable] struct {
+type tickets[K comparable] struct {
 	mu     sync.Mutex
-	queues map[place[K]][]*turn // guarded by mu; in order of arrival
+	queues map[place[K]][]*ticket // guarded by mu; in order of arrival
 }
 
-// turn is a call or a visit in progress.
-type turn struct {
+// ticket is a call or a visit in progress.
+type ticket struct {
 	done    chan struct{}
 	expires time.Time // Others stop waiting then, so a function that hangs does not block the key.
 	hurry   func()    // asks a visit to stop after its current page; nil for a call
@@ -33,17 +33,17 @@ type checkpointed interface {
 	Mark(view string) (backends.Mark, bool)
 }
 
-// take queues a turn, and returns the earlier ones that it must wait for. Calls do not wait for
+// take queues a ticket, and returns the earlier ones that it must wait for. Calls do not wait for
 // each other: that is the job of a lane.
-func (t *turns[K]) take(ctx context.Context, at place[K], hurry func()) (earlier []*turn, leave func()) {
+func (t *tickets[K]) take(ctx context.Context, at place[K], hurry func()) (earlier []*ticket, leave func()) {
 	if t == nil || at != at {
-		return nil, noTurn
+		return nil, noTicket
 	}
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		deadline = time.Now().Add(hungAfter)
 	}
-	mine := &turn{done: make(chan struct{}), expires: deadline.Add(saveTime), hurry: hurry}
+	mine := &ticket{done: make(chan struct{}), expires: deadline.Add(saveTime), hurry: hurry}
 	if hurry != nil {
 		mine.patience = sync.OnceValue(func() time.Time { return time.Now().Add(showTime) })
 	}
@@ -58,21 +58,21 @@ func (t *turns[K]) take(ctx context.Context, at place[K], hurry func()) (earlier
 	return earlier, func() { t.leave(at, mine) }
 }
 
-// noTurn is not a literal, which in a generic function would allocate.
-func noTurn() {}
+// noTicket is not a literal, which in a generic function would allocate.
+func noTicket() {}
 
-func (t *turns[K]) leave(at place[K], mine *turn) {
+func (t *tickets[K]) leave(at place[K], mine *ticket) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	close(mine.done)
-	t.queues[at] = slices.DeleteFunc(t.queues[at], func(other *turn) bool { return other == mine })
+	t.queues[at] = slices.DeleteFunc(t.queues[at], func(other *ticket) bool { return other == mine })
 	if len(t.queues[at]) == 0 {
 		delete(t.queues, at)
 	}
 }
 
-// waitFor reports whether the earlier turns have ended or expired before ctx did.
-func waitFor(ctx context.Context, earlier []*turn) bool {
+// waitFor reports whether the earlier tickets have ended or expired before ctx did.
+func waitFor(ctx context.Context, earlier []*ticket) bool {
 	for _, other := range earlier {
 		if other.hurry != nil {
 			other.hurry()
@@ -89,7 +89,7 @@ func waitFor(ctx context.Context, earlier []*turn) bool {
 	return true
 }
 
-func (t *turn) isOver() bool {
+func (t *ticket) isOver() bool {
 	select {
 	case <-t.done:
 		return true
@@ -105,11 +105,11 @@ func hurryOf(ctx context.Context) context.Context {
 	return ctx
 }
 
-// visitInTurn is the visit of a sweeper. It reads the key only after earlier calls have finished.
-func (b *bound[R, E, K, I, ID, S, O]) visitInTurn(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
+// visitInOrder is the visit of a sweeper. It reads the key only after earlier calls have finished.
+func (b *bound[R, E, K, I, ID, S, O]) visitInOrder(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
 	hurried, hurry := context.WithCancel(ctx)
 	defer hurry()
-	earlier, leave := b.w.turns.take(ctx, b.place(key), hurry)
+	earlier, leave := b.w.tickets.take(ctx, b.place(key), hurry)
 	defer leave()
 	if !waitFor(ctx, earlier) {
 		return nil, ErrBehind
@@ -128,9 +128,9 @@ func (b *bound[R, E, K, I, ID, S, O]) visitInTurn(ctx context.Context, key K, wi
 	return left, b.counted(ctx, key, &record, left, err)
 }
 
-// projectInTurn is the projection of a call. After a visit the checkpoints in record may be stale,
+// projectInOrder is the projection of a call. After a visit the checkpoints in record may be stale,
 // so it reads them again.
-func (b *bound[R, E, K, I, ID, S, O]) projectInTurn(ctx context.Context, key K, inputs []I, record *S, earlier []*turn) (left Projection[ID], err error) {
+func (b *bound[R, E, K, I, ID, S, O]) projectInOrder(ctx context.Context, key K, inputs []I, record *S, earlier []*ticket) (left Projection[ID], err error) {
 	defer failure.Recover(&err)
 	if len(earlier) == 0 || !b.w.Pending(*record) {
 		return b.project(ctx, key, record)
