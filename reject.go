@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stuck"
+	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 // RejectMessages gives up on the undelivered messages of the entry at offset, which must be the one

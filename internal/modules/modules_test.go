@@ -19,7 +19,7 @@ const repository = "github.com/goferry/goferry"
 // TestInternalsStayInTheirModule checks that no module imports an internal package of another. A
 // user may have two modules of different versions, and internal packages change without notice, so
 // the program might no longer compile. Tests may import them, because users do not build those
-// tests.
+// tests. The packages in internal/stable are exempt, because make api checks them like public ones.
 func TestInternalsStayInTheirModule(t *testing.T) {
 	t.Parallel()
 	all, imports := scan(t, "../..")
@@ -39,7 +39,7 @@ func TestInternalsStayInTheirModule(t *testing.T) {
 		}
 		for _, other := range imported {
 			ours := strings.HasPrefix(other, repository+"/")
-			if ours && strings.Contains(other+"/", "/internal/") && moduleOf(other) != module {
+			if ours && strings.Contains(other+"/", "/internal/") && moduleOf(other) != module && !modules.Stable(other) {
 				t.Errorf("%s imports %s, of another module", pkg, other)
 			}
 		}

@@ -6,21 +6,19 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stuck"
+	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/schedule"
 )
 
 func reject(ctx context.Context, s *session) error {
 	key := s.args[0]
-	v, offset, err := s.entry(ctx, envelope.MessagesView, s.args[1])
+	v, offset, err := s.entry(ctx, stuck.View, s.args[1])
 	if err != nil {
 		return err
 	}
 	retry := schedule.Exponential(5 * time.Millisecond).Capped(time.Second).Jittered().And(schedule.Recurs(20))
-	messages, err := v.sender(key, offset).Reject(ctx, s.String("reason"), retry)
+	messages, err := stuck.EntryOf(v.logs, key, offset).Reject(ctx, s.String("reason"), retry)
 	if err != nil {
 		return err
 	}
@@ -77,8 +75,4 @@ func checkDelivered(ctx context.Context, entry stuck.Entry) error {
 		return nil
 	}
 	return foundf("discarding would permanently lose %s.\n%s\nTo accept the loss, set -force", strings.Join(lost, ", and "), advice)
-}
-
-func (v view) sender(key string, offset int64) stuck.Entry {
-	return stuck.Entry{Store: durable.NewLogWith(v.logs, envelope.Codecs()), Key: key, Offset: offset}
 }

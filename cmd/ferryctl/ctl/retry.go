@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 func retryCommands() []*cli.Command {
@@ -106,8 +106,8 @@ func (v view) unfinishedKeys(ctx context.Context) iter.Seq2[string, error] {
 func discard(ctx context.Context, s *session) error {
 	key := s.args[1]
 	v, offset, err := s.entry(ctx, s.args[0], s.args[2])
-	if err == nil && v.View == envelope.MessagesView && !s.Bool("force") {
-		err = checkDelivered(ctx, v.sender(key, offset))
+	if err == nil && v.View == stuck.View && !s.Bool("force") {
+		err = checkDelivered(ctx, stuck.EntryOf(v.logs, key, offset))
 	}
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func (t tree) load() (api, error) {
 			if len(p.Errors) > 0 {
 				return nil, fmt.Errorf("loading %s: %w", p.PkgPath, p.Errors[0])
 			}
-			if modules.Published(p.PkgPath) && len(p.GoFiles) > 0 {
+			if (modules.Published(p.PkgPath) || modules.Stable(p.PkgPath)) && len(p.GoFiles) > 0 {
 				all[path.Join(dir, strings.TrimPrefix(p.PkgPath, p.Module.Path))] = p.Types
 			}
 		}

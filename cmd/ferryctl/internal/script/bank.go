@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -66,14 +66,14 @@ func stickTransfer(ctx context.Context, s *stores.Store) error {
 }
 
 func awaitStall(ctx context.Context, s *stores.Store, key string) error {
-	logs := durable.NewLogWith(database{s}.Kind("bank"), envelope.Codecs())
+	logs := stuck.EntryOf(database{s}.Kind("bank"), key, 0).Store
 	poll := schedule.Spaced(10 * time.Millisecond).And(schedule.Recurs(6000))
-	_, err := schedule.Retry(ctx, poll, func(ctx context.Context) (envelope.Log, error) {
+	_, err := schedule.Retry(ctx, poll, func(ctx context.Context) (struct{}, error) {
 		log, err := logs.Read(ctx, key)
-		if mark, _ := log.Mark(envelope.MessagesView); err == nil && mark.Stall == "" {
+		if mark, _ := log.Mark(stuck.View); err == nil && mark.Stall == "" {
 			err = errors.New("no message is stuck")
 		}
-		return log, err
+		return struct{}{}, err
 	})
 	return err
 }

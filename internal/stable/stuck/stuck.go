@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
@@ -53,6 +54,14 @@ type Entry struct {
 	Store  envelope.Store
 	Key    string
 	Offset int64
+}
+
+// View is the name of the checkpoint that a stuck message blocks.
+const View = envelope.MessagesView
+
+// EntryOf names an entry of the service that is stored in engine.
+func EntryOf(engine durable.LogEngine, key string, offset int64) Entry {
+	return Entry{Store: durable.NewLogWith(engine, envelope.Codecs()), Key: key, Offset: offset}
 }
 
 // Messages returns the messages of e, each with its current status.
