@@ -276,20 +276,29 @@ func TestEditsAreSavedBesideABusyProcess(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q, busy := w.editable(sheets.ImportEdits), w.process()
-		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 300 * time.Millisecond} })
+		save := func(i int) {
+			w.must(q.SyncProjection(w.Context(), "Users"))
+			if got, want := line(w.server.Rows(w.id, usersTitle)[1]), fmt.Sprintf("a|%d|%d", i, i+2); got != want {
+				t.Fatalf("got %s, want %s", got, want)
+			}
+		}
+		w.typeRow(1, 1, "0")
+		w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Delay: 5 * time.Second}) // The first sync meets a claim.
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			return sheetstest.Fault{Delay: time.Duration(200+c.N*73%200) * time.Millisecond}
+		})
 		defer w.background(func(ctx context.Context) {
 			for i := 0; ctx.Err() == nil; i++ {
-				id := fmt.Sprint("o", i)
-				task := sheets.Insert(id, "Orders", "id", sheets.Row{"id": id, "_version": 1})
-				if _, err := busy.Submit(ctx, sheets.Transaction{ID: id, Tasks: []sheets.Task{task}}); err != nil && ctx.Err() == nil {
+				if _, err := busy.Submit(ctx, people(fmt.Sprint(i))[0]); err != nil && ctx.Err() == nil {
 					t.Errorf("submit: %v", err)
 				}
 			}
 		})()
-		for i := range 12 {
-			w.typeRow(1, 1, fmt.Sprint("name ", i))
-			w.must(q.SyncProjection(w.Context(), "Users"))
-			w.wantRows(usersTitle, fmt.Sprintf("a|name %d|%d", i, i+2), "b|B|1", "c|C|1")
+		time.Sleep(2 * time.Second)
+		save(0)
+		for i := 1; i < 12; i++ {
+			w.typeRow(1, 1, fmt.Sprint(i))
+			save(i)
 		}
 	})
 }
