@@ -24,6 +24,7 @@ func TestCleanupReadsALongQueueInPages(t *testing.T) {
 				id := fmt.Sprint(i)
 				tab.SetRow(2+i, 0, id, id, 0, 2+i, "done", nil, nil, nil, nil, nil, `{"redacted":true}`, nil, nil, nil, now, nil, "x")
 			}
+			tab.Set(2+100, colStatus, "failed") // It must stay, although it moves after its page was read.
 		})
 		w.shown(q, people("b")...)
 		time.Sleep(3 * 24 * time.Hour)
@@ -33,10 +34,10 @@ func TestCleanupReadsALongQueueInPages(t *testing.T) {
 				t.Errorf("the other process: got %+v, %v, want one row removed", got, err)
 			}
 		}})
-		if got, err := q.Cleanup(w.Context(), sheets.CleanupOptions{MinRetention: 24 * time.Hour}); err != nil || got.Removed != rows+1 {
-			t.Errorf("got %+v, %v, want %d rows removed", got, err, rows+1)
+		if got, err := q.Cleanup(w.Context(), sheets.CleanupOptions{MinRetention: 24 * time.Hour}); err != nil || got.Removed != rows {
+			t.Errorf("got %+v, %v, want %d rows removed", got, err, rows)
 		}
-		w.wantColumn(colTransaction, "t-c")
+		w.wantColumn(colTransaction, "100", "t-c")
 	})
 }
 
