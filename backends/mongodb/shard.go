@@ -43,9 +43,9 @@ func (d *DB) newShard(slots int) *shard {
 		Workers: groupWorkers, Max: groupSize, Slow: slowTime, Gate: s.alone, Key: (*logUpdate).key,
 		Run: func(ctx context.Context, batch []*logUpdate) []error { return d.updateTogether(ctx, s, batch) },
 	}
-	s.updates = share.New(updates)
-	updates.Blame = true
-	s.viewUpdates = share.New(updates)
+	// Without Blame: a view that is too slow splits its call anyway, and on a busy cluster the duration of
+	// two-phase commits varies so much that many keys would run alone.
+	s.updates, s.viewUpdates = share.New(updates), share.New(updates)
 	return s
 }
 

@@ -132,7 +132,9 @@ func TestShardedSharing(t *testing.T) {
 		if got := h.measure(t, s, 1, false); got.requests > 3 {
 			t.Errorf("new keys: got %+v, want at most 3 requests", got)
 		}
+		h.wantCost(t, s, 4, false, cost{requests: 0.6, twoPhase: 0.05})
 	})
+	t.Run("conflicts", func(t *testing.T) { conflictsKeepSharing(t, c) })
 	t.Run("uneven", func(t *testing.T) {
 		check(t, c.AddShard(t.Context()))
 		h.moveRange(t, -3e18, -1e18, "shard2")

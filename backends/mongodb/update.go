@@ -80,7 +80,7 @@ func (d *DB) updateTogether(ctx context.Context, s *shard, updates []*logUpdate)
 	}
 	err := d.retry(ctx, sharedTries, d.timeout, func(work context.Context) error {
 		run := func() error {
-			return s.conflicts.run(work, logsFailed, func() error {
+			return s.conflicts.run(work, logsFailed && !s.conflicts.futile(), func() error {
 				return s.call(work, func(work context.Context) error { return d.attempt(ctx, work, body) })
 			})
 		}
