@@ -57,7 +57,7 @@ func comparePostings(ctx context.Context, parent, only, workloads string, isQuic
 			return err
 		}
 		config := config
-		if d.Name == "mongodb" && config.Accounts == defaultAccounts {
+		if strings.HasPrefix(d.Name, "mongodb") && config.Accounts == defaultAccounts {
 			config.Accounts /= 10 // Seeding all of them would take longer than the measurement.
 		}
 		more, err := d.Measure(ctx, os.Stdout, dir, config)

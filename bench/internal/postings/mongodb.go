@@ -7,13 +7,14 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 )
 
-// mongoSet is a replica set of one member, with one database per data set.
+// mongoSet is a replica set of one member, or shards of one member each, with one database per data set.
 type mongoSet struct {
 	uri   string
 	admin *mongo.Client
@@ -29,13 +30,32 @@ type mongoLine struct {
 func mongoKey(p posting) string { return p.Account + "/" + p.ID }
 
 func startMongoDB(ctx context.Context, dir string, accounts int) (*server, error) {
-	cluster, err := mongotest.Start(ctx, mongotest.Config{Dir: dir})
+	return startMongo(ctx, mongotest.Config{Dir: dir}, accounts)
+}
+
+func startShards(ctx context.Context, dir string, accounts int) (*server, error) {
+	return startMongo(ctx, mongotest.Config{Dir: dir, Shards: 2}, accounts)
+}
+
+func startMongo(ctx context.Context, config mongotest.Config, accounts int) (*server, error) {
+	cluster, err := mongotest.Start(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	m := mongoSet{cluster.URI("") + "&w=majority&journal=true", cluster.Members(0)[0].Client()}
-	if err := m.prepare(ctx, accounts); err != nil {
+	m := mongoSet{uri: cluster.URI("")}
+	if m.admin, err = mongo.Connect(m.options()); err != nil {
 		return nil, errors.Join(err, cluster.Close())
+	}
+	stop := func() error { return errors.Join(m.admin.Disconnect(ctx), cluster.Close()) }
+	cache := bson.D{{Key: "setParameter", Value: 1}, {Key: "wiredTigerEngineRuntimeConfig", Value: "cache_size=2G"}}
+	for shard := range max(config.Shards, 1) {
+		err = errors.Join(err, cluster.Members(shard)[0].Client().Database("admin").RunCommand(ctx, cache).Err())
+	}
+	if config.Shards > 0 {
+		err = errors.Join(err, m.shardBaseline(ctx, "plain.account", "_id"), m.shardBaseline(ctx, "plain.statement", "account"))
+	}
+	if err := errors.Join(err, m.prepare(ctx, accounts)); err != nil {
+		return nil, errors.Join(err, stop())
 	}
 	return &server{
 		contenders: []contender{
@@ -44,8 +64,24 @@ func startMongoDB(ctx context.Context, dir string, accounts int) (*server, error
 			{pipelineTx, "pipeline", onStore(m.store, openPipeline, mongoInsert)},
 			{service, "service", onStore(m.store, openService, mongoQueue)},
 		},
-		statement: m.statement, close: cluster.Close,
+		statement: m.statement, close: stop,
 	}, nil
+}
+
+func (m mongoSet) options() *options.ClientOptions {
+	return options.Client().ApplyURI(m.uri).SetWriteConcern(&writeconcern.WriteConcern{W: "majority", Journal: new(true)})
+}
+
+// shardBaseline puts an account and its statement on the same shard, so the baseline needs no
+// two-phase commit.
+func (m mongoSet) shardBaseline(ctx context.Context, collection, field string) error {
+	admin := m.admin.Database("admin")
+	err := admin.RunCommand(ctx, bson.D{{Key: "shardCollection", Value: collection}, {Key: "key", Value: bson.M{field: "hashed"}}}).Err()
+	for shard, from := range map[string]any{"shard0": bson.MinKey{}, "shard1": int64(0)} {
+		move := bson.D{{Key: "moveRange", Value: collection}, {Key: "toShard", Value: shard}, {Key: "min", Value: bson.M{field: from}}}
+		err = errors.Join(err, admin.RunCommand(ctx, move).Err())
+	}
+	return err
 }
 
 func (m mongoSet) prepare(ctx context.Context, accounts int) error {
@@ -59,14 +95,13 @@ func (m mongoSet) prepare(ctx context.Context, accounts int) error {
 		heads[n] = bson.M{"_id": account(n), "pos": int64(0), "balance": int64(0)}
 	}
 	_, err := m.admin.Database("plain").Collection("account").InsertMany(ctx, heads)
-	cache := bson.D{{Key: "setParameter", Value: 1}, {Key: "wiredTigerEngineRuntimeConfig", Value: "cache_size=2G"}}
-	return errors.Join(err, m.admin.Database("admin").RunCommand(ctx, cache).Err())
+	return err
 }
 
 var statementOrder = bson.D{{Key: "account", Value: 1}, {Key: "pos", Value: 1}}
 
 func (m mongoSet) connect(ctx context.Context, c *client) (*mongo.Database, error) {
-	conn, err := mongo.Connect(options.Client().ApplyURI(m.uri).SetDialer(c).SetMinPoolSize(uint64(c.conns)).SetMaxPoolSize(uint64(c.conns)))
+	conn, err := mongo.Connect(m.options().SetDialer(c).SetMinPoolSize(uint64(c.conns)).SetMaxPoolSize(uint64(c.conns)))
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +174,7 @@ func mongoTransaction(ctx context.Context, database *mongo.Database, p posting) 
 		return statement.InsertOne(ctx, line)
 	})
 	if errors.Is(err, mongo.ErrNoDocuments) || mongo.IsDuplicateKeyError(err) {
-		if err = statement.FindOne(ctx, bson.M{"_id": line.Key}).Decode(&line); errors.Is(err, mongo.ErrNoDocuments) {
+		if err = statement.FindOne(ctx, bson.M{"_id": line.Key, "account": p.Account}).Decode(&line); errors.Is(err, mongo.ErrNoDocuments) {
 			return result{}, nil
 		}
 	}

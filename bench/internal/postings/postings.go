@@ -27,6 +27,7 @@ var Databases = []Database{
 	{"postgres", "PostgreSQL", []workload{uniform, zipf, hot, single, shared, uniform.remote(), zipf.remote(), single.remote()}, startPostgres},
 	{"sqlite", "SQLite", []workload{uniform, zipf, hot, single, shared}, startSQLite},
 	{"mongodb", "MongoDB", []workload{uniform, zipf, hot, single}, startMongoDB},
+	{"mongodb-sharded", "MongoDB on two shards", []workload{uniform, zipf}, startShards},
 }
 
 // server is a running database.
