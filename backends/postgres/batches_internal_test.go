@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/share"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // mebibytes is a write of so many.

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/goferry/goferry/internal/share"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // Durability says what a write survives that has returned without an error.

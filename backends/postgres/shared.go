@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/goferry/goferry/internal/share"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // errRunAlone means that a write is not part of any committed transaction, and needs its own.

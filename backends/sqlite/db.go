@@ -15,7 +15,7 @@ import (
 	sqlite3 "modernc.org/sqlite"
 	codes "modernc.org/sqlite/lib"
 
-	"github.com/goferry/goferry/internal/share"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // Durability says what a write survives that has returned without an error.

@@ -35,7 +35,7 @@ func (c chooser) ForTx(any) durable.TxEngine { return c.TxEngine }
 // hidesChooser would give every view the default transaction type of the engine inside.
 type hidesChooser struct{ txOnly }
 
-func (h hidesChooser) Unwrap() any { return chooser{h.txOnly} }
+func (h hidesChooser) Unwrap() any { return chooser(h) }
 
 // openWrapped opens a service with a view of type Tx on a wrapped engine, and returns what Open logged.
 func openWrapped[Tx any](t *testing.T, wrap func(durable.Kind) durable.Kind) (_ *goferry.Service[int, int, int], logged string, _ error) {

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/goferry/goferry/internal/share"
+	"github.com/goferry/goferry/internal/stable/share"
 	"github.com/goferry/goferry/schedule"
 )
 
