@@ -62,8 +62,8 @@ type DB struct {
 
 	cluster       *shard // The replica set, or what spans all shards.
 	placement     atomic.Pointer[placement]
-	shards        map[string]*shard // By name. Only the chore of the placement uses it, and Close after that.
-	viewConflicts *arbiter          // Keys of all shards may write the same document of a view.
+	shards        *shardSet // Only the chore of the placement uses it, and Close after that.
+	viewConflicts *arbiter  // Keys of all shards may write the same document of a view.
 
 	life                      context.Context // Of the chores.
 	stop                      context.CancelFunc
@@ -92,8 +92,9 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	}
 	d.life, d.stop = context.WithCancel(context.Background())
 	d.conflicted, d.viewConflicts = d.startChore(abandonedPause, d.endAbandoned), newArbiter()
+	d.shards = &shardSet{byName: map[string]*shard{}}
 	if d.sharded {
-		d.cluster, d.shards = d.newShard(allShardsSlots), map[string]*shard{}
+		d.cluster = d.newShard(allShardsSlots)
 		d.followPlacement(ctx)
 	} else {
 		d.cluster = d.newShard(replicaSetSlots)
@@ -136,7 +137,7 @@ func (d *DB) Close() error {
 	d.stop()
 	d.chores.Wait()
 	d.cluster.close()
-	for _, s := range d.shards {
+	for _, s := range d.shards.byName {
 		s.close()
 	}
 	d.sessions.Wait()

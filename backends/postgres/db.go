@@ -130,11 +130,11 @@ type DB struct {
 
 	// There is one group for each sort of write, because only writes of the same sort can share a
 	// statement.
-	creates, updates writes[*commitOp]
-	settles          writes[*settleOp]
-	puts             writes[*putOp]
-	newLogs, appends writes[*logOp]
-	moves            writes[*moveOp]
+	creates, updates *writes[*commitOp]
+	settles          *writes[*settleOp]
+	puts             *writes[*putOp]
+	newLogs, appends *writes[*logOp]
+	moves            *writes[*moveOp]
 	barriers         *share.Group[struct{}]
 	recordReads      *share.Group[*recordRead]
 	logReads         *share.Group[*logRead]

@@ -64,7 +64,7 @@ func (e engine) checkWrite(key string, size int, ids []string) error {
 }
 
 // write gives op to the group of its sort of writes, and waits for its result.
-func write[T rowWrite](ctx context.Context, e engine, g writes[T], op T, key string, ids []string) error {
+func write[T rowWrite](ctx context.Context, e engine, g *writes[T], op T, key string, ids []string) error {
 	err := e.checkWrite(key, op.size(), ids)
 	if err == nil {
 		err = g.do(ctx, e.DB, op)

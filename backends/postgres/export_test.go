@@ -57,13 +57,13 @@ func (d *DB) FindLocked(ctx context.Context, key string) []error {
 
 // Gather makes all groups of d those of storetest.Batches.
 func (d *DB) Gather() {
-	gather(&d.creates)
-	gather(&d.updates)
-	gather(&d.settles)
-	gather(&d.puts)
-	gather(&d.newLogs)
-	gather(&d.appends)
-	gather(&d.moves)
+	gather(d.creates)
+	gather(d.updates)
+	gather(d.settles)
+	gather(d.puts)
+	gather(d.newLogs)
+	gather(d.appends)
+	gather(d.moves)
 }
 
 func gather[T rowWrite](w *writes[T]) {

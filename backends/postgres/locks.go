@@ -142,7 +142,7 @@ type writes[T rowWrite] struct {
 	run func(context.Context, []T) []error
 }
 
-func newWrites[T rowWrite](d *DB, run func(context.Context, []T) []error) writes[T] {
+func newWrites[T rowWrite](d *DB, run func(context.Context, []T) []error) *writes[T] {
 	config := groupConfig(d, func(ctx context.Context, batch []T) []error {
 		if len(batch) == 1 && d.locks.waiter.TryLock() {
 			defer d.locks.waiter.Unlock()
@@ -151,10 +151,10 @@ func newWrites[T rowWrite](d *DB, run func(context.Context, []T) []error) writes
 		return aroundLocks(ctx, d, batch, run)
 	})
 	config.Gate, config.Key = d.locks.alone, func(op T) share.Key { return op.row().in("") }
-	return writes[T]{share.New(config), run}
+	return &writes[T]{share.New(config), run}
 }
 
-func (w writes[T]) do(ctx context.Context, d *DB, op T) error {
+func (w *writes[T]) do(ctx context.Context, d *DB, op T) error {
 	if err := w.Do(ctx, op); !errors.Is(err, share.ErrAlone) {
 		return err
 	}
