@@ -108,14 +108,14 @@ func TestCommitsDuringACatchUp(t *testing.T) {
 	a.wantLag(t, "v", 1, a.read(t, "k").Len-1)
 }
 
-// The first process stops just before its commit, until the second has ended its transaction.
+// L95: the first process stops just before its commit, until the second has ended its transaction.
 func TestFrozenProcess(t *testing.T) {
 	t.Parallel()
 	a := newDB(t, replicaSet)
 	frozenProcess(t, a, a.another(t, replicaSet))
 }
 
-// L95: the server would keep the transaction for 60 s, which is longer than a call waits.
+// The server would keep the transaction for 60 s, which is longer than a call waits.
 func frozenProcess(t *testing.T, a, b *handle) {
 	log := a.add(t, "k", 1)
 	check(t, a.database.CreateCollection(t.Context(), "mine"))
