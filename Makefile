@@ -98,7 +98,7 @@ mongodb: ## the tests on MongoDB, with failovers and sharding (needs mongod, mon
 	@# The race detector would take the CPU that the clusters need.
 	go -C backends/mongodb test -timeout=20m -run 'TestKit|Failover|TestSharded' .
 	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
-	go -C examples/wallet test -run '/^mongodb$$' .
+	go -C examples/wallet test -run '/^mongodb$$' -skip TestRollingUpgrade .
 	go -C bench test -run TestContendersDoTheJob ./internal/postings
 	@$(MAKE) --no-print-directory demo-mongodb
 

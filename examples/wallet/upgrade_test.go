@@ -42,7 +42,7 @@ func TestRollingUpgrade(t *testing.T) {
 		progress()
 		b.stop.Store(true)
 		b.running.Wait()
-		b.verify(t, store)
+		t.Run("balances", func(t *testing.T) { b.verify(t, store) }) // The service of total ends with it.
 	}
 }
 
@@ -116,11 +116,9 @@ func (b *books) verify(t *testing.T, store string) {
 	for _, cents := range b.balances {
 		sum += cents
 	}
-	t.Run("total", func(t *testing.T) { // Its service ends with the subtest.
-		if got := total(t, store); got != sum {
-			t.Errorf("the wallets hold %d, want %d", got, sum)
-		}
-	})
+	if got := total(t, store); got != sum {
+		t.Errorf("the wallets hold %d, want %d", got, sum)
+	}
 	for n := range b.Instances {
 		for key, want := range b.balances {
 			response, err := http.Get(b.Instances[n].URL() + "/wallets/" + key)
