@@ -65,8 +65,7 @@ type DB struct {
 	shards        *shardSet // Only the chore of the placement uses it, and Close after that.
 	viewConflicts *arbiter  // Keys of all shards may write the same document of a view.
 
-	life                      context.Context // Of the chores.
-	stop                      context.CancelFunc
+	*lifetime
 	chores                    sync.WaitGroup
 	placementUsed, conflicted chore
 
@@ -74,6 +73,12 @@ type DB struct {
 	closed    bool           // Guarded by mu.
 	committed bson.Timestamp // Guarded by mu. The time of the last transaction.
 	sessions  sync.WaitGroup
+}
+
+// lifetime is that of the chores. It is behind a pointer so that [DB] stays comparable.
+type lifetime struct {
+	life context.Context
+	stop context.CancelFunc
 }
 
 // Open returns a DB on a database of the caller's client. It writes no data. It fails with
@@ -90,6 +95,7 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	if err != nil {
 		return nil, fmt.Errorf("mongodb: open %s: %w", database.Name(), err)
 	}
+	d.lifetime = &lifetime{}
 	d.life, d.stop = context.WithCancel(context.Background())
 	d.conflicted, d.viewConflicts = d.startChore(abandonedPause, d.endAbandoned), newArbiter()
 	d.shards = &shardSet{byName: map[string]*shard{}}
