@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
+	github.com/goferry/goferry v0.0.0-20261225232602-83f8f84d3bcf
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
+	github.com/goferry/goferry v0.0.0-20261225232602-83f8f84d3bcf
 	modernc.org/sqlite v1.62.0
 )
 

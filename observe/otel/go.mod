@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261225102103-aa06cfae0000
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261225102105-83e80becc089
+	github.com/goferry/goferry v0.0.0-20261225232602-83f8f84d3bcf
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261225232602-83f8f84d3bcf
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
