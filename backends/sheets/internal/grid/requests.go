@@ -40,7 +40,7 @@ func extended(v any) *sheetsv4.ExtendedValue {
 
 // Room returns the requests that make n empty rows at row, counting from 1, in a grid of gridRows
 // rows. It inserts them, so that what stands there moves down and is never overwritten, also if
-// somebody has just moved rows there. They take the format of the row above, unless that is the
+// a person has just moved rows there. They take the format of the row above, unless that is the
 // header. It returns nothing if n is 0.
 func Room(sheetID int64, row, n, gridRows int) []*sheetsv4.Request {
 	if n == 0 {

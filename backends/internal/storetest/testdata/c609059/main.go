@@ -1,8 +1,8 @@
 // Command fixture writes the SQLite, PostgreSQL and etcd fixtures of release c609059, which
 // storetest.FixtureRecords and FixtureService read. Only that release's code may run it:
 //
-//	git worktree add /tmp/c609059 c609059
-//	go -C /tmp/c609059/bench run "$PWD/main.go" "$(git rev-parse --show-toplevel)"
+//	old=$(mktemp -d) && git worktree add "$old" c609059
+//	go -C "$old/bench" run "$PWD/main.go" "$(git rev-parse --show-toplevel)"
 //
 // It needs sqlite3 and PostgreSQL's programs, and an empty database in DATABASE_URL.
 package main
