@@ -16,7 +16,7 @@ func TestLaws(t *testing.T) {
 		}
 		defined[m[1]] = true
 	}
-	citation := regexp.MustCompile(`\bL[0-9]{1,2}\b|Test(?:L[0-9]+(?:And)?)+[A-Z]`)
+	citation := regexp.MustCompile(`\bL[0-9]{1,3}\b|Test(?:L[0-9]+(?:And)?)+[A-Z]`)
 	for _, file := range files(t, ".go", ".md") {
 		for _, cited := range citation.FindAllString(read(t, file), -1) {
 			for _, law := range regexp.MustCompile(`L[0-9]+`).FindAllString(cited, -1) {
