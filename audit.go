@@ -16,7 +16,7 @@ func (d Definition[S, C, E]) viewOf(name string) (envelope.View, envelope.Decode
 	}
 	for _, view := range d.Views {
 		if view.name == name {
-			return view.build(m.events), m.events.entries, nil
+			return view.build(m.decode), m.decode.entries, nil
 		}
 	}
 	return envelope.View{}, nil, fmt.Errorf("the definition %q has no view %q", d.name, name)

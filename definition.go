@@ -29,7 +29,7 @@ type Definition[S, C, E any] struct {
 	// It is called for compensations too, but not during a rebuild. Default none.
 	Messages func(key string, event E) []Message[C, E]
 	// Views are the read models and subscriptions. A new one starts at the first retained entry of
-	// every key. Default none.
+	// every key, unless it has [View.Since]. Default none.
 	Views []View[E]
 
 	// Version identifies the shape of S and the meaning of evolve. Raise it when either changes,
@@ -107,6 +107,7 @@ type model[S, C, E any] struct {
 	preserved func(S) bool // reports whether states would decode the value unchanged
 	commands  variants[C]
 	events    variants[E]
+	decode    decoder[E]
 }
 
 // newModel panics where the lower packages do: on an invalid name, and on types that lose data.
@@ -127,5 +128,5 @@ func newModel[S, C, E any](d Definition[S, C, E]) (*model[S, C, E], error) {
 	if err := errors.Join(commandsErr, eventsErr, checkViews(d.Views), d.Lanes.Validate()); err != nil {
 		return nil, err
 	}
-	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), jsonvalue.Preserved[S](), commands, events}, nil
+	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), jsonvalue.Preserved[S](), commands, events, decoder[E]{events}}, nil
 }

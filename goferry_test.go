@@ -33,6 +33,9 @@ func TestOpenReportsMistakes(t *testing.T) {
 		`view "v" is nil`:               func(d *definition) { *d = bank(goferry.AwaitedView[Event]("v", nil)) },
 		"two views":                     func(d *definition) { *d = bank(inTx, goferry.Subscription("v", ignore)) },
 		"no transactions":               func(d *definition) { *d = bank(inTx) },
+		"not a subscription":            func(d *definition) { *d = bank(inTx.Since(time.Unix(0, 0))) },
+		"the zero time":                 func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Time{})) },
+		"the current time":              func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Now())) },
 		"instrument: broken": func(d *definition) {
 			d.Instrument = func(goferry.Pipeline) (func() error, error) { return nil, errBroken }
 		},

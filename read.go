@@ -31,22 +31,27 @@ type Entry[E any] struct {
 	Rejection Rejection `json:",omitempty"`
 }
 
-func (v variants[T]) entry(key string, row envelope.Row) (Entry[T], error) {
+// decoder turns stored rows into entries.
+type decoder[E any] struct {
+	events variants[E]
+}
+
+func (d decoder[E]) entry(key string, row envelope.Row) (Entry[E], error) {
 	if row.Entry == nil {
-		return Entry[T]{}, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
+		return Entry[E]{}, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
 	}
-	events, err := convertAll(row.Entry.Events, v.decode)
+	events, err := convertAll(row.Entry.Events, d.events.decode)
 	if err != nil {
-		return Entry[T]{}, fmt.Errorf("goferry: entry %d of %s: %w", row.Pos, failure.Quote(key), err)
+		return Entry[E]{}, fmt.Errorf("goferry: entry %d of %s: %w", row.Pos, failure.Quote(key), err)
 	}
-	return Entry[T]{
+	return Entry[E]{
 		Key: key, ID: row.ID, Offset: row.Pos, Time: time.UnixMicro(row.Entry.Time).UTC(),
 		From: row.Entry.From, Events: events, Rejection: Rejection(row.Entry.Rejection),
 	}, nil
 }
 
-func (v variants[T]) entries(key string, rows []envelope.Row) ([]Entry[T], error) {
-	return convertAll(rows, func(row envelope.Row) (Entry[T], error) { return v.entry(key, row) })
+func (d decoder[E]) entries(key string, rows []envelope.Row) ([]Entry[E], error) {
+	return convertAll(rows, func(row envelope.Row) (Entry[E], error) { return d.entry(key, row) })
 }
 
 // State returns the state of key, including every command that any process has acknowledged, and
@@ -102,7 +107,7 @@ func (s *Service[S, C, E]) page(ctx context.Context, key string, offset int64, l
 		if int64(len(rows)) < end-start { // Trimmed meanwhile. A short page would look like the last.
 			return nil, &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict}
 		}
-		return s.model.events.entries(key, rows)
+		return s.model.decode.entries(key, rows)
 	})
 }
 

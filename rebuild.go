@@ -107,7 +107,7 @@ func (s *Service[S, C, E]) replay(ctx context.Context, key string, p *progress, 
 			break
 		}
 		var entry Entry[E]
-		if entry, err = s.model.events.entry(key, row); err != nil {
+		if entry, err = s.model.decode.entry(key, row); err != nil {
 			break
 		}
 		// The entry is committed, so it counts even if the state after it could not be stored.

@@ -57,7 +57,7 @@ func TestForwardNewEntriesToAnotherService(t *testing.T) {
 	launch := history[0].Time.Add(time.Microsecond)
 
 	forward := goferry.Subscription("points", func(ctx context.Context, e goferry.Entry[int]) error {
-		if e.Time.Before(launch) || len(e.Events) == 0 {
+		if len(e.Events) == 0 {
 			return nil
 		}
 		_, err := points.Submit(ctx, e.Key, fmt.Sprint("wallet/", e.Key, "/", e.Offset), e.Events[0])
@@ -66,7 +66,7 @@ func TestForwardNewEntriesToAnotherService(t *testing.T) {
 		}
 		return err
 	})
-	wallets := open(t, db, "wallet", forward)
+	wallets := open(t, db, "wallet", forward.Since(launch))
 	submit(t, wallets, "rejected by points", -50)
 	submit(t, wallets, "after", 3)
 	must(t, wallets.WaitIdle(ctx))

@@ -1,0 +1,15 @@
+package sqlite_test
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/internal/servicetest"
+)
+
+func TestServiceCalls(t *testing.T) {
+	t.Parallel()
+	slow(t)
+	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return open(t, newFile(t), sqlite.Config{}) }})
+}

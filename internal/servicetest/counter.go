@@ -1,0 +1,58 @@
+package servicetest
+
+import (
+	"fmt"
+
+	"github.com/goferry/goferry"
+)
+
+// add is the command of a counter, and its event. Unless To is empty, N moves there by a message.
+type add struct {
+	N  int
+	To string `json:",omitempty"`
+}
+
+type (
+	counters = goferry.Service[int, add, add]
+	entry    = goferry.Entry[add]
+)
+
+const errNegative = goferry.Rejection("negative")
+
+// counter defines a sum that cannot become negative.
+func counter(views ...goferry.View[add]) goferry.Definition[int, add, add] {
+	evolve := func(sum int, e add) int {
+		if e.To != "" {
+			return sum - e.N
+		}
+		return sum + e.N
+	}
+	d := goferry.Define("counter", func(sum int, c add) ([]add, error) {
+		if next := evolve(sum, c); next < 0 {
+			return nil, fmt.Errorf("%w: %d", errNegative, next)
+		}
+		return []add{c}, nil
+	}, evolve)
+	d.Messages = func(_ string, e add) []goferry.Message[add, add] {
+		if e.To == "" {
+			return nil
+		}
+		return []goferry.Message[add, add]{{To: e.To, Command: add{N: e.N}, IfRejected: []add{{N: e.N}}}}
+	}
+	d.Views = views
+	return d
+}
+
+func (s scene) submit(service *counters, key, id string, command add, want error) goferry.Result[add] {
+	s.Helper()
+	result, err := service.Submit(s.Context(), key, id, command)
+	s.wantErr(err, want)
+	return result
+}
+
+func (s scene) wantSum(service *counters, key string, want int) {
+	s.Helper()
+	got, _, err := service.State(s.Context(), key)
+	s.wantErr(err, nil)
+	equal(s, got, want)
+}

@@ -1,0 +1,14 @@
+package goferry_test
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/servicetest"
+)
+
+// L102: the cases are in internal/servicetest, and every database runs them.
+func TestServiceCalls(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, servicetest.Store{Open: func(*testing.T) goferry.DB { return goferry.Memory() }, Virtual: true})
+}
