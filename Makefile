@@ -139,7 +139,7 @@ $(TOOLS): internal/tools/go.sum
 
 bench: ## side-by-side benchmarks; updates docs/benchmarks.md
 	go -C bench run ./stores -write
-	go -C bench run ./stores -section postings -write
+	set -e; for s in postings features latency sustained; do go -C bench run ./stores -section $$s -write; done
 	go -C bench run . -write
 
 tidy: ## go mod tidy in every module

@@ -12,6 +12,10 @@
 //	go run ./stores -cells seq1,proj64   some of the cells, and nothing else
 //	go run ./stores -section growth      what a batch costs on a key with a million entries, in ten minutes
 //	go run ./stores -section postings    goferry against hand-written SQL; -cells selects workloads
+//	go run ./stores -section features    what messages, ten TxViews and three Subscriptions cost
+//	go run ./stores -section latency     open-loop latency at 100 and 1,000 requests a second
+//	go run ./stores -section sustained   five minutes on PostgreSQL with its default settings
+//	go run ./stores -against c609059     the service against a build of an earlier commit
 //	go run ./stores -quick               all of it, too short to judge speed by
 //	go run ./stores -dir /mnt/disk       on this disk: one in memory syncs for nothing
 //	go run ./stores -json                figures and goals on standard output, tables on standard error
@@ -35,6 +39,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/postings"
 	"github.com/goferry/goferry/bench/internal/program"
 	"github.com/goferry/goferry/bench/internal/report"
 )
@@ -58,7 +63,7 @@ func main() {
 	log.SetFlags(0)
 	only := flag.String("only", "", "engines to measure, such as sqlite,etcd; empty is all of them")
 	some := flag.String("cells", "", "cells to run, such as seq1,proj64, and nothing else; empty is everything")
-	section := flag.String("section", "", "run only this: growth (a batch on a long log and on a short one) or postings (against hand-written SQL)")
+	section := flag.String("section", "", "run only this: growth (a batch on a long log and on a short one) or one of postings, features, latency and sustained (see "+report.Page+")")
 	isQuick := flag.Bool("quick", false, "one short round of the cells, to see that everything runs and counts; the speeds mean little")
 	asJSON := flag.Bool("json", false, "write figures and goals to standard output as JSON, and the tables to standard error")
 	write := flag.Bool("write", false, "update "+report.Page+", if everything is measured at full length")
@@ -66,11 +71,14 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if *section == "postings" {
+	if *against != "" {
+		*section = "against"
+	}
+	if at := slices.IndexFunc(postings.Sections, func(s postings.Section) bool { return s.Name == *section }); at >= 0 {
 		if *asJSON {
-			log.Fatal("-section postings has no -json")
+			log.Fatalf("-section %s has no -json", *section)
 		}
-		if err := comparePostings(ctx, *dir, *only, *some, *isQuick, *write); err != nil {
+		if err := comparePostings(ctx, postings.Sections[at], *dir, *only, *some, *isQuick, *write); err != nil {
 			log.Fatal(err)
 		}
 		return
@@ -91,7 +99,7 @@ func main() {
 		}
 		return
 	default:
-		log.Fatalf("-section %s: want growth or postings", *section)
+		log.Fatalf("-section %s: want growth, postings, features, latency or sustained", *section)
 	}
 	if *some != "" {
 		s.cuts = 0

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"strconv"
+	"strings"
 	"sync/atomic"
 )
 
@@ -13,6 +14,7 @@ import (
 type posting struct {
 	ID, Account string
 	Amount      int64
+	To          string `bson:"-"` // Makes it a transfer: Amount is negative, and this account is credited.
 }
 
 // result is the offset of a posting and the balance after it. It is zero for an overdraft.
@@ -54,7 +56,23 @@ type checksum struct{ rows, sum atomic.Uint64 }
 
 var hashSeed = maphash.MakeSeed()
 
+// creditPrefix starts the ID of a transfer's credit, as it does that of any message.
+const creditPrefix = "goferry:"
+
+// add counts a transfer once, and expects both of its rows. The caller of a transfer does not learn
+// the ID, offset or balance of the credit.
 func (c *checksum) add(r row) {
+	credit := func(account string, amount int64) uint64 {
+		return maphash.Comparable(hashSeed, posting{Account: account, Amount: amount})
+	}
+	if strings.HasPrefix(r.ID, creditPrefix) {
+		c.sum.Add(credit(r.Account, r.Amount))
+		return
+	}
+	if r.To != "" {
+		c.sum.Add(credit(r.To, -r.Amount))
+	}
+	r.To = ""
 	c.rows.Add(1)
 	c.sum.Add(maphash.Comparable(hashSeed, r))
 }
@@ -83,6 +101,9 @@ func (r run) verify(ctx context.Context) error {
 		if unbalanced > 0 || got.sum.Load() != want.sum.Load() {
 			return fmt.Errorf("%s: %w: %d rows for %d acknowledged postings, %d with a wrong balance", data, errStatement, got.rows.Load(), want.rows.Load(), unbalanced)
 		}
+	}
+	if r.audit != nil {
+		return r.audit(ctx, r.acked)
 	}
 	return nil
 }

@@ -14,11 +14,10 @@ import (
 )
 
 const (
-	pgTables = `CREATE SCHEMA plain; CREATE SCHEMA pipeline; CREATE SCHEMA service;
+	pgTables = `CREATE SCHEMA plain;
 CREATE TABLE plain.statement (
 	account text COLLATE "C", pos bigint, id text COLLATE "C" NOT NULL, amount bigint NOT NULL, balance bigint NOT NULL, PRIMARY KEY (account, pos));
-CREATE TABLE pipeline.statement (LIKE plain.statement INCLUDING ALL);
-CREATE TABLE service.statement (LIKE plain.statement INCLUDING ALL);
+%s
 CREATE UNIQUE INDEX ON plain.statement (account, id);
 CREATE TABLE plain.account (id text COLLATE "C" PRIMARY KEY, len bigint NOT NULL, balance bigint NOT NULL);
 INSERT INTO plain.account SELECT %d + n, 0, 0 FROM generate_series(0, %d - 1) AS n;
@@ -31,7 +30,15 @@ ANALYZE plain.account`
 type pg struct{ *pgxpool.Pool }
 
 func startPostgres(ctx context.Context, dir string, accounts int) (*server, error) {
-	private, err := pgserver.StartIn(dir, "shared_buffers = 1GB", "max_wal_size = 8GB", "checkpoint_timeout = 30min")
+	return startPostgresWith(ctx, dir, accounts, "shared_buffers = 1GB", "max_wal_size = 8GB", "checkpoint_timeout = 30min")
+}
+
+func startDefaultPostgres(ctx context.Context, dir string, accounts int) (*server, error) {
+	return startPostgresWith(ctx, dir, accounts)
+}
+
+func startPostgresWith(ctx context.Context, dir string, accounts int, settings ...string) (*server, error) {
+	private, err := pgserver.StartIn(dir, settings...)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +59,12 @@ func startPostgres(ctx context.Context, dir string, accounts int) (*server, erro
 		statement: p.statement, written: p.written, rewind: p.rewind,
 		close: func() error { admin.Close(); return private.Close() },
 	}
-	if _, err := admin.Exec(ctx, fmt.Sprintf(pgTables, firstAccount, accounts)); err != nil {
+	p.addFeatures(s, accounts)
+	var copies string
+	for _, data := range append(extraViews(), "pipeline", "service", "messages", "views", "bare", "subscribed") {
+		copies += fmt.Sprintf("CREATE SCHEMA %[1]s; CREATE TABLE %[1]s.statement (LIKE plain.statement INCLUDING ALL);", data)
+	}
+	if _, err := admin.Exec(ctx, fmt.Sprintf(pgTables, copies, firstAccount, accounts)); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
 	return s, nil

@@ -29,6 +29,9 @@ func scanResult(from pgx.Row) (r result, err error) {
 
 // pgTransaction takes five round trips. Its INSERT doubles as the check for a duplicate.
 func pgTransaction(ctx context.Context, pool *pgxpool.Pool, p posting) (result, error) {
+	if p.To != "" {
+		return pgTransfer(ctx, pool, p)
+	}
 	r := row{posting: p}
 	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) (err error) {
 		r.result, err = scanResult(tx.QueryRow(ctx, `SELECT len, balance + $2 FROM account WHERE id = $1 FOR UPDATE`, p.Account, p.Amount))
@@ -48,6 +51,39 @@ func pgTransaction(ctx context.Context, pool *pgxpool.Pool, p posting) (result, 
 		return err
 	})
 	return r.result, err
+}
+
+// pgTransfer takes five round trips too. It locks both accounts in the order of their IDs.
+func pgTransfer(ctx context.Context, pool *pgxpool.Pool, p posting) (result, error) {
+	debit, credit := row{posting: p}, row{posting: posting{ID: creditPrefix + p.ID, Account: p.To, Amount: -p.Amount}}
+	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+		var head row
+		locked, _ := tx.Query(ctx, `SELECT id, len, balance FROM account WHERE id IN ($1, $2) ORDER BY id FOR UPDATE`, p.Account, p.To)
+		_, err := pgx.ForEachRow(locked, []any{&head.Account, &head.Pos, &head.Balance}, func() error {
+			r := &credit
+			if head.Account == p.Account {
+				r = &debit
+			}
+			r.result = result{head.Pos, head.Balance + r.Amount}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if debit.Balance >= 0 {
+			switch tag, err := tx.Exec(ctx, pgInsert+`, ($6, $7, $8, $9, $10) ON CONFLICT (account, id) DO NOTHING`, append(debit.values(), credit.values()...)...); {
+			case err != nil:
+				return err
+			case tag.RowsAffected() == 2:
+				_, err = tx.Exec(ctx, `UPDATE account SET len = len + 1, balance = CASE id WHEN $1 THEN $3::bigint ELSE $4 END WHERE id IN ($1, $2)`,
+					p.Account, p.To, debit.Balance, credit.Balance)
+				return err
+			}
+		}
+		debit.result, err = scanResult(tx.QueryRow(ctx, pgFind, p.Account, p.ID))
+		return err
+	})
+	return debit.result, err
 }
 
 // pgStatement has the business rule in SQL, and takes one round trip.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,9 +21,14 @@ func TestContendersDoTheJob(t *testing.T) {
 		t.Skip("starts servers")
 	}
 	config := Config{Accounts: 50, Callers: 8, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}, Workloads: []string{catchUp.name, zipf.name}}
-	for _, d := range Databases {
-		if _, err := d.Measure(t.Context(), io.Discard, serverDir(t), config); err != nil {
-			t.Errorf("%s: %v", d.Name, err)
+	features := []workload{transfers, deposits, manyViews, subscriptions, openLoop(1000)}
+	for _, w := range features {
+		config.Workloads = append(config.Workloads, w.name)
+	}
+	for _, d := range append(Databases, onPostgres(startPostgres, features[1:]...)...) {
+		tables, err := d.Measure(t.Context(), io.Discard, serverDir(t), config)
+		if err != nil || slices.ContainsFunc(tables, func(table Table) bool { return len(table.Samples) < 2 }) {
+			t.Errorf("%s: got %v, %v, want a comparison in each table", d.Name, tables, err)
 		}
 	}
 }
@@ -39,12 +45,15 @@ func serverDir(t testing.TB) string {
 
 func TestVerify(t *testing.T) {
 	t.Parallel()
-	a, b, stale := row{posting{"a", "k", 5}, result{0, 5}}, row{posting{"b", "k", 0}, result{1, 5}}, row{posting{"b", "k", 2}, result{1, 2}}
+	a, b, stale := row{posting{"a", "k", 5, ""}, result{0, 5}}, row{posting{"b", "k", 0, ""}, result{1, 5}}, row{posting{"b", "k", 2, ""}, result{1, 2}}
+	sent, debit, credit := row{posting{"b", "k", -5, "l"}, result{1, 0}}, row{posting{"b", "k", -5, ""}, result{1, 0}}, row{posting{creditPrefix, "l", 5, ""}, result{0, 5}}
 	tests := map[string]struct {
 		acked, stored []row
 		want          error
 	}{
 		"complete":    {[]row{b, a}, []row{a, b}, nil},
+		"transfer":    {[]row{a, sent}, []row{a, debit, credit}, nil},
+		"lost credit": {[]row{a, sent}, []row{a, debit}, errStatement},
 		"lost":        {[]row{a, b}, []row{a}, errStatement},
 		"duplicated":  {[]row{a, b}, []row{a, b, b}, errStatement},
 		"lost update": {[]row{a, stale}, []row{a, stale}, errStatement},

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"runtime/pprof"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/goferry/goferry/bench/internal/load"
 )
@@ -24,18 +26,14 @@ type run struct {
 	acked map[string]*checksum // By data set.
 }
 
-// newRun starts a server and posts the opening balances. The caller closes it.
-func newRun(ctx context.Context, start func(ctx context.Context, dir string, accounts int) (*server, error), dir string, config Config) (run, error) {
+// newRun starts a server. The caller closes it.
+func newRun(ctx context.Context, start starter, dir string, config Config) (run, error) {
 	s, err := start(ctx, dir, config.Accounts)
 	if err != nil {
 		return run{}, err
 	}
 	s.contenders = slices.DeleteFunc(s.contenders, func(c contender) bool { return !selects(config.Contenders, c.name) })
-	r := run{Config: config, server: s, acked: map[string]*checksum{}}
-	if err := r.seed(ctx); err != nil {
-		return run{}, errors.Join(err, s.close())
-	}
-	return r, nil
+	return run{Config: config, server: s, acked: map[string]*checksum{}}, nil
 }
 
 // with opens the processes of a workload, calls f, and closes them.
@@ -54,7 +52,7 @@ func (c contender) with(ctx context.Context, w workload, f func(*client, []proce
 	return nil
 }
 
-// seed posts the opening balances, in random order so that indexes are filled as in production.
+// seed posts the missing opening balances, in random order so that indexes are filled as in production.
 func (r run) seed(ctx context.Context) error {
 	for _, c := range r.contenders {
 		if r.acked[c.data] != nil {
@@ -62,13 +60,13 @@ func (r run) seed(ctx context.Context) error {
 		}
 		r.acked[c.data] = &checksum{}
 		err := c.with(ctx, uniform, func(_ *client, p []process) error {
-			all, ctx := errgroup.WithContext(ctx)
+			all, untilError := errgroup.WithContext(ctx)
 			all.SetLimit(r.Callers)
 			for _, n := range rand.Perm(r.Accounts) {
 				one := caller{process: p[0], acked: r.acked[c.data]}
-				all.Go(func() error { return one.add(ctx, posting{newID(), account(n), opening}) })
+				all.Go(func() error { return one.add(untilError, posting{ID: newID(), Account: account(n), Amount: opening}) })
 			}
-			return all.Wait()
+			return p[0].after(ctx, all.Wait())
 		})
 		if err != nil {
 			return err
@@ -79,6 +77,13 @@ func (r run) seed(ctx context.Context) error {
 
 // rounds returns the samples of a workload by contender.
 func (r run) rounds(ctx context.Context, w workload) (map[string][]Sample, error) {
+	r.server = new(*r.server)
+	r.contenders = slices.DeleteFunc(slices.Clone(r.contenders), func(c contender) bool {
+		return !w.includes(c) || w.name == catchUp.name && r.rewind == nil
+	})
+	if err := r.seed(ctx); err != nil {
+		return nil, err
+	}
 	switch w.name {
 	case catchUp.name:
 		return r.catchUp(ctx)
@@ -87,9 +92,11 @@ func (r run) rounds(ctx context.Context, w workload) (map[string][]Sample, error
 	}
 	got, err := load.Turns(r.Rounds, len(r.contenders), func(i int) (s Sample, err error) {
 		runtime.GC()
-		err = r.contenders[i].with(ctx, w, func(c *client, p []process) (err error) {
-			s, err = r.drive(ctx, w, c, p)
-			return err
+		pprof.Do(ctx, pprof.Labels("contender", r.contenders[i].name), func(ctx context.Context) {
+			err = r.contenders[i].with(ctx, w, func(c *client, p []process) (err error) {
+				s, err = r.drive(ctx, w, c, p)
+				return err
+			})
 		})
 		return s, err
 	})
@@ -97,37 +104,43 @@ func (r run) rounds(ctx context.Context, w workload) (map[string][]Sample, error
 	for i := range got {
 		samples[r.contenders[i].name] = got[i]
 	}
+	if sent := samples[withMessages]; w.transfer && sent != nil { // It takes the service's place in the reports.
+		delete(samples, withMessages)
+		samples[service] = sent
+	}
 	return samples, err
+}
+
+// after settles the process unless err is set.
+func (p process) after(ctx context.Context, err error) error {
+	if err != nil || p.settle == nil {
+		return err
+	}
+	return p.settle(ctx)
 }
 
 // drive runs the callers for one window. The latencies include requests that outlast it.
 func (r run) drive(ctx context.Context, w workload, c *client, processes []process) (Sample, error) {
-	var measuring, over atomic.Bool
-	var all errgroup.Group
+	var measuring atomic.Bool
 	callers := make([]*caller, cmp.Or(w.callers, r.Callers))
 	for i := range callers {
-		one := &caller{process: processes[i%len(processes)], acked: r.acked[c.data]}
-		callers[i] = one
-		all.Go(func() (err error) {
-			ctx, cancel := context.WithCancel(ctx) // Callers must not contend for one context.
-			defer cancel()
-			for key := w.keys(rand.New(rand.NewPCG(rand.Uint64(), 0)), r.Accounts); err == nil; {
-				began := time.Now()
-				if err = one.next(ctx, key()); measuring.Load() {
-					one.latencies = append(one.latencies, time.Since(began))
-				}
-				if over.Load() {
-					break
-				}
-			}
-			return err
-		})
+		callers[i] = &caller{process: processes[i%len(processes)], acked: r.acked[c.data]}
 	}
+	stop := r.call(ctx, w, callers, &measuring)
 	time.Sleep(r.Window.Warm)
+	var errWarm, errWindow error
+	window := func() { time.Sleep(r.Window.Measure) }
+	if w.drained { // No work crosses either end of the window.
+		errWarm = processes[0].after(ctx, stop())
+		window = func() {
+			stop = r.call(ctx, w, callers, &measuring)
+			time.Sleep(r.Window.Measure)
+			errWindow = processes[0].after(ctx, stop())
+		}
+	}
 	measuring.Store(true)
-	s, err := r.sample(ctx, c, &r.acked[c.data].rows, func() { time.Sleep(r.Window.Measure) })
-	over.Store(true)
-	if err = errors.Join(err, all.Wait()); err != nil {
+	s, err := r.sample(ctx, c, &r.acked[c.data].rows, window)
+	if err = cmp.Or(errWarm, errWindow, stop(), err); err != nil {
 		return s, err
 	}
 	latencies := []time.Duration{0}
@@ -135,27 +148,64 @@ func (r run) drive(ctx context.Context, w workload, c *client, processes []proce
 		latencies, s.Errors = append(latencies, one.latencies...), s.Errors+one.errors
 	}
 	slices.Sort(latencies)
-	s.P99 = latencies[len(latencies)*99/100]
+	s.P50, s.P99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
 	return s, nil
 }
 
-// catchUp rebuilds the view while every key has one entry. The Tx view runs for only one window.
+// call starts the callers. stop waits for their requests, and may be called repeatedly.
+func (r run) call(ctx context.Context, w workload, callers []*caller, measuring *atomic.Bool) (stop func() error) {
+	var over atomic.Bool
+	var all errgroup.Group
+	due := func() (time.Time, bool) { return time.Now(), !over.Load() }
+	if w.rate > 0 {
+		times := make(chan time.Time, 1<<16)
+		all.Go(func() error { pace(times, w.rate, &over); return nil })
+		due = func() (time.Time, bool) { at, ok := <-times; return at, ok }
+	}
+	for _, one := range callers {
+		all.Go(func() (err error) {
+			ctx, cancel := context.WithCancel(ctx) // Callers must not contend for one context.
+			defer cancel()
+			key := w.keys(rand.New(rand.NewPCG(rand.Uint64(), 0)), r.Accounts)
+			for began, ok := due(); ok && err == nil; began, ok = due() {
+				if err = one.next(ctx, key, w.transfer); measuring.Load() {
+					one.latencies = append(one.latencies, time.Since(began))
+				}
+			}
+			return err
+		})
+	}
+	return func() error { over.Store(true); return all.Wait() }
+}
+
+// pace sends the scheduled times of Poisson arrivals as they fall due. Latency is measured from
+// them, so it includes any wait for a free caller.
+func pace(times chan<- time.Time, rate int, over *atomic.Bool) {
+	defer close(times)
+	for at := time.Now(); !over.Load(); at = at.Add(time.Duration(rand.ExpFloat64() * float64(time.Second) / float64(rate))) {
+		for wait := time.Until(at); wait > 0; wait = time.Until(at) {
+			span := unix.NsecToTimeval(wait.Nanoseconds())
+			_, _ = unix.Select(0, nil, nil, nil, &span) // time.Sleep oversleeps by up to 1 ms in an idle process.
+		}
+		times <- at
+	}
+}
+
+// catchUp rebuilds the view once, while every key has one entry. The Tx view runs for only one window.
 func (r run) catchUp(ctx context.Context) (map[string][]Sample, error) {
+	if !selects(r.Contenders, pipeline) {
+		return nil, nil
+	}
 	samples := map[string][]Sample{}
-	for round := 0; r.rewind != nil && selects(r.Contenders, pipeline) && round < r.Rounds; round++ {
-		for _, c := range slices.Backward(r.contenders) { // The pipeline is last, and leaves the view complete.
-			limit, ok := map[string]time.Duration{pipelineTx: r.Window.Measure, pipeline: 10 * time.Minute}[c.name]
-			if !ok {
-				continue
-			}
-			err := c.with(ctx, catchUp, func(cl *client, p []process) error {
-				s, err := r.sweep(ctx, cl, p[0], limit)
-				samples[c.name] = append(samples[c.name], s)
-				return err
-			})
-			if err != nil {
-				return nil, err
-			}
+	for _, c := range slices.Backward(r.contenders) { // The pipeline is last, and leaves the view complete.
+		limit := map[string]time.Duration{pipelineTx: r.Window.Measure, pipeline: 10 * time.Minute}[c.name]
+		err := c.with(ctx, catchUp, func(cl *client, p []process) error {
+			s, err := r.sweep(ctx, cl, p[0], limit)
+			samples[c.name] = []Sample{s}
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	return samples, nil

@@ -16,7 +16,7 @@ import (
 // Sample is one round of one contender. Costs are per stored entry, and 0 if they are not counted.
 type Sample struct {
 	PerSecond                  float64
-	P99                        time.Duration
+	P50, P99                   time.Duration
 	Trips, Transactions, Bytes float64
 	ClientCPU, ServerCPU       float64 // In microseconds.
 	Heap                       uint64  // Live bytes of the whole client.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,7 +14,7 @@ import (
 
 // besideStuck is uniform, for the service alone, with and without stuckKeys further keys whose
 // commits hang. They hang above the store, so the cell measures the lanes.
-var besideStuck = workload{name: "beside stuck keys", keys: uniformKeys}
+var besideStuck = workload{name: "beside stuck keys", keys: uniformKeys}.of(service)
 
 const (
 	stuckKeys    = 1000
@@ -25,17 +24,21 @@ const (
 
 // stuckRounds returns the samples of the healthy callers, once the stuck keys have settled.
 func (r run) stuckRounds(ctx context.Context) (map[string][]Sample, error) {
-	at := slices.IndexFunc(r.contenders, func(c contender) bool { return c.name == service })
-	if at < 0 {
+	if len(r.contenders) == 0 {
 		return nil, nil
 	}
 	r.Window.Warm += 1250 * time.Millisecond // The stuck batches give up their slots in four waves.
 	got, err := load.Turns(r.Rounds, 2, func(withStuck int) (s Sample, err error) {
 		runtime.GC()
 		w := besideStuck
-		w.faults = faults.New(faults.Plan{})
-		err = r.contenders[at].with(ctx, w, func(c *client, p []process) (err error) {
-			defer stick(ctx, w.faults, p[0], withStuck*stuckKeys)()
+		released := make(chan struct{})
+		w.faults = faults.New(faults.Plan{Hook: func(e faults.Event) {
+			if name, _ := e.Key.(string); e.Op == faults.Commit && strings.HasPrefix(name, stuckPrefix) {
+				<-released
+			}
+		}})
+		err = r.contenders[0].with(ctx, w, func(c *client, p []process) (err error) {
+			defer stick(ctx, released, p[0], withStuck*stuckKeys)()
 			s, err = r.drive(ctx, w, c, p)
 			return err
 		})
@@ -49,17 +52,13 @@ func (r run) stuckRounds(ctx context.Context) (map[string][]Sample, error) {
 
 // stick starts n callers whose commits hang until release. They post overdrafts, which leave the
 // statement unchanged.
-func stick(ctx context.Context, f *faults.Faults, p process, n int) (release func()) {
-	unhang := f.Hang(func(op faults.Op, key any) bool {
-		name, _ := key.(string)
-		return op == faults.Commit && strings.HasPrefix(name, stuckPrefix)
-	})
+func stick(ctx context.Context, released chan struct{}, p process, n int) (release func()) {
 	var callers sync.WaitGroup
 	for i := range n {
-		callers.Go(func() { _, _ = p.post(ctx, posting{newID(), fmt.Sprint(stuckPrefix, i), -1}) })
+		callers.Go(func() { _, _ = p.post(ctx, posting{ID: newID(), Account: fmt.Sprint(stuckPrefix, i), Amount: -1}) })
 	}
 	return func() {
-		unhang()
+		close(released)
 		callers.Wait()
 	}
 }

@@ -32,8 +32,11 @@ func Summary(tables []Table) string {
 
 func (t Table) summary() []string {
 	row := []string{t.Database + ", " + t.Workload}
-	for _, name := range reportOrder {
+	for _, name := range columnOrder {
 		row = append(row, t.cell(name))
+	}
+	if t.Samples[pipeline] == nil {
+		return append(row, "-")
 	}
 	return append(row, report.Number(load.Ratio(t.Samples[service], t.Samples[pipeline], perSecond)))
 }
@@ -45,7 +48,7 @@ func (t Table) cell(name string) string {
 		return "-"
 	}
 	speed := report.Times(t.ratio(name))
-	if name == transaction {
+	if name == t.names()[0] {
 		speed = report.Number(load.Median(samples, perSecond))
 	}
 	text := fmt.Sprintf("%s (%s)", speed, report.Number(load.Median(samples, p99Millis)))
@@ -55,6 +58,37 @@ func (t Table) cell(name string) string {
 	return text
 }
 
+// comparisons returns one row for each table, whose last contender is compared with its first.
+func comparisons(tables []Table) string {
+	var rows [][]string
+	for _, t := range tables {
+		names := t.names()
+		rows = append(rows, []string{t.Database + ", " + t.Workload, names[0], t.cell(names[0]), t.cell(names[len(names)-1])})
+	}
+	return report.Table([]string{"", "baseline", "its entries/s", "ratio"}, rows)
+}
+
+func latencies(tables []Table) string {
+	var rows [][]string
+	for _, t := range tables {
+		for _, name := range t.names() {
+			s := t.Samples[name]
+			rows = append(rows, []string{t.Workload + ", " + name, report.Number(load.Median(s, p50Millis)), report.Number(load.Median(s, p99Millis)), fmt.Sprint(errorsOf(s))})
+		}
+	}
+	return report.Table([]string{"", "p50 ms", "p99 ms", "errors"}, rows)
+}
+
+// minutes returns one row for each round of the service.
+func minutes(tables []Table) string {
+	var rows [][]string
+	for i, s := range tables[0].Samples[service] {
+		rows = append(rows, []string{fmt.Sprint(i + 1), report.Number(s.PerSecond), report.Number(p99Millis(s)), report.Number(s.Bytes), fmt.Sprint(s.Errors)})
+	}
+	return report.Table([]string{"minute", "entries/s", "p99 ms", "WAL bytes per entry", "errors"}, rows)
+}
+
+func p50Millis(s Sample) float64 { return float64(s.P50) / float64(time.Millisecond) }
 func p99Millis(s Sample) float64 { return float64(s.P99) / float64(time.Millisecond) }
 
 func errorsOf(samples []Sample) (n int) {

@@ -15,27 +15,33 @@ type Table struct {
 	Samples            map[string][]Sample // By contender, one per round.
 }
 
-var reportOrder = []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx}
+var (
+	columnOrder = []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx}
+	reportOrder = slices.Concat([]string{earlier}, columnOrder, []string{serviceStuck, withMessages, tenViews, noView, subscribed})
+)
+
+// names returns the contenders that ran. The first is the baseline.
+func (t Table) names() []string {
+	return slices.DeleteFunc(slices.Clone(reportOrder), func(name string) bool { return t.Samples[name] == nil })
+}
 
 func perSecond(s Sample) float64 { return s.PerSecond }
 
-// ratio returns the throughput of a contender relative to transaction, or NaN without both.
+// ratio returns the throughput of a contender relative to the baseline, or NaN if it did not run.
 func (t Table) ratio(name string) float64 {
-	if t.Samples[name] == nil || t.Samples[transaction] == nil {
+	if t.Samples[name] == nil {
 		return math.NaN()
 	}
-	return load.Ratio(t.Samples[name], t.Samples[transaction], perSecond)
+	return load.Ratio(t.Samples[name], t.Samples[t.names()[0]], perSecond)
 }
 
 // String returns the medians in Markdown.
 func (t Table) String() string {
 	var rows [][]string
-	for _, name := range slices.Concat(reportOrder, []string{serviceStuck}) {
-		if t.Samples[name] != nil {
-			rows = append(rows, t.row(name))
-		}
+	for _, name := range t.names() {
+		rows = append(rows, t.row(name))
 	}
-	header := []string{"", "entries/s", "range", "ratio", "p99 ms", "trips", "txns", "client µs", "server µs", "bytes", "heap MB", "errors"}
+	header := []string{"", "entries/s", "range", "ratio", "p50 ms", "p99 ms", "trips", "txns", "client µs", "server µs", "bytes", "heap MB", "errors"}
 	text := fmt.Sprintf("### %s, %s\n\n%s", t.Database, t.Workload, report.Table(header, rows))
 	if t.Workload == besideStuck.name {
 		text += "\n" + t.isolation()
@@ -58,7 +64,7 @@ func (t Table) row(name string) []string {
 	}
 	return []string{
 		name, median(perSecond), fmt.Sprintf("%.0f-%.0f", least, most), report.Number(t.ratio(name)),
-		median(p99Millis),
+		median(p50Millis), median(p99Millis),
 		median(func(s Sample) float64 { return s.Trips }),
 		median(func(s Sample) float64 { return s.Transactions }),
 		median(func(s Sample) float64 { return s.ClientCPU }),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,12 +13,16 @@ import (
 
 // workload is a pattern of requests.
 type workload struct {
-	name      string
-	keys      func(r *rand.Rand, accounts int) func() int
-	callers   int // 0 means Config.Callers.
-	processes int // 0 means one.
-	delay     time.Duration
-	faults    *faults.Faults // of the service, or nil
+	name       string
+	keys       func(r *rand.Rand, accounts int) func() int
+	callers    int // 0 means Config.Callers.
+	processes  int // 0 means one.
+	delay      time.Duration
+	faults     *faults.Faults // of the service, or nil
+	contenders []string       // Nil means those of the summary's columns.
+	transfer   bool
+	rate       int  // Requests per second, or 0 if each caller sends as fast as it can.
+	drained    bool // The window ends when the callers have stopped and the processes have settled.
 }
 
 var (
@@ -26,8 +31,29 @@ var (
 	hot     = workload{name: "one hot key", keys: oneKey}
 	single  = workload{name: "one caller", keys: uniformKeys, callers: 1}
 	shared  = workload{name: "four instances on one key", keys: oneKey, processes: 4}
-	catchUp = workload{name: "catching up"}
+	catchUp = workload{name: "catching up", contenders: []string{pipeline, pipelineTx}}
+
+	transfers     = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, withMessages)
+	deposits      = workload{name: "deposits with Messages set", keys: uniformKeys, drained: true}.of(service, withMessages)
+	manyViews     = workload{name: "ten TxViews", keys: uniformKeys, drained: true}.of(service, tenViews)
+	subscriptions = workload{name: "three Subscriptions", keys: uniformKeys, drained: true}.of(noView, subscribed)
 )
+
+func openLoop(rate int) workload {
+	return workload{name: fmt.Sprint(rate, " requests/s"), keys: uniformKeys, rate: rate}.of(transaction, service)
+}
+
+func (w workload) of(contenders ...string) workload {
+	w.contenders = contenders
+	return w
+}
+
+func (w workload) includes(c contender) bool {
+	if w.contenders == nil {
+		return slices.Contains(columnOrder, c.name)
+	}
+	return slices.Contains(w.contenders, c.name)
+}
 
 // remote returns w with a network between client and server.
 func (w workload) remote() workload {
@@ -60,8 +86,11 @@ type caller struct {
 }
 
 // next sends a new posting, or with a probability of 1 % each an overdraft or a duplicate.
-func (c *caller) next(ctx context.Context, key int) error {
-	want := row{posting: posting{newID(), account(key), rand.Int64N(2001) - 1000}}
+func (c *caller) next(ctx context.Context, key func() int, transfer bool) error {
+	want := row{posting: posting{ID: newID(), Account: account(key()), Amount: rand.Int64N(2001) - 1000}}
+	for transfer && (want.To == "" || want.To == want.Account) {
+		want.To, want.Amount = account(key()), -1-rand.Int64N(1000)
+	}
 	switch n := rand.IntN(100); {
 	case n == 0:
 		want.Amount = -10 * opening
