@@ -9,8 +9,8 @@ import (
 // Store returns the logs of s.
 func (s *Service[S, C, E]) Store() envelope.Store { return s.store }
 
-// Delete deletes a key, as an operator could in a database.
-func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
+// Purge removes the log of a key, without the checks of ferryctl.
+func (s *Service[S, C, E]) Purge(ctx context.Context, key string) error {
 	log, err := s.store.Read(ctx, key)
 	if err != nil {
 		return err

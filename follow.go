@@ -15,7 +15,7 @@ const followPage = 256
 // up to five seconds apart while the key is idle.
 //
 // It ends after yielding an error: that of ctx, [ferry.ErrClosed], [ErrTrimmed] if it would have to
-// skip entries, or a store error that outlasted the retries. Unlike a [Subscription] it stores no
+// skip entries or the key was purged, or a store error that outlasted the retries. Unlike a [Subscription] it stores no
 // checkpoint.
 func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) iter.Seq2[Entry[E], error] {
 	return func(yield func(Entry[E], error) bool) {
@@ -28,16 +28,27 @@ func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) i
 func (s *Service[S, C, E]) follow(ctx context.Context, key string, next int64, yield func(Entry[E], error) bool) error {
 	committed, leave := s.followers.Join(key)
 	defer leave()
+	last := "" // the UID of the entry before next, which is read again to notice a purge
 	for {
-		entries, err := s.History(ctx, key, next, followPage)
+		from := next
+		if last != "" {
+			from--
+		}
+		entries, err := s.History(ctx, key, from, followPage)
 		if err != nil {
 			return err
 		}
+		if last != "" && (len(entries) == 0 || entries[0].Offset == from && entries[0].UID() != last) {
+			return fmt.Errorf("%w: cannot follow from offset %d, because the log was removed", ErrTrimmed, next)
+		}
 		for _, entry := range entries {
+			if entry.Offset < next {
+				continue
+			}
 			if entry.Offset != next {
 				return fmt.Errorf("%w: cannot follow from offset %d, because the log starts at %d", ErrTrimmed, next, entry.Offset)
 			}
-			if !yield(entry, nil) {
+			if last = entry.UID(); !yield(entry, nil) {
 				return nil
 			}
 			next++

@@ -3,7 +3,6 @@ package goferry
 import (
 	"context"
 	"fmt"
-	"iter"
 	"math"
 	"slices"
 	"time"
@@ -29,6 +28,8 @@ type Entry[E any] struct {
 	Events []E
 	// Rejection is empty if the command was accepted.
 	Rejection Rejection `json:",omitempty"`
+	// Deleted marks the tombstone of [Service.Delete]. A view should remove its rows of Key.
+	Deleted bool `json:",omitempty"`
 }
 
 // decoder turns stored rows into entries.
@@ -47,6 +48,7 @@ func (d decoder[E]) entry(key string, row envelope.Row) (Entry[E], error) {
 	return Entry[E]{
 		Key: key, ID: row.ID, Offset: row.Pos, Time: time.UnixMicro(row.Entry.Time).UTC(),
 		From: row.Entry.From, Events: events, Rejection: Rejection(row.Entry.Rejection),
+		Deleted: envelope.IsTombstone(row.ID),
 	}, nil
 }
 
@@ -121,9 +123,4 @@ func retryRead[T any](ctx context.Context, retry schedule.Schedule, key string, 
 		return none, err
 	}
 	return value, nil
-}
-
-// Keys yields every key that has entries, in no particular order.
-func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
-	return s.logs.Keys(ctx)
 }

@@ -119,7 +119,7 @@ func TestRebuildOfARecreatedKey(t *testing.T) {
 		for event := range 2 {
 			fill(t, s.Store(), 300, event)
 			wantState(t, s, "k", Total{300 * event})
-			wantErr(t, s.Delete(t.Context(), "k"), nil)
+			wantErr(t, s.Purge(t.Context(), "k"), nil)
 			time.Sleep(time.Millisecond)
 		}
 	})

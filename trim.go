@@ -7,37 +7,54 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/schedule"
 )
 
 // Trim deletes the contents of key's entries below the offset before, and returns the offset of the
-// first that remains. The state, the last entry and all IDs are kept. It stops with
+// first that remains. The state, all IDs, and the last entry with its command are kept. It stops with
 // [backends.ErrHeldUp] at an entry that a view or a message still needs.
 //
 // If the stored state has another version, Trim first stores this build's, by appending an entry
 // without events that views receive like any other. If this build cannot read the state, Trim
-// deletes nothing and returns the reason.
+// deletes nothing and returns the reason. Another such entry removes the state of the previous
+// version, if events below before have changed it.
 //
 // A trimmed key cannot be rebuilt, so later versions need [Definition].Migrate, and an earlier one
-// can use the key only while the entries after its last commit remain.
+// can use the key only while before has passed no event after its last commit.
 func (s *Service[S, C, E]) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
-	log, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (envelope.Log, error) { return s.store.Read(ctx, key) })
-	// Later entries may come from another build, and this one needs them to catch up.
-	before = min(before, log.Len-1)
-	if err != nil || before <= log.First {
-		return log.First, err
+	first, removed, err := s.trim(ctx, key, before)
+	if !removed {
+		return first, err
 	}
-	if err := s.secureState(ctx, key, log); err != nil {
-		return log.First, fmt.Errorf("goferry: trim %s: %w", failure.Quote(key), err)
+	// A backup must not make trims fail or wait.
+	if err := erase.Scrub(ctx, s.engine, schedule.Once()); err != nil {
+		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of trimmed entries until a later Trim or Delete", "error", err)
 	}
-	return s.logs.Trim(ctx, key, before)
+	return first, err
+}
+
+// trim is Trim without the cost of a scrub. removed is false if it has certainly removed nothing.
+func (s *Service[S, C, E]) trim(ctx context.Context, key string, before int64) (first int64, removed bool, err error) {
+	if err := checkKey("key", key); err != nil {
+		return 0, false, err
+	}
+	first, err = s.erasable(key).Trim(ctx, before, func(log envelope.Log) error {
+		if err := s.secureState(ctx, key, log); err != nil {
+			return fmt.Errorf("goferry: trim %s: %w", failure.Quote(key), err)
+		}
+		removed = true
+		return nil
+	})
+	return first, removed, err
 }
 
 // secureState makes sure that this build can get the state of key without the entries of log.
 func (s *Service[S, C, E]) secureState(ctx context.Context, key string, log envelope.Log) (err error) {
 	defer failure.Recover(&err)
 	switch {
-	case log.State.State == "":
-		return envelope.ErrForeign
+	case log.State.Deleted:
+		return nil
 	case log.State.Version == s.model.Version:
 		_, err := s.model.decodeState(log.State.State)
 		return err
@@ -46,7 +63,7 @@ func (s *Service[S, C, E]) secureState(ctx context.Context, key string, log enve
 		return err
 	}
 	// Stores commit a state only with an entry. The ID lets concurrent and repeated calls share one.
-	id := fmt.Sprintf("%sstate:%d:%d", reserved, s.model.Version, log.Len)
+	id := envelope.StateID(s.model.Version, log.Len)
 	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id})
 	return cmp.Or(err, out.Result.err)
 }

@@ -130,6 +130,16 @@ type StopReporter interface {
 	Stopped() error
 }
 
+// Scrubber is a [LogEngine] whose own files keep copies of removed data for a while, as a write-ahead
+// log does. A service calls it after a deletion or an explicit trim.
+//
+// Without it, the copies remain until the database overwrites them.
+type Scrubber interface {
+	// Scrub removes the copies of everything that was removed or overwritten before the call. It does
+	// not keep other writes waiting for a long reader, but fails with [backends.ErrRefused].
+	Scrub(ctx context.Context) error
+}
+
 // Copier is an [Engine] that can import the records of another database. Read, View and Rows export
 // a record, Commit and Settle import most of it, and PutView imports a view that lags.
 //

@@ -86,6 +86,8 @@ func fill(t *rapid.T, v reflect.Value) {
 	case v.Kind() == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		fill(t, v.Elem())
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
 	case v.CanInt():
 		v.SetInt(rapid.Int64().Draw(t, "number"))
 	case v.Kind() == reflect.Slice:

@@ -18,6 +18,7 @@ var optionals = []struct {
 	{"KeyRegistrar", is[durable.LogEngine], has[durable.KeyRegistrar]},
 	{"TurnEngine", is[any], has[durable.TurnEngine]},
 	{"StopReporter", is[any], has[durable.StopReporter]},
+	{"Scrubber", is[durable.LogEngine], has[durable.Scrubber]},
 	{"Copier", is[durable.Engine], has[durable.Copier]},
 	{"LogCopier", is[durable.LogEngine], has[durable.LogCopier]},
 }

@@ -1,0 +1,155 @@
+// Package erase deletes and trims the keys of a service. It serves both goferry.Service and ferryctl,
+// and decodes no user type. See docs/adr/0096.
+package erase
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/schedule"
+)
+
+// Key is a key of a service.
+type Key struct {
+	Name   string
+	Engine durable.LogEngine
+	// Store reads and commits the logs of Engine.
+	Store envelope.Store
+	Retry schedule.Schedule
+}
+
+// KeyOf names a key of the service that is stored in engine.
+func KeyOf(engine durable.LogEngine, name string, retry schedule.Schedule) Key {
+	return Key{name, engine, durable.NewLogWith(engine, envelope.Codecs()), retry}
+}
+
+// Read returns the log of k. It fails if that does not belong to a service.
+func (k Key) Read(ctx context.Context, ids ...string) (envelope.Log, error) {
+	log, err := k.Store.ReadFor(ctx, k.Name, ids)
+	if err == nil && log.Len > 0 && log.State.State == "" {
+		err = envelope.ErrForeign
+	}
+	return log, err
+}
+
+// Delete replaces the state of k with a tombstone, and trims the entries before that. It returns the
+// tombstone's ID, which is empty if k has no log. After an error, call it again.
+func (k Key) Delete(ctx context.Context) (id string, err error) {
+	var attempted []string
+	log, err := schedule.RetryFailures[*backends.Error](ctx, k.Retry, func(ctx context.Context) (envelope.Log, error) {
+		log, err := k.Read(ctx, attempted...)
+		if err != nil || log.Len == 0 || log.State.Deleted && log.State.Start == log.Len {
+			return log, err
+		}
+		if len(log.Own()) > 0 { // The reply to an attempt was lost, and the key has been used since.
+			return log, nil
+		}
+		if err := k.CheckDelete(ctx, log); err != nil {
+			return log, err
+		}
+		attempted = []string{envelope.TombstoneID(log.Len)}
+		return k.append(ctx, log, attempted[0], envelope.Head{Version: log.State.Version, State: envelope.ZeroState, Start: log.Len + 1, Deleted: true})
+	})
+	if err != nil || log.Len == 0 {
+		return "", err
+	}
+	_, err = k.logs().Trim(ctx, k.Name, log.State.Start-1)
+	return envelope.TombstoneID(log.State.Start - 1), err
+}
+
+// Purge removes the log of a deleted key with its IDs, if it is still log.
+func (k Key) Purge(ctx context.Context, log envelope.Log) error {
+	if err := k.CheckPurge(ctx, log); err != nil {
+		return err
+	}
+	return k.logs().Delete(ctx, k.Name, log)
+}
+
+// Trim removes the entries of k below before, except the last, and then the state of the previous
+// version if one of them, or the last, has changed it. If there is anything to remove, secure gets the
+// log first: it must fail unless the state can be read without those entries.
+func (k Key) Trim(ctx context.Context, before int64, secure func(envelope.Log) error) (first int64, err error) {
+	var outdated bool
+	// A view that trims may hold a connection, so it must keep its lane's slot during backoff.
+	log, err := schedule.RetryFailures[*backends.Error](schedule.Holding(ctx), k.Retry, func(ctx context.Context) (log envelope.Log, err error) {
+		if log, err = k.Read(ctx); err == nil {
+			outdated, err = k.previousOutdated(ctx, log, before)
+		}
+		return log, err
+	})
+	// Later entries may come from another build, and the caller's needs them to catch up.
+	before = min(before, log.Len)
+	end := min(before, log.Len-1)
+	if err != nil || end <= log.First && !outdated {
+		return log.First, err
+	}
+	if err := secure(log); err != nil {
+		return log.First, err
+	}
+	if first, err = k.logs().Trim(ctx, k.Name, end); errors.Is(err, backends.ErrHeldUp) {
+		before = first
+	} else if err != nil {
+		return first, err
+	}
+	if outdated {
+		err = cmp.Or(k.dropPrevious(ctx, before), err)
+	}
+	return first, err
+}
+
+// previousOutdated reports whether the state of the previous version may hold a value that an entry
+// below before has overwritten.
+func (k Key) previousOutdated(ctx context.Context, log envelope.Log, before int64) (bool, error) {
+	previous := log.State.Previous
+	if previous.State == "" || previous.Offset < log.First {
+		return previous.State != "", nil
+	}
+	for row, err := range k.Store.Entries(ctx, k.Name, previous.Offset, min(before, log.Len)) {
+		if err != nil || len(row.Entry.Events) > 0 {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+func (k Key) dropPrevious(ctx context.Context, before int64) error {
+	_, err := schedule.RetryFailures[*backends.Error](ctx, k.Retry, func(ctx context.Context) (envelope.Log, error) {
+		log, err := k.Read(ctx)
+		if err != nil {
+			return log, err
+		}
+		if outdated, err := k.previousOutdated(ctx, log, before); err != nil || !outdated {
+			return log, err
+		}
+		head := log.State
+		head.Previous = envelope.Snapshot{}
+		return k.append(ctx, log, envelope.StateID(head.Version, log.Len), head)
+	})
+	return err
+}
+
+// append stores head with an empty entry, because stores commit no state without one.
+func (k Key) append(ctx context.Context, log envelope.Log, id string, head envelope.Head) (envelope.Log, error) {
+	return k.Store.Commit(ctx, k.Name, log, log.Append(id, &envelope.Entry{Time: time.Now().UnixMicro()}, head))
+}
+
+func (k Key) logs() *durable.LogStore[string, envelope.Head, string, *envelope.Entry] {
+	return durable.NewLogWith(k.Engine, envelope.Codecs())
+}
+
+// Scrub removes the copies of deleted data from the files of engine, if it is a [durable.Scrubber].
+func Scrub(ctx context.Context, engine durable.LogEngine, retry schedule.Schedule) error {
+	scrubber, ok := durable.As[durable.Scrubber](engine)
+	if !ok {
+		return nil
+	}
+	_, err := schedule.RetryFailures[*backends.Error](ctx, retry, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, scrubber.Scrub(ctx)
+	})
+	return err
+}

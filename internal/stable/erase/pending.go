@@ -1,0 +1,107 @@
+package erase
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+// CheckDelete fails with [backends.ErrHeldUp] if deleting log would lose an entry that a view needs,
+// a message, or a compensation that is on its way back.
+//
+// A commit with the fence of log makes the answer final. Once the key's messages are delivered, each
+// compensation is in its receiver's log, which stays pending until the key has been written.
+func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
+	if err := k.checkViews(log); err != nil {
+		return err
+	}
+	if _, sends := log.Mark(envelope.MessagesView); !sends {
+		return nil
+	}
+	receivers := map[string]bool{}
+	for row, err := range k.Store.Entries(ctx, k.Name, log.First, log.Len) {
+		if err != nil {
+			return err
+		}
+		for _, m := range row.Entry.Messages {
+			receivers[m.To] = true
+		}
+	}
+	trimmed := log.First > log.State.Start
+	if !trimmed && len(receivers) == 0 {
+		return nil
+	}
+	return k.checkIncoming(ctx, func(from string) bool { return trimmed || receivers[from] }, func(m envelope.Message, id string) (bool, error) {
+		if m.Command.Data != "" {
+			return false, nil
+		}
+		own, err := k.Read(ctx, id)
+		return len(own.Own()) == 0, err
+	})
+}
+
+// CheckPurge fails unless log is deleted, every view knows that, and no key of the service can deliver
+// a message to it again.
+func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
+	if !log.State.Deleted {
+		return fmt.Errorf("%w: %s must be deleted first", backends.ErrInvalid, failure.Quote(k.Name))
+	}
+	if err := k.checkViews(log); err != nil {
+		return err
+	}
+	return k.checkIncoming(ctx, func(string) bool { return true }, func(envelope.Message, string) (bool, error) { return true, nil })
+}
+
+func (k Key) checkViews(log envelope.Log) error {
+	for _, mark := range log.Marks {
+		if mark.Behind {
+			return k.heldUp("%q is pending at offset %d", mark.View, mark.Shown)
+		}
+	}
+	return nil
+}
+
+// checkIncoming fails if a message for k that blocks lies beyond the checkpoint of a wanted sender.
+func (k Key) checkIncoming(ctx context.Context, wanted func(from string) bool, blocks func(m envelope.Message, id string) (bool, error)) error {
+	for from, err := range k.Store.Behind(ctx, envelope.MessagesView) {
+		if err == nil && wanted(from) {
+			err = k.checkSender(ctx, from, blocks)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k Key) checkSender(ctx context.Context, from string, blocks func(m envelope.Message, id string) (bool, error)) error {
+	sender, err := k.Store.Read(ctx, from)
+	if err != nil {
+		return err
+	}
+	mark, _ := sender.Mark(envelope.MessagesView)
+	for row, err := range k.Store.Entries(ctx, from, mark.Shown, sender.Len) {
+		if err != nil {
+			return err
+		}
+		for n, m := range row.Entry.Messages {
+			if m.To != k.Name {
+				continue
+			}
+			if blocked, err := blocks(m, envelope.MessageID(from, row, n)); err != nil {
+				return err
+			} else if blocked {
+				return k.heldUp("%q of %s has a message for the key at offset %d", envelope.MessagesView, failure.Quote(from), row.Pos)
+			}
+		}
+	}
+	return nil
+}
+
+func (k Key) heldUp(format string, args ...any) error {
+	cause := fmt.Errorf("%w: %s", backends.ErrHeldUp, fmt.Sprintf(format, args...))
+	return &backends.Error{Op: "delete", Key: k.Name, Class: backends.ErrRefused, Err: cause}
+}
