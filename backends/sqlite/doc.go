@@ -64,6 +64,7 @@
 // Records use the tables record, view, row and deleted; logs use log, entry, log_view, mark, mark_stall
 // and left_out. Other programs may read them. Open migrates the schema in one transaction, and
 // rejects a newer schema ([ErrNewerSchema]) or another application's file ([ErrForeignFile]).
+// With Config.Shared it adds the tables to your application's file instead, and switches that to WAL.
 //
 // A file of release 38d6b10 is migrated into the kind Config.LegacyKind. Stop that release's
 // processes first. The tables are rewritten, so keep about twice the file's size free. Processes of

@@ -356,14 +356,14 @@ func TestMigrations(t *testing.T) {
 	ctx := t.Context()
 	next := append(slices.Clone(migrations), "ALTER TABLE record ADD COLUMN extra TEXT", "UPDATE record SET extra = key")
 	broken := append(slices.Clone(next), "CREATE TABLE half (x); INSERT INTO nowhere VALUES (1)")
-	if err := migrate(ctx, db.writer, broken, DefaultKind); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("migration to version %d", len(broken))) {
+	if err := migrate(ctx, db.writer, broken, Config{}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("migration to version %d", len(broken))) {
 		t.Errorf("got %v, want the migration that failed", err)
 	}
-	if version, err := schemaVersion(ctx, db.writer); version != len(migrations) || err != nil {
+	if version, err := schemaVersion(ctx, db.writer, false); version != len(migrations) || err != nil {
 		t.Errorf("after a failed migration: got version %d, %v, want %d", version, err, len(migrations))
 	}
 	for range 2 {
-		if err := migrate(ctx, db.writer, next, DefaultKind); err != nil {
+		if err := migrate(ctx, db.writer, next, Config{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -374,7 +374,7 @@ func TestMigrations(t *testing.T) {
 	if record, err := newLog(db).Read(ctx, "k"); record.Body != "kept" || err != nil {
 		t.Errorf("got %+v, %v, want it kept", record, err)
 	}
-	if err := migrate(ctx, db.writer, migrations, DefaultKind); !errors.Is(err, ErrNewerSchema) {
+	if err := migrate(ctx, db.writer, migrations, Config{}); !errors.Is(err, ErrNewerSchema) {
 		t.Errorf("got %v, want ErrNewerSchema", err)
 	}
 }

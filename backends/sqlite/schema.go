@@ -5,12 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net/url"
-	"os"
-	"strconv"
 	"time"
-
-	sqlite3 "modernc.org/sqlite"
 
 	"github.com/goferry/goferry/schedule"
 )
@@ -19,13 +14,10 @@ var (
 	// ErrNewerSchema is the error of [Open] for a file that a later version of this package has
 	// written.
 	ErrNewerSchema = errors.New("the file has a newer schema than this build knows")
-	// ErrForeignFile is the error of [Open] for a database that another program has written.
+	// ErrForeignFile is the error of [Open] for a database that another program has written, unless
+	// Config.Shared is set and the names of this package's tables are free.
 	ErrForeignFile = errors.New("the file belongs to another program")
 )
-
-// applicationID marks the files of this package ("gofr"), so that the tables of another program are
-// never migrated.
-const applicationID = 0x676f6672
 
 // migrations make the schema. The n-th, counted from 0, brings a file from version n to n+1. A
 // released migration is never changed: new ones are added at the end.
@@ -174,16 +166,16 @@ UPDATE log_view SET registered = unixepoch() * 1000;
 
 // migrate brings the schema up to date in one transaction. If it is up to date already, migrate
 // takes no lock.
-func migrate(ctx context.Context, db *sql.DB, steps []string, legacyKind string) error {
-	if version, err := schemaVersion(ctx, db); err != nil || version == len(steps) {
+func migrate(ctx context.Context, db *sql.DB, steps []string, config Config) error {
+	if version, err := schemaVersion(ctx, db, config.Shared); err != nil || version == len(steps) {
 		return err
 	}
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback()                    // Does nothing after Commit.
-	version, err := schemaVersion(ctx, tx) // Again, because another process may have migrated it.
+	defer tx.Rollback()                                   // Does nothing after Commit.
+	version, err := schemaVersion(ctx, tx, config.Shared) // Again, because another process may have migrated it.
 	if err != nil {
 		return err
 	}
@@ -191,7 +183,7 @@ func migrate(ctx context.Context, db *sql.DB, steps []string, legacyKind string)
 		return fmt.Errorf("%w: version %d, not %d", ErrNewerSchema, version, len(steps))
 	}
 	if version == legacyVersion {
-		if err := migrateLegacy(ctx, tx, legacyKind); err != nil {
+		if err := migrateLegacy(ctx, tx, config.LegacyKind); err != nil {
 			return err
 		}
 		version = 1
@@ -201,59 +193,10 @@ func migrate(ctx context.Context, db *sql.DB, steps []string, legacyKind string)
 			return fmt.Errorf("migration to version %d: %w", version+i+1, err)
 		}
 	}
-	if _, err := tx.ExecContext(ctx, fmt.Sprintf("PRAGMA application_id = %d; PRAGMA user_version = %d", applicationID, len(steps))); err != nil {
+	if _, err := tx.ExecContext(ctx, setVersion(len(steps), config.Shared)); err != nil {
 		return err
 	}
 	return tx.Commit()
-}
-
-// checkExisting fails unless path has a file that needs no migration. It changes nothing, not even
-// the journal mode, which a [connector] would set in a file of another program.
-func checkExisting(ctx context.Context, path string, config Config) error {
-	if _, err := os.Stat(path); err != nil {
-		return err
-	}
-	name, err := uri(path, url.Values{"mode": {"rw"}, "_query_only": {"1"}, "_busy_timeout": {strconv.FormatInt(config.BusyTimeout.Milliseconds(), 10)}})
-	if err != nil {
-		return err
-	}
-	plain, err := sqlite3.NewConnector(name)
-	if err != nil {
-		return err
-	}
-	db := sql.OpenDB(plain)
-	defer db.Close()
-	version, err := schemaVersion(ctx, db)
-	switch {
-	case err != nil:
-		return err
-	case version == legacyVersion:
-		return errors.New("it has the schema of release 38d6b10: to migrate it, open it once without Config.Existing")
-	case version == 0:
-		return fmt.Errorf("its schema has version %d, not %d", version, len(migrations))
-	}
-	return nil
-}
-
-func schemaVersion(ctx context.Context, db interface {
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}) (int, error) {
-	var application, version, objects int
-	var hasKinds bool
-	err := db.QueryRowContext(ctx, `SELECT a.application_id, v.user_version, (SELECT count(*) FROM sqlite_schema),
-			EXISTS (SELECT 1 FROM pragma_table_info('record') WHERE name = 'kind')
-		FROM pragma_application_id a, pragma_user_version v`).Scan(&application, &version, &objects, &hasKinds)
-	switch {
-	case err != nil:
-		return 0, err
-	case application == applicationID && version == 1 && !hasKinds:
-		return legacyVersion, nil
-	case application == applicationID && version >= 0:
-		return version, nil
-	case application == 0 && version == 0 && objects == 0:
-		return 0, nil // A new file.
-	}
-	return 0, ErrForeignFile
 }
 
 // retryBusy calls op again while other processes have the file locked. The busy timeout is not

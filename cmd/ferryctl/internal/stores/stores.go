@@ -62,6 +62,9 @@ func Open(ctx context.Context, address string, create bool) (*Store, error) {
 
 func openFile(ctx context.Context, path string, create bool) (*Store, error) {
 	db, err := sqlite.Open(ctx, path, sqlite.Config{Existing: !create})
+	if errors.Is(err, sqlite.ErrForeignFile) { // Only its application may add the tables to such a file.
+		db, err = sqlite.Open(ctx, path, sqlite.Config{Existing: true, Shared: true})
+	}
 	if err != nil {
 		return nil, err
 	}
