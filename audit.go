@@ -15,7 +15,7 @@ func (d Definition[S, C, E]) viewOf(name string) (envelope.View, envelope.Decode
 		return envelope.View{}, nil, err
 	}
 	for _, view := range d.Views {
-		if view.name == name {
+		if view.name == name && view.kind != routed {
 			return view.build(m.decode), m.decode.entries, nil
 		}
 	}

@@ -22,3 +22,6 @@ func (s *Service[S, C, E]) Purge(ctx context.Context, key string) error {
 func OpenIdle[S, C, E any](ctx context.Context, db DB, d Definition[S, C, E]) (*Service[S, C, E], error) {
 	return open(ctx, db, d)
 }
+
+// StoreOf returns the logs of a namespace of db.
+func StoreOf(db DB, namespace string) envelope.Store { return openStorage(db, namespace).store }

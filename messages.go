@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
@@ -32,7 +33,7 @@ type Message[C, E any] struct {
 // outbox returns the view that delivers messages. A build that sends none must still deliver those
 // of other builds. It does not register the view, which would add a checkpoint to every key.
 func (s *Service[S, C, E]) outbox() envelope.View {
-	view := orderedView(envelope.MessagesView, s.courier.Deliver)
+	view := s.couriers[0].View()
 	if s.model.Messages == nil {
 		view.Register = func(envelope.Store, context.Context) error { return nil }
 		view.Pending = func(log envelope.Log) bool { // Projecting without a checkpoint would register it.
@@ -65,10 +66,10 @@ func (m *model[S, C, E]) outgoing(key string, events []E) ([]envelope.Message, e
 func (s *Service[S, C, E]) submitLetters(ctx context.Context, letters []relay.Letter) (applied int, err error) {
 	requests := make([]request, len(letters))
 	for i, letter := range letters {
-		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After}
+		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After, routed: letter.Service != ""}
 	}
 	for applied < len(requests) {
-		n, err := s.submitAll(ctx, requests[applied:])
+		n, err := s.submitAll(ctx, requests[applied:], letters[applied:])
 		applied += n
 		// There may be more of them than the queue holds.
 		if err != nil && (n == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
@@ -78,13 +79,14 @@ func (s *Service[S, C, E]) submitLetters(ctx context.Context, letters []relay.Le
 	return applied, nil
 }
 
-// submitAll returns the number of requests before the first that failed.
-func (s *Service[S, C, E]) submitAll(ctx context.Context, requests []request) (int, error) {
+// submitAll returns the number of requests before the first that failed, and sets Rejected in their letters.
+func (s *Service[S, C, E]) submitAll(ctx context.Context, requests []request, letters []relay.Letter) (int, error) {
 	outs, errs := s.lanes.SubmitAll(ctx, requests)
 	for i, out := range outs {
 		if err := cmp.Or(errs[i], out.Result.err); err != nil {
 			return i, err
 		}
+		letters[i].Rejected = strings.HasSuffix(out.Result.row.ID, envelope.RejectedSuffix)
 	}
 	return len(requests), nil
 }

@@ -28,7 +28,7 @@ var errLogChanged = errors.New("the log was trimmed or replaced")
 // except those that are held. It is only in memory. Without it, the messages are submitted again.
 type detour struct {
 	next int64
-	held map[string]*hold // by destination
+	held map[string]*hold // by queue
 
 	// The entry before next, to notice that the key was deleted and used again.
 	lastID   string
@@ -58,7 +58,7 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 	if err != nil {
 		return 0, err
 	}
-	mark, _ := log.Mark(envelope.MessagesView)
+	mark, _ := log.Mark(c.mail.View)
 	valid := mark.Behind && known.next > mark.Shown && c.matches(reading, key, known)
 
 	c.mu.Lock()
@@ -134,15 +134,21 @@ func (c *Courier) sendPage(ctx context.Context, key string, s *sender, start, en
 		cancel()
 		return cmp.Or(err, errLogChanged)
 	}
+	letters, readable, err := c.mail.lettersOf(key, rows)
+	if readable == 0 {
+		cancel()
+		return err
+	}
+	rows, end = rows[:readable], start+int64(readable)
 	c.mu.Lock()
-	parcels, held := s.detour.take(key, rows), s.detour.held
+	parcels, held := s.detour.take(rows, letters), s.detour.held
 	c.mu.Unlock()
 
 	var sends sync.WaitGroup
-	c.sendAll(ctx, &sends, parcels, func(to string, undelivered []Letter, err error) {
+	c.sendAll(ctx, &sends, key, parcels, func(to string, undelivered []Letter, err error) {
 		if h := held[to]; err != nil {
 			h.backoff = min(max(2*h.backoff, minRetry), maxRetry)
-			h.inFlight, h.from, h.until = false, undelivered[0].offset, time.Now().Add(h.backoff)
+			h.inFlight, h.from, h.until = false, undelivered[0].Offset, time.Now().Add(h.backoff)
 		} else if *h = (hold{from: end}); end >= s.detour.next {
 			delete(held, to)
 			return
@@ -167,22 +173,22 @@ func (c *Courier) sendPage(ctx context.Context, key string, s *sender, start, en
 	return nil
 }
 
-// take advances d over rows, and returns the messages that are now in flight. A destination gets
+// take advances d over rows, and returns those of their letters that are now in flight. A queue gets
 // none while an earlier one is in flight, in backoff or before rows.
-func (d *detour) take(key string, rows []envelope.Row) [][]Letter {
+func (d *detour) take(rows []envelope.Row, letters []Letter) [][]Letter {
 	start, last := rows[0].Pos, rows[len(rows)-1]
 	due := map[string]bool{}
 	for to, h := range d.held {
 		due[to] = h.ready() && start <= h.from && h.from <= last.Pos
 	}
-	parcels := parcelsOf(key, rows, func(to string, offset int64) bool {
+	parcels := parcelsOf(letters, func(to string, offset int64) bool {
 		if d.held[to] == nil && offset >= d.next {
 			d.held[to], due[to] = &hold{from: offset}, true
 		}
 		return due[to] && offset >= d.held[to].from
 	})
-	for _, letters := range parcels {
-		d.held[letters[0].To].inFlight = true
+	for _, parcel := range parcels {
+		d.held[parcel[0].queue()].inFlight = true
 	}
 	if last.Pos >= d.next {
 		d.next, d.lastID, d.lastTime = last.Pos+1, last.ID, last.Entry.Time

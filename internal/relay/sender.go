@@ -17,7 +17,7 @@ const (
 // sender is a key with messages that this process has committed or is delivering. Courier.mu guards it.
 type sender struct {
 	checkpoint int64     // the highest that this process knows
-	blocking   string    // the destination at which the checkpoint has stopped, if this process retries it
+	blocking   string    // the queue at which the checkpoint has stopped, if this process retries it
 	active     time.Time // when it last made progress
 	sent       []sent    // committed here, and still counted as in transit
 
@@ -41,15 +41,16 @@ func (c *Courier) senderOf(key string, checkpoint int64) *sender {
 
 // Committed is called after this process has appended to a log.
 func (c *Courier) Committed(key string, stored envelope.Log) {
-	mark, _ := stored.Mark(envelope.MessagesView)
+	mark, _ := stored.Mark(c.mail.View)
 	for _, row := range stored.Added() {
-		if len(row.Entry.Messages) == 0 {
+		letters, _ := c.mail.Letters(key, row) // The delivery reports an error.
+		if len(letters) == 0 {
 			continue
 		}
 		c.mu.Lock()
 		if c.life != nil {
 			s := c.senderOf(key, mark.Shown)
-			c.count(s, row)
+			c.count(s, row, letters)
 			s.stuck = s.stuck || mark.Stall != "" || s.detour.next > mark.Shown
 			c.schedule(key, s, c.patience())
 		}
@@ -64,7 +65,7 @@ func (c *Courier) watch(key string, checkpoint int64) {
 	c.schedule(key, c.senderOf(key, checkpoint), c.patience())
 }
 
-// delivered notes that the messages before offset are applied. blocking is the destination of the
+// delivered notes that the messages before offset are applied. blocking is the queue of the
 // next, if that has failed.
 func (c *Courier) delivered(key string, offset int64, blocking string) {
 	c.mu.Lock()

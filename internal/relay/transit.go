@@ -26,7 +26,8 @@ type transit struct {
 // sent is a message in the entry at an offset.
 type sent struct {
 	offset int64
-	to     string
+	queue  string
+	to     address
 }
 
 // Admit waits while too many messages are in transit, if commands of this variant have sent some.
@@ -59,14 +60,14 @@ func (c *Courier) Busy() bool {
 	return c.transit.total > 0
 }
 
-// count adds the messages of row. c.mu is held.
-func (c *Courier) count(s *sender, row envelope.Row) {
+// count adds the letters of row. c.mu is held.
+func (c *Courier) count(s *sender, row envelope.Row, letters []Letter) {
 	if row.Entry.From == "" {
 		c.transit.commands[row.Entry.Command.Type] = true
 	}
 	before := len(s.sent)
-	for _, message := range row.Entry.Messages {
-		s.sent = append(s.sent, sent{row.Pos, message.To})
+	for _, letter := range letters {
+		s.sent = append(s.sent, sent{row.Pos, letter.queue(), letter.address()})
 	}
 	c.recount(s, before)
 }
@@ -87,7 +88,7 @@ func (c *Courier) settleAll(s *sender) { c.settle(s, math.MaxInt64) }
 func (c *Courier) settleDetour(s *sender) {
 	before := len(s.sent)
 	s.sent = slices.DeleteFunc(s.sent, func(m sent) bool {
-		h := s.detour.held[m.to]
+		h := s.detour.held[m.queue]
 		return m.offset < s.detour.next && (h == nil || m.offset < h.from || h.backoff > 0 || c.silent(m.to))
 	})
 	c.recount(s, before)
@@ -103,3 +104,25 @@ func (c *Courier) recount(s *sender, before int) {
 		t.room = nil
 	}
 }
+
+// Couriers are those of one service's logs. Each has its own slots and its own bound on transit, so
+// that the destinations of one do not hold up another.
+type Couriers []*Courier
+
+// Committed is [Courier.Committed] for all.
+func (all Couriers) Committed(key string, stored envelope.Log) {
+	for _, c := range all {
+		c.Committed(key, stored)
+	}
+}
+
+// Admit is [Courier.Admit] for all.
+func (all Couriers) Admit(ctx context.Context, key, variant string) (err error) {
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = all[i].Admit(ctx, key, variant)
+	}
+	return err
+}
+
+// Busy reports whether any of them is.
+func (all Couriers) Busy() bool { return slices.ContainsFunc(all, (*Courier).Busy) }

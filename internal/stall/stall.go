@@ -12,3 +12,14 @@ func WithRetry(cause string) string { return retryPrefix + strings.TrimPrefix(ca
 
 // HasRetry reports whether cause has a retry request.
 func HasRetry(cause string) bool { return strings.HasPrefix(cause, retryPrefix) }
+
+// rejectPrefix is stored too. It includes a retry request, which ends the backoff.
+const rejectPrefix = retryPrefix + "(reject requested) "
+
+// Reject returns the stall that asks a route to reject the commands of the blocking entry.
+func Reject(reason string) string { return rejectPrefix + reason }
+
+// Rejection returns the reason of a request made by [Reject].
+func Rejection(cause string) (reason string, requested bool) {
+	return strings.CutPrefix(cause, rejectPrefix)
+}

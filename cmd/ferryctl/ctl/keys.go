@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -149,7 +150,7 @@ func (out *keysJSON) text(w io.Writer) {
 	}
 }
 
-// keys yields the keys that the store lists as parked, or as pending.
+// keys yields the keys that the store lists as parked, or as pending, except slots of timers that are not due.
 func (v view) keys(ctx context.Context, parked bool) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for from, first := "", true; first || from != ""; first = false {
@@ -159,7 +160,7 @@ func (v view) keys(ctx context.Context, parked bool) iter.Seq2[string, error] {
 				return
 			}
 			for _, key := range keys {
-				if !yield(key, nil) {
+				if !stuck.Waiting(v.View, key) && !yield(key, nil) {
 					return
 				}
 			}

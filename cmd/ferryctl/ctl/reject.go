@@ -13,8 +13,14 @@ import (
 
 func reject(ctx context.Context, s *session) error {
 	key := s.args[0]
-	v, offset, err := s.entry(ctx, stuck.View, s.args[1])
+	v, offset, err := s.entry(ctx, s.String("view"), s.args[1])
 	if err != nil {
+		return err
+	}
+	if v.View != stuck.View {
+		if err = stuck.EntryOf(v.logs, key, offset).RequestRejection(ctx, v.View, s.String("reason")); err == nil {
+			s.report(v, key, fmt.Sprintf("will have its commands at offset %d rejected by the running service", offset))
+		}
 		return err
 	}
 	retry := schedule.Exponential(5 * time.Millisecond).Capped(time.Second).Jittered().And(schedule.Recurs(20))

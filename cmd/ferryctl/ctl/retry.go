@@ -38,10 +38,11 @@ func retryCommands() []*cli.Command {
 		Flags:  []cli.Flag{kindFlag, &cli.BoolFlag{Name: "force", Usage: "discard even undelivered messages"}},
 		Action: on(discard),
 	}, {
-		Name: "reject", Usage: "reject the stuck messages of a service's entry, so that the sender is compensated", ArgsUsage: "STORE KEY OFFSET",
-		Description: "KEY and OFFSET are the sender's, as the pending command shows them for goferry:messages.\n" +
-			"Each message is either applied or compensated, exactly once. It is safe to repeat the command.",
+		Name: "reject", Usage: "reject the stuck messages, routed commands or timer of a service's entry, so that the sender is compensated", ArgsUsage: "STORE KEY OFFSET",
+		Description: "KEY and OFFSET are the sender's, as the pending command shows them.\n" +
+			"Each command is either applied or compensated, exactly once. It is safe to repeat the command.",
 		Flags: []cli.Flag{kindFlag,
+			&cli.StringFlag{Name: "view", Value: stuck.View, Usage: "the stuck `VIEW`: also goferry:route:NAME or goferry:timers"},
 			&cli.StringFlag{Name: "reason", Value: "rejected by an operator", Usage: "the `TEXT` of the rejection that each receiver records"},
 		},
 		Action: on(reject),
@@ -108,6 +109,10 @@ func discard(ctx context.Context, s *session) error {
 	v, offset, err := s.entry(ctx, s.args[0], s.args[2])
 	if err == nil && v.View == stuck.View && !s.Bool("force") {
 		err = checkDelivered(ctx, stuck.EntryOf(v.logs, key, offset))
+	}
+	if err == nil && stuck.Routed(v.View) && !s.Bool("force") {
+		err = foundf("discarding would permanently lose the entry's undelivered commands and replies.\n"+
+			"To reject them instead, run: ferryctl reject STORE %s %d -view %s\nTo accept the loss, set -force", failure.Quote(key), offset, v.View)
 	}
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 func statusCommands() []*cli.Command {
@@ -63,7 +64,7 @@ func (s *session) views(ctx context.Context) (all []view, err error) {
 			return nil, err
 		}
 		for _, name := range names {
-			lag := func(ctx context.Context) (backends.Lag, error) { return logs.LagOf(ctx, name) }
+			lag := func(ctx context.Context) (backends.Lag, error) { return stuck.Lag(ctx, logs, name) }
 			all = append(all, view{kind, name, e, logs, lag})
 		}
 	}

@@ -1,0 +1,397 @@
+package goferry_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/projected"
+)
+
+var manyTimers = flag.Int("timers", 10_000, "the number of waiting timers whose idle cost is compared with that of 1,000")
+
+// job is a command and an event. It goes from its key to each of To, after Delay, and arrives with At set.
+type job struct {
+	To        []string
+	At, Reply string
+	N         int
+	Delay     time.Duration
+	Step      time.Duration // between the timers of To
+}
+
+type (
+	jobs    = goferry.Service[int, job, job]
+	jobSend = goferry.Send[job, job]
+)
+
+const jobRoute = "goferry:route:out"
+
+func dispatch(e goferry.Entry[job]) (sends []jobSend) {
+	for _, j := range e.Events {
+		for i, to := range j.To {
+			send := jobSend{To: to, Command: job{At: to, N: j.N}, IfAccepted: []job{{Reply: "yes", N: j.N}}, IfRejected: []job{{Reply: "no", N: j.N}}}
+			if j.Delay != 0 {
+				send.At = e.Time.Add(j.Delay + time.Duration(i)*j.Step)
+			}
+			sends = append(sends, send)
+		}
+	}
+	return sends
+}
+
+func office(views ...goferry.View[job]) goferry.Definition[int, job, job] {
+	d := goferry.Define("office", echo[int, job], func(n int, _ job) int { return n + 1 })
+	d.Views = views
+	return d
+}
+
+func dispatcher() goferry.Definition[int, job, job] {
+	return office(goferry.Route("out", "workers", dispatch))
+}
+
+// workers rejects negative numbers. arrive may fail or delay the jobs of the key "stuck".
+func workers(arrive func() error) goferry.Definition[int, job, job] {
+	return goferry.Define("workers", func(_ int, j job) ([]job, error) {
+		if j.N < 0 {
+			return nil, ErrLimit
+		} else if j.At == "stuck" {
+			return []job{j}, arrive()
+		}
+		return []job{j}, nil
+	}, func(n int, _ job) int { return n + 1 })
+}
+
+func broken() error { return errBroken }
+
+func assign(t tb, s *jobs, from string, n int, delay time.Duration, to ...string) {
+	t.Helper()
+	submit(t, s, from, n, job{To: to, N: n, Delay: delay}, nil)
+}
+
+func historyOf(t tb, s *jobs, key string) []goferry.Entry[job] {
+	t.Helper()
+	entries, err := s.History(t.Context(), key, 0, 10_000)
+	wantErr(t, err, nil)
+	return entries
+}
+
+// results describes the generated entries of key, in order.
+func results(t tb, s *jobs, key string) string {
+	t.Helper()
+	var all []string
+	for _, e := range historyOf(t, s, key) {
+		if e.Rejection != "" {
+			all = append(all, string(e.Rejection))
+		} else if e.From != "" {
+			all = append(all, fmt.Sprint(e.Events[0].Reply, e.Events[0].N))
+		}
+	}
+	return strings.Join(all, " ")
+}
+
+func kill(services ...*jobs) {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, s := range services {
+		_ = s.Close(ended)
+	}
+}
+
+// L114, L115: two processes with faults and crashes apply each command and timer once, with one reply.
+func TestL114RoutesUnderFaults(t *testing.T) {
+	for seed := range uint64(4) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			bubble(t, func(t *testing.T, db goferry.DB) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				var all []*faults.Faults
+				start := func() (sender *jobs, crash func()) {
+					often := faults.Rate{P: 0.1}
+					mix := faults.Mix{Throttle: often, Lost: often, Late: often}
+					f := faults.New(faults.Plan{Seed: random.Uint64(), Commit: mix, Clear: mix})
+					all = append(all, f)
+					s, w := open(t, goferry.WithFaults(db, f), dispatcher()), open(t, goferry.WithFaults(db, f), workers(nil))
+					return s, func() { f.Crash(); kill(s, w) }
+				}
+				var senders [2]*jobs
+				var crashes [2]func()
+				for i := range 2 {
+					senders[i], crashes[i] = start()
+				}
+				const n = 40
+				for i := 1; i <= n; i++ {
+					j := job{To: []string{"w"}, N: i * (1 - 2*random.IntN(2)), Delay: []time.Duration{0, 0, time.Second, 3 * time.Minute}[random.IntN(4)]}
+					for err := errBroken; err != nil; {
+						_, err = senders[random.IntN(2)].Submit(t.Context(), "a", fmt.Sprint(i), j)
+					}
+					time.Sleep([]time.Duration{0, 0, time.Millisecond, 9 * time.Second}[random.IntN(4)])
+					if p := random.IntN(8); p < 2 {
+						crashes[p]()
+						senders[p], crashes[p] = start()
+					}
+				}
+				time.Sleep(4 * time.Minute)
+				for _, f := range all {
+					f.Land()
+				}
+				s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
+				settle(t, s)
+				sent, due, replied := map[int]job{}, map[int]time.Time{}, map[int]bool{}
+				var inOrder, repliesInOrder []int
+				for _, e := range historyOf(t, s, "a") {
+					switch j := e.Events[0]; {
+					case j.Reply == "":
+						if sent[j.N], due[j.N] = j, e.Time.Add(j.Delay); j.Delay == 0 {
+							inOrder = append(inOrder, j.N)
+						}
+					case replied[j.N] || (j.Reply == "no") != (j.N < 0):
+						t.Errorf("wrong or repeated reply %+v", j)
+					default:
+						if replied[j.N] = true; sent[j.N].Delay == 0 {
+							repliesInOrder = append(repliesInOrder, j.N)
+						}
+					}
+				}
+				var applied []int
+				decided := historyOf(t, w, "w")
+				for _, e := range decided {
+					for _, j := range e.Events {
+						if equal(t, e.Time.Before(due[j.N]), false); sent[j.N].Delay == 0 {
+							applied = append(applied, j.N)
+						}
+					}
+				}
+				equal(t, []int{len(decided), len(replied)}, []int{n, n})
+				equal(t, repliesInOrder, inOrder)
+				equal(t, applied, slices.DeleteFunc(inOrder, func(n int) bool { return n < 0 }))
+			})
+		})
+	}
+}
+
+func TestL114TheResultOutlastsATrim(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		f := faults.New(faults.Plan{})
+		s, w := open(t, goferry.WithFaults(db, f), dispatcher()), open(t, goferry.WithFaults(db, f), workers(func() error {
+			f.Hang(func(_ faults.Op, key any) bool { return key == "a" }) // The reply is never appended.
+			return ErrLimit
+		}))
+		assign(t, s, "a", 1, 0, "stuck")
+		time.Sleep(time.Second)
+		f.Crash()
+		kill(s, w)
+		w = open(t, db, workers(func() error { return nil }))
+		submit(t, w, "stuck", "last", job{}, nil)
+		trim(t, w, "stuck", goferry.End)
+		s = open(t, db, dispatcher())
+		settle(t, s)
+		equal(t, results(t, s, "a"), "no1")
+		wantState(t, w, "stuck", 1)
+	})
+}
+
+func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
+		time.Sleep(300 * time.Millisecond)
+		start := time.Now()
+		delays := []time.Duration{140 * time.Minute, 15 * time.Minute, 1500 * time.Millisecond, -time.Hour, 0}
+		for n, delay := range delays {
+			assign(t, s, "a", n, delay, "w")
+		}
+		time.Sleep(10 * time.Minute)
+		wantErr(t, s.Health(t.Context(), time.Millisecond), nil)
+		trim(t, s, "a", goferry.End)
+		kill(s)
+		s = open(t, db, dispatcher())
+		time.Sleep(132 * time.Minute)
+		fired := historyOf(t, w, "w")
+		for _, e := range fired {
+			if late := e.Time.Sub(start) - max(delays[e.Events[0].N], 0); late < 0 || late > time.Second {
+				t.Errorf("timer %d was %v late", e.Events[0].N, late)
+			}
+		}
+		equal(t, len(fired), len(delays))
+		for slot := range open(t, db, goferry.Define(envelope.TimersOf("office"), decideNothing, evolveNothing)).Keys(t.Context()) {
+			t.Errorf("the slot %s is left", slot)
+		}
+	})
+}
+
+func decideNothing(int, int) ([]int, error) { return nil, nil }
+func evolveNothing(int, int) int            { return 0 }
+
+// The timers are spread evenly over 1 to 30 days. A listing returns one row for each slot.
+func TestL116WaitingTimersCostLittle(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		cost := func(timers int) (calls, rows int64) {
+			var count atomic.Int64
+			db := goferry.WithFaults(goferry.Memory(), faults.New(faults.Plan{Hook: func(faults.Event) { count.Add(1) }}))
+			s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
+			step := 29 * 24 * time.Hour / time.Duration(timers)
+			for n := 0; n < timers; n += 100 {
+				submit(t, s, fmt.Sprint(n), n, job{To: slices.Repeat([]string{"w"}, 100), Delay: 24*time.Hour + time.Duration(n)*step, Step: step}, nil)
+			}
+			settle(t, s)
+			count.Store(0)
+			time.Sleep(2 * time.Minute)
+			calls = count.Load()
+			for range open(t, db, goferry.Define(envelope.TimersOf("office"), decideNothing, evolveNothing)).Keys(t.Context()) {
+				rows++
+			}
+			kill(s, w)
+			return calls, rows
+		}
+		fewCalls, fewRows := cost(1000)
+		calls, rows := cost(*manyTimers)
+		if t.Logf("calls %d to %d, rows per listing %d to %d", calls, fewCalls, rows, fewRows); calls > 2*fewCalls || rows > 2*fewRows || rows > 2*128 {
+			t.Error("the cost grows with the timers")
+		}
+	})
+}
+
+// L91: for commands and for timers that share a slot.
+func TestL91AStuckDestinationOfARoute(t *testing.T) {
+	for name, obstacle := range obstacles {
+		for _, delay := range []time.Duration{0, time.Minute} {
+			t.Run(fmt.Sprint(name, delay), func(t *testing.T) {
+				bubble(t, func(t *testing.T, db goferry.DB) {
+					release := make(chan struct{})
+					s, w := open(t, db, dispatcher()), open(t, db, workers(func() error { return obstacle(release) }))
+					for n := range 300 { // More than a page.
+						assign(t, s, "a", n, delay, "stuck", "w")
+					}
+					time.Sleep(delay + 3*time.Second)
+					wantState(t, w, "w", 300)
+					wantErr(t, s.Health(t.Context(), time.Second), projected.ErrLate)
+					close(release)
+					settle(t, s)
+					wantState(t, w, "stuck", 300)
+					wantState(t, s, "a", 900)
+				})
+			})
+		}
+	}
+}
+
+func TestL92ARouteSlowsItsSenders(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		slowly := workers(func() error { time.Sleep(time.Millisecond); return nil })
+		slowly.Lanes.MaxBatch = 16
+		s, w := open(t, db, dispatcher()), open(t, db, slowly)
+		for n := range 30 {
+			assign(t, s, "a", n, 0, slices.Repeat([]string{"stuck"}, 50)...)
+		}
+		if applied, _, _ := w.State(t.Context(), "stuck"); applied < 1500-1100 {
+			t.Errorf("only %d of 1,500 commands were applied when the last was accepted", applied)
+		}
+	})
+}
+
+func TestL117AnOperatorRejectsAStuckCommand(t *testing.T) {
+	for view, delay := range map[string]time.Duration{jobRoute: 0, envelope.TimersView: time.Second} {
+		t.Run(view, func(t *testing.T) {
+			bubble(t, func(t *testing.T, db goferry.DB) {
+				s, w := open(t, db, dispatcher()), open(t, db, workers(broken))
+				entry := stuck.Entry{Store: s.Store(), Key: "a"}
+				if delay > 0 {
+					entry = stuck.Entry{Store: goferry.StoreOf(db, envelope.TimersOf("office")), Key: envelope.Slot{Opens: time.Now().Add(delay)}.Key()}
+				}
+				wantText(t, entry.RequestRejection(t.Context(), view, "given up"), "no route or timer")
+				assign(t, s, "a", 1, delay, "stuck")
+				time.Sleep(10 * time.Minute)
+				wantErr(t, entry.RequestRejection(t.Context(), view, "given up"), nil)
+				time.Sleep(6 * time.Second) // The request changes the fence, as another process would.
+				equal(t, []string{results(t, s, "a"), results(t, w, "stuck")}, []string{"no1", "given up"})
+				wantErr(t, s.Health(t.Context(), time.Second), nil)
+			})
+		})
+	}
+}
+
+func TestL118ANewRouteNeedsAStart(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		old, w := open(t, db, office()), open(t, db, workers(nil))
+		assign(t, old, "a", 1, 0, "w")
+		_, err := goferry.Open(t.Context(), db, dispatcher())
+		wantText(t, err, `the route "out" is new`)
+		time.Sleep(time.Second)
+		s := open(t, db, office(goferry.Route("out", "workers", dispatch).Since(time.Unix(time.Now().Unix(), 0))))
+		assign(t, old, "a", 2, 0, "w") // A build without the route loses nothing.
+		settle(t, s)
+		equal(t, results(t, w, "w"), "2")
+	})
+}
+
+func TestInvalidRoutes(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		_, err := goferry.Open(t.Context(), db, office(goferry.Route("out", "no spaces", dispatch)))
+		wantText(t, err, "does not name")
+		_, err = goferry.Open(t.Context(), db, office(goferry.Route[job, job]("out", "workers", nil)))
+		wantText(t, err, "is nil")
+		s := open(t, db, office(goferry.Route("out", "workers", func(e goferry.Entry[job]) []jobSend {
+			if e.Key == "panics" {
+				panic("rule")
+			}
+			return dispatch(e)
+		})))
+		_, err = goferry.Open(t.Context(), db, goferry.Define("workers", decideNothing, evolveNothing))
+		wantText(t, err, `but the commands of "workers" are int`)
+		open(t, goferry.Memory(), workers(nil))
+		for key, to := range map[string]string{"panics": "w", "empty": "", "absent": "w"} {
+			assign(t, s, key, 1, 0, to)
+		}
+		time.Sleep(10 * time.Second)
+		for key, want := range map[string]string{"panics": "panic", "empty": "destination is empty", "absent": "not open on the same DB"} {
+			log, _ := s.Store().Read(t.Context(), key)
+			if mark, _ := log.Mark(jobRoute); !strings.Contains(mark.Stall, want) {
+				t.Errorf("got the stall %q, want %q", mark.Stall, want)
+			}
+		}
+	})
+}
+
+func TestRoutedServicesCloseInEitherOrder(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		db, start := slow(db, 1), time.Now()
+		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
+		assign(t, s, "a", 1, time.Hour, "w")
+		assign(t, s, "a", 2, 0, "w")
+		wantErr(t, s.Close(t.Context()), nil) // It delivers what is due.
+		equal(t, results(t, w, "w"), "2")
+		s = open(t, db, dispatcher())
+		wantErr(t, w.Close(t.Context()), nil)
+		assign(t, s, "a", 3, 0, "w")
+		wantErr(t, s.Close(t.Context()), nil) // It waits for neither the timer nor the closed service.
+		equal(t, time.Since(start) < time.Second, true)
+		s, w = open(t, db, dispatcher()), open(t, db, workers(nil))
+		settle(t, s)
+		equal(t, results(t, w, "w"), "2 3")
+	})
+}
+
+func TestASubscriptionGetsItsServiceBeforeOpenReturns(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		assign(t, open(t, db, office()), "a", 1, 0)
+		var seen sync.Map
+		s := open(t, db, office(goferry.Subscription("self", func(ctx context.Context, e goferry.Entry[job]) error {
+			seen.Store(goferry.ServiceOf[int, job, job](ctx), true)
+			return nil
+		})))
+		settle(t, s)
+		synctest.Wait()
+		_, ok := seen.Load(s)
+		equal(t, ok && goferry.ServiceOf[int, job, job](t.Context()) == nil, true)
+	})
+}
