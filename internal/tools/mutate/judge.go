@@ -33,8 +33,11 @@ var elsewhere = map[string][]suite{
 	"fold":             {{"projected", nil}, worlds("fold")},
 	"projected":        {worlds("fold"), worlds("logs")},
 	"ferry":            {worlds("lanes")},
-	"sim/internal/kit": {{"sim", nil}},
+	"internal/relay":   {{".", nil}},
 
+	"internal/stable/share": {{"backends/durable/group", nil}},
+
+	"sim/internal/kit":     {{"sim", nil}},
 	"sim/internal/explore": {worlds("fold")},
 	"sim/internal/lanes":   {worlds("lanes")},
 	"sim/internal/logs":    {worlds("logs")},

@@ -1,7 +1,7 @@
 // Mutate makes mutants of packages by general rules, and reports those that no test notices:
 //
 //	make mutants-all                    of all packages in the list below
-//	make mutants-all PKG="fold ferry"   of these
+//	make mutants-all PKG=". fold"       of these; . is the root package
 //	make mutants-sample                 of one package, as many as fit into two minutes
 //	make mutants-sample DAY=2026-03-01  those of this day
 //
@@ -45,13 +45,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// mutated are the packages that are mutated if none are named.
-var mutated = []string{
-	"schedule", "failure", "fold", "projected", "ferry", "backends/codec", "backends/memory", "backends/durable",
-	"backends", "backends/durable/group", "backends/sqlite", "backends/postgres", "observe/otelferry", "backends/sheets",
-	"sim", "sim/internal/kit", "sim/internal/explore", "sim/internal/lanes", "sim/internal/logs",
-	"sim/internal/store", "sim/internal/world",
-}
+// sampled are the packages that samples are taken from: their own tests notice most mutants, and soon.
+var sampled = []string{"schedule", "failure", "fold", "projected", "ferry", "backends/codec", "backends/memory", "backends/durable"}
+
+// mutated are the packages that are mutated if none are named: code that runs in users' programs.
+// The simulators can still be named.
+var mutated = slices.Concat(
+	[]string{".", "internal/relay", "backends/durable/group", "internal/stable/share", "audit", "backends"},
+	sampled,
+	[]string{"backends/sqlite", "backends/postgres", "backends/mongodb", "observe/otelferry", "backends/sheets"},
+)
 
 // options are what the command line chooses.
 type options struct {
@@ -110,9 +113,6 @@ func (o options) all(ctx context.Context, pkgs []string) error {
 	}
 	return errors.Join(problems...)
 }
-
-// sampled are the packages that samples are taken from: their own tests notice most mutants, and soon.
-var sampled = mutated[:8]
 
 // sample judges mutants that the day chooses.
 func (o options) sample(ctx context.Context, day string, pkgs []string) (err error) {
