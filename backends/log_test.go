@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type sums = backends.Log[int, string, int]
@@ -110,12 +111,9 @@ func TestWhatNobodyHasAskedFor(t *testing.T) {
 	if _, ok := (sums{}).Append("a", 1, 1).Find("b"); ok {
 		t.Error("a new log has an entry that nobody has added")
 	}
-	defer func() {
-		if got := fmt.Sprint(recover()); !strings.Contains(got, `ID "b" was not read`) {
-			t.Errorf("got panic %q, want the identity", got)
-		}
-	}()
-	backends.NewLog[int, string, int](0, 1, 1, nil, []string{"a"}, nil).Append("a", 1, 1).Find("b")
+	assert.Panics(t, `ID "b" was not read`, func() {
+		backends.NewLog[int, string, int](0, 1, 1, nil, []string{"a"}, nil).Append("a", 1, 1).Find("b")
+	})
 }
 
 func TestLogStep(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -44,9 +45,7 @@ func exportedErrors(t *testing.T) []string {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return all
 }
 
@@ -221,8 +220,6 @@ func TestDocumentedLoops(t *testing.T) {
 func read(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return string(text)
 }

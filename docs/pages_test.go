@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // The metrics reference lists exactly the instruments that otelferry creates.
@@ -53,9 +55,7 @@ func pages(t *testing.T) []string {
 	all := []string{"../README.md"}
 	for _, pattern := range []string{"*.md", "adr/*.md"} {
 		found, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		all = append(all, found...)
 	}
 	return all
@@ -73,8 +73,6 @@ func files(t *testing.T, ends ...string) (found []string) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return found
 }

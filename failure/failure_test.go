@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type (
@@ -160,9 +161,7 @@ func TestQuote(t *testing.T) {
 		{strings.Repeat("x", 63) + "éé", `"` + strings.Repeat("x", 63) + `"... (4 bytes more)`},
 	}
 	for _, tt := range tests {
-		if got := failure.Quote(tt.key); got != tt.want {
-			t.Errorf("got %s, want %s", got, tt.want)
-		}
+		assert.Equal(t, failure.Quote(tt.key), tt.want)
 	}
 }
 
@@ -218,9 +217,7 @@ func TestRecover(t *testing.T) {
 func TestImportsStandardLibraryOnly(t *testing.T) {
 	t.Parallel()
 	pkg, err := build.ImportDir(".", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	for _, path := range pkg.Imports {
 		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") {
 			t.Errorf("got import of %s, want the standard library only", path)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // The tests in this file count allocations and goroutines of the whole process, so none is
@@ -27,9 +28,7 @@ func TestAllocationsOfABatchOfOne(t *testing.T) {
 	if got := testing.AllocsPerRun(2000, submit); got > 1 {
 		t.Errorf("allocations: got %v, want at most 1", got)
 	}
-	if err := f.Close(ctx); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, f.Close(ctx))
 }
 
 // The callers wait for each batch together, so all batches after the first are full.
@@ -66,9 +65,7 @@ func TestAllocationsOfAFullBatch(t *testing.T) {
 	if perSubmit > 1 {
 		t.Errorf("allocations per submit: got %v, want at most 1", perSubmit)
 	}
-	if err := f.Close(ctx); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, f.Close(ctx))
 }
 
 func mallocs() uint64 {
@@ -116,9 +113,7 @@ func TestL25IdleKeysCostNothing(t *testing.T) {
 			close(gate)
 			<-done
 			pass(1e9)
-			if got := goroutines(aWorker); got != 0 {
-				t.Errorf("workers: got %d, want none", got)
-			}
+			assert.Equal(t, goroutines(aWorker), 0)
 			return during, heap()
 		}
 		_, before := peak(small)
@@ -129,8 +124,6 @@ func TestL25IdleKeysCostNothing(t *testing.T) {
 		if after-before > large {
 			t.Errorf("bytes after the peak: got %d for %d keys, want at most one a key", after-before, large)
 		}
-		if err := f.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close(context.Background()))
 	})
 }

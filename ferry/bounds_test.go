@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // wantRoom checks that exactly n inputs find room, by filling a ferry with one slot again. If a
@@ -43,9 +44,7 @@ func TestL19RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
 		wantBound(t, p.submit("c1*1").err(), ferry.MaxQueued)
 		wantBound(t, p.submit("a4").err(), ferry.MaxQueuedPerKey)
 		p.wantStats(0, 3, 1)
-		if got := p.Stats().QueuedWeight; got != 10 {
-			t.Errorf("weight: got %d, want 10", got)
-		}
+		assert.Equal(t, p.Stats().QueuedWeight, 10)
 		if got := p.Stats().Lanes; got != 3 {
 			t.Errorf("lanes: got %d, want 3: a refused input leaves none", got)
 		}
@@ -187,28 +186,26 @@ func TestL19SubmitAllRefusesTheRestOfAKey(t *testing.T) {
 		"Reject":   {ferry.Reject, []string{"a1*6", "b1*1"}},
 		"WaitUpTo": {ferry.WaitUpTo(time.Second), []string{"a1*6"}}, // b1 waited behind a2.
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: tt.overflow})
-				p.submit("z0")
-				inputs := []string{"a1*6", "a2*5", "a3*1", "b1*1", "a4*1"}
-				var errs []error
-				go func() { _, errs = p.SubmitAll(context.Background(), inputs) }()
-				pass(time.Second)
-				refused := p.Stats().Refused[ferry.MaxQueuedWeight]
-				p.landAll()
-				for i, input := range inputs {
-					if !slices.Contains(tt.accepted, input) {
-						wantBound(t, errs[i], ferry.MaxQueuedWeight)
-						refused--
-					} else if errs[i] != nil {
-						t.Errorf("%s: got %v, want an answer", input, errs[i])
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: tt.overflow})
+			p.submit("z0")
+			inputs := []string{"a1*6", "a2*5", "a3*1", "b1*1", "a4*1"}
+			var errs []error
+			go func() { _, errs = p.SubmitAll(context.Background(), inputs) }()
+			pass(time.Second)
+			refused := p.Stats().Refused[ferry.MaxQueuedWeight]
+			p.landAll()
+			for i, input := range inputs {
+				if !slices.Contains(tt.accepted, input) {
+					wantBound(t, errs[i], ferry.MaxQueuedWeight)
+					refused--
+				} else if errs[i] != nil {
+					t.Errorf("%s: got %v, want an answer", input, errs[i])
 				}
-				if refused != 0 {
-					t.Errorf("got %d more refusals counted than there were", refused)
-				}
-			})
+			}
+			if refused != 0 {
+				t.Errorf("got %d more refusals counted than there were", refused)
+			}
 		})
 	}
 }
@@ -234,31 +231,29 @@ func TestL19APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
 		"cancelled":   func(tk *ticket) { tk.cancel() },
 		"out of time": func(*ticket) { pass(time.Second) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(time.Second)})
-				p.submit("z0", "a1")
-				gone := p.submit("b1")
-				pass(time.Millisecond)
-				behind := p.submit("b2") // Waits for the place of b1.
-				pass(time.Millisecond)
-				leave(gone)
-				if !gone.done() {
-					t.Fatal("b1: got no answer")
-				}
-				pass(0)
-				p.land("z")
-				p.land("a")
-				switch name {
-				case "cancelled":
-					p.land("b")
-					behind.wantAnswer(t)
-				default:
-					wantBound(t, gone.err(), ferry.MaxQueued)
-				}
-				p.landAll()
-				p.wantRoom(1)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(time.Second)})
+			p.submit("z0", "a1")
+			gone := p.submit("b1")
+			pass(time.Millisecond)
+			behind := p.submit("b2") // Waits for the place of b1.
+			pass(time.Millisecond)
+			leave(gone)
+			if !gone.done() {
+				t.Fatal("b1: got no answer")
+			}
+			pass(0)
+			p.land("z")
+			p.land("a")
+			switch name {
+			case "cancelled":
+				p.land("b")
+				behind.wantAnswer(t)
+			default:
+				wantBound(t, gone.err(), ferry.MaxQueued)
+			}
+			p.landAll()
+			p.wantRoom(1)
 		})
 	}
 }
@@ -368,9 +363,7 @@ func TestL19WaitersAreRefusedAtClose(t *testing.T) {
 		for _, tk := range accepted {
 			tk.wantAnswer(t)
 		}
-		if err := <-closed; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-closed)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // closing starts a Close. It returns a function that waits for it, and one that ends its context.
@@ -124,9 +125,7 @@ func TestL24ACallStillOutAfterItsGrace(t *testing.T) {
 			t.Errorf("second Close: got %v, want nil", err)
 		}
 		synctest.Wait()
-		if got := goroutines(aWorker); got != 0 {
-			t.Errorf("goroutines: got %d, want none", got)
-		}
+		assert.Equal(t, goroutines(aWorker), 0)
 		p.wantLog("b1", "c1", "d1", "a1", "b2")
 	})
 }
@@ -252,12 +251,8 @@ func TestL24TheLastInputIsTakenBack(t *testing.T) {
 func TestL24AFreshFerryCloses(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
-		if err := p.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
-		if err := p.Flush(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, p.Close(context.Background()))
+		assert.NoError(t, p.Flush(context.Background()))
 	})
 }
 
@@ -299,9 +294,7 @@ func TestL24AWorkerLeavesAfterItsCall(t *testing.T) {
 func TestL24NothingOfSubmitAllIsTakenAfterClose(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
-		if err := p.Close(context.Background()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, p.Close(context.Background()))
 		_, errs := p.SubmitAll(context.Background(), []string{"a1", "a2"})
 		for _, err := range errs {
 			if !errors.Is(err, ferry.ErrClosed) || !ferry.NotSent(err) {

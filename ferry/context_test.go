@@ -3,13 +3,13 @@ package ferry_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type tag struct{}
@@ -26,18 +26,14 @@ func TestL22TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testing.T) {
 		p.land("z")
 		two.cancel()
 		ctx := p.trip("a").ctx
-		if got := ctx.Value(tag{}); got != "two" {
-			t.Errorf("value: got %v, want two", got)
-		}
+		assert.Equal(t, ctx.Value(tag{}), "two")
 		var names []any
 		derived, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		for _, caller := range ferry.Callers(derived) {
 			names = append(names, caller.Value(tag{}))
 		}
-		if want := []any{"two", "three"}; !slices.Equal(names, want) {
-			t.Errorf("callers: got %v, want %v", names, want)
-		}
+		assert.EqualSlices(t, names, []any{"two", "three"})
 		p.land("a")
 		if got := ferry.Callers(ctx); len(got) != 0 {
 			t.Errorf("callers after their answers: got %d, want none", len(got))
@@ -64,17 +60,13 @@ func TestL22ValuesAreChosen(t *testing.T) {
 		"none":  {ferry.NoValues, nil},
 		"all":   {both, "onetwo"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{Linger: time.Second, Values: tt.values})
-				p.submitWith(tagged("one"), "a1")
-				p.submitWith(tagged("two"), "a2")
-				pass(time.Second)
-				if got := p.trip("a").ctx.Value(tag{}); got != tt.want {
-					t.Errorf("value: got %v, want %v", got, tt.want)
-				}
-				p.land("a")
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{Linger: time.Second, Values: tt.values})
+			p.submitWith(tagged("one"), "a1")
+			p.submitWith(tagged("two"), "a2")
+			pass(time.Second)
+			assert.Equal(t, p.trip("a").ctx.Value(tag{}), tt.want)
+			p.land("a")
 		})
 	}
 }
@@ -85,22 +77,20 @@ func TestL23ValuesThatCannotBeChosen(t *testing.T) {
 		"panic": func([]context.Context) context.Context { panic(errBoom) },
 		"nil":   func([]context.Context) context.Context { return nil },
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{Values: func(callers []context.Context) context.Context {
-					if callers[0].Value(tag{}) == "bad" {
-						return values(callers)
-					}
-					return callers[0]
-				}})
-				err := p.submitWith(tagged("bad"), "a1").err()
-				if _, ok := errors.AsType[*failure.PanicError](err); !ok || !failure.IsNotWritten(err) {
-					t.Errorf("got %v, want a panic with nothing written", err)
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{Values: func(callers []context.Context) context.Context {
+				if callers[0].Value(tag{}) == "bad" {
+					return values(callers)
 				}
-				good := p.submit("a2")
-				p.land("a")
-				good.wantAnswer(t)
-			})
+				return callers[0]
+			}})
+			err := p.submitWith(tagged("bad"), "a1").err()
+			if _, ok := errors.AsType[*failure.PanicError](err); !ok || !failure.IsNotWritten(err) {
+				t.Errorf("got %v, want a panic with nothing written", err)
+			}
+			good := p.submit("a2")
+			p.land("a")
+			good.wantAnswer(t)
 		})
 	}
 }
@@ -171,9 +161,7 @@ func TestL22TheDeadlineOfACallIsBatchTimeoutFromItsOwnStart(t *testing.T) {
 			wantEnded(t, ctx, context.DeadlineExceeded)
 			p.land("a")
 			wantEnded(t, ctx, context.DeadlineExceeded)
-			if err := p.Close(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, p.Close(t.Context()))
 		}
 	})
 }
@@ -181,17 +169,13 @@ func TestL22TheDeadlineOfACallIsBatchTimeoutFromItsOwnStart(t *testing.T) {
 // wantEnded checks everything that ctx, and a context derived from it, say about its end.
 func wantEnded(t *testing.T, ctx context.Context, want error) {
 	t.Helper()
-	if got := ctx.Err(); !errors.Is(got, want) {
-		t.Errorf("Err: got %v, want %v", got, want)
-	}
+	assert.ErrorIs(t, ctx.Err(), want)
 	select {
 	case <-ctx.Done():
 	default:
 		t.Error("Done: got an open channel, want a closed one")
 	}
-	if got := context.Cause(ctx); !errors.Is(got, want) {
-		t.Errorf("Cause: got %v, want %v", got, want)
-	}
+	assert.ErrorIs(t, context.Cause(ctx), want)
 	derived, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if got := derived.Err(); !errors.Is(got, want) {
@@ -215,9 +199,7 @@ func TestL22TheContextOfACallThatReturnedIsCancelled(t *testing.T) {
 				p.land("a")
 				pass(time.Hour) // The context was cancelled first, so the deadline that passes later changes nothing.
 				wantEnded(t, ctx, context.Canceled)
-				if err := p.Close(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, p.Close(t.Context()))
 			}
 		}
 	})
@@ -383,25 +365,23 @@ func TestL22TheLargestTimeouts(t *testing.T) {
 		"both":         {BatchTimeout: forever, CancelGrace: forever},
 		"Overflow":     {Overflow: ferry.WaitUpTo(forever), MaxQueued: 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				cfg.MaxInFlight = 1
-				p := open(t, cfg)
-				pass(time.Second) // Sums of times must not overflow either.
-				tickets := []*ticket{p.submit("a1"), p.submit("b1")}
-				if cfg.Overflow != ferry.Reject {
-					tickets = append(tickets, p.submit("c1"))
+		runInBubble(t, name, func(t *testing.T) {
+			cfg.MaxInFlight = 1
+			p := open(t, cfg)
+			pass(time.Second) // Sums of times must not overflow either.
+			tickets := []*ticket{p.submit("a1"), p.submit("b1")}
+			if cfg.Overflow != ferry.Reject {
+				tickets = append(tickets, p.submit("c1"))
+			}
+			pass(20 * time.Second)
+			for _, tk := range tickets {
+				tk.wantPending(t)
+				if err := p.trip(tk.input[:1]).ctx.Err(); err != nil {
+					t.Errorf("%s: the call's context: got %v, want nil", tk.input, err)
 				}
-				pass(20 * time.Second)
-				for _, tk := range tickets {
-					tk.wantPending(t)
-					if err := p.trip(tk.input[:1]).ctx.Err(); err != nil {
-						t.Errorf("%s: the call's context: got %v, want nil", tk.input, err)
-					}
-					p.land(tk.input[:1])
-					tk.wantAnswer(t)
-				}
-			})
+				p.land(tk.input[:1])
+				tk.wantAnswer(t)
+			}
 		})
 	}
 }

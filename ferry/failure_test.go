@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var errBoom = errors.New("boom")
@@ -25,9 +26,7 @@ func quick[K comparable, I any](t *testing.T, keyOf func(I) K, weigh func(I) int
 		if s := f.Stats(); s.Lanes+s.Queued+s.QueuedWeight+s.InFlight != 0 {
 			t.Errorf("at rest: got %+v", s)
 		}
-		if err := f.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close(context.Background()))
 	})
 	return f
 }
@@ -110,26 +109,24 @@ func TestL20AWrongNumberOfAnswers(t *testing.T) {
 		{"nil", nil},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{})
-				p.submit("a0")
-				first, second, third := p.submit("a1"), p.submit("a2"), p.submit("b1")
-				p.land("a")
-				behind := p.submit("a3")
-				p.finish("a", func() ([]string, error) { return tt.outs, nil })
-				for _, tk := range []*ticket{first, second} {
-					if got, ok := errors.AsType[*ferry.CountError](tk.err()); !ok || *got != (ferry.CountError{Got: len(tt.outs), Want: 2}) {
-						t.Errorf("%s: got %v, want a *CountError with both numbers", tk.input, tk.err())
-					}
-					if tk.out() != "" || ferry.NotSent(tk.err()) {
-						t.Errorf("%s: got %q, %v, want no answer, outcome unknown", tk.input, tk.out(), tk.err())
-					}
+		runInBubble(t, tt.name, func(t *testing.T) {
+			p := open(t, ferry.Config{})
+			p.submit("a0")
+			first, second, third := p.submit("a1"), p.submit("a2"), p.submit("b1")
+			p.land("a")
+			behind := p.submit("a3")
+			p.finish("a", func() ([]string, error) { return tt.outs, nil })
+			for _, tk := range []*ticket{first, second} {
+				if got, ok := errors.AsType[*ferry.CountError](tk.err()); !ok || *got != (ferry.CountError{Got: len(tt.outs), Want: 2}) {
+					t.Errorf("%s: got %v, want a *CountError with both numbers", tk.input, tk.err())
 				}
-				p.land("a", "b")
-				behind.wantAnswer(t)
-				third.wantAnswer(t)
-			})
+				if tk.out() != "" || ferry.NotSent(tk.err()) {
+					t.Errorf("%s: got %q, %v, want no answer, outcome unknown", tk.input, tk.out(), tk.err())
+				}
+			}
+			p.land("a", "b")
+			behind.wantAnswer(t)
+			third.wantAnswer(t)
 		})
 	}
 }
@@ -176,24 +173,22 @@ func TestL23APanicInTheCallHasValueAndStack(t *testing.T) {
 		{"nil", nil, "nil", nil},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{MaxInFlight: 1})
-				tk, behind := p.submit("a1"), p.submit("b1")
-				p.finish("a", func() ([]string, error) { panic(tt.value) })
-				got, ok := errors.AsType[*failure.PanicError](tk.err())
-				if !ok || ferry.NotSent(tk.err()) {
-					t.Fatalf("got %v, want a *PanicError, outcome unknown", tk.err())
-				}
-				if !strings.Contains(tk.err().Error(), tt.want) || !strings.Contains(string(got.Stack), "failure_test.go") {
-					t.Errorf("got %v with stack\n%s\nwant %q and where", tk.err(), got.Stack, tt.want)
-				}
-				if tt.is != nil && got.Value != tt.is {
-					t.Errorf("value: got %v, want %v", got.Value, tt.is)
-				}
-				p.land("b")
-				behind.wantAnswer(t)
-			})
+		runInBubble(t, tt.name, func(t *testing.T) {
+			p := open(t, ferry.Config{MaxInFlight: 1})
+			tk, behind := p.submit("a1"), p.submit("b1")
+			p.finish("a", func() ([]string, error) { panic(tt.value) })
+			got, ok := errors.AsType[*failure.PanicError](tk.err())
+			if !ok || ferry.NotSent(tk.err()) {
+				t.Fatalf("got %v, want a *PanicError, outcome unknown", tk.err())
+			}
+			if !strings.Contains(tk.err().Error(), tt.want) || !strings.Contains(string(got.Stack), "failure_test.go") {
+				t.Errorf("got %v with stack\n%s\nwant %q and where", tk.err(), got.Stack, tt.want)
+			}
+			if tt.is != nil && got.Value != tt.is {
+				t.Errorf("value: got %v, want %v", got.Value, tt.is)
+			}
+			p.land("b")
+			behind.wantAnswer(t)
 		})
 	}
 }
@@ -229,9 +224,7 @@ func TestL23GoexitBesideCloseAndGrace(t *testing.T) {
 			runtime.Goexit()
 			return nil, nil
 		})
-		if err := <-closed; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-closed)
 	})
 }
 
@@ -273,9 +266,7 @@ func TestL21AnInnerFerrysRefusalIsNotOurs(t *testing.T) {
 		})
 		_, err := outer.Submit(t.Context(), "a1")
 		wantError(t, "outer", err, ferry.ErrWeight, true)
-		if err := outer.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, outer.Close(t.Context()))
 	})
 }
 
@@ -294,13 +285,9 @@ func TestErrorTexts(t *testing.T) {
 		{&failure.PanicError{Value: 1.5}, "panic with a float64"},
 	}
 	for _, tt := range tests {
-		if got := tt.err.Error(); got != tt.want {
-			t.Errorf("got %q, want %q", got, tt.want)
-		}
+		assert.Equal(t, tt.err.Error(), tt.want)
 	}
-	if key := (&ferry.Error{Key: 7}).FailedKey(); key != 7 {
-		t.Errorf("got the key %v, want 7", key)
-	}
+	assert.Equal(t, (&ferry.Error{Key: 7}).FailedKey(), 7)
 	if !failure.IsPermanent(&ferry.CountError{}) || failure.IsPermanent(&ferry.BoundError{}) {
 		t.Error("got the wrong one of two errors permanent")
 	}
@@ -454,9 +441,7 @@ func TestDefaults(t *testing.T) {
 			t.Errorf("deadline: got %v from now, want 30s", time.Until(deadline))
 		}
 		p.land("a")
-		if got := len(p.trip("a").inputs); got != 256 {
-			t.Errorf("batch: got %d inputs, want 256", got)
-		}
+		assert.Equal(t, len(p.trip("a").inputs), 256)
 		p.landAll()
 		wantBound(t, errs[4096], ferry.MaxQueuedPerKey)
 		tk := p.submit("a2")

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // held returns a ferry whose calls block until gate is closed.
@@ -92,9 +94,7 @@ func TestL25OnlyWorkersThatNobodyNeedsLeave(t *testing.T) {
 			t.Errorf("workers: got %d, want none when it is not used any more", got)
 		}
 		f.mu.Unlock()
-		if err := f.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -111,9 +111,7 @@ func TestL25TheMapIsMadeAnewAfterAPeak(t *testing.T) {
 		}()
 		synctest.Wait()
 		f.mu.Lock()
-		if len(f.lanes) != peak {
-			t.Errorf("peak: got %d lanes, want %d", len(f.lanes), peak)
-		}
+		assert.Equal(t, len(f.lanes), peak)
 		f.mu.Unlock()
 		close(gate)
 		for i, err := range <-done {
@@ -127,9 +125,7 @@ func TestL25TheMapIsMadeAnewAfterAPeak(t *testing.T) {
 			t.Errorf("after the peak: got room for %d lanes and %d spare ones, want a new map", f.peakLanes, len(f.spareLanes))
 		}
 		f.mu.Unlock()
-		if err := f.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -159,9 +155,7 @@ func TestL25BusyLanesMoveToTheNewMap(t *testing.T) {
 		}
 		f.mu.Unlock()
 		close(late)
-		if err := f.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -186,9 +180,7 @@ func TestL25WhatIsKeptForLaterHoldsNothing(t *testing.T) {
 				t.Errorf("lane: got %+v, want an empty one", l)
 			}
 		}
-		if err := f.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -199,7 +191,5 @@ func TestABatchsWaitIsNotNegative(t *testing.T) {
 	f, _ := held(Config{})
 	b := &batch[int, int, int]{ferry: f, oldest: 2}
 	b.node.since = 1
-	if got := b.info().Wait; got != 0 {
-		t.Errorf("got %v, want 0", got)
-	}
+	assert.Equal(t, b.info().Wait, 0)
 }

@@ -85,22 +85,20 @@ func TestL17AFullBatchEndsItsLinger(t *testing.T) {
 		"weight":                      {"a1*4", "a2*6"},
 		"weight that does not fit in": {"a1*4", "a2*7"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 3, MaxWeight: 10})
-				start := time.Now()
-				p.submit("b1")
-				for _, input := range inputs {
-					p.wantOut()
-					p.submit(input)
-				}
-				if len(p.keysOut()) != 1 || time.Since(start) != 0 {
-					t.Fatalf("calls out after %v: got %v, want one at once", time.Since(start), p.keysOut())
-				}
-				p.landAll() // What did not fit into the batch lingers by itself.
-				pass(time.Hour)
-				p.landAll()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 3, MaxWeight: 10})
+			start := time.Now()
+			p.submit("b1")
+			for _, input := range inputs {
+				p.wantOut()
+				p.submit(input)
+			}
+			if len(p.keysOut()) != 1 || time.Since(start) != 0 {
+				t.Fatalf("calls out after %v: got %v, want one at once", time.Since(start), p.keysOut())
+			}
+			p.landAll() // What did not fit into the batch lingers by itself.
+			pass(time.Hour)
+			p.landAll()
 		})
 	}
 }
@@ -120,25 +118,23 @@ func TestL17AReachedBoundEndsTheLingersOfWhatItCounts(t *testing.T) {
 	}
 	for _, tt := range tests {
 		for name, overflow := range map[string]ferry.Overflow{"Reject": ferry.Reject, "Wait": ferry.Wait} {
-			t.Run(tt.name+"/"+name, func(t *testing.T) {
-				inBubble(t, func(t *testing.T) {
-					cfg := tt.cfg
-					cfg.Linger, cfg.Overflow = time.Hour, overflow
-					p := open(t, cfg)
-					for _, input := range tt.inputs {
-						p.wantOut()
-						p.submit(input)
-					}
-					p.wantSent(tt.out)
-					for _, input := range tt.late {
-						p.land(p.keysOut()...)
-						pass(time.Hour)
-						p.wantOut(input)
-					}
-					p.landAll()
-					pass(time.Hour) // The one that did not fit lingers in a queue that has room again.
-					p.landAll()
-				})
+			runInBubble(t, tt.name+"/"+name, func(t *testing.T) {
+				cfg := tt.cfg
+				cfg.Linger, cfg.Overflow = time.Hour, overflow
+				p := open(t, cfg)
+				for _, input := range tt.inputs {
+					p.wantOut()
+					p.submit(input)
+				}
+				p.wantSent(tt.out)
+				for _, input := range tt.late {
+					p.land(p.keysOut()...)
+					pass(time.Hour)
+					p.wantOut(input)
+				}
+				p.landAll()
+				pass(time.Hour) // The one that did not fit lingers in a queue that has room again.
+				p.landAll()
 			})
 		}
 	}
@@ -290,22 +286,20 @@ func TestL18LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
 		"close":       func(p *port) { p.submit("g1*1"); p.closing() },
 		"at one time": func(p *port) { p.submit("g1*1"); pass(time.Hour) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{Linger: time.Hour, MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
-				p.submit("d1", "b1", "f1", "a1*3", "e1", "c1")
-				end(p)
-				var keys []string
-				for out := p.keysOut(); len(out) > 0; out = p.keysOut() {
-					keys = append(keys, out...)
-					p.landAllOnce()
-				}
-				if got := strings.Join(keys, ""); got != "dbfaecg" && !(name == "no room" && got == "dbfaec") {
-					t.Errorf("order: got %q, want dbfaec and then g", got)
-				}
-				pass(time.Hour) // The one that waited for room lingers by itself.
-				p.landAll()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{Linger: time.Hour, MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
+			p.submit("d1", "b1", "f1", "a1*3", "e1", "c1")
+			end(p)
+			var keys []string
+			for out := p.keysOut(); len(out) > 0; out = p.keysOut() {
+				keys = append(keys, out...)
+				p.landAllOnce()
+			}
+			if got := strings.Join(keys, ""); got != "dbfaecg" && !(name == "no room" && got == "dbfaec") {
+				t.Errorf("order: got %q, want dbfaec and then g", got)
+			}
+			pass(time.Hour) // The one that waited for room lingers by itself.
+			p.landAll()
 		})
 	}
 }

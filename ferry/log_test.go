@@ -3,12 +3,12 @@ package ferry_test
 import (
 	"bytes"
 	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // logged is a log whose records have no times, and are one line each.
@@ -117,13 +117,6 @@ func TestLogObserversRefuseNoLogger(t *testing.T) {
 		"LogObserver": func() { ferry.LogObserver(nil) },
 		"LogSlow":     func() { ferry.LogSlow(nil, 0) },
 	} {
-		func() {
-			defer func() {
-				if got, _ := recover().(string); !strings.Contains(got, name+": log is nil") {
-					t.Errorf("%s: got panic %q, want one that names log", name, got)
-				}
-			}()
-			build()
-		}()
+		assert.Panics(t, name+": log is nil", build)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // journal is what an observer was told.
@@ -33,9 +33,7 @@ func (j *journal) want(t *testing.T, want ...string) {
 	t.Helper()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !slices.Equal(j.lines, want) {
-		t.Errorf("told: got %q, want %q", j.lines, want)
-	}
+	assert.EqualSlices(t, j.lines, want)
 }
 
 func TestObserverIsToldOfEveryBatch(t *testing.T) {
@@ -93,9 +91,7 @@ func TestObserverIsToldHowACallEnded(t *testing.T) {
 		if _, ok := errors.AsType[*failure.PanicError](ends[0]); !ok {
 			t.Errorf("panic: got %v", ends[0])
 		}
-		if !errors.Is(ends[1], ferry.ErrGoexit) {
-			t.Errorf("Goexit: got %v", ends[1])
-		}
+		assert.ErrorIs(t, ends[1], ferry.ErrGoexit)
 		if _, ok := errors.AsType[*ferry.CountError](ends[2]); !ok {
 			t.Errorf("wrong number: got %v", ends[2])
 		}
@@ -116,9 +112,7 @@ func TestObserverIsToldOfRefusals(t *testing.T) {
 		left.cancel()
 		pass(time.Second)
 		p.landAll()
-		if err := p.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, p.Close(t.Context()))
 		p.submit("d1").wantNotSent(t, ferry.ErrClosed)
 		told.want(t, "a MaxQueuedPerKey", "c MaxQueued") // Not for those who left, nor for those who came after Close.
 	})
@@ -237,9 +231,7 @@ func visitEverywhere(t *testing.T, overflow ferry.Overflow) {
 			t.Errorf("%s: not visited", where)
 		}
 	}
-	if err := f.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, f.Close(context.Background()))
 }
 
 func TestL27ASubmitFromInsideItsCallIsRefused(t *testing.T) {
@@ -283,9 +275,7 @@ func TestL27ASubmitFromInsideItsCallIsRefused(t *testing.T) {
 		}
 		synctest.Wait()
 		for _, f := range []*ferry.Ferry[string, string, string]{through, f} {
-			if err := f.Close(t.Context()); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, f.Close(t.Context()))
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -38,21 +39,19 @@ func TestL16AFailedBatchDoesNotStopTheLane(t *testing.T) {
 		"panic":        func() ([]string, error) { panic(boom) },
 		"wrong number": func() ([]string, error) { return nil, nil },
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{MaxBatch: 2})
-				first := p.submit("a1")
-				p.submit("a2", "a3", "a4")
-				p.finish("a", answer)
-				if first.err() == nil {
-					t.Fatal("a1: got no error")
-				}
-				p.wantOut("a2 a3")
-				p.finish("a", answer)
-				p.wantOut("a4")
-				p.land("a")
-				p.wantLog("a1", "a2 a3", "a4")
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{MaxBatch: 2})
+			first := p.submit("a1")
+			p.submit("a2", "a3", "a4")
+			p.finish("a", answer)
+			if first.err() == nil {
+				t.Fatal("a1: got no error")
+			}
+			p.wantOut("a2 a3")
+			p.finish("a", answer)
+			p.wantOut("a4")
+			p.land("a")
+			p.wantLog("a1", "a2 a3", "a4")
 		})
 	}
 }
@@ -102,9 +101,7 @@ func TestL16OneBatchOfAKeyWhileLanesAreRemadeAndCallersLeave(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if err := f.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, f.Close(t.Context()))
 	if calls == 0 {
 		t.Fatal("nothing was called")
 	}
@@ -140,9 +137,7 @@ func TestL16OrderOfAcceptanceUnderConcurrency(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if err := f.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, f.Close(t.Context()))
 	for key, inputs := range seen {
 		if len(inputs) != callers*each/2 {
 			t.Errorf("key %s: got %d inputs, want %d", key, len(inputs), callers*each/2)
@@ -234,55 +229,45 @@ func TestL18ASingleInputPassesEverySecondTurn(t *testing.T) {
 		{"not with a second input", 1, []string{"z0", "a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2"}, "zabcd"},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{MaxInFlight: tt.slots})
-				p.submit(tt.in...)
-				p.landAll()
-				var keys string
-				for _, batch := range p.log {
-					keys += batch[:1]
-				}
-				if keys != tt.want {
-					t.Errorf("turns: got %q, want %q", keys, tt.want)
-				}
-			})
+		runInBubble(t, tt.name, func(t *testing.T) {
+			p := open(t, ferry.Config{MaxInFlight: tt.slots})
+			p.submit(tt.in...)
+			p.landAll()
+			var keys string
+			for _, batch := range p.log {
+				keys += batch[:1]
+			}
+			assert.Equal(t, keys, tt.want)
 		})
 	}
 }
 
 // The key of a paused call, and that of a batch sent again in parts, have had their turn.
 func TestL18PausedCallsAndPartsPassNobody(t *testing.T) {
-	t.Run("a call after a pause", func(t *testing.T) {
-		inBubble(t, func(t *testing.T) {
-			p := open(t, ferry.Config{MaxInFlight: 1})
-			p.submit("a1")
-			ctx := p.trip("a").ctx
-			slot := ctx.Value(schedule.SlotKey{}).(schedule.Slot)
-			if err := slot.Yield(); err != nil {
-				t.Fatal(err)
-			}
-			p.submit("z0", "b1", "b2", "c1", "c2", "a2")
-			go slot.Take(ctx)
-			synctest.Wait()
-			p.land("z", "b")
-			p.wantOut("a1", "c1 c2")
-			p.landAll()
-		})
+	runInBubble(t, "a call after a pause", func(t *testing.T) {
+		p := open(t, ferry.Config{MaxInFlight: 1})
+		p.submit("a1")
+		ctx := p.trip("a").ctx
+		slot := ctx.Value(schedule.SlotKey{}).(schedule.Slot)
+		assert.Must(t, slot.Yield())
+		p.submit("z0", "b1", "b2", "c1", "c2", "a2")
+		go slot.Take(ctx)
+		synctest.Wait()
+		p.land("z", "b")
+		p.wantOut("a1", "c1 c2")
+		p.landAll()
 	})
-	t.Run("a part", func(t *testing.T) {
-		inBubble(t, func(t *testing.T) {
-			p := open(t, ferry.Config{MaxInFlight: 1})
-			p.submit("z0", "a1", "a2")
-			p.land("z")
-			p.submit("b1")
-			p.finish("a", func() ([]string, error) { return nil, &divisible{-1} })
-			p.land("b")
-			p.submit("b2", "b3", "c1", "c2")
-			p.land("a")
-			p.landAll()
-			p.wantLog("z0", "a1 a2", "b1", "a1", "b2 b3", "c1 c2", "a2")
-		})
+	runInBubble(t, "a part", func(t *testing.T) {
+		p := open(t, ferry.Config{MaxInFlight: 1})
+		p.submit("z0", "a1", "a2")
+		p.land("z")
+		p.submit("b1")
+		p.finish("a", func() ([]string, error) { return nil, &divisible{-1} })
+		p.land("b")
+		p.submit("b2", "b3", "c1", "c2")
+		p.land("a")
+		p.landAll()
+		p.wantLog("z0", "a1 a2", "b1", "a1", "b2 b3", "c1 c2", "a2")
 	})
 }
 
@@ -355,9 +340,7 @@ func TestSubmitAll(t *testing.T) {
 		p.wantOut("b1")
 		boom := errors.New("boom")
 		p.finish("b", func() ([]string, error) { return nil, boom })
-		if want := []string{"a1", "", "a2", "", "", "", ""}; !slices.Equal(outs, want) {
-			t.Errorf("outputs: got %q, want %q", outs, want)
-		}
+		assert.EqualSlices(t, outs, []string{"a1", "", "a2", "", "", "", ""})
 		if errs[0] != nil || errs[2] != nil {
 			t.Errorf("errors of a: got %v, %v, want nil", errs[0], errs[2])
 		}
@@ -390,9 +373,7 @@ func TestSubmitAllSharesABatch(t *testing.T) {
 		synctest.Wait()
 		p.wantOut("a1 a2 a3", "b1")
 		p.land("b", "a") // The call of the second lane returns first.
-		if got, want := <-done, []string{"a1", "b1", "a2", "a3"}; !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
+		assert.EqualSlices(t, <-done, []string{"a1", "b1", "a2", "a3"})
 	})
 }
 

@@ -24,15 +24,13 @@ func TestL34PartsAroundTheCulprit(t *testing.T) {
 		"last":     {3, []string{"a1 a2 a3", "a4"}},
 		"past all": {4, []string{"a1 a2", "a3 a4"}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{})
-				p.submit("a0", "a1", "a2", "a3", "a4")
-				p.land("a")
-				p.finish("a", split(tt.culprit))
-				p.landAll()
-				p.wantLog(append([]string{"a0", "a1 a2 a3 a4"}, tt.want...)...)
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{})
+			p.submit("a0", "a1", "a2", "a3", "a4")
+			p.land("a")
+			p.finish("a", split(tt.culprit))
+			p.landAll()
+			p.wantLog(append([]string{"a0", "a1 a2 a3 a4"}, tt.want...)...)
 		})
 	}
 }
@@ -118,17 +116,15 @@ func TestL34PartsTakeRoom(t *testing.T) {
 		"full":     {4, []string{"a1 a2", "b1"}},
 		"not full": {5, []string{"a1 a2"}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 3, MaxQueued: tt.room, MaxQueuedPerKey: tt.room})
-				p.submit("a1", "a2", "a3")
-				p.submit("b1")
-				p.wantOut("a1 a2 a3")
-				p.finish("a", split(-1))
-				p.wantOut(tt.out...)
-				pass(time.Hour)
-				p.landAll()
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 3, MaxQueued: tt.room, MaxQueuedPerKey: tt.room})
+			p.submit("a1", "a2", "a3")
+			p.submit("b1")
+			p.wantOut("a1 a2 a3")
+			p.finish("a", split(-1))
+			p.wantOut(tt.out...)
+			pass(time.Hour)
+			p.landAll()
 		})
 	}
 }

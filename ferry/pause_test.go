@@ -86,41 +86,39 @@ func join(all []string) (s string) {
 func TestL38HoldingKeepsTheSlot(t *testing.T) {
 	t.Parallel()
 	for name, holding := range map[string]bool{"holding": true, "not holding": false} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				connections := make(chan struct{}, 2)
-				f := pausing(t, ferry.Config{MaxInFlight: 2, BatchTimeout: 30 * time.Second}, func(ctx context.Context, key string) error {
-					select {
-					case connections <- struct{}{}:
-						defer func() { <-connections }()
-					case <-ctx.Done():
-						return ctx.Err()
-					}
-					if holding {
-						ctx = schedule.Holding(ctx)
-					}
-					return schedule.Pause(ctx, time.Second)
-				})
-				began := time.Now()
-				var all sync.WaitGroup
-				var mu sync.Mutex
-				failed := 0
-				for _, key := range many("k", 8) {
-					all.Go(func() {
-						if _, err := f.Submit(t.Context(), key); err != nil {
-							mu.Lock()
-							defer mu.Unlock()
-							failed++
-						}
-					})
+		runInBubble(t, name, func(t *testing.T) {
+			connections := make(chan struct{}, 2)
+			f := pausing(t, ferry.Config{MaxInFlight: 2, BatchTimeout: 30 * time.Second}, func(ctx context.Context, key string) error {
+				select {
+				case connections <- struct{}{}:
+					defer func() { <-connections }()
+				case <-ctx.Done():
+					return ctx.Err()
 				}
-				all.Wait()
-				if took := time.Since(began); holding && (took != 4*time.Second || failed > 0) {
-					t.Errorf("took %v, and %d failed, want 4 s and none", took, failed)
-				} else if !holding && took < 30*time.Second {
-					t.Errorf("took %v: this is what Holding is for", took)
+				if holding {
+					ctx = schedule.Holding(ctx)
 				}
+				return schedule.Pause(ctx, time.Second)
 			})
+			began := time.Now()
+			var all sync.WaitGroup
+			var mu sync.Mutex
+			failed := 0
+			for _, key := range many("k", 8) {
+				all.Go(func() {
+					if _, err := f.Submit(t.Context(), key); err != nil {
+						mu.Lock()
+						defer mu.Unlock()
+						failed++
+					}
+				})
+			}
+			all.Wait()
+			if took := time.Since(began); holding && (took != 4*time.Second || failed > 0) {
+				t.Errorf("took %v, and %d failed, want 4 s and none", took, failed)
+			} else if !holding && took < 30*time.Second {
+				t.Errorf("took %v: this is what Holding is for", took)
+			}
 		})
 	}
 }

@@ -20,24 +20,22 @@ func TestL10WhatACallHasToldIsTheAnswer(t *testing.T) {
 		"nothing":          {nil, nil},
 		"of another ferry": {func(int) (int, bool) { return 1, true }, nil},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				p := open(t, ferry.Config{Linger: time.Second, BatchTimeout: time.Second, CancelGrace: time.Second})
-				tickets := []*ticket{p.submit("a1"), p.submit("a2")}
-				pass(time.Second)
-				teller := p.trip("a").ctx.Value(callctx.TellerKey{}).(callctx.Teller)
-				teller.Tell(func(string) (string, bool) { return "told earlier", true })
-				teller.Tell(tt.told)
-				pass(2 * time.Second)
-				for _, tk := range tickets {
-					if want, known := tt.want[tk.input]; !known {
-						tk.wantUnknown(t, ferry.ErrStillOut)
-					} else if tk.out() != want || tk.err() != nil {
-						t.Errorf("%s: got %q, %v, want %q", tk.input, tk.out(), tk.err(), want)
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{Linger: time.Second, BatchTimeout: time.Second, CancelGrace: time.Second})
+			tickets := []*ticket{p.submit("a1"), p.submit("a2")}
+			pass(time.Second)
+			teller := p.trip("a").ctx.Value(callctx.TellerKey{}).(callctx.Teller)
+			teller.Tell(func(string) (string, bool) { return "told earlier", true })
+			teller.Tell(tt.told)
+			pass(2 * time.Second)
+			for _, tk := range tickets {
+				if want, known := tt.want[tk.input]; !known {
+					tk.wantUnknown(t, ferry.ErrStillOut)
+				} else if tk.out() != want || tk.err() != nil {
+					t.Errorf("%s: got %q, %v, want %q", tk.input, tk.out(), tk.err(), want)
 				}
-				p.land("a")
-			})
+			}
+			p.land("a")
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // L27: a method that would wait for the call that it is called from is refused, and does no harm.
@@ -31,9 +32,7 @@ func TestL27FlushAndCloseFromInsideACall(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if err := errors.Join(f.Flush(t.Context()), f.Close(t.Context())); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(f.Flush(t.Context()), f.Close(t.Context())))
 	})
 }
 
@@ -66,9 +65,7 @@ func TestL27AnObserverIsInsideTheCall(t *testing.T) {
 		if err := f.Flush(context.WithoutCancel(late)); err != nil {
 			t.Errorf("after the call: got %v, want it to be over", err)
 		}
-		if err := f.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close(t.Context()))
 	})
 }
 
@@ -93,8 +90,6 @@ func TestL27ACycleThroughAnotherFerry(t *testing.T) {
 		if _, err := one.Submit(t.Context(), "a"); !errors.Is(err, ferry.ErrReentrant) || time.Since(began) != time.Second {
 			t.Errorf("got %v after %v, want %v at once", err, time.Since(began), ferry.ErrReentrant)
 		}
-		if err := errors.Join(two.Close(t.Context()), one.Close(t.Context())); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(two.Close(t.Context()), one.Close(t.Context())))
 	})
 }

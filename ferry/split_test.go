@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var errTooMuch = failure.New("too much")
@@ -55,9 +56,7 @@ func TestL34PoisonFailsAlone(t *testing.T) {
 				numbers[i] = i
 			}
 			outs, errs := f.SubmitAll(context.Background(), numbers)
-			if err := f.Close(context.Background()); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, f.Close(context.Background()))
 			var want []int
 			bad := 0
 			for i, kind := range inputs {
@@ -105,9 +104,7 @@ func TestL34SplitIsSeenByObservers(t *testing.T) {
 		all[2].wantError(t, errTooMuch, true)
 		p.land("a")
 		want := []string{"1 false <nil>", "3 true too much", "1 false <nil>", "1 false too much", "1 false <nil>"}
-		if !slices.Equal(seen, want) {
-			t.Errorf("got %q, want %q", seen, want)
-		}
+		assert.EqualSlices(t, seen, want)
 	})
 }
 

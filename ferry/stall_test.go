@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -50,19 +51,15 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 		"with explicit max": {ferry.Config{MaxInFlight: 8}, 20, 8, context.DeadlineExceeded},
 		"switched off":      {ferry.Config{StallAfter: -1}, 100, 64, context.DeadlineExceeded},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				f := stuckBelowZero(t, tt.cfg, tt.stuck)
-				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				defer cancel()
-				if _, err := f.Submit(ctx, 1); !errors.Is(err, tt.healthy) {
-					t.Errorf("a healthy key: got %v, want %v", err, tt.healthy)
-				}
-				pass(time.Second)
-				if got := f.Stats().InFlight; got != tt.inFlight {
-					t.Errorf("in flight: got %d, want %d", got, tt.inFlight)
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			f := stuckBelowZero(t, tt.cfg, tt.stuck)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if _, err := f.Submit(ctx, 1); !errors.Is(err, tt.healthy) {
+				t.Errorf("a healthy key: got %v, want %v", err, tt.healthy)
+			}
+			pass(time.Second)
+			assert.Equal(t, f.Stats().InFlight, tt.inFlight)
 		})
 	}
 }
@@ -81,12 +78,8 @@ func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 			go f.Submit(context.Background(), key)
 		}
 		pass(20 * time.Second)
-		if got := f.Stats().InFlight; got != 64 {
-			t.Errorf("in flight: got %d, want 64", got)
-		}
-		if err := f.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.Equal(t, f.Stats().InFlight, 64)
+		assert.NoError(t, f.Close(t.Context()))
 	})
 }
 
@@ -127,42 +120,38 @@ func TestLive(t *testing.T) {
 func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
 	t.Parallel()
 	for each, want := range map[time.Duration][]int{100 * time.Millisecond: {256, 128, 128}, time.Second: {256, 15, 15}} {
-		t.Run(fmt.Sprint(each), func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				var cost atomic.Int64
-				cost.Store(int64(each))
-				var sizes []int
-				f := ferry.PerKey(ferry.Config{Linger: time.Millisecond}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
-					sizes = append(sizes, len(inputs))
-					took := time.Duration(cost.Load()) * time.Duration(len(inputs))
-					if time.Sleep(took); took > 22*time.Second {
-						return nil, context.DeadlineExceeded
-					}
-					return inputs, nil
-				})
-				retry := schedule.Spaced(4 * time.Minute).And(schedule.Recurs(1)) // The lane disappears meanwhile.
-				var callers sync.WaitGroup
-				for i := range 256 {
-					callers.Go(func() {
-						if _, err := schedule.Retry(t.Context(), retry, func(ctx context.Context) (int, error) { return f.Submit(ctx, i) }); err != nil {
-							t.Error(err)
-						}
-					})
+		runInBubble(t, fmt.Sprint(each), func(t *testing.T) {
+			var cost atomic.Int64
+			cost.Store(int64(each))
+			var sizes []int
+			f := ferry.PerKey(ferry.Config{Linger: time.Millisecond}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+				sizes = append(sizes, len(inputs))
+				took := time.Duration(cost.Load()) * time.Duration(len(inputs))
+				if time.Sleep(took); took > 22*time.Second {
+					return nil, context.DeadlineExceeded
 				}
-				callers.Wait()
-				if !slices.Equal(sizes[:min(3, len(sizes))], want) {
-					t.Errorf("batch sizes: got %v, want %v first", sizes, want)
-				}
-				cost.Store(int64(time.Millisecond))
-				sizes = nil
-				f.SubmitAll(t.Context(), make([]int, 1000))
-				if got := slices.Max(sizes); got != 256 {
-					t.Errorf("after the recovery: got batches of %v, want some of 256", sizes)
-				}
-				if err := f.Close(t.Context()); err != nil {
-					t.Error(err)
-				}
+				return inputs, nil
 			})
+			retry := schedule.Spaced(4 * time.Minute).And(schedule.Recurs(1)) // The lane disappears meanwhile.
+			var callers sync.WaitGroup
+			for i := range 256 {
+				callers.Go(func() {
+					if _, err := schedule.Retry(t.Context(), retry, func(ctx context.Context) (int, error) { return f.Submit(ctx, i) }); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			callers.Wait()
+			if !slices.Equal(sizes[:min(3, len(sizes))], want) {
+				t.Errorf("batch sizes: got %v, want %v first", sizes, want)
+			}
+			cost.Store(int64(time.Millisecond))
+			sizes = nil
+			f.SubmitAll(t.Context(), make([]int, 1000))
+			if got := slices.Max(sizes); got != 256 {
+				t.Errorf("after the recovery: got batches of %v, want some of 256", sizes)
+			}
+			assert.NoError(t, f.Close(t.Context()))
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // crate is the n-th input that a caller submits for a key.
@@ -133,9 +134,7 @@ func stress(t *testing.T, cfg ferry.Config) {
 	submitters.Wait()
 	close(stop)
 	wg.Wait()
-	if err := f.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, f.Close(context.Background()))
 	if s := f.Stats(); s.Lanes+s.Waiting+s.Queued+s.QueuedWeight+s.InFlight != 0 {
 		t.Errorf("at rest: got %+v", s)
 	}
@@ -154,9 +153,7 @@ func watch(t *testing.T, f *ferry.Ferry[int, crate, crate], cfg ferry.Config, st
 		if s.Queued > cfg.MaxQueued || s.QueuedWeight > cfg.MaxQueuedWeight || s.InFlight > cfg.MaxInFlight {
 			t.Errorf("bounds: got %+v", s)
 		}
-		if err := f.Flush(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Flush(context.Background()))
 		runtime.Gosched()
 	}
 }
@@ -265,18 +262,14 @@ func TestL16CountersThroughLanesAreLinearizable(t *testing.T) {
 			for range each {
 				op := porcupine.Operation{ClientId: c, Input: addition{random.IntN(keys), 1 + random.IntN(5)}, Call: step.Add(1)}
 				out, err := f.Submit(t.Context(), op.Input.(addition))
-				if err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, err)
 				op.Output, op.Return = out, step.Add(1)
 				histories[c] = append(histories[c], op)
 			}
 		})
 	}
 	wg.Wait()
-	if err := f.Close(t.Context()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, f.Close(t.Context()))
 	if got := porcupine.CheckOperationsTimeout(counters, slices.Concat(histories...), 20*time.Second); got != porcupine.Ok {
 		t.Errorf("history: got %v, want linearizable", got)
 	}

@@ -3,6 +3,8 @@ package ferry
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Another worker may take the last slot while a worker that was woken is on its way.
@@ -15,12 +17,8 @@ func TestL18AWorkerThatComesTooLateTakesNothing(t *testing.T) {
 		f.workers.alive.Add(1)
 		go f.work(nil)
 		synctest.Wait()
-		if got := f.Stats().InFlight; got != 1 {
-			t.Errorf("calls out: got %d, want 1", got)
-		}
+		assert.Equal(t, f.Stats().InFlight, 1)
 		close(gate)
-		if err := f.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close(t.Context()))
 	})
 }

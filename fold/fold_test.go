@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -115,9 +116,7 @@ func wantError(t *testing.T, err error, attempts int, phase fold.Phase, unknown 
 	}
 	got := fold.Error{Key: e.Key, Attempts: e.Attempts, Phase: e.Phase, Unknown: e.Unknown}
 	want := fold.Error{Key: "k", Attempts: attempts, Phase: phase, Unknown: unknown}
-	if got != want {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
+	assert.Equal(t, got, want)
 	if e.NotWritten() == unknown {
 		t.Errorf("NotWritten() = %v with Unknown %v", e.NotWritten(), unknown)
 	}
@@ -125,9 +124,7 @@ func wantError(t *testing.T, err error, attempts int, phase fold.Phase, unknown 
 
 func wantOps(t *testing.T, s *store, ops ...string) {
 	t.Helper()
-	if !slices.Equal(s.ops, ops) {
-		t.Errorf("got operations %v, want %v", s.ops, ops)
-	}
+	assert.EqualSlices(t, s.ops, ops)
 }
 
 func TestL5UndisturbedCallIsOneReadAndOneWrite(t *testing.T) {
@@ -138,9 +135,7 @@ func TestL5UndisturbedCallIsOneReadAndOneWrite(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 	wantOps(t, s, "read", "write")
-	if !slices.Equal(s.keys, []string{"k", "k"}) {
-		t.Errorf("got keys %q", s.keys)
-	}
+	assert.EqualSlices(t, s.keys, []string{"k", "k"})
 }
 
 func TestL5NothingChangedIsNotWritten(t *testing.T) {
@@ -177,9 +172,7 @@ func TestL6ConflictFoldsAgain(t *testing.T) {
 	if want := []string{"a at 1", "b at 2"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
-	if want := []string{"x", "a", "b"}; !slices.Equal(s.record.log, want) {
-		t.Errorf("got log %q, want %q", s.record.log, want)
-	}
+	assert.EqualSlices(t, s.record.log, []string{"x", "a", "b"})
 }
 
 // L6: a commit has happened, and its reply was lost. Step finds the inputs in the record, answers
@@ -197,9 +190,7 @@ func TestL6LostAnswerIsFound(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 	wantOps(t, s, "read", "write", "read")
-	if want := []string{"a", "b"}; !slices.Equal(s.record.log, want) {
-		t.Errorf("got log %q, want %q", s.record.log, want)
-	}
+	assert.EqualSlices(t, s.record.log, []string{"a", "b"})
 }
 
 // L6: once the outcome of an attempt is unknown, that of the call is, whatever later attempts
@@ -240,9 +231,7 @@ func TestL7AnswersArePositional(t *testing.T) {
 	if want := []string{"rejected", "a at 0", "a was at 0", "rejected", "b at 1"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
-	if want := []string{"a", "b"}; !slices.Equal(s.record.log, want) {
-		t.Errorf("got log %q, want %q", s.record.log, want)
-	}
+	assert.EqualSlices(t, s.record.log, []string{"a", "b"})
 }
 
 // L7: fold does not ask for the identities of inputs. Only Step compares them.
@@ -301,9 +290,7 @@ func TestReadFor(t *testing.T) {
 	if err := w.ReadAgain(s, t.Context(), "k", inputs, &r); r.version != 7 || err != nil {
 		t.Errorf("got %v, %v, want what ReadFor returned", r, err)
 	}
-	if want := []string{"k[a b]", "k[a b of a of b]"}; !slices.Equal(asked, want) {
-		t.Errorf("got %q, want %q", asked, want)
-	}
+	assert.EqualSlices(t, asked, []string{"k[a b]", "k[a b of a of b]"})
 	wantOps(t, s, "write")
 }
 
@@ -322,9 +309,7 @@ func TestDefectsAreNotRetried(t *testing.T) {
 	s := &store{onRead: func(int) error { return errDefect }}
 	_, err := call(t, s, 5, "a")
 	wantError(t, err, 1, fold.Reading, false)
-	if !errors.Is(err, errDefect) {
-		t.Errorf("got %v, want the defect", err)
-	}
+	assert.ErrorIs(t, err, errDefect)
 	s = &store{onWrite: func(int) error { return errDefect }}
 	_, err = call(t, s, 5, "a")
 	wantError(t, err, 1, fold.Writing, true)
@@ -438,9 +423,7 @@ func TestL34DivisibleErrors(t *testing.T) {
 			if !ok || e.Attempts != tt.attempts || e.Unknown != tt.unknown {
 				t.Fatalf("got %v, want %d attempts, unknown: %v", err, tt.attempts, tt.unknown)
 			}
-			if got := failure.IsPermanent(err); got != tt.permanent {
-				t.Errorf("permanent: got %v", got)
-			}
+			assert.Equal(t, failure.IsPermanent(err), tt.permanent)
 			if culprit, got := failure.Divide(err); got != tt.divisible || culprit != tt.culprit {
 				t.Errorf("got %d, divisible: %v, want %d, %v", culprit, got, tt.culprit, tt.divisible)
 			}
@@ -496,9 +479,7 @@ func TestL9StepSeesEarlierInputs(t *testing.T) {
 	if _, err := w.Provide(s).Call(t.Context(), "k", []string{"a", "bad", "b"}); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"a on [x]", "bad on [x a]", "b on [x a]"}; !slices.Equal(seen, want) {
-		t.Errorf("got %q, want %q", seen, want)
-	}
+	assert.EqualSlices(t, seen, []string{"a on [x]", "bad on [x a]", "b on [x a]"})
 }
 
 // If Step returns a record and says that nothing has changed, that record is ignored.
@@ -515,9 +496,7 @@ func TestNextIsIgnoredWithoutChange(t *testing.T) {
 	if _, err := w.Provide(s).Call(t.Context(), "k", []string{"lie", "a", "lie"}); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"a"}; !slices.Equal(s.record.log, want) {
-		t.Errorf("got log %q, want %q", s.record.log, want)
-	}
+	assert.EqualSlices(t, s.record.log, []string{"a"})
 }
 
 // After the end of the context at most the operation that has begun goes on. Nothing is written
@@ -637,20 +616,9 @@ func TestNilFunctionsPanicByName(t *testing.T) {
 	for _, tt := range tests {
 		f := write(0)
 		tt.clear(&f)
-		wantPanic(t, tt.field, func() { f.Provide(&store{}) })
-		wantPanic(t, tt.field, func() { fold.New[*storeError](f.ID, f.Read, f.Step, f.Write, f.Retry) })
+		assert.Panics(t, "FoldWrite."+tt.field+" is nil", func() { f.Provide(&store{}) })
+		assert.Panics(t, "FoldWrite."+tt.field+" is nil", func() { fold.New[*storeError](f.ID, f.Read, f.Step, f.Write, f.Retry) })
 	}
-}
-
-func wantPanic(t *testing.T, field string, f func()) {
-	t.Helper()
-	defer func() {
-		t.Helper()
-		if v := fmt.Sprint(recover()); !strings.Contains(v, "FoldWrite."+field+" is nil") {
-			t.Errorf("got panic %q, want one that names %s", v, field)
-		}
-	}()
-	f()
 }
 
 func TestErrorsHoldNoInputs(t *testing.T) {

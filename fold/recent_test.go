@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // window is a Recent as a slice: the model.
@@ -72,9 +73,7 @@ func TestRecent(t *testing.T) {
 		for i, r := range values {
 			check(t, r, models[i])
 			text, err := json.Marshal(r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			var back fold.Recent[int, int]
 			if err := json.Unmarshal(text, &back); err != nil || !reflect.DeepEqual(back, r) {
 				t.Fatalf("%s was read back as %v, %v", text, back.IDs(), err)
@@ -126,14 +125,7 @@ func TestRecentRefuses(t *testing.T) {
 		"a window of 0":       func() { fold.Recent[string, int]{}.Add("a", 1, 0) },
 		"not equal to itself": func() { fold.Recent[float64, int]{}.Add(math.NaN(), 1, 1) },
 	} {
-		func() {
-			defer func() {
-				if got := fmt.Sprint(recover()); !strings.Contains(got, want) {
-					t.Errorf("got the panic %q, want %q", got, want)
-				}
-			}()
-			add()
-		}()
+		assert.Panics(t, want, add)
 	}
 }
 
@@ -166,9 +158,7 @@ func BenchmarkRecent(b *testing.B) {
 				if err == nil {
 					stored, err = json.Marshal(r)
 				}
-				if err != nil {
-					b.Fatal(err)
-				}
+				assert.Must(b, err)
 			}
 		})
 	}

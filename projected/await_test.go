@@ -59,78 +59,66 @@ func commitLate(t *testing.T, b *bank, id string) {
 // L61: Await tells what the store says, and never more.
 func TestAwait(t *testing.T) {
 	t.Parallel()
-	t.Run("not there", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			b := newBank()
-			commitLate(t, b, "other")
-			if got := <-await(t.Context(), b, "1"); got != (awaited{}) {
-				t.Errorf("got %+v, want unknown at once", got)
-			}
-		})
+	runInBubble(t, "not there", func(t *testing.T) {
+		b := newBank()
+		commitLate(t, b, "other")
+		if got := <-await(t.Context(), b, "1"); got != (awaited{}) {
+			t.Errorf("got %+v, want unknown at once", got)
+		}
 	})
-	t.Run("shown by this process", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			b := newBank()
-			commitLate(t, b, "1")
-			result := await(t.Context(), b, "1")
-			if _, err := keep.Provide(b).Resume(t.Context(), "k"); err != nil {
-				t.Fatal(err)
-			}
-			if got := <-result; got != (awaited{status: projected.Projected}) {
-				t.Errorf("got %+v, want projected without a pause", got)
-			}
-			if got := <-await(t.Context(), b, "1"); got != (awaited{status: projected.Projected}) {
-				t.Errorf("again: got %+v, want projected at once", got)
-			}
-		})
+	runInBubble(t, "shown by this process", func(t *testing.T) {
+		b := newBank()
+		commitLate(t, b, "1")
+		result := await(t.Context(), b, "1")
+		mustResume(t, keep.Provide(b).Resume, "k")
+		if got := <-result; got != (awaited{status: projected.Projected}) {
+			t.Errorf("got %+v, want projected without a pause", got)
+		}
+		if got := <-await(t.Context(), b, "1"); got != (awaited{status: projected.Projected}) {
+			t.Errorf("again: got %+v, want projected at once", got)
+		}
 	})
-	t.Run("shown by another process", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			b := newBank()
-			commitLate(t, b, "1")
-			result := await(t.Context(), b, "1")
-			time.Sleep(time.Minute)
-			log, _ := b.Read(t.Context(), "k")
-			if _, err := b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}); err != nil {
-				t.Fatal(err)
-			}
-			if got := <-result; got.status != projected.Projected || got.err != nil || got.after > 62*time.Second {
-				t.Errorf("got %+v, want projected within two seconds", got)
-			}
-		})
+	runInBubble(t, "shown by another process", func(t *testing.T) {
+		b := newBank()
+		commitLate(t, b, "1")
+		result := await(t.Context(), b, "1")
+		time.Sleep(time.Minute)
+		log, _ := b.Read(t.Context(), "k")
+		if _, err := b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if got := <-result; got.status != projected.Projected || got.err != nil || got.after > 62*time.Second {
+			t.Errorf("got %+v, want projected within two seconds", got)
+		}
 	})
-	t.Run("the time is up", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			b := newBank()
-			commitLate(t, b, "1")
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			defer cancel()
-			if got := <-await(ctx, b, "1"); got != (awaited{projected.Committed, nil, time.Second}) {
-				t.Errorf("got %+v, want committed after a second", got)
-			}
-			if got := <-await(ctx, b, "1"); got.status != projected.Unknown || !errors.Is(got.err, context.DeadlineExceeded) {
-				t.Errorf("with an ended context: got %+v, want its error", got)
-			}
-		})
+	runInBubble(t, "the time is up", func(t *testing.T) {
+		b := newBank()
+		commitLate(t, b, "1")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if got := <-await(ctx, b, "1"); got != (awaited{projected.Committed, nil, time.Second}) {
+			t.Errorf("got %+v, want committed after a second", got)
+		}
+		if got := <-await(ctx, b, "1"); got.status != projected.Unknown || !errors.Is(got.err, context.DeadlineExceeded) {
+			t.Errorf("with an ended context: got %+v, want its error", got)
+		}
 	})
-	t.Run("left out", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			b := newBank()
-			commitLate(t, b, "1")
-			commitLate(t, b, "2")
-			log, _ := b.Read(t.Context(), "k")
-			if _, err := b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}}); err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			defer cancel()
-			if got := <-await(ctx, b, "1"); got.status != projected.Committed {
-				t.Errorf("got %+v, want committed: the view has left it out", got)
-			}
-			if got := <-await(t.Context(), b, "2"); got != (awaited{status: projected.Projected}) {
-				t.Errorf("the next one: got %+v, want projected", got)
-			}
-		})
+	runInBubble(t, "left out", func(t *testing.T) {
+		b := newBank()
+		commitLate(t, b, "1")
+		commitLate(t, b, "2")
+		log, _ := b.Read(t.Context(), "k")
+		if _, err := b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}}); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if got := <-await(ctx, b, "1"); got.status != projected.Committed {
+			t.Errorf("got %+v, want committed: the view has left it out", got)
+		}
+		if got := <-await(t.Context(), b, "2"); got != (awaited{status: projected.Projected}) {
+			t.Errorf("the next one: got %+v, want projected", got)
+		}
 	})
 }
 
@@ -145,8 +133,7 @@ func (u unreadable) ReadFor(context.Context, string, []string) (log backends.Log
 }
 
 func TestAwaitWithoutReads(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		b := &bank{ledger: unreadable{memory.NewLogOf[ledger](), backends.ErrUnknown}}
@@ -174,8 +161,7 @@ func found(_ *store, _ context.Context, _ string, r record, id string) (projecte
 // L61: Await looks again soon, then every two seconds at least, and at once when this process has
 // projected the key in this store, which is not the case for other keys and stores.
 func TestAwaitLooksAgain(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s, other := newStore(), newStore()
 		for _, each := range []*store{s, other} {
 			each.add("k", "a")
@@ -195,8 +181,7 @@ func TestAwaitLooksAgain(t *testing.T) {
 			}
 			result <- status
 		}()
-		time.Sleep(10 * time.Minute)
-		synctest.Wait()
+		pass(10 * time.Minute)
 		all := looks.list()
 		for i := 1; i < len(all); i++ {
 			if pause := all[i].Sub(all[i-1]); pause > 2*time.Second || i == 1 && pause > 20*time.Millisecond {
@@ -205,9 +190,7 @@ func TestAwaitLooksAgain(t *testing.T) {
 		}
 		project := func(s *store, key string) int {
 			t.Helper()
-			if _, err := write.Provide(s).Resume(t.Context(), key); err != nil {
-				t.Fatal(err)
-			}
+			mustResume(t, write.Provide(s).Resume, key)
 			synctest.Wait()
 			return len(looks.list()) - len(all)
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -23,8 +22,7 @@ type (
 
 // onEmptyShelf runs test in parallel and in virtual time.
 func onEmptyShelf(t *testing.T, test func(t *testing.T, s *shelf)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, newShelf(t)) })
+	inBubble(t, func(t *testing.T) { test(t, newShelf(t)) })
 }
 
 // timedView takes so long for each page and each row. It counts every delivery, so markOf reports
@@ -57,9 +55,7 @@ func guardedView(guard func(context.Context, shelfRows) error) shelfView {
 // commitOnly commits entries to "k" without projecting them.
 func (s *shelf) commitOnly(t *testing.T, from, to int) {
 	t.Helper()
-	if _, err := stock.Fold.Provide(s).Call(t.Context(), "k", postings(from, to)); err != nil {
-		t.Fatal(err)
-	}
+	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(from, to))
 }
 
 func (s *shelf) sweeper(view shelfView) *projected.Sweeper[string, string] {
@@ -69,8 +65,7 @@ func (s *shelf) sweeper(view shelfView) *projected.Sweeper[string, string] {
 // wantAfter waits, and checks the checkpoint and a part of its stall.
 func (s *shelf) wantAfter(t *testing.T, wait time.Duration, shown int64, stall string) {
 	t.Helper()
-	time.Sleep(wait)
-	synctest.Wait()
+	pass(wait)
 	if got := markOf(t, s, s); got.Shown != shown || got.Left > 0 || !strings.Contains(got.Stall, stall) || stall == "" && got.Stall != "" {
 		t.Errorf("got %+v, want offset %d, nothing skipped, and the stall %q", got, shown, stall)
 	}
@@ -79,7 +74,7 @@ func (s *shelf) wantAfter(t *testing.T, wait time.Duration, shown int64, stall s
 func TestSlowViewSavesItsProgress(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.commitOnly(t, 0, 300)
-		defer sweep(t, s.sweeper(timedView(0, 250*time.Millisecond)))()
+		sweep(t, s.sweeper(timedView(0, 250*time.Millisecond)))
 		s.wantAfter(t, 80*time.Second, 300, "")
 	})
 }
@@ -130,9 +125,7 @@ func TestPagesGrowAfterAnOutage(t *testing.T) {
 func TestFailedPageSkipsNothing(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.fail = func(row backends.At[string, int]) error { return []error{errRow, errors.New("down")}[row.Pos] }
-		if _, err := stock.Provide(s).Call(t.Context(), "k", postings(0, 2)); err != nil {
-			t.Fatal(err)
-		}
+		mustCall(t, stock.Provide(s).Call, "k", postings(0, 2))
 		s.wantAfter(t, 0, 0, "")
 	})
 }
@@ -157,7 +150,7 @@ func TestUndecodableEntryHoldsBackOnlyLaterOnes(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.commitOnly(t, 0, 10)
 		s.ledger = olderBuild{s.ledger}
-		defer sweep(t, s.sweeper(onShelf))()
+		sweep(t, s.sweeper(onShelf))
 		s.wantAfter(t, 0, 5, "cannot be decoded")
 		s.wantAfter(t, time.Minute, 5, "cannot be decoded")
 	})
@@ -169,7 +162,7 @@ func TestStrictViewWaitsForTheFailingEntry(t *testing.T) {
 		s.commitOnly(t, 0, 30)
 		sweeper := s.sweeper(onShelf.Strict())
 		sweeper.Park = projected.Park{Tries: 1}
-		defer sweep(t, sweeper)()
+		sweep(t, sweeper)
 		s.wantAfter(t, 5*time.Minute, 19, errRow.Error())
 		if len(s.rows) != 19 {
 			t.Errorf("got %d rows, want those before the failing one", len(s.rows))
@@ -206,7 +199,7 @@ func TestStallIsNoProgressForAnOlderStore(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.ledger = olderStore{s.ledger}
 		s.commitOnly(t, 0, 1)
-		defer sweep(t, s.sweeper(guardedView(func(context.Context, shelfRows) error { return errors.New("down") })))()
+		sweep(t, s.sweeper(guardedView(func(context.Context, shelfRows) error { return errors.New("down") })))
 		time.Sleep(time.Minute)
 		if lag, err := s.Lag(t.Context(), "shelf"); lag.Age != time.Minute || err != nil {
 			t.Errorf("got %+v, %v, want an age of a minute", lag, err)
@@ -221,7 +214,7 @@ func TestHealthUnderLoad(t *testing.T) {
 		t.Run(fmt.Sprint(page), func(t *testing.T) {
 			onEmptyShelf(t, func(t *testing.T, s *shelf) {
 				sweeper := s.sweeper(timedView(page, 0))
-				defer sweep(t, sweeper)()
+				sweep(t, sweeper)
 				check := projected.Health(func(ctx context.Context) (backends.Lag, error) { return s.Lag(ctx, "shelf") }, 2*time.Second)
 				for tick := range 150 {
 					s.commitOnly(t, 100*tick, 100*tick+100)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -128,55 +129,48 @@ func TestL10FailuresOfALogStore(t *testing.T) {
 			if way == "one object" && (op == "left" || op == "entries") {
 				continue // It needs neither.
 			}
-			t.Run(way+", "+op, func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					s := newShelf(t)
-					store := s.ledger.(*memory.LogStore[string, int, string, int])
-					if way != "one object" {
-						s.fail = refuse(func(n int) bool { return n%2 == 1 })
+			runInBubble(t, way+", "+op, func(t *testing.T) {
+				s := newShelf(t)
+				store := s.ledger.(*memory.LogStore[string, int, string, int])
+				if way != "one object" {
+					s.fail = refuse(func(n int) bool { return n%2 == 1 })
+				}
+				var err error
+				if op == "register" {
+					err = store.Drop(t.Context(), "shelf")
+				} else {
+					_, err = write.Provide(s).Call(t.Context(), "k", postings(0, 2)) // The view leaves out the second.
+				}
+				if err == nil {
+					_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(2, 3)) // And lacks the third.
+				}
+				assert.Must(t, err)
+				down := &backends.Error{Op: op, Class: class, Err: errors.New("down")}
+				f := newFrail(store)
+				f.on = each(op, down)
+				s.ledger = f
+				outcomes, err := write.Provide(s).Call(t.Context(), "k", postings(1, 4))
+				assert.Must(t, err)
+				for i, o := range outcomes {
+					if o.Status != projected.Committed || !errors.Is(o.Err, down) && !errors.Is(o.Err, projected.ErrLeftOut) {
+						t.Errorf("%d: got %v, %v, want it committed, because of the store", i+1, o.Status, o.Err)
 					}
-					var err error
-					if op == "register" {
-						err = store.Drop(t.Context(), "shelf")
-					} else {
-						_, err = write.Provide(s).Call(t.Context(), "k", postings(0, 2)) // The view leaves out the second.
-					}
-					if err == nil {
-						_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(2, 3)) // And lacks the third.
-					}
-					if err != nil {
-						t.Fatal(err)
-					}
-					down := &backends.Error{Op: op, Class: class, Err: errors.New("down")}
-					f := newFrail(store)
-					f.on = each(op, down)
-					s.ledger = f
-					outcomes, err := write.Provide(s).Call(t.Context(), "k", postings(1, 4))
-					if err != nil {
-						t.Fatal(err)
-					}
-					for i, o := range outcomes {
-						if o.Status != projected.Committed || !errors.Is(o.Err, down) && !errors.Is(o.Err, projected.ErrLeftOut) {
-							t.Errorf("%d: got %v, %v, want it committed, because of the store", i+1, o.Status, o.Err)
-						}
-					}
-					if !errors.Is(outcomes[2].Err, down) {
-						t.Errorf("got %v, want the error of the store", outcomes[2].Err)
-					}
-					if _, err := write.Provide(s).Resume(t.Context(), "k"); !errors.Is(err, down) {
-						t.Errorf("resume: got %v, want the error of the store", err)
-					}
-					f.on = nil
-					s.failing(healthy)
-					time.Sleep(time.Hour)
-					if _, err := write.Provide(s).Resume(t.Context(), "k"); err != nil {
-						t.Errorf("when all is well again: got %v", err)
-					}
-					if mark := markOf(t, store, s); mark.Shown < 3 || mark.Behind {
-						t.Errorf("when all is well again: got %+v, want all shown", mark)
-					}
-				})
+				}
+				if !errors.Is(outcomes[2].Err, down) {
+					t.Errorf("got %v, want the error of the store", outcomes[2].Err)
+				}
+				if _, err := write.Provide(s).Resume(t.Context(), "k"); !errors.Is(err, down) {
+					t.Errorf("resume: got %v, want the error of the store", err)
+				}
+				f.on = nil
+				s.failing(healthy)
+				time.Sleep(time.Hour)
+				if _, err := write.Provide(s).Resume(t.Context(), "k"); err != nil {
+					t.Errorf("when all is well again: got %v", err)
+				}
+				if mark := markOf(t, store, s); mark.Shown < 3 || mark.Behind {
+					t.Errorf("when all is well again: got %+v, want all shown", mark)
+				}
 			})
 		}
 	}
@@ -211,9 +205,7 @@ func TestWhatACallOnLogsCosts(t *testing.T) {
 				{"a replay of what is left out, and a new one", 2, 5, "commit, left, move, read for", ""},
 			} {
 				outcomes, err := write.Provide(s).Call(t.Context(), "k", postings(step.from, step.to))
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, err)
 				for i, o := range outcomes {
 					if leftOut := o.Status == projected.Committed; leftOut != (step.from+i == 2) {
 						t.Errorf("%s, entry %d: got %v, %v", step.what, step.from+i, o.Status, o.Err)
@@ -233,9 +225,7 @@ func TestOneBadRowCostsFewPuts(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
 	s.whole, s.fail = true, refuse(func(n int) bool { return n == 700 })
-	if _, err := stock.Fold.Provide(s).Call(t.Context(), "k", postings(0, 5000)); err != nil {
-		t.Fatal(err)
-	}
+	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 5000))
 	f := newFrail(s.ledger)
 	s.ledger = f
 	if _, err := stock.Provide(s).Resume(t.Context(), "k"); !errors.Is(err, projected.ErrLeftOut) || f.counts["move"] > 45 {
@@ -267,13 +257,10 @@ func TestL50CommitsInTxThatFail(t *testing.T) {
 
 // A row that was left out is tried again when it is time, and not before.
 func TestWhenRowsAreTriedAgain(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s, tries := newShelf(t), 0
 		s.fail = func(backends.At[string, int]) error { tries++; return errRow }
-		if _, err := stock.Provide(s).Call(t.Context(), "k", postings(0, 1)); err != nil {
-			t.Fatal(err)
-		}
+		mustCall(t, stock.Provide(s).Call, "k", postings(0, 1))
 		begun := time.Now()
 		for i, age := range []time.Duration{2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 4096 + 3600, 4096 + 2*3600} {
 			for _, early := range []time.Duration{time.Millisecond, 0} {
@@ -311,36 +298,29 @@ func TestRowsTriedAgainOnAFrailStore(t *testing.T) {
 			return errors.Join(script(raced, "move 1")(op, n), script(down, "left 2")(op, n))
 		}, down, 1},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newShelf(t)
-				s.fail = refuse(func(int) bool { return true })
-				if _, err := stock.Provide(s).Call(t.Context(), "k", postings(0, 1)); err != nil {
-					t.Fatal(err)
-				}
-				s.fail = healthy
-				if tt.on == nil {
-					s.fail = func(backends.At[string, int]) error { return tt.want }
-				}
-				time.Sleep(time.Hour)
-				log, err := s.Read(t.Context(), "k")
-				if err != nil {
-					t.Fatal(err)
-				}
-				f := newFrail(s.ledger)
-				f.on = tt.on
-				s.ledger = f
-				if _, err := onShelf.Project(s, t.Context(), "k", log); !errors.Is(err, tt.want) {
-					t.Errorf("got %v, want %v", err, tt.want)
-				}
-				if got := f.counts["move"]; got < min(tt.moves, 1) || got > tt.moves {
-					t.Errorf("got %d moves, want %d at most", got, tt.moves)
-				}
-				if left, err := s.ledger.(*frail).ledger.Left(t.Context(), "k", "shelf"); len(left) != 1 || left[0].Tries != 1 || err != nil {
-					t.Errorf("got %+v, %v left out, want it refused once", left, err)
-				}
-			})
+		runInBubble(t, name, func(t *testing.T) {
+			s := newShelf(t)
+			s.fail = refuse(func(int) bool { return true })
+			mustCall(t, stock.Provide(s).Call, "k", postings(0, 1))
+			s.fail = healthy
+			if tt.on == nil {
+				s.fail = func(backends.At[string, int]) error { return tt.want }
+			}
+			time.Sleep(time.Hour)
+			log, err := s.Read(t.Context(), "k")
+			assert.Must(t, err)
+			f := newFrail(s.ledger)
+			f.on = tt.on
+			s.ledger = f
+			if _, err := onShelf.Project(s, t.Context(), "k", log); !errors.Is(err, tt.want) {
+				t.Errorf("got %v, want %v", err, tt.want)
+			}
+			if got := f.counts["move"]; got < min(tt.moves, 1) || got > tt.moves {
+				t.Errorf("got %d moves, want %d at most", got, tt.moves)
+			}
+			if left, err := s.ledger.(*frail).ledger.Left(t.Context(), "k", "shelf"); len(left) != 1 || left[0].Tries != 1 || err != nil {
+				t.Errorf("got %+v, %v left out, want it refused once", left, err)
+			}
 		})
 	}
 }
@@ -356,9 +336,7 @@ func TestWhatAViewOfLogsSays(t *testing.T) {
 	want := func(what string, pending bool, ops string, statuses ...projected.Status) {
 		t.Helper()
 		log, err := store.ReadFor(t.Context(), "k", []string{"0", "1", "2"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		f.take()
 		for i, status := range statuses {
 			if got, err := onShelf.Find(s, t.Context(), "k", log, fmt.Sprint(i)); got != status || err != nil {
@@ -376,9 +354,7 @@ func TestWhatAViewOfLogsSays(t *testing.T) {
 	}
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 	}
 	const unknown, shown, late = projected.Unknown, projected.Projected, projected.Committed
 	want("no log", false, "", unknown, unknown)
@@ -445,9 +421,7 @@ func TestRestore(t *testing.T) {
 				_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(3, 4))
 			}
 			log, readErr := s.ReadFor(t.Context(), "k", []string{"1", "2", "3"})
-			if err := errors.Join(err, readErr); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, errors.Join(err, readErr))
 			clear(s.rows)
 			s.fail = refuse(func(int) bool { return true })
 			left, err := view.Restore(s, t.Context(), "k", log, []string{"1", "2"})

@@ -83,24 +83,21 @@ func TestL87AHangingViewFailsNoCaller(t *testing.T) {
 		{ferry.Config{}, 1 << 30, true},
 		{ferry.Config{MaxInFlight: 64}, 1 << 30, false},
 	} {
-		t.Run(fmt.Sprint(tt.keys, " keys, listens ", tt.listens), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				f := lanesOf(t, tt.cfg, tt.keys, viewCall(hanging(t, tt.listens)))
-				var callers sync.WaitGroup
-				for i := range 2500 { // 50 a second, beyond BatchTimeout.
-					callers.Go(func() {
-						if took := wantCommitted(t, f, 5*time.Second, i); i >= 300 && took > 200*time.Millisecond {
-							t.Errorf("input %d: waited %v for a view that is known to hang", i, took)
-						}
-					})
-					time.Sleep(20 * time.Millisecond)
-				}
-				callers.Wait()
-				if s := f.Stats(); s.Detached > min(tt.keys, 2048+8) {
-					t.Errorf("got %d projections in the background, want at most one a key and about 2,048", s.Detached)
-				}
-			})
+		runInBubble(t, fmt.Sprint(tt.keys, " keys, listens ", tt.listens), func(t *testing.T) {
+			f := lanesOf(t, tt.cfg, tt.keys, viewCall(hanging(t, tt.listens)))
+			var callers sync.WaitGroup
+			for i := range 2500 { // 50 a second, beyond BatchTimeout.
+				callers.Go(func() {
+					if took := wantCommitted(t, f, 5*time.Second, i); i >= 300 && took > 200*time.Millisecond {
+						t.Errorf("input %d: waited %v for a view that is known to hang", i, took)
+					}
+				})
+				time.Sleep(20 * time.Millisecond)
+			}
+			callers.Wait()
+			if s := f.Stats(); s.Detached > min(tt.keys, 2048+8) {
+				t.Errorf("got %d projections in the background, want at most one a key and about 2,048", s.Detached)
+			}
 		})
 	}
 }
@@ -158,8 +155,7 @@ func TestL87ASlowViewIsAwaited(t *testing.T) {
 }
 
 func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, 10*time.Second) }))
 		go wantCommitted(t, f, time.Second, 1, 2)
 		if out, err := f.Submit(t.Context(), 3); out.Status != projected.Projected {
@@ -169,8 +165,7 @@ func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
 }
 
 func TestL87SubmitAllBehindHangingViews(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{}, 50, viewCall(hanging(t, true)))
 		inputs := make([]int, 50)
 		for i := range inputs {
@@ -206,8 +201,7 @@ func TestL87WrappedCalls(t *testing.T) {
 }
 
 func TestL24CloseCancelsDetachedProjections(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{}, 1, viewCall(hanging(t, true)))
 		wantCommitted(t, f, 5*time.Second, 0)
 		time.Sleep(time.Second)
@@ -222,8 +216,7 @@ func TestL24CloseCancelsDetachedProjections(t *testing.T) {
 
 // L27: Close would wait for the projection that calls it.
 func TestADetachedProjectionIsInsideItsFerry(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		var f *ferry.Ferry[int, int, viewOutcome]
 		closed := make(chan error, 1)
 		f = lanesOf(t, ferry.Config{}, 1, viewCall(func(ctx context.Context, _ int) error {

@@ -15,8 +15,7 @@ import (
 
 // L60: a view that nobody finishes is noticed, also where no sweeper runs.
 func TestHealth(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		b := newBank()
 		check := projected.Health(func(ctx context.Context) (backends.Lag, error) {
 			return b.ledger.(interface {
@@ -35,9 +34,7 @@ func TestHealth(t *testing.T) {
 		if err := check(t.Context()); !errors.Is(err, projected.ErrLate) || !strings.Contains(err.Error(), "1 keys are pending, one of them for 1m1.001s") {
 			t.Errorf("pending for longer: got %v, want what is late", err)
 		}
-		if _, err := keep.Provide(b).Resume(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
+		mustResume(t, keep.Provide(b).Resume, "k")
 		if err := check(t.Context()); err != nil {
 			t.Errorf("finished: got %v, want health", err)
 		}
@@ -56,8 +53,7 @@ func TestHealth(t *testing.T) {
 
 // A sweeper is healthy if it lists the pending keys and none of its visits hangs.
 func TestSweeperHealth(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		release, listed := make(chan struct{}), make(chan error)
 		list := func(_ *store, ctx context.Context) iter.Seq2[string, error] {
@@ -116,7 +112,7 @@ func TestLiveIgnoresOutages(t *testing.T) {
 				if err := sweeper.Live(); !errors.Is(err, projected.ErrNotSweeping) {
 					t.Errorf("before Run: got %v, want ErrNotSweeping", err)
 				}
-				defer sweep(t, sweeper)()
+				sweep(t, sweeper)
 				time.Sleep(14 * time.Minute)
 				if live, health := sweeper.Live(), sweeper.Health(); (live == nil) != tt.live || health == nil {
 					t.Errorf("got Live %v and Health %v, want live %v and unhealthy", live, health, tt.live)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/projected"
@@ -113,64 +112,54 @@ var listers = map[string]lister{
 func TestL29L30Listers(t *testing.T) {
 	t.Parallel()
 	for name, list := range listers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newStore()
-				for _, key := range []string{"a hopeless", "m hopeless", "z hopeless"} {
-					s.add(key, "x")
+		runInBubble(t, name, func(t *testing.T) {
+			s := newStore()
+			for _, key := range []string{"a hopeless", "m hopeless", "z hopeless"} {
+				s.add(key, "x")
+			}
+			s.on = each("put x", refused)
+			var hopeless notes[time.Time] // the visits of the last of them
+			sweeper := projected.NewSweeper(perRow(0), s, list.of(s))
+			sweeper.Timeout, sweeper.MinBackoff, sweeper.MaxBackoff = 10*time.Second, 10*time.Minute, 10*time.Minute
+			sweeper.OnVisit = func(key string, _ projected.Projection[string], _ error) {
+				if key == "z hopeless" {
+					hopeless.add(time.Now())
 				}
-				s.on = func(op string, _ int) error {
-					if op == "put x" {
-						return refused
-					}
-					return nil
+			}
+			stop := sweep(t, sweeper)
+			for i := range 12 {
+				keys := []string{"a", fmt.Sprint("m", i), "z"}
+				for _, key := range keys {
+					s.add(key, fmt.Sprint(i))
 				}
-				var hopeless notes[time.Time] // the visits of the last of them
-				sweeper := projected.NewSweeper(perRow(0), s, list.of(s))
-				sweeper.Timeout, sweeper.MinBackoff, sweeper.MaxBackoff = 10*time.Second, 10*time.Minute, 10*time.Minute
-				sweeper.OnVisit = func(key string, _ projected.Projection[string], _ error) {
-					if key == "z hopeless" {
-						hopeless.add(time.Now())
-					}
-				}
-				stop := sweep(t, sweeper)
-				for i := range 12 {
-					keys := []string{"a", fmt.Sprint("m", i), "z"}
-					for _, key := range keys {
-						s.add(key, fmt.Sprint(i))
-					}
-					time.Sleep(10 * time.Minute)
-					synctest.Wait()
-					for _, key := range keys {
-						if !slices.Contains(s.rows[key], fmt.Sprint(i)) {
-							t.Errorf("%s is still pending after 10 minutes", key)
-						}
+				pass(10 * time.Minute)
+				for _, key := range keys {
+					if !slices.Contains(s.rows[key], fmt.Sprint(i)) {
+						t.Errorf("%s is still pending after 10 minutes", key)
 					}
 				}
-				stopped := time.Now()
-				stop()
-				if took := time.Since(stopped); took > time.Minute {
-					t.Errorf("Run went on for %v after the end of its context", took)
+			}
+			stopped := time.Now()
+			stop()
+			if took := time.Since(stopped); took > time.Minute {
+				t.Errorf("Run went on for %v after the end of its context", took)
+			}
+			visits := hopeless.list()
+			for i := 1; i < len(visits); i++ {
+				if pause := visits[i].Sub(visits[i-1]); pause < 5*time.Minute || pause > 20*time.Minute {
+					t.Errorf("got a pause of %v between visits of a key that backs off for 10 minutes", pause)
 				}
-				visits := hopeless.list()
-				for i := 1; i < len(visits); i++ {
-					if pause := visits[i].Sub(visits[i-1]); pause < 5*time.Minute || pause > 20*time.Minute {
-						t.Errorf("got a pause of %v between visits of a key that backs off for 10 minutes", pause)
-					}
-				}
-				if len(visits) < 6 {
-					t.Errorf("got %d visits of a hopeless key in two hours", len(visits))
-				}
-			})
+			}
+			if len(visits) < 6 {
+				t.Errorf("got %d visits of a hopeless key in two hours", len(visits))
+			}
 		})
 	}
 }
 
 // L30: a listing may take as long as it likes while keys come, and is complete.
 func TestL30ASlowListingIsComplete(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 5 {
 			s.add(fmt.Sprint("k", i), "x")
@@ -195,45 +184,36 @@ func TestL30ASlowListingIsComplete(t *testing.T) {
 func TestL29MemoryGoesWithoutWholeListings(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"partial", "endless"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newStore()
-				s.add("another", "x")
-				s.add("k", "x")
-				healed := false
-				s.on = func(op string, _ int) error {
-					if op == "put x" && !healed || op == "put y" {
-						return refused
-					}
-					return nil
+		runInBubble(t, name, func(t *testing.T) {
+			s := newStore()
+			s.add("another", "x")
+			s.add("k", "x")
+			healed := false
+			s.on = func(op string, _ int) error {
+				if op == "put x" && !healed || op == "put y" {
+					return refused
 				}
-				var visits notes[time.Time]
-				sweeper := projected.NewSweeper(perRow(0), s, listers[name].of(s))
-				sweeper.Timeout, sweeper.MinBackoff, sweeper.MaxBackoff = 10*time.Second, time.Second, 10*time.Minute
-				sweeper.OnVisit = func(key string, _ projected.Projection[string], _ error) {
-					if key == "k" {
-						visits.add(time.Now())
-					}
+				return nil
+			}
+			var visits notes[time.Time]
+			sweeper := projected.NewSweeper(perRow(0), s, listers[name].of(s))
+			sweeper.Timeout, sweeper.MinBackoff, sweeper.MaxBackoff = 10*time.Second, time.Second, 10*time.Minute
+			sweeper.OnVisit = func(key string, _ projected.Projection[string], _ error) {
+				if key == "k" {
+					visits.add(time.Now())
 				}
-				stop := sweep(t, sweeper)
-				time.Sleep(time.Hour)
-				synctest.Wait()
-				healed = true
-				if _, err := perRow(0).Provide(s).Resume(t.Context(), "k"); err != nil {
-					t.Fatal(err)
-				}
-				time.Sleep(21 * time.Minute)
-				synctest.Wait()
-				before := len(visits.list())
-				s.add("k", "y")
-				time.Sleep(time.Minute)
-				synctest.Wait()
-				if got := len(visits.list()) - before; got < 3 {
-					t.Errorf("got %d visits in the first minute of a new failure, want its back-off to begin from nothing", got)
-				}
-				stop()
-			})
+			}
+			sweep(t, sweeper)
+			pass(time.Hour)
+			healed = true
+			mustResume(t, perRow(0).Provide(s).Resume, "k")
+			pass(21 * time.Minute)
+			before := len(visits.list())
+			s.add("k", "y")
+			pass(time.Minute)
+			if got := len(visits.list()) - before; got < 3 {
+				t.Errorf("got %d visits in the first minute of a new failure, want its back-off to begin from nothing", got)
+			}
 		})
 	}
 }
@@ -276,62 +256,58 @@ func TestL30WhatHangsIsTold(t *testing.T) {
 		"the listing after the end":  {deaf, time.Second, true, "[k0 <nil>]"},
 	}
 	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newStore()
-				for _, key := range []string{"k0", "k1", "k2"} {
-					s.add(key, "a")
+		runInBubble(t, name, func(t *testing.T) {
+			s := newStore()
+			for _, key := range []string{"k0", "k1", "k2"} {
+				s.add(key, "a")
+			}
+			release := make(chan struct{})
+			hanging := func(*store, context.Context, string, record) error { <-release; return nil }
+			sweeper := projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, hanging), s, tt.list.of(s))
+			sweeper.Timeout, sweeper.Concurrency = 10*time.Second, 2
+			var log bytes.Buffer
+			sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+			logs := sweeper.OnRound
+			var told notes[time.Duration] // when everything that hangs was reported
+			began := time.Now()
+			sweeper.OnRound = func(r projected.Round, err error) {
+				logs(r, err)
+				var keys []any
+				for _, stuck := range r.Stuck {
+					keys = append(keys, stuck.Key)
 				}
-				release := make(chan struct{})
-				hanging := func(*store, context.Context, string, record) error { <-release; return nil }
-				sweeper := projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, hanging), s, tt.list.of(s))
-				sweeper.Timeout, sweeper.Concurrency = 10*time.Second, 2
-				var log bytes.Buffer
-				sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
-				logs := sweeper.OnRound
-				var told notes[time.Duration] // when everything that hangs was reported
-				began := time.Now()
-				sweeper.OnRound = func(r projected.Round, err error) {
-					logs(r, err)
-					var keys []any
-					for _, stuck := range r.Stuck {
-						keys = append(keys, stuck.Key)
-					}
-					if fmt.Sprint(keys) == tt.want {
-						told.add(time.Since(began))
-					}
+				if fmt.Sprint(keys) == tt.want {
+					told.add(time.Since(began))
 				}
-				sweeper.Every = schedule.Spaced(tt.every)
-				stop := sweep(t, sweeper)
-				time.Sleep(4500 * time.Millisecond)
-				stopped := make(chan struct{})
-				if tt.ended {
-					go func() { defer close(stopped); stop() }()
+			}
+			sweeper.Every = schedule.Spaced(tt.every)
+			stop := sweep(t, sweeper)
+			time.Sleep(4500 * time.Millisecond)
+			stopped := make(chan struct{})
+			if tt.ended {
+				go func() { defer close(stopped); stop() }()
+			}
+			pass(time.Minute)
+			last := time.Duration(0)
+			for _, at := range append(told.list(), time.Since(began)) {
+				if at-last > 22*time.Second {
+					t.Errorf("nothing was said of what hangs from %v to %v", last, at)
 				}
-				time.Sleep(time.Minute)
-				synctest.Wait()
-				last := time.Duration(0)
-				for _, at := range append(told.list(), time.Since(began)) {
-					if at-last > 22*time.Second {
-						t.Errorf("nothing was said of what hangs from %v to %v", last, at)
-					}
-					last = at
-				}
-				close(release)
-				if tt.ended {
-					<-stopped
-				} else {
-					stop()
-				}
-				if n := strings.Count(log.String(), "is stuck"); n != 2 {
-					t.Errorf("got %d lines in the log, want one for each that hangs:\n%s", n, log.String())
-				}
-				visits, listings := strings.Count(log.String(), `msg="a visit is stuck" key=k`), strings.Count(log.String(), `msg="listing pending keys is stuck" for=`)
-				if visits != strings.Count(tt.want, "k") || listings != strings.Count(tt.want, "<nil>") {
-					t.Errorf("got %d visits and %d listings in the log, want %s", visits, listings, tt.want)
-				}
-			})
+				last = at
+			}
+			close(release)
+			if tt.ended {
+				<-stopped
+			} else {
+				stop()
+			}
+			if n := strings.Count(log.String(), "is stuck"); n != 2 {
+				t.Errorf("got %d lines in the log, want one for each that hangs:\n%s", n, log.String())
+			}
+			visits, listings := strings.Count(log.String(), `msg="a visit is stuck" key=k`), strings.Count(log.String(), `msg="listing pending keys is stuck" for=`)
+			if visits != strings.Count(tt.want, "k") || listings != strings.Count(tt.want, "<nil>") {
+				t.Errorf("got %d visits and %d listings in the log, want %s", visits, listings, tt.want)
+			}
 		})
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -65,9 +65,7 @@ var (
 func TestTail(t *testing.T) {
 	t.Parallel()
 	b := newBank()
-	if err := statement.Register(b, t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, statement.Register(b, t.Context()))
 	call := keep.Provide(b).Call
 	for n := range 300 {
 		outcomes, err := call(t.Context(), "acme", []posting{{fmt.Sprint(2 * n), 1}, {fmt.Sprint(2*n + 1), 2}})
@@ -79,9 +77,7 @@ func TestTail(t *testing.T) {
 	if err != nil || outcomes[0].Result != -1 {
 		t.Errorf("a replay: got %v, %v", outcomes, err)
 	}
-	if got := len(b.statements["acme"]); got != 600 {
-		t.Errorf("got %d rows, want 600", got)
-	}
+	assert.Equal(t, len(b.statements["acme"]), 600)
 	b.down = &backends.Error{Op: "put", Class: backends.ErrRefused}
 	outcomes, err = call(t.Context(), "acme", []posting{{"late", 5}, {"8", 1}})
 	if err != nil || outcomes[0].Status != projected.Committed || outcomes[1].Status != projected.Projected {
@@ -100,9 +96,7 @@ func TestTail(t *testing.T) {
 func TestAViewRegistersItself(t *testing.T) {
 	t.Parallel()
 	b := newBank()
-	if _, err := keep.Fold.Provide(b).Call(t.Context(), "early", []posting{{"1", 3}}); err != nil {
-		t.Fatal(err)
-	}
+	mustCall(t, keep.Fold.Provide(b).Call, "early", []posting{{"1", 3}})
 	outcomes, err := keep.Provide(b).Call(t.Context(), "acme", []posting{{"1", 3}, {"2", 4}})
 	if err != nil || outcomes[1].Status != projected.Projected || !slices.Equal(b.statements["acme"], []int{3, 4}) {
 		t.Errorf("got %v, %v and the rows %v", outcomes, err, b.statements["acme"])
@@ -115,9 +109,7 @@ func TestAViewRegistersItself(t *testing.T) {
 			t.Errorf("got %v, %v", left, err)
 		}
 	}
-	if got := b.statements["early"]; !slices.Equal(got, []int{3}) {
-		t.Errorf("early: got the rows %v", got)
-	}
+	assert.EqualSlices(t, b.statements["early"], []int{3})
 }
 
 // overtaken is a store that gets an entry while a view is being registered, by a process that
@@ -162,18 +154,14 @@ func TestViews(t *testing.T) {
 		return nil
 	})
 	both := projected.Views(statement, sum)
-	if err := both.Register(b, t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, both.Register(b, t.Context()))
 	write := projected.New(keep.Fold, both.Pending, both.Project).Provide(b)
 	b.down = &backends.Error{Op: "put", Class: backends.ErrRefused}
 	outcomes, err := write.Call(t.Context(), "acme", []posting{{"1", 3}, {"2", 4}})
 	if err != nil || outcomes[0].Status != projected.Committed || !strings.Contains(fmt.Sprint(outcomes[0].Err), `view "statement"`) {
 		t.Errorf("got %v, %v, want committed, because of the view statement", outcomes, err)
 	}
-	if balance["acme"] != 7 {
-		t.Errorf("balance: got %d, want 7", balance["acme"])
-	}
+	assert.Equal(t, balance["acme"], 7)
 	b.down = nil
 	if left, err := write.Resume(t.Context(), "acme"); err != nil || len(left) > 0 || len(b.statements["acme"]) != 2 {
 		t.Errorf("got %v, %v and %v, want all rows", left, err, b.statements["acme"])
@@ -191,12 +179,8 @@ func TestViewsTogether(t *testing.T) {
 	if err := both.Register(b, ended); both.Name != "statement, balance" || err == nil || !strings.HasPrefix(err.Error(), `view "statement": `) {
 		t.Errorf("%s: got %v, want the view that was not registered", both.Name, err)
 	}
-	if err := both.Register(b, t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := keep.Fold.Provide(b).Call(t.Context(), "acme", []posting{{"1", 3}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, both.Register(b, t.Context()))
+	mustCall(t, keep.Fold.Provide(b).Call, "acme", []posting{{"1", 3}})
 	write := projected.New(keep.Fold, both.Pending, both.Project).Provide(b)
 	want := func(message string, listed int, status projected.Status) {
 		t.Helper()
@@ -213,9 +197,7 @@ func TestViewsTogether(t *testing.T) {
 			break
 		}
 		log, err := b.ReadFor(t.Context(), "acme", []string{"1"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		if got, err := both.Find(b, t.Context(), "acme", log, "1"); got != status || err != nil || times != listed {
 			t.Errorf("got %v, %v, listed %d times, want %v, %d times", got, err, times, status, listed)
 		}
@@ -232,35 +214,28 @@ func TestViewsTogether(t *testing.T) {
 func TestViewsThatNeedMoreVisits(t *testing.T) {
 	t.Parallel()
 	for _, down := range []error{nil, &backends.Error{Op: "put", Class: backends.ErrRefused}} {
-		t.Run(fmt.Sprint(down), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				b := newBank()
-				b.down = down
-				long := projected.Tail("long", func(_ *bank, _ context.Context, _ string, rows []backends.At[string, int]) []error {
-					return make([]error, len(rows))
-				})
-				both := projected.Views(long, statement)
-				if err := both.Register(b, t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				const moreThanAVisitShows = 20_000
-				if _, err := keep.Fold.Provide(b).Call(t.Context(), "acme", postings(0, moreThanAVisitShows)); err != nil {
-					t.Fatal(err)
-				}
-				var log bytes.Buffer
-				sweeper := projected.NewSweeper(projected.New(keep.Fold, both.Pending, both.Project), b, both.PendingKeys)
-				sweeper.LogTo(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})))
-				stop := sweep(t, sweeper)
-				time.Sleep(10 * time.Second)
-				stop()
-				if failed := strings.Contains(log.String(), `msg="sweeping failed" key=acme`); failed != (down != nil) {
-					t.Errorf("a visit was logged as failed: got %v, want %v:\n%s", failed, down != nil, log.String())
-				}
-				if further := strings.Contains(log.String(), `level=DEBUG msg="the view has come further" key=acme`); further != (down == nil) {
-					t.Errorf("a visit was logged as successful: got %v, want %v:\n%s", further, down == nil, log.String())
-				}
+		runInBubble(t, fmt.Sprint(down), func(t *testing.T) {
+			b := newBank()
+			b.down = down
+			long := projected.Tail("long", func(_ *bank, _ context.Context, _ string, rows []backends.At[string, int]) []error {
+				return make([]error, len(rows))
 			})
+			both := projected.Views(long, statement)
+			assert.Must(t, both.Register(b, t.Context()))
+			const moreThanAVisitShows = 20_000
+			mustCall(t, keep.Fold.Provide(b).Call, "acme", postings(0, moreThanAVisitShows))
+			var log bytes.Buffer
+			sweeper := projected.NewSweeper(projected.New(keep.Fold, both.Pending, both.Project), b, both.PendingKeys)
+			sweeper.LogTo(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})))
+			stop := sweep(t, sweeper)
+			time.Sleep(10 * time.Second)
+			stop()
+			if failed := strings.Contains(log.String(), `msg="sweeping failed" key=acme`); failed != (down != nil) {
+				t.Errorf("a visit was logged as failed: got %v, want %v:\n%s", failed, down != nil, log.String())
+			}
+			if further := strings.Contains(log.String(), `level=DEBUG msg="the view has come further" key=acme`); further != (down == nil) {
+				t.Errorf("a visit was logged as successful: got %v, want %v:\n%s", further, down == nil, log.String())
+			}
 		})
 	}
 }

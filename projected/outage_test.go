@@ -123,54 +123,51 @@ func TestL38AnOutageOfSomeKeysIsNoOutageOfOthers(t *testing.T) {
 func TestL10AProjectionThatDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	for _, op := range []string{"project", "commit", "more"} {
-		t.Run(op, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				back := make(chan struct{})
-				hang := func(at string) {
-					if at == op {
-						<-back
+		runInBubble(t, op, func(t *testing.T) {
+			back := make(chan struct{})
+			hang := func(at string) {
+				if at == op {
+					<-back
+				}
+			}
+			write := projected.WholeRecord(
+				fold.New[*storeError](ident, func(struct{}, context.Context, string) (int, error) { return 0, nil },
+					func(sum int, input string) (int, string, bool) { return sum + 1, fmt.Sprint(input, " at ", sum), true },
+					func(_ struct{}, _ context.Context, _ string, _, next int) (int, error) {
+						hang("commit")
+						return next, nil
+					},
+					schedule.Stop()),
+				func(sum int) bool { return sum > 0 },
+				func(struct{}, context.Context, string, int) error { hang("project"); return nil })
+			call := write.Provide(struct{}{}).Call
+			// A function around the call may pass the inputs on in another order, or leave some
+			// out.
+			sorted := func(ctx context.Context, key string, inputs []string) ([]projected.Outcome[*storeError, string], error) {
+				outs, err := call(ctx, key, []string{inputs[1], inputs[0]})
+				hang("more") // What the projection told does not hold for what comes after it.
+				return append(outs, projected.Outcome[*storeError, string]{}), err
+			}
+			f := ferry.PerKey(ferry.Config{Linger: time.Second, BatchTimeout: 10 * time.Second}, func(string) string { return "k" }, sorted)
+			began := time.Now()
+			outs, errs := f.SubmitAll(t.Context(), []string{"a", "b", "kept"})
+			if took := time.Since(began); took != 12*time.Second {
+				t.Errorf("answered after %v, want the linger, the time-out and the grace", took)
+			}
+			want := []string{"a at 1", "b at 0", ""}
+			for i, out := range outs {
+				if op != "project" || want[i] == "" {
+					if !errors.Is(errs[i], ferry.ErrStillOut) {
+						t.Errorf("%d: got %v, %v, want the outcome unknown", i, out, errs[i])
 					}
+				} else if errs[i] != nil || out.Status != projected.Committed || out.Result != want[i] || !errors.Is(out.Err, projected.ErrStillProjecting) {
+					t.Errorf("%d: got %v, %v, want it committed: %s", i, out, errs[i], want[i])
 				}
-				write := projected.WholeRecord(
-					fold.New[*storeError](ident, func(struct{}, context.Context, string) (int, error) { return 0, nil },
-						func(sum int, input string) (int, string, bool) { return sum + 1, fmt.Sprint(input, " at ", sum), true },
-						func(_ struct{}, _ context.Context, _ string, _, next int) (int, error) {
-							hang("commit")
-							return next, nil
-						},
-						schedule.Stop()),
-					func(sum int) bool { return sum > 0 },
-					func(struct{}, context.Context, string, int) error { hang("project"); return nil })
-				call := write.Provide(struct{}{}).Call
-				// A function around the call may pass the inputs on in another order, or leave some
-				// out.
-				sorted := func(ctx context.Context, key string, inputs []string) ([]projected.Outcome[*storeError, string], error) {
-					outs, err := call(ctx, key, []string{inputs[1], inputs[0]})
-					hang("more") // What the projection told does not hold for what comes after it.
-					return append(outs, projected.Outcome[*storeError, string]{}), err
-				}
-				f := ferry.PerKey(ferry.Config{Linger: time.Second, BatchTimeout: 10 * time.Second}, func(string) string { return "k" }, sorted)
-				began := time.Now()
-				outs, errs := f.SubmitAll(t.Context(), []string{"a", "b", "kept"})
-				if took := time.Since(began); took != 12*time.Second {
-					t.Errorf("answered after %v, want the linger, the time-out and the grace", took)
-				}
-				want := []string{"a at 1", "b at 0", ""}
-				for i, out := range outs {
-					if op != "project" || want[i] == "" {
-						if !errors.Is(errs[i], ferry.ErrStillOut) {
-							t.Errorf("%d: got %v, %v, want the outcome unknown", i, out, errs[i])
-						}
-					} else if errs[i] != nil || out.Status != projected.Committed || out.Result != want[i] || !errors.Is(out.Err, projected.ErrStillProjecting) {
-						t.Errorf("%d: got %v, %v, want it committed: %s", i, out, errs[i], want[i])
-					}
-				}
-				close(back)
-				if err := f.Close(t.Context()); err != nil {
-					t.Error(err)
-				}
-			})
+			}
+			close(back)
+			if err := f.Close(t.Context()); err != nil {
+				t.Error(err)
+			}
 		})
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -78,18 +79,14 @@ var hang = projected.New(
 func mustHang(t *testing.T, g *gallery, input string) projected.Status {
 	t.Helper()
 	outcomes, err := hang.Provide(g).Call(t.Context(), "k", []string{input})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return outcomes[0].Status
 }
 
 func refusalOf(t *testing.T, g *gallery) backends.Refusal {
 	t.Helper()
 	record, err := g.Read(t.Context(), "k")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return record.Refusal()
 }
 
@@ -131,49 +128,45 @@ func TestL62ParkedAfterTheBudget(t *testing.T) {
 		"one entry of two":                {projected.Park{Tries: 3}, some(errFrame, outage), 0, 0},
 	}
 	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				g := newGallery(tt.fail)
-				if _, err := g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true}); err != nil {
-					t.Fatal(err)
+		runInBubble(t, name, func(t *testing.T) {
+			g := newGallery(tt.fail)
+			if _, err := g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true}); err != nil {
+				t.Fatal(err)
+			}
+			var rounds notes[projected.Round]
+			var visits notes[error]
+			sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
+			sweeper.Park, sweeper.MinBackoff, sweeper.MaxBackoff = tt.park, time.Millisecond, time.Millisecond
+			sweeper.OnRound = func(round projected.Round, _ error) { rounds.add(round) }
+			sweeper.OnVisit = func(_ string, left projected.Projection[string], err error) {
+				if visits.add(err); len(left) == 0 && err == nil {
+					t.Error("a visit that failed was told as a success")
 				}
-				var rounds notes[projected.Round]
-				var visits notes[error]
-				sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
-				sweeper.Park, sweeper.MinBackoff, sweeper.MaxBackoff = tt.park, time.Millisecond, time.Millisecond
-				sweeper.OnRound = func(round projected.Round, _ error) { rounds.add(round) }
-				sweeper.OnVisit = func(_ string, left projected.Projection[string], err error) {
-					if visits.add(err); len(left) == 0 && err == nil {
-						t.Error("a visit that failed was told as a success")
-					}
-				}
-				stop := sweep(t, sweeper)
-				time.Sleep(time.Minute - time.Millisecond)
-				stop()
-				want, parked := 60, int64(0)
-				if tt.visits > 0 {
-					want, parked = tt.visits, 1
-				}
-				told := slices.IndexFunc(visits.list(), func(err error) bool { return errors.Is(err, projected.ErrParked) })
-				if got := g.tried(); got != want || told != tt.visits-1 {
-					t.Errorf("got %d visits, and number %d parked the key, want %d and %d", got, told+1, want, tt.visits)
-				}
-				if r := refusalOf(t, g); r.Tries != tt.counts || r.Parked != (parked == 1) || (r.Cause == "") != (tt.counts == 0) {
-					t.Errorf("got %+v, want %d counted", r, tt.counts)
-				}
-				if all := rounds.list(); all[len(all)-1].Parked != parked || all[0].Parked != 0 {
-					t.Errorf("got rounds %+v, want %d parked in the end", all, parked)
-				}
-			})
+			}
+			stop := sweep(t, sweeper)
+			time.Sleep(time.Minute - time.Millisecond)
+			stop()
+			want, parked := 60, int64(0)
+			if tt.visits > 0 {
+				want, parked = tt.visits, 1
+			}
+			told := slices.IndexFunc(visits.list(), func(err error) bool { return errors.Is(err, projected.ErrParked) })
+			if got := g.tried(); got != want || told != tt.visits-1 {
+				t.Errorf("got %d visits, and number %d parked the key, want %d and %d", got, told+1, want, tt.visits)
+			}
+			if r := refusalOf(t, g); r.Tries != tt.counts || r.Parked != (parked == 1) || (r.Cause == "") != (tt.counts == 0) {
+				t.Errorf("got %+v, want %d counted", r, tt.counts)
+			}
+			if all := rounds.list(); all[len(all)-1].Parked != parked || all[0].Parked != 0 {
+				t.Errorf("got rounds %+v, want %d parked in the end", all, parked)
+			}
 		})
 	}
 }
 
 // L62: a key is not parked for what its view made of an older record.
 func TestL62AnotherWriteComesFirst(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		var g *gallery
 		g = newGallery(func(record page) (projected.Projection[string], error) {
 			if len(record.Body) == 1 {
@@ -201,8 +194,7 @@ func TestL62AnotherWriteComesFirst(t *testing.T) {
 // L63: a parked key is tried again after a commit, once by the call and once by a sweeper, and after
 // Unpark. Nothing is remembered of it when it is shown.
 func TestL63TriedAgain(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		g := newGallery(always(errFrame))
 		var log bytes.Buffer
 		sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
@@ -212,8 +204,7 @@ func TestL63TriedAgain(t *testing.T) {
 		defer stop()
 		want := func(what string, tries, counted int, parked bool) {
 			t.Helper()
-			time.Sleep(time.Minute)
-			synctest.Wait()
+			pass(time.Minute)
 			if got, r := g.tried(), refusalOf(t, g); got != tries || r.Tries != counted || r.Parked != parked {
 				t.Errorf("%s: got %d tries, and %+v, want %d, and %d counted", what, got, r, tries, counted)
 			}
@@ -225,15 +216,11 @@ func TestL63TriedAgain(t *testing.T) {
 		}
 		mustHang(t, g, "b")
 		want("committed to", 1+1, 4, true)
-		if err := g.Unpark(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, g.Unpark(t.Context(), "k"))
 		want("unparked", 3, 3, true)
 		g.mend()
 		want("mended", 0, 3, true)
-		if err := g.Unpark(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, g.Unpark(t.Context(), "k"))
 		want("mended and unparked", 1, 0, false)
 		if lag, err := g.Lag(t.Context()); lag != (backends.Lag{}) || err != nil {
 			t.Errorf("got %+v, %v, want nothing pending and nothing parked", lag, err)
@@ -244,8 +231,7 @@ func TestL63TriedAgain(t *testing.T) {
 // L63: a call tries the projection of a record that was refused before once, and that of others as
 // often as its schedule says. If it succeeds the record is like any other.
 func TestL63CallsTryOnce(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		slow := errors.New("the frame maker is slow")
 		g := newGallery(always(slow))
 		want := func(what, input string, status projected.Status, tries int) {
@@ -277,8 +263,7 @@ func TestL63CallsTryOnce(t *testing.T) {
 
 // L62, L63: of a log each entry is parked that the view has left out, and the others are shown.
 func TestL62L63ParkedEntries(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newShelf(t)
 		store := s.ledger.(*memory.LogStore[string, int, string, int])
 		tries := map[int64]int{}
@@ -293,9 +278,7 @@ func TestL62L63ParkedEntries(t *testing.T) {
 		mustCall := func(from, to int) []projected.Outcome[*backends.Error, int] {
 			t.Helper()
 			outcomes, err := call(t.Context(), "k", postings(from, to))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			return outcomes
 		}
 		mustCall(0, 3)
@@ -307,8 +290,7 @@ func TestL62L63ParkedEntries(t *testing.T) {
 		defer stop()
 		want := func(what string, parked int64, left ...int) {
 			t.Helper()
-			time.Sleep(time.Hour)
-			synctest.Wait()
+			pass(time.Hour)
 			all, err := store.Left(t.Context(), "k", onShelf.Name)
 			var counted []int
 			for _, l := range all {
@@ -336,17 +318,14 @@ func TestL62L63ParkedEntries(t *testing.T) {
 		}
 		s.failing(healthy)
 		want("mended", 1, 4, 4)
-		if err := store.Unpark(t.Context(), "k", onShelf.Name); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, store.Unpark(t.Context(), "k", onShelf.Name))
 		want("unparked", 0)
 	})
 }
 
 // The store keeps the beginning of the first cause, as text that every database takes.
 func TestWhatIsKeptOfARefusal(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		left := projected.Projection[string]{}
 		for i := range 20 {
 			left[fmt.Sprint(i)] = failure.New(fmt.Sprintf("%02d\x00 %s", i, strings.Repeat("é", 200)))
@@ -360,16 +339,13 @@ func TestWhatIsKeptOfARefusal(t *testing.T) {
 		stop := sweep(t, sweeper)
 		synctest.Wait()
 		stop()
-		if got, want := refusalOf(t, g).Cause, "00 "+strings.Repeat("é", 98); got != want {
-			t.Errorf("got the cause %q, want %q", got, want)
-		}
+		assert.Equal(t, refusalOf(t, g).Cause, "00 "+strings.Repeat("é", 98))
 	})
 }
 
 // With everything counted as a refusal, a visit that succeeds is none, nor one whose time is up.
 func TestWhatIsNoRefusal(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		late := errors.New("too late")
 		g := newGallery(func(record page) (projected.Projection[string], error) {
 			if len(record.Body) == 1 {
@@ -383,31 +359,26 @@ func TestWhatIsNoRefusal(t *testing.T) {
 		sweeper.Timeout = 10 * time.Second
 		sweeper.Park = projected.Park{Tries: 1, Counts: func(error) bool { return true }}
 		sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told.add(err) }
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		record := page{Body: []string{"a"}, Behind: true}
 		for _, want := range []error{nil, late} {
 			read, err := g.Read(t.Context(), "k")
 			if err == nil {
 				_, err = g.Commit(t.Context(), "k", read, record)
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(61500 * time.Millisecond)
-			synctest.Wait()
+			assert.Must(t, err)
+			pass(61500 * time.Millisecond)
 			if all := told.list(); len(all) == 0 || !errors.Is(all[len(all)-1], want) || refusalOf(t, g) != (backends.Refusal{}) {
 				t.Errorf("got %v and %+v, want %v and no refusal", all, refusalOf(t, g), want)
 			}
 			record.Body = append(record.Body, "b")
 		}
-		stop()
 	})
 }
 
 // A refusal that cannot be stored, or read, changes nothing else.
 func TestRefusalsOutOfOrder(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		full := errors.New("the store is full")
 		write := hang.Parking(func(page) backends.Refusal { panic("boom") }, (*gallery).Refuse, (*gallery).Lag)
 		g := newGallery(always(errors.New("slow")))
@@ -424,16 +395,13 @@ func TestRefusalsOutOfOrder(t *testing.T) {
 		stop := sweep(t, sweeper)
 		synctest.Wait()
 		stop()
-		if got, want := fmt.Sprint(told.list()), fmt.Sprintf("[%v\n%v]", errFrame, full); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, fmt.Sprint(told.list()), fmt.Sprintf("[%v\n%v]", errFrame, full))
 	})
 }
 
 // A store that does not tell how many keys are parked fails the round, after Timeout.
 func TestParkedCannotBeCounted(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		write := hang.Parking(page.Refusal, (*gallery).Refuse, func(_ *gallery, ctx context.Context) (backends.Lag, error) {
 			<-ctx.Done()
 			return backends.Lag{}, ctx.Err()
@@ -447,8 +415,7 @@ func TestParkedCannotBeCounted(t *testing.T) {
 			}
 		}
 		stop := sweep(t, sweeper)
-		time.Sleep(10500 * time.Millisecond)
-		synctest.Wait()
+		pass(10500 * time.Millisecond)
 		stop()
 		if all := told.list(); len(all) != 1 || !errors.Is(all[0], context.DeadlineExceeded) {
 			t.Errorf("got %v, want the end of the time, once", all)
@@ -462,43 +429,38 @@ func TestL62EntriesThatAreNotParked(t *testing.T) {
 	t.Parallel()
 	down := errors.New("down")
 	for _, cause := range []error{errRow, down} {
-		t.Run(cause.Error(), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newShelf(t)
-				s.fail = func(row backends.At[string, int]) error {
-					if row.Pos == 1 {
-						return errFrame
-					}
-					return cause
+		runInBubble(t, cause.Error(), func(t *testing.T) {
+			s := newShelf(t)
+			s.fail = func(row backends.At[string, int]) error {
+				if row.Pos == 1 {
+					return errFrame
 				}
-				if _, err := stock.Fold.Provide(s).Call(t.Context(), "k", postings(0, 2)); err != nil {
-					t.Fatal(err)
+				return cause
+			}
+			mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 2))
+			var told notes[error]
+			sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
+			sweeper.Park = projected.Park{Tries: 1, Counts: func(err error) bool { return errors.Is(err, down) || errors.Is(err, errFrame) }}
+			sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told.add(err) }
+			stop := sweep(t, sweeper)
+			time.Sleep(time.Hour)
+			stop()
+			left, err := s.Left(t.Context(), "k", onShelf.Name)
+			if slices.ContainsFunc(left, func(l backends.Left) bool { return l.Parked != (l.Pos == 1) }) || len(told.list()) < 30 || err != nil {
+				t.Errorf("got %+v after %d visits, %v, want the first tried for ever", left, len(told.list()), err)
+			}
+			parked := 0
+			for _, err := range told.list() {
+				switch {
+				case errors.Is(err, projected.ErrParked) && strings.Contains(err.Error(), "the one at 1"):
+					parked++
+				case !errors.Is(err, down) && !strings.Contains(err.Error(), "the one at 0"):
+					t.Fatalf("got %v from a visit", err)
 				}
-				var told notes[error]
-				sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
-				sweeper.Park = projected.Park{Tries: 1, Counts: func(err error) bool { return errors.Is(err, down) || errors.Is(err, errFrame) }}
-				sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told.add(err) }
-				stop := sweep(t, sweeper)
-				time.Sleep(time.Hour)
-				stop()
-				left, err := s.Left(t.Context(), "k", onShelf.Name)
-				if slices.ContainsFunc(left, func(l backends.Left) bool { return l.Parked != (l.Pos == 1) }) || len(told.list()) < 30 || err != nil {
-					t.Errorf("got %+v after %d visits, %v, want the first tried for ever", left, len(told.list()), err)
-				}
-				parked := 0
-				for _, err := range told.list() {
-					switch {
-					case errors.Is(err, projected.ErrParked) && strings.Contains(err.Error(), "the one at 1"):
-						parked++
-					case !errors.Is(err, down) && !strings.Contains(err.Error(), "the one at 0"):
-						t.Fatalf("got %v from a visit", err)
-					}
-				}
-				if parked != min(len(left), 1) {
-					t.Errorf("was told %d times that the second was given up", parked)
-				}
-			})
+			}
+			if parked != min(len(left), 1) {
+				t.Errorf("was told %d times that the second was given up", parked)
+			}
 		})
 	}
 }
@@ -519,13 +481,6 @@ func TestParkingBadPartsPanic(t *testing.T) {
 		"Park.Age is negative":        func() { run(hang, projected.Park{Age: -1}) },
 		"with ProjectedWrite.Parking": func() { run(plain, projected.Park{Tries: 1}) },
 	} {
-		func() {
-			defer func() {
-				if v := fmt.Sprint(recover()); !strings.Contains(v, want) {
-					t.Errorf("got panic %q, want %q", v, want)
-				}
-			}()
-			build()
-		}()
+		assert.Panics(t, want, build)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -33,16 +34,12 @@ func wantOutcomes(t *testing.T, got []outcome, err error, want ...string) {
 	for _, o := range got {
 		said = append(said, say(o))
 	}
-	if !slices.Equal(said, want) {
-		t.Errorf("got outcomes %q, want %q", said, want)
-	}
+	assert.EqualSlices(t, said, want)
 }
 
 func wantOps(t *testing.T, s *store, want ...string) {
 	t.Helper()
-	if got := s.take(); !slices.Equal(got, want) {
-		t.Errorf("got operations %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, s.take(), want)
 }
 
 func wantList(t *testing.T, what string, got []string, want ...string) {
@@ -60,6 +57,47 @@ func script(err error, ops ...string) func(string, int) error {
 		}
 		return nil
 	}
+}
+
+// beforeFirst calls do before the first operation op, which then proceeds.
+func beforeFirst(op string, do func()) func(string, int) error {
+	return func(asked string, n int) error {
+		if asked == op && n == 1 {
+			do()
+		}
+		return nil
+	}
+}
+
+func mustCall[I, O any](t *testing.T, call func(context.Context, string, []I) ([]O, error), key string, inputs []I) {
+	t.Helper()
+	_, err := call(t.Context(), key, inputs)
+	assert.Must(t, err)
+}
+
+func mustResume(t *testing.T, resume func(context.Context, string) (projected.Projection[string], error), key string) {
+	t.Helper()
+	_, err := resume(t.Context(), key)
+	assert.Must(t, err)
+}
+
+// inBubble runs test in virtual time, in parallel with other tests.
+func inBubble(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, test)
+}
+
+// runInBubble is inBubble for a subtest.
+func runInBubble(t *testing.T, name string, test func(t *testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { inBubble(t, test) })
+}
+
+// pass advances the time of a bubble, and waits for what that causes.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
 }
 
 func TestUndisturbedCallReadsCommitsProjects(t *testing.T) {
@@ -106,12 +144,7 @@ func TestL14NextBatchCoversEverythingUnprojected(t *testing.T) {
 func TestConflictingCommitIsFoldedAgain(t *testing.T) {
 	t.Parallel()
 	s := newStore()
-	s.on = func(op string, n int) error {
-		if op == "commit" && n == 1 {
-			s.add("k", "rival")
-		}
-		return nil
-	}
+	s.on = beforeFirst("commit", func() { s.add("k", "rival") })
 	got, err := whole(1).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 1")
 	wantOps(t, s, "read", "commit", "read", "commit", "project")
@@ -173,12 +206,7 @@ func TestRacedProjectionLandsOnce(t *testing.T) {
 func TestStaleProjectionLeavesTheMarker(t *testing.T) {
 	t.Parallel()
 	s := newStore()
-	s.on = func(op string, n int) error {
-		if op == "project" && n == 1 {
-			s.add("k", "later")
-		}
-		return nil
-	}
+	s.on = beforeFirst("project", func() { s.add("k", "later") })
 	got, err := whole(0).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 0")
 	wantList(t, "view", s.views["k"], "a", "later")
@@ -215,9 +243,7 @@ func TestExhaustedProjectionIsCommitted(t *testing.T) {
 		got, err := whole(retries).Provide(s).Call(t.Context(), "k", []string{"a", "b"})
 		last := fmt.Sprint("refused ", retries+2)
 		wantOutcomes(t, got, err, "committed 0: "+last, "committed 1: "+last)
-		if tries != retries+2 {
-			t.Errorf("got %d projections, want %d", tries, retries+2)
-		}
+		assert.Equal(t, tries, retries+2)
 		if cause, ok := got[0].Cause(); !ok || cause.what != last {
 			t.Errorf("got cause %v, want %s", cause, last)
 		}
@@ -397,9 +423,7 @@ func TestL13ConcurrentResumesLandOnce(t *testing.T) {
 		}()
 	}
 	for range cap(done) {
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-done)
 	}
 	wantList(t, "view", s.views["k"], "a", "b")
 }
@@ -439,49 +463,46 @@ func TestReserveKeepsTimeForTheProjection(t *testing.T) {
 		{"no deadline", 5 * time.Second, 0, 0},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				ctx, cancel := t.Context(), context.CancelFunc(func() {})
-				if tt.limit > 0 {
-					ctx, cancel = context.WithTimeout(ctx, tt.limit)
+		runInBubble(t, tt.name, func(t *testing.T) {
+			ctx, cancel := t.Context(), context.CancelFunc(func() {})
+			if tt.limit > 0 {
+				ctx, cancel = context.WithTimeout(ctx, tt.limit)
+			}
+			defer cancel()
+			var commitBy, projectBy time.Time
+			var commitCtx context.Context
+			w := whole(0)
+			w.Reserve = tt.reserve
+			write := w.Fold.Write
+			w.Fold.Write = func(s *store, ctx context.Context, key string, read, next record) (record, error) {
+				commitBy, _ = ctx.Deadline()
+				commitCtx = ctx
+				return write(s, ctx, key, read, next)
+			}
+			project := w.Project
+			w.Project = func(s *store, ctx context.Context, key string, r record) (projected.Projection[string], error) {
+				projectBy, _ = ctx.Deadline()
+				return project(s, ctx, key, r)
+			}
+			began := time.Now()
+			if _, err := w.Provide(newStore()).Call(ctx, "k", []string{"a"}); err != nil {
+				t.Fatal(err)
+			}
+			if tt.limit == 0 {
+				if !commitBy.IsZero() || !projectBy.IsZero() {
+					t.Errorf("got deadlines %v, %v, want none", commitBy, projectBy)
 				}
-				defer cancel()
-				var commitBy, projectBy time.Time
-				var commitCtx context.Context
-				w := whole(0)
-				w.Reserve = tt.reserve
-				write := w.Fold.Write
-				w.Fold.Write = func(s *store, ctx context.Context, key string, read, next record) (record, error) {
-					commitBy, _ = ctx.Deadline()
-					commitCtx = ctx
-					return write(s, ctx, key, read, next)
-				}
-				project := w.Project
-				w.Project = func(s *store, ctx context.Context, key string, r record) (projected.Projection[string], error) {
-					projectBy, _ = ctx.Deadline()
-					return project(s, ctx, key, r)
-				}
-				began := time.Now()
-				if _, err := w.Provide(newStore()).Call(ctx, "k", []string{"a"}); err != nil {
-					t.Fatal(err)
-				}
-				if tt.limit == 0 {
-					if !commitBy.IsZero() || !projectBy.IsZero() {
-						t.Errorf("got deadlines %v, %v, want none", commitBy, projectBy)
-					}
-					return
-				}
-				if commitCtx.Err() == nil {
-					t.Error("the context of the commit goes on after the call")
-				}
-				if got := commitBy.Sub(began); got != tt.commit {
-					t.Errorf("got %v for the commit, want %v", got, tt.commit)
-				}
-				if got := projectBy.Sub(began); got != tt.limit {
-					t.Errorf("got %v for the projection, want %v", got, tt.limit)
-				}
-			})
+				return
+			}
+			if commitCtx.Err() == nil {
+				t.Error("the context of the commit goes on after the call")
+			}
+			if got := commitBy.Sub(began); got != tt.commit {
+				t.Errorf("got %v for the commit, want %v", got, tt.commit)
+			}
+			if got := projectBy.Sub(began); got != tt.limit {
+				t.Errorf("got %v for the projection, want %v", got, tt.limit)
+			}
 		})
 	}
 }
@@ -489,8 +510,7 @@ func TestReserveKeepsTimeForTheProjection(t *testing.T) {
 // A commit that uses up its part of the time fails with an unknown outcome, while the context of
 // the call goes on.
 func TestCommitThatUsesUpItsTime(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
 		w := whole(5)
@@ -508,9 +528,7 @@ func TestCommitThatUsesUpItsTime(t *testing.T) {
 
 func TestOutcomeTypes(t *testing.T) {
 	t.Parallel()
-	if got := fmt.Sprint(projected.Status(0), projected.Projected, projected.Committed); got != "unknown projected committed" {
-		t.Errorf("got %q", got)
-	}
+	assert.Equal(t, fmt.Sprint(projected.Status(0), projected.Projected, projected.Committed), "unknown projected committed")
 	var o outcome
 	if cause, ok := o.Cause(); ok || cause != nil {
 		t.Errorf("got cause %v of nothing", cause)
@@ -553,13 +571,6 @@ func TestBadPartsPanicByName(t *testing.T) {
 		{"there are no views", func() { projected.Views[ledger, string, string, txLog]() }},
 	}
 	for _, tt := range tests {
-		func() {
-			defer func() {
-				if v := fmt.Sprint(recover()); !strings.Contains(v, tt.want) {
-					t.Errorf("got panic %q, want %q", v, tt.want)
-				}
-			}()
-			tt.build()
-		}()
+		assert.Panics(t, tt.want, tt.build)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -25,8 +24,7 @@ type views = backends.ViewStore[string, []string]
 // A sweeper beside healthy writers logs no warnings, although it often finds keys between their
 // commit and their projection.
 func TestHealthyRunIsQuiet(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		enter := func(body []string, input string) ([]string, int, bool) {
 			return append(slices.Clip(body), input), len(body), true
 		}

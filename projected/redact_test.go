@@ -57,7 +57,7 @@ func TestStoredCausesQuoteNoValues(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			onEmptyShelf(t, func(t *testing.T, s *shelf) {
 				s.commitOnly(t, 0, 1)
-				defer sweep(t, s.sweeper(guardedView(func(context.Context, shelfRows) error { return err })))()
+				sweep(t, s.sweeper(guardedView(func(context.Context, shelfRows) error { return err })))
 				s.wantAfter(t, 0, 0, want)
 				if got := markOf(t, s, s).Stall; strings.Contains(got, "ann@") {
 					t.Errorf("the stored cause %q has a value", got)

@@ -61,15 +61,12 @@ func TestBlockedKeysArePolledInTurn(t *testing.T) {
 		s.ledger, s.fail = store, refuse(func(int) bool { return true })
 		s.commitOnly(t, 0, 1)
 		for key := range 79 {
-			if _, err := stock.Fold.Provide(s).Call(t.Context(), fmt.Sprint(key), postings(0, 1)); err != nil {
-				t.Fatal(err)
-			}
+			mustCall(t, stock.Fold.Provide(s).Call, fmt.Sprint(key), postings(0, 1))
 		}
-		defer sweep(t, s.hourly(onShelf.Strict()))()
+		sweep(t, s.hourly(onShelf.Strict()))
 		synctest.Wait()
 		store.reads.Store(0)
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		pass(10 * time.Second)
 		if got := store.reads.Load(); got != 80 {
 			t.Errorf("got %d reads in 10 rounds, want 80", got)
 		}
@@ -83,12 +80,10 @@ func TestRetriesOfSkippedEntriesYieldToCalls(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		write := stockOn(guardedView(func(ctx context.Context, _ shelfRows) error { return schedule.Sleep(ctx, time.Second) }))
 		s.fail = refuse(func(n int) bool { return n > 0 })
-		if _, err := write.Provide(s).Call(t.Context(), "k", postings(0, 20)); err != nil {
-			t.Fatal(err)
-		}
+		mustCall(t, write.Provide(s).Call, "k", postings(0, 20))
 		s.failing(healthy)
 		time.Sleep(time.Minute)
-		defer sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))()
+		sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))
 		synctest.Wait()
 		if got, err := write.Provide(s).Call(t.Context(), "k", postings(20, 21)); err != nil || got[0].Status != projected.Projected {
 			t.Errorf("got %v, %v, want it projected", got, err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -97,12 +98,7 @@ func TestPartiallyProjectedReplay(t *testing.T) {
 func TestRefusedStaleClear(t *testing.T) {
 	t.Parallel()
 	s := newStore()
-	s.on = func(op string, n int) error {
-		if op == "clear" && n == 1 {
-			s.add("k", "later")
-		}
-		return nil
-	}
+	s.on = beforeFirst("clear", func() { s.add("k", "later") })
 	got, err := perRow(1).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 0")
 	wantOps(t, s, "read", "commit", "missing", "put a", "clear", "read", "missing", "put later", "clear")
@@ -116,9 +112,7 @@ func TestMixedOutcomesThroughTheLanes(t *testing.T) {
 	s.on = script(refused, "put b 1")
 	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return "k" }, perRow(0).Provide(s).Call)
 	outs, errs := lanes.SubmitAll(t.Context(), []string{"a", "b", "c", "bad"})
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(errs...))
 	statuses := map[string]projected.Status{}
 	for i, input := range []string{"a", "b", "c", "bad"} {
 		statuses[input] = outs[i].Status
@@ -131,9 +125,7 @@ func TestMixedOutcomesThroughTheLanes(t *testing.T) {
 	if statuses["b"] != projected.Committed {
 		t.Errorf("got %v, want b Committed", statuses)
 	}
-	if err := lanes.Close(t.Context()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, lanes.Close(t.Context()))
 }
 
 // Each of the three rules of Rows is switched off, and the scenario for it must then go wrong.
@@ -154,12 +146,7 @@ func TestRowRulesSwitchedOff(t *testing.T) {
 		{
 			name: "rows are idempotent", rules: rules{unconditionalRows: true},
 			on: func(s *store) func(string, int) error {
-				return func(op string, n int) error {
-					if op == "put a" && n == 1 {
-						s.Put(context.Background(), "k", []string{"a"})
-					}
-					return nil
-				}
+				return beforeFirst("put a", func() { s.Put(context.Background(), "k", []string{"a"}) })
 			},
 			wrong: func(s *store) bool { return len(s.rows["k"]) != 2 },
 		},
@@ -171,12 +158,7 @@ func TestRowRulesSwitchedOff(t *testing.T) {
 		{
 			name: "the clear is fenced", rules: rules{unfencedClear: true},
 			on: func(s *store) func(string, int) error {
-				return func(op string, n int) error {
-					if op == "clear" && n == 1 {
-						s.add("k", "later")
-					}
-					return nil
-				}
+				return beforeFirst("clear", func() { s.add("k", "later") })
 			},
 			wrong: func(s *store) bool { return !s.records["k"].behind && len(s.rows["k"]) < len(s.records["k"].log) },
 		},
@@ -195,9 +177,7 @@ func TestRowRulesSwitchedOff(t *testing.T) {
 					}
 				}
 				w := projected.New(commit(0), record.pending, projected.Rows(rowOf, (*store).Missing, put, (*store).Clear))
-				if _, err := w.Provide(s).Call(t.Context(), "k", []string{"a", "b"}); err != nil {
-					t.Fatal(err)
-				}
+				mustCall(t, w.Provide(s).Call, "k", []string{"a", "b"})
 				if got := tt.wrong(s); got != off {
 					t.Errorf("went wrong: %v, with rows %q and %+v", got, s.rows["k"], s.records["k"])
 				}
@@ -233,9 +213,7 @@ func TestWrongCountIsADefectThatNeverClears(t *testing.T) {
 		s := newStore()
 		w := projected.New(commit(3), record.pending, projected.Rows(rowOf, (*store).Missing, put, (*store).Clear))
 		got, err := w.Provide(s).Call(t.Context(), "k", []string{"a", "b"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		count, ok := errors.AsType[*projected.CountError](got[0].Err)
 		want := fmt.Sprintf(`projected: put "k": returned %d errors for 2 rows`, n)
 		if !ok || count.Got != n || count.Want != 2 || count.FailedKey() != "k" || count.Error() != want || !failure.IsPermanent(count) {
@@ -257,9 +235,7 @@ func TestChunks(t *testing.T) {
 	w := projected.New(commit(0), record.pending, projected.RowsChunked(2, rowOf, (*store).Missing, put, (*store).Clear))
 	got, err := w.Provide(s).Call(t.Context(), "k", []string{"a", "b", "c", "d", "e"})
 	wantOutcomes(t, got, err, "projected 0", "committed 1: refused", "projected 2", "projected 3", "projected 4")
-	if got, want := fmt.Sprint(chunks), "[[a b] [c d] [e]]"; got != want {
-		t.Errorf("got chunks %s, want %s", got, want)
-	}
+	assert.Equal(t, fmt.Sprint(chunks), "[[a b] [c d] [e]]")
 }
 
 // The context ends behind the first of several chunks. The rows that were written count, all others

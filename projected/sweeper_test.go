@@ -17,12 +17,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
-// sweep runs s in a goroutine of its own until the test stops it, in a bubble. The pause between
-// two rounds is a second unless s has another.
+// sweep runs s in a goroutine of its own until the test stops it or ends, in a bubble. The pause
+// between two rounds is a second unless s has another.
 func sweep[K comparable](t *testing.T, s *projected.Sweeper[K, string]) (stop func()) {
 	t.Helper()
 	if _, set := s.Every.Start().Next(nil); !set {
@@ -35,7 +36,9 @@ func sweep[K comparable](t *testing.T, s *projected.Sweeper[K, string]) (stop fu
 			t.Errorf("got %v from Run, want a cancelled context", err)
 		}
 	})
-	return func() { cancel(); running.Wait() }
+	stop = func() { cancel(); running.Wait() }
+	t.Cleanup(stop)
+	return stop
 }
 
 // notes collects what hooks are told. The test may read it at the same time.
@@ -57,23 +60,20 @@ func (n *notes[T]) list() []T {
 }
 
 func TestSweeperFinishesWhatIsPending(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 20 {
 			s.add(fmt.Sprint("k", i), "a", "b")
 		}
 		sweeper := projected.NewSweeper(perRow(0), s, (*store).PendingKeys)
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		synctest.Wait()
 		for i := range 20 {
 			wantList(t, "rows", s.rows[fmt.Sprint("k", i)], "a", "b")
 		}
 		s.add("k3", "c")
-		time.Sleep(time.Second)
-		synctest.Wait()
+		pass(time.Second)
 		wantList(t, "rows", s.rows["k3"], "a", "b", "c")
-		stop()
 	})
 }
 
@@ -104,41 +104,37 @@ func TestL35SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
 		"the listing":    {map[string]error{"put a": refused, "pending": later{refused, 25 * time.Second}}, []int{0, 25, 50}},
 	}
 	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newStore()
-				s.add("k", "a", "b")
-				s.on = func(op string, _ int) error { return tt.fail[op] }
-				list := func(s *store, ctx context.Context) iter.Seq2[string, error] {
-					return func(yield func(string, error) bool) {
-						for key, err := range s.PendingKeys(ctx) {
-							if !yield(key, err) {
-								return
-							}
-						}
-						if err := tt.fail["pending"]; err != nil {
-							yield("", err)
+		runInBubble(t, name, func(t *testing.T) {
+			s := newStore()
+			s.add("k", "a", "b")
+			s.on = func(op string, _ int) error { return tt.fail[op] }
+			list := func(s *store, ctx context.Context) iter.Seq2[string, error] {
+				return func(yield func(string, error) bool) {
+					for key, err := range s.PendingKeys(ctx) {
+						if !yield(key, err) {
+							return
 						}
 					}
+					if err := tt.fail["pending"]; err != nil {
+						yield("", err)
+					}
 				}
-				var visits notes[int]
-				began := time.Now()
-				sweeper := projected.NewSweeper(perRow(5), s, list)
-				sweeper.MinBackoff, sweeper.MaxBackoff = time.Millisecond, 30*time.Second
-				sweeper.OnVisit = func(string, projected.Projection[string], error) {
-					visits.add(int(time.Since(began).Seconds()))
-				}
-				stop := sweep(t, sweeper)
-				time.Sleep(65 * time.Second)
-				synctest.Wait()
-				stop()
-				// Three visits are enough: after them the back-off may be longer than what the
-				// error asks for.
-				if got := visits.list(); len(got) < 3 || !slices.Equal(got[:3], tt.want) {
-					t.Errorf("got visits at %v s, want %v", got, tt.want)
-				}
-			})
+			}
+			var visits notes[int]
+			began := time.Now()
+			sweeper := projected.NewSweeper(perRow(5), s, list)
+			sweeper.MinBackoff, sweeper.MaxBackoff = time.Millisecond, 30*time.Second
+			sweeper.OnVisit = func(string, projected.Projection[string], error) {
+				visits.add(int(time.Since(began).Seconds()))
+			}
+			stop := sweep(t, sweeper)
+			pass(65 * time.Second)
+			stop()
+			// Three visits are enough: after them the back-off may be longer than what the
+			// error asks for.
+			if got := visits.list(); len(got) < 3 || !slices.Equal(got[:3], tt.want) {
+				t.Errorf("got visits at %v s, want %v", got, tt.want)
+			}
 		})
 	}
 }
@@ -146,8 +142,7 @@ func TestL35SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
 // L29: a key that stays pending backs off, for at most MaxBackoff. When it is done the back-off is
 // forgotten.
 func TestL29BackOff(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		var healed atomic.Bool
@@ -162,9 +157,8 @@ func TestL29BackOff(t *testing.T) {
 		sweeper := projected.NewSweeper(perRow(5), s, (*store).PendingKeys)
 		sweeper.MinBackoff, sweeper.MaxBackoff = 2*time.Second, 8*time.Second
 		sweeper.OnVisit = func(string, projected.Projection[string], error) { visited.add(time.Since(began)) }
-		stop := sweep(t, sweeper)
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		sweep(t, sweeper)
+		pass(time.Minute)
 		visits := visited.list()
 		for i := 1; i < len(visits); i++ {
 			if pause := visits[i] - visits[i-1]; pause > 9*time.Second {
@@ -175,23 +169,19 @@ func TestL29BackOff(t *testing.T) {
 			t.Errorf("got visits at %v, want them to back off to 8 s", visits)
 		}
 		healed.Store(true)
-		time.Sleep(9 * time.Second)
-		synctest.Wait()
+		pass(9 * time.Second)
 		s.add("k", "b") // It was done and is pending again, so its back-off begins from the shortest.
 		before := len(visited.list())
-		time.Sleep(time.Second)
-		synctest.Wait()
+		pass(time.Second)
 		if got := len(visited.list()) - before; got != 1 {
 			t.Errorf("got %d visits in the round after it was done, want 1", got)
 		}
-		stop()
 	})
 }
 
 // L29: a key that no sweeper takes for its own is late, and not forgotten.
 func TestL29Share(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("mine", "a")
 		s.add("nobody's", "a")
@@ -200,12 +190,10 @@ func TestL29Share(t *testing.T) {
 		left := 0
 		sweeper.OnRound = func(r projected.Round, _ error) { left += r.Left }
 		stop := sweep(t, sweeper)
-		time.Sleep(6500 * time.Millisecond)
-		synctest.Wait()
+		pass(6500 * time.Millisecond)
 		wantList(t, "view of mine", s.shown("mine"), "a")
 		wantList(t, "view of nobody's, after seven rounds", s.shown("nobody's"))
-		time.Sleep(time.Second)
-		synctest.Wait()
+		pass(time.Second)
 		wantList(t, "view of nobody's, after eight", s.shown("nobody's"), "a")
 		stop()
 		if left != 7 {
@@ -216,61 +204,45 @@ func TestL29Share(t *testing.T) {
 
 // A visit is not retried. The schedule of the fold is for calls only.
 func TestVisitIsOneAttempt(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
-		s.on = func(op string, _ int) error {
-			if op == "project" {
-				return refused
-			}
-			return nil
-		}
-		stop := sweep(t, projected.NewSweeper(whole(50), s, (*store).PendingKeys))
+		s.on = each("project", refused)
+		sweep(t, projected.NewSweeper(whole(50), s, (*store).PendingKeys))
 		synctest.Wait()
 		wantOps(t, s, "list", "read", "project")
-		stop()
 	})
 }
 
 // L29: keys that can never be finished do not hide others, and each listing begins from the first
 // key.
 func TestL29HopelessKeysHideNobody(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 10_000 {
 			s.add(fmt.Sprintf("hopeless %05d", i), "x")
 		}
 		s.add("z healthy", "a")
-		s.on = func(op string, _ int) error {
-			if op == "put x" {
-				return refused
-			}
-			return nil
-		}
+		s.on = each("put x", refused)
 		sweeper := projected.NewSweeper(perRow(0), s, (*store).PendingKeys)
 		sweeper.MinBackoff, sweeper.MaxBackoff = time.Hour, time.Hour
 		var rounds notes[projected.Round]
 		sweeper.OnRound = func(r projected.Round, _ error) { rounds.add(r) }
-		stop := sweep(t, sweeper)
-		time.Sleep(3500 * time.Millisecond)
-		synctest.Wait()
+		sweep(t, sweeper)
+		pass(3500 * time.Millisecond)
 		wantList(t, "rows", s.rows["z healthy"], "a")
 		for _, r := range rounds.list()[1:] {
 			if r.Listed != 10_000 {
 				t.Errorf("got %d keys listed, want all 10000 every round", r.Listed)
 			}
 		}
-		stop()
 	})
 }
 
 // A visit that never returns counts towards Concurrency, but delays neither the rounds nor other
 // keys.
 func TestHangingVisitDelaysNoRound(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		release := make(chan struct{})
 		hanging := func(st *store, ctx context.Context, key string, r record) error {
@@ -289,19 +261,17 @@ func TestHangingVisitDelaysNoRound(t *testing.T) {
 				t.Errorf("got %+v, %v, want the hanging visit to run", r, err)
 			}
 		}
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		for i := range 5 {
 			key := fmt.Sprint("k", i)
 			s.add(key, "a")
-			time.Sleep(time.Second)
-			synctest.Wait()
+			pass(time.Second)
 			wantList(t, "view", s.views[key], "a")
 		}
 		if rounds.Load() < 5 {
 			t.Errorf("got %d rounds in 5 s, want one a second", rounds.Load())
 		}
 		close(release)
-		stop()
 	})
 }
 
@@ -332,36 +302,27 @@ func atOnce(t *testing.T, concurrency int, want int32) {
 		}
 		sweeper := projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, slow), s, (*store).PendingKeys)
 		sweeper.Concurrency = concurrency
-		stop := sweep(t, sweeper)
-		time.Sleep(11 * time.Second)
-		synctest.Wait()
+		sweep(t, sweeper)
+		pass(11 * time.Second)
 		if most := slices.Max(running.list()); most != want || len(s.views) != 30 {
 			t.Errorf("got %d at once and %d views, want %d and 30", most, len(s.views), want)
 		}
-		stop()
 	})
 }
 
 // By default a key backs off from a tenth of a second to a minute, each time shortened by a half at
 // most.
 func TestSweeperBackOffByDefault(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
-		s.on = func(op string, _ int) error {
-			if op == "put a" {
-				return refused
-			}
-			return nil
-		}
+		s.on = each("put a", refused)
 		var visits notes[time.Time]
 		sweeper := projected.NewSweeper(perRow(0), s, (*store).PendingKeys)
 		sweeper.Every = schedule.Spaced(50 * time.Millisecond)
 		sweeper.OnVisit = func(string, projected.Projection[string], error) { visits.add(time.Now()) }
 		stop := sweep(t, sweeper)
-		time.Sleep(5 * time.Minute)
-		synctest.Wait()
+		pass(5 * time.Minute)
 		stop()
 		all := visits.list()
 		const round = 50 * time.Millisecond
@@ -389,35 +350,30 @@ func TestL30NothingEndsASweeper(t *testing.T) {
 	}
 	for name, fault := range faults {
 		for _, op := range []string{"list", "read", "project"} {
-			t.Run(name+" of "+op, func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					s := newStore()
-					s.add("k", "a")
-					s.on = func(o string, n int) error {
-						if o == op && n <= 2 {
-							return fault()
-						}
-						return nil
+			runInBubble(t, name+" of "+op, func(t *testing.T) {
+				s := newStore()
+				s.add("k", "a")
+				s.on = func(o string, n int) error {
+					if o == op && n <= 2 {
+						return fault()
 					}
-					var told notes[error]
-					sweeper := projected.NewSweeper(whole(0), s, (*store).PendingKeys)
-					sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told.add(err) }
-					sweeper.OnRound = func(_ projected.Round, err error) {
-						if err != nil {
-							told.add(err)
-						}
+					return nil
+				}
+				var told notes[error]
+				sweeper := projected.NewSweeper(whole(0), s, (*store).PendingKeys)
+				sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told.add(err) }
+				sweeper.OnRound = func(_ projected.Round, err error) {
+					if err != nil {
+						told.add(err)
 					}
-					stop := sweep(t, sweeper)
-					time.Sleep(10 * time.Second)
-					synctest.Wait()
-					wantList(t, "view", s.views["k"], "a")
-					got := told.list()
-					if len(got) != 3 || got[0] == nil || got[1] == nil || got[2] != nil {
-						t.Errorf("was told %v, want two failures and a success", got)
-					}
-					stop()
-				})
+				}
+				sweep(t, sweeper)
+				pass(10 * time.Second)
+				wantList(t, "view", s.views["k"], "a")
+				got := told.list()
+				if len(got) != 3 || got[0] == nil || got[1] == nil || got[2] != nil {
+					t.Errorf("was told %v, want two failures and a success", got)
+				}
 			})
 		}
 	}
@@ -426,8 +382,7 @@ func TestL30NothingEndsASweeper(t *testing.T) {
 // L30: a hook that panics does not end the sweeper either. The next call of OnRound has the panic
 // as its error.
 func TestL30PanickingHooks(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		sweeper := projected.NewSweeper(whole(0), s, (*store).PendingKeys)
@@ -441,22 +396,19 @@ func TestL30PanickingHooks(t *testing.T) {
 				panic("round hook")
 			}
 		}
-		stop := sweep(t, sweeper)
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
+		sweep(t, sweeper)
+		pass(3 * time.Second)
 		got := told.list()
 		if len(got) < 2 || !strings.Contains(got[0], "visit hook") || !strings.Contains(got[1], "round hook") {
 			t.Errorf("was told %q, want both hooks' panics", got)
 		}
-		stop()
 	})
 }
 
 // If a listing fails midway, the keys that it has yielded are visited, and no back-off is
 // forgotten, because other keys may be pending all the same.
 func TestFailedListingProvesNobodyAbsent(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("first", "a")
 		s.add("hopeless", "x")
@@ -479,23 +431,20 @@ func TestFailedListingProvesNobodyAbsent(t *testing.T) {
 		}
 		var visited notes[string]
 		sweeper.OnVisit = func(key string, _ projected.Projection[string], _ error) { visited.add(key) }
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		time.Sleep(5 * time.Second)
 		whole.Store(true) // The sweeper must still know that the key that cannot be finished backs off.
-		time.Sleep(time.Second)
-		synctest.Wait()
+		pass(time.Second)
 		got := visited.list()
 		if slices.Sort(got); !slices.Equal(got, []string{"first", "hopeless"}) || failed.Load() < 4 {
 			t.Errorf("got visits %v and %d failed rounds, want one each, and 4", got, failed.Load())
 		}
-		stop()
 	})
 }
 
 // Keys that somebody else has finished are forgotten, and so is their back-off.
 func TestFinishedElsewhereIsForgotten(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = script(refused, "put a 1")
@@ -503,27 +452,22 @@ func TestFinishedElsewhereIsForgotten(t *testing.T) {
 		sweeper := projected.NewSweeper(perRow(0), s, (*store).PendingKeys)
 		sweeper.MinBackoff, sweeper.MaxBackoff = time.Hour, time.Hour
 		sweeper.OnVisit = func(string, projected.Projection[string], error) { visits.Add(1) }
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		synctest.Wait()
-		if _, err := perRow(0).Provide(s).Resume(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
+		mustResume(t, perRow(0).Provide(s).Resume, "k")
 		time.Sleep(2 * time.Second)
 		s.add("k", "b")
-		time.Sleep(time.Second)
-		synctest.Wait()
+		pass(time.Second)
 		if visits.Load() != 2 {
 			t.Errorf("got %d visits, want a second at once when pending anew", visits.Load())
 		}
-		stop()
 	})
 }
 
 // Keys that somebody else has finished do not wait for a visit any more. All visits may be stuck,
 // so it might never come.
 func TestFinishedElsewhereDoesNotWait(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		release := make(chan struct{})
 		hanging := func(*store, context.Context, string, record) error { <-release; return nil }
@@ -534,25 +478,20 @@ func TestFinishedElsewhereDoesNotWait(t *testing.T) {
 		for _, key := range []string{"a", "b", "c"} {
 			s.add(key, "x")
 		}
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		synctest.Wait()
-		if _, err := whole(0).Provide(s).Resume(t.Context(), "b"); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		mustResume(t, whole(0).Provide(s).Resume, "b")
+		pass(time.Second)
 		if got := waiting.list(); !slices.Equal(got, []int{2, 1}) {
 			t.Errorf("got %v keys that wait, want 2 and then 1", got)
 		}
 		close(release)
-		stop()
 	})
 }
 
 // Keys that cannot be used in a map are reported, and do not delay others.
 func TestStrangeKeys(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		list := func(*store, context.Context) iter.Seq2[any, error] {
@@ -572,21 +511,19 @@ func TestStrangeKeys(t *testing.T) {
 		sweeper := projected.NewSweeper(w, s, list)
 		var told error
 		sweeper.OnRound = func(_ projected.Round, err error) { told = err }
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		synctest.Wait()
 		wantList(t, "view", s.views["k"], "a")
 		if told == nil || !strings.Contains(told.Error(), "NaN") {
 			t.Errorf("was told %v, want the key", told)
 		}
-		stop()
 	})
 }
 
 // The context of a visit ends after Timeout, so that another key can be visited if the store obeys
 // it.
 func TestVisitTimeout(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		hanging := func(_ *store, ctx context.Context, _ string, _ record) error {
@@ -598,8 +535,7 @@ func TestVisitTimeout(t *testing.T) {
 		var told error
 		sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told = err }
 		stop := sweep(t, sweeper)
-		time.Sleep(6 * time.Second)
-		synctest.Wait()
+		pass(6 * time.Second)
 		if !errors.Is(told, context.DeadlineExceeded) {
 			t.Errorf("was told %v, want the deadline", told)
 		}
@@ -633,27 +569,24 @@ func TestEvery(t *testing.T) {
 		"exits":               {second.While(func(error) bool { runtime.Goexit(); return true }), 50, 75, "Every failed: projected: the store called runtime.Goexit"},
 	}
 	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				rounds := 0
-				sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
-				sweeper.Every = tt.every
-				sweeper.OnRound = func(_ projected.Round, err error) {
-					rounds++
-					if err == nil && tt.told != "" || err != nil && (tt.told == "" || !strings.Contains(err.Error(), tt.told)) {
-						t.Errorf("was told %v, want %q", err, tt.told)
-					}
+		runInBubble(t, name, func(t *testing.T) {
+			rounds := 0
+			sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
+			sweeper.Every = tt.every
+			sweeper.OnRound = func(_ projected.Round, err error) {
+				rounds++
+				if err == nil && tt.told != "" || err != nil && (tt.told == "" || !strings.Contains(err.Error(), tt.told)) {
+					t.Errorf("was told %v, want %q", err, tt.told)
 				}
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Millisecond)
-				defer cancel()
-				if err := sweeper.Run(ctx); !errors.Is(err, context.DeadlineExceeded) {
-					t.Errorf("got %v", err)
-				}
-				if rounds < tt.least || rounds > tt.most {
-					t.Errorf("got %d rounds in a minute, want %d to %d", rounds, tt.least, tt.most)
-				}
-			})
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Millisecond)
+			defer cancel()
+			if err := sweeper.Run(ctx); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("got %v", err)
+			}
+			if rounds < tt.least || rounds > tt.most {
+				t.Errorf("got %d rounds in a minute, want %d to %d", rounds, tt.least, tt.most)
+			}
 		})
 	}
 }
@@ -661,8 +594,7 @@ func TestEvery(t *testing.T) {
 // If a sweeper finds a key between its commit and its projection, and is too late to project it,
 // that is no failure: the key does not back off, and there is no warning in the log.
 func TestLostRaceIsNoFailure(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = func(op string, n int) error {
@@ -687,8 +619,7 @@ func TestLostRaceIsNoFailure(t *testing.T) {
 
 // OnRound is told what there is at the end of each listing, and every Timeout in between.
 func TestRounds(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		for _, key := range []string{"a fails", "b hangs", "c hangs", "d waits", "e waits"} {
 			s.add(key, "x")
@@ -725,28 +656,24 @@ func TestRounds(t *testing.T) {
 			}
 			rounds.add(text)
 		}
-		stop := sweep(t, sweeper)
-		time.Sleep(30 * time.Second)
-		synctest.Wait()
+		sweep(t, sweeper)
+		pass(30 * time.Second)
 		if listings.list()[0].Err() == nil {
 			t.Error("the context of a listing goes on after it")
 		}
-		time.Sleep(8 * time.Second)
-		synctest.Wait()
+		pass(8 * time.Second)
 		wantList(t, "rounds", rounds.list(),
 			"6s: meanwhile false, listed 5, backing off 0, waiting 2, running 2",
 			"16s: meanwhile true, listed 5, backing off 0, waiting 2, running 2, b hangs since 2s, c hangs since 3s",
 			"26s: meanwhile true, listed 5, backing off 0, waiting 2, running 2, b hangs since 2s, c hangs since 3s",
 			"37s: meanwhile false, listed 5, backing off 1, waiting 2, running 2, b hangs since 2s, c hangs since 3s")
 		close(release)
-		stop()
 	})
 }
 
 // The end of Run is nothing to warn of, whatever it cuts short.
 func TestTheEndIsQuiet(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		hanging := func(_ *store, ctx context.Context, _ string, _ record) error {
@@ -776,8 +703,7 @@ func TestTheEndIsQuiet(t *testing.T) {
 // A key is never visited twice at the same time, also if it is finished by somebody else and pending
 // again meanwhile.
 func TestVisitsOfAKeyDoNotOverlap(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		release := make(chan struct{})
@@ -790,9 +716,7 @@ func TestVisitsOfAKeyDoNotOverlap(t *testing.T) {
 		}
 		stop := sweep(t, projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, project), s, (*store).PendingKeys))
 		synctest.Wait()
-		if _, err := whole(0).Provide(s).Resume(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
+		mustResume(t, whole(0).Provide(s).Resume, "k")
 		time.Sleep(3 * time.Second)
 		s.add("k", "b")
 		time.Sleep(3 * time.Second)
@@ -816,20 +740,12 @@ func TestSweeperRefusesNegativeFields(t *testing.T) {
 	} {
 		s := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
 		set(s)
-		func() {
-			defer func() {
-				if v := fmt.Sprint(recover()); !strings.Contains(v, field) {
-					t.Errorf("got panic %q, want one that names %s", v, field)
-				}
-			}()
-			_ = s.Run(t.Context())
-		}()
+		assert.Panics(t, field, func() { _ = s.Run(t.Context()) })
 	}
 }
 
 func TestLogTo(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = func(op string, n int) error {
@@ -860,18 +776,12 @@ func TestLogTo(t *testing.T) {
 
 func TestLogToRefusesNil(t *testing.T) {
 	t.Parallel()
-	defer func() {
-		if v := fmt.Sprint(recover()); !strings.Contains(v, "LogTo: log is nil") {
-			t.Errorf("got panic %q, want one that names it", v)
-		}
-	}()
-	projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys).LogTo(nil)
+	assert.Panics(t, "LogTo: log is nil", func() { projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys).LogTo(nil) })
 }
 
 // Run returns only when the visits that it has begun have returned.
 func TestRunLeavesNothingBehind(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		visited := false

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -124,9 +125,7 @@ func stockOn(view projected.LogView[*shelf, string, string, txLog]) projected.Pr
 
 func newShelf(t *testing.T) *shelf {
 	s := &shelf{ledger: memory.NewLogOf[ledger](), rows: map[int64]int{}, fail: healthy}
-	if err := onShelf.Register(s, t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, onShelf.Register(s, t.Context()))
 	return s
 }
 
@@ -144,9 +143,7 @@ func markOf(t *testing.T, store ledger, s *shelf) backends.Mark {
 	t.Helper()
 	log, readErr := store.Read(t.Context(), "k")
 	left, leftErr := store.Left(t.Context(), "k", onShelf.Name)
-	if err := errors.Join(readErr, leftErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(readErr, leftErr))
 	mark, _ := log.Mark(onShelf.Name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -214,40 +211,33 @@ func TestL51ShownOrLeftOut(t *testing.T) {
 			if whole && strings.HasPrefix(tt.name, "a partial outage") {
 				continue // A put of one statement has one cause.
 			}
-			t.Run(tt.name+", "+way, func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					s := newShelf(t)
-					s.fail, s.whole = tt.fail, whole
-					if _, err := write.Fold.Provide(s).Call(t.Context(), "k", postings(0, all)); err != nil {
-						t.Fatal(err)
-					}
-					truth := s.ledger
-					if way == "a store that fails" {
-						some := faults.Rate{P: 0.1}
-						s.ledger = faults.Logs(faults.New(faults.Plan{
-							Read: faults.Mix{Throttle: some}, List: faults.Mix{Lost: some}, Clear: faults.Mix{Throttle: some, Lost: some, Late: some},
-						}), truth)
-					}
-					sweeper := projected.NewSweeper(write, s, onShelf.PendingKeys)
-					sweeper.Every = schedule.Spaced(10 * time.Second)
-					defer sweep(t, sweeper)()
-					time.Sleep(time.Hour)
-					synctest.Wait()
-					mark := markOf(t, truth, s)
-					if mark.Shown > tt.shown || mark.Left > int(tt.left) || mark.Behind != (mark.Shown < all || mark.Left > 0) {
-						t.Errorf("got %+v, want at most %d shown and %d left out", mark, tt.shown, tt.left)
-					}
-					if s.ledger == truth && (mark.Shown != tt.shown || mark.Left != int(tt.left)) {
-						t.Errorf("got %+v, want %d shown and %d left out", mark, tt.shown, tt.left)
-					}
-					s.failing(healthy)
-					time.Sleep(3 * time.Hour)
-					synctest.Wait()
-					if mark := markOf(t, truth, s); mark.Shown != all || mark.Behind || len(s.rows) != all {
-						t.Errorf("when all is well again: got %+v and %d rows", mark, len(s.rows))
-					}
-				})
+			runInBubble(t, tt.name+", "+way, func(t *testing.T) {
+				s := newShelf(t)
+				s.fail, s.whole = tt.fail, whole
+				mustCall(t, write.Fold.Provide(s).Call, "k", postings(0, all))
+				truth := s.ledger
+				if way == "a store that fails" {
+					some := faults.Rate{P: 0.1}
+					s.ledger = faults.Logs(faults.New(faults.Plan{
+						Read: faults.Mix{Throttle: some}, List: faults.Mix{Lost: some}, Clear: faults.Mix{Throttle: some, Lost: some, Late: some},
+					}), truth)
+				}
+				sweeper := projected.NewSweeper(write, s, onShelf.PendingKeys)
+				sweeper.Every = schedule.Spaced(10 * time.Second)
+				sweep(t, sweeper)
+				pass(time.Hour)
+				mark := markOf(t, truth, s)
+				if mark.Shown > tt.shown || mark.Left > int(tt.left) || mark.Behind != (mark.Shown < all || mark.Left > 0) {
+					t.Errorf("got %+v, want at most %d shown and %d left out", mark, tt.shown, tt.left)
+				}
+				if s.ledger == truth && (mark.Shown != tt.shown || mark.Left != int(tt.left)) {
+					t.Errorf("got %+v, want %d shown and %d left out", mark, tt.shown, tt.left)
+				}
+				s.failing(healthy)
+				pass(3 * time.Hour)
+				if mark := markOf(t, truth, s); mark.Shown != all || mark.Behind || len(s.rows) != all {
+					t.Errorf("when all is well again: got %+v and %d rows", mark, len(s.rows))
+				}
 			})
 		}
 	}
@@ -262,9 +252,7 @@ func TestOutcomesOfRowsLeftOut(t *testing.T) {
 	want := func(inputs []posting, cause error) {
 		t.Helper()
 		outcomes, err := stock.Provide(s).Call(t.Context(), "k", inputs)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		for i, o := range outcomes {
 			status, why := projected.Projected, error(nil)
 			if inputs[i].Amount == 1 {
@@ -331,28 +319,21 @@ func TestRowsLeftOutOfABusyKey(t *testing.T) {
 				return err
 			},
 		} {
-			t.Run(way+", "+what, func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					s := newShelf(t)
-					s.fail = refuse(func(n int) bool { return n == 1 || n == 2 })
-					if _, err := view.write.Provide(s).Call(t.Context(), "k", postings(0, 4)); err != nil {
-						t.Fatal(err)
-					}
-					s.fail = healthy
-					time.Sleep(time.Minute)
-					busy := &moving{shelf: s, meanwhile: meanwhile}
-					log, err := busy.Read(t.Context(), "k")
-					if err != nil {
-						t.Fatal(err)
-					}
-					if left, err := view.again.Project(busy, t.Context(), "k", log); err != nil || len(left) > 0 {
-						t.Errorf("got %v, %v, want success", left, err)
-					}
-					if mark := markOf(t, s, s); mark.Behind || mark.Left > 0 {
-						t.Errorf("got %+v, want all entries shown", mark)
-					}
-				})
+			runInBubble(t, way+", "+what, func(t *testing.T) {
+				s := newShelf(t)
+				s.fail = refuse(func(n int) bool { return n == 1 || n == 2 })
+				mustCall(t, view.write.Provide(s).Call, "k", postings(0, 4))
+				s.fail = healthy
+				time.Sleep(time.Minute)
+				busy := &moving{shelf: s, meanwhile: meanwhile}
+				log, err := busy.Read(t.Context(), "k")
+				assert.Must(t, err)
+				if left, err := view.again.Project(busy, t.Context(), "k", log); err != nil || len(left) > 0 {
+					t.Errorf("got %v, %v, want success", left, err)
+				}
+				if mark := markOf(t, s, s); mark.Behind || mark.Left > 0 {
+					t.Errorf("got %+v, want all entries shown", mark)
+				}
 			})
 		}
 	}
@@ -362,54 +343,45 @@ func TestRowsLeftOutOfABusyKey(t *testing.T) {
 func TestSweeperRate(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []int{100, 1000, 5000} {
-		t.Run(fmt.Sprint(rate), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				s := newShelf(t)
-				const keys, each, page = 10, 1000, 256
-				for key := range keys {
-					if _, err := stock.Fold.Provide(s).Call(t.Context(), fmt.Sprint(key), postings(0, each)); err != nil {
-						t.Fatal(err)
-					}
-				}
-				puts := 0 // guarded by s.mu
-				s.failing(func(backends.At[string, int]) error {
-					puts++
-					return nil
-				})
-				sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
-				sweeper.Rate, sweeper.Timeout = rate, 2*time.Second
-				defer sweep(t, sweeper)()
-				for second := range 3 * keys * each / rate {
-					synctest.Wait()
-					s.mu.Lock()
-					got := puts
-					s.mu.Unlock()
-					most := rate*(second+1) + page
-					if least := min(rate*second/2, keys*each); got > most || got < least {
-						t.Fatalf("after %d seconds: got %d entries shown, want %d to %d", second, got, least, most)
-					}
-					time.Sleep(time.Second)
-				}
+		runInBubble(t, fmt.Sprint(rate), func(t *testing.T) {
+			s := newShelf(t)
+			const keys, each, page = 10, 1000, 256
+			for key := range keys {
+				mustCall(t, stock.Fold.Provide(s).Call, fmt.Sprint(key), postings(0, each))
+			}
+			puts := 0 // guarded by s.mu
+			s.failing(func(backends.At[string, int]) error {
+				puts++
+				return nil
 			})
+			sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
+			sweeper.Rate, sweeper.Timeout = rate, 2*time.Second
+			sweep(t, sweeper)
+			for second := range 3 * keys * each / rate {
+				synctest.Wait()
+				s.mu.Lock()
+				got := puts
+				s.mu.Unlock()
+				most := rate*(second+1) + page
+				if least := min(rate*second/2, keys*each); got > most || got < least {
+					t.Fatalf("after %d seconds: got %d entries shown, want %d to %d", second, got, least, most)
+				}
+				time.Sleep(time.Second)
+			}
 		})
 	}
 }
 
 // A sweeper that is stopped while it waits for its turn has not finished the view, and does not say so.
 func TestStoppedInPace(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		s := newShelf(t)
-		if _, err := stock.Fold.Provide(s).Call(t.Context(), "k", postings(0, 1000)); err != nil {
-			t.Fatal(err)
-		}
+		mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 1000))
 		sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
 		sweeper.Rate = 100
 		sweeper.OnVisit = func(_ string, left projected.Projection[string], err error) { t.Errorf("was told %v, %v", left, err) }
-		stop := sweep(t, sweeper)
+		sweep(t, sweeper)
 		time.Sleep(time.Second)
-		stop()
 	})
 }
 
@@ -418,9 +390,7 @@ func TestWrongCountOfATail(t *testing.T) {
 	t.Parallel()
 	view := projected.Tail("shelf", func(*shelf, context.Context, string, []backends.At[string, int]) []error { return nil })
 	outcomes, err := stockOn(view).Provide(newShelf(t)).Call(t.Context(), "k", postings(0, 2))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if count, ok := errors.AsType[*projected.CountError](outcomes[0].Err); !ok || *count != (projected.CountError{Key: "k", Got: 0, Want: 2}) {
 		t.Errorf("got %v, %v, want the count", outcomes[0].Status, outcomes[0].Err)
 	}
@@ -443,16 +413,12 @@ func (o *outrun) Entries(ctx context.Context, key string, from, to int64) iter.S
 func TestOvertakenByADelete(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
-	if _, err := stock.Fold.Provide(s).Call(t.Context(), "k", postings(0, 5)); err != nil {
-		t.Fatal(err)
-	}
+	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 5))
 	log, err := s.Read(t.Context(), "k")
 	if err == nil {
 		err = s.ledger.(*memory.LogStore[string, int, string, int]).Delete(t.Context(), "k", log)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if left, err := onShelf.Project(s, t.Context(), "k", log); len(left) > 0 || !failure.IsConflict(err) {
 		t.Errorf("got %v, %v, want a lost race", left, err)
 	}
@@ -471,9 +437,7 @@ func TestALargeCall(t *testing.T) {
 func TestOvertakenByATrim(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
-	if _, err := stock.Fold.Provide(s).Call(t.Context(), "k", postings(0, 5)); err != nil {
-		t.Fatal(err)
-	}
+	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 5))
 	view := projected.Tail("shelf", func(o *outrun, ctx context.Context, key string, rows []backends.At[string, int]) []error {
 		return o.put(ctx, key, rows)
 	})

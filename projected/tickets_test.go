@@ -23,7 +23,7 @@ func TestSweeperAndCallsDeliverOnce(t *testing.T) {
 				write := stockOn(timedView(50*time.Millisecond, 0))
 				sweeper := projected.NewSweeper(write, s, onShelf.PendingKeys)
 				sweeper.Every, sweeper.Rate = schedule.Spaced(70*time.Millisecond), 10 // Calls do not wait for the rate.
-				defer sweep(t, sweeper)()
+				sweep(t, sweeper)
 				time.Sleep(time.Second)
 				for n := backlog; n < backlog+1000; n += 5 {
 					if got, err := write.Provide(s).Call(t.Context(), "k", postings(n, n+5)); err != nil || got[4].Status != projected.Projected {
@@ -48,7 +48,7 @@ func TestHungVisitDoesNotBlockCalls(t *testing.T) {
 			return nil
 		}))
 		sweeper := projected.NewSweeper(write, s, onShelf.PendingKeys)
-		defer sweep(t, sweeper)()
+		sweep(t, sweeper)
 		defer close(release)
 		synctest.Wait()
 		for i, want := range []error{projected.ErrBehind, nil} {
@@ -68,7 +68,7 @@ func TestCallsDoNotEachWaitForAHungVisit(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.commitOnly(t, 0, 1)
 		write := stockOn(guardedView(func(ctx context.Context, _ shelfRows) error { return schedule.Sleep(ctx, time.Hour) }))
-		defer sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))()
+		sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))
 		synctest.Wait()
 		for i, want := range []time.Duration{5 * time.Second, 0, 0} {
 			began := time.Now()
@@ -85,7 +85,7 @@ func TestWake(t *testing.T) {
 		sweeper := s.sweeper(guardedView(func(ctx context.Context, _ shelfRows) error { return schedule.Sleep(ctx, time.Second) }))
 		sweeper.Every, sweeper.MinBackoff = schedule.Spaced(time.Hour), time.Minute
 		sweeper.Wake("k") // It is not running yet.
-		defer sweep(t, sweeper)()
+		sweep(t, sweeper)
 		submit := func(n int) {
 			synctest.Wait()
 			s.commitOnly(t, n, n+1)

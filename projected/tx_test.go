@@ -8,12 +8,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -82,9 +82,7 @@ func (b *txBank) show(ctx context.Context, tx *[]int, _ string, rows []backends.
 
 func keepIn(t *testing.T, b *txBank, view projected.LogView[*txBank, string, string, txLog]) projected.Provided[*backends.Error, string, posting, string, int] {
 	t.Helper()
-	if err := view.Register(b, t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, view.Register(b, t.Context()))
 	return projected.OnLogs(posting.ident,
 		func(sum int, p posting, _ int64) (int, int, int, bool) {
 			return sum + p.Amount, p.Amount, sum + p.Amount, true
@@ -111,9 +109,7 @@ func TestInTxIsOneTransaction(t *testing.T) {
 			t.Errorf("got %+v, %v, want it projected", got, err)
 		}
 	}
-	if _, err := keep.Fold.Provide(&bank{ledger: b.LogStore}).Call(t.Context(), "k", []posting{{"d", 4}}); err != nil {
-		t.Fatal(err)
-	}
+	mustCall(t, keep.Fold.Provide(&bank{ledger: b.LogStore}).Call, "k", []posting{{"d", 4}})
 	if got, err := write.Call(t.Context(), "k", []posting{{"e", 5}}); err != nil || got[0].Status != projected.Projected {
 		t.Errorf("got %+v, %v, want it projected", got, err)
 	}
@@ -125,8 +121,7 @@ func TestInTxIsOneTransaction(t *testing.T) {
 // L50: a view that is too slow for all entries at once gets them in parts, and the entries are
 // committed whatever it does.
 func TestInTxSlowView(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		b := newTxBank()
 		b.took = time.Second
 		call := keepIn(t, b, projected.InTx("rows", (*txBank).show)).Call
@@ -158,8 +153,7 @@ func TestInTxSlowView(t *testing.T) {
 // The function of a view has 5 seconds, and at most half of the time that is left. During an outage
 // it is asked once for all entries.
 func TestInTxTimeOfAView(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		b := newTxBank()
 		var given []time.Duration
 		var last context.Context
@@ -169,16 +163,12 @@ func TestInTxTimeOfAView(t *testing.T) {
 			return backends.ErrUnknown
 		})
 		write := keepIn(t, b, view)
-		if _, err := keep.Fold.Provide(&bank{ledger: b.LogStore}).Call(t.Context(), "k", paid(16)); err != nil {
-			t.Fatal(err)
-		}
+		mustCall(t, keep.Fold.Provide(&bank{ledger: b.LogStore}).Call, "k", paid(16))
 		for _, left := range []time.Duration{time.Hour, 8 * time.Second} {
 			ctx, cancel := context.WithTimeout(t.Context(), left)
 			defer cancel()
 			log, err := b.Read(ctx, "k")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			if _, err := view.Project(b, ctx, "k", log); !errors.Is(err, backends.ErrUnknown) || last.Err() == nil {
 				t.Errorf("got %v, want that of the view, and the end of its context", err)
 			}
@@ -204,8 +194,7 @@ func TestInTxOfAnotherDatabase(t *testing.T) {
 
 // L87: a view that hangs delays the commit by only a second.
 func TestInTxLetsTheCommitProceed(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		b := newTxBank()
 		b.took = time.Hour
 		call := keepIn(t, b, projected.InTx("rows", (*txBank).show)).Call
@@ -215,8 +204,6 @@ func TestInTxLetsTheCommitProceed(t *testing.T) {
 		if got, err := f.Submit(ctx, posting{"a", 1}); err != nil || got.Status != projected.Committed {
 			t.Errorf("got %+v, %v, want it committed in time", got, err)
 		}
-		if err := f.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close(t.Context()))
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -22,14 +23,7 @@ func TestWiringMistakesPanic(t *testing.T) {
 		`two views are named "other"`: func() { projected.Views(projected.Views(onShelf, other), other) },
 		`not made by Tail or InTx`:    func() { projected.Views(onShelf).Strict() },
 	} {
-		t.Run(want, func(t *testing.T) {
-			defer func() {
-				if got := fmt.Sprint(recover()); !strings.Contains(got, want) {
-					t.Errorf("got the panic %s", got)
-				}
-			}()
-			build()
-		})
+		assert.Panics(t, want, build)
 	}
 }
 
@@ -41,8 +35,8 @@ func TestSweeperOfAnotherView(t *testing.T) {
 		}
 		s.commitOnly(t, 0, 1)
 		right, wrong := s.sweeper(onShelf), projected.NewSweeper(stock, s, other.PendingKeys)
-		defer sweep(t, right)()
-		defer sweep(t, wrong)()
+		sweep(t, right)
+		sweep(t, wrong)
 		time.Sleep(3 * time.Second)
 		if err := wrong.Health(); !strings.Contains(fmt.Sprint(err), `PendingKeys of the view "other"`) || right.Health() != nil {
 			t.Errorf("got %v and %v, want only the first to report the wrong view", err, right.Health())

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -27,9 +28,7 @@ func (c *clock) note() { c.at = append(c.at, time.Since(c.began)) }
 
 func (c *clock) want(t *testing.T, want ...time.Duration) {
 	t.Helper()
-	if !slices.Equal(c.at, want) {
-		t.Errorf("got runs at %v, want %v", c.at, want)
-	}
+	assert.EqualSlices(t, c.at, want)
 }
 
 func TestRetryTiming(t *testing.T) {
@@ -104,9 +103,7 @@ func TestRetryOfAnotherFailure(t *testing.T) {
 			runs++
 			return 0, tt.failure(runs)
 		})
-		if runs != tt.want {
-			t.Errorf("got %d runs, want %d", runs, tt.want)
-		}
+		assert.Equal(t, runs, tt.want)
 	}
 }
 

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"go/build"
 	"math"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -87,9 +87,7 @@ func TestDelays(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			if got := delays(t, tt.s, len(tt.want)); !slices.Equal(got, tt.want) {
-				t.Errorf("got %v, want %v", got, tt.want)
-			}
+			assert.EqualSlices(t, delays(t, tt.s, len(tt.want)), tt.want)
 		})
 	}
 }
@@ -188,9 +186,7 @@ func TestTap(t *testing.T) {
 	for i := range 3 {
 		run.Next(input(i))
 	}
-	if want := []string{"input 0 1ms", "input 1 2ms"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, got, []string{"input 0 1ms", "input 1 2ms"})
 }
 
 func TestDurationsKeepsNothingOfItsArgument(t *testing.T) {
@@ -298,9 +294,7 @@ func panicked(f func()) (message string) {
 func TestImportsNextToNothing(t *testing.T) {
 	t.Parallel()
 	pkg, err := build.ImportDir(".", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	for _, path := range pkg.Imports {
 		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") && path != "github.com/goferry/goferry/failure" {
 			t.Errorf("got import of %s, want the standard library and failure only", path)

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -156,17 +157,13 @@ var excluded = map[string]string{
 func TestVectors(t *testing.T) {
 	t.Parallel()
 	file, err := os.ReadFile(vectorFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	met := map[string]bool{}
 	for line := range strings.Lines(string(file)) {
 		name, _ := split(line)
 		met[name] = true
 		t.Run(name, func(t *testing.T) {
-			if err := compare(t, line); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, compare(t, line))
 		})
 	}
 	for name := range vectors {

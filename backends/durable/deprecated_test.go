@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // opaque has no default codec, because JSON would drop its field.
@@ -28,9 +29,7 @@ func TestDeprecatedStoreCodecs(t *testing.T) {
 	store := bare.WithKeys(pointText).WithBodies(opaqueCodec("body ")).WithViews(opaqueCodec("view "))
 	next := backends.Record[opaque]{Body: opaque{"a"}, Behind: true}
 	record, err := store.Commit(ctx, key, backends.Record[opaque]{}, next)
-	if err := errors.Join(err, store.Project(ctx, key, record)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(err, store.Project(ctx, key, record)))
 	if body, view := engine.records["1/2"].Body, engine.views["1/2"]; string(body) != "body a" || string(view) != "view a" {
 		t.Errorf("got %q and %q, want each encoded by its codec", body, view)
 	}
@@ -58,9 +57,7 @@ func TestDeprecatedRowStoreCodecs(t *testing.T) {
 	store := durable.NewRowsDeferred[point](engine, of, id).
 		WithKeys(pointText).WithIDs(pointText).WithBodies(opaqueCodec("body ")).WithRows(opaqueCodec("row "))
 	record, err := store.Commit(ctx, key, backends.Record[opaque]{}, backends.Record[opaque]{Body: opaque{"a"}, Behind: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if left, err := store.ProjectRows(ctx, key, record); err != nil || len(left) > 0 {
 		t.Fatal(left, err)
 	}

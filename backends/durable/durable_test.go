@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -60,14 +61,7 @@ func TestNilArgumentsPanic(t *testing.T) {
 		{"durable: NewRows: id is nil", func() { durable.NewRows[string](engine, storetest.Of, nil) }},
 	}
 	for _, tt := range tests {
-		t.Run(tt.want, func(t *testing.T) {
-			defer func() {
-				if got := recover(); got != tt.want {
-					t.Errorf("got panic %v, want %v", got, tt.want)
-				}
-			}()
-			tt.make()
-		})
+		assert.Equal[any](t, assert.Recovered(tt.make), tt.want)
 	}
 }
 
@@ -227,9 +221,7 @@ func TestCodecs(t *testing.T) {
 	}
 	s := durable.NewWith(engine, strings.ToUpper, durable.Codecs[point, string, string]{Keys: pointText, Bodies: bytes, Views: empty})
 	record, err := s.Commit(ctx, point{1, 2}, backends.Record[string]{}, backends.Record[string]{Body: "body", Behind: true})
-	if err := errors.Join(err, s.Project(ctx, point{1, 2}, record)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(err, s.Project(ctx, point{1, 2}, record)))
 	if got, err := s.Read(ctx, point{1, 2}); got.Body != "body" || err != nil {
 		t.Errorf("got %+v, %v, want the body", got, err)
 	}
@@ -255,9 +247,7 @@ func TestCodecs(t *testing.T) {
 	}
 	rows := durable.NewRowsWith(engine, of, id, durable.RowCodecs[string, []int, point, string]{IDs: pointText, Rows: bytes})
 	logged, err := rows.Commit(ctx, "rows", backends.Record[[]int]{}, backends.Record[[]int]{Body: []int{1, 12, 3}, Behind: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	// The identity of one row cannot be stored. The others are written, and the record stays
 	// pending.
 	left, err := rows.ProjectRows(ctx, "rows", logged)
@@ -281,9 +271,7 @@ func TestCodecs(t *testing.T) {
 	bytes.Encode = func(string) ([]byte, error) { return nil, errors.ErrUnsupported }
 	mute := durable.NewRowsWith(engine, of, id, durable.RowCodecs[string, []int, point, string]{IDs: pointText, Rows: bytes})
 	logged, err = mute.Commit(ctx, "rows", logged, backends.Record[[]int]{Body: []int{1, 3, 4}, Behind: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if left, err := mute.ProjectRows(ctx, "rows", logged); err != nil || len(left) != 1 || !errors.Is(left[point{X: 4}], errors.ErrUnsupported) {
 		t.Errorf("got %v, %v, want the row of 4 left", left, err)
 	}
@@ -301,9 +289,7 @@ func TestUnencodable(t *testing.T) {
 		return math.NaN()
 	})
 	stored, err := bodies.Commit(ctx, "k", none, backends.Record[float64]{Body: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	_, bodyErr := bodies.Commit(ctx, "other", none, backends.Record[float64]{Body: math.NaN()})
 	for name, err := range map[string]error{
 		"a body that is no number": bodyErr,
@@ -352,14 +338,7 @@ func TestTypesAreRefusedAtOnce(t *testing.T) {
 		{"does not name a kind", func() { durable.CheckKind(strings.Repeat("a", 65)) }},
 	}
 	for _, tt := range tests {
-		t.Run(tt.want, func(t *testing.T) {
-			defer func() {
-				if got := fmt.Sprint(recover()); !strings.Contains(got, tt.want) {
-					t.Errorf("got panic %q, want one with %q", got, tt.want)
-				}
-			}()
-			tt.make()
-		})
+		assert.Panics(t, tt.want, tt.make)
 	}
 	durable.CheckKind("Accounts_2.new-" + strings.Repeat("a", 49))
 }
@@ -428,9 +407,7 @@ func TestPoisonousRows(t *testing.T) {
 			s := durable.NewRowsWith(picky{newMaps(), 20, tt.most}, sim.EachName, func(name string) string { return name },
 				durable.RowCodecs[string, []string, string, string]{Rows: rows})
 			record, err := s.Commit(ctx, "k", backends.Record[[]string]{}, backends.Record[[]string]{Body: tt.log, Behind: true})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			left, err := s.ProjectRows(ctx, "k", record)
 			if err != nil || len(left) != len(tt.left) {
 				t.Errorf("got %v, %v, want %d left", left, err, len(tt.left))
@@ -485,9 +462,7 @@ func TestAPartOfTheRowsFails(t *testing.T) {
 		}
 	}
 	record, err := s.Commit(ctx, "k", backends.Record[[]string]{}, backends.Record[[]string]{Body: log, Behind: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if left, err := s.ProjectRows(ctx, "k", record); !errors.Is(err, backends.ErrUnknown) {
 		t.Errorf("got %v, %v, want it unknown", left, err)
 	}
@@ -503,9 +478,7 @@ func TestComparedAsRead(t *testing.T) {
 	engine := newMaps()
 	s := durable.New[string](engine, func(n int) int { return n })
 	record, err := s.Commit(t.Context(), "k", backends.Record[int]{}, backends.Record[int]{Body: 5})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	for stored, right := range map[string]bool{"5": true, " 5": true, "6": false, "five": false} {
 		engine.views["k"] = []byte(stored)
 		if got, err := s.Compare(t.Context(), "k", record); got.IsRight() != right || err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // L63: a parked record is tried again also if this build cannot decode it, nor what another program
@@ -22,9 +23,7 @@ func TestL63UnparkDecodesNothing(t *testing.T) {
 	if err == nil {
 		err = engine.Refuse(ctx, "k", stored.Fence, "no JSON", true)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if _, err := store.Read(ctx, "k"); !errors.Is(err, backends.ErrUndecodable) {
 		t.Errorf("read: got %v, want it undecodable", err)
 	}
@@ -70,9 +69,7 @@ func TestUnparkBesideWriters(t *testing.T) {
 	if err == nil {
 		err = store.Refuse(t.Context(), "k", record, backends.Refusal{Since: since, Tries: 3, Cause: "any", Parked: true})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if got, want := engine.records["k"].Refusal, `{"since":"2026-01-02T02:04:05.006Z","tries":3,"cause":"any"}`; got != want {
 		t.Errorf("got %s in the database, want %s", got, want)
 	}
@@ -129,9 +126,7 @@ func TestParkingFailsOnTheWay(t *testing.T) {
 		engine := newMaps()
 		store := durable.New[string](engine, func(n int) int { return n })
 		record, err := store.Commit(ctx, "k", backends.Record[int]{}, backends.Record[int]{Behind: true})
-		if err := errors.Join(err, store.Refuse(ctx, "k", record, why)); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, errors.Join(err, store.Refuse(ctx, "k", record, why)))
 		engine.fail, engine.spared = cause, spared
 		return store, func() int { return engine.spared }
 	}
@@ -142,9 +137,7 @@ func TestParkingFailsOnTheWay(t *testing.T) {
 		log, err := store.Commit(ctx, "k", backends.Log[int, string, int]{}, backends.Log[int, string, int]{}.Append("a", 1, 1))
 		mark, _ := log.Mark("v")
 		_, moved := store.Move(ctx, "k", mark, backends.Move{Shown: 1, Left: []backends.Left{{Refusal: why}}})
-		if err := errors.Join(registered, err, moved); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, errors.Join(registered, err, moved))
 		engine.fail, engine.spared = cause, spared
 		return store, func() int { return engine.spared }
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -78,9 +79,7 @@ func TestL50Transactions(t *testing.T) {
 	t.Parallel()
 	engine := &txMaps{logMaps: newLogMaps()}
 	s := durable.NewLog[string, int, string, string](engine)
-	if err := lines.Register(s, t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, lines.Register(s, t.Context()))
 	call := func(inputs ...string) {
 		t.Helper()
 		outcomes, err := enter.Provide(s).Call(t.Context(), "k", inputs)
@@ -93,9 +92,7 @@ func TestL50Transactions(t *testing.T) {
 	if err == nil {
 		_, err = s.Commit(t.Context(), "k", read, read.Append("c", "c", 3)) // The view is late.
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	call("d")
 	if want := []string{"k a", "k b", "k c", "k d"}; !slices.Equal(engine.lines, want) || engine.count != 3 {
 		t.Errorf("got %v in %d transactions, want %v in 3", engine.lines, engine.count, want)

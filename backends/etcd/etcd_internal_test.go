@@ -18,6 +18,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Offline keeps a test's client from connecting to whatever may listen at its endpoints.
@@ -94,9 +95,7 @@ func TestConfig(t *testing.T) {
 func TestClientDefaults(t *testing.T) {
 	t.Parallel()
 	config, err := Config{}.withDefaults()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	got, err := clientDefaults(clientv3.Config{}, config)
 	if err != nil || got.MaxUnaryRetries != 1 || got.DialKeepAliveTime != keepAlive || got.DialKeepAliveTimeout != keepAliveTimeout || got.Logger == nil {
 		t.Errorf("got %+v, %v", got, err)
@@ -133,9 +132,7 @@ func TestNobodyThere(t *testing.T) {
 func TestClosed(t *testing.T) {
 	t.Parallel()
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:1"}, DialOptions: []grpc.DialOption{Offline}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	db := &DB{client: client}
 	for range 2 {
 		if err := db.Close(); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -216,9 +217,7 @@ func TestFaultsAreTrue(t *testing.T) {
 				if o.done == nil {
 					return
 				}
-				if got := o.done(s); got != tt.done {
-					t.Errorf("carried out: got %v, want %v", got, tt.done)
-				}
+				assert.Equal(t, o.done(s), tt.done)
 				f.Land()
 				if got := o.done(s); got != tt.landed {
 					t.Errorf("carried out after Land: got %v, want %v", got, tt.landed)
@@ -442,9 +441,7 @@ func TestLateWritesAreFenced(t *testing.T) {
 	first := commit(ctx, storetest.NameRecord{}, "first")
 	commit(ctx, first, "late")
 	second := commit(ctx, first, "second")
-	if n := f.Land(); n != 1 {
-		t.Errorf("got %v landings, want 1", n)
-	}
+	assert.Equal(t, f.Land(), 1)
 	if held, _ := inner.Read(ctx, "k"); !slices.Equal(held.Body, []string{"second"}) {
 		t.Errorf("got %v, want what overtook the late write", held.Body)
 	}
@@ -511,9 +508,7 @@ func TestPanickingLateWrite(t *testing.T) {
 		return make([]error, len(rows))
 	}})
 	store.Put(ctx, "k", []string{"bomb", "a"})
-	if got := panicOf(func() { f.Land() }); got != "bomb" {
-		t.Errorf("got panic %v, want bomb", got)
-	}
+	assert.Equal(t, assert.Recovered(func() { f.Land() }), "bomb")
 	if n := f.Land(); n != 1 || !slices.Equal(put, []string{"a"}) {
 		t.Errorf("got %v landings, rows %v", n, put)
 	}
@@ -574,9 +569,7 @@ func TestHookIsToldOfEverything(t *testing.T) {
 		"read k <nil> false",
 		"put k write delayed true",
 	}
-	if !slices.Equal(events, want) {
-		t.Errorf("got %q, want %q", events, want)
-	}
+	assert.EqualSlices(t, events, want)
 }
 
 // 8 writers enter 25 identities each, and read again after any error. In the end every identity is
@@ -653,13 +646,9 @@ func TestFaultsOfRefusalsAreTrue(t *testing.T) {
 	} {
 		inner := storetest.MemoryNames()
 		record, err := inner.Commit(ctx, "k", storetest.NameRecord{}, storetest.NameRecord{Body: []string{"a"}, Behind: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		store := faults.Parker(faults.New(faults.Plan{Clear: tt.mix}), inner)
-		if err := store.Refuse(ctx, "k", record, backends.Refusal{Tries: 1}); !errors.Is(err, cause) {
-			t.Errorf("got error %v, want %v", err, cause)
-		}
+		assert.ErrorIs(t, store.Refuse(ctx, "k", record, backends.Refusal{Tries: 1}), cause)
 		if now, _ := inner.Read(ctx, "k"); (now.Refused != nil) != tt.done {
 			t.Errorf("%v: got refusal %v, want one: %v", cause, now.Refused, tt.done)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -75,9 +76,7 @@ func TestFaultsOfLogsAreTrue(t *testing.T) {
 				t.Fatal(err)
 			}
 			first, err := inner.ReadFor(ctx, "k", []string{"2"})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			var plan faults.Plan
 			*c.mix(&plan) = tt.mix
 			if err := c.call(faults.Logs(faults.New(plan), inner), first); !errors.Is(err, tt.want) {
@@ -110,9 +109,7 @@ func TestLogsForwardRegisterKey(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := store.(registrar).RegisterKey(ctx, "k", "view"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, store.(registrar).RegisterKey(ctx, "k", "view"))
 		for key, want := range test.marks {
 			if log, err := store.Read(ctx, key); len(log.Marks) != want || err != nil {
 				t.Errorf("%T, key %s: got %d checkpoints, %v, want %d", test.inner, key, len(log.Marks), err, want)

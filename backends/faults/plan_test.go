@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestInvalidPlansPanic(t *testing.T) {
@@ -38,7 +39,7 @@ func TestInvalidPlansPanic(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.want, func(t *testing.T) {
 			t.Parallel()
-			if got := fmt.Sprint(panicOf(func() { faults.New(tt.plan) })); !strings.HasPrefix(got, tt.want) {
+			if got := fmt.Sprint(assert.Recovered(func() { faults.New(tt.plan) })); !strings.HasPrefix(got, tt.want) {
 				t.Errorf("got panic %q, want %q", got, tt.want)
 			}
 		})
@@ -63,16 +64,8 @@ func TestInvalidWrappingsPanic(t *testing.T) {
 		{`faults: Break: no operation is named "comit"`, func() { f.Break("comit") }},
 	}
 	for _, tt := range tests {
-		if got := panicOf(tt.wrap); got != tt.want {
-			t.Errorf("got panic %q, want %q", got, tt.want)
-		}
+		assert.Equal[any](t, assert.Recovered(tt.wrap), tt.want)
 	}
-}
-
-func panicOf(f func()) (v any) {
-	defer func() { v = recover() }()
-	f()
-	return nil
 }
 
 // throttled returns the numbers of those of n reads that are refused.
@@ -174,9 +167,7 @@ func TestTextOfErrors(t *testing.T) {
 	t.Parallel()
 	store := faults.View(faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{P: 1}}}), storetest.MemoryNames())
 	_, err := store.Commit(ctx, "k", storetest.NameRecord{}, storetest.NameRecord{Body: []string{"secret"}})
-	if got, want := fmt.Sprint(err), "commit \"k\": outcome unknown: reply lost"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, fmt.Sprint(err), "commit \"k\": outcome unknown: reply lost")
 	if e, ok := errors.AsType[*backends.Error](err); !ok || e.Key != "k" || e.Op != "commit" {
 		t.Errorf("got %#v, want the key and the operation", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -55,16 +56,8 @@ func TestNilFunctionsPanic(t *testing.T) {
 		{"memory: NewRows: id is nil", func() { memory.NewRows[string](of, nil) }},
 	}
 	for _, tt := range tests {
-		if got := panicOf(tt.make); got != tt.want {
-			t.Errorf("got panic %v, want %v", got, tt.want)
-		}
+		assert.Equal[any](t, assert.Recovered(tt.make), tt.want)
 	}
-}
-
-func panicOf(f func()) (v any) {
-	defer func() { v = recover() }()
-	f()
-	return nil
 }
 
 // If the user's functions panic, nothing is written, and the store can still be used.
@@ -94,7 +87,7 @@ func TestPanickingViewLeavesTheStore(t *testing.T) {
 		{"put", func() error { return errors.Join(rows.Put(ctx, "k", []int{0, 1})...) }},
 	}
 	for _, tt := range tests {
-		if got := panicOf(func() { tt.call() }); got != "bomb" {
+		if got := assert.Recovered(func() { tt.call() }); got != "bomb" {
 			t.Errorf("%s: got panic %v, want bomb", tt.name, got)
 		}
 	}
@@ -126,9 +119,7 @@ func TestUserFunctionsMayUseTheStore(t *testing.T) {
 		return held.Body
 	})
 	stored, _ := views.Commit(ctx, "k", backends.Record[int]{}, backends.Record[int]{Body: 7, Behind: true})
-	if err := views.Project(ctx, "k", stored); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, views.Project(ctx, "k", stored))
 	if got, _, _ := views.View(ctx, "k"); got != 7 {
 		t.Errorf("got view %v, want 7", got)
 	}
@@ -165,9 +156,7 @@ func TestListingsAreSnapshots(t *testing.T) {
 		}
 		listed := 0
 		for key, err := range listing {
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			mark(100*before + key)
 			listed++
 		}
@@ -196,9 +185,7 @@ func TestEndedContexts(t *testing.T) {
 	logs, none := memory.NewLog[string, int, string, int](), backends.Log[int, string, int]{}
 	registered := logs.Register(t.Context(), "v")
 	log, err := logs.Commit(t.Context(), "k", none, none.Append("1", 1, 1))
-	if err := errors.Join(registered, err); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(registered, err))
 	tests := []struct {
 		op   string
 		call func() error
@@ -252,9 +239,7 @@ func TestKeyUnequalToItself(t *testing.T) {
 	_, recordErr := store.Commit(t.Context(), math.NaN(), backends.Record[int]{}, backends.Record[int]{Behind: true})
 	_, logErr := logs.Commit(t.Context(), math.NaN(), backends.Log[int, string, int]{}, backends.Log[int, string, int]{}.Append("a", 1, 1))
 	for _, err := range []error{recordErr, logErr} {
-		if !errors.Is(err, backends.ErrRefused) {
-			t.Errorf("got %v, want it refused", err)
-		}
+		assert.ErrorIs(t, err, backends.ErrRefused)
 	}
 	for _, keys := range []iter.Seq2[float64, error]{store.Keys(t.Context()), logs.Keys(t.Context())} {
 		for key := range keys {
@@ -270,17 +255,13 @@ func TestDeletedKeyLosesItsView(t *testing.T) {
 	stored, _ := views.Commit(ctx, "k", storetest.NameRecord{}, storetest.NameRecord{Body: []string{"a"}, Behind: true})
 	err := views.Project(ctx, "k", stored)
 	settled, _ := views.Read(ctx, "k")
-	if err := errors.Join(err, views.Delete(ctx, "k", settled)); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, errors.Join(err, views.Delete(ctx, "k", settled)))
 	if view, ok, err := views.View(ctx, "k"); ok || err != nil {
 		t.Errorf("got view %v, %v, want none", view, err)
 	}
 	rows := storetest.MemoryNameRows()
 	stored, _ = rows.Commit(ctx, "k", storetest.NameRecord{}, storetest.NameRecord{Body: []string{"a"}, Behind: true})
-	if err := errors.Join(append(rows.Put(ctx, "k", []string{"a"}), rows.Delete(ctx, "k", stored))...); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, errors.Join(append(rows.Put(ctx, "k", []string{"a"}), rows.Delete(ctx, "k", stored))...))
 	if got, err := rows.Rows(ctx, "k"); len(got) > 0 || err != nil {
 		t.Errorf("got rows %v, %v, want none", got, err)
 	}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -28,18 +28,14 @@ func TestSnapshotsAndWhatIsPending(t *testing.T) {
 			s, err := q.ReadSnapshot(w.Context(), "Users")
 			w.must(err)
 			got := fmt.Sprint(s.Sheet == usersTitle, s.Numbers, len(s.Rows), s.Rows[2]["name"], s.Settled)
-			if want := fmt.Sprint(true, []int{2, 4, 5}, 3, "C", settled); got != want {
-				w.Errorf("snapshot: got %s, want %s", got, want)
-			}
+			assert.Equal(w, got, fmt.Sprint(true, []int{2, 4, 5}, 3, "C", settled))
 			tasks, err := q.ReadPending(w.Context(), "Users")
 			w.must(err)
 			text := ""
 			for _, task := range tasks {
 				text += fmt.Sprint(task.TransactionID, " ", task.Operation, " ", task.Key, " ", task.Row["name"], "; ")
 			}
-			if text != pending {
-				w.Errorf("pending: got %s, want %s", text, pending)
-			}
+			assert.Equal(w, text, pending)
 		}
 		want(3, "")
 		w.enqueue(q, people("d")...)
@@ -247,9 +243,7 @@ func TestRunVisitsWhatIsBehind(t *testing.T) {
 				visits = append(visits, fmt.Sprint(key, " ", err))
 			}
 		})
-		if want := []string{w.id + " <nil>", "Users <nil>"}; !slices.Equal(visits, want) {
-			t.Errorf("got visits of %q, want %q", visits, want)
-		}
+		assert.EqualSlices(t, visits, []string{w.id + " <nil>", "Users <nil>"})
 		w.wantRows("Users", "a|A|1")
 	})
 }

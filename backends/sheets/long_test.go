@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // history writes n transactions into the queue that are done, as if nobody had called Cleanup.
@@ -135,9 +136,7 @@ func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 		if commits := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; cleaned.Removed != n/2 || commits != 2 {
 			t.Errorf("got %+v in %d commits, want %d removed in 2", cleaned, commits, n/2)
 		}
-		if got := len(w.queueRows(0)); got != n/2 {
-			t.Errorf("rows left: got %d, want %d", got, n/2)
-		}
+		assert.Equal(t, len(w.queueRows(0)), n/2)
 		status, err := q.ReadTaskQueueStatus(w.Context())
 		w.must(err)
 		if status.Holes != 0 || status.Done != n/2 {
@@ -150,9 +149,7 @@ func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 func processorTime(t *testing.T) time.Duration {
 	t.Helper()
 	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
@@ -174,9 +171,7 @@ func TestManyCommitsRollTheFence(t *testing.T) {
 			}
 		}
 		w.processAll(b)
-		if got := len(w.server.Rows(w.id, usersTitle)); got != rounds+1 {
-			t.Errorf("rows: got %d, want %d", got, rounds+1)
-		}
+		assert.Equal(t, len(w.server.Rows(w.id, usersTitle)), rounds+1)
 		if w.server.Rows(w.id, "_typed_sheets_fence_prev") == nil {
 			t.Error("the fence did not move")
 		}

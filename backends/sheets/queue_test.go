@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -82,12 +83,8 @@ func TestSubmitUnderLoadWritesTwiceAndReadsNothing(t *testing.T) {
 		if got := stats[sheetstest.OpBatchUpdate].Calls; got != 4 && got != 2 {
 			w.Errorf("writes: got %d, want two for each of at most two batches", got)
 		}
-		if got := stats[sheetstest.OpGet].Calls; got != 0 {
-			w.Errorf("reads: got %d, want 0", got)
-		}
-		if got := len(w.server.Rows(w.id, usersTitle)); got != callers+2 {
-			w.Errorf("rows: got %d, want %d", got, callers+2)
-		}
+		assert.Equal(w, stats[sheetstest.OpGet].Calls, 0)
+		assert.Equal(w, len(w.server.Rows(w.id, usersTitle)), callers+2)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // rowsText returns what is known of the rows of a table, and why it must not be written.
@@ -101,9 +102,7 @@ func TestAPassReadsWhereItsKeysAre(t *testing.T) {
 	id := server.Create("book")
 	edit := func(f func(*sheetstest.TabEditor)) {
 		t.Helper()
-		if err := server.Edit(id, func(e *sheetstest.Editor) { f(e.Tab("Sheet1")) }); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, server.Edit(id, func(e *sheetstest.Editor) { f(e.Tab("Sheet1")) }))
 	}
 	edit(func(tab *sheetstest.TabEditor) {
 		tab.SetRow(0, 0, "id", "name", "_version")
@@ -347,9 +346,7 @@ func TestVerdictsAtHand(t *testing.T) {
 func TestOpen(t *testing.T) {
 	t.Parallel()
 	service, err := sheetstest.New(sheetstest.Options{TB: t}).Service(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if c := Open(service, "x", Config{}).config; c.MaxAttempts != 3 || c.Lease != 5*time.Minute {
 		t.Errorf("got %+v, want 3 attempts and 5 minutes", c)
 	}
@@ -361,13 +358,6 @@ func TestOpen(t *testing.T) {
 		"sheets: Config.MaxAttempts is negative": func() { Open(service, "x", Config{MaxAttempts: -1}) },
 		"sheets: Config.Lease is negative":       func() { Open(service, "x", Config{Lease: -1}) },
 	} {
-		func() {
-			defer func() {
-				if got := recover(); got != want {
-					t.Errorf("got %v, want %s", got, want)
-				}
-			}()
-			open()
-		}()
+		assert.Equal[any](t, assert.Recovered(open), want)
 	}
 }

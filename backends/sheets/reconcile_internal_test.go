@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestReconcileTable has a line for each chain of tasks, and a column for each state in which the
@@ -100,18 +102,14 @@ func TestReconcileComparesAsECMAScript(t *testing.T) {
 	tx := Transaction{ID: "tx", Tasks: []Task{Insert("a", "S", "id", Row{"id": 7, "note": nil, "ok": true, "_version": 1})}}
 	rows := rowsOf(tx, 2, 1, StatusProcessing)
 	seen := Row{"id": "7", "ok": "true", "_version": "1", "extra": "kept"}
-	if got := reconcileChain(rows, seen, true); got != applied {
-		t.Errorf("got %v, want applied", got)
-	}
+	assert.Equal(t, reconcileChain(rows, seen, true), applied)
 	gone := slices.Clone(rows)
 	gone[0].payload = redacted
 	if got := reconcileChain(gone, seen, true); got != ambiguous {
 		t.Errorf("without its payload: got %v, want ambiguous", got)
 	}
 	seen["note"] = "0"
-	if got := reconcileChain(rows, seen, true); got != ambiguous {
-		t.Errorf("got %v, want ambiguous", got)
-	}
+	assert.Equal(t, reconcileChain(rows, seen, true), ambiguous)
 }
 
 // A delete need not know the version of the row that it removes, but the row must be at the expected one.
@@ -131,9 +129,7 @@ func TestADoneTaskCountsAsApplied(t *testing.T) {
 	g := groupOf(del("1", "a", 1), put("2", "b"))
 	g.rows[0].status, g.rows[0].payload = StatusDone, redacted
 	got := g.reconcile(func(at target) (Row, bool) { return Row{"id": "b", "_version": 1.0}, at.key == "b" })
-	if got != applied {
-		t.Errorf("got %v, want applied", got)
-	}
+	assert.Equal(t, got, applied)
 }
 
 // A fingerprint of the redaction marker would make every replay of the task look like a different task.

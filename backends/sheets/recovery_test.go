@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -290,9 +291,7 @@ func TestUnstampedGroupsAreReconciled(t *testing.T) {
 				w.wantColumn(colStatus, tt.want[0], tt.want[1])
 				w.wantColumn(colCode, tt.code, tt.code)
 				w.wantRows(usersTitle, tt.rows...)
-				if p.Recovered != 1 {
-					w.Errorf("recovered: got %d, want 1", p.Recovered)
-				}
+				assert.Equal(w, p.Recovered, 1)
 				quiet()
 				w.processAll(w.process()) // The verdict stays.
 				w.wantColumn(colStatus, tt.want[0], tt.want[1])
@@ -355,9 +354,7 @@ func TestEditedRowsAreQuarantined(t *testing.T) {
 				w.processAll(q)
 				quiet()
 				w.processAll(q)
-				if got := w.queueRows(colCode)[0]; got != tt.want {
-					w.Errorf("code of t1: got %q, want %q", got, tt.want)
-				}
+				assert.Equal(w, w.queueRows(colCode)[0], tt.want)
 				w.wantRows(usersTitle, "u2|Bob|1")
 				out, err := q.Submit(w.Context(), insert("t3", "u3", "Cy"))
 				w.must(err)
@@ -399,15 +396,11 @@ func TestRowsOfNobodyAndTwins(t *testing.T) {
 		w.wantRows(usersTitle, "u1|Ann|1")
 		status, err := other.ReadTaskQueueStatus(w.Context())
 		w.must(err)
-		if status.Quarantined != 1 {
-			t.Errorf("quarantined: got %d, want 1", status.Quarantined)
-		}
+		assert.Equal(t, status.Quarantined, 1)
 		w.enqueue(other, insert("t2", "u2", "Bob"))
 		w.processAll(other)
 		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
-		if got := strings.Join(w.queueRows(0), " "); got != "t1-1 note to self t1-1 t1-1 t2-1" {
-			t.Errorf("task ids: got %q", got)
-		}
+		assert.Equal(t, strings.Join(w.queueRows(0), " "), "t1-1 note to self t1-1 t1-1 t2-1")
 	})
 }
 
@@ -534,9 +527,7 @@ func TestAHarmlessEditIsCounted(t *testing.T) {
 		w.wantColumn(colStatus, "done")
 		status, err := w.process().ReadTaskQueueStatus(w.Context())
 		w.must(err)
-		if status.Tampered != 1 {
-			w.Errorf("tampered: got %d, want 1", status.Tampered)
-		}
+		assert.Equal(w, status.Tampered, 1)
 	})
 }
 

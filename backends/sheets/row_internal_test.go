@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -196,9 +198,7 @@ func TestWhatATransactionSaysOfItsRows(t *testing.T) {
 	rows[0].size, rows[1].updated, rows[2].created = 0, noon.Add(time.Minute), noon.Add(time.Hour)
 	g := &group{id: "tx", rows: rows}
 	got := fmt.Sprint(g.sequence(), g.attempts(), g.firstRow(), g.want(), g.touched().Sub(noon), g.open(), g.all(StatusPending), " ", g.haveWant())
-	if want := "6 2 5 3 1h0m0s true true incomplete: 3 of 3 rows"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, got, "6 2 5 3 1h0m0s true true incomplete: 3 of 3 rows")
 	rows[1].status = StatusDone
 	if !g.open() || g.all(StatusPending) || g.all(StatusDone) {
 		t.Error("one row that is done counts for all")
@@ -223,12 +223,8 @@ func TestGroupsAreInSequence(t *testing.T) {
 	for _, g := range groups {
 		ids = append(ids, g.id)
 	}
-	if got := strings.Join(ids, ""); got != "abc" {
-		t.Errorf("order: got %s, want abc", got)
-	}
-	if !slices.Equal(unreadable, []int{4}) {
-		t.Errorf("unreadable: got %v, want [4]", unreadable)
-	}
+	assert.Equal(t, strings.Join(ids, ""), "abc")
+	assert.EqualSlices(t, unreadable, []int{4})
 }
 
 func TestStamps(t *testing.T) {
@@ -269,9 +265,7 @@ func TestSetCountsOneAttemptForTheGroup(t *testing.T) {
 	rows[1].attempts = 2
 	g := &group{id: "tx", rows: rows}
 	for _, r := range g.set(noon, StatusProcessing, stampCode, "1") {
-		if r.attempts != 3 {
-			t.Errorf("attempts: got %d, want 3", r.attempts)
-		}
+		assert.Equal(t, r.attempts, 3)
 	}
 	for _, r := range g.set(noon, StatusDone, "", "") {
 		if r.payload != redacted {

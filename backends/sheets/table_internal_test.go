@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // usersTable returns a table with the given keys, each at version 1, from row 2 on.
@@ -117,9 +118,7 @@ func TestAFailedGroupLeavesNoTrace(t *testing.T) {
 	if err := applyGroup(tables, groupOf(put("5", "d"), del("6", "a", 1), set("7", "b", 1))); err != nil {
 		t.Fatalf("got %v, want no error", err)
 	}
-	if got, want := shorthand(users.requests()), "write 3:0, delete 2-2, room 3+1, write 3:0"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, shorthand(users.requests()), "write 3:0, delete 2-2, room 3+1, write 3:0")
 }
 
 // A write touches the cells of its fields and no other: unmodelled columns between them stay.
@@ -127,12 +126,8 @@ func TestWritesSkipUnmodelledColumns(t *testing.T) {
 	t.Parallel()
 	users := usersTable("a")
 	users.columns = map[string]int{"id": 0, "note": 1, "name": 2, "_version": 3}
-	if err := applyGroup(map[string]*table{"Users": users}, groupOf(set("1", "a", 1))); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := shorthand(users.requests()), "write 2:0, write 2:2"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Must(t, applyGroup(map[string]*table{"Users": users}, groupOf(set("1", "a", 1))))
+	assert.Equal(t, shorthand(users.requests()), "write 2:0, write 2:2")
 	touched, keys := users.aftermath()
 	if !slices.Equal(touched, []int{1, 2, 3}) || keys[2] != "a" {
 		t.Errorf("aftermath: got %v, %v, want rows 1 to 3 with a in 2", touched, keys)
@@ -143,9 +138,7 @@ func TestTablesAreClonedDeeply(t *testing.T) {
 	t.Parallel()
 	shared := usersTable("a", "b")
 	mine := shared.clone()
-	if err := applyGroup(map[string]*table{"Users": mine}, groupOf(set("1", "a", 1), del("2", "b", 1), put("3", "c"))); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, applyGroup(map[string]*table{"Users": mine}, groupOf(set("1", "a", 1), del("2", "b", 1), put("3", "c"))))
 	if got := shared.requests(); len(got) != 0 || len(shared.rows) != 2 {
 		t.Errorf("the table that was cloned changed: %q", shorthand(got))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // seen returns a sheet with these rows, as a read of all of it shows them.
@@ -21,22 +22,16 @@ func seen(t *testing.T, rows ...[]any) *grid.Tab {
 			e.Tab("Sheet1").SetRow(i, 0, row...)
 		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return readSheet(t, server, id, "'Sheet1'")
 }
 
 func readSheet(t *testing.T, server *sheetstest.Server, id string, ranges ...string) *grid.Tab {
 	t.Helper()
 	service, err := server.Service(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	view, err := grid.NewClient(service, id).Read(t.Context(), ranges...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return view.Tabs["Sheet1"]
 }
 

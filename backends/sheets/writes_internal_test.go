@@ -9,6 +9,7 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestWhatTasksWrite has the requests for changes of a table with the keys a, b and c, and then what must
@@ -62,12 +63,8 @@ func TestNewRowsAreWrittenInParts(t *testing.T) {
 	for i := range 201 {
 		tasks = append(tasks, put(fmt.Sprint(i), fmt.Sprint("k", i)))
 	}
-	if err := applyGroup(map[string]*table{"Users": users}, groupOf(tasks...)); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := shorthand(users.requests()), "room 3+201, write 3:0, write 103:0, write 203:0"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Must(t, applyGroup(map[string]*table{"Users": users}, groupOf(tasks...)))
+	assert.Equal(t, shorthand(users.requests()), "room 3+201, write 3:0, write 103:0, write 203:0")
 }
 
 // TestWhatACommitWrites has the requests that write rows of the queue, and the ids that the response shall

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/examples/internal/ledger"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -92,9 +93,7 @@ func visit(t *testing.T, begin controls, test func(*site)) {
 func inMemory(t *testing.T) *demo.LogDisk {
 	t.Helper()
 	disk, _, err := demo.OpenLogs(t.Context(), "memory")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return disk
 }
 
@@ -106,9 +105,7 @@ func calm() controls {
 func (s *site) ask(method, path, form string, header ...string) (status int, body string) {
 	s.t.Helper()
 	request, err := http.NewRequest(method, "http://console"+path, strings.NewReader(form))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.Must(s.t, err)
 	if form != "" {
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
@@ -116,14 +113,10 @@ func (s *site) ask(method, path, form string, header ...string) (status int, bod
 		request.Header.Set(header[i], header[i+1])
 	}
 	response, err := s.client.Do(request)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.Must(s.t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.Must(s.t, err)
 	return response.StatusCode, string(text)
 }
 
@@ -145,16 +138,12 @@ type stream struct {
 func (s *site) listen(lastID string) *stream {
 	s.t.Helper()
 	request, err := http.NewRequest("GET", "http://console/events", nil)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.Must(s.t, err)
 	if lastID != "" {
 		request.Header.Set("Last-Event-ID", lastID)
 	}
 	response, err := s.client.Do(request)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.Must(s.t, err)
 	if got := response.Header.Get("Content-Type"); response.StatusCode != http.StatusOK || got != "text/event-stream" {
 		s.t.Fatalf("events: got %d %s", response.StatusCode, got)
 	}
@@ -168,16 +157,12 @@ func (e *stream) next() []sample {
 	var samples []sample
 	for {
 		line, err := e.lines.ReadString('\n')
-		if err != nil {
-			e.t.Fatal(err)
-		}
+		assert.Must(e.t, err)
 		if id, ok := strings.CutPrefix(line, "id: "); ok {
 			e.id = strings.TrimSpace(id)
 		}
 		if data, ok := strings.CutPrefix(line, "data: "); ok {
-			if err := json.Unmarshal([]byte(data), &samples); err != nil {
-				e.t.Fatal(err)
-			}
+			assert.Must(e.t, json.Unmarshal([]byte(data), &samples))
 		}
 		if line == "\n" {
 			return samples
@@ -225,17 +210,11 @@ func (s *site) wantViewsWhole() {
 	s.t.Helper()
 	seen := 0
 	for account, err := range s.disk.Keys(s.t.Context()) {
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, err)
 		record, err := s.disk.Read(s.t.Context(), account)
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, err)
 		view, err := s.disk.Views.Read(s.t.Context(), account)
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, err)
 		if err := ledger.CheckStatement(record.Body.State(), view.Body); err != nil {
 			s.t.Errorf("%s: %v", account, err)
 		}
@@ -285,9 +264,7 @@ func TestWhatTheSweeperHangsAtIsShown(t *testing.T) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
-		if err := c.lanes.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, c.lanes.Close(t.Context()))
 	})
 }
 
@@ -320,9 +297,7 @@ func TestAStreamBeginsWithWhatIsRemembered(t *testing.T) {
 			t.Errorf("second event: got %+v, want one sample, the next", second)
 		}
 		last := second[0].At
-		if err := events.body.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, events.body.Close())
 		time.Sleep(2 * time.Second)
 		missed := s.listen(events.id).next()
 		if len(missed) < 3 || missed[0].At <= last || missed[0].At > last+2*every.Milliseconds() {
@@ -449,9 +424,7 @@ func TestSizes(t *testing.T) {
 	for _, size := range []int{1, 2, 3, 4, 5, 8, 9, 16, 17, 32, 33, 64, 65, 128, 129, 1000} {
 		got.add(size)
 	}
-	if want := (sizes{1, 1, 2, 2, 2, 2, 2, 2, 2}); got != want {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	assert.Equal(t, got, (sizes{1, 1, 2, 2, 2, 2, 2, 2, 2}))
 }
 
 func TestPercentiles(t *testing.T) {

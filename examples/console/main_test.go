@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // The program, on a real port, with a store that is a file.
@@ -24,17 +26,13 @@ func TestRun(t *testing.T) {
 		code <- run(ctx, []string{"-store", "sqlite:" + filepath.Join(t.TempDir(), "ledger"), "-clients", "4", "-verbose"}, printed, &stderr)
 	}()
 	line, err := bufio.NewReader(stdout).ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	url := strings.TrimSpace(line)
 	if !strings.HasPrefix(url, "http://127.0.0.1:") {
 		t.Errorf("printed %q, want the page's address", line)
 	}
 	response, err := http.Get(url + "events")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer response.Body.Close()
 	if _, err := bufio.NewReader(response.Body).ReadString('\n'); err != nil {
 		t.Errorf("the first event: got %v", err)
@@ -84,13 +82,9 @@ func TestPage(t *testing.T) {
 	t.Parallel()
 	visit(t, calm(), func(s *site) {
 		response, err := s.client.Get("http://console/")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		defer response.Body.Close()
-		if got := response.Header.Get("Content-Type"); got != "text/html; charset=utf-8" {
-			t.Errorf("type: got %s", got)
-		}
+		assert.Equal(t, response.Header.Get("Content-Type"), "text/html; charset=utf-8")
 		if got := response.Header.Get("Content-Security-Policy"); !strings.HasPrefix(got, "default-src 'none'; connect-src 'self';") {
 			t.Errorf("policy: got %s", got)
 		}
@@ -106,9 +100,7 @@ func TestPage(t *testing.T) {
 func TestPageStandsAloneAndExplainsItself(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("index.html")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	html := strings.ReplaceAll(string(source), "http://www.w3.org/2000/svg", "") // A name, not an address.
 	if found := regexp.MustCompile(`https?://|\bsrc=|@import|url\(|(href=")[^d]`).FindString(html); found != "" {
 		t.Errorf("the page refers to something else: %s", found)

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
@@ -22,19 +23,13 @@ func request(t *testing.T, i *instances.Instance, path, id, body string) string 
 		method = http.MethodPost
 	}
 	req, err := http.NewRequestWithContext(t.Context(), method, i.URL()+path, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	req.Header.Set("Idempotency-Key", id)
 	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return res.Status + " " + string(text)
 }
 
@@ -48,13 +43,9 @@ func TestResultsAreFinal(t *testing.T) {
 	)
 	path := filepath.Join(t.TempDir(), "accounts.db")
 	db, err := sqlite.Open(t.Context(), path, sqlite.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	_, _, err = db.Kind("accounts").CommitLog(t.Context(), "alice", 0, []byte("100"), []durable.StoredEntry{{ID: "old", Body: []byte(old)}})
-	if err := errors.Join(err, db.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(err, db.Close()))
 	tests := []struct{ path, id, body, want string }{
 		{entries, "old", `{"cents":100}`, old},
 		{entries, "out", `{"cents":-500}`, "422 "},

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/examples/service/internal/clients"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 	"github.com/goferry/goferry/internal/testenv/mishap"
 )
@@ -48,9 +49,7 @@ func killed(restart func() error) func(*testing.T, *load) {
 		for n := range kills {
 			l.goesOn(t)
 			if n == kills/2 {
-				if err := restart(); err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, restart())
 			}
 			l.pair.Restart(t, n)
 		}
@@ -69,9 +68,7 @@ func TestServiceOnAFullDisk(t *testing.T) {
 		t.Parallel()
 		disk, server := mount(t), instances.Postgres(t)
 		db, err := sql.Open("pgx", server.ConnString("postgres"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		defer db.Close()
 		dir := filepath.Join(disk.Dir, "tables") // Only they: without room for its log the server would stop.
 		for _, statement := range []string{
@@ -97,9 +94,7 @@ func TestServiceOnABadDisk(t *testing.T) {
 		if errors.Is(err, mishap.ErrUnable) {
 			t.Skip(err)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		if err := i.Await(2, patience); err == nil || !strings.Contains(err.Error(), "exit status 1") {
 			t.Errorf("got %v, want that the instance has ended with 1", err)
 		}
@@ -115,9 +110,7 @@ func mount(t *testing.T) *mishap.Disk {
 	if err != nil {
 		t.Skip(err)
 	}
-	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(disk.Dir, 0o777)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(disk.Dir, 0o777)))
 	return disk
 }
 
@@ -126,20 +119,14 @@ func filled(disk *mishap.Disk) func(*testing.T, *load) {
 	return func(t *testing.T, l *load) {
 		for n := range 2 {
 			l.goesOn(t)
-			if err := disk.Fill(); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, disk.Fill())
 			account := l.URL() + "/accounts/full/entries"
 			instances.Await(t, "posting that is refused", func() bool {
 				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, account, strings.NewReader(`{"cents": 1}`))
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, err)
 				req.Header.Set("Idempotency-Key", rand.Text())
 				res, err := http.DefaultClient.Do(req)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, err)
 				res.Body.Close()
 				if res.StatusCode > 202 && (res.StatusCode != 503 || res.Header.Get("Retry-After") == "") {
 					t.Fatalf("got %s, %v while the disk is full, want 503 with Retry-After", res.Status, res.Header)
@@ -147,16 +134,12 @@ func filled(disk *mishap.Disk) func(*testing.T, *load) {
 				return res.StatusCode == 503
 			})
 			res, err := http.Get(account)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			res.Body.Close()
 			if res.StatusCode != 200 {
 				t.Errorf("reading while the disk is full for time %d: got %s", n+1, res.Status)
 			}
-			if err := disk.Free(); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, disk.Free())
 		}
 	}
 }
@@ -185,9 +168,7 @@ func underLoad(t *testing.T, store string, happens func(*testing.T, *load)) {
 	l.Report(t.Output())
 	checking, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	if err := l.Check(checking); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, l.Check(checking))
 }
 
 // goesOn returns when another hundred postings are acknowledged.

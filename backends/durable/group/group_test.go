@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // gate has a run function that waits for a value from through, or for its end, before each batch,
@@ -50,9 +51,7 @@ func TestWhatWaitsIsOneBatch(t *testing.T) {
 		close(g.through)
 		all.Wait()
 		group.Close()
-		if got, want := fmt.Sprint(g.batches), "[[1] [2 -3 4 5] [6]]"; got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, fmt.Sprint(g.batches), "[[1] [2 -3 4 5] [6]]")
 	})
 }
 
@@ -141,9 +140,7 @@ func TestContextOfABatch(t *testing.T) {
 			synctest.Wait()
 		}
 		all.Wait()
-		if err := group.Do(t.Context(), 3); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, group.Do(t.Context(), 3))
 		group.Close()
 		if last.Err() == nil {
 			t.Error("the context of a batch that has run goes on")
@@ -183,9 +180,7 @@ func TestLongLivedContext(t *testing.T) {
 		asked = long.waiting.Load()
 		return make([]error, len(batch))
 	})
-	if err := group.Do(long, 1); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, group.Do(long, 1))
 	group.Close()
 	if left := long.waiting.Load(); asked != 0 || left != 0 {
 		t.Errorf("%d waited for the end of the context, and %d still do, want none", asked, left)
@@ -227,9 +222,7 @@ func TestWorkers(t *testing.T) {
 		hanging.Go(func() { group.Do(ctx, 0) })
 		synctest.Wait()
 		for n := range 5 {
-			if err := group.Do(t.Context(), n+1); err != nil {
-				t.Errorf("got %v, want no error", err)
-			}
+			assert.NoError(t, group.Do(t.Context(), n+1))
 		}
 		cancel()
 		hanging.Wait()
@@ -254,9 +247,7 @@ func TestClose(t *testing.T) {
 				closed <- struct{}{}
 			}()
 		}
-		if err := <-answers; !errors.Is(err, group.ErrClosed) {
-			t.Errorf("what waited: got %v, want ErrClosed", err)
-		}
+		assert.ErrorIs(t, <-answers, group.ErrClosed)
 		synctest.Wait()
 		select {
 		case <-closed:
@@ -269,8 +260,6 @@ func TestClose(t *testing.T) {
 		}
 		<-closed
 		<-closed
-		if err := grouped.Do(t.Context(), 3); !errors.Is(err, group.ErrClosed) {
-			t.Errorf("after Close: got %v, want ErrClosed", err)
-		}
+		assert.ErrorIs(t, grouped.Do(t.Context(), 3), group.ErrClosed)
 	})
 }

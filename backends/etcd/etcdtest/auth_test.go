@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // enableAuth turns authentication on, and returns the client configuration of root.
@@ -27,9 +28,7 @@ func enableAuth(t *testing.T, cluster *etcdtest.Cluster) clientv3.Config {
 	_, roleErr := admin.RoleAdd(t.Context(), "root")
 	_, grantErr := admin.UserGrantRole(t.Context(), user.Username, "root")
 	_, enableErr := admin.AuthEnable(t.Context())
-	if err := errors.Join(userErr, roleErr, grantErr, enableErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(userErr, roleErr, grantErr, enableErr))
 	return user
 }
 
@@ -47,9 +46,7 @@ func TestRestrictedUsers(t *testing.T) {
 		_, roleErr := admin.RoleAdd(ctx, prefix)
 		_, rightErr := admin.RoleGrantPermission(ctx, prefix, prefix, clientv3.GetPrefixRangeEnd(prefix), right)
 		_, grantErr := admin.UserGrantRole(ctx, prefix, prefix)
-		if err := errors.Join(userErr, roleErr, rightErr, grantErr); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, errors.Join(userErr, roleErr, rightErr, grantErr))
 		if _, err := newRows(openWith(t, user, etcd.Config{Timeout: storetest.Patience})).Read(ctx, "k"); err != nil {
 			t.Errorf("with access to %s: %v", prefix, err)
 		}
@@ -94,9 +91,7 @@ func TestExpiredTokens(t *testing.T) {
 func outlive(t *testing.T, client *clientv3.Client, seconds int64) {
 	t.Helper()
 	lease, err := client.Grant(t.Context(), seconds)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	storetest.Until(t, "the end of a lease", func() bool {
 		left, err := client.TimeToLive(t.Context(), lease.ID)
 		return err == nil && left.TTL < 0

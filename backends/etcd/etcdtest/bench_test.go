@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // body has about 1 KiB of recent identities, and the entries that one write adds.
@@ -26,9 +27,7 @@ type benchStore = durable.Store[string, body, int]
 func openBench(b *testing.B) *benchStore {
 	b.Helper()
 	db, err := etcd.Open(b.Context(), clientv3.Config{Endpoints: common.Endpoints()}, etcd.Config{Prefix: fmt.Sprintf("bench%d/", prefixes.Add(1))})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.Must(b, err)
 	b.Cleanup(func() { db.Close() })
 	return durable.New[string](db.Kind("bench"), func(body) int { return 0 })
 }
@@ -55,9 +54,7 @@ func BenchmarkBatch(b *testing.B) {
 			store := openBench(b)
 			n := 0
 			for b.Loop() {
-				if err := add(b.Context(), store, "k", entries); err != nil {
-					b.Fatal(err)
-				}
+				assert.Must(b, add(b.Context(), store, "k", entries))
 				n += entries
 			}
 			b.ReportMetric(float64(n)/b.Elapsed().Seconds(), "entries/s")
@@ -73,9 +70,7 @@ func BenchmarkKeys(b *testing.B) {
 		var all sync.WaitGroup
 		for w := range 64 {
 			all.Go(func() {
-				if err := add(b.Context(), store, fmt.Sprint(w), 1); err != nil {
-					b.Error(err)
-				}
+				assert.NoError(b, add(b.Context(), store, fmt.Sprint(w), 1))
 				n.Add(1)
 			})
 		}
@@ -88,9 +83,7 @@ func BenchmarkKeys(b *testing.B) {
 // each. It uses the client, because the store does not do this.
 func BenchmarkKeysInOneTransaction(b *testing.B) {
 	client, err := clientv3.New(clientv3.Config{Endpoints: common.Endpoints()})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.Must(b, err)
 	defer client.Close()
 	value := string(make([]byte, 1200))
 	writes := 0
@@ -100,9 +93,7 @@ func BenchmarkKeysInOneTransaction(b *testing.B) {
 			reads = append(reads, clientv3.OpGet(fmt.Sprint("bench/", w)))
 		}
 		read, err := client.Txn(b.Context()).Then(reads...).Commit()
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.Must(b, err)
 		for w, response := range read.Responses {
 			var fence int64
 			if kvs := response.GetResponseRange().Kvs; len(kvs) > 0 {
@@ -124,9 +115,7 @@ func BenchmarkKeysInOneTransaction(b *testing.B) {
 // BenchmarkProjection commits 64 entries and projects their rows.
 func BenchmarkProjection(b *testing.B) {
 	db, err := etcd.Open(b.Context(), clientv3.Config{Endpoints: common.Endpoints()}, etcd.Config{Prefix: fmt.Sprintf("bench%d/", prefixes.Add(1))})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.Must(b, err)
 	defer db.Close()
 	store := newRows(db)
 	n := 0
@@ -136,9 +125,7 @@ func BenchmarkProjection(b *testing.B) {
 		if err == nil {
 			_, err = store.ProjectRows(b.Context(), key, record)
 		}
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.Must(b, err)
 		n++
 	}
 	b.ReportMetric(float64(64*n)/b.Elapsed().Seconds(), "rows/s")

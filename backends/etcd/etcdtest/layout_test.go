@@ -13,14 +13,13 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func rawClient(t *testing.T, config clientv3.Config) *clientv3.Client {
 	t.Helper()
 	client, err := clientv3.New(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -32,17 +31,13 @@ func TestLayout(t *testing.T) {
 	db := openAs(t, prefix, common.Endpoints()...)
 	views, rows := durable.New[string](db.Kind("views"), storetest.Show), durable.NewRows[string](db.Kind("rows"), storetest.Of, storetest.Entry.Ident)
 	log := storetest.Log{Entries: []storetest.Entry{{ID: "a/b", N: 1}, {ID: "c", N: 2}}}
-	if err := views.Project(t.Context(), "k/é", mustCommit(t, views, "k/é", storetest.Record{}, log)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, views.Project(t.Context(), "k/é", mustCommit(t, views, "k/é", storetest.Record{}, log)))
 	if left, err := rows.ProjectRows(t.Context(), "k", mustCommit(t, rows, "k", storetest.Record{}, log)); len(left) > 0 || err != nil {
 		t.Fatal(left, err)
 	}
 	refused := mustCommit(t, rows, "l", storetest.Record{}, storetest.Log{})
 	why := backends.Refusal{Since: time.UnixMilli(0), Tries: 2, Cause: "no"}
-	if err := rows.Refuse(t.Context(), "l", refused, why); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, rows.Refuse(t.Context(), "l", refused, why))
 	want := []string{
 		"format", `{"version":1}`,
 		"rows/p/l", "since",
@@ -55,9 +50,7 @@ func TestLayout(t *testing.T) {
 		"views/v/k%2F%C3%A9", `[{"ID":"a/b","N":1},{"ID":"c","N":2}]`,
 	}
 	held, err := rawClient(t, clientv3.Config{Endpoints: common.Endpoints()}).Get(t.Context(), prefix, clientv3.WithPrefix())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	var got []string
 	for _, kv := range held.Kvs {
 		got = append(got, string(kv.Key[len(prefix):]), string(kv.Value))
@@ -66,9 +59,7 @@ func TestLayout(t *testing.T) {
 		t.Errorf("got the marker %q, want the time of its commit in milliseconds", got[3])
 	}
 	got[3] = "since"
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, got, want)
 }
 
 // Bodies, views and rows without bytes are stored, and are not taken for missing ones.
@@ -82,9 +73,7 @@ func TestEmptyValues(t *testing.T) {
 	if err == nil {
 		err = engine.Settle(t.Context(), "k", stored.Fence, empty, []durable.StoredRow{{Body: empty}})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if held, err := engine.Read(t.Context(), "k"); held.Fence == 0 || held.Behind || held.Body == nil || len(held.Body) > 0 || err != nil {
 		t.Errorf("got %+v, %v, want an empty body", held, err)
 	}

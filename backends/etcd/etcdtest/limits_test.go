@@ -20,6 +20,7 @@ import (
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func logOf(n int, id string) storetest.Log {
@@ -33,9 +34,7 @@ func logOf(n int, id string) storetest.Log {
 func mustCommit(t *testing.T, s storetest.Common, key string, read storetest.Record, log storetest.Log) storetest.Record {
 	t.Helper()
 	stored, err := s.Commit(t.Context(), key, read, storetest.Record{Body: log, Behind: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return stored
 }
 
@@ -64,9 +63,7 @@ func TestTransactions(t *testing.T) {
 		key := fmt.Sprint(tt.rows)
 		before := cluster.Writes()
 		record := mustCommit(t, store, key, storetest.Record{}, logOf(tt.rows, ""))
-		if got := cluster.Writes() - before; got != 1 {
-			t.Errorf("commit: got %d transactions, want 1", got)
-		}
+		assert.Equal(t, cluster.Writes()-before, 1)
 		before = cluster.Writes()
 		requests.Store(0)
 		if left, err := store.ProjectRows(t.Context(), key, record); len(left) > 0 || err != nil {
@@ -119,9 +116,7 @@ func TestListings(t *testing.T) {
 	}, etcd.Config{Prefix: prefix, Timeout: 10 * time.Second}))
 	listed := map[string]bool{}
 	for key, err := range store.PendingKeys(t.Context()) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		listed[key] = true
 	}
 	if len(listed) != keys || counted.Load() > 9*keys {
@@ -201,9 +196,7 @@ func TestManyLargeRows(t *testing.T) {
 	for i := range 12 {
 		rows = append(rows, storetest.Entry{ID: fmt.Sprint(i, "-", strings.Repeat("x", 100<<10)), N: i})
 	}
-	if err := errors.Join(store.Put(t.Context(), "k", rows)...); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, errors.Join(store.Put(t.Context(), "k", rows)...))
 	if got, err := store.Rows(t.Context(), "k"); !slices.Equal(got, rows) || err != nil {
 		t.Errorf("got %d rows, %v, want %d in order", len(got), err, len(rows))
 	}
@@ -267,19 +260,13 @@ func TestKeysWithSlashes(t *testing.T) {
 	}
 	var listed []string
 	for key, err := range store.Keys(t.Context()) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		listed = append(listed, key)
 	}
 	slices.Sort(listed)
-	if want := slices.Sorted(slices.Values(keys)); !slices.Equal(listed, want) {
-		t.Errorf("got keys %q, want %q", listed, want)
-	}
+	assert.EqualSlices(t, listed, slices.Sorted(slices.Values(keys)))
 	held, err := store.Read(t.Context(), "a")
-	if err := errors.Join(err, store.Delete(t.Context(), "a", held)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(err, store.Delete(t.Context(), "a", held)))
 	if rows, err := store.Rows(t.Context(), "a/b"); len(rows) != 2 || err != nil {
 		t.Errorf("after the delete of a: got rows %v, %v of a/b, want both", rows, err)
 	}

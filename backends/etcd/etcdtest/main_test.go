@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
@@ -105,9 +106,7 @@ func openWith(t *testing.T, client clientv3.Config, config etcd.Config) (db *etc
 		db, err = etcd.Open(t.Context(), client, config)
 		return !errors.Is(err, etcd.ErrTimeout) && !errors.Is(err, context.DeadlineExceeded)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() {
 		if err := db.Close(); err != nil {
 			t.Errorf("close: %v", err)
@@ -120,9 +119,7 @@ func openWith(t *testing.T, client clientv3.Config, config etcd.Config) (db *etc
 func start(t *testing.T, config etcdtest.Config) *etcdtest.Cluster {
 	t.Helper()
 	cluster, err := etcdtest.Start(t.TempDir(), config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(cluster.Close)
 	return cluster
 }
@@ -156,9 +153,7 @@ func through(t *testing.T, endpoints []string) (proxies []*proxy.Proxy, addresse
 	t.Helper()
 	for _, endpoint := range endpoints {
 		p, err := proxy.New("tcp", endpoint)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		t.Cleanup(func() { p.Close() })
 		proxies, addresses = append(proxies, p), append(addresses, p.Addr().String())
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/schedule"
 )
@@ -60,9 +61,7 @@ func TestOutcomes(t *testing.T) {
 				// The server had no leader or was too busy, and refused the write. That reply was
 				// lost, so this try shows nothing.
 			}
-			if landed != tt.landed {
-				t.Errorf("landed: got %v, want %v", landed, tt.landed)
-			}
+			assert.Equal(t, landed, tt.landed)
 			if !errors.Is(err, backends.ErrUnknown) {
 				t.Errorf("got %v, want an unknown outcome", err)
 			}
@@ -175,9 +174,7 @@ func TestNoWriteIsSentTwice(t *testing.T) {
 
 	sent.Store(0)
 	client, err := clientv3.New(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer client.Close()
 	key := newPrefix() + "plain"
 	answer, err := client.Txn(t.Context()).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).Then(clientv3.OpPut(key, "")).Commit()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/etcd/etcdtest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -63,9 +64,7 @@ type processes struct {
 func startProcesses(t *testing.T) *processes {
 	t.Helper()
 	cluster, err := etcdtest.Reserve(t.TempDir(), etcdtest.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	p := &processes{cluster, make([]*exec.Cmd, len(cluster.Endpoints()))}
 	t.Cleanup(func() {
 		p.kill(0, 1, 2)
@@ -84,9 +83,7 @@ func (p *processes) start(t *testing.T, nodes ...int) {
 		all.Go(func() { errs[n] = p.run(n) })
 	}
 	all.Wait()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(errs...))
 }
 
 func (p *processes) run(n int) error {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // KindsApart has the same keys in two kinds of records of one database, and finishes and deletes
@@ -42,9 +43,7 @@ func KindsApart[E durable.Engine](t *testing.T, kind func(name string) E) {
 			}
 
 			read, err := ours.Read(t.Context(), "k")
-			if err := errors.Join(err, ours.Delete(t.Context(), "k", read)); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, errors.Join(err, ours.Delete(t.Context(), "k", read)))
 			wantHeld(t, ours, "k", 0, nil, nil, nil)
 			wantHeld(t, theirs, "k", 2, []int{2}, []string{"k", "other"}, []string{"other"})
 			if again := enter(t, ours, "k", 4); again.Fence == read.Fence || again.Fence == first.Fence {
@@ -66,9 +65,7 @@ func enter(t *testing.T, s Subject, key string, n int) Record {
 	t.Helper()
 	next := Record{Body: Log{Entries: []Entry{{ID: "the same", N: n}}}, Behind: true}
 	stored, err := s.Commit(t.Context(), key, Record{}, next)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return stored
 }
 
@@ -93,8 +90,6 @@ func wantHeld(t *testing.T, s Subject, key string, n int, view []int, keys, pend
 		got  iter.Seq2[string, error]
 		want []string
 	}{{s.Keys(t.Context()), keys}, {s.PendingKeys(t.Context()), pending}} {
-		if got := collect(t, listing.got); !slices.Equal(got, listing.want) {
-			t.Errorf("listed: got %q, want %q", got, listing.want)
-		}
+		assert.EqualSlices(t, collect(t, listing.got), listing.want)
 	}
 }

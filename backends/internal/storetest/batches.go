@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -104,9 +105,7 @@ func Batches(t *testing.T, alone, together Whole, gather func()) {
 		}
 	}
 	for _, view := range []string{"v", "w"} {
-		if err := errors.Join(alone.Register(ctx, view), together.Register(ctx, view)); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, errors.Join(alone.Register(ctx, view), together.Register(ctx, view)))
 	}
 	gather()
 	for _, batch := range []struct {
@@ -160,9 +159,7 @@ func contents(t *testing.T, e Whole, key string) string {
 	rows, rowsErr := e.Rows(t.Context(), key)
 	log, logErr := e.ReadLog(t.Context(), key, nil)
 	entries, entriesErr := e.Entries(t.Context(), key, 0, log.Len)
-	if err := errors.Join(recordErr, viewErr, rowsErr, logErr, entriesErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(recordErr, viewErr, rowsErr, logErr, entriesErr))
 	var all strings.Builder
 	fmt.Fprintf(&all, "record %t %s, view %s, rows %s, log from %d to %d %s", record.Behind, record.Body, view, rows, log.First, log.Len, log.State)
 	for _, m := range sorted(log.Marks) {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Bench runs the benchmarks of a store. open must return an empty database, and transactions the
@@ -19,9 +21,7 @@ func Bench[DB any](b *testing.B, kinds []Kind[DB], open func(b *testing.B) DB, t
 			if err == nil {
 				_, err = s.Commit(b.Context(), "k", record, body)
 			}
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.Must(b, err)
 		}
 	})
 	b.Run("commit, 64 writers of a key each", func(b *testing.B) {
@@ -59,9 +59,7 @@ func Bench[DB any](b *testing.B, kinds []Kind[DB], open func(b *testing.B) DB, t
 			if err == nil {
 				_, err = s.Project(b.Context(), key, record)
 			}
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.Must(b, err)
 		}
 		b.ReportMetric(float64(64*n)/b.Elapsed().Seconds(), "rows/s")
 	})

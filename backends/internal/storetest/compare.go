@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Compared spoils views of both kinds, checks what a comparison with their records says, and removes
@@ -26,9 +27,7 @@ func Compared(t *testing.T, views Views, rows Rows) {
 	commit := func(s Common, read Record, behind bool, entries ...Entry) Record {
 		t.Helper()
 		stored, err := s.Commit(ctx, "k", read, Record{Body: Log{Entries: entries}, Behind: behind})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		return stored
 	}
 	a, b, c := Entry{ID: "a", N: 1}, Entry{ID: "b", N: 2}, Entry{ID: "c", N: 3}
@@ -36,9 +35,7 @@ func Compared(t *testing.T, views Views, rows Rows) {
 	want(views.Compare(ctx, "k", Record{}))(is{})
 	read := commit(views, Record{}, false, a) // No marker says that there is no view.
 	want(views.Compare(ctx, "k", read))(is{Entries: 1, Missing: []string{"k"}})
-	if err := views.Project(ctx, "k", read); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, views.Project(ctx, "k", read))
 	read, _ = views.Read(ctx, "k")
 	want(views.Compare(ctx, "k", read))(is{Entries: 1})
 	want(views.Compare(ctx, "k", Record{}))(is{Orphaned: []string{"k"}})
@@ -49,9 +46,7 @@ func Compared(t *testing.T, views Views, rows Rows) {
 	old := commit(rows, Record{}, true, a, b, c)
 	other := b
 	other.N++
-	if err := errors.Join(rows.Put(ctx, "k", []Entry{other, {ID: "d/ü"}, {ID: "e"}})...); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(rows.Put(ctx, "k", []Entry{other, {ID: "d/ü"}, {ID: "e"}})...))
 	want(rows.Compare(ctx, "k", old))(is{Entries: 3, Late: []string{"a", "c"}, Different: []string{"b"}, Orphaned: []string{"d/ü", "e"}})
 	held := commit(rows, old, true, a, b, c)
 	if err := rows.RemoveRows(ctx, "k", old, []string{"d/ü"}); !errors.Is(err, backends.ErrConflict) {
@@ -64,9 +59,7 @@ func Compared(t *testing.T, views Views, rows Rows) {
 		t.Fatal(err)
 	}
 	held, _ = rows.Read(ctx, "k")
-	if err := rows.RemoveRows(ctx, "k", held, []string{"d/ü", "b", "none"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, rows.RemoveRows(ctx, "k", held, []string{"d/ü", "b", "none"}))
 	if after, err := rows.Read(ctx, "k"); after.Fence != held.Fence || after.Behind || err != nil {
 		t.Errorf("got record %+v, %v after rows were removed, want it as it was", after, err)
 	}

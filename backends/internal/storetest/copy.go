@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Copies checks that an empty database tells what it keeps, and takes it from another one.
@@ -38,13 +39,9 @@ func Copies[E durable.Engine](t *testing.T, db interface {
 func takesViews(t *testing.T, e durable.Copier) {
 	ctx := t.Context()
 	first, err := e.Commit(ctx, "k", 0, durable.StoredRecord{Behind: true, Body: []byte("one")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	next, err := e.Commit(ctx, "k", first.Fence, durable.StoredRecord{Body: []byte("two")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	for fence, want := range map[backends.Fence]error{next.Fence: nil, first.Fence: backends.ErrConflict, next.Fence + 1: backends.ErrConflict} {
 		if err := e.PutView(ctx, "k", fence, []byte(fmt.Sprint(fence))); !errors.Is(err, want) {
 			t.Errorf("put at fence %d of %d: got %v, want %v", fence, next.Fence, err, want)
@@ -66,9 +63,7 @@ func takesLogs(t *testing.T, from, to durable.LogCopier) {
 	ctx := t.Context()
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 	}
 	fence, _, err := from.CommitLog(ctx, "k", 0, []byte("state"), storedEntries(0, 9))
 	must(err)
@@ -160,9 +155,7 @@ func wantSameLog(t *testing.T, from, to durable.LogCopier) {
 		log, err := e.ReadLog(t.Context(), "k", []string{"e1", "e8"})
 		left, leftErr := e.Left(t.Context(), "k", "early")
 		entries, entriesErr := e.Entries(t.Context(), "k", 0, 100)
-		if err := errors.Join(err, leftErr, entriesErr); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, errors.Join(err, leftErr, entriesErr))
 		early, late := markOf(t, e, "early"), markOf(t, e, "late")
 		early.Fence, late.Fence = 0, 0
 		slices.SortFunc(log.Found, func(a, b durable.StoredEntry) int { return int(a.Pos - b.Pos) })

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Deleted checks what the documentation of Delete says. After it, a late retry of an entry creates
@@ -20,15 +21,11 @@ func Deleted(t *testing.T, s Rows) {
 			t.Fatalf("got %+v, want a record without the entry", read)
 		}
 		stored, err := s.Commit(ctx, "deleted", read, Record{Body: body, Behind: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		return stored
 	}
 	first := commit(Record{})
-	if err := s.Delete(ctx, "deleted", first); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, s.Delete(ctx, "deleted", first))
 	if _, err := s.ProjectRows(ctx, "deleted", first); !errors.Is(err, backends.ErrConflict) {
 		t.Errorf("a projection of what is deleted: got %v, want a conflict", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 const errFunds goferry.Rejection = "insufficient funds"
@@ -49,13 +50,9 @@ func FixtureService(t *testing.T, db goferry.DB) {
 		mailed.Store(fmt.Sprint(e.Key, e.Offset), true)
 		return nil
 	}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer s.Close(ctx)
-	if err := s.WaitIdle(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, s.WaitIdle(ctx))
 	for _, repeat := range []struct {
 		key, id string
 		command transfer

@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -137,9 +138,7 @@ func oneTransaction[Tx any](t *testing.T, s *till[Tx], write provided) {
 	wantProjected(t, write, "one", 2, inputs(1, 2)...)
 	wantProjected(t, write, "one", 2, inputs(3, 4)...)
 	wantProjected(t, write, "one", 1, inputs(3)...)
-	if got := s.tables.Transactions() - before; got != 2 {
-		t.Errorf("got %d transactions, want 2", got)
-	}
+	assert.Equal(t, s.tables.Transactions()-before, 2)
 	s.wantRows(t, "one", 1, 2, 3, 4)
 }
 
@@ -197,9 +196,7 @@ func (s *till[Tx]) tryAgain(t *testing.T, write provided, key string) []backends
 	t.Helper()
 	left := func() []backends.Left {
 		all, err := s.Left(t.Context(), key, "rows")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		return all
 	}
 	mark, _ := mustRead(t, s, key).Mark("rows")
@@ -261,9 +258,7 @@ func severalShow[Tx any](t *testing.T, s *till[Tx], write provided) {
 	}
 	var committed []string
 	for at, err := range s.Entries(t.Context(), "several", 0, writers*each+1) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		committed = append(committed, at.ID)
 	}
 	if got := s.tables.Rows(t, "several"); len(got) != writers*each || !slices.Equal(got, committed) {

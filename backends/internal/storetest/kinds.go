@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -42,13 +43,9 @@ func ManyRows(t *testing.T, s Subject, transactions func() uint64) {
 		log.Entries = append(log.Entries, Entry{ID: strconv.Itoa(i), N: i})
 	}
 	record, err := s.Commit(t.Context(), "many", Record{}, Record{Body: log, Behind: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	mustProject(t, s, "many", record)
-	if got := transactions(); got != 2 {
-		t.Errorf("transactions: got %d, want 2", got)
-	}
+	assert.Equal(t, transactions(), 2)
 	if shown, err := s.Shown(t.Context(), "many"); err != nil || !slices.Equal(shown, log.Entries) {
 		t.Errorf("rows: got %d, %v, want %d, in their order", len(shown), err, n)
 	}

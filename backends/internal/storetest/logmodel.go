@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // likeMemory makes random calls on a store of logs and on one in memory, and wants the same of
@@ -111,32 +112,24 @@ func (m *logModel) unpark(t *rapid.T) {
 	key, _ := m.draw(t)
 	view := rapid.SampledFrom(modelViews).Draw(t, "view")
 	for _, s := range []Ledger{m.stores.got, m.stores.want} {
-		if err := s.Unpark(t.Context(), key, view); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, s.Unpark(t.Context(), key, view))
 		log, err := s.Read(t.Context(), key)
 		mark, ok := log.Mark(view)
 		if err == nil && ok {
 			_, err = s.Move(t.Context(), key, mark, backends.Move{Shown: mark.Shown, Done: modelPlaces})
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 	}
 }
 
 func (m *logModel) register(t *rapid.T) {
 	view := rapid.SampledFrom(modelViews).Draw(t, "view")
-	if err := errors.Join(m.stores.got.Register(t.Context(), view), m.stores.want.Register(t.Context(), view)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(m.stores.got.Register(t.Context(), view), m.stores.want.Register(t.Context(), view)))
 }
 
 func (m *logModel) drop(t *rapid.T) {
 	view := rapid.SampledFrom(modelViews).Draw(t, "view")
-	if err := errors.Join(m.stores.got.Drop(t.Context(), view), m.stores.want.Drop(t.Context(), view)); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(m.stores.got.Drop(t.Context(), view), m.stores.want.Drop(t.Context(), view)))
 }
 
 func (m *logModel) trim(t *rapid.T) {
@@ -159,9 +152,7 @@ func (m *logModel) check(t *rapid.T) {
 	key := m.touched
 	got, gotErr := m.stores.got.ReadFor(t.Context(), key, modelIDs)
 	want, wantErr := m.stores.want.ReadFor(t.Context(), key, modelIDs)
-	if err := errors.Join(gotErr, wantErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(gotErr, wantErr))
 	sameLog(t, got, want)
 	m.sameEntries(t, key)
 	for _, id := range modelIDs {
@@ -192,9 +183,7 @@ func (m *logModel) check(t *rapid.T) {
 func (m *logModel) sameEntries(t *rapid.T, key string) {
 	all := func(s Ledger) (all []backends.At[string, Entry]) {
 		for at, err := range s.Entries(t.Context(), key, 0, 1000) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			all = append(all, at)
 		}
 		return all
@@ -208,9 +197,7 @@ func (m *logModel) sameEntries(t *rapid.T, key string) {
 func (m *logModel) parked(t *rapid.T, s Ledger, view string) string {
 	var all []string
 	for parked, err := range s.Parked(t.Context(), view) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		all = append(all, fmt.Sprint(parked.Key, parked.Tries))
 	}
 	slices.Sort(all)
@@ -220,9 +207,7 @@ func (m *logModel) parked(t *rapid.T, s Ledger, view string) string {
 
 func (m *logModel) listed(t *rapid.T, all iter.Seq2[string, error]) (keys []string) {
 	for key, err := range all {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		keys = append(keys, key)
 	}
 	slices.Sort(keys)

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -164,9 +165,7 @@ func wantEntries(t *testing.T, got iter.Seq2[backends.At[string, Entry], error],
 		}
 		held = append(held, at)
 	}
-	if !slices.Equal(held, want) {
-		t.Errorf("entries: got %v, want %v", held, want)
-	}
+	assert.EqualSlices(t, held, want)
 }
 
 func wantMark(t *testing.T, log LedgerLog, view string, shown int64, behind bool) {
@@ -446,16 +445,12 @@ func droppedViews(t *testing.T, s Ledger) {
 	wantProgress(t, s, "view", 2, 2)
 	old, _ := log.Mark("view")
 	old, err := s.Move(ctx, "k", old, backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	wantProgress(t, s, "view", 2, 2)
 	shown := mustMove(t, s, "k2", mustRead(t, s, "k2").Marks[0], 1)
 	wantProgress(t, s, shown.View, 1, 2)
 	for range 2 {
-		if err := s.Drop(ctx, "view"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, s.Drop(ctx, "view"))
 	}
 	wantProgress(t, s, "view", 2, 2)
 	_, err = s.Move(ctx, "k", old, backends.Move{Shown: 2})

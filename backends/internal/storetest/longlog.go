@@ -14,6 +14,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/mishap"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -94,9 +95,7 @@ func (l *longLog) start(t *testing.T, name, views string) *mishap.Process {
 	cmd := l.child.Start(t, l.dir)
 	cmd.Env = append(cmd.Environ(), fmt.Sprint(longWriter, "=", name, " ", views))
 	p, err := mishap.Start(cmd, longAck)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() { p.Kill() })
 	await(t, p)
 	return p
@@ -104,9 +103,7 @@ func (l *longLog) start(t *testing.T, name, views string) *mishap.Process {
 
 func await(t *testing.T, p *mishap.Process) {
 	t.Helper()
-	if err := p.Await(1+rand.IntN(20), Patience); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, p.Await(1+rand.IntN(20), Patience))
 }
 
 // cutPower cuts the power of the disk while the processes write. It counts only the
@@ -121,9 +118,7 @@ func (l *longLog) cutPower(t *testing.T, writers ...*mishap.Process) {
 	for i, p := range writers {
 		l.take(t, p.Kill()[:before[i]])
 	}
-	if err := errors.Join(err, l.disk.Unmount(), l.disk.Mount()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(err, l.disk.Unmount(), l.disk.Mount()))
 }
 
 // take keeps what a process has printed.

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // follow makes random calls on a store, and compares all results with those of a model that is made
@@ -108,9 +109,7 @@ func (m *model) project(t *rapid.T) {
 	}
 	if took {
 		got, err := m.s.Read(t.Context(), key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		m.hold(t, key, got, Record{Body: read.Body})
 	}
 }
@@ -149,9 +148,7 @@ func (m *model) check(t *rapid.T) {
 func (m *model) checkListing(t *rapid.T, listing iter.Seq2[string, error], has func(Record) bool) {
 	listed := map[string]int{}
 	for key, err := range listing {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		listed[key]++
 	}
 	for _, key := range m.keys {

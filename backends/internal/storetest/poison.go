@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -113,13 +114,9 @@ func Poison(t *testing.T, store backends.ViewStore[string, Account], large int) 
 		})
 	}
 	all.Wait()
-	if err := lanes.Close(context.WithoutCancel(ctx)); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, lanes.Close(context.WithoutCancel(ctx)))
 	record, err := store.Read(ctx, "k")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	times := map[string]int{}
 	for _, p := range record.Body.Postings {
 		times[p.ID]++

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // KeyLedger is a [Ledger] that can register a view for one key.
@@ -94,9 +95,7 @@ func unfinishedRegistration(t *testing.T, s KeyLedger) {
 	}
 
 	mustRegisterKey(t, s, keys[0], "dropped")
-	if err := s.Drop(ctx, "dropped"); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, s.Drop(ctx, "dropped"))
 	if got := collect(t, s.Behind(ctx, "dropped")); len(got) > 0 {
 		t.Errorf("a dropped view: got the pending keys %v, want none", got)
 	}
@@ -110,9 +109,7 @@ func concurrentRegistrations(t *testing.T, s KeyLedger) {
 	for _, key := range keys {
 		calls.Go(func() { wantProjected(t, write, key, 1, inputs(4)...) })
 	}
-	if err := s.Register(t.Context(), "rows"); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, s.Register(t.Context(), "rows"))
 	calls.Wait()
 	wantProgress(t, s, "rows", 0, int64(len(keys)))
 }

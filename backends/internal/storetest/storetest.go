@@ -17,6 +17,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -152,9 +153,7 @@ func Test[DB any](t *testing.T, kinds []Kind[DB], open func(t *testing.T) DB) {
 		t.Run(kind.Name, func(t *testing.T) {
 			t.Parallel()
 			s := kind.Of(open(t))
-			if err := ended(t.Context(), s); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, ended(t.Context(), s))
 			checkLag(t, s)
 			checkParked(t, s)
 			follow(t, s, kind.byRow)
@@ -184,9 +183,7 @@ func checkPages(t *testing.T, s Subject) {
 			mustProject(t, s, key, read(t, s, key))
 		}
 	}
-	if listed != many {
-		t.Errorf("keys listed: got %d, want %d", listed, many)
-	}
+	assert.Equal(t, listed, many)
 	for range s.Keys(t.Context()) {
 		break
 	}

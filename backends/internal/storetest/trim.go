@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -92,9 +93,7 @@ func trimmed(t *testing.T, s Ledger) {
 		}
 	}
 	wantTrimmed(t, s, 12, 10, "late")
-	if err := s.Drop(ctx, "late"); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, s.Drop(ctx, "late"))
 	wantTrimmed(t, s, 12, 12, "")
 }
 
@@ -156,9 +155,7 @@ func trimmedBesideOthers(t *testing.T, s Ledger) {
 			wantEntries(t, s.Entries(t.Context(), "k", mark.Shown, read.Len), mark.Shown, numbers(int(mark.Shown), int(read.Len))...)
 			mustMove(t, s, "k", mark, read.Len)
 		}
-		if err := s.Drop(t.Context(), view); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, s.Drop(t.Context(), view))
 	}
 }
 
@@ -175,9 +172,7 @@ func deletedLogs(t *testing.T, s Ledger) {
 		marks = append(marks, mustMove(t, s, "k", marks[n], n+1))
 	}
 	mark, err := s.Move(ctx, "k", marks[3], backends.Move{Shown: 2000, Left: []backends.Left{{Pos: 1500}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	wantTrimmed(t, s, 1200, 1200, "")
 	for _, stale := range []LedgerLog{{}, first} {
 		wantClass(t, "a stale delete", s.Delete(ctx, "k", stale), backends.ErrConflict)

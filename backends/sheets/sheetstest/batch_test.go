@@ -9,6 +9,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func updateRange(r *sheets.GridRange, fields string, rows ...*sheets.RowData) *sheets.Request {
@@ -280,9 +281,7 @@ func TestBatchSize(t *testing.T) {
 	refused(t, err, 400, "at least one request")
 	body := `{"requests":[{}` + strings.Repeat(",{}", 100_000) + `]}`
 	res, err := r.Client().Post("https://sheets.test/v4/spreadsheets/"+r.id+":batchUpdate", "application/json", strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer res.Body.Close()
 	refused(t, googleapi.CheckResponse(res), 400, "more than the maximum of 100000")
 }
@@ -310,9 +309,7 @@ func TestProtection(t *testing.T) {
 	r := newRig(t, sheetstest.Options{})
 	r.must(t, addTab(7, "T"), protect(sheets.GridRange{}, 3), put(0, 0, 0, "own protection does not stop its owner"))
 	err := r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("T").Protect() })
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	tests := []struct {
 		name    string
 		request *sheets.Request
@@ -333,18 +330,14 @@ func TestProtection(t *testing.T) {
 		})
 	}
 	book, err := r.client.Spreadsheets.Get(r.id).Ranges("T").Fields("sheets.protectedRanges").Do()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	foreign := book.Sheets[0].ProtectedRanges[0]
 	if foreign.RequestingUserCanEdit {
 		t.Error("got a range that the client can edit, want a foreign one")
 	}
 	_, err = r.batch(t.Context(), unprotect(foreign.ProtectedRangeId))
 	refused(t, err, 400, "protected cell or object")
-	if err := r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("T").Unprotect() }); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("T").Unprotect() }))
 	r.must(t, put(7, 0, 0, "x"), unprotect(3))
 }
 

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestAppendCells(t *testing.T) {
@@ -18,9 +19,7 @@ func TestAppendCells(t *testing.T) {
 	r.must(t, put(0, 999, 0, "last"), add("a"), add("b"))
 	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { r.must(t, add("overwritten")) }})
 	r.must(t, add("c"), add("d"))
-	if got, want := show(r.Rows(r.id, "Sheet1")[999:]), "[[last] [a] [b] [c] [d]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, show(r.Rows(r.id, "Sheet1")[999:]), "[[last] [a] [b] [c] [d]]")
 }
 
 func TestNotesStayWithTheirCells(t *testing.T) {
@@ -47,9 +46,7 @@ func TestNotesStayWithTheirCells(t *testing.T) {
 	} {
 		r.must(t, step.request)
 		book, err := r.client.Spreadsheets.Get(r.id).Fields("sheets.data.rowData.values(formattedValue,note)").Do()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		got := ""
 		for at, row := range book.Sheets[0].Data[0].RowData {
 			for _, cell := range row.Values {

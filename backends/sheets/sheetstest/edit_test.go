@@ -9,6 +9,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestEdit(t *testing.T) {
@@ -37,12 +38,8 @@ func TestEdit(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
 			r.must(t, put(0, 0, 0, "a", "b"), put(0, 1, 0, "c", "d"))
-			if err := r.Edit(r.id, test.edit); err != nil {
-				t.Fatal(err)
-			}
-			if got := show(r.Rows(r.id, "Sheet1")); got != test.want {
-				t.Errorf("got %s, want %s", got, test.want)
-			}
+			assert.Must(t, r.Edit(r.id, test.edit))
+			assert.Equal(t, show(r.Rows(r.id, "Sheet1")), test.want)
 		})
 	}
 }
@@ -55,12 +52,8 @@ func TestEditTabs(t *testing.T) {
 		e.Tab("Sheet1").Delete()
 		e.Tab("New").Rename("Newer")
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := fmt.Sprint(len(r.Tabs(r.id)), r.Rows(r.id, "Newer")); got != "1 [[x]]" {
-		t.Errorf("got %s, want 1 [[x]]", got)
-	}
+	assert.Must(t, err)
+	assert.Equal(t, fmt.Sprint(len(r.Tabs(r.id)), r.Rows(r.id, "Newer")), "1 [[x]]")
 }
 
 // TestEditFails: the first error is reported and nothing is changed.
@@ -89,9 +82,7 @@ func TestEditFails(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), test.text) {
 				t.Errorf("got %v, want %q", err, test.text)
 			}
-			if got := show(r.Rows(r.id, "Sheet1")); got != "[]" {
-				t.Errorf("got %s, want []", got)
-			}
+			assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[]")
 		})
 	}
 	if err := newRig(t, sheetstest.Options{}).Edit("nowhere", nil); err == nil {
@@ -133,21 +124,15 @@ func TestCopy(t *testing.T) {
 	r.must(t, addTab(7, "T"), put(7, 0, 0, "x"), mark(7, 4, "v"), mark(7, 5, "v"), mark(7, 6, "v"))
 	first := r.id
 	id, err := r.Copy(first)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	r.must(t, put(7, 0, 1, "first"), mark(7, 7, "first"))
 	r.id = id
 	r.must(t, put(7, 0, 1, "copy"), mark(7, 7, "copy"))
 	for id, name := range map[string]string{first: "first", id: "copy"} {
 		m := r.Metadata(id)
-		if got, want := fmt.Sprintf("%v %d %s", r.Rows(id, "T"), len(m), m[3].MetadataValue), fmt.Sprintf("[[x %s]] 4 %s", name, name); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, fmt.Sprintf("%v %d %s", r.Rows(id, "T"), len(m), m[3].MetadataValue), fmt.Sprintf("[[x %s]] 4 %s", name, name))
 	}
-	if got, want := tabs(r), "Sheet1#0 1000x26, T#7 1000x26"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, tabs(r), "Sheet1#0 1000x26, T#7 1000x26")
 	if _, err := r.Copy("nowhere"); err == nil {
 		t.Error("got no error for a spreadsheet that is not there")
 	}
@@ -224,9 +209,7 @@ func TestMisspeltField(t *testing.T) {
 	r := newRig(t, sheetstest.Options{})
 	for _, body := range []string{`{"request":[]}`, `{"requests":[{"addSheet":{"property":{}}}]}`, `{"requests":`} {
 		res, err := r.Client().Post("https://sheets.test/v4/spreadsheets/"+r.id+":batchUpdate", "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		res.Body.Close()
 		if res.StatusCode != 400 {
 			t.Errorf("%s: got %s, want 400", body, res.Status)

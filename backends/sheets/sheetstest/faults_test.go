@@ -14,6 +14,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestKinds runs one write under every kind of fault: what the client sees, and whether the write
@@ -152,18 +153,12 @@ func TestLateWritesLandInOrder(t *testing.T) {
 	}
 	r.id = mine
 	r.must(t, put(0, 0, 0, "next"))
-	if got, want := show(r.Rows(r.id, "Sheet1")), "[[next second]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[next second]]")
 	late(put(0, 1, 0, "on demand"))
 	late(put(9, 0, 0, "refused"))
 	late() // Does not even decode.
-	if n := r.DeliverLate(); n != 1 {
-		t.Errorf("got %d delivered, want 1", n)
-	}
-	if got, want := show(r.Rows(r.id, "Sheet1")), "[[next second] [on demand]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, r.DeliverLate(), 1)
+	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[next second] [on demand]]")
 }
 
 // TestLateWriteLosesToItsFence: of a late batch and its resend at most one takes effect.
@@ -176,9 +171,7 @@ func TestLateWriteLosesToItsFence(t *testing.T) {
 	if code(first) != 503 || code(again) != 400 {
 		t.Errorf("got %v and %v, want 503 and 400", first, again)
 	}
-	if got := show(r.Rows(r.id, "Sheet1")); got != "[[x]]" {
-		t.Errorf("got %s, want [[x]]", got)
-	}
+	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[x]]")
 }
 
 func TestLateCreate(t *testing.T) {
@@ -204,9 +197,7 @@ func TestStaleReads(t *testing.T) {
 		r.Inject(sheetstest.OpValuesGet, 1, sheetstest.Fault{Stale: back})
 		got += read(t, r, "Sheet1!A1")
 	}
-	if want := "[[4]][[3]][[2]][[1]][[0]][][]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, got, "[[4]][[3]][[2]][[1]][[0]][][]")
 }
 
 // TestBefore edits between a client's read and its write.
@@ -215,16 +206,12 @@ func TestBefore(t *testing.T) {
 	r := newRig(t, sheetstest.Options{})
 	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
 		err := r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("Sheet1").InsertRows(0, 1) })
-		if err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, err)
 	}})
 	r.must(t, put(0, 0, 0, "x"))
 	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { r.must(t, put(0, 1, 0, "inner")) }})
 	r.must(t, put(0, 1, 1, "outer"))
-	if got, want := show(r.Rows(r.id, "Sheet1")), "[[x] [inner outer]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[x] [inner outer]]")
 }
 
 func TestDelay(t *testing.T) {
@@ -275,9 +262,7 @@ func TestAppendToAStaleEnd(t *testing.T) {
 	r.must(t, put(0, 0, 0, "x"))
 	r.Inject(sheetstest.OpValuesAppend, 1, sheetstest.Fault{Stale: 1})
 	r.push(t, "Sheet1", "y")
-	if got, want := show(r.Rows(r.id, "Sheet1")), "[[y]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[y]]")
 }
 
 // TestQuota spends an hour: in every minute 60 writes are done and the next is refused; reads have
@@ -325,7 +310,5 @@ func TestOneOfManyWins(t *testing.T) {
 			t.Errorf("batch %d: got row written %t, want %t", i, wrote, won)
 		}
 	}
-	if n := len(r.Metadata(r.id)); n != 1 {
-		t.Errorf("got %d entries, want 1", n)
-	}
+	assert.Equal(t, len(r.Metadata(r.id)), 1)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // encode writes the JSON that the MarshalJSON methods of the response types write.
@@ -19,25 +21,17 @@ func TestEncodeAsTheTypesDo(t *testing.T) {
 		tab.SetRow(2, 1, "below a blank row")
 		tab.ProtectRange("B2:C9")
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	for _, response := range []any{
 		s.newest(id).render(view{grid: true}),
 		&sheets.BatchUpdateSpreadsheetResponse{Replies: []*sheets.Response{{}}, ForceSendFields: []string{"SpreadsheetId", "UpdatedSpreadsheet"}},
 		&sheets.ValueRange{Values: [][]any{{"a", 1.5, true}, {}}, ForceSendFields: []string{"Range"}},
 	} {
 		text, err := json.Marshal(response)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		var got, want any
-		if err := json.Unmarshal(mask(nil).encode(nil, reflect.ValueOf(response)), &got); err != nil {
-			t.Fatal(err)
-		}
-		if err := json.Unmarshal(text, &want); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, json.Unmarshal(mask(nil).encode(nil, reflect.ValueOf(response)), &got))
+		assert.Must(t, json.Unmarshal(text, &want))
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}

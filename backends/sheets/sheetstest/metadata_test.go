@@ -7,6 +7,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // onBook creates metadata on the spreadsheet itself.
@@ -21,9 +22,7 @@ func TestMetadataByID(t *testing.T) {
 	r := newRig(t, sheetstest.Options{})
 	r.must(t, mark(0, 5, "v"))
 	m, err := r.client.Spreadsheets.DeveloperMetadata.Get(r.id, 5).Do()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if m.MetadataId != 5 || m.MetadataKey != "k" || m.MetadataValue != "v" || m.Location.LocationType != "SHEET" {
 		t.Errorf("got %+v, want entry 5 on a sheet", m)
 	}
@@ -57,16 +56,12 @@ func TestMetadataSearch(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			res, err := r.client.Spreadsheets.DeveloperMetadata.Search(r.id, &sheets.SearchDeveloperMetadataRequest{DataFilters: test.filters}).Do()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			ids := []int64{}
 			for _, m := range res.MatchedDeveloperMetadata {
 				ids = append(ids, m.DeveloperMetadata.MetadataId)
 			}
-			if got := fmt.Sprint(ids); got != test.want {
-				t.Errorf("got %s, want %s", got, test.want)
-			}
+			assert.Equal(t, fmt.Sprint(ids), test.want)
 		})
 	}
 	_, err := r.client.Spreadsheets.DeveloperMetadata.Search(r.id, &sheets.SearchDeveloperMetadataRequest{}).Do()
@@ -87,9 +82,7 @@ func TestMetadataEnds(t *testing.T) {
 	for _, m := range r.Metadata(r.id) {
 		got += fmt.Sprint(m.MetadataId, m.MetadataValue, " ")
 	}
-	if want := "2b 1again "; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, got, "2b 1again ")
 }
 
 // TestMetadataLimitIsPerPlace: every sheet and the book have their own 30,000 characters.

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/api/googleapi"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // code is the HTTP code of a call: 200, or what its error says.
@@ -110,10 +111,5 @@ func read(t fatal, r *rig, text string) string {
 
 func TestUnknownProfile(t *testing.T) {
 	t.Parallel()
-	defer func() {
-		if got := fmt.Sprint(recover()); !strings.Contains(got, "Options.Profile") {
-			t.Errorf("got panic %q, want the field named", got)
-		}
-	}()
-	sheetstest.New(sheetstest.Options{Profile: 7})
+	assert.Panics(t, "Options.Profile", func() { sheetstest.New(sheetstest.Options{Profile: 7}) })
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // table is a spreadsheet of two tabs for reads.
@@ -60,9 +61,7 @@ func TestValues(t *testing.T) {
 				one.MajorDimension(test.dimension)
 			}
 			got, err := one.Do()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			values, _ := json.Marshal(got.Values)
 			if string(values) != test.want || got.Range != test.wantRange {
 				t.Errorf("got  %s %s\nwant %s %s", got.Range, values, test.wantRange, test.want)
@@ -75,16 +74,12 @@ func TestValuesBatchGet(t *testing.T) {
 	t.Parallel()
 	r := table(t)
 	res, err := r.client.Spreadsheets.Values.BatchGet(r.id).Ranges("Sheet1!A1", "'It''s'!A2").ValueRenderOption("UNFORMATTED_VALUE").Do()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	got := ""
 	for _, v := range res.ValueRanges {
 		got += fmt.Sprint(v.Range, v.Values)
 	}
-	if want := "Sheet1!A1[[a]]'It''s'!A2[[z]]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, got, "Sheet1!A1[[a]]'It''s'!A2[[z]]")
 }
 
 func TestRangesThatDoNotParse(t *testing.T) {
@@ -227,12 +222,8 @@ func TestResponseShowsTheBatch(t *testing.T) {
 		ResponseRanges:               []string{"Sheet1!A1:B1", "New!A1"},
 	})
 	res, err := call.Do()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, want := texts(res.UpdatedSpreadsheet), "Sheet1: new 1New: there"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Must(t, err)
+	assert.Equal(t, texts(res.UpdatedSpreadsheet), "Sheet1: new 1New: there")
 }
 
 func TestResponseMask(t *testing.T) {
@@ -244,9 +235,7 @@ func TestResponseMask(t *testing.T) {
 		ResponseRanges:               []string{"Sheet1!A1"},
 	}).Fields("updatedSpreadsheet.sheets(properties.title,data.rowData.values.formattedValue)")
 	res, err := call.Do()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if got, want := texts(res.UpdatedSpreadsheet), "Sheet1: new"; got != want || res.Replies != nil || res.SpreadsheetId != "" {
 		t.Errorf("got %q with replies %v of %q, want only %q", got, res.Replies, res.SpreadsheetId, want)
 	}
@@ -276,19 +265,13 @@ func TestCreate(t *testing.T) {
 			{Properties: &sheets.SheetProperties{Title: "B", Hidden: true}},
 		},
 	}).Do()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if book.Properties.Title != "Made" || book.SpreadsheetId == r.id || len(book.Sheets) != 2 || !book.Sheets[1].Properties.Hidden {
 		t.Errorf("got %+v, want a book of two tabs, the second hidden", book)
 	}
-	if got := len(r.Tabs(book.SpreadsheetId)); got != 2 {
-		t.Errorf("got %d tabs, want 2", got)
-	}
+	assert.Equal(t, len(r.Tabs(book.SpreadsheetId)), 2)
 	plain, err := r.client.Spreadsheets.Create(&sheets.Spreadsheet{}).Do()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if plain.Sheets[0].Properties.Title != "Sheet1" || plain.SpreadsheetId == book.SpreadsheetId {
 		t.Errorf("got %+v, want a new book with Sheet1", plain)
 	}
@@ -314,7 +297,5 @@ func TestZeroValuesOnTheWire(t *testing.T) {
 	r := newRig(t, sheetstest.Options{Profile: sheetstest.P2})
 	r.must(t, put(0, 0, 0, "x", "x", "x", "x"))
 	r.must(t, put(0, 0, 0, 0, false, "", nil))
-	if got, want := fmt.Sprintf("%#v", r.Rows(r.id, "Sheet1")), `[][]interface {}{[]interface {}{0, false, ""}}`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, fmt.Sprintf("%#v", r.Rows(r.id, "Sheet1")), `[][]interface {}{[]interface {}{0, false, ""}}`)
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestSocket runs the client over a real socket, under both profiles.
@@ -18,14 +19,10 @@ func TestSocket(t *testing.T) {
 			t.Parallel()
 			server := sheetstest.New(sheetstest.Options{Profile: p, TB: t})
 			url, shut, err := server.Listen()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			defer shut()
 			service, err := sheets.NewService(t.Context(), option.WithEndpoint(url), option.WithoutAuthentication())
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			id := server.Create("Orders")
 			text := "a"
 			res, err := service.Spreadsheets.BatchUpdate(id, &sheets.BatchUpdateSpreadsheetRequest{
@@ -35,9 +32,7 @@ func TestSocket(t *testing.T) {
 				}}},
 				IncludeSpreadsheetInResponse: true, ResponseRanges: []string{"Sheet1!A2"}, ResponseIncludeGridData: true,
 			}).Context(t.Context()).Do()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, err)
 			got := res.UpdatedSpreadsheet.Sheets[0].Data[0].RowData[0].Values[0].UserEnteredValue.StringValue
 			if got == nil || *got != "a" {
 				t.Errorf("got %v, want a", got)
@@ -52,9 +47,7 @@ func TestSocketFaults(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
 	url, shut, err := r.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer shut()
 	if r.client, err = sheets.NewService(t.Context(), option.WithEndpoint(url), option.WithoutAuthentication()); err != nil {
 		t.Fatal(err)

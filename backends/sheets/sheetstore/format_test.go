@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // fixture returns the cells of the tables in format 1, by the prefix of their sheets' titles. Never
@@ -19,8 +20,8 @@ import (
 func fixture(t *testing.T) (cells map[string][][]any) {
 	t.Helper()
 	data, err := os.ReadFile("testdata/format1.json")
-	must(t, err)
-	must(t, json.Unmarshal(data, &cells))
+	assert.Must(t, err)
+	assert.Must(t, json.Unmarshal(data, &cells))
 	return cells
 }
 
@@ -38,7 +39,7 @@ func (b book) restore(t *testing.T, cells map[string][][]any) {
 	t.Helper()
 	for prefix, rows := range cells {
 		title := b.title(prefix)
-		must(t, b.Edit(b.id, func(e *sheetstest.Editor) {
+		assert.Must(t, b.Edit(b.id, func(e *sheetstest.Editor) {
 			e.Tab(title).InsertRows(1, len(rows))
 			for i, row := range rows {
 				e.Tab(title).SetRow(i, 0, row...)
@@ -62,9 +63,9 @@ var fixtureRows = []durable.StoredRow{{ID: "r/1", Body: []byte("=1+1")}, {ID: ""
 func TestFormat1IsWritten(t *testing.T) {
 	inBubble(t, func(t *testing.T, b book) {
 		e, ctx := b.engine(t), t.Context()
-		must(t, e.Settle(ctx, "a/b", commit(t, e, "a/b", 0, `{"n":1}`), []byte("7"), fixtureRows))
-		must(t, e.Refuse(ctx, "\x00", commit(t, e, "\x00", 0, "base64:"), "why", true))
-		must(t, e.Delete(ctx, "gone", commit(t, e, "gone", 0, "x")))
+		assert.Must(t, e.Settle(ctx, "a/b", commit(t, e, "a/b", 0, `{"n":1}`), []byte("7"), fixtureRows))
+		assert.Must(t, e.Refuse(ctx, "\x00", commit(t, e, "\x00", 0, "base64:"), "why", true))
+		assert.Must(t, e.Delete(ctx, "gone", commit(t, e, "gone", 0, "x")))
 		time.Sleep(time.Until(time.Date(2000, 1, 2, 0, 0, 0, 0, time.UTC)))
 		commit(t, e, "007", commit(t, e, "007", 0, "x"), "")
 		for prefix, want := range fixture(t) {

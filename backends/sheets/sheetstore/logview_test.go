@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -56,7 +57,7 @@ func TestLogViewSkipsOnlyTheInvalidRow(t *testing.T) {
 	inBubble(t, func(t *testing.T, b book) {
 		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: sheetstest.CutAnswer})
 		outs, err := b.pipeline(t).Call(t.Context(), "acme", []Payment{{"p1", 1}, {"p2", math.Inf(1)}, {"p3", 3}})
-		must(t, err)
+		assert.Must(t, err)
 		if !errors.Is(outs[1].Err, backends.ErrInvalid) || outs[2].Status != projected.Projected {
 			t.Errorf("got %+v, want only the second entry rejected", outs)
 		}
@@ -68,13 +69,13 @@ func TestLogViewWaitsForMissingColumn(t *testing.T) {
 	inBubble(t, func(t *testing.T, b book) {
 		write := b.pipeline(t)
 		outs, err := write.Call(t.Context(), "acme", []Payment{{"p1", 1}})
-		must(t, err)
+		assert.Must(t, err)
 		if err := outs[0].Err; failure.IsPermanent(err) || !strings.Contains(fmt.Sprint(err), `no column "euros"`) {
 			t.Errorf("got %v, want a transient error that names the column", err)
 		}
-		must(t, b.queue(t, payments).Initialize(t.Context()))
+		assert.Must(t, b.queue(t, payments).Initialize(t.Context()))
 		_, err = write.Resume(t.Context(), "acme")
-		must(t, err)
+		assert.Must(t, err)
 		b.wantPayments(t, 1)
 	}, sheetstore.LogTable("Payments", "account"))
 }
@@ -85,8 +86,8 @@ func TestLogAuditRefillsLostRows(t *testing.T) {
 		view := sheetstore.LogView[Logs](b.open(t), payments.Name, paymentRow)
 		_, err := projected.OnLogs(Payment.Ident, pay, paidBefore, schedule.Stop(), view).Provide(logs).
 			Call(t.Context(), "acme", []Payment{{"p1", 1}, {"p2", 2}, {"p3", 3}, {"p4", 4}})
-		must(t, err)
-		must(t, b.Edit(b.id, func(e *sheetstest.Editor) {
+		assert.Must(t, err)
+		assert.Must(t, b.Edit(b.id, func(e *sheetstest.Editor) {
 			e.Tab(canonical).Set(1, 2, 9)
 			e.Tab(canonical).DeleteRows(3, 2)
 		}))

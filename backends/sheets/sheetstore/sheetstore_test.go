@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -33,7 +34,7 @@ func together(n int, do func(i int)) {
 func commit(t *testing.T, e durable.Engine, key string, fence backends.Fence, body string) backends.Fence {
 	t.Helper()
 	stored, err := e.Commit(t.Context(), key, fence, durable.StoredRecord{Behind: true, Body: []byte(body)})
-	must(t, err)
+	assert.Must(t, err)
 	return stored.Fence
 }
 
@@ -70,7 +71,7 @@ func write320(t *testing.T, store storetest.Subject) {
 			}
 		}
 	})
-	must(t, lanes.Close(t.Context()))
+	assert.Must(t, lanes.Close(t.Context()))
 }
 
 // Three processes increment one counter while every seventh call fails in some way.
@@ -123,7 +124,7 @@ func TestRemoveRowsIsFencedAcrossProcesses(t *testing.T) {
 	inBubble(t, func(t *testing.T, b book) {
 		e, other := b.engine(t), b.engine(t)
 		fence := commit(t, e, "a", 0, "one")
-		must(t, e.Put(t.Context(), "a", []durable.StoredRow{{ID: "r", Body: []byte("row")}}))
+		assert.Must(t, e.Put(t.Context(), "a", []durable.StoredRow{{ID: "r", Body: []byte("row")}}))
 		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Before: func() { commit(t, other, "a", fence, "two") }})
 		var neighbour sync.WaitGroup
 		neighbour.Go(func() { commit(t, e, "b", 0, "unaffected") })
@@ -193,7 +194,7 @@ func TestRowsBeyondOneRequest(t *testing.T) {
 		}
 		together(2, func(i int) {
 			key := fmt.Sprint(i)
-			must(t, e.Settle(t.Context(), key, commit(t, e, key, 0, "body"), nil, rows))
+			assert.Must(t, e.Settle(t.Context(), key, commit(t, e, key, 0, "body"), nil, rows))
 			if got, err := e.Rows(t.Context(), key); err != nil || !reflect.DeepEqual(got, rows) {
 				t.Errorf("got %d rows, %v, want %d in order", len(got), err, len(rows))
 			}
@@ -213,13 +214,13 @@ func TestDeleteIsAtomic(t *testing.T) {
 			rows[i] = durable.StoredRow{ID: ids[i], Body: []byte("row")}
 		}
 		fence := commit(t, e, "a", 0, "body")
-		must(t, e.Put(t.Context(), "a", rows))
+		assert.Must(t, e.Put(t.Context(), "a", rows))
 		if err := e.Delete(t.Context(), "a", fence); !errors.Is(err, backends.ErrTooLarge) {
 			t.Fatalf("got %v, want %v", err, backends.ErrTooLarge)
 		}
-		must(t, e.RemoveRows(t.Context(), "a", fence, ids[1000:]))
+		assert.Must(t, e.RemoveRows(t.Context(), "a", fence, ids[1000:]))
 		equals(t, rows[:1000])(e.Rows(t.Context(), "a"))
-		must(t, e.Delete(t.Context(), "a", fence))
+		assert.Must(t, e.Delete(t.Context(), "a", fence))
 		equals[[]durable.StoredRow](t, nil)(e.Rows(t.Context(), "a"))
 	})
 }

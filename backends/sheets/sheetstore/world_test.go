@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,7 +32,7 @@ func newBook(t *testing.T, opts sheetstest.Options, more ...sheets.Table) book {
 	t.Helper()
 	b := book{Server: sheetstest.New(opts)}
 	b.id = b.Create("Ledger")
-	must(t, b.queue(t, append(sheetstore.Tables(kind), more...)...).Initialize(t.Context()))
+	assert.Must(t, b.queue(t, append(sheetstore.Tables(kind), more...)...).Initialize(t.Context()))
 	time.Sleep(time.Minute)
 	b.ResetStats()
 	return b
@@ -46,9 +47,9 @@ func inBubble(t *testing.T, test func(*testing.T, book), more ...sheets.Table) {
 func (b book) queue(t *testing.T, tables ...sheets.Table) *sheets.Queue {
 	t.Helper()
 	service, err := b.Service(t.Context())
-	must(t, err)
+	assert.Must(t, err)
 	queue := sheets.Open(service, b.id, sheets.Config{Tables: tables})
-	t.Cleanup(func() { must(t, queue.Close(context.Background())) })
+	t.Cleanup(func() { assert.Must(t, queue.Close(context.Background())) })
 	return queue
 }
 
@@ -56,7 +57,7 @@ func (b book) queue(t *testing.T, tables ...sheets.Table) *sheets.Queue {
 func (b book) open(t *testing.T) *sheetstore.DB {
 	t.Helper()
 	db := sheetstore.New(b.queue(t))
-	t.Cleanup(func() { must(t, db.Close(context.Background())) })
+	t.Cleanup(func() { assert.Must(t, db.Close(context.Background())) })
 	return db
 }
 
@@ -72,11 +73,4 @@ func (b book) calls() (n int) {
 // slow gives every call a realistic latency.
 func slow(call sheetstest.Call) sheetstest.Fault {
 	return sheetstest.Fault{Delay: time.Duration(200+call.N*73%200) * time.Millisecond}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatalf("got %v, want no error", err)
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // What a transaction does to a row is one task, whatever the calls were.
@@ -170,9 +170,7 @@ func TestL71TransactionsEnd(t *testing.T) {
 			_ = run(f)
 			_, err := users.Find(w.Context(), "bob")
 			for _, err := range []error{err, users.Insert(w.Context(), &User{ID: "cid"}), users.Update(w.Context(), &User{ID: "bob"})} {
-				if !errors.Is(err, tables.ErrTxDone) {
-					w.Errorf("after the end: got %v, want %v", err, tables.ErrTxDone)
-				}
+				assert.ErrorIs(w, err, tables.ErrTxDone)
 			}
 		}
 		if got := w.queued(); got != before+1 {
@@ -202,12 +200,8 @@ func TestL71TablesChangeTogether(t *testing.T) {
 		w.wantConflict(buy(7), tables.ConflictError{Table: "Orders", Key: "7", Row: 1})
 		order, err := c.orders.Find(w.Context(), "7")
 		w.must(err)
-		if want := (Order{tables.Model{Key: "7", Version: 1}, 7, "ann", 1.5}); *order != want {
-			w.Errorf("order: got %+v, want %+v", *order, want)
-		}
-		if got := w.find(c, "ann").Age; got != 31 {
-			w.Errorf("age: got %d, want 31", got)
-		}
+		assert.Equal(w, *order, (Order{tables.Model{Key: "7", Version: 1}, 7, "ann", 1.5}))
+		assert.Equal(w, w.find(c, "ann").Age, 31)
 	})
 }
 
@@ -425,9 +419,7 @@ func TestAllAndCount(t *testing.T) {
 			if n, err := users.Count(w.Context()); n != 3 || err != nil {
 				w.Errorf("count: got %d, %v, want 3", n, err)
 			}
-			if want := []string{"ann", "bob", "cid", "ann", "cid", "dan"}; !slices.Equal(keys, want) {
-				w.Errorf("keys: got %v, want %v", keys, want)
-			}
+			assert.EqualSlices(w, keys, []string{"ann", "bob", "cid", "ann", "cid", "dan"})
 			return nil
 		}))
 	})

@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/mishap"
 )
 
@@ -53,13 +54,9 @@ func start(t *testing.T, path string) *mishap.Process {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), child+"="+path)
 	p, err := mishap.Start(cmd, "wrote ")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() { p.Kill() })
-	if err := p.Await(10, patience); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, p.Await(10, patience))
 	return p
 }
 
@@ -83,9 +80,7 @@ func TestKill(t *testing.T) {
 func TestAwaitSaysWhatWasWrong(t *testing.T) {
 	t.Parallel()
 	p, err := mishap.Start(exec.Command("sh", "-c", "echo no such file >&2; exit 3"), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer p.Kill()
 	if err := p.Await(1, patience); err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "no such file") {
 		t.Errorf("got %v, want its status and its complaint", err)
@@ -108,9 +103,7 @@ func TestFullDisk(t *testing.T) {
 	if disk == nil {
 		return
 	}
-	if err := disk.Fill(); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, disk.Fill())
 	path, content := filepath.Join(disk.Dir, "file"), make([]byte, 100_000)
 	if err := os.WriteFile(path, content, 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("writing to a full disk: got %v, want that there is no room", err)
@@ -129,23 +122,15 @@ func TestPowerCut(t *testing.T) {
 		return
 	}
 	unsynced := filepath.Join(disk.Dir, "unsynced")
-	if err := os.WriteFile(unsynced, []byte("x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, os.WriteFile(unsynced, []byte("x"), 0o600))
 	path := filepath.Join(disk.Dir, "file")
 	p := start(t, path)
 	synced := p.Printed()
 	late := filepath.Join(disk.Dir, "late")
-	if err := os.WriteFile(late, []byte("x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := disk.Cut(); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, os.WriteFile(late, []byte("x"), 0o600))
+	assert.Must(t, disk.Cut())
 	p.Kill()
-	if err := errors.Join(disk.Unmount(), disk.Mount()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(disk.Unmount(), disk.Mount()))
 	held, err := os.ReadFile(path)
 	if got := strings.Count(string(held), "\n"); got < synced || err != nil {
 		t.Errorf("got %d lines, %v, want at least the %d that were synced", got, err, synced)
@@ -164,9 +149,7 @@ func TestSyncs(t *testing.T) {
 			t.Logf("not tried: %v", err)
 			return
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		err = p.Await(10, patience)
 		if failed := err != nil && strings.Contains(err.Error(), "input/output error"); failed != (harm == mishap.Fail) {
 			t.Errorf("%s: the process: got %v", harm, err)

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
@@ -27,9 +28,7 @@ type echo struct {
 func newEcho(t *testing.T) *echo {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	e := &echo{listener: listener}
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -74,9 +73,7 @@ type client struct {
 func dial(t *testing.T, p *proxy.Proxy) *client {
 	t.Helper()
 	conn, err := net.Dial("tcp", p.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return &client{conn, bufio.NewReader(conn)}
 }
@@ -92,9 +89,7 @@ func newProxy(t *testing.T) (*proxy.Proxy, *echo) {
 	t.Helper()
 	e := newEcho(t)
 	p, err := proxy.New("tcp", e.listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() { p.Close() })
 	return p, e
 }

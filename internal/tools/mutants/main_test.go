@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 const repository = "../../.."
@@ -14,9 +16,7 @@ const repository = "../../.."
 func all(t *testing.T) []mutant {
 	t.Helper()
 	mutants, err := load("testdata", regexp.MustCompile(""))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return mutants
 }
 
@@ -62,9 +62,7 @@ func TestDue(t *testing.T) {
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
 	want, err := document(repository, all(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if got, err := os.ReadFile(filepath.Join(repository, tablesPage)); string(got) != want {
 		t.Errorf("%s is out of date (%v): run go -C internal/tools run ./mutants -docs", tablesPage, err)
 	}
@@ -75,9 +73,7 @@ func TestLawsAreCovered(t *testing.T) {
 	t.Parallel()
 	tested := t.TempDir()
 	text := "package one\n\n// L2 in its comment.\nfunc TestL1Rule() {}\n"
-	if err := os.WriteFile(filepath.Join(tested, "one_test.go"), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, os.WriteFile(filepath.Join(tested, "one_test.go"), []byte(text), 0o600))
 	const page = "| L1 | one | rule | reason |\n| L2 | two | rule | reason |\n"
 	both := []mutant{{name: "m", law: "L1"}, {name: "n", law: "L2"}}
 	tests := []struct {
@@ -153,9 +149,7 @@ func TestKillAll(t *testing.T) {
 		"one_test.go": "package one\n\nimport \"testing\"\n\nfunc TestOne(t *testing.T) {\n\tif one() != 1 {\n\t\tt.Fail()\n\t}\n}\n\n" +
 			"func TestRed(t *testing.T) { t.Fail() }\n",
 	} {
-		if err := os.WriteFile(filepath.Join(root, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 	}
 	tests := []struct{ name, test, old, new, want string }{
 		{"a rule", "TestOne", "return 1", "return 2", "<nil>"},
@@ -167,9 +161,7 @@ func TestKillAll(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			m := mutant{name: tt.name, says: tt.test, test: []string{".", "-run", tt.test}, edits: []edit{{"one.go", tt.old, tt.new}}}
-			if got := fmt.Sprint(killAll([]mutant{m}, root, false, 1)); got != tt.want {
-				t.Errorf("got %s, want %s", got, tt.want)
-			}
+			assert.Equal(t, fmt.Sprint(killAll([]mutant{m}, root, false, 1)), tt.want)
 		})
 	}
 }

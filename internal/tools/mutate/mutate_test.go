@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // write makes a module in a folder of its own, from the texts of its files by name.
@@ -16,12 +18,8 @@ func write(t *testing.T, files map[string]string) (root string) {
 	files["go.mod"] = "module example.com/m\n\ngo 1.26\n"
 	for name, text := range files {
 		path := filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		assert.Must(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	return root
 }
@@ -118,13 +116,9 @@ func TestOperators(t *testing.T) {
 	}
 	root := write(t, map[string]string{"m.go": code, "h.s": ""})
 	files, goVersion, err := load(root, ".")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	_, mutants, err := compilable(files, findMutants(files[0]), goVersion)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	got := map[string][]string{}
 	for _, m := range mutants {
 		name, _, _ := strings.Cut(m.name(), "\n")
@@ -182,24 +176,18 @@ func TestMutate(t *testing.T) {
 	replace := func(name, old, new string) {
 		t.Helper()
 		text, err := os.ReadFile(filepath.Join(root, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		if !strings.Contains(string(text), old) {
 			t.Fatalf("%s has no %q", name, old)
 		}
-		if err := os.WriteFile(filepath.Join(root, name), []byte(strings.Replace(string(text), old, new, 1)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, os.WriteFile(filepath.Join(root, name), []byte(strings.Replace(string(text), old, new, 1)), 0o600))
 	}
 	o := options{root: root, out: t.Output(), parallel: 2}
 	judge := func(want report, problem string) {
 		t.Helper()
 		want.pkg = "m"
 		got, err := o.mutate(t.Context(), "m")
-		if got != want {
-			t.Errorf("got %+v, want %+v", got, want)
-		}
+		assert.Equal(t, got, want)
 		if err == nil && problem != "" || err != nil && (problem == "" || !strings.Contains(err.Error(), problem)) {
 			t.Errorf("got error %v, want %q", err, problem)
 		}
@@ -207,9 +195,7 @@ func TestMutate(t *testing.T) {
 	lines := func() int {
 		t.Helper()
 		text, err := os.ReadFile(filepath.Join(root, ".cache/mutants/m.jsonl"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		return strings.Count(string(text), `"Verdict"`)
 	}
 
@@ -267,9 +253,7 @@ func TestFails(t *testing.T) { t.Error("also without a mutant") }
 	})
 	o := options{root: root, out: t.Output(), parallel: 2}
 	got, err := o.mutate(t.Context(), "m")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if got.timedOut == 0 || got.noticed == got.timedOut || got.noticed == got.judged {
 		t.Errorf("got %+v, want mutants that time out, that need too much memory, and that survive", got)
 	}
@@ -279,9 +263,7 @@ func TestFails(t *testing.T) { t.Error("also without a mutant") }
 func TestEquivalentsAreMutants(t *testing.T) {
 	t.Parallel()
 	list, err := readEquivalents("equivalent.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	pkgs := map[string]bool{}
 	for _, e := range list {
 		file, _, _ := strings.Cut(e.mutant, " ")
@@ -289,15 +271,11 @@ func TestEquivalentsAreMutants(t *testing.T) {
 	}
 	for pkg := range pkgs {
 		files, _, err := load("../../..", pkg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		var mutants []*mutant
 		for _, src := range files {
 			mutants = append(mutants, findMutants(src)...)
 		}
-		if err := stale(list, pkg, mutants, nil); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, stale(list, pkg, mutants, nil))
 	}
 }

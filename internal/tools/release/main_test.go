@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var day = time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
@@ -28,16 +30,10 @@ func TestRelease(t *testing.T) {
 	t.Parallel()
 	r := small(t)
 	push, err := r.release("v0.1.0", day)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if want := "git push --atomic origin HEAD v0.1.0 b/v0.1.0 a/v0.1.0"; push != want {
-		t.Errorf("got %q, want %q", push, want)
-	}
+	assert.Must(t, err)
+	assert.Equal(t, push, "git push --atomic origin HEAD v0.1.0 b/v0.1.0 a/v0.1.0")
 	tags := must(t, r, "git", "tag", "--points-at", "HEAD")
-	if want := "a/v0.1.0\nb/v0.1.0\nv0.1.0"; tags != want {
-		t.Errorf("got tags %q, want %q", tags, want)
-	}
+	assert.Equal(t, tags, "a/v0.1.0\nb/v0.1.0\nv0.1.0")
 	if status := must(t, r, "git", "status", "--porcelain"); status != "" {
 		t.Errorf("left %q", status)
 	}
@@ -82,9 +78,7 @@ func TestRefusals(t *testing.T) {
 func TestRefusesOtherChanges(t *testing.T) {
 	t.Parallel()
 	r := small(t)
-	if err := write(filepath.Join(string(r), "new.go"), []byte("package m\n")); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, write(filepath.Join(string(r), "new.go"), []byte("package m\n")))
 	r.refuses(t, "v0.1.0", "not committed:\n?? new.go")
 }
 
@@ -108,9 +102,7 @@ func small(t *testing.T) repository {
 	r := repository(t.TempDir())
 	must(t, r, "git", "init", "--quiet")
 	for name, text := range files {
-		if err := write(filepath.Join(string(r), name), []byte(text)); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, write(filepath.Join(string(r), name), []byte(text)))
 	}
 	r.configure(t)
 	must(t, r, "git", "add", ".")
@@ -132,18 +124,14 @@ func (r repository) configure(t *testing.T) {
 func must(t *testing.T, r repository, name string, args ...string) string {
 	t.Helper()
 	out, err := r.run("", name, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return out
 }
 
 func (r repository) read(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(string(r), name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return string(text)
 }
 
@@ -154,8 +142,6 @@ func (r repository) change(t *testing.T, name, old, new string) {
 	if !strings.Contains(text, old) {
 		t.Fatalf("%s has no %q", name, old)
 	}
-	if err := write(filepath.Join(string(r), name), []byte(strings.Replace(text, old, new, 1))); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, write(filepath.Join(string(r), name), []byte(strings.Replace(text, old, new, 1))))
 	must(t, r, "git", "commit", "--quiet", "--all", "--message=Change "+name)
 }

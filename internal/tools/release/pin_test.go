@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestPin(t *testing.T) {
@@ -27,9 +29,7 @@ func TestPin(t *testing.T) {
 		{"a commit that a sibling pins was squashed", func() {
 			base := must(t, r, "git", "rev-parse", "HEAD")
 			r.change(t, "m.go", "M.", "M, too.")
-			if err := r.pin(); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, r.pin())
 			must(t, r, "git", "reset", "--soft", base)
 			must(t, r, "git", "commit", "--message=Squash")
 		}, ". b", "2"},
@@ -61,9 +61,7 @@ func TestPin(t *testing.T) {
 func (r repository) staleDirs(t *testing.T) string {
 	t.Helper()
 	mods, err := r.modules()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	var dirs []string
 	for _, m := range r.stale(mods) {
 		dirs = append(dirs, m.dir)

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
@@ -29,9 +30,7 @@ const core = "github.com/goferry/goferry"
 func TestStrangers(t *testing.T) {
 	r := clone(t)
 	before, err := r.lastVersion()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	if before == "" {
 		before = r.releaseAfter(t, "v0.0.0")
 	}
@@ -109,18 +108,12 @@ func environment(t *testing.T, r repository, tags []string) []string {
 	t.Helper()
 	proxy := t.TempDir()
 	for _, tag := range tags {
-		if err := r.publish(tag, proxy); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, r.publish(tag, proxy))
 	}
 	server, err := pgserver.Start()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() {
-		if err := server.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, server.Close())
 	})
 	return append(emptyModuleCache(t, r, "file://"+proxy), "DATABASE_URL="+server.ConnString("postgres"))
 }
@@ -161,9 +154,7 @@ func released(tag string) module.Version {
 func clone(t *testing.T) repository {
 	t.Helper()
 	root, err := filepath.Abs("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	r := repository(t.TempDir())
 	must(t, r, "git", "clone", "--quiet", root, ".")
 	r.configure(t)

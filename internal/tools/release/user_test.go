@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // user is a module outside the checkout.
@@ -37,9 +39,7 @@ func (u user) goTool(args ...string) string {
 // writesToSQLite runs testdata/ledger in the module, with the fixtures of the installed version.
 func (u user) writesToSQLite() {
 	u.t.Helper()
-	if err := os.CopyFS(filepath.Join(u.dir, "ledger"), os.DirFS("testdata/ledger")); err != nil {
-		u.t.Fatal(err)
-	}
+	assert.Must(u.t, os.CopyFS(filepath.Join(u.dir, "ledger"), os.DirFS("testdata/ledger")))
 	installed := u.goTool("list", "-m", "-f", "{{.Dir}}", core+"/backends/sqlite")
 	u.t.Log(u.goTool("test", "-vet=off", "-v", "./ledger", "-fixtures", filepath.Join(installed, "testdata")))
 }
@@ -47,9 +47,7 @@ func (u user) writesToSQLite() {
 // testsAnEngine builds testdata/engine in the module, and runs one check of its suite.
 func (u user) testsAnEngine() {
 	u.t.Helper()
-	if err := os.CopyFS(filepath.Join(u.dir, "engine"), os.DirFS("testdata/engine")); err != nil {
-		u.t.Fatal(err)
-	}
+	assert.Must(u.t, os.CopyFS(filepath.Join(u.dir, "engine"), os.DirFS("testdata/engine")))
 	const check = "TestEngine/identities"
 	if out := u.goTool("test", "-mod=mod", "-vet=off", "-v", "-run", check, "./engine"); !strings.Contains(out, "--- PASS: "+check) {
 		u.t.Errorf("%s did not run:\n%s", check, out)

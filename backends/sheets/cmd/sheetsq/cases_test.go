@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // shop is a spreadsheet with the table Items, used by a service account.
@@ -47,9 +48,7 @@ func (s shop) want(status int, text string, args ...string) {
 func (s shop) wantImport(status int, text, content string, flags ...string) {
 	s.t.Helper()
 	path := filepath.Join(s.t.TempDir(), "items.csv")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
+	assert.Must(s.t, os.WriteFile(path, []byte(content), 0o600))
 	s.want(status, text, append([]string{"import", path, "-table", "Items"}, flags...)...)
 }
 
@@ -73,9 +72,7 @@ func TestApplicationReadsImportedValues(t *testing.T) {
 		s.want(0, "a,12.5,true,日", "export", "-table", "Items")
 		s.wantImport(2, "-type cost=text", "id\na\n", "-type", "cost=text")
 		service, err := s.Service(s.t.Context())
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, err)
 		got, err := tables.Of[item](tables.NewDB(sheets.Open(service, s.id, sheets.Config{}))).Find(s.t.Context(), "a")
 		if err != nil || got.Price != 12.5 || !got.Sold {
 			s.t.Errorf("got %+v, %v, want 12.5 and true", got, err)
@@ -93,13 +90,9 @@ func TestImportIntoAnEmptyTableUsesTheProgramsTypes(t *testing.T) {
 	}
 	inShop(t, func(s shop) {
 		service, err := s.Service(s.t.Context())
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, err)
 		queue := sheets.Open(service, s.id, sheets.Config{Tables: []sheets.Table{tables.Schema[item]()}})
-		if err := queue.Initialize(s.t.Context()); err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, queue.Initialize(s.t.Context()))
 		s.wantImport(1, `line 2, column "price": the column is declared to hold integers from 0 to 255`, "id,price\na,256\n")
 		s.wantImport(1, "not a number", "id,price\na,free\n")
 		s.wantImport(1, `lacks column "price"`, "id\na\n")
@@ -140,9 +133,7 @@ func TestInvalidFileQueuesNothing(t *testing.T) {
 		s.wantImport(1, `line 902, column "note"`, valid.String()+"last,,"+long+long)
 		s.wantImport(1, "line 902 cannot be stored", valid.String()+"last,"+long+","+long)
 		s.wantImport(1, "the file does not fit", "id\n"+strings.Repeat("k\n", 400_000))
-		if got := s.Stats()[sheetstest.OpBatchUpdate].Calls; got != 0 {
-			s.t.Errorf("writes: got %d, want 0", got)
-		}
+		assert.Equal(s.t, s.Stats()[sheetstest.OpBatchUpdate].Calls, 0)
 	})
 }
 
@@ -166,9 +157,7 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 
 func TestStatusWarnsBeforeTheLimit(t *testing.T) {
 	inShop(t, func(s shop) {
-		if err := s.Edit(s.id, func(e *sheetstest.Editor) { e.Tab("Sheet1").InsertRows(1, 330_000) }); err != nil {
-			s.t.Fatal(err)
-		}
+		assert.Must(s.t, s.Edit(s.id, func(e *sheetstest.Editor) { e.Tab("Sheet1").InsertRows(1, 330_000) }))
 		s.want(0, "warning: ", "status")
 		s.want(0, `"warning"`, "status", "-json")
 	})
@@ -178,9 +167,7 @@ func TestKeyFileWithBOM(t *testing.T) {
 	t.Parallel()
 	const want = `{"type": "service_account"}`
 	path := filepath.Join(t.TempDir(), "key.json")
-	if err := os.WriteFile(path, []byte("\ufeff"+want), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, os.WriteFile(path, []byte("\ufeff"+want), 0o600))
 	if _, got, err := readKey(path); err != nil || string(got) != want {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
@@ -190,9 +177,7 @@ func TestTerminalEscapesControlCharacters(t *testing.T) {
 	t.Parallel()
 	var screen bytes.Buffer
 	fmt.Fprint(terminal{&screen}, "é\x1b[2J\r\u009b\u202e\t\n")
-	if got, want := screen.String(), `é\u001b[2J\u000d\u009b\u202e`+"\t\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, screen.String(), `é\u001b[2J\u000d\u009b\u202e`+"\t\n")
 }
 
 func TestImportNamesTheFlagForAmountsAndDates(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/csvfile"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var columns = []string{"id", "v"}
@@ -181,9 +182,7 @@ func TestExportReadsBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want, forExcel := rapid.SliceOfN(cell, 1, 3).Draw(t, "cells"), rapid.Bool().Draw(t, "forExcel")
 		var file bytes.Buffer
-		if err := csvfile.Write(&file, columns, rowsOf(want...), forExcel); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, csvfile.Write(&file, columns, rowsOf(want...), forExcel))
 		for _, stored := range [][]sheets.Row{nil, rowsOf(want...)} {
 			got, err := read(file.String(), stored, csvfile.Options{})
 			for i := range want {
@@ -257,9 +256,7 @@ func TestExcelGetsNoFormula(t *testing.T) {
 	t.Parallel()
 	var file bytes.Buffer
 	rows := []sheets.Row{{"=h": "=1+1"}, {"=h": "\t@SUM(A1)"}, {"=h": "+A1"}, {"=h": "-A1"}, {"=h": -1.0}, {"=h": "'tis"}}
-	if err := csvfile.Write(&file, []string{"=h"}, rows, true); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, csvfile.Write(&file, []string{"=h"}, rows, true))
 	got, err := csv.NewReader(&file).ReadAll()
 	if want := [][]string{{"\ufeff'=h"}, {"'=1+1"}, {"'\t@SUM(A1)"}, {"'+A1"}, {"'-A1"}, {"-1"}, {"'tis"}}; err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
@@ -285,9 +282,7 @@ func FuzzImport(f *testing.F) {
 			return
 		}
 		var exported bytes.Buffer
-		if err := csvfile.Write(&exported, columns, rowsOf(cells...), forExcel); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, csvfile.Write(&exported, columns, rowsOf(cells...), forExcel))
 		if again, err := read(exported.String(), nil, csvfile.Options{}); err != nil || !slices.Equal(again, cells) {
 			t.Fatalf("%q: got %#v, %v, want %#v", exported.String(), again, err, cells)
 		}

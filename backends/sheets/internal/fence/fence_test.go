@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // world is one spreadsheet with a fence and a log on Sheet1, to which every commit adds its name.
@@ -38,9 +39,7 @@ func each(t *testing.T, test func(w world)) {
 func newWorld(t *testing.T, profile sheetstest.Profile) world {
 	server := sheetstest.New(sheetstest.Options{TB: t, Profile: profile})
 	service, err := server.Service(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	client := grid.NewClient(service, server.Create("book"))
 	return world{t, server, client, fence.New(client)}
 }
@@ -52,9 +51,7 @@ func (w world) lay() fence.State {
 	if err == nil {
 		err = w.Lay(w.Context(), s, nil, nil)
 	}
-	if err != nil {
-		w.Fatal(err)
-	}
+	assert.Must(w, err)
 	return s
 }
 
@@ -77,21 +74,15 @@ func (w world) read() fence.State {
 	w.Helper()
 	time.Sleep(time.Minute)
 	view, err := w.client.Read(w.Context(), fence.Range())
-	if err != nil {
-		w.Fatal(err)
-	}
+	assert.Must(w, err)
 	s, err := w.Decode(view)
-	if err != nil {
-		w.Fatal(err)
-	}
+	assert.Must(w, err)
 	return s
 }
 
 func (w world) wantLog(want ...string) {
 	w.Helper()
-	if got := w.log(); !slices.Equal(got, want) {
-		w.Errorf("log: got %q, want %q", got, want)
-	}
+	assert.EqualSlices(w, w.log(), want)
 }
 
 func (w world) commit(from fence.State, name string) (fence.State, error) {
@@ -364,9 +355,7 @@ func TestRollingKeepsStaleWritersOut(t *testing.T) {
 			titles = append(titles, tab.Title)
 		}
 		slices.Sort(titles)
-		if want := []string{"Sheet1", fence.Title, fence.PrevTitle}; !slices.Equal(titles, want) {
-			t.Errorf("tabs: got %q, want %q", titles, want)
-		}
+		assert.EqualSlices(t, titles, []string{"Sheet1", fence.Title, fence.PrevTitle})
 		_, err := w.Roll(t.Context(), stale[len(stale)-1])
 		w.wantErr(err, fence.ErrConflict)
 	})
@@ -424,9 +413,7 @@ func TestAForeignSheetWithTheTitle(t *testing.T) {
 
 func edit(w world, f func(*sheetstest.Editor)) {
 	w.Helper()
-	if err := w.server.Edit(w.client.ID(), f); err != nil {
-		w.Fatal(err)
-	}
+	assert.Must(w, w.server.Edit(w.client.ID(), f))
 }
 
 func TestFirstFenceIsLaidOnce(t *testing.T) {

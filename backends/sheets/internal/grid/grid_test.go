@@ -13,6 +13,7 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // answering is a transport that gives the same response to every request, and keeps the last
@@ -37,9 +38,7 @@ func (a *answering) RoundTrip(r *http.Request) (*http.Response, error) {
 func (a *answering) client(t *testing.T) *grid.Client {
 	t.Helper()
 	service, err := sheetsv4.NewService(t.Context(), option.WithHTTPClient(&http.Client{Transport: a}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return grid.NewClient(service, "book")
 }
 
@@ -84,9 +83,7 @@ func TestWhatIsSent(t *testing.T) {
 	requests := []*sheetsv4.Request{grid.Write(5, 2, 0, [][]any{{0.0, false, "", nil, "=1+1"}}), grid.DeleteRows(5, 1, 3)}
 	_, _ = server.client(t).Batch(context.Background(), requests)
 	var compact map[string]any
-	if err := json.Unmarshal([]byte(server.sent), &compact); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, json.Unmarshal([]byte(server.sent), &compact))
 	for _, want := range []string{
 		`{"userEnteredValue":{"numberValue":0}}`, `{"userEnteredValue":{"boolValue":false}}`,
 		`{"userEnteredValue":{"stringValue":"=1+1"}}`, `"startIndex":0`, `"endIndex":3`,
@@ -109,8 +106,6 @@ func TestRanges(t *testing.T) {
 		{grid.ColumnRange("a!b", 2, 1, 0), "'a!b'!C1:C"}, {grid.ColumnRange("Q", 0, 3, 4), "'Q'!A3:A4"}, {grid.RowRange("Q", 1), "'Q'!1:1"},
 	}
 	for _, tt := range tests {
-		if tt.got != tt.want {
-			t.Errorf("got %s, want %s", tt.got, tt.want)
-		}
+		assert.Equal(t, tt.got, tt.want)
 	}
 }

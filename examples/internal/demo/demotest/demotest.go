@@ -18,6 +18,7 @@ import (
 
 	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/examples/internal/ledger"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Build is what an example gives to [demo.Main].
@@ -182,18 +183,12 @@ func Killed(t *testing.T) {
 	args := []string{"-store", "sqlite:" + filepath.Join(t.TempDir(), "ledger"), "-seed", "1", "-entries", "1500", "-think", "1ms", "-outage", "300ms"}
 	first := example(t, args)
 	stderr, err := first.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := first.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
+	assert.Must(t, first.Start())
 	lines := bufio.NewScanner(stderr)
 	for lines.Scan() && !strings.Contains(lines.Text(), "is down") {
 	}
-	if err := first.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, first.Process.Kill())
 	_, _ = io.Copy(io.Discard, stderr)
 	if err := first.Wait(); err == nil {
 		t.Fatal("the first process ended before it was killed")
@@ -213,9 +208,7 @@ func Temporary(t *testing.T) {
 	cmd.Env = append(cmd.Env, "TMPDIR="+dir)
 	stdin, inErr := cmd.StdinPipe()
 	stderr, errsErr := cmd.StderrPipe()
-	if err := errors.Join(inErr, errsErr, cmd.Start()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, errors.Join(inErr, errsErr, cmd.Start()))
 	lines := bufio.NewScanner(stderr)
 	for lines.Scan() && !strings.Contains(lines.Text(), "the store is SQLite, in a temporary file") {
 	}
@@ -236,9 +229,7 @@ func Temporary(t *testing.T) {
 func example(t *testing.T, args []string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Env = append(os.Environ(), beTheExample+"=1")
 	return cmd
