@@ -2,6 +2,7 @@ package goferry_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -251,5 +254,67 @@ func TestFollowersSharePolls(t *testing.T) {
 		atMost(t, "reads in an idle minute", reads.Load(), 13)
 		submit(t, other, "k", "remote", Deposit{1}, nil)
 		followers.Wait()
+	})
+}
+
+// The second entry is committed while the first is being delivered.
+func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
+	tests := map[string]struct {
+		padding int
+		delay   time.Duration
+		reads   int64 // beyond that of each commit
+	}{
+		"small and recent": {0, time.Millisecond, 0},
+		"too large":        {1 << 20, time.Millisecond, 4},
+		"too old":          {0, 1200 * time.Millisecond, 2},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, db goferry.DB) {
+				reads := func(views ...goferry.View[string]) int64 {
+					counted, reads := counter(db, faults.Read)
+					d := goferry.Define(fmt.Sprint("views", len(views)), func(_ int, c string) ([]string, error) { return []string{c}, nil }, func(int, string) int { return 0 })
+					d.Views = views
+					s := open(t, counted, d)
+					for _, id := range []string{"a", "b"} {
+						synctest.Wait()
+						_, err := s.Submit(t.Context(), "k", id, strings.Repeat("x", tt.padding))
+						wantErr(t, err, nil)
+					}
+					time.Sleep(time.Minute)
+					return reads.Load()
+				}
+				var seen string
+				equal(t, reads(goferry.Subscription("mail", func(_ context.Context, e goferry.Entry[string]) error {
+					seen += e.ID
+					time.Sleep(tt.delay)
+					return nil
+				}))-reads(), tt.reads)
+				equal(t, seen, "ab")
+			})
+		})
+	}
+}
+
+// L100. The key is removed and used again while its first entry waits for a busy subscription.
+func TestHandedEntriesDoNotOvertakeThoseOfANewLog(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var seen []string
+		s := open(t, db, bank(goferry.Subscription("mail", func(_ context.Context, e Entry) error {
+			if time.Sleep(10 * time.Millisecond); e.Key == "k" {
+				seen = append(seen, e.ID)
+			}
+			return nil
+		})))
+		synctest.Wait()
+		deposit(t, []*Bank{s}, 100, 1)
+		submit(t, s, "k", "old", Deposit{1}, nil)
+		logs := s.Store().(*durable.LogStore[string, envelope.Head, string, *envelope.Entry])
+		log, err := logs.Read(t.Context(), "k")
+		wantErr(t, errors.Join(err, logs.Delete(t.Context(), "k", log)), nil)
+		submit(t, open(t, db, bank()), "k", "first", Deposit{1}, nil)
+		submit(t, s, "k", "second", Deposit{1}, nil)
+		settle(t, s)
+		equal(t, fmt.Sprint(seen), "[first second]")
 	})
 }

@@ -339,7 +339,8 @@ func (r *sweep[K, ID]) stuck() (all []Stuck) {
 }
 
 // visitOne visits key and reports how that went.
-func (r *sweep[K, ID]) visitOne(key K, share int) {
+func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
+	growStack(0)
 	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
 	defer cancel()
 	var left Projection[ID]
@@ -348,20 +349,37 @@ func (r *sweep[K, ID]) visitOne(key K, share int) {
 	visit := sweeping{pace: r.pace, park: r.Park}
 	if share == wokenShare {
 		visit.pace = nil
+		// Visits that only wait for their checkpoints make room, so more of those share a transaction.
+		ctx = context.WithValue(ctx, fair.FinishKey{}, func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.shares[share].Finish(slot)
+			r.fillSlots(share)
+		})
 	}
-	err := contained(func() (err error) {
+	err := ErrGoexit
+	// Deferred, so that a visit needs no second goroutine to survive runtime.Goexit, here or in OnVisit.
+	defer func() { r.visited(key, err == nil && len(left) == 0, raced, more, asked) }()
+	defer func() {
+		if cutShort := err != nil && r.ctx.Err() != nil; r.OnVisit != nil && !cutShort {
+			r.tellHere(func() { r.OnVisit(key, left, err) })
+		}
+	}()
+	err = recovered(func() (err error) {
 		left, err = r.visit(visit.in(ctx), key, &r.wiring)
 		asked, raced = toWait(left, err), failure.IsConflict(err) || errors.Is(err, ErrBehind)
 		more = errors.Is(err, fair.ErrMore)
 		return err
 	})
-	cutShort := err != nil && r.ctx.Err() != nil
-	r.tell(func() {
-		if r.OnVisit != nil && !cutShort {
-			r.OnVisit(key, left, err)
-		}
-	})
-	r.visited(key, err == nil && len(left) == 0, raced, more, asked)
+}
+
+// growStack grows the stack of a new goroutine in one step, while there is little to copy. Growing
+// it repeatedly in the depths of a visit takes a fifth of the visit's time.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [10 << 10]byte
+	return frame[i]
 }
 
 // toWait returns how long to wait before the next visit, as far as the errors of this one say. If
@@ -381,15 +399,22 @@ func toWait[ID comparable](left Projection[ID], err error) time.Duration {
 // tell calls a hook. If that panics the next report has the error, because a hook must not end the
 // sweeper either.
 func (r *sweep[K, ID]) tell(hook func()) {
-	err := contained(func() error {
-		hook()
-		return nil
-	})
-	if err != nil {
-		r.mu.Lock()
-		r.hookErr = fmt.Errorf("projected: a hook of the sweeper failed: %w", err)
-		r.mu.Unlock()
-	}
+	var alone sync.WaitGroup
+	alone.Go(func() { r.tellHere(hook) })
+	alone.Wait()
+}
+
+// tellHere is tell in the caller's goroutine, which the hook may end.
+func (r *sweep[K, ID]) tellHere(hook func()) {
+	err := ErrGoexit
+	defer func() {
+		if err != nil {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.hookErr = fmt.Errorf("projected: a hook of the sweeper failed: %w", err)
+		}
+	}()
+	err = recovered(func() error { hook(); return nil })
 }
 
 // visited ends the visit of key and starts the next one. If the visit lost a race to another write,

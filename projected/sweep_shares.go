@@ -116,7 +116,7 @@ func (r *sweep[K, ID]) fillSlots(share int) {
 			r.visits.Go(func() { r.poll(key) })
 			continue
 		}
-		r.visits.Go(func() { r.visitOne(key, share) })
+		r.visits.Go(func() { r.visitOne(key, share, slot) })
 	}
 }
 

@@ -75,6 +75,13 @@ func (e *Entry) eachValue(visit func(*Value)) {
 	}
 }
 
+// Size estimates the memory that e holds, in bytes.
+func (e *Entry) Size() int {
+	size := 256 + len(e.From) + len(e.Rejection) + len(e.Detail)
+	e.eachValue(func(v *Value) { size += 128 + 2*len(v.Data) }) // Decoded may be as large again.
+	return size
+}
+
 // Message is a command for another key. If that rejects it, the message returns to the sender
 // without the command, and the sender appends the compensation.
 type Message struct {

@@ -3,6 +3,7 @@ package fair
 
 import (
 	"container/list"
+	"context"
 	"errors"
 	"time"
 )
@@ -26,8 +27,9 @@ type Slots struct {
 
 // Slot is an admitted operation.
 type Slot struct {
-	began   time.Time
-	counted *list.Element // nil once it is slow
+	began    time.Time
+	counted  *list.Element // nil once it is slow or finished
+	finished bool
 }
 
 // Patience returns the duration after which an operation is slow.
@@ -54,6 +56,27 @@ func (s *Slots) Take() (*Slot, time.Duration) {
 	return slot, 0
 }
 
+// Finish stops counting an operation that has succeeded, and only has to store that. It must still
+// be released.
+func (s *Slots) Finish(slot *Slot) {
+	if slot.counted != nil && s.slow < s.MaxSlow {
+		s.Release(slot, true)
+		slot.finished = true
+		s.slow++
+	}
+}
+
+// FinishKey is the key of a context value of type func(), which calls [Slots.Finish] for the
+// operation that has the context.
+type FinishKey struct{}
+
+// Finishing calls the function of [FinishKey], if ctx has one.
+func Finishing(ctx context.Context) {
+	if finish, ok := ctx.Value(FinishKey{}).(func()); ok {
+		finish()
+	}
+}
+
 // Release frees slot. Only operations that succeeded say how long one takes, and an outlier counts
 // no more than one that was just slow.
 func (s *Slots) Release(slot *Slot, succeeded bool) {
@@ -61,8 +84,9 @@ func (s *Slots) Release(slot *Slot, succeeded bool) {
 		s.slow--
 	} else {
 		s.counted.Remove(slot.counted)
+		slot.counted = nil
 	}
-	if succeeded {
+	if succeeded && !slot.finished {
 		s.typical += (min(time.Since(slot.began), s.Patience()) - s.typical) / 16
 	}
 }

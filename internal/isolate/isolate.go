@@ -77,6 +77,12 @@ func (c *copier) detachReference(v reflect.Value) {
 	if v.Kind() == reflect.Slice {
 		ref.length = v.Len()
 	}
+	if v.Kind() == reflect.Slice && IsFlat(ref.typ.Elem()) { // It is in no cycle.
+		fresh := reflect.MakeSlice(ref.typ, ref.length, ref.length)
+		reflect.Copy(fresh, v)
+		v.Set(fresh)
+		return
+	}
 	fresh, seen := c.copies[ref]
 	switch {
 	case seen:

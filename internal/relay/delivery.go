@@ -2,12 +2,13 @@ package relay
 
 import (
 	"context"
-	"sync"
+	"iter"
 	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/fair"
 )
 
 // delivery is the store as one projection of a relay sees it. It tracks the checkpoint, whose fence
@@ -16,12 +17,13 @@ type delivery struct {
 	envelope.Store
 	relay *Relay
 	key   string
+	read  record
 
 	lock chan struct{} // held across I/O, where a mutex would stop the clock of testing/synctest
 	mark backends.Mark // guarded by lock during run
 }
 
-func (d *delivery) run(ctx context.Context, log envelope.Log, contested bool) error {
+func (d *delivery) run(ctx context.Context, contested bool) error {
 	if contested {
 		if err := d.touch(ctx); err != nil {
 			return err
@@ -29,25 +31,31 @@ func (d *delivery) run(ctx context.Context, log envelope.Log, contested bool) er
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var beating sync.WaitGroup
-	defer beating.Wait()
-	done := make(chan struct{})
-	defer close(done)
-	beating.Go(func() { d.beat(ctx, done, cancel) })
-	_, err := d.relay.view.Project(d, ctx, d.key, log)
+	done, beaten := make(chan struct{}), make(chan struct{})
+	beating := time.AfterFunc(heartbeat, func() { // Most deliveries end earlier, and need no goroutine.
+		defer close(beaten)
+		d.beat(ctx, done, cancel)
+	})
+	defer func() {
+		if close(done); !beating.Stop() {
+			<-beaten
+		}
+	}()
+	_, err := d.relay.view.Project(d, ctx, d.key, d.read.Log)
 	return err
 }
 
 // beat keeps the key until done is closed, and calls lost if another process has taken it.
 func (d *delivery) beat(ctx context.Context, done <-chan struct{}, lost func()) {
 	for ctx.Err() == nil {
+		if failure.IsConflict(d.touch(ctx)) {
+			lost()
+			return
+		}
 		select {
 		case <-done:
 			return
 		case <-time.After(heartbeat):
-			if failure.IsConflict(d.touch(ctx)) {
-				lost()
-			}
 		}
 	}
 }
@@ -62,8 +70,23 @@ func (d *delivery) touch(ctx context.Context) error {
 	return d.move(ctx, backends.Move{Shown: d.mark.Shown, Age: backends.KeepAge})
 }
 
+// Entries is that of the store, unless the entries were handed over.
+func (d *delivery) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[envelope.Row, error] {
+	rows := d.read.handed
+	if len(rows) == 0 || from < rows[0].Pos || to > d.read.Len {
+		return d.Store.Entries(ctx, key, from, to)
+	}
+	return func(yield func(envelope.Row, error) bool) {
+		for pos := from; pos < to && yield(rows[pos-rows[0].Pos], nil); pos++ {
+		}
+	}
+}
+
 // Move is that of the store, with the current fence.
 func (d *delivery) Move(ctx context.Context, _ string, _ backends.Mark, move backends.Move) (backends.Mark, error) {
+	if move.Shown == d.read.Len {
+		fair.Finishing(ctx)
+	}
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 	err := d.move(ctx, move)
