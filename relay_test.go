@@ -61,7 +61,10 @@ func crashed(t *testing.T, db goferry.DB, d goferry.Definition[int, Command, Eve
 	for id, command := range commands {
 		submit(t, s, key, id, command, nil)
 	}
-	process{s, f}.kill()
+	f.Crash()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = s.Close(ended)
 	close(dead)
 }
 

@@ -1,0 +1,24 @@
+// Package inside gives package servicesim the unexported parts of a goferry.Definition.
+package inside
+
+import (
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/route"
+)
+
+// Definition is the inside of a goferry.Definition of type D, whose entries have the type Entry.
+type Definition[D, Entry, S, C, E any] struct {
+	Name          string
+	Routes        []route.Route
+	Decide        func(S, C) ([]E, error)
+	Evolve        func(S, E) S
+	WithDecide    func(func(S, C) ([]E, error)) D
+	EncodeCommand func(C) (envelope.Value, error)
+	EncodeEvent   func(E) (envelope.Value, error)
+	DecodeCommand func(envelope.Value) (C, error)
+	DecodeState   func(envelope.JSON) (S, error)
+	DecodeEntry   func(key string, row envelope.Row) (Entry, error)
+}
+
+// Of returns the [Definition] of a goferry.Definition, or why that is invalid. Package goferry sets it.
+var Of func(definition any) (any, error)

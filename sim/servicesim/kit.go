@@ -1,0 +1,240 @@
+package servicesim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/inside"
+	"github.com/goferry/goferry/internal/route"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+	"github.com/goferry/goferry/sim/internal/picture"
+)
+
+// Kit is a definition under test, with state S, commands C and events E. Create one with [For].
+type Kit[S, C, E any] struct {
+	// Keys are the keys that get commands. Default "a", "b" and "c".
+	Keys []string
+	// Delete adds calls of Service.Delete to the histories. Default false.
+	Delete bool
+	// View returns the handler of a subscription to an empty read model, and a function that returns
+	// the contents of that model. They must be deeply equal to those of a second model that gets each
+	// entry once. handle is called concurrently, in no fixed order among keys. Default none.
+	View func() (handle func(context.Context, goferry.Entry[E]) error, contents func() any)
+	// Invariant is called at the end of each history, when no work is left. Default none.
+	Invariant func(Outcome) error
+
+	definition goferry.Definition[S, C, E]
+	commands   *rapid.Generator[C]
+	inside     inside.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E]
+}
+
+// For returns the kit of a definition, and panics if that is invalid. commands may be nil if other kits
+// send all commands. The definition's views run too, so leave out those that need a database.
+func For[S, C, E any](definition goferry.Definition[S, C, E], commands *rapid.Generator[C]) *Kit[S, C, E] {
+	parts := must(inside.Of(definition)).(inside.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E])
+	return &Kit[S, C, E]{Keys: []string{"a", "b", "c"}, definition: definition, commands: commands, inside: parts}
+}
+
+// Outcome is what a history has committed. Read it with [Kit.States] and [Kit.Entries].
+type Outcome struct{ run *run }
+
+// States returns the final state of each key that has entries. It panics if the kit cannot read them.
+func (k *Kit[S, C, E]) States(o Outcome) map[string]S {
+	states := map[string]S{}
+	for _, r := range slices.Concat(o.run.logs(k.name())...) {
+		states[r.Key] = must(k.apply(states[r.Key], r))
+	}
+	return states
+}
+
+// Entries returns all entries, including trimmed ones, by key and offset. It panics like [Kit.States].
+func (k *Kit[S, C, E]) Entries(o Outcome) (entries []goferry.Entry[E]) {
+	for _, r := range slices.Concat(o.run.logs(k.name())...) {
+		entries = append(entries, must(k.inside.DecodeEntry(r.Key, r.row())))
+	}
+	return entries
+}
+
+// Service is a [*Kit] with any type arguments.
+type Service interface {
+	name() string
+	version() int
+	migrates() bool
+	routes() []route.Route
+	nextVersion() Service
+	requests() *rapid.Generator[request]
+	open(*run, *process) (instance, error)
+	checkStates(r *run, last bool)
+	checkOutcome(*run)
+}
+
+func (k *Kit[S, C, E]) name() string          { return k.inside.Name }
+func (k *Kit[S, C, E]) version() int          { return k.definition.Version }
+func (k *Kit[S, C, E]) routes() []route.Route { return k.inside.Routes }
+func (k *Kit[S, C, E]) migrates() bool        { return k.definition.Migrate != nil }
+
+func (k *Kit[S, C, E]) nextVersion() Service {
+	next := *k
+	next.definition.Version++
+	next.definition.Migrate = func(_ int, state []byte) (S, error) { return k.inside.DecodeState(envelope.JSON(state)) }
+	return &next
+}
+
+func (k *Kit[S, C, E]) requests() *rapid.Generator[request] {
+	if k.commands == nil {
+		return nil
+	}
+	return rapid.Custom(func(t *rapid.T) request {
+		command := must(k.inside.EncodeCommand(k.commands.Draw(t, "command")))
+		return request{address{k.name(), oneOf(t, "key", k.Keys...)}, envelope.Value{Type: command.Type, Data: command.Data}}
+	})
+}
+
+// instance is a kit in one process. submit and read return an error if they got no answer.
+type instance interface {
+	submit(ctx context.Context, id string, r request) error
+	read(context.Context, address) error
+	shorten(ctx context.Context, a address, erase bool)
+	WaitIdle(context.Context) error
+	Close(context.Context) error
+}
+
+type opened[S, C, E any] struct {
+	*Kit[S, C, E]
+	*goferry.Service[S, C, E]
+	run *run
+	who string
+}
+
+// readModel is the result of Kit.View, which all processes share.
+type readModel[E any] struct {
+	handle   func(context.Context, goferry.Entry[E]) error
+	contents func() any
+}
+
+// The kit adds two views of its own.
+const awaitedProbe, backgroundProbe = "probe-awaited", "probe-background"
+
+func (k *Kit[S, C, E]) open(r *run, p *process) (_ instance, err error) {
+	o := &opened[S, C, E]{Kit: k, run: r, who: p.name}
+	d := k.inside.WithDecide(o.decide)
+	d.Version, d.Migrate, d.Logger = k.version(), k.definition.Migrate, slog.New(slog.DiscardHandler)
+	d.Views = append(slices.Clip(d.Views),
+		goferry.AwaitedView(awaitedProbe, func(_ context.Context, entries []goferry.Entry[E]) error { return o.probe(awaitedProbe, entries...) }),
+		goferry.Subscription(backgroundProbe, func(_ context.Context, entry goferry.Entry[E]) error { return o.probe(backgroundProbe, entry) }))
+	if k.View != nil && r.models[k.name()] == nil {
+		handle, contents := k.View()
+		r.models[k.name()] = readModel[E]{handle, contents}
+	}
+	if model, ok := r.models[k.name()].(readModel[E]); ok {
+		d.Views = append(d.Views, goferry.Subscription("Kit.View", model.handle))
+	}
+	if d.Retry.IsZero() { // The default has jitter, which a replay could not repeat.
+		d.Retry = schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).And(schedule.Recurs(20))
+	}
+	if p.narrow > 0 {
+		d.Lanes.MaxBatch, d.Lanes.MaxInFlight = p.narrow, p.narrow
+	}
+	o.Service, err = goferry.Open(context.Background(), p.db, d)
+	return o, err
+}
+
+// decideError marks an error of decide, which may fail a command without breaking a law.
+type decideError struct{ error }
+
+func (e decideError) Unwrap() error { return e.error }
+
+// decide records its calls. Repeating them instead would forbid the clock and random values.
+func (o *opened[S, C, E]) decide(state S, command C) ([]E, error) {
+	d := decision{by: o.Kit, state: encode(state), command: show(must(o.inside.EncodeCommand(command)))}
+	events, err := o.inside.Decide(state, command)
+	if d.result = o.showResult(events, err); err != nil {
+		err = decideError{err}
+	}
+	o.run.decided.Store(d, true)
+	return events, err
+}
+
+func (k *Kit[S, C, E]) showResult(events []E, err error) string {
+	if rejection, ok := errors.AsType[goferry.Rejection](err); ok {
+		return string(rejection)
+	}
+	values := make([]envelope.Value, len(events))
+	for i, event := range events {
+		values[i], _ = k.inside.EncodeEvent(event) // The service reports the error.
+	}
+	return show(values...)
+}
+
+// committed reports whether entry is what the tape has at its offset.
+func (o *opened[S, C, E]) committed(entry goferry.Entry[E]) bool {
+	log := o.run.log(address{o.name(), entry.Key})
+	if entry.Offset >= int64(len(log)) {
+		return false
+	}
+	want, err := o.inside.DecodeEntry(entry.Key, log[entry.Offset].row())
+	return err == nil && reflect.DeepEqual(entry, want)
+}
+
+func (o *opened[S, C, E]) probe(view string, entries ...goferry.Entry[E]) error {
+	for _, e := range entries {
+		if next := o.run.advance(view, address{o.name(), e.Key}, e.Offset+1); e.Offset > next || !o.committed(e) {
+			o.run.fail(delivered, "%s expected at most offset %d, and got %+v", view, next, e)
+		}
+	}
+	return nil
+}
+
+func (o *opened[S, C, E]) submit(ctx context.Context, id string, r request) error {
+	command, err := o.inside.DecodeCommand(r.command)
+	if err != nil {
+		return nil // Only another build has this command.
+	}
+	result, err := o.Submit(ctx, r.key, id, command)
+	_, rejected := errors.AsType[goferry.Rejection](err)
+	switch _, own := errors.AsType[decideError](err); {
+	case own && !rejected, errors.Is(err, goferry.ErrTrimmed):
+	case err != nil && !rejected:
+		o.run.note(o.who, picture.Trouble, err.Error(), "%s fails", id)
+		return err
+	case result.ID != id || !o.committed(result.Entry):
+		o.run.fail(oneAnswer, "%s was answered with %+v, which is not its entry in the log", id, result.Entry)
+	case result.Status == projected.Projected && o.run.advance(awaitedProbe, r.address, 0) <= result.Offset:
+		o.run.fail(delivered, "%s was reported as projected before the awaited view had it", id)
+	}
+	return nil
+}
+
+// shorten trims or deletes a key. A view or a fault may prevent that.
+func (o *opened[S, C, E]) shorten(ctx context.Context, a address, erase bool) {
+	if erase && o.Kit.Delete {
+		_ = o.Service.Delete(ctx, a.key)
+	} else if first, _ := o.Trim(ctx, a.key, goferry.End); first > 0 {
+		o.run.note(o.who, picture.Write, "", "trim %v before #%d", a, first)
+	}
+}
+
+func (o *opened[S, C, E]) read(ctx context.Context, a address) error {
+	before := len(o.run.log(a))
+	state, next, err := o.State(ctx, a.key)
+	if err != nil {
+		return err
+	}
+	log, got := o.run.log(a), fmt.Sprintf("%s read %v as %s after %d entries", o.who, a, encode(state), next)
+	if next < int64(before) || next > int64(len(log)) {
+		o.run.fail(fresh, "%s, but it had %d", got, before)
+	} else if states, err := o.states(log[:next]); err == nil && states[next] != encode(state) {
+		o.run.fail(folded, "%s, but their events give %s", got, states[next])
+	}
+	return nil
+}

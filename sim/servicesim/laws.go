@@ -1,0 +1,290 @@
+package servicesim
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/isolate"
+)
+
+// law is an invariant, and the likely mistake if it is broken. One mistake may break several, so the
+// lowest rank is reported.
+type law struct {
+	rank      int
+	name, fix string
+}
+
+const ours = "A definition cannot cause this. Please report it to goferry, with this history."
+
+var (
+	opens         = law{0, "the service opens", "Leave out TxViews, which need a database, and pass the kit of every service that a route names."}
+	deterministic = law{1, "evolve is deterministic", "evolve probably depends on map order, a random value or a variable outside the state. Sort the keys of maps, and put random values into events."}
+	timeless      = law{2, "evolve does not depend on the time", "evolve probably reads the clock. Read it in decide, and put the time into the event."}
+	storable      = law{3, "JSON preserves the state", `The state is stored as JSON after every entry. That drops fields tagged json:"-", and turns a number in an any into a float64. Use concrete, stored fields.`}
+	readable      = law{4, "stored events stay readable", "An event or one of its fields was probably renamed, retyped or removed. Keep its stored name, with a json tag or in Definition.Events, and add a new event instead."}
+	folded        = law{5, "a state is the result of its events", "If the state type or evolve has changed, raise Definition.Version. Otherwise make evolve deterministic."}
+	migrated      = law{4, "Migrate agrees with a rebuild", "Migrate must return the state that evolve would, or trimmed keys will differ from the others."}
+	answered      = law{6, "a healthy service answers", "Look for a panic in decide, evolve or Messages, a malformed key, or a value that cannot be stored. After JSON, an empty map with omitempty is nil and a number in an any is a float64."}
+	idle          = law{7, "background work ends", "A view or a destination keeps failing, or messages form an endless cycle. To refuse a message, decide must return a Rejection: other errors are retried."}
+	oneAnswer     = law{8, "an ID has one answer", ours}
+	serial        = law{8, "a key has a serial order", ours}
+	fresh         = law{8, "a read includes every earlier commit", ours}
+	exactlyOnce   = law{8, "a message or timer is applied exactly once, in order", "The rule of a route must be pure, and the same in every build. If it is, please report this history to goferry."}
+	delivered     = law{8, "a view gets every entry, in order", ours}
+	idempotent    = law{9, "a view equals its log", "The view is probably not idempotent. Entries are delivered at least once: store each key's next offset with the view's data, and skip entries below it."}
+	invariant     = law{9, "the invariant holds", "Look at what decide accepted in this history. Commands of different keys are not atomic, and a message may arrive after later commands."}
+	compensated   = law{9, invariant.name, "A compensation is probably missing. Set IfRejected to the events that undo the sender's part."}
+)
+
+type violation struct {
+	law
+	text string
+}
+
+func (v *violation) Error() string {
+	return fmt.Sprintf("servicesim: law %q broken: %s.\nTo fix: %s", v.name, v.text, v.fix)
+}
+
+func (r *run) fail(l law, format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.broken == nil || l.rank < r.broken.rank {
+		r.broken = &violation{l, fmt.Sprintf(format, args...)}
+	}
+}
+
+// judge checks the finished logs.
+func (r *run) judge() {
+	for _, builds := range r.services {
+		for i, k := range builds {
+			k.checkStates(r, i == len(builds)-1)
+		}
+		builds[len(builds)-1].checkOutcome(r)
+	}
+	if r.broken != nil && !r.thorough { // Nondeterminism may be the cause.
+		r.thorough = true
+		r.judge()
+	}
+}
+
+// evolve applies the events of r as a unit test would, without storing the state.
+func (k *Kit[S, C, E]) evolve(state S, r record) (_ S, err error) {
+	defer failure.Recover(&err)
+	entry, err := k.inside.DecodeEntry(r.Key, r.row())
+	if entry.Deleted {
+		return *new(S), nil
+	}
+	for _, event := range entry.Events {
+		state = k.inside.Evolve(state, event)
+	}
+	return state, err
+}
+
+// apply is the model of a service: evolve, followed by a round trip through JSON.
+func (k *Kit[S, C, E]) apply(state S, r record) (_ S, err error) {
+	if state, err = k.evolve(state, r); err != nil {
+		return state, err
+	}
+	return k.inside.DecodeState(encode(state))
+}
+
+// states returns the state before each entry and after the last, up to any error.
+func (k *Kit[S, C, E]) states(log []record) (states []envelope.JSON, err error) {
+	var state S
+	for i := 0; err == nil; i++ {
+		if states = append(states, encode(state)); i == len(log) {
+			break
+		}
+		state, err = k.apply(state, log[i])
+	}
+	return states, err
+}
+
+// decision is a call of decide.
+type decision struct {
+	by              Service
+	state           envelope.JSON
+	command, result string
+}
+
+// checkStates compares the logs with the model. Only the last build must be able to read every entry.
+func (k *Kit[S, C, E]) checkStates(r *run, last bool) {
+	logs, firsts := r.logs(k.name()), [][]envelope.JSON{}
+	for _, log := range logs {
+		states, err := k.states(log)
+		firsts = append(firsts, states)
+		if err != nil && last {
+			r.fail(readable, "%v: %v", log[len(states)-1], err)
+		}
+		for i, rec := range log[:len(states)-1] {
+			if _, ok := r.decided.Load(decision{k, states[i], show(rec.Entry.Command), rec.result()}); ok {
+				r.explained.Store(rec.Entry, true)
+			}
+			k.checkHead(r, rec, states[i+1])
+		}
+		for try := 0; r.thorough && try < 50; try++ { // A map of two keys changes its order one time in eight.
+			k.checkAgain(r, deterministic, log, states)
+		}
+		k.checkJSON(r, log[:len(states)-1])
+	}
+	time.Sleep(9876*time.Hour + 54321*time.Millisecond) // It changes every field of the date.
+	for i, log := range logs {
+		k.checkAgain(r, timeless, log, firsts[i])
+	}
+}
+
+func (k *Kit[S, C, E]) checkHead(r *run, rec record, want envelope.JSON) {
+	head := rec.Head
+	if head == nil || head.Deleted || head.Version > k.version() || head.Version < k.version() && !k.migrates() {
+		return
+	}
+	law := folded
+	state, err := k.inside.DecodeState(head.State)
+	if head.Version < k.version() {
+		law = migrated
+		state, err = k.definition.Migrate(head.Version, []byte(head.State))
+	}
+	if err != nil {
+		r.fail(law, "version %d stored %s after %v: %v", head.Version, head.State, rec, err)
+	} else if encode(state) != want {
+		r.fail(law, "version %d stored %s after %v, which is read as %s, but the events give %s", head.Version, head.State, rec, encode(state), want)
+	}
+}
+
+func (k *Kit[S, C, E]) checkAgain(r *run, l law, log []record, first []envelope.JSON) {
+	again, _ := k.states(log)
+	for n := range min(len(first), len(again)) {
+		if first[n] != again[n] {
+			r.fail(l, "the same events gave %s and then %s after %v", first[n], again[n], log[n-1])
+		}
+	}
+}
+
+// checkJSON compares a state that is stored after each entry with one that never is. They may differ
+// in ways that neither evolve nor decide notices, as an empty slice does from nil.
+func (k *Kit[S, C, E]) checkJSON(r *run, log []record) {
+	defer failure.Recover(new(error)) // Other laws report errors and panics.
+	var stored, kept S
+	for _, rec := range log {
+		command, err := k.inside.DecodeCommand(rec.Entry.Command)
+		decide := func(state S) string {
+			state, _ = isolate.Copy(state)
+			return k.showResult(k.inside.Decide(state, command))
+		}
+		if _, copied := isolate.Copy(kept); err == nil && copied && !reflect.DeepEqual(stored, kept) {
+			if got, want := decide(stored), decide(kept); got != want && got == decide(stored) && want == decide(kept) { // decide may be random.
+				r.fail(storable, "%v: without JSON the state would be %+v, and the result %s", rec, kept, want)
+			}
+		}
+		stored, kept = must(k.apply(stored, rec)), must(k.evolve(kept, rec))
+		if want := encode(must(k.inside.DecodeState(encode(kept)))); want != encode(stored) {
+			r.fail(storable, "after %v the state is %s, but without JSON it would be %s", rec, encode(stored), want)
+		}
+	}
+}
+
+// checkOutcome follows checkStates of every build.
+func (k *Kit[S, C, E]) checkOutcome(r *run) {
+	for _, rec := range slices.Concat(r.logs(k.name())...) {
+		if _, ok := r.explained.Load(rec.Entry); !ok && rec.Entry.Command.Data != "" {
+			r.fail(serial, "%v was not decided on the state of the entries before it", rec)
+		}
+		if a := (address{k.name(), rec.Key}); min(r.advance(awaitedProbe, a, 0), r.advance(backgroundProbe, a, 0)) <= rec.Offset {
+			r.fail(delivered, "a view never got %v", rec)
+		}
+	}
+	if r.broken == nil && k.View != nil {
+		handle, contents := k.View()
+		for _, entry := range k.Entries(Outcome{r}) {
+			if err := handle(context.Background(), entry); err != nil {
+				r.fail(idle, "a new view failed: %v", err)
+			}
+		}
+		if got, want := r.models[k.name()].(readModel[E]).contents(), contents(); !reflect.DeepEqual(got, want) {
+			r.fail(idempotent, "the view has %+v, but %+v if it gets each entry once", got, want)
+		}
+	}
+	if r.broken == nil && k.Invariant != nil {
+		if err := k.Invariant(Outcome{r}); err != nil && r.uncompensated != "" {
+			r.fail(compensated, "%v; nothing compensates for %s", err, r.uncompensated)
+		} else if err != nil {
+			r.fail(invariant, "%v", err)
+		}
+	}
+}
+
+// checkDeliveries pairs each message, routed command, timer and reply with the entry that applied it.
+// It returns when the last of the timers that are still waiting is due.
+func (r *run) checkDeliveries(idleAt time.Time) (due time.Time) {
+	applied, latest := map[*envelope.Entry]bool{}, map[string]int64{}
+	// expect returns the entry of to with this ID. Those with the same order must follow one another.
+	expect := func(cause record, to address, id, order, content string, at time.Time) *envelope.Entry {
+		deleted := false // A deleted key, and no other, must reject it without keeping its content.
+		for _, rec := range r.log(to) {
+			e := rec.Entry
+			deleted = envelope.IsTombstone(rec.ID) || deleted && (e.From != "" || len(e.Events) == 0)
+			matches := deleted && rec.result() == string(goferry.ErrDeleted) || !deleted && strings.HasSuffix(cmp.Or(show(e.Command), rec.result()), content)
+			if strings.TrimSuffix(rec.ID, envelope.RejectedSuffix) == id && matches && !applied[e] && rec.Offset >= latest[order] && !time.UnixMicro(e.Time).Before(at.Truncate(time.Microsecond)) {
+				applied[e], latest[order] = true, rec.Offset
+				return e
+			}
+		}
+		if !at.After(idleAt.Add(-time.Second)) { // Due times are rounded up.
+			r.fail(exactlyOnce, "%v did not get %s from %v, or got it early or out of order", to, content, cause)
+		} else if at.After(due) {
+			due = at
+		}
+		return nil
+	}
+	var all []record
+	for _, builds := range r.services {
+		service := builds[0].name()
+		for _, rec := range slices.Concat(r.logs(service)...) {
+			all = append(all, rec)
+			from := address{service, rec.Key}
+			for n, m := range rec.Entry.Messages {
+				to, command, undo := address{service, m.To}, show(m.Command), show(m.Compensation...)
+				switch e := expect(rec, to, envelope.MessageID(rec.Key, rec.row(), n), fmt.Sprint(from, to), cmp.Or(command, undo), time.Time{}); {
+				case e == nil || e.Rejection == "" || command == "":
+				case undo == "":
+					r.uncompensated = fmt.Sprintf("%s, which %v rejected", command, to)
+				case len(e.Messages) != 1 || show(e.Messages[0].Compensation...) != undo:
+					r.fail(exactlyOnce, "%v did not return the compensation for %v", to, rec)
+				}
+			}
+			for _, route := range builds[len(builds)-1].routes() {
+				sends, _ := route.Rule(rec.Key, rec.row()) // An error has kept the service from becoming idle.
+				for n, s := range sends {
+					to, id := address{route.Service, s.To}, envelope.RoutedID(service, route.Name, rec.Key, rec.row(), n, !s.At.IsZero())
+					order, reply := fmt.Sprint(route.Name, from, to), s.IfAccepted
+					if !s.At.IsZero() {
+						order = id
+					}
+					e := expect(rec, to, id, order, string(encode(s.Command)), s.At)
+					if e != nil && e.Rejection != "" {
+						if reply = s.IfRejected; len(reply) == 0 && s.At.IsZero() {
+							r.uncompensated = fmt.Sprintf("%s, which %v rejected", encode(s.Command), to)
+						}
+					}
+					if e != nil && len(reply) > 0 {
+						expect(rec, from, id+envelope.ReplySuffix, "reply "+order, show(reply...), time.Time{})
+					}
+				}
+			}
+		}
+	}
+	for _, rec := range all {
+		if rec.Entry.From != "" && !applied[rec.Entry] {
+			r.fail(exactlyOnce, "%v was not sent, is early, or is a duplicate", rec)
+		}
+	}
+	return due
+}

@@ -1,0 +1,167 @@
+// Package servicesim property-tests goferry definitions, in virtual time and without a database.
+//
+// [Check] runs random commands through two processes, with throttling, lost replies, late writes,
+// hanging calls, crashes, retries, trims and version changes. A failure names the broken invariant
+// ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded] tests that a definition
+// still reads what its earlier releases have stored.
+package servicesim
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+var replays = 20
+
+// Check runs random histories of the kits, and fails t with a shrunk one that breaks a law. It must
+// not be called from a synctest bubble.
+//
+// Kits with the same name are builds of one service, oldest first. Each process runs any of them, and
+// the last must finish the work; logs are trimmed only if it has Migrate. A service with one kit gets
+// a second build that differs only in its Version.
+//
+// The flags of rapid set the number of histories and replay a failure. A replay repeats the commands,
+// their timing and the fault rates, but not goroutine scheduling, map order or the jitter of background
+// work. It is therefore tried up to 20 times, and a failure says how often it recurred.
+func Check(t *testing.T, kits ...Service) {
+	t.Helper()
+	check(t, t, kits)
+}
+
+func check(t *testing.T, tb rapid.TB, kits []Service) {
+	tb.Helper()
+	services := group(kits)
+	for i, builds := range services {
+		if len(builds) == 1 {
+			services[i] = append(builds, builds[0].nextVersion())
+		}
+	}
+	var shortest *run
+	defer func() { // Rapid runs the smallest scenario last, and then ends the test.
+		if tb.Helper(); shortest != nil {
+			recurred := 0
+			for range replays {
+				if failureOf(t, services, shortest.scenario, 1, true) != nil {
+					recurred++
+				}
+			}
+			tb.Errorf("%s\nIt recurred in %d of %d replays.", shortest.explain(tb.Name()), recurred, replays)
+		}
+	}()
+	replaying := flag.Lookup("rapid.failfile").Value.String() != "" || flag.Lookup("rapid.seed").Value.String() != "0"
+	// Rapid stops shrinking at a result that it cannot repeat, so each scenario keeps its first.
+	results, scenarios := map[string]*run{}, scenariosOf(requestsOf(kits))
+	rapid.Check(tb, func(rt *rapid.T) {
+		s := scenarios.Draw(rt, "scenario")
+		failed, known := results[fmt.Sprint(s)]
+		if !known && replaying && len(results) == 0 {
+			failed = failureOf(t, services, s, replays, true)
+		} else if !known {
+			failed = failureOf(t, services, s, 1, shortest != nil)
+		}
+		if results[fmt.Sprint(s)] = failed; failed != nil {
+			shortest = failed
+			rt.FailNow()
+		}
+	})
+}
+
+// failureOf returns a run of s that breaks a law, or nil.
+func failureOf(t *testing.T, services [][]Service, s scenario, tries int, thorough bool) *run {
+	for range tries {
+		if r := play(t, services, s, thorough); r.broken != nil {
+			return r
+		}
+	}
+	return nil
+}
+
+// group returns the builds of each service.
+func group(kits []Service) (services [][]Service) {
+	for _, k := range kits {
+		if i := slices.IndexFunc(services, func(builds []Service) bool { return builds[0].name() == k.name() }); i >= 0 {
+			services[i] = append(services[i], k)
+		} else {
+			services = append(services, []Service{k})
+		}
+	}
+	return services
+}
+
+var recording = flag.Bool("servicesim.record", false, "record the logs of each definition's current version for CheckRecorded")
+
+// CheckRecorded checks one kit for each service against the logs in dir, which has a file
+// NAME.vVERSION.jsonl for each version. Every event must still decode, a state of the current version
+// must be what evolve makes of its events, and so must what Migrate makes of an earlier one.
+//
+// The flag -servicesim.record writes the files of the current versions, from 100 generated commands.
+// It writes nothing if the check fails, and never changes the files of other versions.
+func CheckRecorded(t *testing.T, dir string, kits ...Service) {
+	t.Helper()
+	if err := checkRecorded(t, dir, kits, *recording); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func checkRecorded(t *testing.T, dir string, kits []Service, record bool) (err error) {
+	fileOf := func(k Service) string { return filepath.Join(dir, fmt.Sprintf("%s.v%d.jsonl", k.name(), k.version())) }
+	for _, k := range kits {
+		paths, _ := filepath.Glob(filepath.Join(dir, k.name()+".v[0-9]*.jsonl")) // A bad pattern matches nothing.
+		for _, path := range paths {
+			if err := checkFile(t, k, path); err != nil {
+				return fmt.Errorf("%s: %w", path, err)
+			}
+		}
+		if !record && !slices.Contains(paths, fileOf(k)) {
+			return fmt.Errorf("servicesim: %s is missing: run this test with -servicesim.record, and commit the file", fileOf(k))
+		}
+	}
+	if !record {
+		return nil
+	}
+	var s scenario
+	for _, request := range rapid.SliceOfN(requestsOf(kits), 100, 100).Example(1) {
+		s.steps = append(s.steps, step{action: submit, request: request, pause: 100 * time.Millisecond})
+	}
+	r := play(t, group(kits), s, true)
+	if r.broken != nil {
+		return errors.New(r.explain(t.Name()))
+	}
+	for _, k := range kits {
+		var lines []byte
+		for _, rec := range slices.Concat(r.logs(k.name())...) {
+			lines = fmt.Appendln(lines, encode(rec))
+		}
+		err = cmp.Or(err, os.MkdirAll(dir, 0o750), os.WriteFile(fileOf(k), lines, 0o600))
+	}
+	return err
+}
+
+func checkFile(t *testing.T, k Service, path string) error {
+	lines, err := os.ReadFile(path)
+	r := &run{thorough: true, tape: map[address][]record{}}
+	for line := range bytes.Lines(lines) {
+		var rec record
+		if err := json.Unmarshal(line, &rec); err != nil || rec.Entry == nil {
+			return errors.Join(errors.New("servicesim: a line is not a recorded entry"), err)
+		}
+		a := address{k.name(), rec.Key}
+		r.tape[a] = append(r.tape[a], rec)
+	}
+	if synctest.Test(t, func(*testing.T) { k.checkStates(r, true) }); r.broken != nil {
+		return r.broken
+	}
+	return err
+}
