@@ -3,7 +3,7 @@ export GOWORK := off
 
 # Modules that need nothing but Go, those whose tests need a server or more time, and the rest.
 PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe/otel cmd/ferryctl
-SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/fleet examples/service examples/wallet cmd/ferryctl/internal/servers
+SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
 MODULES  := $(PURE) $(SERVICES) backends/mongodb bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 
@@ -17,7 +17,7 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test race long seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
+.PHONY: help all demo install test race long timers seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
 .PHONY: formal formal-large services mongodb demo-mongodb clients api pin release release-test check check-all lint bench tidy
 
 help: ## show this list
@@ -46,6 +46,9 @@ long: ## their tests that are too slow for the race detector: long_test.go and s
 	@# The concurrent checks of sheetstore's conformance suite are quick enough for it. grep fails if none ran.
 	@out=$$(go -C backends/sheets test -race -tags concurrent -v -run '^TestConformance$$/P1/rows/rows_at_once/^at_once' ./sheetstore) \
 		&& echo "$$out" | grep 'PASS: .*/at_once' || { echo "$$out"; exit 1; }
+
+timers: ## the idle cost of a million waiting timers
+	go test -count=1 -timeout=20m -run TestL116 . -args -timers=1000000
 
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
@@ -99,6 +102,7 @@ mongodb: ## the tests on MongoDB, with failovers and sharding (needs mongod, mon
 	go -C backends/mongodb test -timeout=20m -run 'TestKit|Failover|TestSharded' .
 	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
 	go -C examples/wallet test -run '/^mongodb$$' -skip TestRollingUpgrade .
+	go -C examples/orders test -run '/^mongodb$$' .
 	go -C bench test -run TestContendersDoTheJob ./internal/postings
 	@$(MAKE) --no-print-directory demo-mongodb
 
@@ -127,7 +131,7 @@ release-test: ## install every module from git and from a release, and test the 
 
 check: lint api race long sim formal services mongodb clients release-test ## what CI runs after make test
 
-check-all: test check seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
+check-all: test check timers seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
 
 lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 	@files=$$(git ls-files '*.go' | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi

@@ -2,15 +2,14 @@ package goferry_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -223,14 +222,16 @@ func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
 			}
 		}
 		equal(t, len(fired), len(delays))
-		for slot := range open(t, db, goferry.Define(envelope.TimersOf("office"), decideNothing, evolveNothing)).Keys(t.Context()) {
-			t.Errorf("the slot %s is left", slot)
-		}
+		equal(t, slotsOf(t, db), 0)
 	})
 }
 
-func decideNothing(int, int) ([]int, error) { return nil, nil }
-func evolveNothing(int, int) int            { return 0 }
+func slotsOf(t tb, db goferry.DB) (n int64) {
+	for range open(t, db, goferry.Define(envelope.TimersOf("office"), echo[int, int], func(int, int) int { return 0 })).Keys(t.Context()) {
+		n++
+	}
+	return n
+}
 
 // The timers are spread evenly over 1 to 30 days. A listing returns one row for each slot.
 func TestL116WaitingTimersCostLittle(t *testing.T) {
@@ -246,12 +247,8 @@ func TestL116WaitingTimersCostLittle(t *testing.T) {
 			settle(t, s)
 			count.Store(0)
 			time.Sleep(2 * time.Minute)
-			calls = count.Load()
-			for range open(t, db, goferry.Define(envelope.TimersOf("office"), decideNothing, evolveNothing)).Keys(t.Context()) {
-				rows++
-			}
-			kill(s, w)
-			return calls, rows
+			defer kill(s, w)
+			return count.Load(), slotsOf(t, db)
 		}
 		fewCalls, fewRows := cost(1000)
 		calls, rows := cost(*manyTimers)
@@ -311,6 +308,7 @@ func TestL117AnOperatorRejectsAStuckCommand(t *testing.T) {
 				wantText(t, entry.RequestRejection(t.Context(), view, "given up"), "no route or timer")
 				assign(t, s, "a", 1, delay, "stuck")
 				time.Sleep(10 * time.Minute)
+				wantErr(t, s.Discard(t.Context(), entry.Key, view, 0), goferry.ErrInvalid)
 				wantErr(t, entry.RequestRejection(t.Context(), view, "given up"), nil)
 				time.Sleep(6 * time.Second) // The request changes the fence, as another process would.
 				equal(t, []string{results(t, s, "a"), results(t, w, "stuck")}, []string{"no1", "given up"})
@@ -331,6 +329,22 @@ func TestL118ANewRouteNeedsAStart(t *testing.T) {
 		assign(t, old, "a", 2, 0, "w") // A build without the route loses nothing.
 		settle(t, s)
 		equal(t, results(t, w, "w"), "2")
+		kill(s)
+		wantErr(t, old.DropView(t.Context(), jobRoute), nil)
+	})
+}
+
+func TestL115ATimerDoesNotRecreateADeletedKey(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
+		assign(t, s, "a", 1, 0, "gone")
+		assign(t, s, "a", 2, time.Minute, "gone")
+		assign(t, s, "b", 3, time.Minute, "w")
+		settle(t, s)
+		wantErr(t, errors.Join(w.Delete(t.Context(), "gone"), s.Delete(t.Context(), "b")), nil)
+		time.Sleep(2 * time.Minute)
+		equal(t, []string{results(t, s, "a"), results(t, w, "w")}, []string{"yes1 no2", "3"})
+		equal(t, []string{results(t, w, "gone"), results(t, s, "b")}, slices.Repeat([]string{string(goferry.ErrDeleted)}, 2))
 	})
 }
 
@@ -346,7 +360,7 @@ func TestInvalidRoutes(t *testing.T) {
 			}
 			return dispatch(e)
 		})))
-		_, err = goferry.Open(t.Context(), db, goferry.Define("workers", decideNothing, evolveNothing))
+		_, err = goferry.Open(t.Context(), db, goferry.Define("workers", echo[int, int], func(int, int) int { return 0 }))
 		wantText(t, err, `but the commands of "workers" are int`)
 		open(t, goferry.Memory(), workers(nil))
 		for key, to := range map[string]string{"panics": "w", "empty": "", "absent": "w"} {
@@ -384,14 +398,11 @@ func TestRoutedServicesCloseInEitherOrder(t *testing.T) {
 func TestASubscriptionGetsItsServiceBeforeOpenReturns(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		assign(t, open(t, db, office()), "a", 1, 0)
-		var seen sync.Map
-		s := open(t, db, office(goferry.Subscription("self", func(ctx context.Context, e goferry.Entry[job]) error {
-			seen.Store(goferry.ServiceOf[int, job, job](ctx), true)
+		seen := make(chan *jobs, 1)
+		s := open(t, db, office(goferry.Subscription("self", func(ctx context.Context, _ goferry.Entry[job]) error {
+			seen <- goferry.ServiceOf[int, job, job](ctx)
 			return nil
 		})))
-		settle(t, s)
-		synctest.Wait()
-		_, ok := seen.Load(s)
-		equal(t, ok && goferry.ServiceOf[int, job, job](t.Context()) == nil, true)
+		equal(t, <-seen == s && goferry.ServiceOf[int, job, job](t.Context()) == nil, true)
 	})
 }

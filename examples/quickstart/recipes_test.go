@@ -4,10 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
@@ -45,32 +43,6 @@ func TestDeleteAKeyAndDropAView(t *testing.T) {
 	wantBalance(t, wallets, 0)
 	submit(t, wallets, "1", 7) // The ID is forgotten.
 	wantBalance(t, wallets, 7)
-}
-
-func TestForwardNewEntriesToAnotherService(t *testing.T) {
-	t.Parallel()
-	ctx, db := t.Context(), database(t)
-	old, points := open(t, db, "wallet"), open(t, db, "points")
-	submit(t, old, "before", 100)
-	history, err := old.History(ctx, "alice", 0, 1)
-	must(t, errors.Join(err, old.Close(ctx)))
-	launch := history[0].Time.Add(time.Microsecond)
-
-	forward := goferry.Subscription("points", func(ctx context.Context, e goferry.Entry[int]) error {
-		if len(e.Events) == 0 {
-			return nil
-		}
-		_, err := points.Submit(ctx, e.Key, fmt.Sprint("wallet/", e.Key, "/", e.Offset), e.Events[0])
-		if _, rejected := errors.AsType[goferry.Rejection](err); rejected {
-			return nil // It is final, and would block the key's later entries.
-		}
-		return err
-	})
-	wallets := open(t, db, "wallet", forward.Since(launch))
-	submit(t, wallets, "rejected by points", -50)
-	submit(t, wallets, "after", 3)
-	must(t, wallets.WaitIdle(ctx))
-	wantBalance(t, points, 3)
 }
 
 func TestMoveAPipelineToAService(t *testing.T) {

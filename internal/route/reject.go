@@ -77,6 +77,8 @@ func (r *Router) appending(store envelope.Store, commit commit) fold.Provided[st
 		head := log.State
 		if log.Len == 0 {
 			head.State = envelope.ZeroState
+		} else if head.Deleted {
+			rec.entry.Command = envelope.Value{}
 		}
 		return log.Append(rec.id, &rec.entry, head), rec.id, true
 	}

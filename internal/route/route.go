@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
@@ -69,18 +68,15 @@ type Logs = durable.LogStore[string, envelope.Head, string, *envelope.Entry]
 
 // Start makes the service a destination, and runs its wheel, until ctx ends. Call run once: it blocks until then.
 func (r *Router) Start(ctx context.Context) (run func()) {
-	leave, detours := r.join(), func() {}
-	if r.wheel != nil {
-		detours = r.wheel.courier.Start(ctx)
+	leave := r.join()
+	if r.wheel == nil {
+		return func() { <-ctx.Done(); leave() }
 	}
+	detours := r.wheel.courier.Start(ctx)
 	return func() {
-		var running sync.WaitGroup
-		if running.Go(detours); r.wheel != nil {
-			running.Go(func() { r.wheel.run(ctx) })
-		}
-		<-ctx.Done()
+		r.wheel.run(ctx)
 		leave()
-		running.Wait()
+		detours()
 	}
 }
 

@@ -65,6 +65,29 @@ func stickTransfer(ctx context.Context, s *stores.Store) error {
 	}))
 }
 
+// stickRoute has "alice" send "bob" a command that he cannot decide, and a timer. Close waits for both.
+func stickRoute(ctx context.Context, s *stores.Store) error {
+	d := goferry.Define("routed", func(_ int, note string) ([]string, error) {
+		if note == Secret {
+			return nil, errors.New("broken")
+		}
+		return nil, nil
+	}, func(int, string) int { return 0 })
+	d.Logger = slog.New(slog.DiscardHandler)
+	d.Views = append(d.Views, goferry.Route("out", "routed", func(e goferry.Entry[string]) []goferry.Send[string, string] {
+		if e.Key != "alice" {
+			return nil
+		}
+		return []goferry.Send[string, string]{{To: "bob", Command: Secret}, {To: "bob", Command: Secret, At: e.Time.Add(time.Hour)}}
+	}))
+	service, err := goferry.Open(ctx, database{s}, d)
+	if err != nil {
+		return err
+	}
+	_, err = service.Submit(ctx, "alice", "1", "send")
+	return errors.Join(err, service.Close(ctx))
+}
+
 func awaitStall(ctx context.Context, s *stores.Store, key string) error {
 	logs := stuck.EntryOf(database{s}.Kind("bank"), key, 0).Store
 	poll := schedule.Spaced(10 * time.Millisecond).And(schedule.Recurs(6000))

@@ -24,6 +24,7 @@ import (
 //	stall ADDRESS  parks entry 5 of the seeded view "statement", and stalls the view at entry 10
 //	reset ADDRESS  drops both seeded views of logs, and registers "statement" again
 //	bank ADDRESS   runs a service with two state versions, a trimmed key and a stuck message
+//	routed ADDRESS runs a service with a stuck route and a waiting timer
 //	funds ADDRESS  prints the balance of that key as each version reads it
 func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 	command := func(do func(context.Context, *stores.Store) error) func(*testscript.TestScript, bool, []string) {
@@ -41,7 +42,7 @@ func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 		Dir: dir, Setup: vars, RequireExplicitExec: true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"seed": command(Seed), "serve": command(serve), "stall": command(stall), "reset": command(reset),
-			"bank": command(stickTransfer),
+			"bank": command(stickTransfer), "routed": command(stickRoute),
 			"funds": func(ts *testscript.TestScript, not bool, args []string) {
 				command(func(ctx context.Context, s *stores.Store) error { return printFunds(ctx, s, ts.Stdout()) })(ts, not, args)
 			},
