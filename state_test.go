@@ -60,7 +60,7 @@ func TestTwoBuildsEvolveEachEventOnce(t *testing.T) {
 		}
 		wantState(t, older, "k", 21)
 		wantState(t, newer, "k", Total{21})
-		equal(t, evolved.Load(), 2*21)
+		equal(t, evolved.Load(), 2*21+1) // The older build has tried one command on a cached head, before it knew of the other.
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/stable/lazy"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -118,7 +119,9 @@ func (c *callContext[K, I, O]) chooseValues() (err error) {
 	}
 	defer failure.Recover(&err)
 	c.values = context.Background()
-	c.values = context.WithoutCancel(choose(c.callersOrFirst()))
+	if !c.ferry.noValues {
+		c.values = context.WithoutCancel(choose(c.callersOrFirst()))
+	}
 	return nil
 }
 
@@ -142,6 +145,11 @@ func (c *callContext[K, I, O]) Value(key any) any {
 	case callersKey:
 		return c.callers
 	case schedule.SlotKey, callctx.TellerKey:
+		return c
+	case lazy.PatientKey:
+		if standard != nil {
+			return nil
+		}
 		return c
 	}
 	if standard != nil {

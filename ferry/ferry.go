@@ -21,6 +21,7 @@ type Ferry[K comparable, I, O any] struct {
 
 	clock        clock
 	commitsStall bool      // Config.StallAfter applies to whole calls, not only to their follow-ups
+	noValues     bool      // Config.Values is NoValues, which needs no list of the callers
 	checkHash    bool      // a K may hold a value that cannot be hashed
 	waiterPool   sync.Pool // of *waiter
 	batchPool    sync.Pool // of *batch
@@ -107,6 +108,7 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 		drained:   make(chan struct{}),
 		detached:  map[K]*followUp{},
 	}
+	f.noValues = reflect.ValueOf(cfg.Values).Pointer() == reflect.ValueOf(NoValues).Pointer()
 	f.waiterPool.New = func() any { return newWaiter[K, I, O]() }
 	f.batchPool.New = func() any { return &batch[K, I, O]{} }
 	f.linger = timeline[*lane[K, I, O]]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: f.cfg.Linger, due: f.endLinger}

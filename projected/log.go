@@ -58,6 +58,7 @@ type LogView[R any, K comparable, ID comparable, L any] struct {
 	Lag func(env R, ctx context.Context) (backends.Lag, error)
 
 	members []string                                                               // the names of the views that [Views] has joined
+	parts   []*txPart[R, K, L]                                                     // of those that can join Commit
 	strict  func(env R, ctx context.Context, key K, log L) (Projection[ID], error) // Project, in strict order
 	_       struct{}
 }
@@ -225,8 +226,9 @@ func markOf[K comparable, S any, ID comparable, T any](
 
 // Views joins views of the same logs into one that is up to date when all of them are. Each
 // advances independently, in the order given, and one that fails blocks no other. A cause names its
-// view. Only the first may be written in the transaction of a commit: see [InTx]. Views panics
-// without views, and if two have the same name, because they would share one checkpoint.
+// view. If the first was made by [InTx], all such views with its transaction type share the
+// transaction of a commit; if one fails there, each gets its own. Views panics without views, and
+// if two have the same name, because they would share one checkpoint.
 //
 // If callers need not wait for a view, omit it here and give it its own sweeper.
 func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID, L]) LogView[R, K, ID, L] {
@@ -234,9 +236,11 @@ func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID,
 		panic("projected: Views: there are no views")
 	}
 	all := distinctNames(views)
+	parts, commit := joinCommits(views)
 	return LogView[R, K, ID, L]{
 		Name:    strings.Join(all, ", "),
 		members: all,
+		parts:   parts,
 		Register: func(env R, ctx context.Context) error {
 			for _, v := range views {
 				if err := v.Register(env, ctx); err != nil {
@@ -245,7 +249,7 @@ func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID,
 			}
 			return nil
 		},
-		Commit: views[0].Commit,
+		Commit: commit,
 		Pending: func(log L) bool {
 			return slices.ContainsFunc(views, func(v LogView[R, K, ID, L]) bool { return v.Pending(log) })
 		},

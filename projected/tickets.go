@@ -19,9 +19,9 @@ type tickets[K comparable] struct {
 
 // ticket is a call or a visit in progress.
 type ticket struct {
-	done    chan struct{}
-	expires time.Time // Others stop waiting then, so a function that hangs does not block the key.
-	hurry   func()    // asks a visit to stop after its current page; nil for a call
+	done    chan struct{} // made by the first that has to wait
+	expires time.Time     // Others stop waiting then, so a function that hangs does not block the key.
+	hurry   func()        // asks a visit to stop after its current page; nil for a call
 
 	// patience returns until when calls wait for this visit: a time that begins with the first wait,
 	// so that they do not each wait for a view that hangs. It is nil for a call.
@@ -43,7 +43,7 @@ func (t *tickets[K]) take(ctx context.Context, at place[K], hurry func()) (earli
 	if !ok {
 		deadline = time.Now().Add(hungAfter)
 	}
-	mine := &ticket{done: make(chan struct{}), expires: deadline.Add(saveTime), hurry: hurry}
+	mine := &ticket{expires: deadline.Add(saveTime), hurry: hurry}
 	if hurry != nil {
 		mine.patience = sync.OnceValue(func() time.Time { return time.Now().Add(showTime) })
 	}
@@ -51,6 +51,9 @@ func (t *tickets[K]) take(ctx context.Context, at place[K], hurry func()) (earli
 	defer t.mu.Unlock()
 	for _, other := range t.queues[at] {
 		if hurry != nil || other.hurry != nil {
+			if other.done == nil {
+				other.done = make(chan struct{})
+			}
 			earlier = append(earlier, other)
 		}
 	}
@@ -64,7 +67,9 @@ func noTicket() {}
 func (t *tickets[K]) leave(at place[K], mine *ticket) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	close(mine.done)
+	if mine.done != nil {
+		close(mine.done)
+	}
 	t.queues[at] = slices.DeleteFunc(t.queues[at], func(other *ticket) bool { return other == mine })
 	if len(t.queues[at]) == 0 {
 		delete(t.queues, at)
@@ -135,8 +140,8 @@ func (b *bound[R, E, K, I, ID, S, O]) projectInOrder(ctx context.Context, key K,
 	if len(earlier) == 0 || !b.w.Pending(*record) {
 		return b.project(ctx, key, record)
 	}
-	patience, cancel := inTime(ctx, showTime)
-	defer cancel()
+	patience := inTime(ctx, showTime)
+	defer patience.Cancel()
 	for i, visit := range earlier {
 		patience, cancel := context.WithDeadline(patience, visit.patience())
 		defer cancel()

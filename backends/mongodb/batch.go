@@ -64,13 +64,21 @@ type batchEngine struct{ engine }
 func (e batchEngine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
 ) (backends.Fence, []backends.Mark, error) {
-	var b Batch
-	if err := write(ctx, &b); err != nil {
-		return 0, nil, refused(viewCause(err))
+	views := viewsOf(ctx, view, write)
+	for i, v := range views {
+		b := new(Batch)
+		if err := v.write(ctx, b); err != nil {
+			return 0, nil, refused(viewCause(err))
+		}
+		views[i].step = e.batchStep(b)
 	}
+	return e.commitWithViews(ctx, logCommit{key: key, fence: fence, state: state, added: added, shared: true}, views)
+}
+
+// batchStep adds the writes of b to those of a shared transaction, and otherwise sends them.
+func (e batchEngine) batchStep(b *Batch) txFunc {
 	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database) })
-	c := logCommit{key: key, fence: fence, state: state, added: added, shared: true}
-	return e.commitWithView(ctx, c, view, func(ctx context.Context, w *writeSet) error {
+	return func(ctx context.Context, w *writeSet) error {
 		if w.shared == nil {
 			return alone(ctx, w)
 		}
@@ -78,7 +86,7 @@ func (e batchEngine) CommitLogWith(
 			w.shared.Queue(collection, writes...)
 		}
 		return nil
-	})
+	}
 }
 
 func (e batchEngine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // logCommit appends entries to a log.
@@ -15,13 +16,14 @@ type logCommit struct {
 	fence  backends.Fence
 	state  []byte
 	added  []durable.StoredEntry
-	view   string  // See logUpdate.
-	shared bool    // See logUpdate.
-	finish logFunc // Optional. It runs in place of putLog, and must call that.
+	idle   []string // See hint.Commit.
+	view   string   // See logUpdate.
+	shared bool     // See logUpdate.
+	finish logFunc  // Optional. It runs in place of putLog, and must call that.
 }
 
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
-	return e.commit(ctx, logCommit{key: key, fence: fence, state: state, added: added, shared: true})
+	return e.commit(ctx, logCommit{key: key, fence: fence, state: state, added: added, idle: hint.Of(ctx).Idle, shared: true})
 }
 
 var (
@@ -111,11 +113,23 @@ func (e engine) append(ctx context.Context, w *writeSet, l *logState, c logCommi
 	l.head.Fence, l.head.State = newFence(), c.state
 	l.head.Len += int64(len(c.added))
 	insertEntries(w, l.p, c.added)
+	for _, view := range c.idle {
+		l.advanceOver(view, c.added)
+	}
 	if c.finish != nil {
 		return c.finish(ctx, w, l)
 	}
 	e.putLog(w, l)
 	return nil
+}
+
+// advanceOver moves the checkpoint of view over added, unless the view must get earlier entries first.
+func (l *logState) advanceOver(view string, added []durable.StoredEntry) (advanced bool) {
+	m := l.mark(view)
+	if advanced = m != nil && m.Shown == added[0].Pos; advanced {
+		m.advance(l.head.Len)
+	}
+	return advanced
 }
 
 // putLog writes the head, and the checkpoints that become pending. It leaves alone those that are

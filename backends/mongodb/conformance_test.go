@@ -62,7 +62,7 @@ func inTx[Tx any](t *testing.T, h *handle, write func(context.Context, Tx, mongo
 	check(t, h.database.CreateCollection(t.Context(), "rows"))
 	// Other reads can miss a row while a two-phase commit is finishing.
 	rows := h.database.Collection("rows", options.Collection().SetReadConcern(readconcern.Linearizable()))
-	enginetest.InTx(t, enginetest.Tables[Tx]{
+	tables := enginetest.Tables[Tx]{
 		Kind: h.Kind,
 		Insert: func(tx Tx, ctx context.Context, key, id string) error {
 			return write(ctx, tx, mongo.NewInsertOneModel().SetDocument(row{key, id, seq.Add(1)}))
@@ -85,7 +85,9 @@ func inTx[Tx any](t *testing.T, h *handle, write func(context.Context, Tx, mongo
 			return ids
 		},
 		Transactions: func() uint64 { return uint64(h.count("commitTransaction")) },
-	})
+	}
+	enginetest.InTx(t, tables)
+	storetest.Hints(t, storetest.Tables[Tx]{Kind: tables.Kind, Insert: tables.Insert, Rows: tables.Rows, Transactions: tables.Transactions})
 }
 
 func TestCancelledCommits(t *testing.T) {

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Tx is the argument of a transactional view (projected.InTx).
@@ -90,20 +92,40 @@ func transactionNumber(session *mongo.Session) int64 {
 func (e engine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
 ) (backends.Fence, []backends.Mark, error) {
-	return e.commitWithView(ctx, logCommit{key: key, fence: fence, state: state, added: added}, view, e.viewStep(write))
+	views := viewsOf(ctx, view, write)
+	for i := range views {
+		views[i].step = e.viewStep(views[i].write)
+	}
+	return e.commitWithViews(ctx, logCommit{key: key, fence: fence, state: state, added: added}, views)
 }
 
-func (e engine) commitWithView(ctx context.Context, c logCommit, view string, step txFunc) (backends.Fence, []backends.Mark, error) {
-	c.view = view
+// commitView is a view that can run in the transaction of a commit.
+type commitView struct {
+	name  string
+	write viewFunc
+	step  txFunc // Runs write, or what that has queued.
+}
+
+// viewsOf returns the view of CommitLogWith and those that join it, without their steps.
+func viewsOf(ctx context.Context, view string, write viewFunc) (views []commitView) {
+	hints := hint.Of(ctx)
+	for i, name := range append([]string{view}, hints.Views...) {
+		views = append(views, commitView{name: name, write: func(ctx context.Context, tx any) error { return hints.Run(ctx, i, write, tx) }})
+	}
+	return views
+}
+
+func (e engine) commitWithViews(ctx context.Context, c logCommit, views []commitView) (backends.Fence, []backends.Mark, error) {
+	c.view, c.idle = views[0].name, hint.Of(ctx).Idle
 	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
-		m := l.mark(view)
-		if m == nil || m.Shown != c.added[0].Pos { // The view must get earlier entries first.
-			e.putLog(w, l)
-			return nil
-		}
-		m.advance(l.head.Len)
+		due := slices.DeleteFunc(slices.Clone(views), func(v commitView) bool { return !l.advanceOver(v.name, c.added) })
 		e.putLog(w, l)
-		return step(ctx, w)
+		for _, v := range due {
+			if err := v.step(ctx, w); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	return e.commit(ctx, c)
 }

@@ -24,7 +24,11 @@ func TestMergeInserts(t *testing.T) {
 			b.Queue(sql, i, -i)
 			queued = append(queued, i, -i)
 		}
-		got := mergeInserts(b.queued)
+		form, err := forms{}.of(b.queued[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := form.appendMerged(nil, b.queued)
 		for _, s := range got {
 			sent = append(sent, s.args...)
 		}

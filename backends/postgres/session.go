@@ -43,6 +43,8 @@ func hasHooks(c *pgxpool.Config) bool {
 	return c.BeforeAcquire != nil || c.PrepareConn != nil || c.AfterRelease != nil || c.AfterConnect != nil || c.ConnConfig.AfterConnect != nil
 }
 
+var resetAll = statement{sql: "RESET ALL"}
+
 const unlockAll = "SELECT pg_advisory_unlock_all()"
 
 // restoreAndCommit returns the end of a transaction that began with saveSettings. The server reads
@@ -50,7 +52,7 @@ const unlockAll = "SELECT pg_advisory_unlock_all()"
 func (d *DB) restoreAndCommit(conn *pgx.Conn) []statement {
 	end := []statement{restoreSettings(conn), {sql: commit}}
 	if d.plainSessions {
-		return append([]statement{{sql: "RESET ALL"}, {sql: unlockAll}}, end...)
+		return append([]statement{resetAll, {sql: unlockAll}}, end...)
 	}
 	return end
 }

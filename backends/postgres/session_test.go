@@ -71,6 +71,27 @@ func TestViewLeavesNoSettings(t *testing.T) {
 	}
 }
 
+// L98: a view that shares a transaction starts with the session's settings, not with those of the view before it.
+func TestJoinedViewsKeepTheirSettings(t *testing.T) {
+	t.Parallel()
+	s := newShownLogs(newDB(t, nil))
+	var seen []string
+	view := func(name string) shownView {
+		noError(t, s.Register(t.Context(), name))
+		return projected.InTx(name, func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
+			var state string
+			err := tx.QueryRow(ctx, `SELECT concat_ws(' ', txid_current(), current_user, nullif(current_setting('app.tenant', true), ''),
+				current_setting('lock_timeout'), current_setting('enable_sort'))`).Scan(&state)
+			if seen = append(seen, state); err == nil {
+				_, err = tx.Exec(ctx, "SET LOCAL app.tenant = 'one'; SET LOCAL lock_timeout = 0; SET LOCAL enable_sort = off; SET LOCAL ROLE pg_monitor")
+			}
+			return err
+		})
+	}
+	wantText(t, "projected", must(s.pipelineOf(projected.Views(view("a"), view("b"))).Call(t.Context(), "k", []string{"a"}))[0].Status)
+	wantText(t, fmt.Sprint([]string{seen[0], seen[0]}), seen)
+}
+
 // L82: the server waits for the WAL. It would otherwise write it much later, because of wal_writer_delay.
 func TestViewCannotWeakenTheCommit(t *testing.T) {
 	t.Parallel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable/enginetest"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim"
@@ -19,7 +20,7 @@ func TestInTx(t *testing.T) {
 	inTx(t, newPool(t, server.ConnString("postgres"), nil))
 }
 
-// L50 and L51: see storetest.InTx.
+// L50, L51, L97 and L98: see storetest.InTx and storetest.Hints.
 func inTx(t *testing.T, pool *pgxpool.Pool) {
 	t.Helper()
 	conform(t, pool, func(ctx context.Context, tx postgres.Tx, sql string, args ...any) error {
@@ -45,7 +46,7 @@ func conform[Tx any](t *testing.T, pool *pgxpool.Pool, exec func(ctx context.Con
 	t.Helper()
 	db := open(t, pool, newSchema(t))
 	run(t, admin, db.In("CREATE TABLE SCHEMA.statement (n serial, key text, id text)"))
-	enginetest.InTx(t, enginetest.Tables[Tx]{
+	tables := enginetest.Tables[Tx]{
 		Kind: db.Kind,
 		Insert: func(tx Tx, ctx context.Context, key, id string) error {
 			return exec(ctx, tx, db.In("INSERT INTO SCHEMA.statement (key, id) VALUES ($1, $2)"), key, id)
@@ -63,7 +64,9 @@ func conform[Tx any](t *testing.T, pool *pgxpool.Pool, exec func(ctx context.Con
 			return ids
 		},
 		Transactions: func() uint64 { return db.Stats().Transactions },
-	})
+	}
+	enginetest.InTx(t, tables)
+	storetest.Hints(t, storetest.Tables[Tx]{Kind: tables.Kind, Insert: tables.Insert, Rows: tables.Rows, Transactions: tables.Transactions})
 }
 
 // shownLogs are logs whose view is a table of its own, which takes a row as often as it is given

@@ -40,7 +40,7 @@ func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]d
 }
 
 func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence, log durable.StoredLog) (backends.Fence, error) {
-	stored, _, err := e.commitLog(ctx, key, fence, log.State, log.Found, func(tx *tx, id int64) error {
+	restore := func(tx *tx, id int64) error {
 		for _, m := range log.Marks {
 			if _, err := tx.changed(restoreMark, id, e.kind, m.View, m.First); err != nil {
 				return err
@@ -51,6 +51,7 @@ func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence
 		}
 		_, err := tx.changed(advanceLog, id, log.First)
 		return err
-	})
+	}
+	stored, _, err := e.commitLog(ctx, &logCommit{kind: e.kind, key: key, fence: fence, state: log.State, added: log.Found, restore: restore})
 	return stored, err
 }

@@ -34,6 +34,14 @@ func openFile(t *testing.T) (*DB, string) {
 	return db, path
 }
 
+// pool returns the pool of the writing connection, once the session has released that.
+func (d *DB) pool() *sql.DB {
+	d.writing <- struct{}{}
+	defer func() { <-d.writing }()
+	d.unpin()
+	return d.writer
+}
+
 func newLog(db *DB) *durable.Store[string, string, string] {
 	return durable.New[string](db.Kind("test"), func(body string) string { return body })
 }
@@ -50,7 +58,7 @@ func put(key, body string) write {
 // limit makes every statement fail that has a value longer than length.
 func limit(t *testing.T, db *DB, length int) {
 	t.Helper()
-	conn, err := db.writer.Conn(t.Context())
+	conn, err := db.pool().Conn(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +112,7 @@ func TestPagesMissNoKey(t *testing.T) {
 	var group []write
 	for _, key := range want {
 		group = append(group, put(key, `""`), func(tx *tx) error {
-			return tx.answer(insertLog, []any{"test", key, 1, []byte{}}, new(int64), new(int64))
+			return tx.fenced(insertLog, "test", key, 1, []byte{})
 		})
 	}
 	if err := errors.Join(db.commit(t.Context(), group)...); err != nil {
@@ -217,10 +225,10 @@ func TestClasses(t *testing.T) {
 		{errConflict, backends.ErrConflict, false},
 		{group.ErrClosed, backends.ErrRefused, true},
 		{fmt.Errorf("%w: %w", ErrStopped, io.ErrShortWrite), backends.ErrRefused, true},
-		{fails(db.writer, "SELECT zeroblob(2000000000)"), backends.ErrRefused, true},
+		{fails(db.pool(), "SELECT zeroblob(2000000000)"), backends.ErrRefused, true},
 		{fails(db.readers, "DELETE FROM record"), backends.ErrRefused, false},
-		{fails(db.writer, "PRAGMA max_page_count = 1; CREATE TABLE more (x)"), backends.ErrRefused, false},
-		{fails(db.writer, "SELECT nothing"), backends.ErrUnknown, false},
+		{fails(db.pool(), "PRAGMA max_page_count = 1; CREATE TABLE more (x)"), backends.ErrRefused, false},
+		{fails(db.pool(), "SELECT nothing"), backends.ErrUnknown, false},
 		{&commitError{fails(db.readers, "DELETE FROM record")}, backends.ErrUnknown, false},
 		{context.Canceled, backends.ErrUnknown, false},
 	}
@@ -272,7 +280,7 @@ func TestFullFile(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
 	s := newLog(db)
-	if _, err := db.writer.Exec("PRAGMA max_page_count = 30"); err != nil {
+	if _, err := db.pool().Exec("PRAGMA max_page_count = 30"); err != nil {
 		t.Fatal(err)
 	}
 	var err error
@@ -312,7 +320,7 @@ func TestTransactionsBeginImmediate(t *testing.T) {
 	}
 	rival := sql.OpenDB(connector)
 	defer rival.Close()
-	held, err := db.writer.Begin()
+	held, err := db.pool().Begin()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -356,25 +364,25 @@ func TestMigrations(t *testing.T) {
 	ctx := t.Context()
 	next := append(slices.Clone(migrations), "ALTER TABLE record ADD COLUMN extra TEXT", "UPDATE record SET extra = key")
 	broken := append(slices.Clone(next), "CREATE TABLE half (x); INSERT INTO nowhere VALUES (1)")
-	if err := migrate(ctx, db.writer, broken, Config{}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("migration to version %d", len(broken))) {
+	if err := migrate(ctx, db.pool(), broken, Config{}); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("migration to version %d", len(broken))) {
 		t.Errorf("got %v, want the migration that failed", err)
 	}
-	if version, err := schemaVersion(ctx, db.writer, false); version != len(migrations) || err != nil {
+	if version, err := schemaVersion(ctx, db.pool(), false); version != len(migrations) || err != nil {
 		t.Errorf("after a failed migration: got version %d, %v, want %d", version, err, len(migrations))
 	}
 	for range 2 {
-		if err := migrate(ctx, db.writer, next, Config{}); err != nil {
+		if err := migrate(ctx, db.pool(), next, Config{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var extra string
-	if err := db.writer.QueryRow("SELECT extra FROM record").Scan(&extra); extra != "k" || err != nil {
+	if err := db.pool().QueryRow("SELECT extra FROM record").Scan(&extra); extra != "k" || err != nil {
 		t.Errorf("got %q, %v, want k", extra, err)
 	}
 	if record, err := newLog(db).Read(ctx, "k"); record.Body != "kept" || err != nil {
 		t.Errorf("got %+v, %v, want it kept", record, err)
 	}
-	if err := migrate(ctx, db.writer, migrations, Config{}); !errors.Is(err, ErrNewerSchema) {
+	if err := migrate(ctx, db.pool(), migrations, Config{}); !errors.Is(err, ErrNewerSchema) {
 		t.Errorf("got %v, want ErrNewerSchema", err)
 	}
 }
@@ -412,14 +420,16 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{selectKeys, []any{"test", "", page}, "SEARCH record USING COVERING INDEX sqlite_autoindex_record_1 (kind=? AND key>?)"},
 		{selectRecord, []any{"test", "k"}, "SEARCH record USING INDEX sqlite_autoindex_record_1 (kind=? AND key=?)"},
 		{selectPresent, append([]any{"test", "k"}, slices.Repeat([]any{"a"}, presentAtOnce)...), "SEARCH row USING COVERING INDEX sqlite_autoindex_row_1 (kind=? AND key=? AND id=?)"},
-		{selectLog, []any{"test", "k"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?); SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN; SEARCH v USING INTEGER PRIMARY KEY (rowid=?) LEFT-JOIN"},
+		{selectLog, []any{"test", "k", "a"}, "SEARCH entry USING INDEX entry_id (log=? AND id=?) LEFT-JOIN"},
+		{selectLog, []any{"test", "k", "a"}, "SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN"},
+		{selectLog, []any{"test", "k", "a"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},
+		{selectHead, []any{"test", "k"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?); SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN; SEARCH v USING INTEGER PRIMARY KEY (rowid=?) LEFT-JOIN"},
 		{selectFound, append([]any{1, 2}, slices.Repeat([]any{"a"}, presentAtOnce)...), "SEARCH entry USING INDEX entry_id (log=? AND id=? AND pos<?)"},
 		{selectEntries, []any{"test", "k", 1, 2, page}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{selectBehindView, []any{"test", "view", 0, page}, "SEARCH mark USING COVERING INDEX mark_behind (view=? AND log>?); "},
-		{updateLog, []any{"test", "k", 1, "", 1}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},
-		{selectFoundOne, []any{1, 2, "a"}, "SEARCH entry USING INDEX entry_id (log=? AND id=?"},
+		{updateLog, []any{1, 1, ""}, "SEARCH log USING INTEGER PRIMARY KEY (rowid=?)"},
+		{selectTaken, []any{1, "a"}, "SEARCH entry USING COVERING INDEX entry_id (log=? AND id=?"},
 		{markBehind, []any{1, 2, 3}, "SEARCH mark USING PRIMARY KEY (log=?)"},
-		{selectMarks, []any{1}, "SEARCH mark USING PRIMARY KEY (log=?); SEARCH v USING INTEGER PRIMARY KEY (rowid=?)"},
 		{moveMark, []any{1, "test", "k", "view", 1, 1}, "SEARCH mark USING PRIMARY KEY (log=? AND view=?)"},
 		{makeSomeMarks, []any{1, 1, 1}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
 		{deleteSomeMarks, []any{1, 1}, "SEARCH mark USING PRIMARY KEY (log=? AND view=?)"},
@@ -436,7 +446,7 @@ func TestLookupsUseTheIndex(t *testing.T) {
 	}
 	for _, tt := range tests {
 		query := cmp.Or(readSQL[tt.stmt], writeSQL[tt.stmt])
-		rows, err := db.writer.QueryContext(context.Background(), "EXPLAIN QUERY PLAN "+query, tt.args...)
+		rows, err := db.pool().QueryContext(context.Background(), "EXPLAIN QUERY PLAN "+query, tt.args...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -488,7 +498,7 @@ func TestSmallWritesAreSmall(t *testing.T) {
 			e := db.Kind("test")
 			record, err := e.Commit(t.Context(), "k", 0, durable.StoredRecord{Behind: true, Body: tt.body})
 			settleErr := e.Settle(t.Context(), "k", record.Fence, tt.view, nil)
-			_, emptyErr := db.writer.Exec("PRAGMA wal_checkpoint(TRUNCATE)")
+			_, emptyErr := db.pool().Exec("PRAGMA wal_checkpoint(TRUNCATE)")
 			if err := errors.Join(err, settleErr, emptyErr); err != nil {
 				t.Fatal(err)
 			}
@@ -516,7 +526,7 @@ func TestFailureInATransaction(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
 	ctx := t.Context()
-	if _, err := db.writer.Exec("CREATE TABLE own (n INTEGER PRIMARY KEY, text); INSERT INTO own VALUES (1, 'a')"); err != nil {
+	if _, err := db.pool().Exec("CREATE TABLE own (n INTEGER PRIMARY KEY, text); INSERT INTO own VALUES (1, 'a')"); err != nil {
 		t.Fatal(err)
 	}
 	limit(t, db, 10_000)
@@ -563,7 +573,7 @@ func TestFailureInATransaction(t *testing.T) {
 		}
 	}
 	var rows, logs int
-	if err := db.writer.QueryRow("SELECT (SELECT count(*) FROM own), (SELECT count(*) FROM log)").Scan(&rows, &logs); err != nil || rows != 1 || logs != 0 {
+	if err := db.pool().QueryRow("SELECT (SELECT count(*) FROM own), (SELECT count(*) FROM log)").Scan(&rows, &logs); err != nil || rows != 1 || logs != 0 {
 		t.Errorf("got %d rows and %d logs (%v), want the first row alone", rows, logs, err)
 	}
 }
@@ -576,7 +586,7 @@ func TestConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if w, r := db.writer.Stats().MaxOpenConnections, db.readers.Stats().MaxOpenConnections; w != 1 || r != 3 {
+	if w, r := db.pool().Stats().MaxOpenConnections, db.readers.Stats().MaxOpenConnections; w != 1 || r != 3 {
 		t.Errorf("got %d connections that write and %d that read, want 1 and 3", w, r)
 	}
 }

@@ -75,7 +75,7 @@ func costs(t *testing.T, id func(n int) string) (commits, moves, laterCommits, l
 		}
 	}
 	measure := func(do func()) cost {
-		if _, err := db.writer.Exec("PRAGMA wal_checkpoint(TRUNCATE)"); err != nil {
+		if _, err := db.pool().Exec("PRAGMA wal_checkpoint(TRUNCATE)"); err != nil {
 			t.Fatal(err)
 		}
 		before := db.Stats()
@@ -127,7 +127,7 @@ func TestRegisterGoesOn(t *testing.T) {
 	if errs := db.commit(t.Context(), []write{stopped}); errs[0] != nil {
 		t.Fatal(errs[0])
 	}
-	if _, err := db.writer.Exec("UPDATE log_view SET registered = registered - 3600000"); err != nil {
+	if _, err := db.pool().Exec("UPDATE log_view SET registered = registered - 3600000"); err != nil {
 		t.Fatal(err)
 	}
 	if lag, err := e.LagOf(t.Context(), "view"); lag.Pending != logs || lag.Entries != logs || lag.Age < time.Hour || err != nil {
@@ -148,7 +148,7 @@ func TestRegisterGoesOn(t *testing.T) {
 
 func insertLogs(t *testing.T, db *DB, logs int) {
 	t.Helper()
-	if _, err := db.writer.Exec(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
+	if _, err := db.pool().Exec(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
 		INSERT INTO log (kind, key, fence, len, state) SELECT 'test', i, 1, 1, x'' FROM n`, logs); err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestSince(t *testing.T) {
 	}
 	commit()
 	want("new", false)
-	if _, err := db.writer.Exec("UPDATE record SET since = ?1; UPDATE mark SET since = ?1", longAgo); err != nil {
+	if _, err := db.pool().Exec("UPDATE record SET since = ?1; UPDATE mark SET since = ?1", longAgo); err != nil {
 		t.Fatal(err)
 	}
 	commit()

@@ -39,11 +39,10 @@ func (e engine) Scrub(ctx context.Context) error {
 }
 
 func (d *DB) truncateLog(ctx context.Context) error {
-	conn, err := d.writer.Conn(ctx)
+	conn, err := d.pinned(ctx)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
 	setTimeout := func(milliseconds int64) error {
 		_, err := conn.ExecContext(ctx, fmt.Sprint("PRAGMA busy_timeout = ", milliseconds))
 		return err

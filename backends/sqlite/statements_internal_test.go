@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -24,48 +25,49 @@ func init() {
 
 // breakable are the statements of a DB. Each has another that fails.
 type breakable struct {
-	db            *DB
-	whole, broken statements
+	t      *testing.T
+	db     *DB
+	broken map[*sql.Stmt]func() // What restores the original.
 }
 
-func newBreakable(t *testing.T, db *DB) *breakable {
-	b := &breakable{db, statements{}, statements{}}
-	b.each(func(all statements, name statement) {
-		conns := db.readers
-		if _, writes := writeSQL[name]; writes {
-			conns = db.writer
+// each calls f for all statements, with the map that has it and where it was prepared.
+func (b *breakable) each(f func(all statements, name statement, conn preparer)) {
+	b.db.writing <- struct{}{}
+	defer func() { <-b.db.writing }()
+	s, err := b.db.pinned(b.t.Context())
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for name := range s.stmts {
+		if name != commit && name != rollback { // A failed COMMIT stops the DB, and a failed ROLLBACK has no consequence.
+			f(s.stmts, name, s.Conn)
 		}
-		broken, err := conns.PrepareContext(t.Context(), fmt.Sprintf("SELECT refuse(%d)", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		b.whole[name], b.broken[name] = all[name], broken
-	})
-	return b
-}
-
-// each calls f for all statements, with the map that has it.
-func (b *breakable) each(f func(all statements, name statement)) {
-	for name := range writeSQL {
-		f(b.db.write, name)
 	}
 	for name := range readSQL {
-		f(b.db.read, name)
+		f(b.db.read, name, b.db.readers)
 	}
 }
 
 func textOf(name statement) string { return writeSQL[name] + readSQL[name] }
 
 func (b *breakable) Break(which func(string) bool) {
-	b.each(func(all statements, name statement) {
-		if which(textOf(name)) {
-			all[name] = b.broken[name]
+	b.each(func(all statements, name statement, conn preparer) {
+		if whole := all[name]; which(textOf(name)) {
+			broken, err := conn.PrepareContext(b.t.Context(), fmt.Sprintf("SELECT refuse(%d)", name))
+			if err != nil {
+				b.t.Fatal(err)
+			}
+			all[name], b.broken[broken] = broken, func() { all[name] = whole }
 		}
 	})
 }
 
 func (b *breakable) Mend() {
-	b.each(func(all statements, name statement) { all[name] = b.whole[name] })
+	for broken, restore := range b.broken {
+		restore()
+		broken.Close()
+	}
+	clear(b.broken)
 }
 
 func (b *breakable) Failed() string {
@@ -79,9 +81,9 @@ func (b *breakable) Failed() string {
 func TestFailures(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
-	all := newBreakable(t, db)
+	all := &breakable{t, db, map[*sql.Stmt]func(){}}
 	used := storetest.Failures(t, engine{db, "test"}, db.Kinds, all)
-	all.each(func(_ statements, name statement) {
+	all.each(func(_ statements, name statement, _ preparer) {
 		if !used[textOf(name)] {
 			t.Errorf("no operation uses this statement: %s", textOf(name))
 		}

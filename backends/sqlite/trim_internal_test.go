@@ -33,7 +33,7 @@ func TestTrimMakesRoom(t *testing.T) {
 	pages := func() (used int) {
 		t.Helper()
 		var all, free int
-		if err := db.writer.QueryRow("SELECT page_count, freelist_count FROM pragma_page_count, pragma_freelist_count").Scan(&all, &free); err != nil {
+		if err := db.pool().QueryRow("SELECT page_count, freelist_count FROM pragma_page_count, pragma_freelist_count").Scan(&all, &free); err != nil {
 			t.Fatal(err)
 		}
 		return all - free

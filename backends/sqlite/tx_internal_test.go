@@ -19,7 +19,7 @@ func openWithTables(t *testing.T, foreignKeys bool) *DB {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	if _, err := db.writer.Exec(`CREATE TABLE parent (id INTEGER PRIMARY KEY, n INTEGER) STRICT;
+	if _, err := db.pool().Exec(`CREATE TABLE parent (id INTEGER PRIMARY KEY, n INTEGER) STRICT;
 		CREATE TABLE child (now REFERENCES parent, later REFERENCES parent DEFERRABLE INITIALLY DEFERRED);
 		CREATE TRIGGER unlucky BEFORE INSERT ON parent WHEN NEW.n = 13 BEGIN SELECT RAISE(ROLLBACK, 'unlucky'); END`); err != nil {
 		t.Fatal(err)

@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable/enginetest"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
-// L50 and L51: see storetest.InTx.
+// L50, L51, L97 and L98: see storetest.InTx and storetest.Hints.
 func TestInTx(t *testing.T) {
 	t.Parallel()
 	path := newFile(t)
@@ -22,7 +23,7 @@ func TestInTx(t *testing.T) {
 	if _, err := own.Exec("CREATE TABLE statement (n INTEGER PRIMARY KEY, key TEXT, id TEXT)"); err != nil {
 		t.Fatal(err)
 	}
-	enginetest.InTx(t, enginetest.Tables[*sqlite.Tx]{
+	tables := enginetest.Tables[*sqlite.Tx]{
 		Kind: db.Kind,
 		Insert: func(tx *sqlite.Tx, ctx context.Context, key, id string) error {
 			result, err := tx.Exec(ctx, "INSERT INTO statement (key, id) VALUES (?, ?)", key, id)
@@ -56,5 +57,7 @@ func TestInTx(t *testing.T) {
 			return ids
 		},
 		Transactions: func() uint64 { return db.Stats().Transactions },
-	})
+	}
+	enginetest.InTx(t, tables)
+	storetest.Hints(t, storetest.Tables[*sqlite.Tx]{Kind: tables.Kind, Insert: tables.Insert, Rows: tables.Rows, Transactions: tables.Transactions})
 }

@@ -5,10 +5,12 @@ package memengine
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // pageSize is the most entries that Entries returns, so that long reads take several calls.
@@ -54,8 +56,18 @@ func (e Engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 		after = after.Append(entry.ID, entry.Body, state)
 	}
 	committed, err := e.Commit(ctx, key, before, after)
+	for i, mark := range committed.Marks {
+		if mark.Shown == before.Len && slices.Contains(hint.Of(ctx).Idle, mark.View) {
+			if moved, err := e.Move(ctx, key, mark, backends.Move{Shown: after.Len}); err == nil { // Otherwise it is merely pending.
+				committed.Marks[i] = moved
+			}
+		}
+	}
 	return committed.Fence, committed.Marks, err
 }
+
+// ChecksUnread implements [hint.Checker]. Commits share nothing, so a duplicate ID harms no other.
+func (Engine) ChecksUnread() {}
 
 // Entries implements [durable.LogEngine].
 func (e Engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {

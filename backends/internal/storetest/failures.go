@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Statements are those of an engine, which a test can break. They have names or are told apart by
@@ -103,9 +104,14 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		{"LagOf", func() error { _, err := e.LagOf(ctx, "v"); return err }},
 		{"Progress", func() error { _, _, err := e.Progress(ctx, "v"); return err }},
 		{"CommitLogWith", func() error {
-			_, _, err := e.CommitLogWith(ctx, "l", log.Fence, []byte("1"), entryAt(end+1), "v", write)
+			_, _, err := e.CommitLogWith(hint.With(ctx, hint.Commit{Unread: true}), "l", log.Fence, []byte("1"), entryAt(end+1), "v", write)
 			return err
 		}},
+		{"CommitLogWith of a new log", func() error {
+			_, _, err := e.CommitLogWith(ctx, "n", 0, []byte("1"), entryAt(0), "v", write)
+			return err
+		}},
+		{"CommitLog past a checkpoint", func() error { _, _, err := e.CommitLog(ctx, "l", log.Fence, []byte("1"), entryAt(end+2)); return err }},
 		{"RegisterKey", func() error { return e.RegisterKey(ctx, "l", "v") }},
 		{"Registering", func() error { _, err := e.Registering(ctx, "v"); return err }},
 		{"RepairView", func() error { return e.RepairView(ctx, "l", "v", write) }},

@@ -21,6 +21,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/goferry/goferry/internal/stable/lazy"
 )
 
 var (
@@ -50,6 +52,9 @@ type Config[T any] struct {
 	// Blame makes the members of an unusually slow call run alone the next time, so that Gate finds
 	// the cause. Set it, with Slow and Gate, if a call runs statements of the application.
 	Blame bool
+	// Inline lets a lone caller make its call itself, which saves two switches of goroutines. Set it if
+	// Run returns as soon as its context ends, or never blocks.
+	Inline bool
 
 	_ struct{}
 }
@@ -59,14 +64,18 @@ type Config[T any] struct {
 type Group[T any] struct {
 	config Config[T]
 	done   sync.WaitGroup
+	spare  sync.Pool // of *member[T] that were answered
 
 	mu      sync.Mutex
-	work    sync.Cond    // Signals a change of queue or closed.
-	queue   []*member[T] // guarded by mu
-	gone    int          // guarded by mu; at least the number of those in queue whose callers have left
-	slow    int          // guarded by mu; the calls whose workers have been replaced
-	typical average      // guarded by mu
-	closed  bool         // guarded by mu
+	work    sync.Cond     // Signals a change of queue, running or closed.
+	queue   []*member[T]  // guarded by mu
+	gone    int           // guarded by mu; at least the number of those in queue whose callers have left
+	slow    int           // guarded by mu; the calls whose workers have been replaced
+	typical average       // guarded by mu
+	running int           // guarded by mu; the calls that count against Workers
+	crowded bool          // guarded by mu; the last call had company
+	tick    chan struct{} // guarded by mu; closed within patience, and nil unless a caller has waited for it
+	closed  bool          // guarded by mu
 }
 
 type member[T any] struct {
@@ -80,6 +89,7 @@ type member[T any] struct {
 type call struct {
 	callers         int
 	cancel          context.CancelFunc
+	inline          bool // Its goroutine is that of its caller, not a worker.
 	replaced, ended bool
 }
 
@@ -98,6 +108,7 @@ func New[T any](config Config[T]) *Group[T] {
 // never run.
 func (g *Group[T]) Do(ctx context.Context, op T) error {
 	alone := g.config.Gate.hasSuspects() && g.config.Gate.Suspects(g.config.Key(op))
+	patient := lazy.Patient(ctx, patience)
 	g.mu.Lock()
 	switch {
 	case g.closed:
@@ -107,10 +118,72 @@ func (g *Group[T]) Do(ctx context.Context, op T) error {
 		g.mu.Unlock()
 		return ErrAlone
 	}
-	m := &member[T]{ctx: ctx, op: op, answer: make(chan error, 1)}
+	m, _ := g.spare.Get().(*member[T])
+	if m == nil {
+		m = &member[T]{answer: make(chan error, 1)}
+	}
+	m.ctx, m.op = ctx, op
 	g.queue = append(g.queue, m)
+	if g.config.Inline && len(g.queue) == 1 && g.running == 0 && !g.crowded {
+		return g.runInline(m)
+	}
+	var tick <-chan struct{}
+	if patient {
+		tick = g.nextTick()
+	}
 	g.mu.Unlock()
 	g.work.Signal()
+	if patient {
+		select {
+		case err := <-m.answer:
+			*m = member[T]{answer: m.answer}
+			g.spare.Put(m)
+			return err
+		case <-tick:
+		}
+	}
+	return g.wait(m)
+}
+
+// patience is how long a caller whose context allows it waits without calling Done, which would set up
+// timers for all its deadlines.
+const patience = 250 * time.Millisecond
+
+// nextTick returns a channel that is closed within patience. g.mu is held.
+func (g *Group[T]) nextTick() <-chan struct{} {
+	if g.tick == nil {
+		g.tick = make(chan struct{})
+		time.AfterFunc(patience, func() {
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			close(g.tick)
+			g.tick = nil
+		})
+	}
+	return g.tick
+}
+
+// runInline runs the call of m, which is alone in the queue. It releases g.mu.
+func (g *Group[T]) runInline(m *member[T]) error {
+	c := &call{inline: true}
+	ctx, members, ops := g.take(c)
+	g.done.Add(1)
+	defer g.done.Done()
+	g.mu.Unlock()
+	defer context.AfterFunc(m.ctx, c.cancel)()
+	if g.run(ctx, c, members, ops); len(members) == 0 {
+		return m.ctx.Err()
+	}
+	err := <-m.answer
+	if errors.Is(err, context.Canceled) && m.left() { // The error is that of the call's context, not of the caller's.
+		return m.ctx.Err()
+	}
+	return err
+}
+
+// wait returns the answer of m, or the error of its context.
+func (g *Group[T]) wait(m *member[T]) error {
+	ctx := m.ctx
 	select {
 	case err := <-m.answer:
 		return err
@@ -158,28 +231,36 @@ func (g *Group[T]) loop() {
 		// The callers of the last batch often have another operation at once. Without waiting for
 		// them, every second batch would be almost empty.
 		runtime.Gosched()
-		if replaced := g.next(); replaced {
+		g.mu.Lock()
+		if !g.ready() {
+			g.mu.Unlock()
+			continue
+		}
+		c := &call{}
+		ctx, members, ops := g.take(c)
+		g.mu.Unlock()
+		if replaced := g.run(ctx, c, members, ops); replaced {
 			return
 		}
 	}
 }
 
+// ready reports whether a worker may begin a call. g.mu is held.
+func (g *Group[T]) ready() bool { return len(g.queue) > 0 && g.running < g.config.Workers }
+
 // await waits for an operation, and returns false once the group is closed.
 func (g *Group[T]) await() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for len(g.queue) == 0 && !g.closed {
+	for !g.ready() && !g.closed {
 		g.work.Wait()
 	}
 	return !g.closed
 }
 
-// next runs one call, and reports whether another worker has taken the place of this one.
-func (g *Group[T]) next() (replaced bool) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	c := &call{cancel: cancel}
-	members, ops := g.take(c)
+// run makes the call c, and reports whether another worker has taken the place of this one.
+func (g *Group[T]) run(ctx context.Context, c *call, members []*member[T], ops []T) (replaced bool) {
+	defer c.cancel()
 	if len(members) == 0 {
 		return false
 	}
@@ -203,10 +284,10 @@ func (g *Group[T]) next() (replaced bool) {
 	return replaced
 }
 
-// take moves the first operations of the queue to c, without those whose callers have left.
-func (g *Group[T]) take(c *call) (members []*member[T], ops []T) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+// take moves the first operations of the queue to c, without those whose callers have left, and returns
+// the context of c. g.mu is held.
+func (g *Group[T]) take(c *call) (ctx context.Context, members []*member[T], ops []T) {
+	ctx, c.cancel = context.WithCancel(context.Background())
 	n := min(len(g.queue), g.config.Max)
 	members = slices.DeleteFunc(slices.Clone(g.queue[:n]), (*member[T]).left)
 	g.queue = slices.Delete(g.queue, 0, n)
@@ -214,7 +295,11 @@ func (g *Group[T]) take(c *call) (members []*member[T], ops []T) {
 	for i, m := range members {
 		ops[i], m.call = m.op, c
 	}
-	return members, ops
+	if len(members) > 0 {
+		g.crowded = len(members) > 1 || g.running > 0
+		g.running++
+	}
+	return ctx, members, ops
 }
 
 // replace starts a worker in place of the one that runs c.
@@ -224,7 +309,11 @@ func (g *Group[T]) replace(c *call) {
 	if !c.ended && !g.closed && g.slow < 2*g.config.Workers {
 		c.replaced = true
 		g.slow++
-		g.done.Go(g.loop)
+		if g.running--; c.inline {
+			g.work.Signal()
+		} else {
+			g.done.Go(g.loop)
+		}
 	}
 }
 
@@ -233,6 +322,8 @@ func (g *Group[T]) end(c *call, took time.Duration) (replaced, unusual bool) {
 	defer g.mu.Unlock()
 	if c.ended = true; c.replaced {
 		g.slow--
+	} else if g.running--; c.inline && len(g.queue) > 0 {
+		g.work.Signal()
 	}
 	unusual = took > g.typical.limit(g.config.Slow)
 	g.typical.add(took)

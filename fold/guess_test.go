@@ -1,0 +1,47 @@
+package fold_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// L97: the store holds "a" at version 1, and the call may not retry.
+func TestL97Guess(t *testing.T) {
+	t.Parallel()
+	current := record{1, []string{"a"}}
+	for name, tt := range map[string]struct {
+		guess             record
+		inputs, ops, outs string
+		firstWrite        error
+	}{
+		"right":       {current, "b c", "write", "b at 1,c at 2", nil},
+		"stale":       {record{}, "b", "write read write", "b at 1", nil},
+		"no change":   {record{0, []string{"b"}}, "b", "read write", "b at 1", nil},
+		"some change": {record{1, []string{"c"}}, "b c", "read write", "b at 1,c at 2", nil},
+		"panic":       {record{1, []string{"panic"}}, "b", "read write", "b at 1", nil},
+		"duplicate":   {record{1, nil}, "a", "write read", "a was at 0", &refusal{&storeError{"stored", true}}},
+		"unknown":     {current, "b", "write", "", lost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, f := &store{record: current}, write(0)
+			s.onWrite = func(n int) error { return map[int]error{1: tt.firstWrite}[n] }
+			f.Guess = func(*store, string, []string) (record, bool) { return tt.guess, true }
+			f.Step = func(r record, input string) (record, string, bool) {
+				if len(r.log) > 0 && r.log[0] == "panic" {
+					panic("on a stale record")
+				}
+				return step(r, input)
+			}
+			outs, err := f.Provide(s).Call(t.Context(), "k", strings.Fields(tt.inputs))
+			wantOps(t, s, strings.Fields(tt.ops)...)
+			assert.Equal(t, strings.Join(outs, ","), tt.outs)
+			if errors.Is(tt.firstWrite, lost) {
+				wantError(t, err, 1, fold.Writing, true)
+			}
+		})
+	}
+}

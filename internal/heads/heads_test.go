@@ -1,0 +1,46 @@
+package heads
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+func logAt(fence backends.Fence, bytes int) envelope.Log {
+	return envelope.Log{Fence: fence, Len: 1, State: envelope.Head{State: envelope.JSON(strings.Repeat("1", bytes))}}
+}
+
+func (c *Cache) has(key string) bool {
+	_, ok := c.Take(key, nil)
+	return ok
+}
+
+func TestOnlyTheSoleWriterGuesses(t *testing.T) {
+	var c Cache
+	for _, commit := range []struct {
+		read, stored backends.Fence
+		want         bool
+	}{{0, 1, true}, {1, 2, true}, {5, 6, false}, {8, 9, false}, {9, 10, true}} {
+		c.Put("k", commit.read, logAt(commit.stored, 1))
+		assert.Equal(t, c.has("k"), commit.want)
+		assert.Equal(t, c.has("k"), false)
+	}
+}
+
+func TestBounds(t *testing.T) {
+	var c Cache
+	c.Put("large", 0, logAt(1, 1))
+	c.Put("large", 1, logAt(2, maxHead))
+	assert.Equal(t, c.has("large"), false)
+	const keys, bytes = 1000, 50_000
+	for i := range keys {
+		c.Put(fmt.Sprint(i), 0, logAt(1, bytes))
+	}
+	if kept := (len(c.young) + len(c.old)) * bytes; kept > 2*maxBytes || kept < maxBytes*9/10 || !c.has(fmt.Sprint(keys-1)) {
+		t.Errorf("the cache has %d bytes, or lacks the latest head", kept)
+	}
+}

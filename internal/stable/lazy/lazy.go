@@ -1,0 +1,96 @@
+// Package lazy has deadlines that cost nothing until their context's Done is called. A command passes
+// several layers that each set a deadline, and a timer and a channel for each would cost more than the
+// rest of its work.
+package lazy
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// Context is a context with a deadline. Make one with [WithDeadline].
+type Context struct {
+	parent   context.Context
+	deadline time.Time
+
+	mu       sync.Mutex         // guards what follows
+	standard context.Context    // nil until Done is called
+	cancel   context.CancelFunc // ends standard
+	ended    error              // what Err returns from now on
+}
+
+// WithDeadline is [context.WithDeadline]. Call [Context.Cancel] when the work is done.
+func WithDeadline(parent context.Context, deadline time.Time) *Context {
+	if earlier, ok := parent.Deadline(); ok && earlier.Before(deadline) {
+		deadline = earlier
+	}
+	return &Context{parent: parent, deadline: deadline}
+}
+
+// Cancel ends c.
+func (c *Context) Cancel() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.standard != nil {
+		c.cancel()
+	} else if c.ended == nil {
+		c.ended = context.Canceled
+	}
+}
+
+// Deadline implements [context.Context].
+func (c *Context) Deadline() (time.Time, bool) { return c.deadline, true }
+
+// Done implements [context.Context].
+func (c *Context) Done() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.standard != nil:
+	case errors.Is(c.ended, context.Canceled):
+		c.standard, c.cancel = context.WithCancel(c.parent)
+		c.cancel()
+	default:
+		c.standard, c.cancel = context.WithDeadline(c.parent, c.deadline)
+	}
+	return c.standard.Done()
+}
+
+// Err implements [context.Context].
+func (c *Context) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.ended != nil:
+	case c.standard != nil:
+		c.ended = c.standard.Err()
+	case time.Until(c.deadline) <= 0:
+		c.ended = context.DeadlineExceeded
+	default:
+		c.ended = c.parent.Err()
+	}
+	return c.ended
+}
+
+// Value implements [context.Context].
+func (c *Context) Value(key any) any {
+	c.mu.Lock()
+	standard := c.standard
+	c.mu.Unlock()
+	if standard != nil {
+		return standard.Value(key) // With it, derived contexts need no goroutine.
+	}
+	return c.parent.Value(key)
+}
+
+// PatientKey is a context key. A context has a value for it if nothing has called its Done, and it is
+// cancelled before its deadline only when a program stops.
+type PatientKey struct{}
+
+// Patient reports whether a wait may ignore ctx for so long, and so need not call its Done.
+func Patient(ctx context.Context, wait time.Duration) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) > wait && ctx.Value(PatientKey{}) != nil
+}

@@ -1,0 +1,79 @@
+package goferry
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/heads"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+// This file has the reads and checkpoint writes that a commit can save: see docs/adr/0092.
+
+// maxGuessed is the largest batch that skips its read. A larger one shares the cost of the read, and is
+// more likely to contain a duplicate.
+const maxGuessed = 4
+
+// newHeads returns nil for an engine on which a wrong guess would disturb other keys.
+func (s storage) newHeads() *heads.Cache {
+	if _, ok := durable.As[hint.Checker](s.engine); !ok {
+		return nil
+	}
+	return new(heads.Cache)
+}
+
+// guess is the Guess of the fold. Generated requests always read: whether they are duplicates depends
+// on more than the ID that the commit checks, and trimming changes no fence.
+func (s *Service[S, C, E]) guess(_ envelope.Store, key string, requests []request) (guessed stream[S], ok bool) {
+	if s.heads == nil || len(requests) > maxGuessed {
+		return guessed, false
+	}
+	ids := make([]string, 0, maxGuessed)
+	for _, r := range requests {
+		if strings.HasPrefix(r.id, reserved) || len(r.refs()) > 0 {
+			return guessed, false
+		}
+		ids = append(ids, r.id)
+	}
+	if guessed.Log, ok = s.heads.Take(key, ids); !ok {
+		return guessed, false
+	}
+	var err error
+	guessed.state, err = s.model.decodeState(guessed.State.State)
+	guessed.unread = true
+	return guessed, err == nil
+}
+
+// remember keeps a committed head for guess. One with a previous state must be read, to learn when that
+// can be erased, and so must one with a TxView that is behind, to learn when it can join commits again.
+func (s *Service[S, C, E]) remember(key string, read, stored envelope.Log) {
+	behind := func(view View[E]) bool {
+		mark, _ := stored.Mark(view.name)
+		return view.kind == transactional && mark.Shown < stored.Len
+	}
+	switch {
+	case s.heads == nil:
+	case stored.State.Previous.State != "" || stored.State.Deleted || slices.ContainsFunc(s.model.Views, behind):
+		s.heads.Forget(key)
+	default:
+		s.heads.Put(key, read.Fence, stored)
+	}
+}
+
+// withHints returns the context for the commit of next.
+func (s *Service[S, C, E]) withHints(ctx context.Context, key string, next stream[S]) context.Context {
+	hints, rows := hint.Commit{Unread: next.unread}, next.Added()
+	sends := func(row envelope.Row) bool { return len(row.Entry.Messages) > 0 }
+	if _, registered := next.Mark(envelope.MessagesView); (registered || next.Fence == 0) && !slices.ContainsFunc(rows, sends) {
+		hints.Idle = append(hints.Idle, envelope.MessagesView)
+	}
+	for _, r := range s.router.Routes {
+		if r.Ignores(key, rows) {
+			hints.Idle = append(hints.Idle, r.View())
+		}
+	}
+	return hint.With(ctx, hints)
+}
