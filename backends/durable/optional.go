@@ -162,7 +162,7 @@ type LogCopier interface {
 	// Views returns the names of the registered views, sorted.
 	Views(ctx context.Context) ([]string, error)
 
-	// Identities is like Entries, but includes trimmed entries and omits the bodies.
+	// Identities is like Entries, but includes trimmed entries and omits the bodies. See also [Expirer].
 	Identities(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
 
 	// RestoreLog is CommitLog for a part of another database's log. log.Found are the entries to
@@ -171,4 +171,27 @@ type LogCopier interface {
 	//
 	// Between two calls, all entries of a log may be trimmed.
 	RestoreLog(ctx context.Context, key string, fence backends.Fence, log StoredLog) (backends.Fence, error)
+}
+
+// Expirer is a [LogEngine] that can forget the IDs of trimmed entries, which leaves gaps before the
+// first offset of a log. If it is a [LogCopier], RestoreLog accepts such gaps, and extends a log that
+// ends before log.First to that offset.
+//
+// Without it, goferry.Open fails if the definition has a retention policy.
+type Expirer interface {
+	LogEngine
+
+	// Identities is like Entries, but includes trimmed entries unless they are forgotten. The only
+	// bodies are those that ExpireLog has stored; other writes may remove them. An empty page means
+	// that the range has no entries.
+	Identities(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
+
+	// ExpireLog atomically trims the log through the last of entries, and replaces their bodies. If a
+	// Body is empty, it removes the entry with its ID, which may then be committed again. entries are
+	// at least one of a page, in order, and include all that are not yet trimmed. No fence changes.
+	//
+	// It changes nothing if TrimLog would stop early, and returns the view that lacks an entry. It
+	// fails with [backends.ErrConflict] unless the log has the offset and ID of the last of entries,
+	// and a later entry. Trimmed must be as it was read.
+	ExpireLog(ctx context.Context, key string, entries []StoredEntry) (lacking string, err error)
 }

@@ -352,6 +352,18 @@ func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (
 	return held.first, err
 }
 
+// Forget removes these IDs from the log of key, if their entries are trimmed. They may then be
+// committed again.
+func (s *LogStore[K, S, ID, T]) Forget(key K, ids ...ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range ids {
+		if held := s.logs[key]; held != nil && held.places[id] < held.first {
+			delete(held.places, id)
+		}
+	}
+}
+
 // Delete removes the log of key and its checkpoints, if the store still holds read. It fails with
 // [backends.ErrConflict] otherwise, or if read is the zero Log.
 //

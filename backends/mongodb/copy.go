@@ -26,25 +26,16 @@ func (e engine) Views(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	page, err := e.entryPage(ctx, e.partition(key), from, to, true)
-	for i := range page {
-		page[i].Body = nil
-	}
-	return page, err
-}
-
 func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence, log durable.StoredLog) (backends.Fence, error) {
 	if err := e.trimRestored(ctx, e.partition(key), fence, log.First); err != nil {
 		return 0, err
 	}
-	c := logCommit{key: key, fence: fence, state: log.State, added: log.Found}
-	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
-		err := w.flush(ctx)
-		for limit := min(log.First, l.head.Len); err == nil && l.head.First < limit; {
-			err = e.eraseBodies(ctx, w, l, limit)
-		}
-		l.head.First = log.First
+	c := logCommit{key: key, fence: fence, state: log.State, added: slices.Clone(log.Found)}
+	for i := 0; i < len(c.added) && c.added[i].Pos < log.First; i++ {
+		c.added[i].Body = nil
+	}
+	c.finish = func(_ context.Context, w *writeSet, l *logState) error {
+		l.head.First, l.head.Len = log.First, max(l.head.Len, log.First)
 		for _, source := range log.Marks {
 			if m := l.mark(source.View); m != nil {
 				m.First = source.First
@@ -52,7 +43,7 @@ func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence
 			}
 		}
 		e.putLog(w, l)
-		return err
+		return nil
 	}
 	next, _, err := e.commit(ctx, c)
 	return next, err

@@ -40,7 +40,7 @@ func insertEntries(w *writeSet, p partition, entries []durable.StoredEntry) {
 func nextChunk(entries []durable.StoredEntry) chunkDoc {
 	chunk, size := chunkDoc{First: entries[0].Pos}, 0
 	for i, entry := range entries {
-		if size += len(entry.ID) + len(entry.Body); i > 0 && (size > chunkBytes || entry.Pos%blockLen == 0) {
+		if size += len(entry.ID) + len(entry.Body); i > 0 && (size > chunkBytes || entry.Pos%blockLen == 0 || entry.Pos != chunk.end()) {
 			break
 		}
 		chunk.Entries = append(chunk.Entries, chunkEntry{[]byte(entry.ID), entry.Body})
@@ -106,10 +106,19 @@ func (d *DB) entriesByOffset(ctx context.Context, reads []*read) (map[offset]dur
 }
 
 // chunkPage returns the first chunks of a range of offsets that the log has.
-func (d *DB) chunkPage(ctx context.Context, p partition, from, to int64) (chunks []chunkDoc, err error) {
+func (d *DB) chunkPage(ctx context.Context, p partition, from, to int64) ([]chunkDoc, error) {
 	if from >= to {
 		return nil, nil
 	}
+	chunks, err := d.remainingChunks(ctx, p, from, to)
+	if err == nil && (len(chunks) == 0 || chunks[0].First > from) {
+		err = fmt.Errorf("the document with the entry at offset %d is missing from the collection", from)
+	}
+	return chunks, err
+}
+
+// remainingChunks is chunkPage for a range that may have gaps. It looks at blockLen offsets at most.
+func (d *DB) remainingChunks(ctx context.Context, p partition, from, to int64) (chunks []chunkDoc, err error) {
 	to = min(to, from+blockLen)
 	size := 0
 	q := between(p, p.chunks().at(from).ID, p.chunks().at(blockEnd(to-1)).ID).first(to - from)
@@ -120,29 +129,18 @@ func (d *DB) chunkPage(ctx context.Context, p partition, from, to int64) (chunks
 		}
 		return chunk.end() < to && size < pageBytes
 	})
-	if err == nil && (len(chunks) == 0 || chunks[0].First > from) {
-		err = fmt.Errorf("the document with the entry at offset %d is missing from the collection", from)
-	}
 	return chunks, err
 }
 
-func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	return e.entryPage(ctx, e.partition(key), from, to, false)
-}
-
-func (d *DB) entryPage(ctx context.Context, p partition, from, to int64, withTrimmed bool) (page []durable.StoredEntry, err error) {
+func (e engine) Entries(ctx context.Context, key string, from, to int64) (page []durable.StoredEntry, err error) {
+	d, p := e.DB, e.partition(key)
 	result, err := d.read(ctx, read{p: p, log: true, from: from, to: to})
 	if err != nil {
 		return nil, err
 	}
 	head := result.logs[p].head
-	if from, to = max(from, 0), min(to, head.Len); !withTrimmed {
-		from = max(from, head.First)
-	}
-	add := func(entry durable.StoredEntry) {
-		entry.Trimmed = entry.Pos < head.First
-		page, from = append(page, entry), entry.Pos+1
-	}
+	from, to = max(from, head.First), min(to, head.Len)
+	add := func(entry durable.StoredEntry) { page, from = append(page, entry), entry.Pos+1 }
 	for from < to {
 		entry, ok := result.byOffset[offset{p, from}]
 		if !ok {

@@ -149,7 +149,7 @@ type skipDoc struct {
 // blockLen aligns chunks: none crosses a multiple of it, which bounds the _id range of a page.
 const blockLen = 256
 
-// chunkDoc has consecutive entries of one commit. Trimming removes only their bodies.
+// chunkDoc has consecutive entries of one commit. Trimming removes only their bodies. See also forgotten.
 type chunkDoc struct {
 	Doc     doc          `bson:",inline"`
 	First   int64        `bson:"first"`

@@ -49,8 +49,9 @@ func (e engine) Views(ctx context.Context) ([]string, error) {
 }
 
 func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	to = min(to, max(from, 0)+page) // Offsets have no gaps. With LIMIT alone the server sorts the rest of the log.
-	return table(ctx, e, func(entry *durable.StoredEntry) []any { return []any{&entry.Pos, &entry.ID, &entry.Trimmed} },
+	return table(ctx, e, func(entry *durable.StoredEntry) []any {
+		return []any{&entry.Pos, &entry.ID, &entry.Body, &entry.Trimmed}
+	},
 		e.sql.identities, key, from, to, page)
 }
 

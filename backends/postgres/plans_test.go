@@ -164,6 +164,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
 	noError(t, err)
+	must(e.ExpireLog(ctx, "hot", must(e.Identities(ctx, "hot", log.First, log.First+1))))
 	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
 	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
 	must(e.Left(ctx, "hot", "v"))

@@ -22,12 +22,15 @@ type byteLog = backends.Log[[]byte, string, []byte]
 // those of the embedded store. Create one with [New].
 type Engine struct {
 	*memory.LogStore[string, []byte, string, []byte]
+	trimmed *trimmed
 }
 
 var _ durable.KeyRegistrar = Engine{}
 
 // New returns an empty engine.
-func New() Engine { return Engine{memory.NewLog[string, []byte, string, []byte]()} }
+func New() Engine {
+	return Engine{memory.NewLog[string, []byte, string, []byte](), &trimmed{of: map[string][]durable.StoredEntry{}}}
+}
 
 // ReadLog implements [durable.LogEngine].
 func (e Engine) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
@@ -127,11 +130,19 @@ func (e Engine) LagOf(ctx context.Context, view string) (backends.Lag, error) {
 
 // TrimLog implements [durable.LogEngine]. A view that holds it up is named by the error.
 func (e Engine) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
-	first, err = e.Trim(ctx, key, before)
+	e.trimmed.Lock()
+	defer e.trimmed.Unlock()
+	first, err = e.trim(ctx, key, before)
 	return first, "", err
 }
 
 // DeleteLog implements [durable.LogEngine].
 func (e Engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
-	return e.Delete(ctx, key, byteLog{Fence: fence})
+	e.trimmed.Lock()
+	defer e.trimmed.Unlock()
+	err := e.Delete(ctx, key, byteLog{Fence: fence})
+	if err == nil {
+		delete(e.trimmed.of, key)
+	}
+	return err
 }

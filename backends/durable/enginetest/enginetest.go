@@ -61,7 +61,8 @@ func Records[E durable.Engine](t *testing.T, kind func(name string) E, options O
 }
 
 // Logs checks a [durable.LogEngine]: commits, idempotency keys, checkpoints, registration, listings,
-// lag, parking, trimming and deletion. It also checks [durable.KeyRegistrar] if the engine has it.
+// lag, parking, trimming and deletion. It also checks [durable.KeyRegistrar] and [durable.Expirer] if
+// the engine has them.
 func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options Options) {
 	t.Helper()
 	open, large := numbered(t, "logs", kind), options.largeValue(t)
@@ -71,6 +72,9 @@ func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options O
 	logLacks(t, engine)
 	if has[durable.KeyRegistrar](engine) {
 		storetest.RegistersKeys(t, store)
+	}
+	if expirer, ok := durable.As[durable.Expirer](engine); ok {
+		t.Run("expiry", func(t *testing.T) { storetest.Expires(t, expirer, open()) })
 	}
 	t.Run("large entry", func(t *testing.T) { storetest.LargeEntry(t, store(), large) })
 }

@@ -21,6 +21,7 @@ var optionals = []struct {
 	{"Scrubber", is[durable.LogEngine], has[durable.Scrubber]},
 	{"Copier", is[durable.Engine], has[durable.Copier]},
 	{"LogCopier", is[durable.LogEngine], has[durable.LogCopier]},
+	{"Expirer", is[durable.LogEngine], has[durable.Expirer]},
 }
 
 func is[T any](engine any) bool {

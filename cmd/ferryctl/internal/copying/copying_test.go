@@ -21,6 +21,7 @@ import (
 type kind interface {
 	durable.Copier
 	durable.LogCopier
+	durable.Expirer
 }
 
 func newKind(t *testing.T) kind {
@@ -234,6 +235,13 @@ func TestL66ACopyHoldsWhatTheSourceHeld(t *testing.T) {
 	post(t, source, "log", 300, 290, 280)
 	if _, _, err := source.TrimLog(t.Context(), "log", 270); err != nil {
 		t.Fatal(err)
+	}
+	for key, ids := range map[string][]durable.StoredEntry{"all forgotten": {{ID: "e0"}, {Pos: 1, ID: "e1"}}, "gaps": {{ID: "e0"}, {Pos: 2, ID: "e2"}}} {
+		post(t, source, key, 5, 5, 4)
+		_, _, trimErr := source.TrimLog(t.Context(), key, ids[1].Pos+1)
+		if _, err := source.ExpireLog(t.Context(), key, ids); err != nil || trimErr != nil {
+			t.Fatal(err, trimErr)
+		}
 	}
 	targets := interrupted(t, source, nil)
 

@@ -176,14 +176,16 @@ func sameLeft(a, b backends.Left) bool {
 // add copies a page of entries from the place next on, and compares it. It returns the place after
 // it, and the fence of the log. The marks stay as they are, and are behind.
 func (c *logs) add(ctx context.Context, pages *pager, fence backends.Fence, want log, next int64) (int64, backends.Fence, error) {
-	page, err := pages.read(ctx, c.from, next, want.Len, want.First)
+	page, end, err := pages.read(ctx, c.from, next, want.Len, want.First)
 	if err != nil {
 		return next, 0, err
+	}
+	if _, forgets := durable.As[durable.Expirer](c.to); !forgets && end != next+int64(len(page)) {
+		return next, 0, errors.New("the log has forgotten IDs, and the target is not a durable.Expirer")
 	}
 	for i := range page {
 		page[i].Body = notNil(page[i].Body)
 	}
-	end := next + int64(len(page))
 	fence, err = c.to.RestoreLog(ctx, pages.key, fence, durable.StoredLog{First: min(want.First, end), State: notNil(want.State), Found: page})
 	if err == nil {
 		c.Grow(1)

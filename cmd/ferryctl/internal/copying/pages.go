@@ -34,43 +34,49 @@ type pager struct {
 	limit    int64 // How many entries to ask for, estimated from the previous page.
 }
 
-// read returns a page of entries from an offset on. Those before first were trimmed, and have no
-// bodies.
-func (p *pager) read(ctx context.Context, e durable.LogCopier, from, to, first int64) (page []durable.StoredEntry, err error) {
+// read returns a page of entries from an offset on, and the offset after it. Those before first were
+// trimmed: they have no bodies, and may have been forgotten.
+func (p *pager) read(ctx context.Context, e durable.LogCopier, from, to, first int64) (page []durable.StoredEntry, end int64, err error) {
 	if from < first {
 		page, err = e.Identities(ctx, p.key, from, min(to, first))
+		for i := range page {
+			page[i].Body = nil
+		}
 	} else {
 		page, err = e.Entries(ctx, p.key, from, min(to, from+p.limit))
 	}
-	if err != nil {
-		return nil, err
-	}
-	if len(page) == 0 || page[0].Pos != from {
-		return nil, fmt.Errorf("the entry at %d was trimmed or deleted meanwhile", from)
+	switch {
+	case err != nil || from < first && len(page) == 0:
+		return nil, min(to, first), err
+	case from >= first && (len(page) == 0 || page[0].Pos != from):
+		return nil, 0, fmt.Errorf("the entry at %d was trimmed or deleted meanwhile", from)
 	}
 	page, size := fit(page, func(e durable.StoredEntry) int { return len(e.ID) + len(e.Body) })
 	if from >= first {
 		p.limit = int64(max(1, pageBytes/(size/len(page)+1)))
 	}
-	return page, nil
+	return page, page[len(page)-1].Pos + 1, nil
 }
 
 // compare returns ErrOther unless both sides have the same entries in a part of the log. Of those
 // before first it compares the IDs.
 func (p *pager) compare(ctx context.Context, from, to, first int64) error {
 	for from < to {
-		want, err := p.read(ctx, p.from, from, to, first)
+		want, end, err := p.read(ctx, p.from, from, to, first)
 		if err != nil {
 			return err
 		}
-		have, err := p.read(ctx, p.to, from, from+int64(len(want)), first)
+		have, end, err := p.read(ctx, p.to, from, end, first)
 		if err != nil {
 			return err
 		}
-		if !slices.EqualFunc(want[:len(have)], have, sameEntry) {
+		if len(have) > 0 {
+			want = want[:min(len(want), len(have))]
+		}
+		if !slices.EqualFunc(want, have, sameEntry) {
 			return ErrOther
 		}
-		from += int64(len(have))
+		from = end
 	}
 	return nil
 }
