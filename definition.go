@@ -39,6 +39,8 @@ type Definition[S, C, E any] struct {
 	// Migrate converts the JSON state of a lower version when the events needed for a rebuild were
 	// trimmed. It must be pure. By default such keys fail with [ErrVersion].
 	Migrate func(version int, state []byte) (S, error)
+	// Retention removes old entries and IDs in the background. By default all are kept.
+	Retention Retention
 
 	// MaxCommandBytes limits the JSON of a command, including that of a [Message]. A larger one fails
 	// with [ErrTooLarge] before decide runs, and is not stored. The default and maximum is 1 GiB,

@@ -21,7 +21,7 @@ var (
 	ErrTooLarge = backends.ErrTooLarge
 	// ErrMismatch means that the ID was already used for a different command on this key.
 	ErrMismatch = failure.New("goferry: the ID was used for a different command")
-	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim].
+	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim] or [Retention].
 	ErrTrimmed = failure.New("goferry: trimmed")
 	// ErrVersion means that a key's state has another version, its events were trimmed, and
 	// [Definition].Migrate is missing or the stored version is newer. Another build can use the key.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/relay"
 )
 
 // Store returns the logs of s.
@@ -25,3 +26,17 @@ func OpenIdle[S, C, E any](ctx context.Context, db DB, d Definition[S, C, E]) (*
 
 // StoreOf returns the logs of a namespace of db.
 func StoreOf(db DB, namespace string) envelope.Store { return openStorage(db, namespace).store }
+
+// ReadMessage reads the first message of an entry, and returns a function that delivers it.
+func (s *Service[S, C, E]) ReadMessage(ctx context.Context, key string, offset int64) (deliver func() error) {
+	for row, err := range s.store.Entries(ctx, key, offset, offset+1) {
+		letter := relay.Letter{Message: row.Entry.Messages[0], ID: envelope.MessageID(key, row, 0), From: key, Offset: offset, Time: row.Entry.Time}
+		deliver = func() error {
+			if err == nil {
+				_, err = s.submitLetters(ctx, []relay.Letter{letter})
+			}
+			return err
+		}
+	}
+	return deliver
+}

@@ -67,10 +67,14 @@ func (s *Service[S, C, E]) submitLetters(ctx context.Context, letters []relay.Le
 	requests := make([]request, len(letters))
 	for i, letter := range letters {
 		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After, routed: letter.Service != ""}
+		requests[i].origin = origin{offset: letter.Offset, time: letter.Time}
 	}
 	for applied < len(requests) {
 		n, err := s.submitAll(ctx, requests[applied:], letters[applied:])
 		applied += n
+		if late, ok := errors.AsType[lateError](err); ok {
+			err = s.confirmPending(ctx, requests[applied:], late)
+		}
 		// There may be more of them than the queue holds.
 		if err != nil && (n == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
 			return applied, err

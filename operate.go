@@ -34,12 +34,12 @@ func (s *Service[S, C, E]) Live() error {
 
 // Health is a check for alerts. It fails if the database cannot be read or has stopped writing, and with
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
-// The error names the view; ferryctl pending lists the keys and causes.
+// The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention].
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
 	if _, err := s.store.Read(ctx, reserved+"health"); err != nil {
 		return fmt.Errorf("goferry: %w", err)
 	}
-	errs := []error{s.checkWriting()}
+	errs := []error{s.checkWriting(), s.checkRetention(ctx, maxLag)}
 	for _, view := range s.views {
 		if err := projected.Health(s.lagOf(view), maxLag)(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view.Name, err))

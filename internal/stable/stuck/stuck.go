@@ -117,7 +117,7 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 	if err != nil {
 		return nil, err
 	}
-	write := rejection{e.Key, reason, sender.State.Version}.fold().Provide(e.Store)
+	write := rejection{e.Key, reason, sender.State.Version}.fold().For(e.readReceiver).Provide(e.Store)
 	for n, m := range messages {
 		if m.Status != Undelivered {
 			continue
@@ -133,6 +133,20 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 		_, err = e.Store.Move(ctx, e.Key, mark, backends.Move{Shown: e.Offset + 1, Age: backends.KeepAge})
 	}
 	return messages, err
+}
+
+// readReceiver fails if the receiver may have applied the message and forgotten its ID, which retention
+// does only after the sender's checkpoint has passed it.
+func (e Entry) readReceiver(store envelope.Store, ctx context.Context, key string, ids []string) (envelope.Log, error) {
+	receiver, err := store.ReadFor(ctx, key, ids)
+	if err != nil || receiver.First == 0 {
+		return receiver, err
+	}
+	sender, err := store.Read(ctx, e.Key)
+	if mark, _ := sender.Mark(View); err == nil && mark.Shown > e.Offset {
+		err = &backends.Error{Op: "read", Key: e.Key, Class: backends.ErrConflict}
+	}
+	return receiver, err
 }
 
 // check keeps a mistyped offset from rejecting a healthy message, or one that is not next in order.
@@ -169,7 +183,7 @@ type rejection struct {
 // fold retries a conflict at once, because a fold then queues for its turn on a busy key.
 func (r rejection) fold() fold.FoldWrite[envelope.Store, *backends.Error, string, Message, string, envelope.Log, Status] {
 	id := func(m Message) string { return m.id }
-	return fold.New[*backends.Error](id, envelope.Store.Read, r.step, envelope.Store.Commit, schedule.Recurs(3)).For(envelope.Store.ReadFor)
+	return fold.New[*backends.Error](id, envelope.Store.Read, r.step, envelope.Store.Commit, schedule.Recurs(3))
 }
 
 // step leaves the state as it is stored, because a rejection has no events.

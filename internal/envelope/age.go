@@ -1,0 +1,23 @@
+package envelope
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+)
+
+// IsMessageID reports whether id has the form of a [MessageID].
+func IsMessageID(id string) bool {
+	hash, ok := strings.CutPrefix(id, "goferry:")
+	return ok && len(hash) == 32 && strings.Trim(hash, "0123456789abcdef") == ""
+}
+
+// TimeOf returns the Time of a stored entry without decoding the rest. Every release writes it first.
+func TimeOf(stored []byte) (int64, error) {
+	if rest, ok := bytes.CutPrefix(stored, []byte(`{"time":`)); ok {
+		if at, err := strconv.ParseInt(string(rest[:max(0, bytes.IndexAny(rest, ",}"))]), 10, 64); err == nil {
+			return at, nil
+		}
+	}
+	return 0, ErrForeign
+}

@@ -1,0 +1,202 @@
+package goferry_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/memengine"
+)
+
+func retaining[S, C, E any](d goferry.Definition[S, C, E]) goferry.Definition[S, C, E] {
+	d.Retention = goferry.Retention{Entries: 10 * time.Minute, IDs: 20 * time.Minute}
+	return d
+}
+
+// kinds is a database whose engines a test can see and replace.
+type kinds map[string]durable.LogEngine
+
+func (k kinds) Kind(name string) durable.Kind { return durable.LogsOnly(k[name]) }
+
+func newKinds() kinds { return kinds{"bank": memengine.New(), "goferry.retention": memengine.New()} }
+
+// rows counts the entries and IDs of a key.
+func (k kinds) rows(t tb, kind, key string) int {
+	page, err := k[kind].(durable.Expirer).Identities(t.Context(), key, 0, goferry.End)
+	wantErr(t, err, nil)
+	return len(page)
+}
+
+func TestRetentionMustMakeSense(t *testing.T) {
+	t.Parallel()
+	d := bank()
+	for _, d.Retention = range []goferry.Retention{{Entries: 30}, {IDs: time.Hour}, {Rate: 1}, {Entries: time.Hour, IDs: time.Minute}, {Entries: time.Hour, Rate: -1}} {
+		_, err := goferry.Open(t.Context(), goferry.Memory(), d)
+		wantText(t, err, "Retention.")
+	}
+	db := newKinds()
+	db["bank"] = struct{ durable.LogEngine }{db["bank"]}
+	_, err := goferry.Open(t.Context(), db, retaining(bank()))
+	wantText(t, err, "durable.Expirer")
+}
+
+// L111: on a busy key too, each window holds, and rows stop growing. Messages keep theirs for longer.
+func TestRetentionUnderSteadyLoad(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db := newKinds()
+		s := open(t, db, retaining(bank()))
+		for i := range 10 * 20 {
+			submit(t, s, "a", i, Transfer{"b", 0}, nil)
+			if i >= 19 {
+				equal(t, submit(t, s, "a", i-9, Transfer{"b", 0}, nil).Offset, int64(i-9))
+				submit(t, s, "a", i-19, Transfer{"b", 0}, goferry.ErrTrimmed)
+			}
+			if time.Sleep(time.Minute); db.rows(t, "bank", "a") > 24 || db.rows(t, "bank", "b") > 90 || db.rows(t, "goferry.retention", "bank") > 3 {
+				t.Fatalf("too many rows after %d commands", i)
+			}
+		}
+		equal(t, submit(t, s, "a", 0, Transfer{"b", 0}, nil).Offset, 200)
+	})
+}
+
+// L111: an idle key is trimmed in this version, and not by a build that cannot read its state.
+func TestRetentionKeepsTheState(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		fill(t, open(t, db, version0(nothing)).Store(), 5, 1)
+		newer := open(t, db, retaining(version1(nothing)))
+		time.Sleep(15 * time.Minute)
+		submit(t, newer, "k", "new", 1, nil)
+		time.Sleep(15 * time.Minute)
+		submit(t, newer, "k", "newer", 1, nil)
+		wantErr(t, newer.Close(t.Context()), nil)
+		older := open(t, db, retaining(version0(nothing)))
+		time.Sleep(15 * time.Minute)
+		wantText(t, older.Health(t.Context(), time.Hour), goferry.ErrVersion.Error())
+		wantState(t, open(t, db, version1(nothing)), "k", Total{7})
+	})
+}
+
+// L112: the checkpoint is stuck at a message to "down", so each new process repeats the one to "b".
+func TestRetentionKeepsIDsOfStuckSenders(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db, d := newKinds(), retaining(bankWith(func(balance int, c Command) ([]Event, error) {
+			if c == (Deposit{1}) {
+				return nil, errBroken
+			}
+			return decide(balance, c)
+		}))
+		s := open(t, db, d)
+		for i, c := range []Command{Deposit{9}, Transfer{"down", 1}, Transfer{"b", 2}} {
+			submit(t, s, "a", i, c, nil)
+		}
+		time.Sleep(time.Minute)
+		submit(t, s, "b", 1, Deposit{10}, nil)
+		submit(t, s, "b", 2, Deposit{10}, nil)
+		time.Sleep(100 * time.Minute)
+		equal(t, db.rows(t, "bank", "b"), 2) // The message and the last entry.
+		wantErr(t, s.Close(t.Context()), nil)
+		s = open(t, db, retaining(bank()))
+		time.Sleep(30 * time.Minute)
+		wantState(t, s, "b", 22)
+		equal(t, db.rows(t, "bank", "b"), 1)
+	})
+}
+
+// L112: the sender of a routed command may be in another database.
+func TestRetentionKeepsIDsOfRoutes(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db, log := newKinds(), envelope.Log{}
+		s := open(t, db, retaining(bank()))
+		for _, id := range []string{"goferry:route:a:1", "goferry:timer:a:1:reply", "caller", envelope.StateID(0, 3), "last"} {
+			log = log.Append(id, &envelope.Entry{}, envelope.Head{State: "0"})
+		}
+		_, err := s.Store().Commit(t.Context(), "k", envelope.Log{}, log)
+		wantErr(t, err, nil)
+		settle(t, s)
+		time.Sleep(15 * time.Minute)
+		equal(t, db.rows(t, "bank", "k"), 3)
+	})
+}
+
+// L112: a delivery and a rejection have both seen a message as pending. They freeze, while another
+// process applies it and forgets its ID.
+func TestRetentionAndFrozenProcesses(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		hooked, schedule := beforeRead(db)
+		frozen, err := goferry.OpenIdle(t.Context(), hooked, bank())
+		wantErr(t, err, nil)
+		submit(t, frozen, "a", 0, Deposit{5}, nil)
+		submit(t, frozen, "a", 1, Transfer{"k", 5}, nil)
+		log, _ := frozen.Store().Read(t.Context(), "a")
+		_, err = frozen.Store().Move(t.Context(), "a", log.Marks[0], backends.Move{Shown: 1, Stall: "down"})
+		wantErr(t, err, nil)
+		deliver := frozen.ReadMessage(t.Context(), "a", 1)
+		schedule(2, func() {
+			s := open(t, db, retaining(bank()))
+			settle(t, s)
+			submit(t, frozen, "k", 0, Deposit{1}, nil) // It may cache this head, whose fence will stay valid.
+			time.Sleep(100 * time.Minute)
+			wantErr(t, s.Close(t.Context()), nil)
+		})
+		_, err = frozen.RejectMessages(t.Context(), "a", 1, "no")
+		wantErr(t, err, goferry.ErrInvalid)
+		wantText(t, deliver(), "already")
+		wantState(t, frozen, "k", 6)
+
+		submit(t, frozen, "a", 2, Transfer{"k", 0}, nil) // A message that is merely late is applied.
+		time.Sleep(time.Hour)
+		wantErr(t, frozen.ReadMessage(t.Context(), "a", 2)(), nil)
+		time.Sleep(time.Minute) // Its lanes stop.
+	})
+}
+
+// troubled hangs or fails on the keys with those prefixes, and counts the calls for the others.
+type troubled struct {
+	memengine.Engine
+	calls *atomic.Int64
+}
+
+func (e troubled) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (string, error) {
+	if strings.HasPrefix(key, "hangs") {
+		<-ctx.Done()
+		return "", ctx.Err()
+	} else if strings.HasPrefix(key, "fails") {
+		return "", errBroken
+	}
+	e.calls.Add(1)
+	return e.Engine.ExpireLog(ctx, key, entries)
+}
+
+// L113: three processes share one paced pass, which outlasts its lease and the keys that hang or fail.
+func TestRetentionIsSharedPacedAndIsolated(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db, d, logged, calls := newKinds(), bank(), &strings.Builder{}, &atomic.Int64{}
+		db["bank"] = troubled{memengine.New(), calls}
+		s := open(t, db, d)
+		for i := range 200 {
+			submit(t, s, fmt.Sprint([]string{"hangs", "fails", "a", "b", "c"}[i%5], i%100), i, Deposit{1}, nil)
+		}
+		wantErr(t, s.Close(t.Context()), nil)
+		time.Sleep(2 * time.Hour)
+		d.Retention, d.Logger = goferry.Retention{Entries: time.Hour, Rate: 100}, slog.New(slog.NewTextHandler(logged, nil))
+		all := []*Bank{open(t, db, d), open(t, db, d), open(t, db, d)}
+		time.Sleep(20 * time.Second)
+		equal(t, calls.Load() > 0 && calls.Load() <= 21*100/50, true) // Five calls for each key.
+		submit(t, all[0], "hangs0", "more", Deposit{1}, nil)
+		time.Sleep(3 * time.Minute)
+		equal(t, calls.Load(), 60)
+		for _, s := range all {
+			wantText(t, s.Health(t.Context(), time.Hour), "skipped 40 keys")
+		}
+		equal(t, strings.Count(logged.String(), "retention"), 1)
+		time.Sleep(270 * time.Second) // Close ends the next pass.
+	})
+}
