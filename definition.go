@@ -130,5 +130,5 @@ func newModel[S, C, E any](d Definition[S, C, E]) (*model[S, C, E], error) {
 	if err := errors.Join(commandsErr, eventsErr, checkViews(d.Views), d.Lanes.Validate()); err != nil {
 		return nil, err
 	}
-	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), jsonvalue.Preserved[S](), commands, events, decoder[E]{events}}, nil
+	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), jsonvalue.Preserved[S](), commands, events, decoder[E]{events, commands.decodeOrRaw, new(Tracer)}}, nil
 }

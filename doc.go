@@ -9,9 +9,10 @@
 // which holds events of type E or a [Rejection]. Any number of processes may share a database.
 //
 //   - Set up: [Define], [Open], [Service.Close].
-//   - Write: [Service.Submit], a [Message] from one key to another, and a [Route] between services or with a timer.
+//   - Write: [Service.Submit], [Service.SubmitRequest], [Service.SubmitAll], a [Message] from one key to
+//     another, and a [Route] between services or with a timer.
 //   - Read: [Service.State], [Service.History], [Service.HistoryBefore], [Service.Follow].
-//   - React: [TxView], [AwaitedView], [Subscription].
+//   - React: [TxView], [AwaitedView], [Subscription], [BatchSubscription].
 //   - Operate: [Service.Live], [Service.Health], [Service.Lag], [Service.Trim], [Service.RejectMessages].
 //   - Test: [Memory], [WithFaults], [Service.WaitIdle].
 //

@@ -1,6 +1,7 @@
 package goferry
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -21,12 +22,19 @@ var (
 	ErrTooLarge = backends.ErrTooLarge
 	// ErrMismatch means that the ID was already used for a different command on this key.
 	ErrMismatch = failure.New("goferry: the ID was used for a different command")
+	// ErrWrongOffset means that the key's next offset is not [Request].ExpectedOffset. Nothing was
+	// stored, so the ID can be used again with another offset.
+	ErrWrongOffset = failure.New("goferry: the next offset is not the expected one")
 	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim] or [Retention].
 	ErrTrimmed = failure.New("goferry: trimmed")
 	// ErrVersion means that a key's state has another version, its events were trimmed, and
 	// [Definition].Migrate is missing or the stored version is newer. Another build can use the key.
 	ErrVersion = failure.New("goferry: the state of a trimmed log has another version")
 )
+
+// ErrSkipped means that [Service.SubmitAll] did not decide a request, because an earlier one of its key
+// had failed. Resubmit both.
+var ErrSkipped = errors.New("goferry: skipped after an earlier request of the key failed")
 
 // Rejection is a business error of decide. It is stored, so the ID gets it on every retry, even if
 // the command would succeed by then. Declare rejections as constants:

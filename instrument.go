@@ -17,6 +17,8 @@ type Pipeline struct {
 	Name string
 	// Observe adds an observer of the lanes. Call it only during Instrument.
 	Observe func(ferry.Observer)
+	// Trace sets the tracer, which replaces any earlier one. Call it only during Instrument.
+	Trace func(Tracer)
 	// Stats returns the state of the lanes.
 	Stats func() ferry.Stats[string]
 	// Lags queries the backlog of each view, by name.
@@ -50,6 +52,7 @@ func (s *Service[S, C, E]) pipeline(opened *atomic.Bool) Pipeline {
 	p := Pipeline{
 		Name:    s.model.name,
 		Observe: func(o ferry.Observer) { s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, o) },
+		Trace:   func(t Tracer) { *s.model.decode.tracer = t },
 		Stats: func() ferry.Stats[string] {
 			if !opened.Load() {
 				return ferry.Stats[string]{}

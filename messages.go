@@ -69,28 +69,22 @@ func (s *Service[S, C, E]) submitLetters(ctx context.Context, letters []relay.Le
 		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After, routed: letter.Service != ""}
 		requests[i].origin = origin{offset: letter.Offset, time: letter.Time}
 	}
-	for applied < len(requests) {
-		n, err := s.submitAll(ctx, requests[applied:], letters[applied:])
-		applied += n
-		if late, ok := errors.AsType[lateError](err); ok {
-			err = s.confirmPending(ctx, requests[applied:], late)
+	metadataOf := func(r request) map[string]string { return decodeMetadata(r.Metadata) }
+	err = traced(ctx, s.model.decode.tracer, envelope.MessagesView, requests, metadataOf, func(ctx context.Context) error {
+		for applied < len(requests) {
+			n, err := s.submitRun(ctx, requests[applied:], func(i int, out outcome, _ error) {
+				letters[applied+i].Rejected = strings.HasSuffix(out.Result.row.ID, envelope.RejectedSuffix)
+			})
+			applied += n
+			if late, ok := errors.AsType[lateError](err); ok {
+				err = s.confirmPending(ctx, requests[applied:], late)
+			}
+			// There may be more of them than the queue holds.
+			if err != nil && (n == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
+				return err
+			}
 		}
-		// There may be more of them than the queue holds.
-		if err != nil && (n == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
-			return applied, err
-		}
-	}
-	return applied, nil
-}
-
-// submitAll returns the number of requests before the first that failed, and sets Rejected in their letters.
-func (s *Service[S, C, E]) submitAll(ctx context.Context, requests []request, letters []relay.Letter) (int, error) {
-	outs, errs := s.lanes.SubmitAll(ctx, requests)
-	for i, out := range outs {
-		if err := cmp.Or(errs[i], out.Result.err); err != nil {
-			return i, err
-		}
-		letters[i].Rejected = strings.HasSuffix(out.Result.row.ID, envelope.RejectedSuffix)
-	}
-	return len(requests), nil
+		return nil
+	})
+	return applied, err
 }

@@ -30,25 +30,46 @@ type Entry[E any] struct {
 	Rejection Rejection `json:",omitempty"`
 	// Deleted marks the tombstone of [Service.Delete]. A view should remove its rows of Key.
 	Deleted bool `json:",omitempty"`
+
+	// The remaining fields may be private, so the JSON of an entry omits them.
+
+	// Command is of the service's command type. It is nil if the entry has none, as a compensation, and a
+	// json.RawMessage if this build cannot decode it, for example because its variant was removed.
+	Command any `json:"-"`
+	// Detail is the text of the error in which decide wrapped the rejection, if it did.
+	Detail string `json:"-"`
+	// Metadata is that of the [Request] that led to the entry, or nil.
+	Metadata map[string]string `json:"-"`
 }
 
 // decoder turns stored rows into entries.
 type decoder[E any] struct {
-	events variants[E]
+	events  variants[E]
+	command func(envelope.Value) any
+	tracer  *Tracer // set during Open
 }
 
-func (d decoder[E]) entry(key string, row envelope.Row) (Entry[E], error) {
+func (d decoder[E]) eventsOf(key string, row envelope.Row) ([]E, error) {
 	if row.Entry == nil {
-		return Entry[E]{}, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
+		return nil, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
 	}
 	events, err := convertAll(row.Entry.Events, d.events.decode)
 	if err != nil {
-		return Entry[E]{}, fmt.Errorf("goferry: entry %d of %s: %w", row.Pos, failure.Quote(key), err)
+		return nil, fmt.Errorf("goferry: entry %d of %s: %w", row.Pos, failure.Quote(key), err)
+	}
+	return events, nil
+}
+
+func (d decoder[E]) entry(key string, row envelope.Row) (Entry[E], error) {
+	events, err := d.eventsOf(key, row)
+	if err != nil {
+		return Entry[E]{}, err
 	}
 	return Entry[E]{
 		Key: key, ID: row.ID, Offset: row.Pos, Time: time.UnixMicro(row.Entry.Time).UTC(),
 		From: row.Entry.From, Events: events, Rejection: Rejection(row.Entry.Rejection),
 		Deleted: envelope.IsTombstone(row.ID),
+		Command: d.command(row.Entry.Command), Detail: row.Entry.Detail, Metadata: decodeMetadata(row.Entry.Metadata),
 	}, nil
 }
 

@@ -106,12 +106,12 @@ func (s *Service[S, C, E]) replay(ctx context.Context, key string, p *progress, 
 		if err = cmp.Or(readErr, ctx.Err()); err != nil || row.Pos != next.Offset {
 			break
 		}
-		var entry Entry[E]
-		if entry, err = s.model.decode.entry(key, row); err != nil {
+		var events []E
+		if events, err = s.model.decode.eventsOf(key, row); err != nil {
 			break
 		}
 		// The entry is committed, so it counts even if the state after it could not be stored.
-		state, next.State, unstorable = s.model.apply(state, entry.Events)
+		state, next.State, unstorable = s.model.apply(state, events)
 		next.Offset, next.lastID, next.lastTime = row.Pos+1, row.ID, row.Entry.Time
 	}
 	if next.State == "" && next.Offset > p.Offset && unstorable == nil {

@@ -33,7 +33,7 @@ func (s *Service[S, C, E]) guess(_ envelope.Store, key string, requests []reques
 	}
 	ids := make([]string, 0, maxGuessed)
 	for _, r := range requests {
-		if strings.HasPrefix(r.id, reserved) || len(r.refs()) > 0 {
+		if strings.HasPrefix(r.id, reserved) || len(r.refs()) > 0 || r.link != nil { // A link must see old duplicates.
 			return guessed, false
 		}
 		ids = append(ids, r.id)

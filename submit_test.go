@@ -74,8 +74,9 @@ func TestANewFieldIsNoMismatch(t *testing.T) {
 		d := bankWith(func(balance int, c Command) ([]Event, error) { return decide(balance, Deposit{c.(noted).Cents}) })
 		d.Commands["deposit"] = noted{}
 		older, newer := open(t, db, bank()), open(t, db, d)
-		equal(t, submit(t, older, "k", 1, Deposit{1}, nil), submit(t, newer, "k", 1, noted{"", 1}, nil))
-		equal(t, submit(t, newer, "k", 2, noted{"x", 2}, nil), submit(t, older, "k", 2, Deposit{2}, nil))
+		same := func(a, b goferry.Result[Event]) { b.Command = a.Command; equal(t, a, b) } // Each build has its own command type.
+		same(submit(t, older, "k", 1, Deposit{1}, nil), submit(t, newer, "k", 1, noted{"", 1}, nil))
+		same(submit(t, newer, "k", 2, noted{"x", 2}, nil), submit(t, older, "k", 2, Deposit{2}, nil))
 		submit(t, newer, "k", 1, noted{"x", 1}, goferry.ErrMismatch)
 		submit(t, older, "k", 2, Deposit{3}, goferry.ErrMismatch)
 	})

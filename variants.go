@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/isolate"
 	"github.com/goferry/goferry/internal/jsonvalue"
@@ -97,6 +98,21 @@ func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
 		return value, fmt.Errorf("%w: a %T: %w", backends.ErrUndecodable, value, err)
 	}
 	return value, nil
+}
+
+// decodeOrRaw returns a T, or the JSON of a value that this build cannot decode, or nil for no value.
+func (v variants[T]) decodeOrRaw(stored envelope.Value) any {
+	if stored.Data == "" {
+		return nil
+	}
+	value, err := func() (_ T, err error) {
+		defer failure.Recover(&err)
+		return v.decode(stored)
+	}()
+	if err != nil {
+		return json.RawMessage(stored.Data)
+	}
+	return value
 }
 
 // same reports whether stored is value, whose encoding is given. Another build may have stored it

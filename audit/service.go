@@ -14,7 +14,8 @@ import (
 // ctl.Logs of ferryctl expects.
 //
 // find reports, by ID, whether the view's rows for an entry are correct, and omits entries whose
-// rows are missing. It must report true for an entry that needs no row, such as a rejection.
+// rows are missing. It must report true for an entry that needs no row, such as a rejection
+// or one from before [goferry.View.Since].
 //
 // Service panics if find is nil, or if the definition is invalid or has no such view.
 func Service[S, C, E any](

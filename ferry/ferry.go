@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 // Ferry carries inputs to a call in batches, in one lane for each key. Make one with [PerKey] or
@@ -163,9 +164,13 @@ func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
 // With [WaitUpTo], all inputs share one time limit.
 func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []error) {
 	waiters, outs, errs := make([]*waiter[K, I, O], len(inputs)), make([]O, len(inputs)), make([]error, len(inputs))
-	full := map[K]Bound{}
-	for i, input := range inputs {
-		waiters[i], errs[i] = f.enqueue(ctx, input, full)
+	if callctx.Spare(ctx, f) {
+		f.enqueueSpare(ctx, inputs, waiters, errs)
+	} else {
+		full := map[K]Bound{}
+		for i, input := range inputs {
+			waiters[i], errs[i] = f.enqueue(ctx, input, full)
+		}
 	}
 	// If time is up for one it is up for all. They leave from the last to the first, or those that
 	// leave would let in those behind them.
@@ -208,24 +213,10 @@ func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []erro
 // input is refused. If there is no room for it, full gets its key and the bound: what comes later
 // of the same SubmitAll is refused too. Submit has no use for it, and passes nil.
 func (f *Ferry[K, I, O]) enqueue(ctx context.Context, input I, full map[K]Bound) (*waiter[K, I, O], error) {
-	inside := ctx.Value(f) != nil // In a call of this ferry: see callContext.Value.
-	if err := ctx.Err(); err != nil && !inside {
-		return nil, &Error{Err: err}
-	}
-	key, weight, err := f.describe(input)
+	w, key, err := f.waiterFor(ctx, input)
 	if err != nil {
-		return nil, &Error{Err: err}
+		return nil, err
 	}
-	switch {
-	case key != key:
-		return nil, &Error{Key: key, Err: ErrKey}
-	case weight < 0 || weight > f.cfg.MaxWeight || weight > f.cfg.MaxQueuedWeight:
-		return nil, &Error{Key: key, Err: ErrWeight}
-	case inside:
-		return nil, &Error{Key: key, Err: ErrReentrant}
-	}
-	w := f.waiterPool.Get().(*waiter[K, I, O])
-	w.ctx, w.input, w.weight, w.node.since = ctx, input, weight, f.clock.now()
 	f.mu.Lock()
 	err = f.arrive(w, key, full)
 	f.unlock()
@@ -238,6 +229,29 @@ func (f *Ferry[K, I, O]) enqueue(ctx context.Context, input I, full map[K]Bound)
 		return nil, &Error{Key: key, Err: err}
 	}
 	return w, nil
+}
+
+// waiterFor returns the waiter and the key of a valid input.
+func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I, O], key K, _ error) {
+	inside := ctx.Value(f) != nil // In a call of this ferry: see callContext.Value.
+	if err := ctx.Err(); err != nil && !inside {
+		return nil, key, &Error{Err: err}
+	}
+	key, weight, err := f.describe(input)
+	if err != nil {
+		return nil, key, &Error{Err: err}
+	}
+	switch {
+	case key != key:
+		return nil, key, &Error{Key: key, Err: ErrKey}
+	case weight < 0 || weight > f.cfg.MaxWeight || weight > f.cfg.MaxQueuedWeight:
+		return nil, key, &Error{Key: key, Err: ErrWeight}
+	case inside:
+		return nil, key, &Error{Key: key, Err: ErrReentrant}
+	}
+	w := f.waiterPool.Get().(*waiter[K, I, O])
+	w.ctx, w.input, w.weight, w.node.since = ctx, input, weight, f.clock.now()
+	return w, key, nil
 }
 
 // describe returns the key and the weight of input. If a function of the user panics, that is the

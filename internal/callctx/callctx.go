@@ -2,6 +2,7 @@
 // travel in the context because the user's functions and store wrappers lie between the layers.
 //
 //	ferry           -> projected   [Teller]
+//	goferry         -> ferry       [WithSpare]
 //	fold            -> durable     [Writer]
 //	projected.InTx  -> durable     [WithTx]
 //	audit           -> durable     [WithRepair]
@@ -10,7 +11,10 @@
 // Package fold imports this package, so it may use only the standard library.
 package callctx
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Teller is what a call of a ferry uses after its commit, so that a view that hangs fails no caller.
 type Teller interface {
@@ -84,3 +88,17 @@ func DecoderOf[Row any](ctx context.Context) func() ([]Row, error) {
 	decode, _ := ctx.Value(decoderKey{}).(func() ([]Row, error))
 	return decode
 }
+
+// ErrNoSpare is the error of an input that was not queued because of [WithSpare].
+var ErrNoSpare = errors.New("the queue has no spare capacity")
+
+type spareKey struct{ ferry any }
+
+// WithSpare has SubmitAll of the ferry use only the first half of its queue limits, which leaves the
+// rest to other callers. What does not fit fails with [ErrNoSpare], and does not count as overload.
+func WithSpare(ctx context.Context, ferry any) context.Context {
+	return context.WithValue(ctx, spareKey{ferry}, true)
+}
+
+// Spare reports whether ctx comes from [WithSpare] for the ferry.
+func Spare(ctx context.Context, ferry any) bool { return ctx.Value(spareKey{ferry}) != nil }

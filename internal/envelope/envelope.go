@@ -57,6 +57,7 @@ type Entry struct {
 	Rejection string    `json:"rejection,omitempty"`
 	Detail    string    `json:"detail,omitempty"` // the text of an error that wrapped the rejection
 	Messages  []Message `json:"messages,omitempty"`
+	Metadata  JSON      `json:"metadata,omitempty"` // an object of strings; release c609059 cannot read it
 }
 
 // eachValue calls visit for every command and event in e.
@@ -88,6 +89,8 @@ type Message struct {
 	To           string  `json:"to"`
 	Command      Value   `json:"command,omitzero"`
 	Compensation []Value `json:"compensation,omitempty"`
+	// Metadata is for the entry that the message leads to. It is stored only once, in the sending entry.
+	Metadata JSON `json:"-"`
 }
 
 // Head is the state after all entries of a key.

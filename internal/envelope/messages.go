@@ -17,7 +17,7 @@ func MessageID(key string, row Row, n int) string {
 
 // Rejected returns the entry that rejects the command of m, and returns any compensation to from.
 func Rejected(time int64, from string, m Message, reason string) Entry {
-	entry := Entry{Time: time, From: from, Command: m.Command, Rejection: reason}
+	entry := Entry{Time: time, From: from, Command: m.Command, Rejection: reason, Metadata: m.Metadata}
 	if len(m.Compensation) > 0 {
 		entry.Messages = []Message{{To: from, Compensation: m.Compensation}}
 	}

@@ -76,7 +76,7 @@ func (m Mail) lettersOf(key string, rows []envelope.Row) (all []Letter, n int, _
 			return all, n, err
 		}
 		for _, letter := range letters {
-			letter.Offset, letter.Time = row.Pos, row.Entry.Time
+			letter.Offset, letter.Time, letter.Metadata = row.Pos, row.Entry.Time, row.Entry.Metadata
 			all = append(all, letter)
 		}
 	}
@@ -114,7 +114,7 @@ func (submit Submit) WithReplies(ctx context.Context, letters []Letter) (done in
 			events = l.IfRejected
 		}
 		if len(events) > 0 {
-			reply := Letter{Message: envelope.Message{To: l.From, Compensation: events}, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after}
+			reply := Letter{Message: envelope.Message{To: l.From, Compensation: events, Metadata: l.Metadata}, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after}
 			replies, answers, after = append(replies, reply), append(answers, i), reply.ID
 		}
 	}

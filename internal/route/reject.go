@@ -51,6 +51,7 @@ func (r *Router) rejectRow(ctx context.Context, mail relay.Mail, key string, row
 	})
 	letters, err := mail.Letters(key, row)
 	for i := 0; i < len(letters) && err == nil; i++ {
+		letters[i].Metadata = row.Entry.Metadata
 		_, err = reject.WithReplies(ctx, letters[i:i+1])
 	}
 	return err

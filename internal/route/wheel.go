@@ -90,7 +90,7 @@ func (w *wheel) collect(ctx context.Context) {
 func (w *wheel) add(ctx context.Context, letters []relay.Letter) (int, error) {
 	records := make([]record, len(letters))
 	for i, l := range letters {
-		records[i] = record{l.To, l.ID, envelope.Entry{Time: time.Now().UnixMicro(), Command: l.Command}}
+		records[i] = record{l.To, l.ID, envelope.Entry{Time: time.Now().UnixMicro(), Command: l.Command, Metadata: l.Metadata}}
 	}
 	_, errs := w.lanes.SubmitAll(ctx, records)
 	for i, err := range errs {

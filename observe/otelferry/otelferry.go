@@ -49,6 +49,9 @@
 // can see the links. The call's context carries the span, so the store client's spans are its
 // children.
 //
+// With [Config].Propagate, each call of a service's view, and each delivery of messages, has a root span
+// goferry.deliver, with a link to the request behind each entry, whichever process committed it.
+//
 // # Privacy
 //
 // Metrics and spans never contain inputs, outputs or error messages, only an error's type: see
@@ -77,6 +80,10 @@ type Config struct {
 	Attributes []attribute.KeyValue
 	// Keys adds the key of each batch to its span, as goferry.key. The default is false.
 	Keys bool
+	// Propagate has [Instrument] store the trace context of each request in its metadata, as
+	// "traceparent", and link the spans of its deliveries to it. Release c609059 cannot read entries
+	// with metadata. The default is false.
+	Propagate bool
 	// Kind returns the kind of an error, for error.type. Set it for the errors of your own store.
 	// There should be few kinds, and they must not have data of users. If Kind is nil or returns
 	// "", the kind is that of an error of goferry: panic, goexit, count, timeout, canceled,

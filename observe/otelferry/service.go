@@ -1,11 +1,15 @@
 package otelferry
 
 import (
+	"context"
 	"errors"
 	"slices"
 
 	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/metric"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/goferry/goferry"
 )
@@ -20,6 +24,9 @@ func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error
 		cfg := cfg.labelled("goferry.name", p.Name)
 		observer, err := Observer(cfg)
 		p.Observe(observer)
+		if cfg.Propagate {
+			p.Trace(goferry.Tracer{Metadata: traceMetadata, Deliver: cfg.deliver})
+		}
 		var all registrations
 		err = errors.Join(err, all.add(Gauges(cfg, p.Stats)))
 		for view, lag := range p.Lags {
@@ -55,4 +62,39 @@ func (r *registrations) unregister() (err error) {
 		err = errors.Join(err, registration.Unregister())
 	}
 	return err
+}
+
+// traceparent is all that is stored. Baggage and tracestate may be large, and come from clients.
+const traceparent = "traceparent"
+
+func traceMetadata(ctx context.Context) map[string]string {
+	carrier := propagation.MapCarrier{}
+	propagation.TraceContext{}.Inject(ctx, carrier)
+	if parent := carrier[traceparent]; parent != "" {
+		return map[string]string{traceparent: parent}
+	}
+	return nil
+}
+
+func (c Config) deliver(ctx context.Context, view string, metadata []map[string]string) (context.Context, func(error)) {
+	var links []trace.Link
+	linked := map[string]bool{}
+	for _, m := range metadata {
+		request := trace.SpanContextFromContext(propagation.TraceContext{}.Extract(context.Background(), propagation.MapCarrier(m)))
+		if request.IsValid() && !linked[m[traceparent]] {
+			linked[m[traceparent]] = true
+			links = append(links, trace.Link{SpanContext: request})
+		}
+	}
+	ctx, span := c.tracer().Start(ctx, "goferry.deliver", trace.WithNewRoot(), trace.WithSpanKind(trace.SpanKindConsumer),
+		trace.WithLinks(links...), trace.WithAttributes(c.Attributes...),
+		trace.WithAttributes(attribute.String("goferry.view", view), attribute.Int("goferry.batch.size", len(metadata))))
+	return ctx, func(err error) {
+		if err != nil {
+			why := c.errorType(err)
+			span.SetAttributes(why)
+			span.SetStatus(codes.Error, why.Value.AsString())
+		}
+		span.End()
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
@@ -118,4 +119,30 @@ func ofPut[K comparable](key K, err error) error {
 		return &backends.Error{Op: "put", Key: key, Class: e.Class, Err: e.Err}
 	}
 	return err
+}
+
+// Subscription returns a view of a service that writes one row for each entry to a [LogTable], in
+// batches. The view has the name of the table. row returns an entry's cells by column, or nil for an
+// entry that needs no row. Strings are stored as text, never as formulas, numbers or dates.
+//
+// The column "key" holds [goferry.Entry.UID], so an entry that is delivered again keeps the row that it
+// has. A row that no cell can hold blocks the later entries of its key. Subscription panics if db or
+// row is nil.
+func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) sheets.Row) goferry.View[E] {
+	if db == nil || row == nil {
+		panic("sheetstore: Subscription: db or row is nil")
+	}
+	return goferry.BatchSubscription(table, func(ctx context.Context, entries []goferry.Entry[E]) error {
+		var inserts []change
+		for _, entry := range entries {
+			if cells := row(entry); cells != nil {
+				insert, err := logRow(table, entry.UID(), cells)
+				if err != nil {
+					return err
+				}
+				inserts = append(inserts, insert)
+			}
+		}
+		return db.insertAbsent(ctx, table, inserts)
+	})
 }

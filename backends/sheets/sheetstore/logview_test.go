@@ -7,9 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
 	"github.com/goferry/goferry/failure"
@@ -97,4 +99,49 @@ func TestLogAuditRefillsLostRows(t *testing.T) {
 		}
 		b.wantPayments(t, 4)
 	}, payments)
+}
+
+func noteRow(e goferry.Entry[string]) sheets.Row {
+	if e.Events[0] == "" {
+		return nil
+	}
+	return sheets.Row{"text": e.Events[0]}
+}
+
+func TestSubscription(t *testing.T) {
+	table := sheetstore.LogTable("Notes", "text")
+	inBubble(t, func(t *testing.T, b book) {
+		texts := []string{"=1+1", "007", "1/2/2024", "+49 30", "'quoted", "TRUE"}
+		requests := []goferry.Request[string]{{Key: "ann", ID: "no row"}}
+		for i := range 300 {
+			requests = append(requests, goferry.Request[string]{Key: "ann", ID: fmt.Sprint(i), Command: texts[i%len(texts)]})
+		}
+		b.SetFaults(slow)
+		store, db := goferry.Memory(), b.open(t)
+		for _, delivery := range []string{"first", "repeated"} {
+			b.ResetStats()
+			notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
+			other, err := goferry.Open(t.Context(), store, notes)
+			assert.Must(t, err)
+			assert.Must(t, errors.Join(other.DropView(t.Context(), "Notes"), other.Close(t.Context()))) // It forgets the checkpoint.
+			notes.Views = append(notes.Views, sheetstore.Subscription(db, "Notes", noteRow))
+			service, err := goferry.Open(t.Context(), store, notes)
+			assert.Must(t, err)
+			_, errs := service.SubmitAll(t.Context(), requests)
+			assert.Must(t, errors.Join(errors.Join(errs...), service.WaitIdle(t.Context()), service.Close(t.Context())))
+			if t.Log(delivery, b.calls()); b.calls() == 0 || b.calls() > 10 {
+				t.Errorf("%s delivery: got %d calls, want 1 to 10", delivery, b.calls())
+			}
+		}
+		assert.Must(t, b.queue(t, table).SyncProjection(t.Context(), "Notes"))
+		rows := b.Rows(b.id, "Notes")[1:]
+		if len(rows) != 300 {
+			t.Errorf("got %d rows, want 300", len(rows))
+		}
+		for i, row := range rows {
+			if row[1] != texts[i%len(texts)] {
+				t.Fatalf("row %d: got %#v, want %q", i, row[1], texts[i%len(texts)])
+			}
+		}
+	}, table)
 }

@@ -72,6 +72,7 @@ func (e Entry) Messages(ctx context.Context) ([]Message, error) {
 	}
 	messages := make([]Message, len(row.Entry.Messages))
 	for n, m := range row.Entry.Messages {
+		m.Metadata = row.Entry.Metadata
 		id := envelope.MessageID(e.Key, row, n)
 		receiver, err := e.Store.ReadFor(ctx, m.To, []string{id})
 		if err != nil {
