@@ -17,7 +17,7 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test race long timers seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
+.PHONY: help all demo install test race long timers metering seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
 .PHONY: formal formal-large services mongodb demo-mongodb clients api pin release release-test check check-all lint bench tidy
 
 help: ## show this list
@@ -49,6 +49,9 @@ long: ## their tests that are too slow for the race detector: long_test.go and s
 
 timers: ## the idle cost of a million waiting timers
 	go test -count=1 -timeout=20m -run TestL116 . -args -timers=1000000
+
+metering: ## examples/metering on a million records, killed and restarted
+	go -C examples test -count=1 -timeout=20m -run TestKilledAndRestarted ./metering -args -records=1000000
 
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
@@ -131,7 +134,7 @@ release-test: ## install every module from git and from a release, and test the 
 
 check: lint api race long sim formal services mongodb clients release-test ## what CI runs after make test
 
-check-all: test check timers seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
+check-all: test check timers metering seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
 
 lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 	@files=$$(git ls-files '*.go' | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi

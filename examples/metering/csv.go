@@ -1,0 +1,84 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/goferry/goferry"
+)
+
+// reader reads usage records. It rejects what it would have to guess, such as 1.000 units.
+type reader struct {
+	csv                 *csv.Reader
+	id, customer, units int // the columns
+}
+
+func newReader(file io.Reader) (*reader, error) {
+	text := bufio.NewReader(file)
+	if mark, _ := text.Peek(3); string(mark) == "\uFEFF" { // Excel starts UTF-8 with a byte order mark.
+		_, _ = text.Discard(3)
+	}
+	r := &reader{csv: csv.NewReader(text)}
+	start, _ := text.Peek(text.Size())
+	if i := bytes.IndexAny(start, ",;\t"); i >= 0 {
+		r.csv.Comma = rune(start[i])
+	}
+	r.csv.TrimLeadingSpace = r.csv.Comma != '\t'
+	header, err := r.next()
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	column := func(name string) int {
+		named := func(cell string) bool { return strings.EqualFold(cell, name) }
+		if i := slices.IndexFunc(header, named); !slices.ContainsFunc(header[i+1:], named) {
+			return i
+		}
+		return -1
+	}
+	if r.id, r.customer, r.units = column("id"), column("customer"), column("units"); min(r.id, r.customer, r.units) < 0 {
+		return nil, errors.New("line 1: want a header with id, customer and units once each, in UTF-8 with LF or CRLF line ends")
+	}
+	return r, nil
+}
+
+// next returns the cells of the next row that has any, without surrounding spaces.
+func (r *reader) next() ([]string, error) {
+	for {
+		cells, err := r.csv.Read() // Its errors name the line.
+		for i := range cells {
+			cells[i] = strings.TrimSpace(cells[i])
+		}
+		if strings.Join(cells, "") != "" || err != nil && !errors.Is(err, csv.ErrFieldCount) {
+			return cells, err
+		}
+	}
+}
+
+// read returns up to n records with their line numbers. An error, io.EOF included, follows them.
+func (r *reader) read(n int) (requests []goferry.Request[int64], lines []int, _ error) {
+	for range n {
+		cells, err := r.next()
+		if err != nil {
+			return requests, lines, err
+		}
+		line, _ := r.csv.FieldPos(0)
+		if cells[r.id] == "" || cells[r.customer] == "" || strings.ContainsFunc(cells[r.customer], unicode.IsControl) {
+			return requests, lines, fmt.Errorf("line %d: id or customer is empty, or customer has a control character", line)
+		}
+		units, err := strconv.ParseUint(cells[r.units], 10, 63)
+		if err != nil {
+			return requests, lines, fmt.Errorf("line %d: units is %q: want only digits, and less than 2^63", line, cells[r.units])
+		}
+		requests = append(requests, goferry.Request[int64]{Key: cells[r.customer], ID: cells[r.id], Command: int64(units)})
+		lines = append(lines, line)
+	}
+	return requests, lines, nil
+}
