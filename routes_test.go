@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -105,77 +104,6 @@ func kill(services ...*jobs) {
 	cancel()
 	for _, s := range services {
 		_ = s.Close(ended)
-	}
-}
-
-// L114, L115: two processes with faults and crashes apply each command and timer once, with one reply.
-func TestL114RoutesUnderFaults(t *testing.T) {
-	for seed := range uint64(4) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
-				random := rand.New(rand.NewPCG(seed, 0))
-				var all []*faults.Faults
-				start := func() (sender *jobs, crash func()) {
-					often := faults.Rate{P: 0.1}
-					mix := faults.Mix{Throttle: often, Lost: often, Late: often}
-					f := faults.New(faults.Plan{Seed: random.Uint64(), Commit: mix, Clear: mix})
-					all = append(all, f)
-					s, w := open(t, goferry.WithFaults(db, f), dispatcher()), open(t, goferry.WithFaults(db, f), workers(nil))
-					return s, func() { f.Crash(); kill(s, w) }
-				}
-				var senders [2]*jobs
-				var crashes [2]func()
-				for i := range 2 {
-					senders[i], crashes[i] = start()
-				}
-				const n = 40
-				for i := 1; i <= n; i++ {
-					j := job{To: []string{"w"}, N: i * (1 - 2*random.IntN(2)), Delay: []time.Duration{0, 0, time.Second, 3 * time.Minute}[random.IntN(4)]}
-					for err := errBroken; err != nil; {
-						_, err = senders[random.IntN(2)].Submit(t.Context(), "a", fmt.Sprint(i), j)
-					}
-					time.Sleep([]time.Duration{0, 0, time.Millisecond, 9 * time.Second}[random.IntN(4)])
-					if p := random.IntN(8); p < 2 {
-						crashes[p]()
-						senders[p], crashes[p] = start()
-					}
-				}
-				time.Sleep(4 * time.Minute)
-				for _, f := range all {
-					f.Land()
-				}
-				s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
-				settle(t, s)
-				sent, due, replied := map[int]job{}, map[int]time.Time{}, map[int]bool{}
-				var inOrder, repliesInOrder []int
-				for _, e := range historyOf(t, s, "a") {
-					switch j := e.Events[0]; {
-					case j.Reply == "":
-						if sent[j.N], due[j.N] = j, e.Time.Add(j.Delay); j.Delay == 0 {
-							inOrder = append(inOrder, j.N)
-						}
-					case replied[j.N] || (j.Reply == "no") != (j.N < 0):
-						t.Errorf("wrong or repeated reply %+v", j)
-					default:
-						if replied[j.N] = true; sent[j.N].Delay == 0 {
-							repliesInOrder = append(repliesInOrder, j.N)
-						}
-					}
-				}
-				var applied []int
-				decided := historyOf(t, w, "w")
-				for _, e := range decided {
-					for _, j := range e.Events {
-						if equal(t, e.Time.Before(due[j.N]), false); sent[j.N].Delay == 0 {
-							applied = append(applied, j.N)
-						}
-					}
-				}
-				equal(t, []int{len(decided), len(replied)}, []int{n, n})
-				equal(t, repliesInOrder, inOrder)
-				equal(t, applied, slices.DeleteFunc(inOrder, func(n int) bool { return n < 0 }))
-			})
-		})
 	}
 }
 

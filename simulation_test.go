@@ -31,6 +31,7 @@ func secondBank() goferry.Definition[money, Command, Event] {
 		func(m money, command Command) ([]Event, error) { return decide(m.total(), command) },
 		func(m money, event Event) money { return moneyOf(evolve(m.total(), event)) })
 	d.Version, d.Commands, d.Events, d.Messages = 1, bank().Commands, bank().Events, bank().Messages
+	d.Retention = goferry.Retention{Entries: 8 * time.Second, IDs: 16 * time.Second}
 	d.Migrate = func(_ int, state []byte) (money, error) {
 		var cents int
 		err := json.Unmarshal(state, &cents)

@@ -9,6 +9,7 @@ require (
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261225232602-83f8f84d3bcf
 	github.com/jackc/pgx/v5 v5.13.0
 	go.mongodb.org/mongo-driver/v2 v2.11.0
+	pgregory.net/rapid v1.3.0
 )
 
 require (

@@ -48,6 +48,16 @@ func show(values ...envelope.Value) string {
 	return strings.Join(texts, ", ")
 }
 
+// last returns the last build of a service, or nil.
+func (r *run) last(service string) Service {
+	for _, builds := range r.services {
+		if builds[0].name() == service {
+			return builds[len(builds)-1]
+		}
+	}
+	return nil
+}
+
 func (r *run) log(a address) []record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +118,7 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 		}
 		e.run.tape[a] = append(e.run.tape[a], r)
 		e.run.commits.Add(1)
-		if !strings.HasSuffix(e.service, envelope.TimersOf("")) {
+		if e.run.last(e.service) != nil { // Timers and retention have logs of their own.
 			e.run.append(step)
 		}
 	}

@@ -193,7 +193,13 @@ func (k *Kit[S, C, E]) checkJSON(r *run, log []record) {
 
 // checkOutcome follows checkStates of every build.
 func (k *Kit[S, C, E]) checkOutcome(r *run) {
+	used, window := map[[2]string]int64{}, k.definition.Retention.IDs.Microseconds()
 	for _, rec := range slices.Concat(r.logs(k.name())...) {
+		id := [2]string{rec.Key, rec.ID}
+		if at, ok := used[id]; ok && (window == 0 || rec.Entry.Time-at < window) {
+			r.fail(oneAnswer, "%v repeats an ID that was not yet to be forgotten", rec)
+		}
+		used[id] = rec.Entry.Time
 		if _, ok := r.explained.Load(rec.Entry); !ok && rec.Entry.Command.Data != "" {
 			r.fail(serial, "%v was not decided on the state of the entries before it", rec)
 		}

@@ -154,11 +154,12 @@ func play(t *testing.T, services [][]Service, s scenario, thorough bool) *run {
 		rollback := r.start("rollback", setup{})
 		_ = r.readAll(rollback) // The oldest build may fail, but must not return a wrong state.
 		rollback.kill()
-		for round, due := 0, time.Now(); round < timerRounds && !due.IsZero(); round++ {
-			time.Sleep(time.Until(due) + time.Duration(min(round, 1))*time.Second) // With no process running, this costs nothing.
-			due = r.finish()
+		for round, due := 0, r.began; round < timerRounds && !due.IsZero(); round++ {
+			time.Sleep(time.Until(due) - 10*time.Second) // With no process running, this costs nothing.
+			due = r.finish(due)
 		}
 		time.Sleep(patience) // Goroutines of killed processes need time to end.
+		synctest.Wait()
 		r.judge()
 	})
 	return r
@@ -207,10 +208,8 @@ func (r *run) do(s step, p *process) *process {
 	case read:
 		client = func(ctx context.Context, i instance) { _ = i.read(ctx, a) }
 	case trim:
-		client = func(ctx context.Context, i instance) {
-			if !slices.ContainsFunc(r.services, func(b []Service) bool { return b[0].name() == a.service && !b[len(b)-1].migrates() }) {
-				i.shorten(ctx, a, s.n%2 == 1)
-			}
+		if r.last(a.service).migrates() {
+			client = func(ctx context.Context, i instance) { i.shorten(ctx, a, s.n%2 == 1) }
 		}
 	case restart:
 		p.kill()
@@ -233,7 +232,7 @@ func (r *run) do(s step, p *process) *process {
 
 // finish repeats every request on a healthy process, and only then lets the last late writes arrive.
 // It returns when the last waiting timer is due, if there is one.
-func (r *run) finish() (due time.Time) {
+func (r *run) finish(notBefore time.Time) (due time.Time) {
 	p := r.start("last", newest)
 	defer p.kill()
 	if len(p.services) < len(r.services) {
@@ -249,6 +248,7 @@ func (r *run) finish() (due time.Time) {
 	for _, old := range r.started {
 		old.faults.Land()
 	}
+	time.Sleep(time.Until(notBefore.Add(time.Second)))
 	var idleAt time.Time
 	for before := int64(-1); before != r.commits.Load(); synctest.Wait() {
 		before, idleAt = r.commits.Load(), time.Now()

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -54,18 +56,14 @@ func wantText(t *testing.T, got string, patterns ...string) {
 	}
 }
 
-const errFull = goferry.Rejection("full")
-
-var small = rapid.IntRange(1, 3)
+var small, errFull = rapid.IntRange(1, 3), goferry.Rejection("full")
 
 func echo[S, C any](_ S, command C) ([]C, error) { return []C{command}, nil }
 
 func sum(total, n int) int { return total + n }
 
-func evolving[S any](version int, evolve func(S, int) S) *Kit[S, int, int] {
-	d := goferry.Define("s", echo[S, int], evolve)
-	d.Version = version
-	return For(d, small)
+func evolving[S any](evolve func(S, int) S) *Kit[S, int, int] {
+	return For(goferry.Define("s", echo[S, int], evolve), small)
 }
 
 // lending has the key a lend to b, which refuses anything but 1 with the given error.
@@ -93,7 +91,7 @@ func lending(refusal error, compensate bool) Service {
 }
 
 func counting() Service {
-	k := evolving(0, sum)
+	k := evolving(sum)
 	k.View = func() (func(context.Context, goferry.Entry[int]) error, func() any) {
 		var mu sync.Mutex
 		counts := map[string]int{}
@@ -107,25 +105,8 @@ func counting() Service {
 	return k
 }
 
-type (
-	lottery struct {
-		Tickets map[int]bool
-		Winner  int
-	}
-	hidden struct {
-		Used bool `json:"-"`
-	}
-)
-
-func draw(l lottery, n int) lottery {
-	if l.Tickets == nil {
-		l.Tickets = map[int]bool{}
-	}
-	l.Tickets[n] = true
-	for l.Winner = range l.Tickets {
-		break
-	}
-	return l
+type hidden struct {
+	Used bool `json:"-"`
 }
 
 func once(h hidden, n int) ([]int, error) {
@@ -142,15 +123,15 @@ func TestMistakesAreNamed(t *testing.T) {
 		kits []Service
 		law  law
 	}{
-		"clock":            {[]Service{evolving(0, func(_, _ int) int { return time.Now().Year() })}, timeless},
-		"map order":        {[]Service{evolving(0, draw)}, deterministic},
-		"number in an any": {[]Service{evolving(0, inAny)}, storable},
+		"clock":            {[]Service{evolving(func(_, _ int) int { return time.Now().Year() })}, timeless},
+		"map order":        {[]Service{evolving(func(m, n int) int { return slices.Collect(maps.Keys(map[int]bool{m: true, n: true}))[0] })}, deterministic},
+		"number in an any": {[]Service{evolving(inAny)}, storable},
 		"unstored field":   {[]Service{For(goferry.Define("s", once, func(hidden, int) hidden { return hidden{true} }), small)}, storable},
-		"panic":            {[]Service{evolving(0, func(m map[int]int, n int) map[int]int { m[n]++; return m })}, answered},
+		"panic":            {[]Service{evolving(func(m map[int]int, n int) map[int]int { m[n]++; return m })}, answered},
 		"counting view":    {[]Service{counting()}, idempotent},
 		"no compensation":  {[]Service{lending(errFull, false)}, compensated},
 		"plain error":      {[]Service{lending(errors.New("full"), true)}, idle},
-		"same Version":     {[]Service{evolving(0, sum), evolving(0, func(total, n int) int { return total - n })}, folded},
+		"same Version":     {[]Service{evolving(sum), evolving(func(total, n int) int { return total - n })}, folded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wantText(t, reportOf(t, test.kits...), `law "`+test.law.name+`" broken`, regexp.QuoteMeta(test.law.fix), `submit s/. r1`)
