@@ -38,8 +38,9 @@ type Send[C, E any] struct {
 // anything but a [Rejection] is retried, and holds back only the later ones between those two keys.
 //
 // rule gets every entry, including rejections, replies and those that builds without the route commit.
-// It is called repeatedly, so it must be pure, and a new build must not change its result for an
-// existing entry. If it panics or returns an invalid Send, the route stops at that entry of the key.
+// It is called repeatedly, first during the commit, so it must be quick and pure, and a new build must
+// not change its result for an existing entry. If it panics or returns an invalid Send, the route stops
+// at that entry of the key.
 //
 // [Open] rejects a new route of a service that has entries unless it has [View.Since]. [Service.Lag]
 // lists the route as "goferry:route:" followed by name, and the timers that are due as "goferry:timers".

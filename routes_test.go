@@ -334,3 +334,20 @@ func TestASubscriptionGetsItsServiceBeforeOpenReturns(t *testing.T) {
 		equal(t, <-seen == s && goferry.ServiceOf[int, job, job](t.Context()) == nil, true)
 	})
 }
+
+func TestAnEntryThatARouteIgnoresCostsOnlyItsCommit(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var writes atomic.Int64
+		s := open(t, goferry.WithFaults(db, faults.New(faults.Plan{Hook: func(e faults.Event) {
+			if e.Op != faults.Read && e.Op != faults.List {
+				writes.Add(1)
+			}
+		}})), dispatcher())
+		writes.Store(0)
+		for n := range 10 {
+			assign(t, s, fmt.Sprint(n%2), n, 0)
+		}
+		settle(t, s)
+		equal(t, writes.Load(), 10)
+	})
+}
