@@ -33,6 +33,7 @@ func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	id, err := s.erasable(key).Delete(ctx)
 	if err == nil && id != "" {
 		s.rebuilds.forget(key)
+		s.heads.Forget(key)
 		// As a duplicate, this waits for the awaited views. after keeps it from writing a purged key.
 		_, err = s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id, after: id})
 	}

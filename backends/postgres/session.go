@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -20,21 +21,27 @@ const sessionSettings = `'{session_authorization, role, synchronous_commit, sear
 // them, because RESET ALL would clear them.
 const savedSettings = "goferry.settings"
 
-var saveSettings = statement{sql: "SELECT ARRAY(SELECT current_setting(unnest(" + sessionSettings + ")))", each: func(rows pgx.Rows) error {
-	var values []string
-	err := rows.Scan(&values)
-	rows.Conn().PgConn().CustomData()[savedSettings] = values
-	return err
-}}
+// saveSettings returns a statement that saves the settings, and those of the planner. Then it pins
+// the plans and runs change, a SELECT without FROM. It is one statement because a lone commit's
+// time grows with their number.
+func saveSettings(change string) statement {
+	const saved = "ARRAY(SELECT current_setting(unnest(" + sessionSettings + ")))::text"
+	sql := "SELECT saved, ARRAY[" + strings.TrimPrefix(change, "SELECT ") + ", " + pinPlans + "] IS NULL FROM (SELECT " + saved + " AS saved, " + savePlanner + " OFFSET 0) AS before"
+	return statement{sql: sql, each: func(rows pgx.Rows) error {
+		var values string
+		err := rows.Scan(&values, nil)
+		rows.Conn().PgConn().CustomData()[savedSettings] = values
+		return err
+	}}
+}
 
-// restoreSettings undoes both SET and SET LOCAL. It tries RESET first, so that a setting keeps
-// following the server's configuration.
+// restoring undoes both SET and SET LOCAL. It tries RESET first, so that a setting keeps following the
+// server's configuration.
+const restoring = `count(CASE WHEN set_config(name, NULL, false) <> saved THEN set_config(name, saved, false) END)
+FROM unnest(` + sessionSettings + `, $1::text::text[]) AS setting (name, saved) WHERE current_setting(name) <> saved`
+
 func restoreSettings(conn *pgx.Conn) statement {
-	return statement{
-		sql: `SELECT CASE WHEN set_config(name, NULL, false) <> saved THEN set_config(name, saved, false) END
-FROM unnest(` + sessionSettings + `, $1::text[]) AS setting (name, saved) WHERE current_setting(name) <> saved`,
-		args: []any{conn.PgConn().CustomData()[savedSettings]},
-	}
+	return statement{sql: "SELECT " + restoring, args: []any{conn.PgConn().CustomData()[savedSettings]}}
 }
 
 // hasHooks reports whether the application may prepare the sessions of a pool.
@@ -52,7 +59,8 @@ const unlockAll = "SELECT pg_advisory_unlock_all()"
 func (d *DB) restoreAndCommit(conn *pgx.Conn) []statement {
 	end := []statement{restoreSettings(conn), {sql: commit}}
 	if d.plainSessions {
-		return append([]statement{resetAll, {sql: unlockAll}}, end...)
+		end[0].sql = unlockAll + ", " + restoring
+		return append([]statement{resetAll}, end...)
 	}
 	return end
 }
