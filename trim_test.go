@@ -90,6 +90,23 @@ func TestTrimBesideAnOlderBuild(t *testing.T) {
 	})
 }
 
+// L77: a build trims a deleted key without storing a state, and another build then uses the key again.
+func TestTrimOfADeletedKey(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := bank()
+		d.Version = 1
+		older, newer := open(t, db, bank()), open(t, db, d)
+		submit(t, older, "k", 0, Deposit{1}, nil)
+		settle(t, older)
+		wantErr(t, older.Delete(t.Context(), "k"), nil)
+		submit(t, older, "k", 1, Withdraw{1}, ErrFunds)
+		submit(t, older, "k", 2, Withdraw{1}, ErrFunds)
+		trim(t, newer, "k", goferry.End)
+		submit(t, older, "k", 3, Deposit{5}, nil)
+		wantState(t, newer, "k", 5)
+	})
+}
+
 // L77: a rebuild must not return the state of only those entries that it found.
 func TestRebuildDuringATrim(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {

@@ -100,8 +100,9 @@ type Head struct {
 	// Previous is the last state that a build with another version wrote. That build resumes from
 	// it, so two builds that alternate on a key do not rebuild it each time.
 	Previous Snapshot `json:"previous,omitzero"`
-	// Start is the offset after the last tombstone, where the state is zero. A release that does not
-	// know this field cannot decode the head, and so cannot restore a deleted state from its entries.
+	// Start is where rebuilds begin, with the zero state: after the last tombstone, or at the commit
+	// that then used the key again. A release that does not know this field cannot decode the head,
+	// and so cannot restore a deleted state from its entries.
 	Start int64 `json:"start,omitempty"`
 	// Deleted means that there is a tombstone, and that no entry after it has events.
 	Deleted bool `json:"deleted,omitempty"`

@@ -58,8 +58,12 @@ func (k Key) Delete(ctx context.Context) (id string, err error) {
 	if err != nil || log.Len == 0 {
 		return "", err
 	}
-	_, err = k.logs().Trim(ctx, k.Name, log.State.Start-1)
-	return envelope.TombstoneID(log.State.Start - 1), err
+	tombstone := log.State.Start - 1
+	if own := log.Own(); len(own) > 0 { // Start may have moved, if the key has been used since.
+		tombstone = own[0].Pos
+	}
+	_, err = k.logs().Trim(ctx, k.Name, tombstone)
+	return envelope.TombstoneID(tombstone), err
 }
 
 // Purge removes the log of a deleted key with its IDs, if it is still log.

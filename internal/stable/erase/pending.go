@@ -21,16 +21,18 @@ func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
 	if _, sends := log.Mark(envelope.MessagesView); !sends {
 		return nil
 	}
-	receivers := map[string]bool{}
+	receivers, found := map[string]bool{}, int64(0)
 	for row, err := range k.Store.Entries(ctx, k.Name, log.First, log.Len) {
 		if err != nil {
 			return err
 		}
+		found++
 		for _, m := range row.Entry.Messages {
 			receivers[m.To] = true
 		}
 	}
-	trimmed := log.First > log.State.Start
+	// A trim changes no fence, so it may have removed entries since log was read.
+	trimmed := log.First > log.State.Start || found < log.Len-log.First
 	if !trimmed && len(receivers) == 0 {
 		return nil
 	}
