@@ -140,9 +140,7 @@ func TestLogStep(t *testing.T) {
 			t.Errorf("%d: got %q, %v and %q, want %+v", tt.input, out, changed, entries(log.Added()), tt)
 		}
 	}
-	if log.State != 11 {
-		t.Errorf("got the state %d, want 11", log.State)
-	}
+	assert.Equal(t, log.State, 11)
 }
 
 func TestMovesAreChecked(t *testing.T) {

@@ -76,9 +76,7 @@ func TestL25OnlyWorkersThatNobodyNeedsLeave(t *testing.T) {
 		close(gate)
 		go f.SubmitAll(t.Context(), numbers(3))
 		for range 20 {
-			if _, err := f.Submit(t.Context(), 1); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(f.Submit(t.Context(), 1)))
 			time.Sleep(idleFor / 2)
 		}
 		synctest.Wait()
@@ -166,9 +164,7 @@ func TestL25WhatIsKeptForLaterHoldsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := PerKey(Config{}, func(input *int) int { return *input }, func(_ context.Context, _ int, inputs []*int) ([]*int, error) { return inputs, nil })
 		for range 10 {
-			if _, err := f.Submit(t.Context(), new(int)); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(f.Submit(t.Context(), new(int))))
 		}
 		synctest.Wait()
 		w := f.waiterPool.Get().(*waiter[int, *int, *int])

@@ -28,9 +28,7 @@ func TestL27FlushAndCloseFromInsideACall(t *testing.T) {
 				return inputs, nil
 			})
 		for range 2 {
-			if _, err := f.Submit(t.Context(), "a"); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, assert.Err(f.Submit(t.Context(), "a")))
 		}
 		assert.NoError(t, errors.Join(f.Flush(t.Context()), f.Close(t.Context())))
 	})

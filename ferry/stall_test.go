@@ -55,9 +55,7 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 			f := stuckBelowZero(t, tt.cfg, tt.stuck)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			if _, err := f.Submit(ctx, 1); !errors.Is(err, tt.healthy) {
-				t.Errorf("a healthy key: got %v, want %v", err, tt.healthy)
-			}
+			assert.ErrorIs(t, assert.Err(f.Submit(ctx, 1)), tt.healthy)
 			pass(time.Second)
 			assert.Equal(t, f.Stats().InFlight, tt.inFlight)
 		})
@@ -109,9 +107,7 @@ func TestLive(t *testing.T) {
 		want("a minute after the deadline", true)
 		pass(time.Second)
 		want("later", false)
-		if _, err := f.Submit(t.Context(), 1); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, assert.Err(f.Submit(t.Context(), 1)))
 		want("after another key has made progress", true)
 	})
 }

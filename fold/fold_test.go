@@ -238,9 +238,7 @@ func TestL7AnswersArePositional(t *testing.T) {
 func TestL7ComparesNoIdentities(t *testing.T) {
 	t.Parallel()
 	w := fold.New[*storeError](func(string) string { panic("asked") }, (*store).Read, step, (*store).Write, schedule.Schedule{})
-	if _, err := w.Provide(&store{}).Call(t.Context(), "k", []string{"a", "a"}); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, assert.Err(w.Provide(&store{}).Call(t.Context(), "k", []string{"a", "a"})))
 }
 
 func TestL8ExhaustedRetries(t *testing.T) {
@@ -282,9 +280,7 @@ func TestReadFor(t *testing.T) {
 	})
 	s := &store{record: record{version: 7}}
 	inputs := []string{"a", "b"}
-	if _, err := w.Provide(s).Call(t.Context(), "k", inputs); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, assert.Err(w.Provide(s).Call(t.Context(), "k", inputs)))
 	w.Refs = func(input string) []string { return []string{"of " + input} }
 	var r record
 	if err := w.ReadAgain(s, t.Context(), "k", inputs, &r); r.version != 7 || err != nil {
@@ -462,9 +458,7 @@ func TestEveryErrorIsTypedWithErrorAsE(t *testing.T) {
 		return nil
 	}}
 	w := fold.New[error](ident, (*store).Read, step, (*store).Write, schedule.Recurs(2))
-	if _, err := w.Provide(s).Call(t.Context(), "k", []string{"a"}); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, assert.Err(w.Provide(s).Call(t.Context(), "k", []string{"a"})))
 }
 
 func TestL9StepSeesEarlierInputs(t *testing.T) {
@@ -476,9 +470,7 @@ func TestL9StepSeesEarlierInputs(t *testing.T) {
 		return step(r, input)
 	}
 	s := &store{record: record{7, []string{"x"}}}
-	if _, err := w.Provide(s).Call(t.Context(), "k", []string{"a", "bad", "b"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(w.Provide(s).Call(t.Context(), "k", []string{"a", "bad", "b"})))
 	assert.EqualSlices(t, seen, []string{"a on [x]", "bad on [x a]", "b on [x a]"})
 }
 
@@ -493,9 +485,7 @@ func TestNextIsIgnoredWithoutChange(t *testing.T) {
 		return step(r, input)
 	}
 	s := &store{}
-	if _, err := w.Provide(s).Call(t.Context(), "k", []string{"lie", "a", "lie"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(w.Provide(s).Call(t.Context(), "k", []string{"lie", "a", "lie"})))
 	assert.EqualSlices(t, s.record.log, []string{"a"})
 }
 
@@ -577,9 +567,7 @@ func TestUserFunctionsGetTheCallersContext(t *testing.T) {
 	type key struct{}
 	s := &store{}
 	ctx := context.WithValue(t.Context(), key{}, "here")
-	if _, err := write(0).Provide(s).Call(ctx, "k", []string{"a"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(write(0).Provide(s).Call(ctx, "k", []string{"a"})))
 	for _, c := range s.contexts {
 		if c.Value(key{}) != "here" {
 			t.Error("an operation did not get the caller's context")

@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -84,9 +85,7 @@ func TestAwait(t *testing.T) {
 		result := await(t.Context(), b, "1")
 		time.Sleep(time.Minute)
 		log, _ := b.Read(t.Context(), "k")
-		if _, err := b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1})))
 		if got := <-result; got.status != projected.Projected || got.err != nil || got.after > 62*time.Second {
 			t.Errorf("got %+v, want projected within two seconds", got)
 		}
@@ -108,9 +107,7 @@ func TestAwait(t *testing.T) {
 		commitLate(t, b, "1")
 		commitLate(t, b, "2")
 		log, _ := b.Read(t.Context(), "k")
-		if _, err := b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}}); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(b.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}})))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if got := <-await(ctx, b, "1"); got.status != projected.Committed {
@@ -176,9 +173,7 @@ func TestAwaitLooksAgain(t *testing.T) {
 		result := make(chan projected.Status, 1)
 		go func() {
 			status, err := write.Provide(s).Await(t.Context(), "k", "a")
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			result <- status
 		}()
 		pass(10 * time.Minute)
@@ -236,9 +231,7 @@ func TestAwaitWithAnyStore(t *testing.T) {
 				s.add("k", name)
 				go func() {
 					time.Sleep(time.Minute)
-					if _, err := provided.Resume(t.Context(), "k"); err != nil {
-						t.Error(err)
-					}
+					assert.NoError(t, assert.Err(provided.Resume(t.Context(), "k")))
 				}()
 				begun := time.Now()
 				status, err := provided.Await(t.Context(), "k", name)

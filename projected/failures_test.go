@@ -312,9 +312,7 @@ func TestRowsTriedAgainOnAFrailStore(t *testing.T) {
 			f := newFrail(s.ledger)
 			f.on = tt.on
 			s.ledger = f
-			if _, err := onShelf.Project(s, t.Context(), "k", log); !errors.Is(err, tt.want) {
-				t.Errorf("got %v, want %v", err, tt.want)
-			}
+			assert.ErrorIs(t, assert.Err(onShelf.Project(s, t.Context(), "k", log)), tt.want)
 			if got := f.counts["move"]; got < min(tt.moves, 1) || got > tt.moves {
 				t.Errorf("got %d moves, want %d at most", got, tt.moves)
 			}

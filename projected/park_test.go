@@ -130,9 +130,7 @@ func TestL62ParkedAfterTheBudget(t *testing.T) {
 	for name, tt := range tests {
 		runInBubble(t, name, func(t *testing.T) {
 			g := newGallery(tt.fail)
-			if _, err := g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true}); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true})))
 			var rounds notes[projected.Round]
 			var visits notes[error]
 			sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
@@ -170,16 +168,12 @@ func TestL62AnotherWriteComesFirst(t *testing.T) {
 		var g *gallery
 		g = newGallery(func(record page) (projected.Projection[string], error) {
 			if len(record.Body) == 1 {
-				if _, err := g.Commit(context.Background(), "k", record, page{Body: []string{"a", "b"}, Behind: true}); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, assert.Err(g.Commit(context.Background(), "k", record, page{Body: []string{"a", "b"}, Behind: true})))
 				return nil, errFrame
 			}
 			return nil, nil
 		})
-		if _, err := g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true}); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true})))
 		sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
 		sweeper.Park.Tries = 1
 		stop := sweep(t, sweeper)
@@ -331,9 +325,7 @@ func TestWhatIsKeptOfARefusal(t *testing.T) {
 			left[fmt.Sprint(i)] = failure.New(fmt.Sprintf("%02d\x00 %s", i, strings.Repeat("é", 200)))
 		}
 		g := newGallery(func(page) (projected.Projection[string], error) { return left, nil })
-		if _, err := g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true}); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true})))
 		sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
 		sweeper.Park.Tries = 1
 		stop := sweep(t, sweeper)

@@ -485,9 +485,7 @@ func TestReserveKeepsTimeForTheProjection(t *testing.T) {
 				return project(s, ctx, key, r)
 			}
 			began := time.Now()
-			if _, err := w.Provide(newStore()).Call(ctx, "k", []string{"a"}); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(w.Provide(newStore()).Call(ctx, "k", []string{"a"})))
 			if tt.limit == 0 {
 				if !commitBy.IsZero() || !projectBy.IsZero() {
 					t.Errorf("got deadlines %v, %v, want none", commitBy, projectBy)

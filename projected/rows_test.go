@@ -55,9 +55,7 @@ func TestLostRowIsCommitted(t *testing.T) {
 	s.on = script(lost, "put a 1")
 	got, err := perRow(0).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "committed 0: lost")
-	if _, err := perRow(0).Provide(s).Resume(t.Context(), "k"); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, assert.Err(perRow(0).Provide(s).Resume(t.Context(), "k")))
 	wantOps(t, s, "read", "commit", "missing", "put a", "read", "missing", "clear")
 	wantList(t, "rows", s.rows["k"], "a")
 }
@@ -68,9 +66,7 @@ func TestRowsASweeperWroteFirst(t *testing.T) {
 	s := newStore()
 	s.on = func(op string, n int) error {
 		if op == "missing" && n == 1 {
-			if _, err := perRow(0).Provide(s).Resume(t.Context(), "k"); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, assert.Err(perRow(0).Provide(s).Resume(t.Context(), "k")))
 		}
 		return nil
 	}

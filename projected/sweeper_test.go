@@ -581,9 +581,7 @@ func TestEvery(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute-time.Millisecond)
 			defer cancel()
-			if err := sweeper.Run(ctx); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("got %v", err)
-			}
+			assert.ErrorIs(t, sweeper.Run(ctx), context.DeadlineExceeded)
 			if rounds < tt.least || rounds > tt.most {
 				t.Errorf("got %d rounds in a minute, want %d to %d", rounds, tt.least, tt.most)
 			}

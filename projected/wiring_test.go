@@ -30,9 +30,7 @@ func TestWiringMistakesPanic(t *testing.T) {
 func TestSweeperOfAnotherView(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		other := projected.Tail("other", (*shelf).put)
-		if err := other.Register(s, t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, other.Register(s, t.Context()))
 		s.commitOnly(t, 0, 1)
 		right, wrong := s.sweeper(onShelf), projected.NewSweeper(stock, s, other.PendingKeys)
 		sweep(t, right)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type (
@@ -78,9 +79,7 @@ func brings[T any](v T) func(t *testing.T) {
 		t.Parallel()
 		c := codec.JSON[T]()
 		stored, err := c.Encode(v)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		if back, err := c.Decode(stored); err != nil || !reflect.DeepEqual(back, v) {
 			t.Errorf("got %+v, %v by way of %s, want %+v", back, err, stored, v)
 		}
@@ -268,9 +267,7 @@ func TestJSONRefusesDeepAndCyclicValues(t *testing.T) {
 		return []json.RawMessage{[]byte(strings.Repeat("[", depth-1) + strings.Repeat("]", depth-1))}
 	}
 	c := codec.Checked(codec.JSON[[]json.RawMessage]())
-	if _, err := c.Encode(nested(10_000)); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, assert.Err(c.Encode(nested(10_000))))
 	cycle := map[string]any{}
 	cycle["self"] = cycle
 	_, deepErr := c.Encode(nested(10_001))

@@ -263,9 +263,7 @@ func TestCodecs(t *testing.T) {
 	if errs := rows.Put(ctx, "rows", []string{"row 12", "row 5", "row 1"}); !errors.Is(errs[0], backends.ErrRefused) || errs[1] != nil || errs[2] != nil {
 		t.Errorf("put: got %v, want the first refused", errs)
 	}
-	if _, err := rows.Missing(ctx, "rows", logged); !errors.Is(err, backends.ErrRefused) {
-		t.Errorf("missing: got %v, want it refused", err)
-	}
+	assert.ErrorIs(t, assert.Err(rows.Missing(ctx, "rows", logged)), backends.ErrRefused)
 	// Rows that the view has already are not written again, so it does no harm that this build
 	// cannot encode them.
 	bytes.Encode = func(string) ([]byte, error) { return nil, errors.ErrUnsupported }

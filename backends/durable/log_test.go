@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/durable/enginetest"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // L32, L44, L45, L46, L47, L48, L51, L52 and L53: see storetest.Logs.
@@ -89,18 +90,14 @@ func TestTrimmedWhileItIsRead(t *testing.T) {
 	for n := range 9 {
 		log = log.Append(n, n, 0)
 	}
-	if _, err := s.Commit(t.Context(), "k", none, log); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(s.Commit(t.Context(), "k", none, log)))
 	read := func(from, trim int64) (got []int, last error) {
 		for at, err := range s.Entries(t.Context(), "k", from, 8) {
 			if last = err; err != nil {
 				continue
 			}
 			if got = append(got, at.Entry); len(got) == 1 {
-				if _, err := s.Trim(t.Context(), "k", trim); err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, assert.Err(s.Trim(t.Context(), "k", trim)))
 			}
 		}
 		return got, last
@@ -138,9 +135,7 @@ func TestLogsKeepNothingThatWouldGetLost(t *testing.T) {
 	_, commitErr := numbers.Commit(t.Context(), "k", none, none.Append(2, 0, 0))
 	_, readErr := numbers.ReadFor(t.Context(), "k", []int{2})
 	for _, err := range []error{commitErr, readErr} {
-		if !errors.Is(err, backends.ErrInvalid) {
-			t.Errorf("an identity: got %v, want it refused", err)
-		}
+		assert.ErrorIs(t, err, backends.ErrInvalid)
 	}
 }
 
@@ -151,9 +146,7 @@ func TestUndecodableLogs(t *testing.T) {
 	engine := newLogMaps()
 	var log backends.Log[any, string, any]
 	log = log.Append("a", 1, 1).Append("b", 2, 1).Append("c", 3, 1).Append("d", "text", "text")
-	if _, err := durable.NewLog[string, any, string, any](engine).Commit(t.Context(), "k", backends.Log[any, string, any]{}, log); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(durable.NewLog[string, any, string, any](engine).Commit(t.Context(), "k", backends.Log[any, string, any]{}, log)))
 	_, stateErr := durable.NewLog[string, int, string, any](engine).Read(t.Context(), "k")
 	s := durable.NewLog[string, any, string, int](engine)
 	_, foundErr := s.ReadFor(t.Context(), "k", []string{"d"})

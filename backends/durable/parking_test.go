@@ -24,9 +24,7 @@ func TestL63UnparkDecodesNothing(t *testing.T) {
 		err = engine.Refuse(ctx, "k", stored.Fence, "no JSON", true)
 	}
 	assert.Must(t, err)
-	if _, err := store.Read(ctx, "k"); !errors.Is(err, backends.ErrUndecodable) {
-		t.Errorf("read: got %v, want it undecodable", err)
-	}
+	assert.ErrorIs(t, assert.Err(store.Read(ctx, "k")), backends.ErrUndecodable)
 	for parked, err := range store.Parked(ctx) {
 		if parked.Key != "k" || !parked.Parked || err != nil {
 			t.Errorf("parked: got %+v, %v, want k", parked, err)

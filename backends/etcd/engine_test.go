@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/etcd"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // answering returns the configuration of a client whose transactions are handled by txn, and not by
@@ -63,17 +64,13 @@ func TestOpenWithoutRoot(t *testing.T) {
 	}
 	client := answering(func(*etcdserverpb.TxnRequest) error { return nil })
 	client.DialOptions = slices.Insert(client.DialOptions, 0, grpc.WithChainUnaryInterceptor(deny))
-	if _, err := newEngine(t, client).Read(t.Context(), "k"); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, assert.Err(newEngine(t, client).Read(t.Context(), "k")))
 }
 
 func newEngine(t *testing.T, client clientv3.Config) durable.Engine {
 	t.Helper()
 	db, err := etcd.Open(t.Context(), client, etcd.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	t.Cleanup(func() { db.Close() })
 	return db.Kind("test")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/etcd"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // empty is a server without any keys. Like etcd's servers, it closes the connections of clients
@@ -77,14 +78,10 @@ func TestDeadConnectionIsClosed(t *testing.T) {
 		})
 		client := clientv3.Config{Endpoints: []string{"127.0.0.1:1"}, DialOptions: []grpc.DialOption{dialer}}
 		db, err := etcd.Open(t.Context(), client, etcd.Config{Timeout: time.Second})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		defer db.Close()
 		store := durable.New[string](db.Kind("test"), func(n int) int { return n })
-		if _, err := store.Read(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(store.Read(t.Context(), "k")))
 
 		silent.Store(true)
 		begun, before := time.Now(), dials.Load()

@@ -105,9 +105,7 @@ func TestLogsForwardRegisterKey(t *testing.T) {
 	for _, test := range tests {
 		store, empty := faults.Logs(faults.New(faults.Plan{}), test.inner), backends.Log[int, string, string]{}
 		for key := range test.marks {
-			if _, err := store.Commit(ctx, key, empty, empty.Append("1", "a", 1)); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(store.Commit(ctx, key, empty, empty.Append("1", "a", 1))))
 		}
 		assert.Must(t, store.(registrar).RegisterKey(ctx, "k", "view"))
 		for key, want := range test.marks {

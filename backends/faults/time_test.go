@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Each operation takes exactly as long as a fixed latency says.
@@ -38,9 +39,7 @@ func TestDrawnLatency(t *testing.T) {
 		early, late := 0, 0
 		for range 1000 {
 			start := time.Now()
-			if _, err := store.Read(t.Context(), "k"); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(store.Read(t.Context(), "k")))
 			switch took := time.Since(start); {
 			case took < 10*time.Millisecond || took > 20*time.Millisecond:
 				t.Fatalf("got %v, want 10ms to 20ms", took)
@@ -63,9 +62,7 @@ func TestLatencyOfAPut(t *testing.T) {
 		f := faults.New(faults.Plan{Put: faults.Mix{Latency: faults.Latency{Min: time.Second, Max: time.Second}}})
 		store := faults.Rows(f, storetest.MemoryNameRows())
 		start := time.Now()
-		if err := errors.Join(store.Put(t.Context(), "k", []string{"a", "b", "c"})...); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(store.Put(t.Context(), "k", []string{"a", "b", "c"})...))
 		if got := time.Since(start); got != time.Second {
 			t.Errorf("got %v, want 1s", got)
 		}

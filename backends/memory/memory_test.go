@@ -142,9 +142,7 @@ func TestListingsAreSnapshots(t *testing.T) {
 	ctx := t.Context()
 	store := memory.New[int](func(n int) int { return n })
 	mark := func(key int) {
-		if _, err := store.Commit(ctx, key, backends.Record[int]{}, backends.Record[int]{Behind: true}); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, assert.Err(store.Commit(ctx, key, backends.Record[int]{}, backends.Record[int]{Behind: true})))
 	}
 	for key := range 3 {
 		mark(key)

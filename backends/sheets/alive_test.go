@@ -190,11 +190,9 @@ func TestAWaitGivesUpInTime(t *testing.T) {
 	one(t, func(w world) {
 		receipt := w.enqueue(w.start(), insert("t1", "u1", "a"))[0]
 		begun := time.Now()
-		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {
-			if since := time.Since(begun); since < time.Minute || since > time.Hour {
-				return sheetstest.Fault{Kind: sheetstest.TooManyRequests}
-			}
-			return sheetstest.Fault{}
+		w.failIf(sheetstest.TooManyRequests, func(sheetstest.Call) bool {
+			since := time.Since(begun)
+			return since < time.Minute || since > time.Hour
 		})
 		_, err := receipt.Wait(w.Context())
 		if took := time.Since(begun); err == nil || took < time.Hour+time.Minute || took > time.Hour+3*time.Minute {

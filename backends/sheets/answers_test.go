@@ -71,8 +71,7 @@ func TestStatusCountsEverything(t *testing.T) {
 			e.Tab(queueTitle).Set(20, 0, "a note")
 			e.Tab(queueTitle).Set(16, colCreated, "1999-12-31T23:00:00.000Z") // By a wrong clock.
 		})
-		s, err := w.process().ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		s := w.status(w.process())
 		var recent string
 		for _, f := range s.RecentFailures {
 			recent += fmt.Sprint(f.TransactionID, " ", f.Sequence, " ", f.Code, "; ")
@@ -207,12 +206,7 @@ func TestRunOnlyApplies(t *testing.T) {
 	one(t, func(w world) {
 		w.enqueue(w.start(), people("a")...)
 		begun := time.Now()
-		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {
-			if time.Since(begun) < time.Second {
-				return sheetstest.Fault{Kind: sheetstest.Forbidden}
-			}
-			return sheetstest.Fault{}
-		})
+		w.failIf(sheetstest.Forbidden, func(sheetstest.Call) bool { return time.Since(begun) < time.Second })
 		ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
 		defer cancel()
 		var rounds []error
@@ -323,8 +317,7 @@ func TestOldRowsThatWereOpenedByHand(t *testing.T) {
 		w.wantColumn(colStatus, "failed", "done", "done")
 		w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(1, colStatus, "pending") })
 		other := w.process()
-		status, err := other.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(other)
 		if status.Waiting != 1 || status.Done != 2 {
 			t.Errorf("got %+v, want 1 that waits and 2 done", status)
 		}

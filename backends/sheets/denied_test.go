@@ -30,11 +30,9 @@ func (w world) denied(jobs ...job) {
 			}
 			quiet() // Nobody waits for what the call before has left half way.
 			q, sent := w.process(), 0
-			w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {
-				if sent++; sent == nth {
-					return sheetstest.Fault{Kind: sheetstest.Forbidden}
-				}
-				return sheetstest.Fault{}
+			w.failIf(sheetstest.Forbidden, func(sheetstest.Call) bool {
+				sent++
+				return sent == nth
 			})
 			err := j.call(w, q, nth)
 			w.server.SetFaults(nil)

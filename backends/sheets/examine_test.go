@@ -77,15 +77,12 @@ func TestExamine(t *testing.T) {
 		}},
 	}
 	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			one(t, func(w world) {
-				q := w.start()
-				w.enqueue(q, insert("t1", "u1", "Ann"))
-				w.processAll(q)
-				w.edit(test.edit)
-				w.wantFindings(q, test.want...)
-			})
+		subtest(t, test.name, one, func(w world) {
+			q := w.start()
+			w.enqueue(q, insert("t1", "u1", "Ann"))
+			w.processAll(q)
+			w.edit(test.edit)
+			w.wantFindings(q, test.want...)
 		})
 	}
 }

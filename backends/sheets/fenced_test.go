@@ -176,31 +176,27 @@ func TestEditsInsideTheWindowAreDetected(t *testing.T) {
 		{"rows swapped", func(e *sheetstest.TabEditor) { e.InsertRows(2, 1); e.DeleteRows(1, 1) }},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			each(t, func(w world) {
-				q := w.start()
-				w.enqueue(q, insert("t1", "u1", "a"), insert("t2", "u2", "b"), insert("t3", "u3", "c"))
-				w.processAll(q)
-				w.enqueue(q, insert("t4", "u4", "d"))
-				w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
-					w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab(queueTitle)) }))
-				}})
-				_, _ = q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
-				quiet()
-				other := w.process()
-				w.processAll(other)
-				status, err := other.ReadTaskQueueStatus(w.Context())
-				w.must(err)
-				if status.Tampered+status.Holes == 0 {
-					w.Errorf("the edit was not counted: %+v", status)
-				}
-				w.enqueue(other, insert("t9", "u9", "z"))
-				p := w.processAll(other)
-				if p.Done != 1 {
-					w.Errorf("the next transaction: got %+v, want done", p)
-				}
-			})
+		subtest(t, tt.name, each, func(w world) {
+			q := w.start()
+			w.enqueue(q, insert("t1", "u1", "a"), insert("t2", "u2", "b"), insert("t3", "u3", "c"))
+			w.processAll(q)
+			w.enqueue(q, insert("t4", "u4", "d"))
+			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
+				w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab(queueTitle)) }))
+			}})
+			_, _ = q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
+			quiet()
+			other := w.process()
+			w.processAll(other)
+			status := w.status(other)
+			if status.Tampered+status.Holes == 0 {
+				w.Errorf("the edit was not counted: %+v", status)
+			}
+			w.enqueue(other, insert("t9", "u9", "z"))
+			p := w.processAll(other)
+			if p.Done != 1 {
+				w.Errorf("the next transaction: got %+v, want done", p)
+			}
 		})
 	}
 }

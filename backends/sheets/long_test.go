@@ -137,8 +137,7 @@ func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 			t.Errorf("got %+v in %d commits, want %d removed in 2", cleaned, commits, n/2)
 		}
 		assert.Equal(t, len(w.queueRows(0)), n/2)
-		status, err := q.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(q)
 		if status.Holes != 0 || status.Done != n/2 {
 			t.Errorf("status: got %+v, want %d done and no holes", status, n/2)
 		}
@@ -162,9 +161,7 @@ func TestManyCommitsRollTheFence(t *testing.T) {
 		const rounds = 1050
 		for i := range rounds {
 			id := fmt.Sprintf("t%04d", i)
-			if _, err := a.EnqueueTasks(w.Context(), []sheets.Transaction{insert(id, id, "x")}, sheets.EnqueueOptions{}); err != nil {
-				w.Fatal(err)
-			}
+			assert.Must(w, assert.Err(a.EnqueueTasks(w.Context(), []sheets.Transaction{insert(id, id, "x")}, sheets.EnqueueOptions{})))
 			if i%100 == 0 {
 				w.processAll(b)
 				time.Sleep(3 * time.Second)
@@ -219,8 +216,7 @@ func TestNewProcessesReadWhatTheyNeed(t *testing.T) {
 				read[n] = append(read[n], bytes)
 				quiet()
 			}
-			status, err := w.process().ReadTaskQueueStatus(w.Context())
-			w.must(err)
+			status := w.status(w.process())
 			if status.Done != n+2 || status.Failed != 1 || status.Discarded != 1 {
 				t.Errorf("status: got %+v, want %d done, 1 failed and 1 discarded", status, n+2)
 			}

@@ -154,15 +154,12 @@ func TestInitializeRefuses(t *testing.T) {
 		}, sheets.CodeFenceBroken, 0},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			one(t, func(w world) {
-				tt.edit(w)
-				e := w.wantCode(w.process().Initialize(w.Context()), tt.code)
-				if e.Row != tt.row {
-					w.Errorf("row: got %d, want %d (%v)", e.Row, tt.row, e)
-				}
-			})
+		subtest(t, tt.name, one, func(w world) {
+			tt.edit(w)
+			e := w.wantCode(w.process().Initialize(w.Context()), tt.code)
+			if e.Row != tt.row {
+				w.Errorf("row: got %d, want %d (%v)", e.Row, tt.row, e)
+			}
 		})
 	}
 	one(t, func(w world) {
@@ -277,8 +274,7 @@ func TestStatus(t *testing.T) {
 		q := w.start()
 		want := func(state sheets.State, counts ...int) sheets.QueueStatus {
 			w.Helper()
-			s, err := q.ReadTaskQueueStatus(w.Context())
-			w.must(err)
+			s := w.status(q)
 			if got := []int{s.Pending, s.Processing, s.Done, s.Failed}; s.State != state || !slices.Equal(got, counts) {
 				w.Errorf("got %s %v, want %s %v", s.State, got, state, counts)
 			}

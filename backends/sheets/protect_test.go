@@ -67,12 +67,7 @@ func TestARejectedProtectionStopsNoWrite(t *testing.T) {
 	one(t, func(w world) {
 		w.start()
 		w.fillFence()
-		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-			if bytes.Contains(c.Body, []byte("addProtectedRange")) {
-				return sheetstest.Fault{Kind: sheetstest.Internal}
-			}
-			return sheetstest.Fault{}
-		})
+		w.failIf(sheetstest.Internal, func(c sheetstest.Call) bool { return bytes.Contains(c.Body, []byte("addProtectedRange")) })
 		q := w.process()
 		w.shown(q, people("a")...)
 		w.wantRows("Users", "a|A|1")

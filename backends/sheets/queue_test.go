@@ -260,19 +260,16 @@ func TestTablesThatPeopleChanged(t *testing.T) {
 		{"another version", func(e *sheetstest.TabEditor) { e.Set(1, 2, 5) }, "conflict", []string{"u1|Ann|5"}},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			each(t, func(w world) {
-				q := w.start()
-				w.enqueue(q, insert("t1", "u1", "Ann"))
-				w.processAll(q)
-				w.unfreeze(usersTitle)
-				w.edit(func(e *sheetstest.Editor) { tt.edit(e.Tab(usersTitle)) })
-				w.enqueue(q, update("t2", "u1", "Anna", 1))
-				w.processAll(q)
-				w.wantColumn(colCode, "", tt.code)
-				w.wantRows(usersTitle, tt.want...)
-			})
+		subtest(t, tt.name, each, func(w world) {
+			q := w.start()
+			w.enqueue(q, insert("t1", "u1", "Ann"))
+			w.processAll(q)
+			w.unfreeze(usersTitle)
+			w.edit(func(e *sheetstest.Editor) { tt.edit(e.Tab(usersTitle)) })
+			w.enqueue(q, update("t2", "u1", "Anna", 1))
+			w.processAll(q)
+			w.wantColumn(colCode, "", tt.code)
+			w.wantRows(usersTitle, tt.want...)
 		})
 	}
 }

@@ -19,14 +19,11 @@ import (
 // failWrites makes every write fail as kind says, beginning with write number from.
 func (w world) failWrites(from int, kind sheetstest.Kind) {
 	n := 0
-	w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-		if !c.Write {
-			return sheetstest.Fault{}
+	w.failIf(kind, func(c sheetstest.Call) bool {
+		if c.Write {
+			n++
 		}
-		if n++; n < from || kind == sheetstest.None {
-			return sheetstest.Fault{}
-		}
-		return sheetstest.Fault{Kind: kind}
+		return c.Write && n >= from
 	})
 }
 
@@ -154,32 +151,29 @@ func TestEveryLostAnswerIsFoundAgain(t *testing.T) {
 	for _, kind := range kinds {
 		for write := 1; write <= 2; write++ {
 			for _, times := range []int{1, 6} {
-				t.Run(fmt.Sprint(kind, " write ", write, " times ", times), func(t *testing.T) {
-					t.Parallel()
-					each(t, func(w world) {
-						q := w.start()
-						n := 0
-						w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-							if !c.Write {
-								return sheetstest.Fault{}
-							}
-							if n++; n >= write && n < write+times {
-								return sheetstest.Fault{Kind: kind}
-							}
+				subtest(t, fmt.Sprint(kind, " write ", write, " times ", times), each, func(w world) {
+					q := w.start()
+					n := 0
+					w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+						if !c.Write {
 							return sheetstest.Fault{}
-						})
-						out, err := q.Submit(w.Context(), insert("t1", "u1", "Ann"))
-						w.must(err)
-						if times == 1 && out.Status != projected.Projected || times > 1 && out.Result.Verdict.Status == sheets.StatusFailed {
-							w.Errorf("got %v %+v (%v), want projected and done, or committed after six faults", out.Status, out.Result, out.Err)
 						}
-						w.server.DeliverLate()
-						quiet()
-						w.processAll(w.process())
-						w.wantColumn(colStatus, "done")
-						w.wantColumn(colTransaction, "t1")
-						w.wantRows(usersTitle, "u1|Ann|1")
+						if n++; n >= write && n < write+times {
+							return sheetstest.Fault{Kind: kind}
+						}
+						return sheetstest.Fault{}
 					})
+					out, err := q.Submit(w.Context(), insert("t1", "u1", "Ann"))
+					w.must(err)
+					if times == 1 && out.Status != projected.Projected || times > 1 && out.Result.Verdict.Status == sheets.StatusFailed {
+						w.Errorf("got %v %+v (%v), want projected and done, or committed after six faults", out.Status, out.Result, out.Err)
+					}
+					w.server.DeliverLate()
+					quiet()
+					w.processAll(w.process())
+					w.wantColumn(colStatus, "done")
+					w.wantColumn(colTransaction, "t1")
+					w.wantRows(usersTitle, "u1|Ann|1")
 				})
 			}
 		}
@@ -237,8 +231,7 @@ func TestAnIncompleteGroupWaitsAndFails(t *testing.T) {
 		w.wantColumn(colStatus, "failed", "done")
 		w.wantColumn(colCode, "invalid_task", "")
 		w.wantRows(usersTitle, "u3|Cy|1")
-		status, err := other.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(other)
 		if status.Tampered == 0 || status.Holes != 1 {
 			w.Errorf("status: got tampered %d, holes %d, want some and 1", status.Tampered, status.Holes)
 		}
@@ -270,32 +263,29 @@ func TestUnstampedGroupsAreReconciled(t *testing.T) {
 		{"one failed", false, false, [2]string{"failed", "pending"}, [2]string{"failed", "failed"}, "partial_apply", nil},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			each(t, func(w world) {
-				w.enqueue(w.start(), cross())
-				w.edit(func(e *sheetstest.Editor) {
-					for i, status := range tt.statuses {
-						e.Tab(queueTitle).Set(1+i, colStatus, status)
-					}
-					if tt.users {
-						e.Tab(usersTitle).SetRow(1, 0, "u1", "Ann", 1)
-					}
-					if tt.orders {
-						e.Tab(w.canonical("Orders")).SetRow(1, 0, "o1", 5, 1)
-					}
-				})
-				quiet()
-				q := w.process()
-				p := w.processAll(q)
-				w.wantColumn(colStatus, tt.want[0], tt.want[1])
-				w.wantColumn(colCode, tt.code, tt.code)
-				w.wantRows(usersTitle, tt.rows...)
-				assert.Equal(w, p.Recovered, 1)
-				quiet()
-				w.processAll(w.process()) // The verdict stays.
-				w.wantColumn(colStatus, tt.want[0], tt.want[1])
+		subtest(t, tt.name, each, func(w world) {
+			w.enqueue(w.start(), cross())
+			w.edit(func(e *sheetstest.Editor) {
+				for i, status := range tt.statuses {
+					e.Tab(queueTitle).Set(1+i, colStatus, status)
+				}
+				if tt.users {
+					e.Tab(usersTitle).SetRow(1, 0, "u1", "Ann", 1)
+				}
+				if tt.orders {
+					e.Tab(w.canonical("Orders")).SetRow(1, 0, "o1", 5, 1)
+				}
 			})
+			quiet()
+			q := w.process()
+			p := w.processAll(q)
+			w.wantColumn(colStatus, tt.want[0], tt.want[1])
+			w.wantColumn(colCode, tt.code, tt.code)
+			w.wantRows(usersTitle, tt.rows...)
+			assert.Equal(w, p.Recovered, 1)
+			quiet()
+			w.processAll(w.process()) // The verdict stays.
+			w.wantColumn(colStatus, tt.want[0], tt.want[1])
 		})
 	}
 }
@@ -344,29 +334,25 @@ func TestEditedRowsAreQuarantined(t *testing.T) {
 		}, "invalid_task"},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			each(t, func(w world) {
-				w.enqueue(w.start(), insert("t1", "u1", "Ann"), insert("t2", "u2", "Bob"))
-				w.edit(func(e *sheetstest.Editor) { tt.edit(e.Tab(queueTitle)) })
-				quiet()
-				q := w.process()
-				w.processAll(q)
-				quiet()
-				w.processAll(q)
-				assert.Equal(w, w.queueRows(colCode)[0], tt.want)
-				w.wantRows(usersTitle, "u2|Bob|1")
-				out, err := q.Submit(w.Context(), insert("t3", "u3", "Cy"))
-				w.must(err)
-				if out.Status != projected.Projected {
-					w.Errorf("the next transaction: got %v (%v), want projected", out.Status, out.Err)
-				}
-				status, err := q.ReadTaskQueueStatus(w.Context())
-				w.must(err)
-				if status.Tampered == 0 {
-					w.Error("the edit was not counted")
-				}
-			})
+		subtest(t, tt.name, each, func(w world) {
+			w.enqueue(w.start(), insert("t1", "u1", "Ann"), insert("t2", "u2", "Bob"))
+			w.edit(func(e *sheetstest.Editor) { tt.edit(e.Tab(queueTitle)) })
+			quiet()
+			q := w.process()
+			w.processAll(q)
+			quiet()
+			w.processAll(q)
+			assert.Equal(w, w.queueRows(colCode)[0], tt.want)
+			w.wantRows(usersTitle, "u2|Bob|1")
+			out, err := q.Submit(w.Context(), insert("t3", "u3", "Cy"))
+			w.must(err)
+			if out.Status != projected.Projected {
+				w.Errorf("the next transaction: got %v (%v), want projected", out.Status, out.Err)
+			}
+			status := w.status(q)
+			if status.Tampered == 0 {
+				w.Error("the edit was not counted")
+			}
 		})
 	}
 }
@@ -394,8 +380,7 @@ func TestRowsOfNobodyAndTwins(t *testing.T) {
 		w.wantColumn(colStatus, "done", "", "failed", "failed")
 		w.wantColumn(colCode, "", "", "duplicate_task", "duplicate_task")
 		w.wantRows(usersTitle, "u1|Ann|1")
-		status, err := other.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(other)
 		assert.Equal(t, status.Quarantined, 1)
 		w.enqueue(other, insert("t2", "u2", "Bob"))
 		w.processAll(other)
@@ -525,8 +510,7 @@ func TestAHarmlessEditIsCounted(t *testing.T) {
 		w.processAll(q)
 		w.processAll(w.process())
 		w.wantColumn(colStatus, "done")
-		status, err := w.process().ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(w.process())
 		assert.Equal(w, status.Tampered, 1)
 	})
 }

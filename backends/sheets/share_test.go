@@ -106,8 +106,7 @@ func TestNobodySharesAReadFromBeforeItsOwnWrite(t *testing.T) {
 		before.Go(func() { _, _ = q.ReadTaskQueueStatus(w.Context()) })
 		synctest.Wait()
 		w.must(q.Reset(w.Context(), "t1"))
-		status, err := q.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(q)
 		if status.State != sheets.StatePending {
 			t.Errorf("after a reset: got %s, want %s", status.State, sheets.StatePending)
 		}

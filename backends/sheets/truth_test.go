@@ -31,8 +31,7 @@ func TestADiscardedTransactionIsNoFailureAnyMore(t *testing.T) {
 		w.must(q.Discard(w.Context(), "t1")) // Once more, as after a lost response.
 		w.wantColumn(colCode, "discarded")
 		w.wantColumn(colMessage, "failed before: conflict")
-		status, err := w.process().ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		status := w.status(w.process())
 		if status.State != sheets.StateProcessed || status.Failed != 0 || status.Discarded != 1 || len(status.RecentFailures) != 0 {
 			t.Errorf("got %+v, want one discarded", status)
 		}
@@ -84,12 +83,7 @@ func TestNotWrittenSaysNoMoreThanIsKnown(t *testing.T) {
 func TestInitializeHidesAndProtects(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
-		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-			if strings.Contains(string(c.Body), "addProtectedRange") {
-				return sheetstest.Fault{Kind: sheetstest.Forbidden}
-			}
-			return sheetstest.Fault{}
-		})
+		w.failIf(sheetstest.Forbidden, func(c sheetstest.Call) bool { return strings.Contains(string(c.Body), "addProtectedRange") })
 		q := w.start()
 		w.enqueue(q, insert("t1", "u1", "a"))
 		w.server.SetFaults(nil)
@@ -219,8 +213,7 @@ func TestL41RowsWrittenAboveANoteAreFound(t *testing.T) {
 			}
 			w.processAll(reader)
 			w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
-			status, err := reader.ReadTaskQueueStatus(w.Context())
-			w.must(err)
+			status := w.status(reader)
 			if status.Done != 2 || status.Quarantined != notes {
 				t.Errorf("note removed %v: got %+v, want 2 done and %d notes", removed, status, notes)
 			}

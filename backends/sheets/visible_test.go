@@ -145,26 +145,22 @@ func TestASyncMendsWhatItWroteToTheWrongRows(t *testing.T) {
 		}},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			each(t, func(w world) {
-				q := w.start()
-				w.shown(q, people("a", "b", "c", "d")...)
-				w.enqueue(q, update("t5", "b", "Bea", 1), remove("t6", "c", "C", 1), insert("t7", "e", "E"))
-				w.processAll(q)
-				w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
-					w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab("Users")) }))
-				}})
-				w.must(q.SyncProjection(w.Context(), "Users"))
-				if got, want := tableOf(w.server.Rows(w.id, "Users")), "a A 1, b Bea 2, d D 1, e E 1"; got != want {
-					w.Errorf("got %s, want %s", got, want)
-				}
-				status, err := q.ReadTaskQueueStatus(w.Context())
-				w.must(err)
-				if status.Tampered != 0 {
-					w.Errorf("an edit of a visible sheet counts as %d edits of internal ones", status.Tampered)
-				}
-			})
+		subtest(t, tt.name, each, func(w world) {
+			q := w.start()
+			w.shown(q, people("a", "b", "c", "d")...)
+			w.enqueue(q, update("t5", "b", "Bea", 1), remove("t6", "c", "C", 1), insert("t7", "e", "E"))
+			w.processAll(q)
+			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
+				w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab("Users")) }))
+			}})
+			w.must(q.SyncProjection(w.Context(), "Users"))
+			if got, want := tableOf(w.server.Rows(w.id, "Users")), "a A 1, b Bea 2, d D 1, e E 1"; got != want {
+				w.Errorf("got %s, want %s", got, want)
+			}
+			status := w.status(q)
+			if status.Tampered != 0 {
+				w.Errorf("an edit of a visible sheet counts as %d edits of internal ones", status.Tampered)
+			}
 		})
 	}
 }

@@ -58,6 +58,15 @@ func one(t *testing.T, test func(w world)) {
 	})
 }
 
+// subtest runs test in a parallel subtest. in is each or one.
+func subtest(t *testing.T, name string, in func(*testing.T, func(world)), test func(w world)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		in(t, test)
+	})
+}
+
 // tb is the part of a test, or of a property, that the helpers use.
 type tb interface {
 	Helper()
@@ -223,6 +232,23 @@ func (w world) processAll(q *sheets.Queue) sheets.Progress {
 	p, err := q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
 	w.must(err)
 	return p
+}
+
+func (w world) status(q *sheets.Queue) sheets.QueueStatus {
+	w.Helper()
+	status, err := q.ReadTaskQueueStatus(w.Context())
+	w.must(err)
+	return status
+}
+
+// failIf gives a fault of this kind to every call for which fails is true.
+func (w world) failIf(kind sheetstest.Kind, fails func(sheetstest.Call) bool) {
+	w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+		if fails(c) {
+			return sheetstest.Fault{Kind: kind}
+		}
+		return sheetstest.Fault{}
+	})
 }
 
 // canonical returns the title of the canonical sheet of a table.

@@ -76,9 +76,7 @@ func TestServiceOnAFullDisk(t *testing.T) {
 			"CREATE TABLESPACE small LOCATION '" + dir + "'",
 			"CREATE DATABASE accounts TABLESPACE small",
 		} {
-			if _, err := db.ExecContext(t.Context(), statement); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(db.ExecContext(t.Context(), statement)))
 		}
 		underLoad(t, server.ConnString("accounts"), filled(disk))
 	})

@@ -40,6 +40,9 @@ func ErrorIs(t T, got, want error) {
 	}
 }
 
+// Err returns the error of a call whose other result does not matter.
+func Err[V any](_ V, err error) error { return err }
+
 // Equal checks that got == want.
 func Equal[V comparable](t T, got, want V) {
 	if got != want {

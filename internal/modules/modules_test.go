@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/modules"
 )
 
@@ -65,18 +66,14 @@ func scan(t *testing.T, root string) (modules map[string]bool, imports map[strin
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return modules, imports
 }
 
 func importsOf(t *testing.T, file string) (imports []string) {
 	t.Helper()
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	for _, spec := range parsed.Imports {
 		imports = append(imports, strings.Trim(spec.Path.Value, "`\""))
 	}

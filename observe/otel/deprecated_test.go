@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/otel/exporters/prometheus"
 	"go.opentelemetry.io/otel/sdk/metric"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/observe/otel"
 	"github.com/goferry/goferry/projected"
 )
@@ -18,14 +19,10 @@ import (
 func TestSweeps(t *testing.T) {
 	t.Parallel()
 	reader, err := prometheus.New()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	defer reader.Shutdown(t.Context())
 	var sweeper projected.Sweeper[string, string]
-	if err := otel.Sweeps(otel.Config{Meters: metric.NewMeterProvider(metric.WithReader(reader))}, &sweeper); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, otel.Sweeps(otel.Config{Meters: metric.NewMeterProvider(metric.WithReader(reader))}, &sweeper))
 	sweeper.OnRound(projected.Round{}, nil)
 
 	scrape := httptest.NewRecorder()

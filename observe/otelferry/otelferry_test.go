@@ -27,6 +27,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/observe/otelferry"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -51,9 +52,7 @@ func listen() *listener {
 func (l *listener) observer(t *testing.T) ferry.Observer {
 	t.Helper()
 	o, err := otelferry.Observer(l.Config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	return o
 }
 
@@ -61,9 +60,7 @@ func (l *listener) observer(t *testing.T) ferry.Observer {
 func (l *listener) collect(t *testing.T) map[string]metricdata.Metrics {
 	t.Helper()
 	var all metricdata.ResourceMetrics
-	if err := l.reader.Collect(t.Context(), &all); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, l.reader.Collect(t.Context(), &all))
 	metrics := map[string]metricdata.Metrics{}
 	for _, scope := range all.ScopeMetrics {
 		for _, m := range scope.Metrics {
@@ -147,9 +144,7 @@ func carry(t *testing.T, cfg ferry.Config, call func(context.Context, string, []
 	t.Helper()
 	f := ferry.PerKeyWeighed(cfg, func(input string) string { return input[:1] }, func(input string) int { return len(input) }, call)
 	t.Cleanup(func() {
-		if err := f.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close(context.Background()))
 	})
 	return f
 }
@@ -232,9 +227,7 @@ func TestRetriesAreCounted(t *testing.T) {
 				return ins, nil
 			})
 		})
-		if _, err := f.Submit(t.Context(), "a"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(f.Submit(t.Context(), "a")))
 		l.want(t, map[string]string{"goferry.retries{error.type=conflict}": "2"})
 		span := l.span(t)
 		wantAttributes(t, "span", span.Attributes(),
@@ -357,9 +350,7 @@ func TestKeysAreOnSpansIfAskedFor(t *testing.T) {
 		l := listen()
 		l.Keys = true
 		f := carry(t, ferry.Config{Observer: l.observer(t)}, func(_ context.Context, _ string, ins []string) ([]string, error) { return ins, nil })
-		if _, err := f.Submit(t.Context(), "k1"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(f.Submit(t.Context(), "k1")))
 		wantAttributes(t, "span", l.span(t).Attributes(),
 			"goferry.batch.retries=0,goferry.batch.size=1,goferry.batch.wait=0,goferry.batch.weight=2,goferry.key=k,goferry.lane.count=1")
 		if all := fmt.Sprint(l.collect(t)); strings.Contains(all, "goferry.key") {
@@ -380,9 +371,7 @@ func TestRefusalsAndGauges(t *testing.T) {
 				return ins, nil
 			})
 		gauges, err := otelferry.Gauges(l.Config, f.Stats)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		go f.Submit(t.Context(), "z")
 		synctest.Wait()
 		go f.SubmitAll(t.Context(), []string{"a1", "a2", "b123"})
@@ -404,9 +393,7 @@ func TestRefusalsAndGauges(t *testing.T) {
 			"goferry.refusals{goferry.bound=MaxQueuedPerKey,name=n}": "1",
 			"goferry.queue.waiting{name=n}":                          "0",
 		})
-		if err := gauges.Unregister(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, gauges.Unregister())
 		if got, ok := l.collect(t)["goferry.queue.size"]; ok {
 			t.Errorf("after Unregister: got %v, want nothing", got)
 		}
@@ -420,9 +407,7 @@ func TestJoinedObserversKeepTheirOwnSpans(t *testing.T) {
 		one, two := listen(), listen()
 		f := carry(t, ferry.Config{Observer: ferry.Observers(one.observer(t), two.observer(t))},
 			func(_ context.Context, _ string, ins []string) ([]string, error) { return ins, nil })
-		if _, err := f.Submit(t.Context(), "a"); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(f.Submit(t.Context(), "a")))
 		for _, l := range []*listener{one, two} {
 			l.span(t)
 			l.want(t, map[string]string{"goferry.batch.duration": "0 in 1"})
@@ -443,9 +428,7 @@ func TestTheZeroConfigReportsToTheGlobalProviders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o, err := otelferry.Observer(otelferry.Config{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, err)
 		f := carry(t, ferry.Config{Observer: o}, func(_ context.Context, _ string, ins []string) ([]string, error) { return ins, nil })
 		if out, err := f.Submit(t.Context(), "a"); out != "a" || err != nil {
 			t.Errorf("got %q, %v, want the output of the call", out, err)
@@ -502,13 +485,9 @@ func TestLag(t *testing.T) {
 	l := listen()
 	lag := backends.Lag{Pending: 3, Age: 1500 * time.Millisecond, Parked: 2, Entries: 7}
 	gauges, err := otelferry.Lag(l.Config, func(context.Context) (backends.Lag, error) { return lag, nil })
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	l.want(t, map[string]string{"goferry.view.pending": "3", "goferry.view.lag": "1.5", "goferry.view.parked": "2", "goferry.view.backlog": "7"})
-	if err := gauges.Unregister(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, gauges.Unregister())
 }
 
 func TestTheErrorOfAMeterIsReturned(t *testing.T) {
@@ -542,9 +521,7 @@ func TestGauges(t *testing.T) {
 			Lanes: 1, Waiting: 2, Queued: 3, QueuedWeight: 4, InFlight: 5, Pausing: 6, OldestCall: 7 * time.Second, OldestWait: 8 * time.Second,
 		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	l.want(t, map[string]string{
 		"goferry.lane.count": "1", "goferry.queue.waiting": "2", "goferry.queue.size": "3", "goferry.queue.weight": "4",
 		"goferry.batch.in_flight": "5", "goferry.batch.pausing": "6", "goferry.batch.oldest": "7", "goferry.queue.oldest_wait": "8",
@@ -558,13 +535,9 @@ func TestBuckets(t *testing.T) {
 	l.observer(t).BatchStarted(t.Context(), ferry.Batch{Size: 1})
 	all := l.collect(t)
 	sizes := all["goferry.batch.size"].Data.(metricdata.Histogram[int64]).DataPoints[0].Bounds
-	if got, want := fmt.Sprint(sizes), "[1 2 4 8 16 32 64 128 256 512 1024]"; got != want {
-		t.Errorf("sizes: got %s, want %s", got, want)
-	}
+	assert.Equal(t, fmt.Sprint(sizes), "[1 2 4 8 16 32 64 128 256 512 1024]")
 	seconds := all["goferry.batch.wait"].Data.(metricdata.Histogram[float64]).DataPoints[0].Bounds
-	if got, want := fmt.Sprint(seconds), "[0.0001 0.00025 0.0005 0.001 0.0025 0.005 0.01 0.025 0.05 0.1 0.25 0.5 1 2.5 5 10 30]"; got != want {
-		t.Errorf("seconds: got %s, want %s", got, want)
-	}
+	assert.Equal(t, fmt.Sprint(seconds), "[0.0001 0.00025 0.0005 0.001 0.0025 0.005 0.01 0.025 0.05 0.1 0.25 0.5 1 2.5 5 10 30]")
 }
 
 func noLag(context.Context) (backends.Lag, error) { return backends.Lag{}, nil }
@@ -580,9 +553,7 @@ func TestSweeps(t *testing.T) {
 		rounds := 0
 		s.OnVisit = func(string, projected.Projection[string], error) { visited.Add(1) }
 		s.OnRound = func(projected.Round, error) { rounds++ }
-		if err := otelferry.Sweeps(l.Config, s); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, otelferry.Sweeps(l.Config, s))
 		ctx, stop := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer stop()
 		if err := s.Run(ctx); !errors.Is(err, context.DeadlineExceeded) {
@@ -660,9 +631,7 @@ func sweeper() *projected.Sweeper[string, string] {
 func TestTheDocumentedMetricsAreThoseReported(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("otelferry.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	documented := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^//\t(goferry\.\S+) +(counter|sum|gauge|histogram), (\S+)`).FindAllStringSubmatch(string(source), -1) {
 		documented[m[1]] = m[2] + ", " + m[3]
@@ -675,16 +644,10 @@ func TestTheDocumentedMetricsAreThoseReported(t *testing.T) {
 		})
 		f.SubmitAll(t.Context(), []string{"a", "a", "a"})
 		time.Sleep(time.Hour)
-		if _, err := otelferry.Gauges(l.Config, f.Stats); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := otelferry.Lag(l.Config, noLag); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(otelferry.Gauges(l.Config, f.Stats)))
+		assert.Must(t, assert.Err(otelferry.Lag(l.Config, noLag)))
 		s := sweeper()
-		if err := otelferry.Sweeps(l.Config, s); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, otelferry.Sweeps(l.Config, s))
 		ctx, stop := context.WithTimeout(t.Context(), time.Second/2)
 		defer stop()
 		_ = s.Run(ctx)

@@ -104,9 +104,7 @@ func BenchmarkKeysInOneTransaction(b *testing.B) {
 				[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", fence)},
 				[]clientv3.Op{clientv3.OpPut(key, value)}, nil))
 		}
-		if _, err := client.Txn(b.Context()).Then(ops...).Commit(); err != nil {
-			b.Fatal(err)
-		}
+		assert.Must(b, assert.Err(client.Txn(b.Context()).Then(ops...).Commit()))
 		writes += len(ops)
 	}
 	b.ReportMetric(float64(writes)/b.Elapsed().Seconds(), "writes/s")

@@ -106,9 +106,7 @@ func TestForeignKeys(t *testing.T) {
 	store := durable.New[int](kind, func(n int) int { return n })
 	rows := durable.NewRows[int](kind, func(int) iter.Seq2[int, int] { return nil }, func(n int) int { return n })
 	for key, value := range map[string]string{"r/1": "no number", "v/1": "", "v/1/2": "\x00{", "v/3/4": "", "v/5/6": "\xff", "p/x": "", "p/%zz": ""} {
-		if _, err := client.Put(t.Context(), prefix+"k/"+key, value); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(client.Put(t.Context(), prefix+"k/"+key, value)))
 	}
 	_, readErr := store.Read(t.Context(), 1)
 	_, _, viewErr := store.View(t.Context(), 1)
@@ -120,9 +118,7 @@ func TestForeignKeys(t *testing.T) {
 			t.Errorf("%s: got %v, want it undecodable", name, err)
 		}
 	}
-	if _, err := store.Commit(t.Context(), 2, backends.Record[int]{}, backends.Record[int]{Behind: true}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(store.Commit(t.Context(), 2, backends.Record[int]{}, backends.Record[int]{Behind: true})))
 	var listed, failed []any
 	for key, err := range store.PendingKeys(t.Context()) {
 		if known, ok := errors.AsType[*backends.Error](err); ok {

@@ -107,9 +107,7 @@ func TestListings(t *testing.T) {
 		for i := range 100 {
 			puts = append(puts, clientv3.OpPut(fmt.Sprint(prefix, "test/p/", n+i), ""))
 		}
-		if _, err := client.Txn(t.Context()).Then(puts...).Commit(); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(client.Txn(t.Context()).Then(puts...).Commit()))
 	}
 	store := newRows(openWith(t, clientv3.Config{
 		Endpoints: common.Endpoints(), DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(count)},
@@ -132,9 +130,7 @@ func TestStaleProjectionOfManyRows(t *testing.T) {
 	store := newRows(open(t, common.Endpoints()...))
 	old := mustCommit(t, store, "k", storetest.Record{}, logOf(300, ""))
 	mustCommit(t, store, "k", old, logOf(301, ""))
-	if _, err := store.ProjectRows(t.Context(), "k", old); !errors.Is(err, backends.ErrConflict) {
-		t.Errorf("got %v, want a conflict", err)
-	}
+	assert.ErrorIs(t, assert.Err(store.ProjectRows(t.Context(), "k", old)), backends.ErrConflict)
 	if rows, err := store.Rows(t.Context(), "k"); len(rows) > 0 || err != nil {
 		t.Errorf("got %d rows, %v of a stale projection, want none", len(rows), err)
 	}

@@ -113,9 +113,7 @@ func settle(t *testing.T, s storetest.Subject, key string) {
 	ctx, cancel := context.WithTimeout(t.Context(), storetest.Patience)
 	defer cancel()
 	retry := schedule.Spaced(time.Millisecond)
-	if _, err := storetest.Pipeline(s, retry).Call(ctx, key, entry.Body.Entries); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(storetest.Pipeline(s, retry).Call(ctx, key, entry.Body.Entries)))
 	record, err := s.Read(ctx, key)
 	if !slices.Equal(record.Body.Entries, entry.Body.Entries) || record.Behind || err != nil {
 		t.Errorf("got %v, behind %v, %v, want the entry once", record.Body.Entries, record.Behind, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/etcd"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // fixture recreates the keys that a release wrote, under a new prefix, with more lines. A line has
@@ -25,23 +26,17 @@ import (
 func fixture(t *testing.T, release, more string) etcd.Config {
 	t.Helper()
 	text, err := os.ReadFile("testdata/" + release + ".txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, err)
 	prefix, puts := newPrefix(), map[int][]clientv3.Op{}
 	for line := range strings.Lines(string(text) + more) {
 		var revision int
 		var key, value string
-		if _, err := fmt.Sscanf(line, "%d %q %q", &revision, &key, &value); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(fmt.Sscanf(line, "%d %q %q", &revision, &key, &value)))
 		puts[revision] = append(puts[revision], clientv3.OpPut(prefix+key, value))
 	}
 	client := rawClient(t, direct())
 	for _, revision := range slices.Sorted(maps.Keys(puts)) {
-		if _, err := client.Txn(t.Context()).Then(puts[revision]...).Commit(); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(client.Txn(t.Context()).Then(puts[revision]...).Commit()))
 	}
 	return etcd.Config{Prefix: prefix, Timeout: storetest.Patience}
 }
@@ -77,9 +72,7 @@ func TestUpgrade(t *testing.T) {
 			db := openWith(t, direct(), fixture(t, release, ""))
 			wantKinds(t, db, etcd.DefaultKind)
 			for _, kind := range []string{"p", "r", "v", "x"} { // These must stay apart from the old keys.
-				if _, err := db.Kind(kind).Commit(t.Context(), "k", 0, durable.StoredRecord{Behind: true}); err != nil {
-					t.Fatal(err)
-				}
+				assert.Must(t, assert.Err(db.Kind(kind).Commit(t.Context(), "k", 0, durable.StoredRecord{Behind: true})))
 			}
 			wantKinds(t, db, etcd.DefaultKind, "p", "r", "v", "x")
 			storetest.FixtureRecords(t, db.Kind(etcd.DefaultKind), release)

@@ -33,14 +33,10 @@ func KindsApart[E durable.Engine](t *testing.T, kind func(name string) E) {
 			wantHeld(t, ours, "k", 1, nil, []string{"k"}, []string{"k"})
 			wantHeld(t, theirs, "k", 2, nil, []string{"k", "other"}, []string{"k", "other"})
 
-			if _, err := ours.Project(t.Context(), "k", first); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(ours.Project(t.Context(), "k", first)))
 			wantHeld(t, ours, "k", 1, []int{1}, []string{"k"}, nil)
 			wantHeld(t, theirs, "k", 2, nil, []string{"k", "other"}, []string{"k", "other"})
-			if _, err := theirs.Project(t.Context(), "k", other); err != nil {
-				t.Fatal(err)
-			}
+			assert.Must(t, assert.Err(theirs.Project(t.Context(), "k", other)))
 
 			read, err := ours.Read(t.Context(), "k")
 			assert.Must(t, errors.Join(err, ours.Delete(t.Context(), "k", read)))

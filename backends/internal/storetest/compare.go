@@ -55,18 +55,14 @@ func Compared(t *testing.T, views Views, rows Rows) {
 	if err := rows.RemoveRows(ctx, "k", Record{}, []string{"d/ü"}); !errors.Is(err, backends.ErrConflict) {
 		t.Errorf("rows removed without a record: got %v, want a conflict", err)
 	}
-	if _, err := rows.ProjectRows(ctx, "k", held); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(rows.ProjectRows(ctx, "k", held)))
 	held, _ = rows.Read(ctx, "k")
 	assert.Must(t, rows.RemoveRows(ctx, "k", held, []string{"d/ü", "b", "none"}))
 	if after, err := rows.Read(ctx, "k"); after.Fence != held.Fence || after.Behind || err != nil {
 		t.Errorf("got record %+v, %v after rows were removed, want it as it was", after, err)
 	}
 	want(rows.Compare(ctx, "k", held))(is{Entries: 3, Missing: []string{"b"}, Orphaned: []string{"e"}})
-	if _, err := rows.ProjectRows(ctx, "k", held); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(rows.ProjectRows(ctx, "k", held)))
 	if got, err := rows.Rows(ctx, "k"); !slices.Equal(got, []Entry{{ID: "e"}, a, c, b}) || err != nil {
 		t.Errorf("got rows %v, %v, want the missing one after the others", got, err)
 	}

@@ -102,9 +102,7 @@ func takesLogs(t *testing.T, from, to durable.LogCopier) {
 	log.Found = slices.Concat(all[2:4], kept)
 	second, err := to.RestoreLog(ctx, "k", first, log)
 	must(err)
-	if _, err := to.RestoreLog(ctx, "k", first, log); !errors.Is(err, backends.ErrConflict) {
-		t.Errorf("another fence: got %v, want a conflict", err)
-	}
+	assert.ErrorIs(t, assert.Err(to.RestoreLog(ctx, "k", first, log)), backends.ErrConflict)
 	log.Found = nil
 	_, err = to.RestoreLog(ctx, "k", second, log) // It changes nothing.
 	must(err)

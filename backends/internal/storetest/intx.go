@@ -204,9 +204,7 @@ func (s *till[Tx]) tryAgain(t *testing.T, write provided, key string) []backends
 	for i := range old {
 		old[i].Since = old[i].Since.Add(-24 * time.Hour)
 	}
-	if _, err := s.Move(t.Context(), key, mark, backends.Move{Shown: mark.Shown, Left: old}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(s.Move(t.Context(), key, mark, backends.Move{Shown: mark.Shown, Left: old})))
 	var sweepers sync.WaitGroup
 	for range 4 {
 		sweepers.Go(func() { write.Resume(t.Context(), key) }) // What it could not show is left.
@@ -295,9 +293,7 @@ func shownAgain[Tx any](t *testing.T, s *till[Tx], write provided) {
 	}
 	view := audit.Entries(s, projected.InTx("rows", (*till[Tx]).show), find)
 	rebuild = func() {
-		if _, err := view.Rebuild(t.Context(), audit.Keys("k")); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, assert.Err(view.Rebuild(t.Context(), audit.Keys("k"))))
 	}
 	rebuild()
 	s.wantRows(t, "k", 1, 4, 2, 3, 5)

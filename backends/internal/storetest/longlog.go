@@ -202,9 +202,7 @@ func fill(t *testing.T, s Ledger, entries int) {
 			e := Entry{ID: fmt.Sprintf("0-%07d", i), N: 1}
 			next = next.Append(e.ID, e, next.State+1)
 		}
-		if _, err := s.Commit(t.Context(), longKey, log, next); err != nil {
-			t.Fatal(err)
-		}
+		assert.Must(t, assert.Err(s.Commit(t.Context(), longKey, log, next)))
 		log = mustRead(t, s, longKey)
 	}
 }

@@ -71,9 +71,7 @@ func ownKeyOnly(t *testing.T, s KeyLedger) {
 // unfinishedRegistration: logs that have no checkpoint yet are pending and keep their entries.
 func unfinishedRegistration(t *testing.T, s KeyLedger) {
 	ctx, keys := t.Context(), createLogs(t, s, 3)
-	if _, err := s.Trim(ctx, keys[0], 1); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(s.Trim(ctx, keys[0], 1)))
 	mustRegisterKey(t, s, "absent", "rows")
 	mustRegisterKey(t, s, keys[0], "rows")
 	mark := wantCheckpoint(t, s, keys[0], 1, 0, false)

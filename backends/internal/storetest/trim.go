@@ -52,9 +52,7 @@ func trimmed(t *testing.T, s Ledger) {
 		t.Errorf("got %+v, %v, and %v, %v left out, want only the entry that is there", slow, err, left, leftErr)
 	}
 	wantTrimmed(t, s, 10, 5, `"slow" lacks the entry at 5`)
-	if _, err := s.Move(ctx, "k", slow, backends.Move{Shown: 10, Done: []int64{5}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(s.Move(ctx, "k", slow, backends.Move{Shown: 10, Done: []int64{5}})))
 	wantTrimmed(t, s, 100, 9, "")
 
 	log = mustRead(t, s, "k", "e0", "e8", "e9", "e10")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -47,15 +48,11 @@ func mutatingTx[Tx any](t *testing.T, s *till[Tx], _ provided) {
 		rows[0].Entry.Amount.SetInt64(1)
 		return errors.New("down")
 	})
-	if err := view.Register(store, t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, view.Register(store, t.Context()))
 	write := projected.OnLogs(func(payment) string { return "id" },
 		func(n int, p payment, _ int64) (int, payment, int, bool) { return n + 1, p, 0, true },
 		func(backends.At[string, payment]) int { return 0 }, schedule.Stop(), view).Provide(store)
-	if _, err := write.Call(t.Context(), "k", []payment{{map[string]string{"card": "4242"}, big.NewInt(500)}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []payment{{map[string]string{"card": "4242"}, big.NewInt(500)}})))
 	log, err := store.ReadFor(t.Context(), "k", []string{"id"})
 	if got, _ := log.Find("id"); err != nil || got.Entry.Fields["card"] != "4242" || got.Entry.Amount.Int64() != 500 {
 		t.Errorf("the log has %v, %v, want what was submitted", got.Entry, err)

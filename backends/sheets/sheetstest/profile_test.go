@@ -91,9 +91,7 @@ func TestProfiles(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					r := newRig(t, sheetstest.Options{Profile: profile})
-					if got := test.story(t, r); got != test.want[i] {
-						t.Errorf("got %s, want %s", got, test.want[i])
-					}
+					assert.Equal(t, test.story(t, r), test.want[i])
 				})
 			})
 		}

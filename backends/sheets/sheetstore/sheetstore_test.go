@@ -92,9 +92,7 @@ func TestProcessesLoseNoUpdate(t *testing.T) {
 				store := storetest.Subject{Common: viewStore(b.engine(t))}
 				write := storetest.Write(schedule.Recurs(50)).Fold.Provide(store)
 				for n := range 3 {
-					if _, err := write.Call(t.Context(), "hot", []storetest.Entry{{ID: fmt.Sprint(p, "/", n)}}); err != nil {
-						t.Error(err)
-					}
+					assert.NoError(t, assert.Err(write.Call(t.Context(), "hot", []storetest.Entry{{ID: fmt.Sprint(p, "/", n)}})))
 				}
 			})
 			if got, err := viewStore(b.engine(t)).Read(t.Context(), "hot"); err != nil || len(got.Body.Entries) != 9 {
@@ -128,9 +126,7 @@ func TestRemoveRowsIsFencedAcrossProcesses(t *testing.T) {
 		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Before: func() { commit(t, other, "a", fence, "two") }})
 		var neighbour sync.WaitGroup
 		neighbour.Go(func() { commit(t, e, "b", 0, "unaffected") })
-		if err := e.RemoveRows(t.Context(), "a", fence, []string{"r"}); !errors.Is(err, backends.ErrConflict) {
-			t.Errorf("got %v, want a conflict", err)
-		}
+		assert.ErrorIs(t, e.RemoveRows(t.Context(), "a", fence, []string{"r"}), backends.ErrConflict)
 		neighbour.Wait()
 		if rows, err := e.Rows(t.Context(), "a"); err != nil || len(rows) != 1 {
 			t.Errorf("got %v, %v, want the row", rows, err)

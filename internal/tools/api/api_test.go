@@ -10,33 +10,28 @@ import (
 	"testing"
 
 	"golang.org/x/tools/txtar"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/goferry/goferry/internal/assert"
+)
 
 // edited commits a small repository, then replaces pairs of texts in its files and their names.
 func edited(t *testing.T, pairs ...string) tree {
 	t.Helper()
 	text, err := os.ReadFile("testdata/repository.txtar")
-	must(t, err)
+	assert.Must(t, err)
 	write := func(text string) tree {
 		files, err := txtar.FS(txtar.Parse([]byte(text)))
-		must(t, err)
+		assert.Must(t, err)
 		dir := t.TempDir()
-		must(t, os.CopyFS(dir, files))
+		assert.Must(t, os.CopyFS(dir, files))
 		return tree(dir)
 	}
 	old, root := write(string(text)), write(strings.NewReplacer(pairs...).Replace(string(text)))
 	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com commit --no-gpg-sign -m release"} {
 		_, err := old.run(".", "git", strings.Fields(args)...)
-		must(t, err)
+		assert.Must(t, err)
 	}
-	must(t, os.Rename(old.path(".git"), root.path(".git")))
+	assert.Must(t, os.Rename(old.path(".git"), root.path(".git")))
 	return root
 }
 
@@ -53,7 +48,7 @@ func wantProblems(t *testing.T, root tree, r release, want ...string) {
 func TestCompatibleChangesPass(t *testing.T) {
 	t.Parallel()
 	root := edited(t, "N int", "N, Added int", "Private", "Renamed", "example_test.go", "renamed_test.go")
-	must(t, check(io.Discard, root, t.TempDir(), []release{{commit: "HEAD", examples: true}}))
+	assert.Must(t, check(io.Discard, root, t.TempDir(), []release{{commit: "HEAD", examples: true}}))
 }
 
 func TestBreaksFail(t *testing.T) {
@@ -82,7 +77,7 @@ func TestMovedTypesAreCompared(t *testing.T) {
 		"struct{ Item V } // Defined.", "= impl.Box[V]",
 	}
 	r := release{commit: "HEAD"}
-	must(t, check(io.Discard, edited(t, move...), t.TempDir(), []release{r}))
+	assert.Must(t, check(io.Discard, edited(t, move...), t.TempDir(), []release{r}))
 	broken := append(move, "(m Moved) Method", "(m Moved) Renamed", "Use(Moved)", "Use(*Moved)", "= 7", "= 8", "Item V } // Target.", "}")
 	wantProblems(t, edited(t, broken...), r, "p: Moved.Method: removed", "p: Use: changed", "p: Value: changed", "p: Box.Item: removed")
 }
@@ -91,7 +86,7 @@ func TestExceptionsAreExact(t *testing.T) {
 	t.Parallel()
 	root := edited(t, "Answer", "Renamed")
 	r := release{commit: "HEAD", exceptions: exceptions{"p": {"Answer"}}, examples: true, skipExamples: []string{"p"}}
-	must(t, check(io.Discard, root, t.TempDir(), []release{r}))
+	assert.Must(t, check(io.Discard, root, t.TempDir(), []release{r}))
 	r.exceptions = exceptions{"nested": {"Answer"}}
 	wantProblems(t, root, r, "p: Answer: removed", "nested: Answer: compatible")
 }
@@ -118,7 +113,7 @@ func TestOnlyTheFirstReleaseHasExceptions(t *testing.T) {
 func TestExceptionsAreDocumented(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/upgrading.md")
-	must(t, err)
+	assert.Must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Exceptions\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented := exceptions{}

@@ -166,12 +166,8 @@ func (r repository) releaseAfter(t *testing.T, version string) string {
 	t.Helper()
 	r.change(t, "CHANGELOG.md", "## Unreleased\n", "## Unreleased\n\n- A change.\n")
 	var major, minor int
-	if _, err := fmt.Sscanf(version, "v%d.%d", &major, &minor); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(fmt.Sscanf(version, "v%d.%d", &major, &minor)))
 	next := fmt.Sprintf("v%d.%d.0", major, minor+1)
-	if _, err := r.release(next, time.Now()); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, assert.Err(r.release(next, time.Now())))
 	return next
 }
