@@ -11,11 +11,14 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/schedule"
 )
 
 func init() {
+	cases["bulk after an outage"] = bulkAfterOutage
 	cases["bulk"], cases["bulk after errors"], cases["bulk shares the queue"] = bulk, bulkAfterErrors, bulkSharesTheQueue
 	cases["expected offset"], cases["metadata"], cases["command"] = expectedOffset, metadata, command
 }
@@ -91,6 +94,27 @@ func bulkAfterErrors(s scene) {
 			s.wantSum(service, key, map[bool]int{true: 2, false: 1}[tt.want[2] == nil])
 		}
 	}
+}
+
+// L103: an old duplicate at the end of a batch whose commit fails does not let the next batch pass.
+func bulkAfterOutage(s scene) {
+	outage := faults.New(faults.Plan{})
+	d := goferry.Define("outage", func(_ int, c add) ([]add, error) {
+		if c.N == 2 {
+			outage.Break()
+		}
+		return []add{c}, nil
+	}, func(sum int, e add) int { return sum + e.N })
+	d.Retry, d.Lanes.MaxWeight = schedule.Recurs(1), 2*len(`{"N":1}`)
+	d.Lanes.Observer.BatchEnded = func(context.Context, ferry.Batch, error) { outage.Heal() }
+	s.db = goferry.WithFaults(s.db, outage)
+	service := open(s, d)
+	s.submit(service, "k", "old", add{N: 1}, nil)
+	_, errs := service.SubmitAll(s.Context(), []request{
+		{Key: "k", ID: "fails", Command: add{N: 2}}, {Key: "k", ID: "old", Command: add{N: 1}}, {Key: "k", ID: "new", Command: add{N: 4}},
+	})
+	s.wantErr(errs[2], goferry.ErrSkipped)
+	s.wantSum(service, "k", 1)
 }
 
 // L103: while bulk calls have more than the queue holds, other callers find room.
