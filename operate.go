@@ -36,12 +36,16 @@ func (s *Service[S, C, E]) Live() error {
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
 // The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention].
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
-	if _, err := s.store.Read(ctx, reserved+"health"); err != nil {
-		return fmt.Errorf("goferry: %w", err)
+	if s.poller == nil { // A poll is a read already.
+		if _, err := s.store.Read(ctx, reserved+"health"); err != nil {
+			return fmt.Errorf("goferry: %w", err)
+		}
 	}
-	errs := []error{s.checkWriting(), s.checkRetention(ctx, maxLag)}
+	lags, err := s.Lag(ctx)
+	errs := []error{s.checkWriting(), s.checkRetention(ctx, maxLag), err}
 	for _, view := range s.views {
-		if err := projected.Health(s.lagOf(view), maxLag)(ctx); err != nil {
+		known := func(context.Context) (backends.Lag, error) { return lags[view.Name], nil }
+		if err := projected.Health(known, maxLag)(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view.Name, err))
 		}
 	}
@@ -49,10 +53,42 @@ func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) err
 }
 
 // Lag returns the backlog of each view across all processes, by name. Messages are listed as
-// "goferry:messages".
+// "goferry:messages". It is for monitoring: to wait for the views, use [Service.WaitIdle].
 func (s *Service[S, C, E]) Lag(ctx context.Context) (map[string]backends.Lag, error) {
-	lags := make(map[string]backends.Lag, len(s.views))
-	for _, view := range s.views {
+	return s.pollLags(ctx, s.views...)
+}
+
+func (s *Service[S, C, E]) lagOf(view envelope.View) func(context.Context) (backends.Lag, error) {
+	return func(ctx context.Context) (backends.Lag, error) {
+		lags, err := s.pollLags(ctx, view)
+		return lags[view.Name], err
+	}
+}
+
+// pollLags is readLags in the cheapest way that the database has.
+func (s storage) pollLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
+	if s.poller == nil {
+		return s.readLags(ctx, views...)
+	}
+	names := make([]string, len(views))
+	for i, view := range views {
+		names[i] = view.Name
+	}
+	polled, err := s.poller.PollLags(ctx, names)
+	if err != nil {
+		return nil, fmt.Errorf("goferry: lag: %w", err)
+	}
+	lags := make(map[string]backends.Lag, len(views))
+	for i, name := range names {
+		lags[name] = polled[i]
+	}
+	return lags, nil
+}
+
+// readLags includes every commit that any process had acknowledged before the call.
+func (s storage) readLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
+	lags := make(map[string]backends.Lag, len(views))
+	for _, view := range views {
 		lag, err := view.Lag(s.store, ctx)
 		if err != nil {
 			return nil, fmt.Errorf("goferry: view %q: %w", view.Name, err)
@@ -60,10 +96,6 @@ func (s *Service[S, C, E]) Lag(ctx context.Context) (map[string]backends.Lag, er
 		lags[view.Name] = lag
 	}
 	return lags, nil
-}
-
-func (s *Service[S, C, E]) lagOf(view envelope.View) func(context.Context) (backends.Lag, error) {
-	return func(ctx context.Context) (backends.Lag, error) { return view.Lag(s.store, ctx) }
 }
 
 // WaitIdle blocks until all messages are applied and all views have caught up, or ctx ends. It is
@@ -79,7 +111,7 @@ func (s *Service[S, C, E]) checkIdle(ctx context.Context) error {
 		return ferry.ErrClosed
 	}
 	before := s.commits.Load()
-	lags, err := s.Lag(ctx)
+	lags, err := s.readLags(ctx, s.views...)
 	for name, lag := range lags {
 		if lag.Pending > 0 {
 			return fmt.Errorf("goferry: view %q: %d keys are pending", name, lag.Pending)

@@ -140,6 +140,25 @@ type Scrubber interface {
 	Scrub(ctx context.Context) error
 }
 
+// CongestionReporter is an [Engine] or [LogEngine] that knows when its calls wait for something that
+// the application shares with it, such as a connection pool.
+//
+// Without it, a command that times out there reports only its deadline.
+type CongestionReporter interface {
+	// Congestion returns what calls are waiting for, or have just given up on, or nil. It does no I/O
+	// and does not block.
+	Congestion() error
+}
+
+// LagPoller is a [LogEngine] that has a cheaper way than LagOf to read lag for monitoring.
+//
+// Without it, the Health and Lag of a service call LagOf for each view.
+type LagPoller interface {
+	// PollLags is LagOf for each of views, but need not read one snapshot, and during a failover may
+	// miss the writes of other processes. It fails if the database cannot be read.
+	PollLags(ctx context.Context, views []string) ([]backends.Lag, error)
+}
+
 // Copier is an [Engine] that can import the records of another database. Read, View and Rows export
 // a record, Commit and Settle import most of it, and PutView imports a view that lags.
 //

@@ -12,6 +12,7 @@ import (
 
 // totals summarizes the documents of a query.
 type totals struct {
+	Group   int64         `bson:"_id"`
 	Count   int64         `bson:"count"`
 	Oldest  bson.DateTime `bson:"oldest"`
 	Entries int64         `bson:"entries"` // Of heads only.
@@ -19,21 +20,27 @@ type totals struct {
 	Parked  int64         `bson:"parked"`
 }
 
-func (d *DB) total(ctx context.Context, q query) (t totals, err error) {
+// totalsBy summarizes the documents of q for each value of group, which is nil or an int64 field.
+func (d *DB) totalsBy(ctx context.Context, q query, group any) (map[int64]totals, error) {
 	cursor, err := d.docs.Aggregate(ctx, []bson.M{{"$match": q.filter}, {"$group": bson.M{
-		"_id": nil, "count": bson.M{"$sum": 1}, "oldest": bson.M{"$min": "$since"},
+		"_id": group, "count": bson.M{"$sum": 1}, "oldest": bson.M{"$min": "$since"},
 		"entries": bson.M{"$sum": bson.M{"$subtract": bson.A{"$len", "$first"}}},
 		"pending": countIf("$since"), "parked": countIf("$parked"),
 	}}}, options.Aggregate().SetHint(q.index))
-	if err != nil {
-		return t, err
+	var all []totals
+	if err == nil {
+		err = cursor.All(ctx, &all)
 	}
-	defer cursor.Close(ctx)
-	if !cursor.Next(ctx) {
-		return t, cursor.Err()
+	groups := map[int64]totals{}
+	for _, t := range all {
+		groups[t.Group] = t
 	}
-	err = cursor.Decode(&t)
-	return t, err
+	return groups, err
+}
+
+func (d *DB) total(ctx context.Context, q query) (totals, error) {
+	groups, err := d.totalsBy(ctx, q, nil)
+	return groups[0], err
 }
 
 // countIf counts the documents that have a field which is omitted when empty.
@@ -48,50 +55,87 @@ func (t totals) lag() backends.Lag {
 	return lag
 }
 
-// behind summarizes the pending and parked documents of a listing.
-func (d *DB) behind(ctx context.Context, t tag) (totals, error) {
-	return d.total(ctx, tagged(t).where("tags", "$in", []tag{t.pending(), t.parked()}))
+// unfinished selects the pending and parked documents of listings.
+func unfinished(listings ...tag) query {
+	tags := []tag{}
+	for _, t := range listings {
+		tags = append(tags, t.pending(), t.parked())
+	}
+	return tagged("").where("tags", "$in", tags)
 }
 
 func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
 	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
-		t, err := e.behind(ctx, e.recordsTag())
+		t, err := e.total(ctx, unfinished(e.recordsTag()))
 		lag = t.lag()
 		return err
 	})
 	return lag, err
 }
 
-// viewBehind returns the ID of a view, 0 if it is unknown, and the logs that it lacks. Entries omits
-// the backlog of its checkpoints.
-func (e engine) viewBehind(ctx context.Context, view string) (id int64, t totals, err error) {
-	r, err := get[registryDoc](ctx, e.docs, e.registry())
-	v := r.view(view)
-	if err != nil || v.ID == 0 {
-		return 0, t, err
+// viewsBehind returns the logs that each view lacks, by its ID. Entries omits the backlog of its
+// checkpoints. Unless a view is being registered, it takes one request.
+func (e engine) viewsBehind(ctx context.Context, r registryDoc, views ...string) (map[int64]totals, error) {
+	listings := make([]tag, len(views))
+	for i, view := range views {
+		listings[i] = e.viewTag(r.view(view).ID) // Nothing has the tag of an unknown view.
 	}
-	if t, err = e.behind(ctx, e.viewTag(v.ID)); err != nil || v.Since == 0 {
-		return v.ID, t, err
+	byID, err := e.totalsBy(ctx, unfinished(listings...), "$viewId")
+	for i := 0; i < len(views) && err == nil; i++ {
+		v := r.view(views[i])
+		if v.Since == 0 {
+			continue
+		}
+		var unreached totals
+		unreached, err = e.total(ctx, e.allLogs().where("_id", "$gt", r.After).where("views", "$ne", v.ID))
+		t := byID[v.ID]
+		if unreached.Count > 0 && (t.Pending == 0 || v.Since < t.Oldest) {
+			t.Oldest = v.Since
+		}
+		t.Count, t.Pending, t.Entries = t.Count+unreached.Count, t.Pending+unreached.Count, unreached.Entries
+		byID[v.ID] = t
 	}
-	unreached, err := e.total(ctx, e.allLogs().where("_id", "$gt", r.After).where("views", "$ne", v.ID))
-	if unreached.Count > 0 && (t.Pending == 0 || v.Since < t.Oldest) {
-		t.Oldest = v.Since
+	return byID, err
+}
+
+func (e engine) lags(ctx context.Context, r registryDoc, views ...string) ([]backends.Lag, error) {
+	byID, err := e.viewsBehind(ctx, r, views...)
+	lags := make([]backends.Lag, len(views))
+	for i := 0; i < len(views) && err == nil; i++ {
+		id := r.view(views[i]).ID
+		if lags[i] = byID[id].lag(); lags[i].Pending > 0 {
+			var backlog int64
+			backlog, err = e.backlog(ctx, e.viewTag(id).pending())
+			lags[i].Entries += backlog
+		}
 	}
-	t.Count, t.Pending, t.Entries = t.Count+unreached.Count, t.Pending+unreached.Count, unreached.Entries
-	return v.ID, t, err
+	return lags, err
 }
 
 func (e engine) LagOf(ctx context.Context, view string) (lag backends.Lag, err error) {
 	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
-		id, t, err := e.viewBehind(ctx, view)
-		if lag = t.lag(); err != nil || lag.Pending == 0 {
+		r, err := get[registryDoc](ctx, e.docs, e.registry())
+		if err != nil {
 			return err
 		}
-		backlog, err := e.backlog(ctx, e.viewTag(id).pending())
-		lag.Entries += backlog
+		lags, err := e.lags(ctx, r, view)
+		lag = lags[0]
 		return err
 	})
 	return lag, err
+}
+
+// PollLags implements durable.LagPoller. It takes two requests if all views have caught up.
+func (e engine) PollLags(ctx context.Context, views []string) (lags []backends.Lag, err error) {
+	r, err := e.pollRegistry(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = e.recent(ctx, max(e.timeout, countTime), func(ctx context.Context) (err error) {
+		lags, err = e.lags(ctx, r, views...)
+		return err
+	})
+	return lags, err
 }
 
 // backlog joins checkpoints with their heads page by page. Across shards, $lookup would send one
@@ -102,14 +146,14 @@ func (d *DB) backlog(ctx context.Context, t tag) (entries int64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		refs := make([]ref, len(marks))
+		refs, done := make([]ref, len(marks)), map[partition]int64{}
 		for i, m := range marks {
 			refs[i], after = m.Doc.Ref.Partition.head(), m.Doc.Ref.ID
-			entries += int64(m.Retrying+m.Parked) - m.Shown
+			done[m.Doc.Ref.Partition] = m.Shown - int64(m.Retrying+m.Parked)
 		}
 		heads, err := lookup[headDoc](ctx, d, refs, "len")
 		for _, head := range heads {
-			entries += head.Len
+			entries += max(0, head.Len-done[head.Doc.Ref.Partition]) // Without a snapshot, the log may have been deleted since.
 		}
 		if err != nil || len(marks) < pageLen {
 			return entries, err
@@ -123,8 +167,13 @@ func (e engine) Progress(ctx context.Context, view string) (behind, logs int64, 
 		if err != nil {
 			return err
 		}
-		id, t, err := e.viewBehind(ctx, view)
-		if behind, logs = t.Count, all.Count; id == 0 {
+		r, err := get[registryDoc](ctx, e.docs, e.registry())
+		if err != nil {
+			return err
+		}
+		byID, err := e.viewsBehind(ctx, r, view)
+		id := r.view(view).ID
+		if behind, logs = byID[id].Count, all.Count; id == 0 {
 			behind = logs
 		}
 		return err

@@ -59,8 +59,8 @@ func (e engine) ListLogs(ctx context.Context, from string) (keys []string, next 
 }
 
 func (e engine) ListBehind(ctx context.Context, view string, parked bool, from string) (keys []string, next string, err error) {
-	v, err := e.pollView(ctx, view)
-	id := v.ID
+	r, err := e.pollRegistry(ctx)
+	id := r.view(view).ID
 	switch {
 	case err != nil || id == 0:
 		return nil, "", err

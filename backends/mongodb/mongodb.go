@@ -170,4 +170,5 @@ var (
 	_ durable.LogCopier    = engine{}
 	_ durable.KeyRegistrar = engine{}
 	_ durable.TurnEngine   = engine{}
+	_ durable.LagPoller    = engine{}
 )

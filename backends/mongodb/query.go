@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -134,22 +135,29 @@ func ignoreAbsent(err error) error {
 	return err
 }
 
-// findRecent is find for what sweepers poll. It commits nothing, so an idle process costs the shards no
-// writes. It sees what this DB has written or read before. A deposed primary may hide what others have
-// written, until a later poll.
-func findRecent[T any](ctx context.Context, d *DB, q query) ([]T, error) {
+// recent runs the reads of sweepers and monitoring. It commits nothing, so an idle process costs the
+// shards no writes. It sees what this DB has written or read before. A deposed primary may hide what
+// others have written, until a later poll.
+func (d *DB) recent(ctx context.Context, timeout time.Duration, body func(context.Context) error) error {
 	d.mu.Lock()
 	after := d.committed
 	d.mu.Unlock()
 	session, err := d.sessionAfter(&after)
 	if err != nil {
-		return nil, rejected(ctx, err)
+		return rejected(ctx, err)
 	}
-	bounded, cancel := context.WithTimeout(ctx, d.timeout)
+	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	defer d.endSession(bounded, session)
-	all, err := find[T](mongo.NewSessionContext(bounded, session), d, q)
-	return all, rejected(ctx, err)
+	return rejected(ctx, body(mongo.NewSessionContext(bounded, session)))
+}
+
+func findRecent[T any](ctx context.Context, d *DB, q query) (all []T, err error) {
+	err = d.recent(ctx, d.timeout, func(ctx context.Context) (err error) {
+		all, err = find[T](ctx, d, q)
+		return err
+	})
+	return all, err
 }
 
 // findLatest is find on a snapshot of its own.

@@ -31,16 +31,16 @@ func (e engine) RegisterKey(ctx context.Context, key, view string) error {
 }
 
 func (e engine) Registering(ctx context.Context, view string) (bool, error) {
-	v, err := e.pollView(ctx, view)
-	return v.Since != 0, err
+	r, err := e.pollRegistry(ctx)
+	return r.view(view).Since != 0, err
 }
 
-func (e engine) pollView(ctx context.Context, view string) (registration, error) {
+func (e engine) pollRegistry(ctx context.Context) (registryDoc, error) {
 	found, err := findRecent[registryDoc](ctx, e.DB, among([]ref{e.registry()}))
 	if len(found) == 0 {
-		return registration{}, err
+		return registryDoc{}, err
 	}
-	return found[0].view(view), err
+	return found[0], err
 }
 
 func (e engine) addView(ctx context.Context, view string) (registryDoc, error) {

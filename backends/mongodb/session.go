@@ -79,6 +79,9 @@ func (d *DB) barrier(ctx context.Context, partitions ...partition) (bson.Timesta
 	return bson.Timestamp{}, errors.New("the server reported no operation time")
 }
 
+// countTime bounds reads across keys. It is how long the server keeps a snapshot.
+const countTime = 5 * time.Minute
+
 // snapshot runs body on one majority-committed snapshot that is current for p.
 func (d *DB) snapshot(ctx context.Context, p partition, body func(context.Context) error) error {
 	current, err := d.read(ctx, read{p: p})
@@ -87,7 +90,7 @@ func (d *DB) snapshot(ctx context.Context, p partition, body func(context.Contex
 	}
 	timeout := d.timeout
 	if p == allShards {
-		timeout = max(timeout, 5*time.Minute) // Counts may take as long as the server keeps a snapshot.
+		timeout = max(timeout, countTime)
 	}
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

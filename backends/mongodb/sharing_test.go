@@ -236,6 +236,39 @@ func TestPollsCommitNothing(t *testing.T) {
 	}
 }
 
+// L60: monitoring agrees with the confirmed lag and commits nothing, whereas WaitIdle rules out a
+// deposed primary.
+func TestHealthCommitsNothing(t *testing.T) {
+	t.Parallel()
+	h, ctx := newDB(t, replicaSet), t.Context()
+	ignore := func(context.Context, goferry.Entry[payment]) error { return nil }
+	s := h.serve(t, bank(goferry.Subscription("a", ignore), goferry.Subscription("b", ignore)))
+	check(t, s.WaitIdle(ctx))
+	confirmed := h.count("confirm")
+	if check(t, s.WaitIdle(ctx)); h.count("confirm") < confirmed+3 {
+		t.Error("WaitIdle did not confirm a snapshot for each view")
+	}
+	check(t, s.Close(ctx)) // Its sweepers would be counted.
+	before := h.spent(t).requests
+	_, err := s.Lag(ctx)
+	check(t, errors.Join(err, s.Health(ctx, 0)))
+	if n := h.spent(t).requests - before - 1; n != 4 {
+		t.Errorf("got %v requests, want a read of the registry and a count for each of Lag and Health", n)
+	}
+
+	h.logs = h.Kind("bank").(durable.TxEngine)
+	h.add(t, "k", 3)
+	check(t, h.logs.(durable.KeyRegistrar).RegisterKey(ctx, "other", "registering"))
+	lags, err := h.logs.(durable.LagPoller).PollLags(ctx, []string{"a", "unknown", "registering", "b"})
+	check(t, err)
+	for i, n := range []int64{1, 0, 1, 1} {
+		if lags[i].Pending != n || lags[i].Entries != 3*n {
+			t.Errorf("view %d: got %+v, want %d keys with 3 entries", i, lags[i], n)
+		}
+	}
+	wantError(t, s.Health(ctx, 0), projected.ErrLate)
+}
+
 // Three processes write one key without a pause.
 func TestHotKeyIsFair(t *testing.T) {
 	const calls = 60

@@ -30,6 +30,8 @@ type conns struct {
 	pooled  bool         // A pooler hides which session of the server a connection has.
 	stalled atomic.Int64 // When the pool last failed to provide a connection in time, in Unix nanoseconds.
 
+	exhausted atomic.Int64 // Until when the pool counts as exhausted, in Unix nanoseconds.
+
 	mu             sync.Mutex
 	spares, checks *pgxpool.Pool // guarded by mu; made on first use
 	closed         bool          // guarded by mu
@@ -84,7 +86,7 @@ func (c *conns) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 			pool = c.extra(&c.spares, maxSpares)
 		}
 		limited, cancel := context.WithTimeout(ctx, wait)
-		conn, err := pool.Acquire(limited)
+		conn, err := c.take(limited, pool, before, wait)
 		// A ping has its own copy of the deadline, and may notice it first.
 		deadline, _ := limited.Deadline()
 		cancel()

@@ -53,10 +53,10 @@ func TestWrappersKeepCapabilities(t *testing.T) {
 	t.Parallel()
 	wrap := func(k durable.Kind) durable.Kind { return wrapper{durable.LogsOnly(wrapper{k})} }
 	kind := open(t, newFile(t), sqlite.Config{}).Kind("k")
-	if got, want := enginetest.Lacks(wrap(kind)), []string{"TxChooser"}; !slices.Equal(got, want) {
+	if got, want := enginetest.Lacks(wrap(kind)), []string{"TxChooser", "CongestionReporter", "LagPoller"}; !slices.Equal(got, want) {
 		t.Errorf("a wrapper lacks %v, want %v", got, want)
 	}
-	want := []string{"TxEngine", "KeyRegistrar", "TurnEngine", "StopReporter", "Scrubber", "Copier", "LogCopier", "Expirer"}
+	want := []string{"TxEngine", "KeyRegistrar", "TurnEngine", "StopReporter", "Scrubber", "CongestionReporter", "LagPoller", "Copier", "LogCopier", "Expirer"}
 	if got := enginetest.Lacks(struct{ durable.Kind }{kind}); !slices.Equal(got, want) {
 		t.Errorf("a wrapper without Unwrap lacks %v, want %v", got, want)
 	}

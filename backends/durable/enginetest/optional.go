@@ -19,6 +19,8 @@ var optionals = []struct {
 	{"TurnEngine", is[any], has[durable.TurnEngine]},
 	{"StopReporter", is[any], has[durable.StopReporter]},
 	{"Scrubber", is[durable.LogEngine], has[durable.Scrubber]},
+	{"CongestionReporter", is[any], has[durable.CongestionReporter]},
+	{"LagPoller", is[durable.LogEngine], has[durable.LagPoller]},
 	{"Copier", is[durable.Engine], has[durable.Copier]},
 	{"LogCopier", is[durable.LogEngine], has[durable.LogCopier]},
 	{"Expirer", is[durable.LogEngine], has[durable.Expirer]},
