@@ -83,7 +83,12 @@ func writeService(t *testing.T, h *handle) {
 // The fixture is what release c609059 stored for writeHistory and writeService. Never edit it.
 func TestReleaseC609059(t *testing.T) {
 	t.Parallel()
-	h, mailed := restored(t, "testdata/c609059.jsonl"), make(chan string, 100)
+	resumeService(t, restored(t, "testdata/c609059.jsonl"))
+}
+
+// resumeService checks what writeService left, and finishes its pending work.
+func resumeService(t *testing.T, h *handle) {
+	mailed := make(chan string, 100)
 	d := bank(goferry.Subscription("mail", func(_ context.Context, e goferry.Entry[payment]) error {
 		mailed <- fmt.Sprint(e.Key, e.Offset)
 		return nil

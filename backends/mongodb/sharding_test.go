@@ -38,6 +38,7 @@ func TestSharded(t *testing.T) {
 	}
 	readsReplicate(t, c, 2)
 	migrateOpenClose(t, c)
+	t.Run("dump", func(t *testing.T) { dumpShards(t, c) })
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
 }
 
