@@ -3,7 +3,7 @@ export GOWORK := off
 
 # Modules that need nothing but Go, those whose tests need a server or more time, and the rest.
 PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe/otel cmd/ferryctl
-SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
+SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/existing examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
 MODULES  := $(PURE) $(SERVICES) backends/mongodb bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 

@@ -112,7 +112,7 @@
 //
 // Records use the tables record and view_row; logs use log, entry, log_view, mark and left_out.
 // Keys are text in byte order. Bodies are bytea: read them with convert_from(body, 'UTF8')::jsonb.
-// [Migrations] provides the files for your own migration tool.
+// [GooseFiles], [GolangMigrateFiles] and [Migrations] provide the files for your own migration tool.
 //
 // # Test coverage
 //

@@ -21,7 +21,8 @@ var ErrSchema = errors.New("the schema is not the one this build needs")
 // Migrations has the files that make and change the tables. It is for those who do not use
 // [Migrate], but a tool of their own. The tool must apply each file once, in the order of their
 // names, each in a transaction, and with the schema as the first in search_path. The setting
-// goferry.legacy_kind stands for Config.LegacyKind.
+// goferry.legacy_kind stands for Config.LegacyKind. [GooseFiles] and [GolangMigrateFiles] need none
+// of this.
 //
 //go:embed migrations/*.sql
 var Migrations embed.FS

@@ -1,0 +1,136 @@
+// Package existing has the code of docs/existing.md: adding goferry to an application that has a
+// database already.
+package existing
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/golang-migrate/migrate/v4"
+	_ "github.com/golang-migrate/migrate/v4/database/pgx/v5" // The scheme pgx5.
+	"github.com/golang-migrate/migrate/v4/source/iofs"
+	"github.com/pressly/goose/v3"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/backends/sqlite"
+)
+
+func openFile(ctx context.Context, path string) (*sql.DB, *sqlite.DB, error) {
+	app, err := sql.Open("sqlite", path+"?_busy_timeout=5000&_txlock=immediate")
+	if err != nil {
+		return nil, nil, err
+	}
+	db, err := sqlite.Open(ctx, path, sqlite.Config{Shared: true})
+	if err != nil {
+		return nil, nil, errors.Join(err, app.Close())
+	}
+	return app, db, nil
+}
+
+func migrateWithGoose(ctx context.Context, app *sql.DB, config postgres.Config) error {
+	files, err := postgres.GooseFiles(config)
+	if err != nil {
+		return err
+	}
+	provider, err := goose.NewProvider(goose.DialectPostgres, app, files, goose.WithTableName("goferry_migrations"))
+	if err != nil {
+		return err
+	}
+	_, err = provider.Up(ctx)
+	return err
+}
+
+// migrateWithGolangMigrate takes a pgx5:// URL with a query.
+func migrateWithGolangMigrate(url string, config postgres.Config) error {
+	files, err := postgres.GolangMigrateFiles(config)
+	if err != nil {
+		return err
+	}
+	source, err := iofs.New(files, ".")
+	if err != nil {
+		return err
+	}
+	m, err := migrate.NewWithSourceInstance("iofs", source, url+"&x-migrations-table=goferry_migrations")
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	if err := m.Up(); !errors.Is(err, migrate.ErrNoChange) {
+		return err
+	}
+	return nil
+}
+
+// Posted is the event of a wallet. Its command is an amount, and its state the balance.
+type Posted struct{ Cents, Balance int64 }
+
+func wallet() goferry.Definition[int64, int64, Posted] {
+	return goferry.Define("wallet",
+		func(balance, cents int64) ([]Posted, error) { return []Posted{{cents, balance + cents}}, nil },
+		func(_ int64, e Posted) int64 { return e.Balance })
+}
+
+func writeBalance(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[Posted]) error {
+	for _, entry := range entries {
+		for _, e := range entry.Events {
+			if _, err := tx.Exec(ctx, "UPDATE account SET balance = ? WHERE name = ?", e.Balance, entry.Key); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func importBalances(ctx context.Context, app *sql.DB, wallets *goferry.Service[int64, int64, Posted]) error {
+	rows, err := app.QueryContext(ctx, "SELECT name, balance FROM opening_balance")
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	var imports errgroup.Group
+	imports.SetLimit(256) // Concurrent keys share transactions.
+	for rows.Next() {
+		var name string
+		var cents int64
+		if err := rows.Scan(&name, &cents); err != nil {
+			return errors.Join(err, imports.Wait())
+		}
+		imports.Go(func() error {
+			_, err := wallets.Submit(ctx, name, "opening-balance", cents)
+			return err
+		})
+	}
+	return errors.Join(rows.Err(), imports.Wait())
+}
+
+// Claim reserves or releases an address for a user.
+type Claim struct {
+	User    string
+	Release bool
+}
+
+const errTaken = goferry.Rejection("the address belongs to another user")
+
+// addresses has one key per address. Its state and its event are the owner, or "".
+var addresses = goferry.Define("addresses", func(owner string, c Claim) ([]string, error) {
+	switch {
+	case owner != "" && owner != c.User:
+		return nil, errTaken
+	case c.Release:
+		return []string{""}, nil
+	}
+	return []string{c.User}, nil
+}, func(_, owner string) string { return owner })
+
+// signUp may be repeated with the same requestID until it succeeds or is rejected.
+func signUp(ctx context.Context, claims *goferry.Service[string, Claim, string], requestID, user, email string, create func() error) error {
+	if _, err := claims.Submit(ctx, strings.ToLower(email), requestID, Claim{User: user}); err != nil {
+		return fmt.Errorf("reserving the address: %w", err)
+	}
+	return create()
+}

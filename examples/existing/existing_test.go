@@ -1,0 +1,142 @@
+package existing
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func exec(t *testing.T, app *sql.DB, statements string) {
+	t.Helper()
+	_, err := app.ExecContext(t.Context(), statements)
+	check(t, err)
+}
+
+func wantRow(t *testing.T, app *sql.DB, query, want string) {
+	t.Helper()
+	var got string
+	if err := app.QueryRowContext(t.Context(), query).Scan(&got); got != want || err != nil {
+		t.Errorf("%s: got %s, %v, want %s", query, got, err, want)
+	}
+}
+
+func serve[S, C, E any](t *testing.T, db goferry.DB, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
+	t.Helper()
+	s, err := goferry.Open(t.Context(), db, d)
+	check(t, err)
+	t.Cleanup(func() { check(t, s.Close(context.Background())) })
+	return s
+}
+
+// The application keeps writing other columns while balances are imported, changed and imported again.
+func TestImportIntoASharedFile(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	app, db, err := openFile(ctx, filepath.Join(t.TempDir(), "app.db"))
+	check(t, err)
+	t.Cleanup(func() { check(t, errors.Join(db.Close(), app.Close())) })
+	exec(t, app, `CREATE TABLE account (name TEXT PRIMARY KEY, balance INTEGER, logins INTEGER);
+		WITH n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 100) INSERT INTO account SELECT i, i, 0 FROM n;
+		CREATE TABLE opening_balance AS SELECT name, balance FROM account`)
+	d := wallet()
+	d.Views = append(d.Views, goferry.TxView("balances", writeBalance))
+	wallets := serve(t, db, d)
+	var all errgroup.Group
+	all.Go(func() error {
+		err := importBalances(ctx, app, wallets)
+		_, posted := wallets.Submit(ctx, "7", "deposit", 1000)
+		return errors.Join(err, posted, importBalances(ctx, app, wallets), wallets.WaitIdle(ctx))
+	})
+	for range 20 {
+		exec(t, app, "UPDATE account SET logins = logins + 1")
+	}
+	check(t, all.Wait())
+	wantRow(t, app, "SELECT sum(balance) || ' ' || max(balance) || ' ' || sum(logins) FROM account", "6050 1007 2000")
+}
+
+func TestOneUserGetsAnAddress(t *testing.T) {
+	t.Parallel()
+	claims := serve(t, goferry.Memory(), addresses)
+	var winners atomic.Int64
+	var all errgroup.Group
+	for n := range 8 {
+		user := fmt.Sprint("user", n)
+		all.Go(func() error {
+			err := signUp(t.Context(), claims, user, user, []string{"a@example.com", "A@example.com"}[n%2], func() error { winners.Add(1); return nil })
+			if errors.Is(err, errTaken) {
+				return nil
+			}
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil || winners.Load() != 1 {
+		t.Errorf("got %d owners, %v, want 1", winners.Load(), err)
+	}
+	owner, _, stateErr := claims.State(t.Context(), "a@example.com")
+	_, err := claims.Submit(t.Context(), "a@example.com", "release", Claim{User: owner, Release: true})
+	check(t, errors.Join(stateErr, err, signUp(t.Context(), claims, "later", "other", "a@example.com", func() error { return nil })))
+}
+
+// layout describes the columns and indexes of a schema.
+const layout = `SELECT string_agg(concat_ws(' ', relname, reloptions, attname, atttypid), ',' ORDER BY relname, attname)
+	FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relnamespace = '%s'::regnamespace`
+
+// Each tool gives the tables of Migrate, from nothing, from an old release, and after Migrate itself.
+func TestMigrationTools(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	server, err := pgserver.Start()
+	check(t, err)
+	defer server.Close()
+	pool, err := pgxpool.New(ctx, server.ConnString("postgres"))
+	check(t, err)
+	defer pool.Close()
+	app := stdlib.OpenDB(*pool.Config().ConnConfig)
+	defer app.Close()
+	var want string
+	check(t, errors.Join(postgres.Migrate(ctx, pool, postgres.Config{Schema: "model"}), app.QueryRow(fmt.Sprintf(layout, "model")).Scan(&want)))
+	dump, err := os.ReadFile("../../backends/postgres/testdata/releases/38d6b10/dump.sql")
+	check(t, err)
+
+	url := "pgx5://postgres@/postgres?host=" + filepath.Dir(server.Socket())
+	for name, tool := range map[string]func(postgres.Config) error{
+		"goose":          func(config postgres.Config) error { return migrateWithGoose(ctx, app, config) },
+		"golang-migrate": func(config postgres.Config) error { return migrateWithGolangMigrate(url, config) },
+	} {
+		t.Log(name)
+		if tool(postgres.Config{Schema: "a$goferry$"}) == nil {
+			t.Error("a schema that ends the quotation was accepted")
+		}
+		exec(t, app, "BEGIN; "+string(dump)+"; RESET ALL; COMMIT")
+		for _, config := range []postgres.Config{{Schema: "New One"}, {Schema: "goferry", LegacyKind: "old"}, {Schema: "model"}} {
+			check(t, errors.Join(tool(config), tool(config)))
+			wantRow(t, app, fmt.Sprintf(layout, `"`+config.Schema+`"`), want)
+			db, err := postgres.Open(ctx, pool, config)
+			check(t, err)
+			check(t, errors.Join(db.Close(), postgres.Migrate(ctx, pool, config)))
+			exec(t, app, "DROP TABLE public.goferry_migrations")
+		}
+		wantRow(t, app, "SELECT string_agg(DISTINCT kind, ',') FROM goferry.record", "old")
+		exec(t, app, `DROP SCHEMA "New One", goferry CASCADE`)
+	}
+}
