@@ -16,20 +16,14 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func exec(t *testing.T, app *sql.DB, statements string) {
 	t.Helper()
 	_, err := app.ExecContext(t.Context(), statements)
-	check(t, err)
+	assert.Must(t, err)
 }
 
 func wantRow(t *testing.T, app *sql.DB, query, want string) {
@@ -43,8 +37,8 @@ func wantRow(t *testing.T, app *sql.DB, query, want string) {
 func serve[S, C, E any](t *testing.T, db goferry.DB, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
 	t.Helper()
 	s, err := goferry.Open(t.Context(), db, d)
-	check(t, err)
-	t.Cleanup(func() { check(t, s.Close(context.Background())) })
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, s.Close(context.Background())) })
 	return s
 }
 
@@ -53,8 +47,8 @@ func TestImportIntoASharedFile(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	app, db, err := openFile(ctx, filepath.Join(t.TempDir(), "app.db"))
-	check(t, err)
-	t.Cleanup(func() { check(t, errors.Join(db.Close(), app.Close())) })
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, errors.Join(db.Close(), app.Close())) })
 	exec(t, app, `CREATE TABLE account (name TEXT PRIMARY KEY, balance INTEGER, logins INTEGER);
 		WITH n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 100) INSERT INTO account SELECT i, i, 0 FROM n;
 		CREATE TABLE opening_balance AS SELECT name, balance FROM account`)
@@ -70,7 +64,7 @@ func TestImportIntoASharedFile(t *testing.T) {
 	for range 20 {
 		exec(t, app, "UPDATE account SET logins = logins + 1")
 	}
-	check(t, all.Wait())
+	assert.Must(t, all.Wait())
 	wantRow(t, app, "SELECT sum(balance) || ' ' || max(balance) || ' ' || sum(logins) FROM account", "6050 1007 2000")
 }
 
@@ -94,7 +88,7 @@ func TestOneUserGetsAnAddress(t *testing.T) {
 	}
 	owner, _, stateErr := claims.State(t.Context(), "a@example.com")
 	_, err := claims.Submit(t.Context(), "a@example.com", "release", Claim{User: owner, Release: true})
-	check(t, errors.Join(stateErr, err, signUp(t.Context(), claims, "later", "other", "a@example.com", func() error { return nil })))
+	assert.Must(t, errors.Join(stateErr, err, signUp(t.Context(), claims, "later", "other", "a@example.com", func() error { return nil })))
 }
 
 // layout describes the columns and indexes of a schema.
@@ -106,17 +100,17 @@ func TestMigrationTools(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	server, err := pgserver.Start()
-	check(t, err)
+	assert.Must(t, err)
 	defer server.Close()
 	pool, err := pgxpool.New(ctx, server.ConnString("postgres"))
-	check(t, err)
+	assert.Must(t, err)
 	defer pool.Close()
 	app := stdlib.OpenDB(*pool.Config().ConnConfig)
 	defer app.Close()
 	var want string
-	check(t, errors.Join(postgres.Migrate(ctx, pool, postgres.Config{Schema: "model"}), app.QueryRow(fmt.Sprintf(layout, "model")).Scan(&want)))
+	assert.Must(t, errors.Join(postgres.Migrate(ctx, pool, postgres.Config{Schema: "model"}), app.QueryRow(fmt.Sprintf(layout, "model")).Scan(&want)))
 	dump, err := os.ReadFile("../../backends/postgres/testdata/releases/38d6b10/dump.sql")
-	check(t, err)
+	assert.Must(t, err)
 
 	url := "pgx5://postgres@/postgres?host=" + filepath.Dir(server.Socket())
 	for name, tool := range map[string]func(postgres.Config) error{
@@ -129,11 +123,11 @@ func TestMigrationTools(t *testing.T) {
 		}
 		exec(t, app, "BEGIN; "+string(dump)+"; RESET ALL; COMMIT")
 		for _, config := range []postgres.Config{{Schema: "New One"}, {Schema: "goferry", LegacyKind: "old"}, {Schema: "model"}} {
-			check(t, errors.Join(tool(config), tool(config)))
+			assert.Must(t, errors.Join(tool(config), tool(config)))
 			wantRow(t, app, fmt.Sprintf(layout, `"`+config.Schema+`"`), want)
 			db, err := postgres.Open(ctx, pool, config)
-			check(t, err)
-			check(t, errors.Join(db.Close(), postgres.Migrate(ctx, pool, config)))
+			assert.Must(t, err)
+			assert.Must(t, errors.Join(db.Close(), postgres.Migrate(ctx, pool, config)))
 			exec(t, app, "DROP TABLE public.goferry_migrations")
 		}
 		wantRow(t, app, "SELECT string_agg(DISTINCT kind, ',') FROM goferry.record", "old")
