@@ -115,7 +115,7 @@ func (s *Service[S, C, E]) submitBatch(ctx context.Context, batch []*submission)
 func (s *Service[S, C, E]) submitRun(ctx context.Context, requests []request, report func(i int, out outcome, err error)) (stored int, first error) {
 	outs, errs := s.lanes.SubmitAll(ctx, requests)
 	for i, out := range outs {
-		if report(i, out, errs[i]); first == nil {
+		if report(i, out, s.explain(errs[i])); first == nil {
 			if first = cmp.Or(errs[i], out.Result.err); first == nil {
 				stored++
 			}
