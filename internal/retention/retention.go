@@ -69,7 +69,7 @@ func (w *Worker) Run(ctx context.Context) {
 	for wait := time.Duration(0); schedule.Sleep(ctx, wait) == nil; {
 		var err error
 		if wait, err = w.passIfDue(ctx); err != nil {
-			wait = min(w.Entries/8, time.Minute)
+			wait = min(w.interval(), time.Minute)
 		}
 		if err != nil && ctx.Err() == nil && !failure.IsConflict(err) { // Otherwise another process has the lease.
 			w.Logger.WarnContext(ctx, "goferry: retention is interrupted", "error", err)
@@ -118,15 +118,21 @@ func (w *Worker) save(ctx context.Context, log envelope.Log, p progress) (envelo
 	return w.Control.Store.Commit(ctx, w.Name, log, next)
 }
 
+// interval is the time between the starts of two passes. Each costs some calls per key however little
+// has expired, so a window of seconds gets fewer.
+func (w *Worker) interval() time.Duration {
+	return min(max(w.Entries/8, min(w.Entries/3, time.Second)), 24*time.Hour)
+}
+
 // untilDue ignores a time far in the future, so that one wrong clock cannot stop retention.
 func (w *Worker) untilDue(p progress) time.Duration {
 	switch {
 	case !p.Renewed.IsZero():
-		return min(w.Entries/8, lease-time.Since(p.Renewed).Abs())
+		return min(w.interval(), lease-time.Since(p.Renewed).Abs())
 	case p.Failed.Keys > 0:
-		return min(w.Entries/8, time.Hour) - time.Since(p.Began).Abs()
+		return min(w.interval(), time.Hour) - time.Since(p.Began).Abs()
 	}
-	return min(w.Entries/8, 24*time.Hour) - time.Since(p.Began).Abs()
+	return w.interval() - time.Since(p.Began).Abs()
 }
 
 // passIfDue starts or resumes a pass under a lease, or returns how long to wait.
