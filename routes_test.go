@@ -141,7 +141,7 @@ func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
 		wantErr(t, s.Health(t.Context(), time.Millisecond), nil)
 		trim(t, s, "a", goferry.End)
 		kill(s)
-		s = open(t, db, dispatcher())
+		open(t, db, dispatcher())
 		time.Sleep(132 * time.Minute)
 		fired := historyOf(t, w, "w")
 		for _, e := range fired {
