@@ -71,7 +71,7 @@
 // release b655c3e keep running through a migration, but cannot restart after it.
 //
 // The settings are journal_mode WAL, synchronous FULL (NORMAL if Relaxed), busy_timeout, BEGIN
-// IMMEDIATE, fullfsync and checkpoint_fullfsync. On Linux, modernc.org/sqlite.Fdatasync speeds up
+// IMMEDIATE, secure_delete, fullfsync and checkpoint_fullfsync. On Linux, modernc.org/sqlite.Fdatasync speeds up
 // commits; it is left to you because it affects the whole process.
 //
 // # Backup

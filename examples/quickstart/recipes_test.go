@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"path/filepath"
 	"testing"
@@ -16,34 +15,6 @@ import (
 // These tests follow the workarounds in docs/services.md.
 
 type service = goferry.Service[int, int, int]
-
-func TestDeleteAKeyAndDropAView(t *testing.T) {
-	t.Parallel()
-	ctx, db := t.Context(), database(t)
-	old := open(t, db, "wallet", goferry.Subscription("mail", func(context.Context, goferry.Entry[int]) error { return nil }))
-	submit(t, old, "1", 5)
-	must(t, old.Close(ctx))
-	wallets := open(t, db, "wallet")
-	submit(t, wallets, "2", 5)
-	submit(t, wallets, "3", 5)
-	if _, err := wallets.Trim(ctx, "alice", 2); !errors.Is(err, backends.ErrHeldUp) {
-		t.Errorf("Trim with a removed view: got %v, want ErrHeldUp", err)
-	}
-
-	logs := durable.NewLog[string, json.RawMessage, string, json.RawMessage](db.Kind("wallet"))
-	must(t, logs.Drop(ctx, "mail"))
-	_, err := wallets.Trim(ctx, "alice", 2)
-	must(t, err)
-
-	log, err := logs.Read(ctx, "alice")
-	if err == nil {
-		err = logs.Delete(ctx, "alice", log)
-	}
-	must(t, err)
-	wantBalance(t, wallets, 0)
-	submit(t, wallets, "1", 7) // The ID is forgotten.
-	wantBalance(t, wallets, 7)
-}
 
 func TestMoveAPipelineToAService(t *testing.T) {
 	t.Parallel()

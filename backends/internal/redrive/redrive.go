@@ -25,10 +25,11 @@ func Unpark(mark backends.Mark, left []backends.Left, length int64) *backends.Mo
 }
 
 // Retry returns the move that restarts the attempts of all entries in left, and requests a retry of
-// the blocking entry. It returns nil if no entry has failed.
+// the blocking entry. It returns nil if no entry has failed, or only that is left and already requested.
 func Retry(mark backends.Mark, left []backends.Left, length int64) *backends.Move {
 	move := &backends.Move{Shown: mark.Shown}
-	if mark.Stall != "" && mark.Stall != undecoded.Stall {
+	// Every write of a checkpoint looks like another process at work, so repeating a request would delay it.
+	if mark.Stall != "" && mark.Stall != undecoded.Stall && !stall.HasRetry(mark.Stall) {
 		move.Stall = stall.WithRetry(mark.Stall)
 	} else if len(left) == 0 {
 		return nil

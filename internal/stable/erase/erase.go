@@ -14,6 +14,9 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+// Log is the log of a key.
+type Log = envelope.Log
+
 // Key is a key of a service.
 type Key struct {
 	Name   string

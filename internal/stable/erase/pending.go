@@ -57,6 +57,14 @@ func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
 	return k.checkIncoming(ctx, func(string) bool { return true }, func(envelope.Message, string) (bool, error) { return true, nil })
 }
 
+// CheckDrop fails for the views that deliver the messages and timers of every build.
+func CheckDrop(view string) error {
+	if view == envelope.MessagesView || view == envelope.TimersView {
+		return fmt.Errorf("%w: %q cannot be dropped: commands would be lost", backends.ErrInvalid, view)
+	}
+	return nil
+}
+
 func (k Key) checkViews(log envelope.Log) error {
 	for _, mark := range log.Marks {
 		if mark.Behind {

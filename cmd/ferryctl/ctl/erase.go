@@ -1,0 +1,153 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/schedule"
+)
+
+var storeRetry = schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(20))
+
+func eraseCommands() []*cli.Command {
+	force := func() cli.Flag {
+		return &cli.BoolFlag{Name: "force", Usage: "do it, instead of only saying what would be lost"}
+	}
+	return []*cli.Command{{
+		Name: "delete", Usage: "erase the state and the entries of a service's key", ArgsUsage: "STORE KEY",
+		Description: "It refuses while a view or a message of the key is pending. The key's name and IDs stay until -purge.",
+		Flags: []cli.Flag{kindFlag, force(),
+			&cli.BoolFlag{Name: "purge", Usage: "remove the name and IDs of a key that is already deleted"},
+		},
+		Action: on(deleteKey),
+	}, {
+		Name: "trim", Usage: "erase the entries of a service's key below an offset", ArgsUsage: "STORE KEY OFFSET",
+		Description: "The state, the IDs and the last entry stay. It stops at an entry that a view still needs.",
+		Flags: []cli.Flag{kindFlag, force(),
+			&cli.IntFlag{Name: "state-version", Usage: "the Definition.Version `N` of the running service; required", HideDefault: true},
+		},
+		Action: on(trimKey),
+	}, {
+		Name: "drop", Usage: "delete the checkpoints of a view that no process has any more", ArgsUsage: "STORE VIEW",
+		Description: "The view's own rows stay. A process that still has the view registers it again, and delivers the whole history.",
+		Flags:       []cli.Flag{kindFlag, force()},
+		Action:      on(dropView),
+	}}
+}
+
+// confirm returns an error that says what would be lost, unless -force is set.
+func (s *session) confirm(format string, args ...any) error {
+	if s.Bool("force") {
+		return nil
+	}
+	return foundf("this would permanently "+format+".\nTo accept the loss, set -force", args...)
+}
+
+// serviceKey finds the one kind that has a log for the first argument.
+func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, err error) {
+	kinds, err := s.chosen(ctx)
+	if err != nil {
+		return "", key, err
+	}
+	for _, name := range kinds {
+		logs, ok := s.Store.Kind(name).(durable.LogEngine)
+		if !ok {
+			continue
+		}
+		switch log, err := logs.ReadLog(ctx, s.args[0], nil); {
+		case err != nil:
+			return "", key, err
+		case log.Fence != 0 && kind != "":
+			return "", key, usagef("several kinds have a log %s: choose one with -kind", failure.Quote(s.args[0]))
+		case log.Fence != 0:
+			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
+		}
+	}
+	if kind == "" {
+		err = foundf("the store has no log %s", failure.Quote(s.args[0]))
+	}
+	return kind, key, err
+}
+
+func deleteKey(ctx context.Context, s *session) error {
+	kind, key, err := s.serviceKey(ctx)
+	if err != nil {
+		return err
+	}
+	log, err := key.Read(ctx)
+	name, outcome := kind+" "+failure.Quote(key.Name), "is deleted"
+	switch {
+	case err != nil:
+	case s.Bool("purge"):
+		outcome = "is purged"
+		err = cmp.Or(key.CheckPurge(ctx, log), s.confirm("forget %s and its IDs: a repeated request, a late delivery, "+
+			"another service's route or a waiting timer would be applied to a new key", name))
+		if err == nil {
+			err = key.Purge(ctx, log)
+		}
+	case !s.Bool("force"):
+		err = cmp.Or(key.CheckDelete(ctx, log), s.confirm("erase the state and %d entries of %s", log.Len-log.First, name))
+	default:
+		_, err = key.Delete(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(s.Root().Writer, name, outcome)
+	return erase.Scrub(ctx, key.Engine, storeRetry)
+}
+
+func trimKey(ctx context.Context, s *session) error {
+	before, err := strconv.ParseInt(s.args[1], 10, 64)
+	if err != nil || before < 0 {
+		return usagef("the offset %q is not a number from 0 up", s.args[1])
+	}
+	if !s.IsSet("state-version") {
+		return usagef("set -state-version to the Definition.Version of the running service: a key with another needs its entries")
+	}
+	kind, key, err := s.serviceKey(ctx)
+	if err != nil {
+		return err
+	}
+	name := kind + " " + failure.Quote(key.Name)
+	first, err := key.Trim(ctx, before, func(log erase.Log) error {
+		if stored := log.State.Version; stored != s.Int("state-version") && !log.State.Deleted {
+			return foundf("the state of %s has version %d, so its entries are needed to rebuild it: use Service.Trim", name, stored)
+		}
+		return s.confirm("erase %d entries of %s, which no other version can then rebuild from",
+			max(0, min(before, log.Len-1)-log.First), name)
+	})
+	if err != nil {
+		return err
+	}
+	if fmt.Fprintln(s.Root().Writer, name, "starts at offset", first); first < before {
+		fmt.Fprintln(s.Root().Writer, "the last entry stays, with its command and events")
+	}
+	return erase.Scrub(ctx, key.Engine, storeRetry)
+}
+
+func dropView(ctx context.Context, s *session) error {
+	if err := erase.CheckDrop(s.args[0]); err != nil {
+		return err
+	}
+	v, _, err := s.entry(ctx, s.args[0], "0")
+	if err != nil {
+		return err
+	}
+	lag, err := v.lag(ctx)
+	if err = cmp.Or(err, s.confirm("delete the checkpoints of %s %s, which has %d pending keys", v.Kind, v.View, lag.Pending)); err != nil {
+		return err
+	}
+	if err = v.untypedLogs().Drop(ctx, v.View); err == nil {
+		fmt.Fprintln(s.Root().Writer, v.Kind, v.View, "is dropped")
+	}
+	return err
+}

@@ -1,0 +1,84 @@
+package goferry_test
+
+import (
+	"context"
+	"iter"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/memengine"
+)
+
+// A lost reply or a late write neither fails a deletion nor repeats it.
+func TestDeleteWithFaults(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		often := faults.Rate{P: 0.3}
+		f := faults.New(faults.Plan{Seed: 1, Commit: faults.Mix{Lost: often, Late: often}})
+		s := open(t, goferry.WithFaults(db, f), bank())
+		for i := range 20 {
+			equal(t, submit(t, s, "k", i, Deposit{limit}, nil).Offset, int64(2*i))
+			settle(t, s)
+			wantErr(t, s.Delete(t.Context(), "k"), nil)
+		}
+	})
+}
+
+// A follower sees the tombstone, and does not mistake the log after a purge for its own.
+func TestFollowThroughADeletion(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, bank())
+		first := submit(t, s, "k", 0, Deposit{1}, nil)
+		next, stop := iter.Pull2(s.Follow(t.Context(), "k", 0))
+		defer stop()
+		next()
+		wantErr(t, s.Delete(t.Context(), "k"), nil)
+		tombstone, _, _ := next()
+		equal(t, tombstone.Deleted, true)
+		wantErr(t, s.Purge(t.Context(), "k"), nil)
+		time.Sleep(time.Millisecond) // Virtual time would give both logs the same timestamps.
+		for id := range 3 {
+			equal(t, submit(t, s, "k", id, Deposit{1}, nil).UID() == first.UID(), false)
+		}
+		_, err, _ := next()
+		wantErr(t, err, goferry.ErrTrimmed)
+	})
+}
+
+// smallRows is a database that stores at most 1,000 bytes of state.
+type smallRows struct{ durable.LogEngine }
+
+func (d smallRows) Kind(string) durable.Kind { return durable.LogsOnly(d) }
+
+func (d smallRows) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
+	if len(state) > 1000 {
+		return 0, nil, &backends.Error{Class: backends.ErrRefused, Err: backends.ErrTooLarge}
+	}
+	return d.LogEngine.CommitLog(ctx, key, fence, state, added)
+}
+
+// The previous version's state neither keeps an overwritten value nor limits the new one.
+func TestPreviousStateGivesWay(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db, d := smallRows{memengine.New()}, goferry.Define("text", echo, func(_, text string) string { return text })
+		older := open(t, db, d)
+		d.Version++
+		newer := open(t, db, d)
+		for key, text := range map[string]string{"large": strings.Repeat("x", 900), "trimmed": "old"} {
+			submit(t, older, key, 1, text, nil)
+			submit(t, newer, key, 2, text+"2", nil)
+			if key == "trimmed" {
+				trim(t, newer, key, goferry.End)
+			}
+			log, err := newer.Store().Read(t.Context(), key)
+			wantErr(t, err, nil)
+			equal(t, log.State.Previous, envelope.Snapshot{})
+			wantState(t, newer, key, text+"2")
+		}
+	})
+}
