@@ -115,7 +115,7 @@ func (s *Service[S, C, E]) page(ctx context.Context, key string, offset int64, l
 		return nil, fmt.Errorf("%w: the offset %d is negative or the limit %d is not positive", ErrInvalid, offset, limit)
 	}
 	return retryRead(ctx, s.model.Retry, key, func(ctx context.Context) ([]Entry[E], error) {
-		log, err := s.store.Read(ctx, key)
+		log, err := envelope.ReadMarks(ctx, s.store, key)
 		if err != nil {
 			return nil, err
 		}

@@ -108,6 +108,14 @@ type KeyRegistrar interface {
 	Registering(ctx context.Context, view string) (bool, error)
 }
 
+// MarkReader is a [LogEngine] that can read a log without its state.
+//
+// Without it, the histories and background views of a service fetch states that they do not use.
+type MarkReader interface {
+	// ReadMarks is ReadLog without IDs. It may omit State.
+	ReadMarks(ctx context.Context, key string) (StoredLog, error)
+}
+
 // TurnEngine is an [Engine] or [LogEngine] that can queue the processes that write one key. A fold
 // joins the queue after a conflict, or if its read is Contended. Turns only avoid conflicts: safety
 // rests on the fences.

@@ -44,7 +44,7 @@ func (e engine) commit(ctx context.Context, c logCommit) (backends.Fence, []back
 	}
 	var stored durable.StoredLog
 	var reserved reservation
-	u := logUpdate{p: e.partition(c.key), view: c.view, shared: c.shared && size <= chunkBytes}
+	u := logUpdate{p: e.partition(c.key), view: c.view, stateless: true, shared: c.shared && size <= chunkBytes}
 	u.apply = func(ctx context.Context, w *writeSet, l *logState) error {
 		err := e.append(ctx, w, l, c, reserved)
 		stored.Fence, stored.Marks = l.head.Fence, l.publicMarks()

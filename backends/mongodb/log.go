@@ -35,13 +35,25 @@ func (l *logState) publicMarks() (marks []backends.Mark) {
 
 // loadLogs returns a state for every partition, in one request.
 func (d *DB) loadLogs(ctx context.Context, partitions ...partition) (map[partition]*logState, error) {
+	return d.findLogs(ctx, true, partitions...)
+}
+
+// findLogs is loadLogs, with or without the states. A head that lacks its state must not be put back.
+func (d *DB) findLogs(ctx context.Context, withState bool, partitions ...partition) (map[partition]*logState, error) {
 	logs := make(map[partition]*logState, len(partitions))
 	ranges := make([]bson.M, len(partitions))
 	for i, p := range partitions {
 		logs[p] = &logState{p: p}
 		ranges[i] = bson.M{"_id": bson.M{"$gte": p.head().ID, "$lte": p.queue().ID}}
 	}
-	found, err := find[bson.Raw](ctx, d, inRanges(partitions, ranges))
+	if len(partitions) == 0 {
+		return logs, nil
+	}
+	q := inRanges(partitions, ranges)
+	if !withState {
+		q.fields = bson.M{"state": 0}
+	}
+	found, err := find[bson.Raw](ctx, d, q)
 	for i := 0; i < len(found) && err == nil; i++ {
 		l := logs[partition(found[i].Lookup("k").StringValue())]
 		switch found[i].Lookup("_id").StringValue() {
@@ -72,14 +84,22 @@ func (e engine) lockLogs(ctx context.Context, w *writeSet, partitions ...partiti
 	return logs, r, err
 }
 
-// ReadLog copies all bytes, because callers share a read and their codecs may keep what they decode.
-func (e engine) ReadLog(ctx context.Context, key string, ids []string) (log durable.StoredLog, err error) {
+func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
+	return e.readLog(ctx, key, ids, true)
+}
+
+func (e engine) ReadMarks(ctx context.Context, key string) (durable.StoredLog, error) {
+	return e.readLog(ctx, key, nil, false)
+}
+
+// readLog copies all bytes, because callers share a read and their codecs may keep what they decode.
+func (e engine) readLog(ctx context.Context, key string, ids []string, withState bool) (log durable.StoredLog, err error) {
 	if err := checkNames(key); err != nil {
 		return log, err
 	}
 	p := e.partition(key)
 	refs := p.ids().children(ids)
-	result, err := e.read(ctx, read{p: p, log: true, ids: refs})
+	result, err := e.read(ctx, read{p: p, log: true, state: withState, ids: refs})
 	if err != nil {
 		return log, err
 	}

@@ -55,7 +55,7 @@ func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 // no longer reaches the end of the log and needs no lock: a busy key cannot starve its view.
 func (e engine) move(ctx context.Context, key string, read backends.Mark, move backends.Move, view txFunc) (backends.Mark, error) {
 	var moved backends.Mark
-	u := logUpdate{p: e.partition(key), shared: view == nil && len(move.Left)+len(move.Done) == 0}
+	u := logUpdate{p: e.partition(key), stateless: true, shared: view == nil && len(move.Left)+len(move.Done) == 0}
 	if view != nil {
 		u.view = read.View
 	}

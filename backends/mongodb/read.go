@@ -3,6 +3,7 @@ package mongodb
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -16,6 +17,7 @@ type read struct {
 	p        partition
 	docs     []ref
 	log      bool  // The head and the checkpoints.
+	state    bool  // With log: the state too.
 	ids      []ref // With log: the entries that have these IDs.
 	from, to int64 // With log: these entries, if they are few and small.
 
@@ -60,12 +62,14 @@ func (d *DB) readTogether(ctx context.Context, s *shard, reads []*read) []error 
 
 // serve sets the result of reads. The number of its requests does not depend on theirs.
 func (d *DB) serve(ctx context.Context, reads []*read) (err error) {
-	var all, logs []partition
+	var all, logs, states []partition
 	var docs, ids []ref
 	result := &readResult{docs: map[ref]bson.Raw{}}
 	for _, r := range reads {
 		r.result, all, docs, ids = result, append(all, r.p), append(docs, r.docs...), append(ids, r.ids...)
-		if r.log {
+		if r.state {
+			states = append(states, r.p)
+		} else if r.log {
 			logs = append(logs, r.p)
 		}
 	}
@@ -77,12 +81,17 @@ func (d *DB) serve(ctx context.Context, reads []*read) (err error) {
 		for _, raw := range found {
 			result.docs[ref{raw.Lookup("_id").StringValue(), partition(raw.Lookup("k").StringValue())}] = raw
 		}
-		if err != nil || len(logs) == 0 {
+		if err != nil || len(logs)+len(states) == 0 {
 			return err
 		}
-		if result.logs, err = d.loadLogs(ctx, logs...); err != nil {
+		if result.logs, err = d.findLogs(ctx, false, logs...); err != nil {
 			return err
 		}
+		whole, err := d.loadLogs(ctx, states...)
+		if err != nil {
+			return err
+		}
+		maps.Copy(result.logs, whole)
 		ids = slices.DeleteFunc(ids, func(id ref) bool { return result.logs[id.Partition].head.Fence == 0 })
 		if result.byID, err = d.entriesByID(ctx, ids); err != nil {
 			return err

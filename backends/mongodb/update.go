@@ -22,6 +22,8 @@ type logUpdate struct {
 	// shared lets other keys into the transaction. apply must then be quick, and write nothing if it
 	// fails.
 	shared bool
+	// stateless promises that apply does not write the head without giving it a new state.
+	stateless bool
 }
 
 func (u *logUpdate) key() share.Key { return u.p.in(u.view) }
@@ -38,7 +40,7 @@ func (d *DB) update(ctx context.Context, u logUpdate) error {
 		}
 	}
 	return d.transact(ctx, u.p, u.view, func(ctx context.Context, w *writeSet) error {
-		logs, err := d.loadLogs(ctx, u.p)
+		logs, err := d.findLogs(ctx, !u.stateless, u.p)
 		if err != nil {
 			return err
 		}
@@ -53,14 +55,14 @@ const sharedTries = 8
 // updateTogether runs one transaction for all updates. If that is rejected, each caller runs its
 // own, so a locked key or an invalid entry affects no other.
 func (d *DB) updateTogether(ctx context.Context, s *shard, updates []*logUpdate) []error {
-	partitions := make([]partition, len(updates))
+	partitions, withState := make([]partition, len(updates)), false
 	for i, u := range updates {
-		partitions[i] = u.p
+		partitions[i], withState = u.p, withState || !u.stateless
 	}
 	errs := make([]error, len(updates))
 	var logsFailed, viewsFailed bool
 	body := func(ctx context.Context, w *writeSet) error {
-		logs, err := d.loadLogs(ctx, partitions...)
+		logs, err := d.findLogs(ctx, withState, partitions...)
 		if err != nil {
 			return err
 		}

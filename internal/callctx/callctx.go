@@ -6,6 +6,7 @@
 //	fold            -> durable     [Writer]
 //	projected.InTx  -> durable     [WithTx]
 //	audit           -> durable     [WithRepair]
+//	envelope        -> durable     [NoStateKey]
 //	durable         -> projected   [WithDecoder]
 //
 // Package fold imports this package, so it may use only the standard library.
@@ -47,6 +48,9 @@ func TellerOf(ctx context.Context) (Teller, bool) {
 	teller, ok := ctx.Value(TellerKey{}).(Teller)
 	return teller, ok
 }
+
+// NoStateKey is in the context of a log's Read if the caller does not need the state.
+type NoStateKey struct{}
 
 type txKey struct{}
 

@@ -6,9 +6,11 @@
 package envelope
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/internal/isolate"
 	"github.com/goferry/goferry/projected"
 )
@@ -21,6 +23,11 @@ type (
 	Store = projected.TxStore[string, Head, string, *Entry]
 	View  = projected.LogView[Store, string, string, Log]
 )
+
+// ReadMarks returns the offsets and checkpoints of a log. It omits the [Head], which may be large.
+func ReadMarks(ctx context.Context, store Store, key string) (Log, error) {
+	return store.Read(context.WithValue(ctx, callctx.NoStateKey{}, true), key)
+}
 
 // JSON is an immutable json.RawMessage.
 type JSON string

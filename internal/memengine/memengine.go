@@ -47,6 +47,13 @@ func (e Engine) ReadLog(ctx context.Context, key string, ids []string) (durable.
 	return stored, nil
 }
 
+// ReadMarks implements [durable.MarkReader].
+func (e Engine) ReadMarks(ctx context.Context, key string) (durable.StoredLog, error) {
+	log, err := e.ReadLog(ctx, key, nil)
+	log.State = nil
+	return log, err
+}
+
 func storedEntry(at backends.At[string, []byte]) durable.StoredEntry {
 	return durable.StoredEntry{Pos: at.Pos, ID: at.ID, Body: at.Entry, Trimmed: at.Trimmed}
 }

@@ -54,7 +54,7 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 	c.mu.Unlock()
 	reading, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	log, err := c.store.Read(reading, key)
+	log, err := envelope.ReadMarks(reading, c.store, key)
 	if err != nil {
 		return 0, err
 	}

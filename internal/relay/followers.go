@@ -93,7 +93,7 @@ func (f *Followers) poll(ctx context.Context, key string, k *followed) {
 			return
 		}
 		reading, cancel := context.WithTimeout(ctx, timeout)
-		log, err := f.store.Read(reading, key)
+		log, err := envelope.ReadMarks(reading, f.store, key)
 		cancel()
 		if err != nil {
 			log.Len = -1 // The readers try themselves, and report the error.

@@ -16,6 +16,7 @@ var optionals = []struct {
 	{"TxChooser", has[durable.TxEngine], has[durable.TxChooser]},
 	{"ViewRepairer", has[durable.TxEngine], has[durable.ViewRepairer]},
 	{"KeyRegistrar", is[durable.LogEngine], has[durable.KeyRegistrar]},
+	{"MarkReader", is[durable.LogEngine], has[durable.MarkReader]},
 	{"TurnEngine", is[any], has[durable.TurnEngine]},
 	{"StopReporter", is[any], has[durable.StopReporter]},
 	{"Scrubber", is[durable.LogEngine], has[durable.Scrubber]},
