@@ -15,7 +15,7 @@ import (
 	"github.com/goferry/goferry/internal/memengine"
 )
 
-// A lost reply or a late write neither fails a deletion nor repeats it.
+// L107: a lost reply or a late write neither fails a deletion nor repeats it.
 func TestDeleteWithFaults(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		often := faults.Rate{P: 0.3}
@@ -29,7 +29,7 @@ func TestDeleteWithFaults(t *testing.T) {
 	})
 }
 
-// A follower sees the tombstone, and does not mistake the log after a purge for its own.
+// L107: a follower sees the tombstone, and does not mistake the log after a purge for its own.
 func TestFollowThroughADeletion(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
@@ -62,7 +62,7 @@ func (d smallRows) CommitLog(ctx context.Context, key string, fence backends.Fen
 	return d.LogEngine.CommitLog(ctx, key, fence, state, added)
 }
 
-// The previous version's state neither keeps an overwritten value nor limits the new one.
+// L109: the previous version's state neither keeps an overwritten value nor limits the new one.
 func TestPreviousStateGivesWay(t *testing.T) {
 	bubble(t, func(t *testing.T, _ goferry.DB) {
 		db, d := smallRows{memengine.New()}, goferry.Define("text", echo, func(_, text string) string { return text })

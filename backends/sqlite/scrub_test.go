@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// While the database is open, no free page, free cell or log frame holds an erased value. With
+// L110: while the database is open, no free page, free cell or log frame holds an erased value. With
 // many keys SQLite also rebalances pages, which leaves fragments that only the documented VACUUM removes.
 func TestErasedValuesLeaveTheFiles(t *testing.T) {
 	t.Parallel()
