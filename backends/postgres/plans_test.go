@@ -159,7 +159,10 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 		_, _, err := e.CommitLog(ctx, "hot", hot().Fence, body, []durable.StoredEntry{{Pos: hot().Len, ID: fmt.Sprint(key, i), Body: body}})
 		noError(t, err)
 	}
-	log := hot()
+	pair := []durable.StoredEntry{{Pos: hot().Len, ID: key + "a", Body: body}, {Pos: hot().Len + 1, ID: key + "b", Body: body}}
+	_, _, pairErr := e.CommitLog(ctx, "hot", hot().Fence, body, pair)
+	noError(t, pairErr)
+	log := must(e.ReadLog(ctx, "hot", []string{key + "a"}))
 	mark := must(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
 	must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
