@@ -126,7 +126,9 @@ func TestWritesSkipUnmodelledColumns(t *testing.T) {
 	t.Parallel()
 	users := usersTable("a")
 	users.columns = map[string]int{"id": 0, "note": 1, "name": 2, "_version": 3}
-	assert.Must(t, applyGroup(map[string]*table{"Users": users}, groupOf(set("1", "a", 1))))
+	if err := applyGroup(map[string]*table{"Users": users}, groupOf(set("1", "a", 1))); err != nil {
+		t.Fatal(err)
+	}
 	assert.Equal(t, shorthand(users.requests()), "write 2:0, write 2:2")
 	touched, keys := users.aftermath()
 	if !slices.Equal(touched, []int{1, 2, 3}) || keys[2] != "a" {
@@ -138,7 +140,9 @@ func TestTablesAreClonedDeeply(t *testing.T) {
 	t.Parallel()
 	shared := usersTable("a", "b")
 	mine := shared.clone()
-	assert.Must(t, applyGroup(map[string]*table{"Users": mine}, groupOf(set("1", "a", 1), del("2", "b", 1), put("3", "c"))))
+	if err := applyGroup(map[string]*table{"Users": mine}, groupOf(set("1", "a", 1), del("2", "b", 1), put("3", "c"))); err != nil {
+		t.Fatal(err)
+	}
 	if got := shared.requests(); len(got) != 0 || len(shared.rows) != 2 {
 		t.Errorf("the table that was cloned changed: %q", shorthand(got))
 	}

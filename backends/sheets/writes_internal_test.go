@@ -63,7 +63,9 @@ func TestNewRowsAreWrittenInParts(t *testing.T) {
 	for i := range 201 {
 		tasks = append(tasks, put(fmt.Sprint(i), fmt.Sprint("k", i)))
 	}
-	assert.Must(t, applyGroup(map[string]*table{"Users": users}, groupOf(tasks...)))
+	if err := applyGroup(map[string]*table{"Users": users}, groupOf(tasks...)); err != nil {
+		t.Fatal(err)
+	}
 	assert.Equal(t, shorthand(users.requests()), "room 3+201, write 3:0, write 103:0, write 203:0")
 }
 

@@ -8,7 +8,7 @@ import (
 
 // tools matches the packages of the core that no program needs for its writes: those for operators,
 // simulations, tests and this repository itself.
-var tools = regexp.MustCompile(`/(audit|sim|cmd|storetest|enginetest)(/|$)`)
+var tools = regexp.MustCompile(`/(audit|sim|cmd|storetest|enginetest|servicetest)(/|$)`)
 
 // TestTheCoreNeedsNoOtherModule checks that the other packages of the core import only the standard
 // library and one another.

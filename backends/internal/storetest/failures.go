@@ -111,11 +111,18 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			_, _, err := e.CommitLogWith(ctx, "n", 0, []byte("1"), entryAt(0), "v", write)
 			return err
 		}},
-		{"CommitLog past a checkpoint", func() error { _, _, err := e.CommitLog(ctx, "l", log.Fence, []byte("1"), entryAt(end+2)); return err }},
+		{"CommitLog of two entries, past a checkpoint", func() error {
+			_, _, err := e.CommitLog(ctx, "l", log.Fence, []byte("1"), append(entryAt(end+2), entryAt(end+3)...))
+			return err
+		}},
 		{"RegisterKey", func() error { return e.RegisterKey(ctx, "l", "v") }},
 		{"Registering", func() error { _, err := e.Registering(ctx, "v"); return err }},
 		{"RepairView", func() error { return e.RepairView(ctx, "l", "v", write) }},
 		{"TrimLog", func() error { _, _, err := e.TrimLog(ctx, "l", 5); return err }},
+		{"ExpireLog", func() error {
+			_, err := e.(durable.Expirer).ExpireLog(ctx, "l", []durable.StoredEntry{{Pos: 5, ID: "5"}, {Pos: 6, ID: "6", Body: []byte("1")}})
+			return err
+		}},
 		{"RestoreLog", func() error {
 			_, err := e.RestoreLog(ctx, "m", 0, durable.StoredLog{First: 1, Len: end, State: []byte("1"), Marks: []backends.Mark{{View: "v"}}, Found: entries})
 			return err
