@@ -109,6 +109,31 @@ func TestViewErrors(t *testing.T) {
 	}
 }
 
+// L50: neither a savepoint nor a Tx that a view has left can undo or add to later writes.
+func TestViewLeavesNothingOpen(t *testing.T) {
+	t.Parallel()
+	db := openWithTables(t, false)
+	var kept *Tx
+	alone := func(query string) write {
+		return func(t *tx) error {
+			return t.run(context.Background(), func(ctx context.Context, tx any) error {
+				kept = tx.(*Tx)
+				_, err := kept.Exec(ctx, query)
+				return err
+			})
+		}
+	}
+	errs := db.commit(t.Context(), []write{alone("SavePoint mine"), put("between", "1"), alone("ROLLBACK TO mine"), alone("SELECT 1")})
+	if errors.Join(errs[0], errs[1], errs[3]) != nil || !errors.Is(errs[2], backends.ErrRefused) {
+		t.Errorf("got %v, want only the third write rejected", errs)
+	}
+	_, late := kept.Exec(t.Context(), "DELETE FROM record")
+	var records int
+	if err := db.readers.QueryRow("SELECT count(*) FROM record").Scan(&records); records != 1 || err != nil || late == nil {
+		t.Errorf("got %d records, %v, and %v for a late statement", records, err, late)
+	}
+}
+
 func TestForeignKeysAreOffByDefault(t *testing.T) {
 	t.Parallel()
 	if errs := openWithTables(t, false).commit(t.Context(), []write{executing("INSERT INTO child VALUES (1, 1)").write}); errs[0] != nil {

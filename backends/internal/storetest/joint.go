@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -115,6 +116,12 @@ func unreadCommits[Tx any](t *testing.T, s *till[Tx]) {
 	want := backends.ErrCommitted
 	if _, checks := durable.As[hint.Checker](s.tables.Kind("any")); checks {
 		want = backends.ErrConflict
+		turns, _ := durable.As[durable.TurnEngine](s.tables.Kind("unread"))
+		release := turns.TakeTurn(t.Context(), "unread", time.Minute, time.Minute)
+		if err := commit("out of turn", idle); !errors.Is(err, want) {
+			t.Errorf("an unread commit in another writer's turn: got %v, want a conflict", err)
+		}
+		release()
 	}
 	if err := commit("1", idle); !errors.Is(err, want) {
 		t.Errorf("an unread commit of a stored ID: got %v, want %v", err, want)
