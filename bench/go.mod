@@ -6,7 +6,7 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261226021514-87e48e5b93ea
+	github.com/goferry/goferry v0.0.0-20261226023528-bbe750e2d2f0
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261226021514-87e48e5b93ea

@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261226021514-87e48e5b93ea
+	github.com/goferry/goferry v0.0.0-20261226023528-bbe750e2d2f0
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
