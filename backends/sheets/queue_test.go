@@ -2,11 +2,13 @@ package sheets_test
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -419,5 +421,33 @@ func TestSheetsAreWrittenInOrder(t *testing.T) {
 			w.processAll(q)
 		}
 		w.wantColumn(colStatus, slices.Repeat([]string{"done"}, 24)...)
+	})
+}
+
+// A projection may outlive its batch. When it then retries and fails, later batches still get their turn.
+func TestAnAbandonedProjectionKeepsNoTurn(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		var committed atomic.Bool
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			if committed.Load() {
+				return sheetstest.Fault{Delay: 10 * time.Second, Kind: sheetstest.Forbidden}
+			}
+			committed.Store(c.Write)
+			return sheetstest.Fault{}
+		})
+		ctx, cancel := context.WithTimeout(w.Context(), 3*time.Second)
+		defer cancel()
+		out, err := q.Submit(ctx, insert("t1", "u1", "Ann"))
+		w.must(err)
+		if !errors.Is(out.Err, projected.ErrStillProjecting) {
+			w.Fatalf("got %v (%v), want an answer before the projection ends", out.Status, out.Err)
+		}
+		quiet()
+		w.server.SetFaults(nil)
+		_, err = q.Submit(w.Context(), insert("t2", "u2", "Bob"))
+		w.must(err)
+		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
@@ -147,22 +148,33 @@ func (q *Queue) others() time.Duration {
 }
 
 // caller is the queue as the environment of one call of a fold: the call has its turn from its read
-// to its commit.
+// to its commit. Its projection may run beside the call, and continue after it.
 type caller struct {
 	*Queue
-	inTurn bool
+	phase atomic.Int32
 }
+
+// The phases of a caller.
+const (
+	beforeTurn = iota
+	inTurn
+	afterTurn
+)
 
 // readShared returns the newest state without a turn, for a call that enqueues nothing.
 func (c *caller) readShared(ctx context.Context, _ string) (*state, error) { return c.read(ctx) }
 
-// readInTurn takes the turn if the call does not have it, and returns the newest state.
+// readInTurn takes the turn if the call does not have it, and returns the newest state. When a
+// projection reads again it takes no turn, because the call may have returned and would not release it.
 func (c *caller) readInTurn(ctx context.Context, _ string) (*state, error) {
-	if !c.inTurn {
+	switch c.phase.Load() {
+	case afterTurn:
+		return c.read(ctx)
+	case beforeTurn:
 		if err := c.take(ctx); err != nil {
 			return nil, err
 		}
-		c.inTurn = true
+		c.phase.Store(inTurn)
 	}
 	if err := c.giveWay(ctx); err != nil {
 		return nil, err
@@ -172,8 +184,7 @@ func (c *caller) readInTurn(ctx context.Context, _ string) (*state, error) {
 
 // leave ends the turn, if the call has it.
 func (c *caller) leave() {
-	if c.inTurn {
-		c.inTurn = false
+	if c.phase.Swap(afterTurn) == inTurn {
 		c.turns.Release(1)
 	}
 }
