@@ -80,3 +80,46 @@ func TestPatientCallers(t *testing.T) {
 		}
 	})
 }
+
+// However a caller waits, it gets the error of its call.
+func TestErrorsReachTheirCallers(t *testing.T) {
+	t.Parallel()
+	failed := errors.New("failed")
+	for _, inline := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := share.New(share.Config[error]{Workers: 1, Max: 1, Inline: inline, Run: func(_ context.Context, ops []error) []error { return ops }})
+			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), lazy.PatientKey{}, true), time.Minute)
+			for _, want := range []error{failed, nil, context.Canceled, share.ErrAlone} {
+				assert.ErrorIs(t, g.Do(ctx, want), want)
+			}
+			cancel()
+			assert.ErrorIs(t, g.Do(ctx, nil), context.Canceled)
+			g.Close()
+			assert.ErrorIs(t, g.Do(t.Context(), nil), share.ErrClosed)
+			assert.ErrorIs(t, g.Do(t.Context(), nil), share.ErrClosed)
+		})
+	}
+}
+
+// L83: when a slow call has ended, the worker that replaced it is the only one.
+func TestReplacedWorkersLeave(t *testing.T) {
+	t.Parallel()
+	for _, inline := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g, _ := sleeping(share.Config[time.Duration]{Inline: inline, Slow: slow})
+			defer g.Close()
+			for range 3 { // More than may be slow at once.
+				var all sync.WaitGroup
+				began := time.Now()
+				for _, call := range [][2]time.Duration{{time.Second, time.Second}, {slow / 2, slow * 3 / 2}} {
+					all.Go(func() {
+						assert.NoError(t, g.Do(t.Context(), call[0]))
+						assert.Equal(t, time.Since(began), call[1])
+					})
+					synctest.Wait()
+				}
+				all.Wait()
+			}
+		})
+	}
+}
