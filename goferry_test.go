@@ -2,6 +2,7 @@ package goferry_test
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -36,6 +37,13 @@ func TestOpenReportsMistakes(t *testing.T) {
 		"not a subscription":            func(d *definition) { *d = bank(inTx.Since(time.Unix(0, 0))) },
 		"the zero time":                 func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Time{})) },
 		"the current time":              func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Now())) },
+		`view "t" is nil`:               func(d *definition) { *d = bank(goferry.TxView[int, Event]("t", nil)) },
+		`view "s" is nil`:               func(d *definition) { *d = bank(goferry.Subscription[Event]("s", nil)) },
+		`view "b" is nil`:               func(d *definition) { *d = bank(goferry.BatchSubscription[Event]("b", nil)) },
+		"evolve is nil":                 func(d *definition) { *d = goferry.Define("bank", decide, nil) },
+		"decide or":                     func(d *definition) { *d = goferry.Define[int, Command]("bank", nil, evolve) },
+		"MaxCommandBytes":               func(d *definition) { d.MaxCommandBytes = -1 },
+		"MaxStateBytes":                 func(d *definition) { d.MaxStateBytes = -1 },
 		"instrument: broken": func(d *definition) {
 			d.Instrument = func(goferry.Pipeline) (func() error, error) { return nil, errBroken }
 		},
@@ -48,6 +56,12 @@ func TestOpenReportsMistakes(t *testing.T) {
 	}
 	_, err := goferry.Open(t.Context(), nil, bank())
 	wantText(t, err, "db is nil")
+	_, err = goferry.Open(t.Context(), goferry.Memory(), goferry.Define("s", echo[fmt.Stringer, int], func(s fmt.Stringer, _ int) fmt.Stringer { return s }))
+	wantText(t, err, "is an interface")
+	named := version0(nothing)
+	named.Commands = map[string]int{"n": 0}
+	_, err = goferry.Open(t.Context(), goferry.Memory(), named)
+	wantText(t, err, "is not an interface")
 	_, err = goferry.Open(t.Context(), struct{ goferry.DB }{goferry.Memory()}, bank())
 	wantText(t, err, "Memory has no Kind")
 }

@@ -137,3 +137,18 @@ func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
 		wantState(t, s, "b", 1)
 	})
 }
+
+// L75: the messages of one entry arrive in the order of its events.
+func TestMessagesFollowTheirEvents(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s := open(t, db, bankWith(func(balance int, command Command) ([]Event, error) {
+			if _, ok := command.(Transfer); ok {
+				return []Event{Sent{"b", limit}, Sent{"b", 1}}, nil // Only the first fits.
+			}
+			return decide(balance, command)
+		}))
+		submit(t, s, "a", 1, Transfer{}, nil)
+		settle(t, s)
+		wantState(t, s, "b", limit)
+	})
+}

@@ -1,8 +1,10 @@
 package goferry_test
 
 import (
+	"fmt"
 	"iter"
 	"math"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -64,5 +66,27 @@ func TestFollow(t *testing.T) {
 		defer stop()
 		_, err, _ := next()
 		wantErr(t, err, goferry.ErrTrimmed)
+	})
+}
+
+func TestKeysComeInPages(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s, want := open(t, db, bank()), []string{}
+		for i := range 300 {
+			key := fmt.Sprint(1000 + i)
+			if submit(t, s, key, 1, Deposit{1}, nil); i%100 == 7 {
+				wantErr(t, s.Delete(t.Context(), key), nil)
+			} else {
+				want = append(want, key)
+			}
+		}
+		var got []string
+		for key, err := range s.Keys(t.Context()) {
+			wantErr(t, err, nil)
+			got = append(got, key)
+		}
+		slices.Sort(got)
+		equal(t, got, want)
+		wantErr(t, firstError(s.Keys(t.Context())), nil) // It must stop when the loop does.
 	})
 }

@@ -2,6 +2,7 @@ package goferry_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
 )
@@ -42,6 +44,8 @@ func TestRetentionMustMakeSense(t *testing.T) {
 		_, err := goferry.Open(t.Context(), goferry.Memory(), d)
 		wantText(t, err, "Retention.")
 	}
+	d.Retention = goferry.Retention{Entries: time.Second, IDs: time.Second}
+	open(t, goferry.Memory(), d)
 	db := newKinds()
 	db["bank"] = struct{ durable.LogEngine }{db["bank"]}
 	_, err := goferry.Open(t.Context(), db, retaining(bank()))
@@ -198,5 +202,22 @@ func TestRetentionIsSharedPacedAndIsolated(t *testing.T) {
 		}
 		equal(t, strings.Count(logged.String(), "retention"), 1)
 		time.Sleep(270 * time.Second) // Close ends the next pass.
+	})
+}
+
+// L112: a late message is not applied once its sender's log has been replaced.
+func TestALateMessageOfAPurgedSender(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		frozen, err := goferry.OpenIdle(t.Context(), db, bank())
+		wantErr(t, err, nil)
+		submit(t, frozen, "a", 0, Transfer{"k", 0}, nil)
+		deliver := frozen.ReadMessage(t.Context(), "a", 0)
+		submit(t, frozen, "k", 0, Deposit{1}, nil)
+		submit(t, frozen, "k", 1, Deposit{1}, nil)
+		wantErr(t, errors.Join(assert.Err(frozen.Trim(t.Context(), "k", goferry.End)), frozen.Purge(t.Context(), "a")), nil)
+		time.Sleep(11 * time.Minute)
+		submit(t, frozen, "a", 0, Transfer{"k", 0}, nil)
+		wantText(t, deliver(), "already")
+		time.Sleep(time.Minute) // Its lanes stop.
 	})
 }

@@ -351,3 +351,16 @@ func TestAnEntryThatARouteIgnoresCostsOnlyItsCommit(t *testing.T) {
 		equal(t, writes.Load(), 10)
 	})
 }
+
+// L114: a rejected command counts as the predecessor of one that comes in a later batch.
+func TestARouteContinuesAfterARejection(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		d := workers(broken)
+		d.Lanes.MaxBatch = 1
+		w := open(t, db, d)
+		s := open(t, db, dispatcher())
+		assign(t, s, "a", -1, 0, "w", "w", "w")
+		settle(t, s)
+		equal(t, len(historyOf(t, w, "w")), 3)
+	})
+}

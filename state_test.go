@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/schedule"
 )
@@ -162,5 +163,35 @@ func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
 		d.Version = 1
 		delete(d.Events, "sent")
 		submit(t, open(t, db, d), "a", 2, Deposit{1}, backends.ErrUndecodable)
+	})
+}
+
+// L77: the previous state serves only the version that wrote it, and a failing Migrate gives no state.
+func TestAThirdVersion(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		submit(t, open(t, db, version0(nothing)), "k", 1, 1, nil)
+		second := open(t, db, version1(nothing))
+		submit(t, second, "k", 2, 1, nil)
+		d := goferry.Define("sum", echo, func(sum, n int) int { return sum + 10*n })
+		d.Version = 2
+		wantState(t, open(t, db, d), "k", 20)
+
+		trim(t, second, "k", goferry.End)
+		for _, d.Migrate = range []func(int, []byte) (int, error){
+			func(int, []byte) (int, error) { return 0, errBroken },
+			func(int, []byte) (int, error) { panic(errBroken) },
+		} {
+			_, _, err := open(t, db, d).State(t.Context(), "k")
+			wantText(t, err, "broken")
+		}
+	})
+}
+
+func TestForeignLogsAreNotServices(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db := newKinds()
+		_, _, err := db["bank"].CommitLog(t.Context(), "k", 0, []byte("{}"), []durable.StoredEntry{{ID: "1", Body: []byte("{}")}})
+		wantErr(t, err, nil)
+		submit(t, open(t, db, bank()), "k", 2, Deposit{1}, envelope.ErrForeign)
 	})
 }

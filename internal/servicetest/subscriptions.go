@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -72,7 +73,7 @@ func (b *broker) received() (entries, calls int) {
 func batches(keys int) func(scene) {
 	return func(s scene) {
 		n, keys := 5000, keys
-		if !s.store.Virtual { // The number of calls would depend on the speed of the machine.
+		if !s.store.Virtual || testing.Short() { // In real time, the number of calls depends on the machine.
 			n, keys = 500, min(keys, 100)
 		}
 		for _, name := range []string{"live", "backlog"} {

@@ -68,7 +68,7 @@ type options struct {
 
 func main() {
 	parallel := flag.Int("p", 2, "the number of mutants to test at the same time")
-	quick := flag.Bool("quick", false, "use only quick tests, and draw few values for properties")
+	quick := flag.Bool("quick", false, "use only short tests that take up to two seconds, and draw few values for properties")
 	day := flag.String("sample", "", "test a sample that this `date` chooses, of the first package or of one that it chooses too")
 	limit := flag.Duration("for", 0, "how long to test mutants of each package; a sample takes two minutes in all by default, and others as long as they need")
 	flag.Parse()
@@ -245,10 +245,13 @@ func (o options) prepare(ctx context.Context, temp string, texts map[string]stri
 	}
 	limit, env := 20*time.Second, []string(nil)
 	if o.quick {
-		limit, env = time.Second, []string{"RAPID_CHECKS=20"}
+		limit, env = 2*time.Second, []string{"RAPID_CHECKS=20"}
 	}
 	var all []test
 	for _, s := range suites {
+		if o.quick {
+			s.args = append([]string{"-test.short"}, s.args...)
+		}
 		b, err := build(ctx, o.root, temp, s, overlay)
 		if err != nil {
 			return nil, err
