@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -80,5 +81,25 @@ func TestPreviousStateGivesWay(t *testing.T) {
 			equal(t, log.State.Previous, envelope.Snapshot{})
 			wantState(t, newer, key, text+"2")
 		}
+	})
+}
+
+// Consumers store UIDs, so no release may change them.
+func TestUIDsAreStable(t *testing.T) {
+	t.Parallel()
+	equal(t, Entry{Key: "k", ID: "id", Offset: 7, Time: time.UnixMicro(9)}.UID(), "eb77760316b7116c43792d1b98f66000")
+}
+
+// L107: when Delete returns, the awaited views have the tombstone.
+func TestDeleteWaitsForAwaitedViews(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var deleted atomic.Bool
+		s := open(t, db, bank(goferry.AwaitedView("v", func(_ context.Context, entries []Entry) error {
+			deleted.Store(entries[len(entries)-1].Deleted)
+			return nil
+		})))
+		submit(t, s, "a", 1, Deposit{1}, nil)
+		wantErr(t, s.Delete(t.Context(), "a"), nil)
+		equal(t, deleted.Load(), true)
 	})
 }

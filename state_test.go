@@ -158,7 +158,9 @@ func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
 		_, _, err := s.State(t.Context(), "k")
 		wantText(t, err, "raise Definition.Version")
 
-		submit(t, open(t, db, bank()), "a", 1, Transfer{"b", 0}, nil)
+		older := open(t, db, bank())
+		submit(t, older, "a", 1, Transfer{"b", 0}, nil)
+		submit(t, older, "a", "readable", Deposit{1}, nil)
 		d := bank()
 		d.Version = 1
 		delete(d.Events, "sent")
@@ -192,6 +194,12 @@ func TestForeignLogsAreNotServices(t *testing.T) {
 		db := newKinds()
 		_, _, err := db["bank"].CommitLog(t.Context(), "k", 0, []byte("{}"), []durable.StoredEntry{{ID: "1", Body: []byte("{}")}})
 		wantErr(t, err, nil)
-		submit(t, open(t, db, bank()), "k", 2, Deposit{1}, envelope.ErrForeign)
+		s := open(t, db, bank())
+		submit(t, s, "k", 2, Deposit{1}, envelope.ErrForeign)
+		_, _, err = db["bank"].CommitLog(t.Context(), "junk", 0, []byte("junk"), []durable.StoredEntry{{ID: "1", Body: []byte("{}")}})
+		wantErr(t, err, nil)
+		for _, err := range s.Keys(t.Context()) { // They exist, although they cannot be read.
+			wantErr(t, err, nil)
+		}
 	})
 }

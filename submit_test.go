@@ -224,3 +224,19 @@ func TestDecideCannotChangeABigInt(t *testing.T) {
 		}
 	})
 }
+
+// L105: a wrong offset is a certain failure only once the write of an earlier attempt cannot arrive.
+func TestWrongOffsetAfterALateWrite(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		other := open(t, db, bank())
+		hooked, schedule := beforeRead(db)
+		late := faults.New(faults.Plan{Commit: faults.Mix{Late: faults.Rate{P: 1}}, LateBy: -1})
+		schedule(2, func() { submit(t, other, "k", "other", Deposit{2}, nil) })
+		request := goferry.Request[Command]{Key: "k", ID: "1", Command: Deposit{1}, ExpectedOffset: new(int64(0))}
+		_, err := open(t, goferry.WithFaults(hooked, late), bank()).SubmitRequest(t.Context(), request)
+		wantErr(t, err, goferry.ErrWrongOffset)
+		equal(t, failure.IsNotWritten(err), true)
+		late.Land()
+		wantState(t, other, "k", 2)
+	})
+}

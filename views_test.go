@@ -161,3 +161,23 @@ func deposit(t *testing.T, services []*Bank, keys, entries int) {
 	}
 	callers.Wait()
 }
+
+// L102: after a failure, a subscription with a start continues at the entry that failed.
+func TestSinceResumesAfterAFailure(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		old, start := open(t, db, bank()), time.Now().Add(1500*time.Millisecond).Round(0)
+		for id := range 5 {
+			submit(t, old, "a", id, Deposit{1}, nil)
+			time.Sleep(time.Second)
+		}
+		var seen recorder
+		var failed atomic.Bool
+		settle(t, open(t, db, bank(goferry.Subscription("v", func(ctx context.Context, e Entry) error {
+			if e.Offset == 3 && !failed.Swap(true) {
+				return errBroken
+			}
+			return seen.handle(ctx, e)
+		}).Since(start))))
+		equal(t, seen.of("a"), []int64{2, 3, 4})
+	})
+}
