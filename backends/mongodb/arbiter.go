@@ -45,3 +45,34 @@ func (a *arbiter) futile() bool {
 	lost := a.lost.Load()
 	return lost != nil && time.Since(*lost) < time.Second
 }
+
+// keyArbiters has an arbiter for each key that is being written. A trim is exclusive in it: otherwise
+// it would abort the transactions that the key shares with others, or be aborted by them.
+type keyArbiters struct {
+	mu    sync.Mutex
+	inUse map[partition]*usedArbiter // guarded by mu
+}
+
+type usedArbiter struct {
+	*arbiter
+	users int // guarded by keyArbiters.mu
+}
+
+func (k *keyArbiters) run(ctx context.Context, p partition, exclusive bool, transaction func() error) error {
+	k.mu.Lock()
+	a := k.inUse[p]
+	if a == nil {
+		a = &usedArbiter{arbiter: newArbiter()}
+		k.inUse[p] = a
+	}
+	a.users++
+	k.mu.Unlock()
+	defer func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		if a.users--; a.users == 0 {
+			delete(k.inUse, p)
+		}
+	}()
+	return a.run(ctx, exclusive, transaction)
+}

@@ -1,6 +1,7 @@
 package mongodb
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -53,18 +54,19 @@ func (d *DB) chunksAfterGap(ctx context.Context, p partition, from, to int64) ([
 // ExpireLog locks the log only if it trims, so forgetting IDs delays no commit.
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
 	p, before := e.partition(key), entries[len(entries)-1].Pos+1
+	if !slices.ContainsFunc(entries, func(entry durable.StoredEntry) bool { return !entry.Trimmed }) {
+		return "", e.transact(ctx, p, "", func(ctx context.Context, w *writeSet) error {
+			if head, err := get[headDoc](ctx, e.docs, p.head()); err != nil || head.First < before {
+				return cmp.Or(err, errConflict)
+			}
+			return e.replaceEntries(ctx, w, p, entries)
+		})
+	}
 	if _, err := latest[registryDoc](ctx, e.DB, e.registry()); err != nil { // From now on no snapshot has an older one.
 		return "", err
 	}
-	trims := slices.ContainsFunc(entries, func(entry durable.StoredEntry) bool { return !entry.Trimmed })
-	err = e.transact(ctx, p, "", func(ctx context.Context, w *writeSet) (err error) {
-		var head headDoc
-		if trims {
-			lacking, err = e.advanceFirst(ctx, w, p, before)
-		} else if head, err = get[headDoc](ctx, e.docs, p.head()); err == nil && head.First < before {
-			err = errConflict
-		}
-		if err != nil || lacking != "" {
+	err = e.transactTrim(ctx, p, func(ctx context.Context, w *writeSet) (err error) {
+		if lacking, err = e.advanceFirst(ctx, w, p, before); err != nil || lacking != "" {
 			return err
 		}
 		return e.replaceEntries(ctx, w, p, entries)
@@ -98,8 +100,12 @@ func (e engine) advanceFirst(ctx context.Context, w *writeSet, p partition, befo
 // replaceEntries fails with a conflict unless the last of entries is stored.
 func (d *DB) replaceEntries(ctx context.Context, w *writeSet, p partition, entries []durable.StoredEntry) error {
 	var gone []ref
+	single := map[string][]ref{} // The chunks of one entry, by its new body.
 	for last := entries[len(entries)-1]; len(entries) > 0; {
-		chunks, err := d.chunksAfterGap(ctx, p, entries[0].Pos, last.Pos+1)
+		chunks, err := d.remainingChunks(ctx, p, entries[0].Pos, last.Pos+1)
+		if err == nil && len(chunks) == 0 {
+			chunks, err = d.chunksAfterGap(ctx, p, entries[0].Pos, last.Pos+1)
+		}
 		if err != nil {
 			return err
 		} else if len(chunks) == 0 {
@@ -119,12 +125,18 @@ func (d *DB) replaceEntries(ctx context.Context, w *writeSet, p partition, entri
 					chunk.Entries[i].Body = entry.Body
 				}
 			}
-			if slices.ContainsFunc(chunk.Entries, chunkEntry.remains) {
-				w.put(chunk.Doc.Ref, chunk)
-			} else {
+			switch body := string(chunk.Entries[0].Body); {
+			case !slices.ContainsFunc(chunk.Entries, chunkEntry.remains):
 				gone = append(gone, chunk.Doc.Ref)
+			case len(chunk.Entries) == 1 && body != "":
+				single[body] = append(single[body], chunk.Doc.Ref)
+			default:
+				w.put(chunk.Doc.Ref, chunk)
 			}
 		}
+	}
+	for body, chunks := range single {
+		w.setAll(among(chunks), "entries.0.body", []byte(body))
 	}
 	for page := range slices.Chunk(gone, pageLen) {
 		w.removeAll(among(page))

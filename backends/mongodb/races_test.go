@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Each test runs an operation of a second process between two requests of the first.
@@ -223,4 +225,29 @@ func (h *handle) documents(t *testing.T) int64 {
 	n, err := h.database.Collection("goferry").CountDocuments(t.Context(), bson.M{})
 	check(t, err)
 	return n
+}
+
+// L84: a commit waits for a trim of its own process, which would abort the transaction that it shares.
+// If the trim hangs, the commit soon stops waiting and is sent.
+func TestCommitsWaitForATrim(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	log := h.add(t, "k", 9)
+	var commit sync.WaitGroup
+	began := time.Now()
+	h.before(1, "update", func() {
+		sent := make(chan struct{})
+		h.before(1, "update", func() { close(sent) })
+		commit.Go(func() { assert.NoError(t, assert.Err(h.extend(t.Context(), "k", log, 1))) })
+		select {
+		case <-sent:
+			assert.Equal(t, time.Since(began) >= time.Second, true)
+		case <-time.After(patience):
+			t.Error("the commit waits for a trim that hangs")
+		}
+	})
+	first, _, err := h.logs.TrimLog(t.Context(), "k", 8)
+	commit.Wait()
+	assert.NoError(t, err)
+	assert.Equal(t, first, 8)
 }

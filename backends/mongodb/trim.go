@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// TrimLog must not starve commits, which retry a locked head instead of queueing for it. So it locks
-// nothing unless it can advance, and after each page leaves the log alone for as long as that took.
+// TrimLog must not starve the commits of other processes, which retry a locked head instead of queueing.
+// So it locks nothing unless it can advance, and after each page leaves the log alone for as long as that took.
 func (e engine) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
 	p := e.partition(key)
 	head, lacking, err := e.trimBlocker(ctx, p, before)
@@ -22,7 +22,7 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (first in
 	for limit, pause := before, time.Duration(0); err == nil && first < limit; {
 		schedule.Sleep(ctx, pause)
 		var began time.Time
-		err = e.transact(ctx, p, "", func(ctx context.Context, w *writeSet) error {
+		err = e.transactTrim(ctx, p, func(ctx context.Context, w *writeSet) error {
 			began = time.Now()
 			logs, r, err := e.lockLogs(ctx, w, p)
 			if err != nil {
@@ -37,6 +37,11 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (first in
 		}
 	}
 	return first, lacking, err
+}
+
+// transactTrim is transact for a body that locks the head, between the key's updates in this process.
+func (d *DB) transactTrim(ctx context.Context, p partition, body txFunc) error {
+	return d.keyConflicts.run(ctx, p, true, func() error { return d.transact(ctx, p, "", body) })
 }
 
 // trimBlocker returns the head of a log, and a registered view that allows no trimming at all, if any.

@@ -30,6 +30,10 @@ func (u *logUpdate) key() share.Key { return u.p.in(u.view) }
 
 // update runs u. After an error, u.apply may still be running.
 func (d *DB) update(ctx context.Context, u logUpdate) error {
+	return d.keyConflicts.run(ctx, u.p, false, func() error { return d.runUpdate(ctx, u) })
+}
+
+func (d *DB) runUpdate(ctx context.Context, u logUpdate) error {
 	if s := d.shardOf(u.p); u.shared {
 		group := s.updates
 		if u.view != "" {

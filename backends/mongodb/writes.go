@@ -52,6 +52,10 @@ func (w *writeSet) lock(r ref) {
 	w.updates = append(w.updates, mongo.NewUpdateOneModel().SetFilter(r).SetUpdate(bson.M{"$set": bson.M{"lock": randomID()}}).SetHint(idIndex))
 }
 
+func (w *writeSet) setAll(q query, field string, value []byte) {
+	w.updates = append(w.updates, mongo.NewUpdateManyModel().SetFilter(q.filter).SetUpdate(bson.M{"$set": bson.M{field: value}}).SetHint(q.index))
+}
+
 func (w *writeSet) remove(r ref) {
 	w.deletes = append(w.deletes, mongo.NewDeleteOneModel().SetFilter(r).SetHint(idIndex))
 }

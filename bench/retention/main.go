@@ -1,5 +1,5 @@
 // Retention measures the size of a database after two and ten retention periods under load, and the
-// throughput with and without retention. It takes less than two minutes.
+// throughput with and without retention. It takes eight minutes.
 package main
 
 import (
@@ -29,55 +29,116 @@ import (
 
 var (
 	ctx     = context.Background()
-	period  = flag.Duration("period", 2*time.Second, "Retention.IDs; Entries is three quarters of it")
+	period  = flag.Duration("period", 20*time.Second, "Retention.IDs while the throughput is measured")
 	keys    = flag.Int("keys", 32, "the number of keys")
 	callers = flag.Int("callers", 32, "the number of callers, each with one command at a time")
+	only    = flag.String("only", "", "measure only this store")
 )
+
+// sizePeriod is Retention.IDs while the size is measured.
+const sizePeriod = 2 * time.Second
+
+// opener creates an empty database, and returns it with a function that measures its size.
+type opener func(name string) (db goferry.DB, size func() int64)
 
 func main() {
 	flag.Parse()
-	dir := must(os.MkdirTemp("", "retention"))
-	defer os.RemoveAll(dir)
 	fmt.Println("Goals: size at most 1.5 times, throughput at least 0.8 times.")
+	for _, store := range []struct {
+		name  string
+		start func() (open opener, stop func())
+	}{{"SQLite", startSQLite}, {"PostgreSQL", startPostgres}, {"MongoDB", startMongoDB}} {
+		if *only == "" || *only == store.name {
+			open, stop := store.start()
+			measure(store.name, open)
+			stop()
+		}
+	}
+}
 
-	path := filepath.Join(dir, "file")
-	file, raw := must(sqlite.Open(ctx, path, sqlite.Config{})), must(sql.Open("sqlite", path))
-	defer file.Close()
-	measure("SQLite", file, func() (size int64) {
-		must(0, raw.QueryRow("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size").Scan(&size))
-		return size
-	})
+func startSQLite() (opener, func()) {
+	dir := must(os.MkdirTemp("", "retention"))
+	return func(name string) (goferry.DB, func() int64) {
+		path := filepath.Join(dir, name)
+		file, raw := must(sqlite.Open(ctx, path, sqlite.Config{})), must(sql.Open("sqlite", path))
+		return file, func() (size int64) {
+			must(0, raw.QueryRow("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size").Scan(&size))
+			return size
+		}
+	}, func() { os.RemoveAll(dir) }
+}
 
+func startPostgres() (opener, func()) {
 	server := must(pgserver.Start())
-	defer server.Close()
 	pool := must(pgxpool.New(ctx, server.ConnString("postgres")))
-	must(0, postgres.Migrate(ctx, pool, postgres.Config{}))
-	measure("PostgreSQL", must(postgres.Open(ctx, pool, postgres.Config{})), func() (size int64) {
-		must(pool.Exec(ctx, "VACUUM goferry.entry, goferry.log")) // Autovacuum would come after a minute.
-		must(0, pool.QueryRow(ctx, "SELECT pg_total_relation_size('goferry.entry') + pg_total_relation_size('goferry.log')").Scan(&size))
-		return size
-	})
+	return func(name string) (goferry.DB, func() int64) {
+		config := postgres.Config{Schema: name}
+		must(0, postgres.Migrate(ctx, pool, config))
+		return must(postgres.Open(ctx, pool, config)), func() (size int64) {
+			must(pool.Exec(ctx, fmt.Sprintf("VACUUM %s.entry, %[1]s.log", name))) // Autovacuum would come after a minute.
+			must(0, pool.QueryRow(ctx, "SELECT pg_total_relation_size($1) + pg_total_relation_size($2)", name+".entry", name+".log").Scan(&size))
+			return size
+		}
+	}, func() { server.Close() }
+}
 
+func startMongoDB() (opener, func()) {
 	cluster := must(mongotest.Start(ctx, mongotest.Config{}))
-	defer cluster.Close()
-	database := must(mongo.Connect(options.Client().ApplyURI(cluster.URI("")))).Database("bench")
-	must(0, mongodb.Migrate(ctx, database, mongodb.Config{}))
-	measure("MongoDB", must(mongodb.Open(ctx, database, mongodb.Config{})), func() int64 { // Files change only at checkpoints.
-		return must(database.RunCommand(ctx, bson.M{"dbStats": 1}).Raw()).Lookup("dataSize").AsInt64()
+	client := must(mongo.Connect(options.Client().ApplyURI(cluster.URI(""))))
+	return func(name string) (goferry.DB, func() int64) {
+		database := client.Database(name)
+		must(0, mongodb.Migrate(ctx, database, mongodb.Config{}))
+		return must(mongodb.Open(ctx, database, mongodb.Config{})), func() int64 { // Files change only at checkpoints.
+			return must(database.RunCommand(ctx, bson.M{"dbStats": 1}).Raw()).Lookup("dataSize").AsInt64()
+		}
+	}, func() { cluster.Close() }
+}
+
+// measure runs the baseline before and after, because the speed of a machine drifts.
+func measure(name string, open opener) {
+	db, size := open("size")
+	var early, late int64
+	underLoad(db, policy(sizePeriod, true), func(*atomic.Int64) {
+		for n, tick := 1, time.Tick(sizePeriod); n <= 10; n++ {
+			<-tick
+			if late = size(); n == 2 {
+				early = late
+			}
+		}
 	})
+	rate := func(name string, policy goferry.Retention, wait, measured time.Duration) (perSecond float64) {
+		db, _ := open(name)
+		underLoad(db, policy, func(done *atomic.Int64) {
+			time.Sleep(wait)
+			done.Store(0)
+			time.Sleep(measured)
+			perSecond = float64(done.Load()) / measured.Seconds()
+		})
+		return perSecond
+	}
+	baseline := func(name string) float64 { return rate(name, goferry.Retention{}, time.Second, *period/2) }
+	before := baseline("before")
+	one := rate("one", policy(*period, false), *period*3/2, *period)
+	between := baseline("middle")
+	two := rate("two", policy(*period, true), *period*3/2, *period)
+	after := baseline("after")
+	fmt.Printf("%s: %d bytes after 2 periods and %d after 10 (%.2f times)\n", name, early, late, float64(late)/float64(early))
+	fmt.Printf("  %.0f, %.0f and %.0f commands/s without retention; %.2f times with one window, %.2f with two\n",
+		before, between, after, 2*one/(before+between), 2*two/(between+after))
 }
 
-// measure runs the baseline last, so that its entries are not in the sizes.
-func measure(name string, db goferry.DB, size func() int64) {
-	rate, sizes := run(db, size, "retained", 10, goferry.Retention{Entries: *period * 3 / 4, IDs: *period, Rate: 1_000_000})
-	base, _ := run(db, size, "baseline", 6, goferry.Retention{})
-	fmt.Printf("%s: %d bytes after 2 periods and %d after 10 (%.2f times); %.0f commands/s against %.0f without retention (%.2f times)\n",
-		name, sizes[1], sizes[9], float64(sizes[9])/float64(sizes[1]), rate, base, rate/base)
+// policy deletes an entry after period. With two windows it first trims it, which is another write.
+func policy(period time.Duration, twoWindows bool) goferry.Retention {
+	r := goferry.Retention{Entries: period, IDs: period, Rate: 1_000_000}
+	if twoWindows {
+		r.Entries = period * 3 / 4
+	}
+	return r
 }
 
-// run returns the commands per second from the third period on, and the size after each period.
-func run(db goferry.DB, size func() int64, name string, periods int, policy goferry.Retention) (rate float64, sizes []int64) {
-	d := goferry.Define(name, func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
+// underLoad calls observe while the callers submit commands, which done counts.
+func underLoad(db goferry.DB, policy goferry.Retention, observe func(done *atomic.Int64)) {
+	d := goferry.Define("sums", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
 	d.Retention = policy
 	s := must(goferry.Open(ctx, db, d))
 	defer s.Close(ctx)
@@ -93,15 +154,7 @@ func run(db goferry.DB, size func() int64, name string, periods int, policy gofe
 			}
 		})
 	}
-	var began time.Time
-	for tick := time.Tick(*period); len(sizes) < periods; {
-		<-tick
-		if sizes = append(sizes, size()); len(sizes) == 2 {
-			began = time.Now()
-			done.Store(0)
-		}
-	}
-	return float64(done.Load()) / time.Since(began).Seconds(), sizes
+	observe(&done)
 }
 
 func must[T any](v T, err error) T {

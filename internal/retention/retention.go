@@ -119,9 +119,9 @@ func (w *Worker) save(ctx context.Context, log envelope.Log, p progress) (envelo
 }
 
 // interval is the time between the starts of two passes. Each costs some calls per key however little
-// has expired, so a window of seconds gets fewer.
+// has expired, so a window of minutes gets fewer.
 func (w *Worker) interval() time.Duration {
-	return min(max(w.Entries/8, min(w.Entries/3, time.Second)), 24*time.Hour)
+	return min(max(w.Entries/8, min(w.Entries/3, time.Minute)), 24*time.Hour)
 }
 
 // untilDue ignores a time far in the future, so that one wrong clock cannot stop retention.
