@@ -63,7 +63,7 @@ type DB struct {
 	cluster       *shard // The replica set, or what spans all shards.
 	placement     atomic.Pointer[placement]
 	shards        *shardSet // Only the chore of the placement uses it, and Close after that.
-	keyConflicts  keyArbiters
+	keyConflicts  *keyArbiters
 	viewConflicts *arbiter // Keys of all shards may write the same document of a view.
 
 	*lifetime
@@ -98,7 +98,7 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	}
 	d.lifetime = &lifetime{}
 	d.life, d.stop = context.WithCancel(context.Background())
-	d.keyConflicts.inUse = map[partition]*usedArbiter{}
+	d.keyConflicts = &keyArbiters{inUse: map[partition]*usedArbiter{}}
 	d.conflicted, d.viewConflicts = d.startChore(abandonedPause, d.endAbandoned), newArbiter()
 	d.shards = &shardSet{byName: map[string]*shard{}}
 	if d.sharded {

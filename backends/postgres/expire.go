@@ -33,18 +33,19 @@ WITH held AS MATERIALIZED (
 )
 SELECT coalesce(lacking, '') FROM cut`
 
-// ExpireLog takes the locks of TrimLog only if it trims, so forgetting IDs delays no commit.
+// ExpireLog takes the locks of TrimLog unless it only forgets IDs, which then delays no commit. Replacing
+// a body needs them too: a concurrent deletion of the log could miss the row's new version.
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
-	offsets, bodies, trims := make([]int64, len(entries)), make([][]byte, len(entries)), false
+	offsets, bodies, locked := make([]int64, len(entries)), make([][]byte, len(entries)), false
 	for i, entry := range entries {
-		offsets[i], bodies[i], trims = entry.Pos, orNone(entry.Body), trims || !entry.Trimmed
+		offsets[i], bodies[i], locked = entry.Pos, orNone(entry.Body), locked || !entry.Trimmed || len(entry.Body) > 0
 	}
 	var locks []statement
-	if trims {
+	if locked {
 		locks = []statement{{sql: e.sql.lockViews}, {sql: e.sql.lockLog, args: []any{e.kind, key}}}
 	}
 	last, found := entries[len(entries)-1], false
-	expire := statement{e.sql.expire, []any{e.kind, key, last.Pos, last.ID, offsets, bodies, trims}, func(rows pgx.Rows) error {
+	expire := statement{e.sql.expire, []any{e.kind, key, last.Pos, last.ID, offsets, bodies, locked}, func(rows pgx.Rows) error {
 		found = true
 		return rows.Scan(&lacking)
 	}}
