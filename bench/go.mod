@@ -9,7 +9,7 @@ require (
 	github.com/goferry/goferry v0.0.0-20261226052933-7a83299ee64a
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261226052933-7a83299ee64a
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261226054551-fc855896d8b9
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea
 	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226021514-87e48e5b93ea
 	github.com/jackc/pgx/v5 v5.13.0
@@ -56,7 +56,7 @@ require (
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/go-ole/go-ole v1.2.6 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226052933-7a83299ee64a
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226054551-fc855896d8b9
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
