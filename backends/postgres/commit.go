@@ -35,7 +35,7 @@ func (engine) ChecksUnread() {}
 func (e engine) newCommit(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string) *logOp {
 	op := &logOp{place: place{e.kind, key}, read: fence, state: state, added: added, hints: hint.Of(ctx)}
 	if view != "" {
-		op.views = append([]string{view}, op.hints.Views...)
+		op.views = slices.Concat([]string{view}, op.hints.Views)
 	}
 	return op
 }
@@ -97,7 +97,7 @@ func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 		}
 		return nil
 	}}
-	flag := statement{d.sql.updateMarks, advancing(ops), scanMarks(ops)}
+	flag := statement{d.sql.updateMarks, advancing(ops, kinds), scanMarks(ops)}
 	if ops[0].read == 0 {
 		store.sql = d.sql.createLogs
 		return []statement{{sql: d.sql.lockViews}, store, flag}
@@ -119,38 +119,7 @@ func (d *DB) storeOne(op *logOp, errs []error) []statement {
 		}
 		return nil
 	}}
-	return []statement{store, {d.sql.updateMarksOfOne, []any{append(orNone(op.views), op.hints.Idle...), entry.Pos}, scanMarks([]*logOp{op})}}
-}
-
-// scanMarks adds a row of updateMarks to its operation.
-func scanMarks(ops []*logOp) func(pgx.Rows) error {
-	var row struct {
-		n, fence int64
-		backends.Mark
-	}
-	columns := []any{&row.n, &row.View, &row.fence, &row.First, &row.Shown, &row.Left, &row.Behind, &row.Stall}
-	return func(rows pgx.Rows) error {
-		if err := rows.Scan(columns...); err != nil {
-			return err
-		}
-		row.Fence = backends.Fence(row.fence)
-		ops[row.n-1].marks = append(ops[row.n-1].marks, row.Mark)
-		return nil
-	}
-}
-
-// advancing returns the arguments of updateMarks. Neighbours with the same views share their names.
-func advancing(ops []*logOp) []any {
-	names, starts, ends := []string{}, make([]int32, len(ops)), make([]int32, len(ops))
-	for i, op := range ops {
-		if i > 0 && slices.Equal(op.views, ops[i-1].views) && slices.Equal(op.hints.Idle, ops[i-1].hints.Idle) {
-			starts[i] = starts[i-1]
-		} else {
-			starts[i], names = int32(len(names)+1), append(append(names, op.views...), op.hints.Idle...)
-		}
-		ends[i] = int32(len(names))
-	}
-	return []any{names, starts, ends}
+	return []statement{store, {d.sql.updateMarksOfOne, []any{op.kind, append(orNone(op.views), op.hints.Idle...), entry.Pos}, scanMarks([]*logOp{op})}}
 }
 
 // committed explains a unique violation in the store's tables. Only that of an entry's ID means

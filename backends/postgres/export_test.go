@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -76,6 +77,27 @@ func gather[T rowWrite](w *writes[T]) {
 func (d *DB) AppendIn(ctx context.Context, tx pgx.Tx, key string, read backends.Fence, length int64) error {
 	op := &logOp{place: place{"test", key}, read: read, state: []byte("0"), added: []durable.StoredEntry{{Pos: length, ID: fmt.Sprint(length), Body: []byte("0")}}}
 	return send(ctx, tx.Conn(), d.storeLogs([]*logOp{op}, make([]error, 1))...)
+}
+
+// Append adds the second entry of a log.
+type Append struct {
+	Kind, Key string
+	Fence     backends.Fence
+	Idle      []string
+}
+
+// AppendTogether commits in one statement, and returns the marks of each log.
+func (d *DB) AppendTogether(ctx context.Context, all []Append) (marks [][]backends.Mark, _ error) {
+	var ops []*logOp
+	for _, a := range all {
+		added := []durable.StoredEntry{{Pos: 1, ID: "second", Body: []byte("0")}}
+		ops = append(ops, &logOp{place: place{a.Kind, a.Key}, read: a.Fence, state: []byte("0"), added: added, hints: hint.Commit{Idle: a.Idle}})
+	}
+	errs := d.commitLogs(withLockTimeout(ctx, briefLock), ops)
+	for _, op := range ops {
+		marks = append(marks, op.marks)
+	}
+	return marks, errors.Join(errs...)
 }
 
 // ReadIn reads the log of key with those of ids that it holds, in a transaction that goes on.
