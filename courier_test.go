@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -171,6 +173,59 @@ func TestFanOutLeavesLanesToCallers(t *testing.T) {
 		wantState(t, s, "1400", 0)
 		settle(t, s)
 		wantState(t, s, "1499", 1)
+	})
+}
+
+// The last senders wait for their turn for longer than a stuck one waits for a detour.
+func TestWaitingSendersMakeNoDetour(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		const senders = 2000
+		var mu sync.Mutex
+		reads := map[string]int{}
+		count := func(e faults.Event) {
+			mu.Lock()
+			defer mu.Unlock()
+			if key, _ := e.Key.(string); e.Op == faults.Read {
+				reads[strings.TrimRight(key, "0123456789")]++
+			}
+		}
+		d := postOffice(func(string) error { time.Sleep(80 * time.Millisecond); return nil })
+		d.Lanes.MaxInFlight = senders // So that all senders commit at once.
+		s := open(t, goferry.WithFaults(db, faults.New(faults.Plan{Hook: count})), d)
+		synctest.Wait() // The first scan is over.
+		var callers sync.WaitGroup
+		for i := range senders {
+			callers.Go(func() { send(t, s, fmt.Sprint("from", i), 0, fmt.Sprint("to", i)) })
+		}
+		callers.Wait()
+		settle(t, s)
+		wantErr(t, s.Close(t.Context()), nil)
+		equal(t, reads["to"], senders)
+		atMost(t, "reads of senders", int64(reads["from"]), senders+256) // A scan may list those that are being delivered.
+	})
+}
+
+func TestDeliveriesSurviveATracerThatPanics(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var panics atomic.Int64
+		d := postOffice(func(string) error { return nil })
+		d.Instrument = func(p goferry.Pipeline) (func() error, error) {
+			p.Trace(goferry.Tracer{Deliver: func(ctx context.Context, _ string, _ []map[string]string) (context.Context, func(error)) {
+				if panics.Add(-1) >= 0 {
+					panic("no span")
+				}
+				return ctx, func(error) {}
+			}})
+			return nil, nil
+		}
+		s := open(t, db, d)
+		for n, to := range [][]string{{"b"}, {"b", "c"}} {
+			panics.Store(3)
+			send(t, s, "a", n, to...)
+			settle(t, s)
+		}
+		equal(t, received(t, s, "b"), []int{0, 1})
+		equal(t, received(t, s, "c"), []int{1})
 	})
 }
 

@@ -7,15 +7,19 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/fair"
 	"github.com/goferry/goferry/projected"
 )
 
 const (
-	// maxSending bounds the destinations that are sent to at once, so that a fan-out leaves lanes
-	// to callers.
-	maxSending = 128
+	// maxSending bounds the destinations that are sent to at once. It is the default number of lanes that
+	// commit at once: with fewer, the store's shared transactions are smaller.
+	maxSending = 256
+	// maxFanOut is the part of those for senders with several destinations, so that a fan-out leaves
+	// lanes to callers.
+	maxFanOut = maxSending / 2
 	// maxSlow bounds the operations that only wait, and no longer count.
 	maxSlow = 4096
 	// minPatience is the shortest time for which an operation counts.
@@ -33,6 +37,7 @@ type Courier struct {
 	store   envelope.Store
 	mail    Mail
 	sending *fair.Pool
+	fanOut  *fair.Pool
 	detours *fair.Pool
 	work    sync.WaitGroup
 
@@ -40,6 +45,7 @@ type Courier struct {
 	life      context.Context       // guarded by mu; nil unless Run is running
 	senders   map[string]*sender    // guarded by mu
 	receivers map[address]*receiver // guarded by mu; those with letters in flight
+	began     time.Time             // guarded by mu; when a queued sender's delivery last began
 	transit   transit               // guarded by mu
 }
 
@@ -52,7 +58,8 @@ type receiver struct {
 func NewCourier(store envelope.Store, mail Mail) *Courier {
 	return &Courier{
 		store: store, mail: mail,
-		sending: fair.NewPool(maxSending, maxSlow, minPatience), detours: fair.NewPool(maxSending/2, maxSlow, minPatience),
+		sending: fair.NewPool(maxSending, maxSlow, minPatience), fanOut: fair.NewPool(maxFanOut, maxSlow, minPatience),
+		detours: fair.NewPool(maxFanOut/2, maxSlow, minPatience),
 		senders: map[string]*sender{}, receivers: map[address]*receiver{},
 		transit: transit{commands: map[string]bool{}},
 	}
@@ -94,7 +101,11 @@ func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) 
 	}
 	end, blocking := start+int64(readable), ""
 	var sends sync.WaitGroup
-	c.sendAll(ctx, &sends, key, parcels, func(queue string, undelivered []Letter, cause error) {
+	run := sends.Go
+	if len(parcels) == 1 { // The usual case needs no goroutine.
+		run = func(send func()) { send() }
+	}
+	c.sendAll(ctx, run, key, parcels, func(queue string, undelivered []Letter, cause error) {
 		if cause != nil && undelivered[0].Offset < end {
 			end, blocking, err = undelivered[0].Offset, queue, undelivered[0].failed(cause)
 		}
@@ -104,17 +115,17 @@ func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) 
 	return int(end - start), err
 }
 
-// sendAll starts a goroutine in sends for each parcel, as slots become free. It calls report once
+// sendAll passes the sending of each parcel to run, as slots become free. It calls report once
 // for each, with c.mu held.
-func (c *Courier) sendAll(ctx context.Context, sends *sync.WaitGroup, key string, parcels [][]Letter, report func(queue string, undelivered []Letter, err error)) {
+func (c *Courier) sendAll(ctx context.Context, run func(send func()), key string, parcels [][]Letter, report func(queue string, undelivered []Letter, err error)) {
 	for _, letters := range parcels {
-		slot, err := c.sending.Acquire(ctx)
-		sends.Go(func() {
+		release, err := c.acquire(ctx, len(parcels) > 1)
+		run(func() {
 			applied := 0
 			if err == nil {
 				applied, err = Submit(c.send).WithReplies(ctx, letters)
-				c.sending.Release(slot, err == nil)
 			}
+			release(err == nil)
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			if s := c.senders[key]; s != nil && err == nil {
@@ -123,6 +134,26 @@ func (c *Courier) sendAll(ctx context.Context, sends *sync.WaitGroup, key string
 			report(letters[0].queue(), letters[applied:], err)
 		})
 	}
+}
+
+// acquire waits for the slots of one parcel.
+func (c *Courier) acquire(ctx context.Context, fansOut bool) (release func(succeeded bool), err error) {
+	var part, slot *fair.Slot
+	release = func(succeeded bool) {
+		if slot != nil {
+			c.sending.Release(slot, succeeded)
+		}
+		if part != nil {
+			c.fanOut.Release(part, succeeded)
+		}
+	}
+	if fansOut {
+		part, err = c.fanOut.Acquire(ctx)
+	}
+	if err == nil {
+		slot, err = c.sending.Acquire(ctx)
+	}
+	return release, err
 }
 
 // silent reports whether a destination has letters in flight, and has stopped answering. c.mu is held.
@@ -148,15 +179,16 @@ func (c *Courier) send(ctx context.Context, letters []Letter) (applied int, err 
 	r.inFlight++
 	c.mu.Unlock()
 
-	applied, err = c.mail.Submit(ctx, letters)
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if applied > 0 {
-		r.heard = time.Now()
-	}
-	if r.inFlight--; r.inFlight == 0 {
-		delete(c.receivers, to)
-	}
-	return applied, err
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if applied > 0 {
+			r.heard = time.Now()
+		}
+		if r.inFlight--; r.inFlight == 0 {
+			delete(c.receivers, to)
+		}
+	}()
+	defer failure.Recover(&err) // Submit calls the tracer.
+	return c.mail.Submit(ctx, letters)
 }

@@ -145,7 +145,7 @@ func (c *Courier) sendPage(ctx context.Context, key string, s *sender, start, en
 	c.mu.Unlock()
 
 	var sends sync.WaitGroup
-	c.sendAll(ctx, &sends, key, parcels, func(to string, undelivered []Letter, err error) {
+	c.sendAll(ctx, sends.Go, key, parcels, func(to string, undelivered []Letter, err error) {
 		if h := held[to]; err != nil {
 			h.backoff = min(max(2*h.backoff, minRetry), maxRetry)
 			h.inFlight, h.from, h.until = false, undelivered[0].Offset, time.Now().Add(h.backoff)

@@ -19,6 +19,7 @@ type sender struct {
 	checkpoint int64     // the highest that this process knows
 	blocking   string    // the queue at which the checkpoint has stopped, if this process retries it
 	active     time.Time // when it last made progress
+	queued     bool      // This process is going to deliver from the checkpoint, and has not begun.
 	sent       []sent    // committed here, and still counted as in transit
 
 	timer   *time.Timer
@@ -50,6 +51,7 @@ func (c *Courier) Committed(key string, stored envelope.Log) {
 		c.mu.Lock()
 		if c.life != nil {
 			s := c.senderOf(key, mark.Shown)
+			s.queued = s.queued || len(s.sent) == 0 && mark.Behind && mark.Shown == stored.Added()[0].Pos
 			c.count(s, row, letters)
 			s.stuck = s.stuck || mark.Stall != "" || s.detour.next > mark.Shown
 			c.schedule(key, s, c.patience())
@@ -62,7 +64,12 @@ func (c *Courier) Committed(key string, stored envelope.Log) {
 func (c *Courier) watch(key string, checkpoint int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.schedule(key, c.senderOf(key, checkpoint), c.patience())
+	s := c.senderOf(key, checkpoint)
+	if s.queued {
+		c.began = time.Now()
+		s.queued, s.active = false, c.began
+	}
+	c.schedule(key, s, c.patience())
 }
 
 // delivered notes that the messages before offset are applied. blocking is the queue of the
@@ -126,6 +133,8 @@ func (c *Courier) check(key string, s *sender) {
 		c.schedule(key, s, patience)
 	case !s.stuck && idle < patience:
 		c.schedule(key, s, patience-idle)
+	case !s.stuck && s.queued && idle < takeover && time.Since(c.began) < patience: // Its turn will come.
+		c.schedule(key, s, patience)
 	default:
 		life := c.life
 		s.running, s.active = true, time.Now()
