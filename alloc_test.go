@@ -18,7 +18,7 @@ func TestAllocationsOfACommand(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if got > 50 {
-		t.Errorf("allocations, including those of the store: got %v, want at most 50", got)
+	if got > 46 {
+		t.Errorf("allocations, including those of the store: got %v, want at most 46", got)
 	}
 }

@@ -76,9 +76,11 @@ func encodeMetadata(metadata map[string]string) (envelope.JSON, error) {
 	return envelope.JSON(encoded), nil
 }
 
-func decodeMetadata(stored envelope.JSON) (metadata map[string]string) {
-	if stored != "" {
-		_ = json.Unmarshal([]byte(stored), &metadata) // A value of another type must not block a view.
+func decodeMetadata(stored envelope.JSON) map[string]string {
+	if stored == "" {
+		return nil
 	}
+	var metadata map[string]string
+	_ = json.Unmarshal([]byte(stored), &metadata) // A value of another type must not block a view.
 	return metadata
 }

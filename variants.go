@@ -54,12 +54,13 @@ func newVariants[T any](field string, samples map[string]T, l limit) (variants[T
 }
 
 func (v variants[T]) encode(value T) (envelope.Value, error) {
-	t := reflect.TypeOf(value)
+	boxed := any(value)
+	t := reflect.TypeOf(boxed)
 	c, ok := v.byType[t]
 	if !ok {
 		return envelope.Value{}, fmt.Errorf("%w: %v is not in %s", backends.ErrInvalid, t, v.field)
 	}
-	if err := v.checkValue(reflect.ValueOf(value)); err != nil {
+	if err := v.checkValue(reflect.ValueOf(boxed)); err != nil {
 		return envelope.Value{}, err
 	}
 	data, err := c.Encode(value)
@@ -68,7 +69,7 @@ func (v variants[T]) encode(value T) (envelope.Value, error) {
 	}
 	encoded := envelope.Value{Type: c.name, Data: envelope.JSON(data)}
 	if c.lossless {
-		encoded.Decoded = value
+		encoded.Decoded = boxed
 	} else if c.flat {
 		if decoded, err := c.Decode(data); err == nil { // Otherwise readBack reports the error.
 			encoded.Decoded = decoded
@@ -104,6 +105,9 @@ func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
 func (v variants[T]) decodeOrRaw(stored envelope.Value) any {
 	if stored.Data == "" {
 		return nil
+	}
+	if _, ok := stored.Decoded.(T); ok { // Converting it again would allocate.
+		return stored.Decoded
 	}
 	value, err := func() (_ T, err error) {
 		defer failure.Recover(&err)

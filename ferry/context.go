@@ -159,7 +159,11 @@ func (c *callContext[K, I, O]) Value(key any) any {
 			return v
 		}
 	}
-	return context.WithoutCancel(c.values).Value(key)
+	value := c.values.Value(key)
+	if _, ok := value.(context.Context); ok { // It may be the caller's own, whose end is not that of the call.
+		return context.WithoutCancel(c.values).Value(key)
+	}
+	return value
 }
 
 // ferryKey is any ferry. A context is asked with it whether it is inside a call of that ferry.

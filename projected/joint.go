@@ -40,31 +40,32 @@ func joinCommits[R any, K comparable, ID comparable, L any](views []LogView[R, K
 	}
 }
 
-// commitWithViews is the Commit of the view own. The transaction also runs the views that were joined with
+// commitWithViews is the Commit of the view with the one part own. The transaction also runs the views that were joined with
 // it, if they are up to date and take the same type. If one fails, the entries are committed without any,
 // and each view is then projected by itself.
 func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
-	own *txPart[R, K, backends.Log[S, ID, T]], env R, ctx context.Context, key K, read, next backends.Log[S, ID, T],
+	own []*txPart[R, K, backends.Log[S, ID, T]], env R, ctx context.Context, key K, read, next backends.Log[S, ID, T],
 ) (backends.Log[S, ID, T], error) {
 	type part = *txPart[R, K, backends.Log[S, ID, T]]
 	all, _ := ctx.Value(partsKey{}).([]part)
-	if len(all) == 0 || all[0] != own {
-		all = []part{own}
+	if len(all) == 0 || all[0] != own[0] {
+		all = own
 	}
-	var current []part
-	hints := hint.Of(ctx)
-	hints.Views = nil
-	for _, p := range all {
-		if mark, _ := read.Mark(p.name); p.tx == own.tx && mark.Shown == read.Len {
-			if current = append(current, p); len(current) > 1 {
-				hints.Views = append(hints.Views, p.name)
-			}
-		}
+	current, cannotJoin := all, func(p part) bool {
+		mark, _ := read.Mark(p.name)
+		return p.tx != own[0].tx || mark.Shown != read.Len
+	}
+	if slices.ContainsFunc(all, cannotJoin) {
+		current = slices.DeleteFunc(slices.Clone(all), cannotJoin)
 	}
 	if _, err := next.AddedTo(read); err == nil && len(current) > 0 {
 		joint, running := callctx.WithTx[Tx](ctx), new(atomic.Int32)
 		if len(current) > 1 {
-			hints.Running = running
+			hints := hint.Of(ctx)
+			hints.Views, hints.Running = make([]string, len(current)-1), running
+			for i, p := range current[1:] {
+				hints.Views[i] = p.name
+			}
 			joint = hint.With(joint, hints)
 		}
 		log, err := env.CommitWith(joint, key, read, next, current[0].name, func(ctx context.Context, tx any) error {

@@ -340,7 +340,7 @@ func (r *sweep[K, ID]) stuck() (all []Stuck) {
 
 // visitOne visits key and reports how that went.
 func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
-	growStack(0)
+	growStack(-1)
 	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
 	defer cancel()
 	var left Projection[ID]
@@ -378,6 +378,9 @@ func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
 //
 //go:noinline
 func growStack(i int) byte {
+	if i < 0 { // The frame counts without being cleared.
+		return 0
+	}
 	var frame [10 << 10]byte
 	return frame[i]
 }

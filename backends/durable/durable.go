@@ -302,8 +302,8 @@ func (t *table[K, B]) begin(ctx context.Context, op string, key K) (string, erro
 
 // begin returns the text of key, unless ctx has ended.
 func begin[K comparable](ctx context.Context, op string, keys codec.Codec[K, string], key K) (string, error) {
-	if err := backends.Ended(ctx, op, key); err != nil {
-		return "", err
+	if ctx.Err() != nil { // Otherwise key would be allocated for nothing.
+		return "", backends.Ended(ctx, op, key)
 	}
 	text, err := encode(keys, func() K { return key })
 	if err != nil {

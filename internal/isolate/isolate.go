@@ -4,6 +4,7 @@ package isolate
 
 import (
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 )
@@ -23,6 +24,14 @@ func Copy[T any](value T) (_ T, complete bool) {
 	copied := new(value) // The address of value would move it to the heap for flat types too.
 	c.detach(reflect.ValueOf(copied).Elem())
 	return *copied, !c.shared
+}
+
+// CopyAll is [Copy] for a slice. It is much faster if the elements are flat.
+func CopyAll[T any](values []T) (_ []T, complete bool) {
+	if IsFlat(reflect.TypeFor[T]()) {
+		return slices.Clone(values), true
+	}
+	return Copy(values)
 }
 
 type copier struct {
