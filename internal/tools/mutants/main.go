@@ -64,7 +64,10 @@ func main() {
 	parallel := flag.Int("p", 2, "the number of mutants to test at the same time")
 	docs := flag.Bool("docs", false, "write the lists of the documentation, and run no tests")
 	due := flag.String("due", "", "only the fifth of them that is due on this `date`")
-	flag.Parse()
+	if flag.Parse(); flag.NArg() > 0 {
+		fmt.Fprintf(os.Stderr, "unexpected argument %q: select mutants with -run\n", flag.Arg(0))
+		os.Exit(2)
+	}
 	if *docs {
 		*only, *due = "", ""
 	}
