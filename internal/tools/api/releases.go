@@ -23,6 +23,7 @@ var releases = []release{
 	{commit: "b655c3ea56381236e0f6e102f4e5f9ae69707a97"},
 	{commit: "c60905908ba96b5a501cd7a68f856ad258dfccff"},
 	{commit: "7778749e0f10d5cdcf4e89901bf68cac92e21cc7"},
+	{commit: "f17d30d011e0607382bc3a142c5e925e13b9f176"},
 }
 
 // redefined holds the names of 38d6b10 that b655c3e defines differently, and those built on them. No
