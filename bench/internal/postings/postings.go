@@ -48,7 +48,7 @@ const warm = 250 * time.Millisecond
 // Sections lists all sections.
 var Sections = []Section{
 	{"postings", Databases, 100_000, 3, load.Window{Warm: warm, Measure: time.Second}, Summary},
-	{"features", onPostgres(startPostgres, transfers, deposits, manyViews, subscriptions), 10_000, 3, load.Window{Warm: warm, Measure: 2 * time.Second}, comparisons},
+	{"features", onPostgres(startPostgres, transfers, deposits, manyViews, subscriptions), 10_000, 7, load.Window{Warm: warm, Measure: 2 * time.Second}, comparisons},
 	{"latency", onPostgres(startPostgres, openLoop(100), openLoop(1000)), 10_000, 3, load.Window{Warm: warm, Measure: 3 * time.Second}, latencies},
 	{"sustained", onPostgres(startDefaultPostgres, uniform.of(service)), 100_000, 5, load.Window{Measure: time.Minute}, minutes},
 	{"against", []Database{
