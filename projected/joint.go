@@ -40,9 +40,9 @@ func joinCommits[R any, K comparable, ID comparable, L any](views []LogView[R, K
 	}
 }
 
-// commitWithViews is the Commit of the view with the one part own. The transaction also runs the views that were joined with
-// it, if they are up to date and take the same type. If one fails, the entries are committed without any,
-// and each view is then projected by itself.
+// commitWithViews is the Commit of the view whose only part is in own. The transaction also runs the views
+// that were joined with it, if they are up to date and take the same type. If one fails, the entries are
+// committed without any, and each view is then projected by itself.
 func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	own []*txPart[R, K, backends.Log[S, ID, T]], env R, ctx context.Context, key K, read, next backends.Log[S, ID, T],
 ) (backends.Log[S, ID, T], error) {
