@@ -6,10 +6,10 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261226052933-7a83299ee64a
+	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261226054551-fc855896d8b9
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261226091443-d43513f86d99
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea
 	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226021514-87e48e5b93ea
 	github.com/jackc/pgx/v5 v5.13.0

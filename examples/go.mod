@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261226052933-7a83299ee64a
+	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
 	github.com/goferry/goferry/backends/sheets v0.0.0
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea
 	github.com/sourcegraph/conc v0.3.0
