@@ -7,6 +7,9 @@ SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/exis
 MODULES  := $(PURE) $(SERVICES) backends/mongodb bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 
+# Only check-all runs these under the race detector. The tests of the library's modules race the same code.
+UNRACED  := examples cmd/ferryctl/internal/servers
+
 # The packages of the module $m, without the simulators, which have targets of their own.
 PACKAGES = $$(go -C $$m list -e ./... | grep -vE '/sim/(internal|worlds)/')
 
@@ -17,7 +20,7 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test race long timers metering seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
+.PHONY: help all demo install test race race-rest long timers metering seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
 .PHONY: formal formal-large services mongodb demo-mongodb clients api pin release release-test check check-all lint bench tidy
 
 help: ## show this list
@@ -38,9 +41,13 @@ test: ## the quick tests of every module that needs nothing but Go
 	go -C internal/tools test ./mutants
 
 race: ## their full tests, kill tests included, under the race detector
-	@set -e; for m in $(PURE); do echo "== $$m"; go -C $$m test -race -timeout=20m $(PACKAGES); done
+	@set -e; for m in $(filter-out $(UNRACED),$(PURE)); do echo "== $$m"; go -C $$m test -race -timeout=20m $(PACKAGES); done
 
-long: ## their tests that are too slow for the race detector: long_test.go and sim_test.go
+race-rest: ## the examples, and ferryctl on servers, under the race detector
+	@set -e; for m in $(UNRACED); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip TestMongoDB ./...; done
+
+long: ## their tests that are too slow for the race detector: the examples, long_test.go and sim_test.go
+	go -C examples test -timeout=20m ./...
 	@set -e; for m in backends/sheets backends/sqlite; do echo "== $$m"; go -C $$m test -timeout=20m \
 		-run "^($$(git grep -hoE '^func Test[[:alnum:]]+' -- "$$m/*long_test.go" "$$m/*sim_test.go" | cut -c6- | paste -sd '|' -))$$" ./...; done
 	@# The concurrent checks of sheetstore's conformance suite are quick enough for it. grep fails if none ran.
@@ -92,7 +99,8 @@ formal-large: ## the remaining configurations
 	formal/run -large
 
 services: ## the tests of the stores that are servers, under the race detector (needs PostgreSQL's programs, PgBouncer and strace)
-	@set -e; for m in $(filter-out backends/etcd/etcdtest,$(SERVICES)); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip 'TestLongLog|TestMongoDB|Test/^mongodb$$' ./...; done
+	@set -e; for m in $(filter-out backends/etcd/etcdtest $(UNRACED),$(SERVICES)); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip 'TestLongLog|TestMongoDB|Test/^mongodb$$' ./...; done
+	go -C cmd/ferryctl/internal/servers test -timeout=20m -skip TestMongoDB ./...
 	@# The race detector makes a log of 100,000 entries ten times as slow.
 	go -C backends/postgres test -run TestLongLog .
 	@# Three servers of etcd are in the process of these tests: the race detector makes them three times as slow.
@@ -134,7 +142,7 @@ release-test: ## install every module from git and from a release, and test the 
 
 check: lint api race long sim formal services mongodb clients release-test ## what CI runs after make test
 
-check-all: test check timers metering seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
+check-all: test check race-rest timers metering seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
 
 lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 	@files=$$(git ls-files '*.go' | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi
