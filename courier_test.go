@@ -190,8 +190,9 @@ func TestWaitingSendersMakeNoDetour(t *testing.T) {
 			}
 		}
 		d := postOffice(func(string) error { time.Sleep(80 * time.Millisecond); return nil })
-		d.Lanes.MaxInFlight = senders // So that all senders commit at once.
-		s := open(t, goferry.WithFaults(db, faults.New(faults.Plan{Hook: count})), d)
+		// Commits take time, so that all senders are queued before the first message.
+		plan := faults.Plan{Commit: faults.Mix{Latency: faults.Latency{Min: time.Millisecond, Max: time.Millisecond}}, Hook: count}
+		s := open(t, goferry.WithFaults(db, faults.New(plan)), d)
 		synctest.Wait() // The first scan is over.
 		var callers sync.WaitGroup
 		for i := range senders {
