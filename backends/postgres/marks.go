@@ -121,12 +121,4 @@ func advancing(ops []*logOp, kinds []string) []any {
 	return []any{distinct(kinds), owners, names, starts, ends}
 }
 
-// distinct returns each of a few different texts once.
-func distinct(texts []string) (each []string) {
-	for _, text := range texts {
-		if !slices.Contains(each, text) {
-			each = append(each, text)
-		}
-	}
-	return each
-}
+func distinct(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
