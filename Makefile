@@ -7,7 +7,7 @@ SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/exis
 MODULES  := $(PURE) $(SERVICES) backends/mongodb bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 
-# Only check-all runs these under the race detector. The tests of the library's modules race the same code.
+# Only check-all runs these under the race detector, which would add four minutes to CI.
 UNRACED  := examples cmd/ferryctl/internal/servers
 
 # The packages of the module $m, without the simulators, which have targets of their own.
