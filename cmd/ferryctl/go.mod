@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261226091443-d43513f86d99
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261226102706-440ca3663005
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0

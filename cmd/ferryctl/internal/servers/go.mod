@@ -24,7 +24,7 @@ require (
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089 // indirect
 	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226054551-fc855896d8b9
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261226091443-d43513f86d99 // indirect
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261226102706-440ca3663005 // indirect
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
