@@ -14,7 +14,4 @@ require (
 	pgregory.net/rapid v1.3.0
 )
 
-require (
-	go.uber.org/atomic v1.7.0 // indirect
-	go.uber.org/multierr v1.9.0 // indirect
-)
+require go.uber.org/multierr v1.11.0 // indirect

@@ -12,9 +12,9 @@ tool (
 require (
 	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
 	golang.org/x/exp v0.0.0-20251219203646-944ab1f22d93
-	golang.org/x/mod v0.41.0
+	golang.org/x/mod v0.42.0
 	golang.org/x/sync v0.25.0
-	golang.org/x/tools v0.51.0
+	golang.org/x/tools v0.52.0
 )
 
 require (
