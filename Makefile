@@ -38,7 +38,8 @@ install: ## put ferryctl and sheetsq in GOBIN (by default ~/go/bin)
 
 test: ## the quick tests of every module that needs nothing but Go
 	@set -e; for m in $(PURE) bench; do echo "== $$m"; go -C $$m test -short $(PACKAGES); done
-	go -C internal/tools test ./mutants
+	@# The test cache does not notice changes outside the module, where the mutated files are.
+	go -C internal/tools test -count=1 ./mutants
 
 race: ## their full tests, kill tests included, under the race detector
 	@set -e; for m in $(filter-out $(UNRACED),$(PURE)); do echo "== $$m"; go -C $$m test -race -timeout=20m $(PACKAGES); done

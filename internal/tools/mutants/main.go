@@ -33,6 +33,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"go/parser"
+	"go/token"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -296,9 +298,8 @@ func (m mutant) kill(root string) (output string, err error) {
 	return output, nil
 }
 
-// overlay writes the changed files, and the file that tells the go command of them. It returns the
-// path of that file.
-func (m mutant) overlay(root, temp string) (string, error) {
+// apply returns the changed text of each file that m edits, by its path.
+func (m mutant) apply(root string) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, e := range m.edits {
 		path := filepath.Join(root, e.file)
@@ -306,14 +307,32 @@ func (m mutant) overlay(root, temp string) (string, error) {
 		if !ok {
 			read, err := os.ReadFile(path)
 			if err != nil {
-				return "", err
+				return nil, err
 			}
 			text = string(read)
 		}
 		if n := strings.Count(text, e.old); n != 1 {
-			return "", fmt.Errorf("NOT JUDGED: it no longer applies: its old lines are %d times in %s", n, e.file)
+			return nil, fmt.Errorf("NOT JUDGED: it no longer applies: its old lines are %d times in %s", n, e.file)
 		}
 		texts[path] = strings.Replace(text, e.old, e.new, 1)
+	}
+	for path, text := range texts {
+		if filepath.Ext(path) != ".go" {
+			continue
+		}
+		if _, err := parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution); err != nil {
+			return nil, fmt.Errorf("NOT JUDGED: it does not parse: %w", err)
+		}
+	}
+	return texts, nil
+}
+
+// overlay writes the changed files, and the file that tells the go command of them. It returns the
+// path of that file.
+func (m mutant) overlay(root, temp string) (string, error) {
+	texts, err := m.apply(root)
+	if err != nil {
+		return "", err
 	}
 	replace := map[string]string{}
 	for path, text := range texts {

@@ -20,16 +20,21 @@ func all(t *testing.T) []mutant {
 	return mutants
 }
 
-// Every mutant applies to the code.
+// Every mutant applies to the code and parses, and the test that it names exists.
 func TestMutantsApply(t *testing.T) {
 	t.Parallel()
 	mutants := all(t)
 	if len(mutants) < 50 {
 		t.Errorf("got %d mutants: some are missing", len(mutants))
 	}
+	exists := map[string]bool{}
+	assert.Must(t, eachTest(repository, func(_, test string, _ []string) { exists[test] = true }))
 	for _, m := range mutants {
-		if _, err := m.overlay(repository, t.TempDir()); err != nil {
+		if _, err := m.apply(repository); err != nil {
 			t.Errorf("%s: %v", m.name, err)
+		}
+		if test := strings.TrimSuffix(m.says, " hangs"); strings.HasPrefix(test, "Test") && !exists[test] {
+			t.Errorf("%s: there is no %s", m.name, test)
 		}
 	}
 }
@@ -166,13 +171,17 @@ func TestKillAll(t *testing.T) {
 	}
 }
 
-// A mutant that no longer applies is an error.
+// A mutant that no longer applies or parses is an error.
 func TestStaleMutant(t *testing.T) {
 	t.Parallel()
-	for _, old := range []string{"not in the file\n", "}\n"} {
+	for old, want := range map[string]string{
+		"not in the file\n": "no longer applies",
+		"}\n":               "no longer applies",
+		"func main() {\n":   "does not parse",
+	} {
 		m := mutant{edits: []edit{{"internal/tools/mutants/main.go", old, ""}}}
-		if _, err := m.overlay(repository, t.TempDir()); err == nil || !strings.Contains(err.Error(), "no longer applies") {
-			t.Errorf("%q: got %v", old, err)
+		if _, err := m.apply(repository); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", old, err, want)
 		}
 	}
 }
