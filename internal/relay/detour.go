@@ -59,7 +59,12 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 		return 0, err
 	}
 	mark, _ := log.Mark(c.mail.View)
-	valid := mark.Behind && known.next > mark.Shown && c.matches(reading, key, known)
+	valid := mark.Behind && mark.Shown < known.next && known.next <= log.Len
+	if valid {
+		if valid, err = c.matches(reading, key, known); err != nil {
+			return 0, err // A new detour would forget the backoffs.
+		}
+	}
 
 	c.mu.Lock()
 	advanced := mark.Shown > s.checkpoint
@@ -89,11 +94,11 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 }
 
 // matches reports whether d was made from the log that key has now.
-func (c *Courier) matches(ctx context.Context, key string, d detour) bool {
+func (c *Courier) matches(ctx context.Context, key string, d detour) (bool, error) {
 	for row, err := range c.store.Entries(ctx, key, d.next-1, d.next) {
-		return err == nil && row.ID == d.lastID && row.Entry.Time == d.lastTime
+		return err == nil && row.ID == d.lastID && row.Entry.Time == d.lastTime, err
 	}
-	return false
+	return false, nil
 }
 
 // plan returns the first offset with messages to send now, and when the first backoff ends. The
