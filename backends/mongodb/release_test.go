@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/servicetest"
 )
 
 const errFunds goferry.Rejection = "insufficient funds"
@@ -84,6 +85,11 @@ func writeService(t *testing.T, h *handle) {
 func TestReleaseC609059(t *testing.T) {
 	t.Parallel()
 	resumeService(t, restored(t, "testdata/c609059.jsonl"))
+}
+
+func TestReleaseC356395(t *testing.T) {
+	t.Parallel()
+	servicetest.ResumeC356395(t, restored(t, "testdata/c356395.jsonl"))
 }
 
 // resumeService checks what writeService left, and finishes its pending work.

@@ -8,17 +8,29 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/servicetest"
 )
+
+// fromRelease opens and migrates the dump of a release.
+func fromRelease(t *testing.T, release string) *postgres.DB {
+	config := postgres.Config{Schema: fmt.Sprint("release_", schemas.Add(1))}
+	dump := string(must(os.ReadFile("testdata/releases/" + release + "/dump.sql")))
+	// Only the schema is renamed: the data has the word too, as in the namespace goferry.retention.
+	rename := strings.NewReplacer("goferry.retention", "goferry.retention", "goferry.", config.Schema+".", "SCHEMA goferry", "SCHEMA "+config.Schema)
+	run(t, admin, rename.Replace(dump))
+	noError(t, postgres.Migrate(t.Context(), admin, config))
+	wantText(t, layout(t, newSchema(t)), layout(t, config))
+	return open(t, admin, config)
+}
 
 func TestReleaseC609059(t *testing.T) {
 	t.Parallel()
-	config := postgres.Config{Schema: fmt.Sprint("release_", schemas.Add(1))}
-	dump := string(must(os.ReadFile("testdata/releases/c609059/dump.sql")))
-	// Only the schema is renamed: the data has the word too, in the view goferry:messages.
-	run(t, admin, strings.NewReplacer("goferry.", config.Schema+".", "SCHEMA goferry", "SCHEMA "+config.Schema).Replace(dump))
-	noError(t, postgres.Migrate(t.Context(), admin, config))
-	wantText(t, layout(t, newSchema(t)), layout(t, config))
-	db := open(t, admin, config)
+	db := fromRelease(t, "c609059")
 	storetest.FixtureRecords(t, db.Kind("default"), "c609059")
 	storetest.FixtureService(t, db)
+}
+
+func TestReleaseC356395(t *testing.T) {
+	t.Parallel()
+	servicetest.ResumeC356395(t, fromRelease(t, "c356395"))
 }

@@ -13,3 +13,8 @@ func TestServiceCalls(t *testing.T) {
 	slow(t)
 	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return open(t, newFile(t), sqlite.Config{}) }})
 }
+
+func TestReleaseC356395(t *testing.T) {
+	t.Parallel()
+	servicetest.ResumeC356395(t, open(t, fixture(t, "c356395", ""), sqlite.Config{}))
+}
