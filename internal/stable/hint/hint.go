@@ -6,6 +6,7 @@ package hint
 import (
 	"context"
 	"sync/atomic"
+	"time"
 )
 
 // Commit has the hints for one commit of a log.
@@ -73,3 +74,26 @@ func (c Commit) Run(ctx context.Context, i int, write func(context.Context, any)
 	}
 	return write(ctx, tx)
 }
+
+type viewTimeoutKey struct{}
+
+// WithViewTimeout returns the context for the write function of an engine on which a view may run for
+// timeout inside a commit. Zero leaves the default.
+func WithViewTimeout(ctx context.Context, timeout time.Duration) context.Context {
+	if timeout == 0 || timeout == ViewTimeout(ctx) {
+		return ctx
+	}
+	return context.WithValue(ctx, viewTimeoutKey{}, timeout)
+}
+
+// ViewTimeout returns how long a view may run inside a commit, by default a second. It has
+// [CatchUpFactor] times as long to catch up.
+func ViewTimeout(ctx context.Context) time.Duration {
+	if timeout, ok := ctx.Value(viewTimeoutKey{}).(time.Duration); ok {
+		return timeout
+	}
+	return time.Second
+}
+
+// CatchUpFactor is explained at [ViewTimeout].
+const CatchUpFactor = 5
