@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
 	"io/fs"
 	"os"
@@ -63,9 +66,11 @@ func (t tree) load() (api, error) {
 	all := api{}
 	for _, dir := range dirs {
 		config := &packages.Config{
-			Dir:  t.path(dir),
-			Env:  append(os.Environ(), "GOWORK=off"),
-			Mode: packages.NeedName | packages.NeedTypes | packages.NeedFiles | packages.NeedModule,
+			Dir: t.path(dir),
+			Env: append(os.Environ(), "GOWORK=off"),
+			// Without NeedDeps, the go command would compile the dependencies of every release.
+			Mode:      packages.NeedName | packages.NeedTypes | packages.NeedFiles | packages.NeedModule | packages.NeedImports | packages.NeedDeps,
+			ParseFile: t.parse,
 		}
 		loaded, err := packages.Load(config, "./...")
 		if err != nil {
@@ -81,4 +86,15 @@ func (t tree) load() (api, error) {
 		}
 	}
 	return all, nil
+}
+
+// parse omits the bodies of the functions of dependencies, which are most of the work of type checking.
+func (t tree) parse(files *token.FileSet, name string, source []byte) (*ast.File, error) {
+	file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
+	for _, decl := range file.Decls {
+		if f, ok := decl.(*ast.FuncDecl); ok && !strings.HasPrefix(name, string(t)) {
+			f.Body = nil
+		}
+	}
+	return file, err
 }
