@@ -110,6 +110,23 @@ func TestOnlyTheFirstReleaseHasExceptions(t *testing.T) {
 	}
 }
 
+func TestReleasesAreDocumented(t *testing.T) {
+	t.Parallel()
+	var want []string
+	for _, r := range releases {
+		want = append(want, r.commit[:7])
+	}
+	commit := regexp.MustCompile(`\b[0-9a-f]{7}\b`)
+	listed := func(page, passages string) []string {
+		text, err := os.ReadFile("../../../" + page)
+		assert.Must(t, err)
+		return commit.FindAllString(strings.Join(regexp.MustCompile(passages).FindAllString(string(text), -1), " "), -1)
+	}
+	assert.EqualSlices(t, listed("docs/upgrading.md", `so far are the commits [^:]+`), want)
+	slices.Reverse(want)
+	assert.EqualSlices(t, listed("CHANGELOG.md", `(?m)^## .+`), want)
+}
+
 func TestExceptionsAreDocumented(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/upgrading.md")
