@@ -65,6 +65,9 @@ type Entry struct {
 	Detail    string    `json:"detail,omitempty"` // the text of an error that wrapped the rejection
 	Messages  []Message `json:"messages,omitempty"`
 	Metadata  JSON      `json:"metadata,omitempty"` // an object of strings; release c609059 cannot read it
+	// Routes names the routes that the committing build has run, and Sends is their result.
+	Routes []string `json:"routes,omitempty"`
+	Sends  []Send   `json:"sends,omitempty"`
 }
 
 // eachValue calls visit for every command and event in e.
@@ -81,6 +84,10 @@ func (e *Entry) eachValue(visit func(*Value)) {
 	for i := range e.Messages {
 		visitPair(&e.Messages[i].Command, e.Messages[i].Compensation)
 	}
+	for i := range e.Sends {
+		visitPair(&e.Sends[i].Command, e.Sends[i].IfAccepted)
+		visitPair(&Value{}, e.Sends[i].IfRejected)
+	}
 }
 
 // Size estimates the memory that e holds, in bytes.
@@ -96,6 +103,8 @@ type Message struct {
 	To           string  `json:"to"`
 	Command      Value   `json:"command,omitzero"`
 	Compensation []Value `json:"compensation,omitempty"`
+	// Cause is the entry that sent the command. It is stored only with a message that returns.
+	Cause Cause `json:"cause,omitzero"`
 	// Metadata is for the entry that the message leads to. It is stored only once, in the sending entry.
 	Metadata JSON `json:"-"`
 }

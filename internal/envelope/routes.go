@@ -3,6 +3,7 @@ package envelope
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -17,7 +18,48 @@ const (
 	RejectedSuffix = ":rejected"
 	// ReplySuffix is added to the ID of a routed command for the entry that answers its sender.
 	ReplySuffix = ":reply"
+	// GoTypePrefix starts the Type of a command whose destination was not open at the commit. The rest
+	// names its Go type, because only the destination knows the names of its variants.
+	GoTypePrefix = "goferry:type:"
 )
+
+// Send is a command that a route sends for an entry.
+type Send struct {
+	Route      string  `json:"route"`
+	Service    string  `json:"service"`
+	To         string  `json:"to"`
+	Due        int64   `json:"due,omitempty"` // Unix seconds; zero unless it is a timer
+	Command    Value   `json:"command,omitzero"`
+	IfAccepted []Value `json:"ifAccepted,omitempty"`
+	IfRejected []Value `json:"ifRejected,omitempty"`
+}
+
+// Timer is a [Send] apart from its entry. The entry of a slot has one as the JSON of its command.
+type Timer struct {
+	ID    string `json:"id"`
+	From  string `json:"from"`
+	Cause Cause  `json:"cause,omitzero"`
+	Send
+}
+
+// SendsOf returns the commands of a route, in the order of their IDs. stored is false if the build
+// that committed e did not run the route, so that its rule must be run now.
+func (e *Entry) SendsOf(route string) (sends []Send, stored bool) {
+	for _, s := range e.Sends {
+		if s.Route == route {
+			sends = append(sends, s)
+		}
+	}
+	return sends, slices.Contains(e.Routes, route)
+}
+
+// HasMail reports whether e stores a message or a command that view delivers.
+func (e *Entry) HasMail(view string) bool {
+	if route, ok := strings.CutPrefix(view, RoutePrefix); ok {
+		return slices.ContainsFunc(e.Sends, func(s Send) bool { return s.Route == route })
+	}
+	return len(e.Messages) > 0
+}
 
 // Sends reports whether view delivers messages or routed commands, whose IDs remove duplicates.
 func Sends(view string) bool { return view == MessagesView || strings.HasPrefix(view, RoutePrefix) }
