@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,6 +45,29 @@ func TestInternalsStayInTheirModule(t *testing.T) {
 				t.Errorf("%s imports %s, of another module", pkg, other)
 			}
 		}
+	}
+}
+
+// TestOneVersion checks that the modules require the same version of each dependency. With a second
+// version, everything that imports the dependency is compiled twice.
+func TestOneVersion(t *testing.T) {
+	t.Parallel()
+	all, _ := scan(t, "../..")
+	requirement := regexp.MustCompile(`(?m)^(?:require |\t)(\S+) (v\S+)`)
+	versions := map[string]string{}
+	for module := range all {
+		text, err := os.ReadFile(path.Join("../..", strings.TrimPrefix(module, repository), "go.mod"))
+		assert.Must(t, err)
+		for _, match := range requirement.FindAllStringSubmatch(string(text), -1) {
+			dependency, version := match[1], match[2]
+			if other, seen := versions[dependency]; seen && other != version && !all[dependency] {
+				t.Errorf("%s requires %s %s, and another module %s: go get the later one in both", module, dependency, version, other)
+			}
+			versions[dependency] = version
+		}
+	}
+	if len(versions) <= len(all) {
+		t.Errorf("got only the requirements %v", versions)
 	}
 }
 
