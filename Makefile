@@ -1,14 +1,28 @@
 # Every module is tested on its own, as its users get it, also beside a go.work of your own.
 export GOWORK := off
 
+# With -trimpath, builds in other directories, as in the install test, share the build cache.
+# Tests do not run vet, because lint does.
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -vet=off
+
 # Modules that need nothing but Go, those whose tests need a server or more time, and the rest.
 PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe/otel cmd/ferryctl
 SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/existing examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
 MODULES  := $(PURE) $(SERVICES) backends/mongodb bench internal/tools
 TOOLS    := $(addprefix $(CURDIR)/bin/,staticcheck go-errorlint godot)
 
-# Only check-all runs these under the race detector, which would add four minutes to CI.
-UNRACED  := examples cmd/ferryctl/internal/servers
+# The modules whose quick tests CI runs under the race detector.
+LIBRARIES := . backends/sheets backends/sqlite observe/otelferry
+
+# The tests of other modules that need MongoDB.
+ON_MONGODB := TestMongoDB|Test/^mongodb$$
+
+# The tests of backends/mongodb that CI leaves out. Each starts clusters of its own.
+CLUSTERS := TestShard|TestDump
+
+# Type checkers spend much of their time collecting garbage.
+lint api: export GOGC := 300
+lint api: export GOMEMLIMIT := 3GiB
 
 # The packages of the module $m, without the simulators, which have targets of their own.
 PACKAGES = $$(go -C $$m list -e ./... | grep -vE '/sim/(internal|worlds)/')
@@ -20,8 +34,9 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test race race-rest long timers metering seeds sim sim-race sim-all tables mutants mutants-due mutants-all mutants-sample
-.PHONY: formal formal-large services mongodb demo-mongodb clients api pin release release-test check check-all lint bench tidy
+.PHONY: help all demo install test test-full race race-build race-all timers metering seeds sim sim-lanes sim-race sim-all tables
+.PHONY: mutants mutants-all mutants-sample formal formal-large services mongodb mongodb-rest demo-mongodb clients api pin release
+.PHONY: tools-test install-test release-test check check-long check-all lint bench tidy
 
 help: ## show this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -36,22 +51,30 @@ install: ## put ferryctl and sheetsq in GOBIN (by default ~/go/bin)
 	go -C cmd/ferryctl install .
 	go -C backends/sheets install ./cmd/sheetsq
 
+test: SHORT := -short
 test: ## the quick tests of every module that needs nothing but Go
-	@set -e; for m in $(PURE) bench; do echo "== $$m"; go -C $$m test -short $(PACKAGES); done
+test-full: ## their full tests, kill tests included
+test test-full:
+	@set -e; for m in $(PURE); do echo "== $$m"; go -C $$m test $(SHORT) -timeout=20m $(PACKAGES); done
+	go -C bench test -short ./...
 	@# The test cache does not notice changes outside the module, where the mutated files are.
 	go -C internal/tools test -count=1 ./mutants
 
-race: ## their full tests, kill tests included, under the race detector
-	@set -e; for m in $(filter-out $(UNRACED),$(PURE)); do echo "== $$m"; go -C $$m test -race -timeout=20m $(PACKAGES); done
+race: ## the libraries' quick tests, and PostgreSQL's conformance and service suites, under the race detector
+	@set -e; for m in $(LIBRARIES); do echo "== $$m"; go -C $$m test -race -short -timeout=20m $(PACKAGES); done
+	go -C backends/postgres test -race -short -run '^(TestStore|TestLogs|TestInTx|TestInBatch|TestServiceCalls)$$' .
 
-race-rest: ## the examples, and ferryctl on servers, under the race detector
-	@set -e; for m in $(UNRACED); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip TestMongoDB ./...; done
+# Compiles the tests of race, and runs none.
+race-build:
+	@set -e; for m in $(LIBRARIES) backends/postgres; do go -C $$m list -race -test -export $(PACKAGES) >/dev/null; done
 
-long: ## their tests that are too slow for the race detector: the examples, long_test.go and sim_test.go
-	go -C examples test -timeout=20m ./...
-	@set -e; for m in backends/sheets backends/sqlite; do echo "== $$m"; go -C $$m test -timeout=20m \
-		-run "^($$(git grep -hoE '^func Test[[:alnum:]]+' -- "$$m/*long_test.go" "$$m/*sim_test.go" | cut -c6- | paste -sd '|' -))$$" ./...; done
-	@# The concurrent checks of sheetstore's conformance suite are quick enough for it. grep fails if none ran.
+race-all: ## the full tests under the race detector, also on servers
+	@# It makes a log of 100,000 entries ten times as slow, and the servers in etcdtest three times.
+	@set -e; for m in $(PURE) $(filter-out backends/etcd/etcdtest,$(SERVICES)); do echo "== $$m"; \
+		go -C $$m test -race -timeout=30m -skip 'TestLongLog|$(ON_MONGODB)' $(PACKAGES); done
+	@# It would take the CPU that MongoDB's clusters need.
+	go -C backends/mongodb test -race -timeout=30m -skip 'TestKit|TestFailover|TestShard' .
+	@# Of sheetstore's conformance suite, only the concurrent checks are quick enough for it. grep fails if none ran.
 	@out=$$(go -C backends/sheets test -race -tags concurrent -v -run '^TestConformance$$/P1/rows/rows_at_once/^at_once' ./sheetstore) \
 		&& echo "$$out" | grep 'PASS: .*/at_once' || { echo "$$out"; exit 1; }
 
@@ -65,8 +88,11 @@ seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
 	go -C backends/sheets test -count=1 -timeout=20m -run '^TestConformance$$' ./sheetstore -args -seed=0
 
-sim: ## the simulators: every interleaving of small scenarios, and random histories
-	go test -timeout=20m ./sim/internal/... ./sim/worlds/...
+sim: ## the simulators of records and logs: every interleaving of small scenarios, and random histories
+	go test -timeout=20m $$(go list ./sim/internal/... ./sim/worlds/... | grep -v '/lanes$$')
+
+sim-lanes: ## the simulator of lanes
+	go test -timeout=20m ./sim/internal/lanes ./sim/worlds/lanes
 
 sim-race: ## the simulators under the race detector
 	go test -timeout=20m -race ./sim/internal/... ./sim/worlds/lanes
@@ -84,9 +110,6 @@ tables: ## write the generated parts of docs/ (five minutes)
 mutants: ## switch every rule off, one at a time: a test must go red for each
 	go -C internal/tools run ./mutants
 
-mutants-due: ## a fifth of them, that of DAY
-	go -C internal/tools run ./mutants -due $(DAY)
-
 mutants-all: ## mutants by general rules, of all packages, or of PKG="fold ferry" (hours; it can be interrupted)
 	go -C internal/tools run ./mutate "$(CURDIR)" $(PKG)
 
@@ -99,24 +122,19 @@ formal: ## model-check the small configurations of the specifications with TLC (
 formal-large: ## the remaining configurations
 	formal/run -large
 
-services: ## the tests of the stores that are servers, under the race detector (needs PostgreSQL's programs, PgBouncer and strace)
-	@set -e; for m in $(filter-out backends/etcd/etcdtest $(UNRACED),$(SERVICES)); do echo "== $$m"; go -C $$m test -race -timeout=20m -skip 'TestLongLog|TestMongoDB|Test/^mongodb$$' ./...; done
-	go -C cmd/ferryctl/internal/servers test -timeout=20m -skip TestMongoDB ./...
-	@# The race detector makes a log of 100,000 entries ten times as slow.
-	go -C backends/postgres test -run TestLongLog .
-	@# Three servers of etcd are in the process of these tests: the race detector makes them three times as slow.
-	@echo "== backends/etcd/etcdtest"; go -C backends/etcd/etcdtest test -timeout=20m ./...
+services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBouncer and strace)
+	@set -e; for m in $(SERVICES); do echo "== $$m"; go -C $$m test -timeout=20m -skip '$(ON_MONGODB)' ./...; done
 	go -C bench test ./stores -args -stores.all
 
-mongodb: ## the tests on MongoDB, with failovers and sharding (needs mongod, mongos and PostgreSQL's programs)
-	go -C backends/mongodb test -race -timeout=20m -skip 'TestKit|Failover|TestSharded' .
-	@# The race detector would take the CPU that the clusters need.
-	go -C backends/mongodb test -timeout=20m -run 'TestKit|Failover|TestSharded' .
+mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and PostgreSQL's programs)
+	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
 	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
+
+mongodb-rest: ## sharded clusters, dumps, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
+	go -C backends/mongodb test -timeout=20m -run '$(CLUSTERS)' .
 	go -C examples/wallet test -run '/^mongodb$$' -skip TestRollingUpgrade .
 	go -C examples/orders test -run '/^mongodb$$' .
 	go -C bench test -run TestContendersDoTheJob ./internal/postings
-	@$(MAKE) --no-print-directory demo-mongodb
 
 demo-mongodb: ## two wallet instances on a sharded MongoDB cluster that loses a primary (needs mongod and mongos)
 	go -C examples/wallet run ./failover
@@ -138,12 +156,24 @@ pin: ## commit go.mod files that require the current code of their sibling modul
 release: ## commit and tag a release of every module, VERSION=v0.1.0, and publish nothing
 	go -C internal/tools run ./release "$(CURDIR)" "$(VERSION)"
 
-release-test: ## install every module from git and from a release, and test the other tools
-	go -C internal/tools test -count=1 -timeout=20m $$(go -C internal/tools list ./... | grep -v '/mutants$$')
+tools-test: ## the tests of the tools behind api, mutants-all, pin and release
+	go -C internal/tools test -count=1 -skip 'TestInstallFromGit|TestStrangers' ./api ./mutate ./release
 
-check: lint api race long sim formal services mongodb clients release-test ## what CI runs after make test
+install-test: ## install every module from git, as the README says
+	go -C internal/tools test -count=1 -timeout=60m -run TestInstallFromGit ./release
 
-check-all: test check race-rest timers metering seeds sim-all sim-race formal-large mutants mutants-sample ## everything, before a release
+release-test: ## release a clone, and run the examples of each published module
+	go -C internal/tools test -count=1 -timeout=20m -run TestStrangers ./release
+
+check: ## what CI runs on every change
+	@.ci/stages demo test-full services mongodb sim api tools-test race -- lint race-build install-test
+
+check-long: ## the checks that are too slow for that, except the mutants
+	@.ci/stages test race-all mongodb-rest demo-mongodb clients release-test timers metering seeds \
+		sim-lanes sim-all sim-race formal formal-large mutants-sample
+
+check-all: ## everything: nightly, and before a release
+	@.ci/stages check check-long mutants
 
 lint: $(TOOLS) ## gofmt, vet, staticcheck, errorlint and godot, in every module
 	@files=$$(git ls-files '*.go' | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi
@@ -158,5 +188,6 @@ bench: ## side-by-side benchmarks; updates docs/benchmarks.md
 	set -e; for s in postings features latency sustained; do go -C bench run ./stores -section $$s -write; done
 	go -C bench run . -write
 
-tidy: ## go mod tidy in every module
+tidy: ## go mod tidy in every module, which must all require the same versions
 	@set -e; for m in $(MODULES); do go -C $$m mod tidy; done
+	go test -run TestOneVersion ./internal/modules

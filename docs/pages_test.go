@@ -33,15 +33,15 @@ func TestMetricsAreDocumented(t *testing.T) {
 	}
 }
 
-// Every test that the documentation says how to run exists.
+// Every test that the documentation says how to run, or that the Makefile selects or skips, exists.
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	var tests strings.Builder
 	for _, file := range files(t, "_test.go") {
 		tests.WriteString(read(t, file))
 	}
-	for _, page := range pages(t) {
-		for _, command := range regexp.MustCompile(`-run (Test\w+)`).FindAllStringSubmatch(read(t, page), -1) {
+	for _, page := range append(pages(t), "../Makefile") {
+		for _, command := range regexp.MustCompile(`(?:-run |-skip |:= |\|)['^(]*(Test\w+)`).FindAllStringSubmatch(read(t, page), -1) {
 			if !strings.Contains(tests.String(), "\nfunc "+command[1]) {
 				t.Errorf("%s runs %s, which does not exist", page, command[1])
 			}

@@ -3,7 +3,6 @@
 //
 //	go -C internal/tools run ./mutants             all mutants
 //	go -C internal/tools run ./mutants -run REGEXP those whose name matches
-//	go -C internal/tools run ./mutants -due DATE   a fifth of them: each is due every five days
 //	go -C internal/tools run ./mutants -v          with the output of the tests
 //	go -C internal/tools run ./mutants -docs       runs no tests, but updates sim/verification-tables.md
 //
@@ -65,21 +64,20 @@ func main() {
 	verbose := flag.Bool("v", false, "print the output of the tests")
 	parallel := flag.Int("p", 2, "the number of mutants to test at the same time")
 	docs := flag.Bool("docs", false, "write the lists of the documentation, and run no tests")
-	due := flag.String("due", "", "only the fifth of them that is due on this `date`")
 	if flag.Parse(); flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "unexpected argument %q: select mutants with -run\n", flag.Arg(0))
 		os.Exit(2)
 	}
 	if *docs {
-		*only, *due = "", ""
+		*only = ""
 	}
-	if err := run(*only, *due, *verbose, *docs, *parallel); err != nil {
+	if err := run(*only, *verbose, *docs, *parallel); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(only, due string, verbose, docs bool, parallel int) error {
+func run(only string, verbose, docs bool, parallel int) error {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -89,9 +87,6 @@ func run(only, due string, verbose, docs bool, parallel int) error {
 		return err
 	}
 	mutants, err := load(filepath.Join(root, archives), pattern)
-	if err == nil && due != "" {
-		mutants, err = dueOn(due, mutants)
-	}
 	if err != nil {
 		return err
 	}
@@ -102,18 +97,6 @@ func run(only, due string, verbose, docs bool, parallel int) error {
 		return writeDocument(root, mutants)
 	}
 	return killAll(mutants, root, verbose, parallel)
-}
-
-// dueOn returns every fifth mutant, others on each of five days that follow one another.
-func dueOn(date string, mutants []mutant) (due []mutant, err error) {
-	day, err := time.Parse(time.DateOnly, date)
-	if err != nil {
-		return nil, err
-	}
-	for i := int(day.Unix()/(24*60*60)) % 5; i < len(mutants); i += 5 {
-		due = append(due, mutants[i])
-	}
-	return due, nil
 }
 
 // killAll returns an error for every mutant that is not killed.

@@ -39,30 +39,6 @@ func TestMutantsApply(t *testing.T) {
 	}
 }
 
-// In five days every mutant is due once.
-func TestDue(t *testing.T) {
-	t.Parallel()
-	mutants := all(t)
-	times := map[string]int{}
-	for _, date := range []string{"2026-02-27", "2026-02-28", "2026-03-01", "2026-03-02", "2026-03-03"} {
-		due, err := dueOn(date, mutants)
-		if err != nil || len(due) < len(mutants)/5 {
-			t.Errorf("%s: got %d mutants, %v, want a fifth of %d", date, len(due), err, len(mutants))
-		}
-		for _, m := range due {
-			times[m.name]++
-		}
-	}
-	for _, m := range mutants {
-		if times[m.name] != 1 {
-			t.Errorf("%s was due %d times, want once", m.name, times[m.name])
-		}
-	}
-	if _, err := dueOn("today", mutants); err == nil {
-		t.Error("a date that is none: got no error")
-	}
-}
-
 // The generated parts of the documentation are up to date.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
