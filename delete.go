@@ -54,7 +54,7 @@ func (e Entry[E]) UID() string {
 }
 
 func (s *Service[S, C, E]) erasable(key string) erase.Key {
-	return erase.Key{Name: key, Engine: s.engine, Store: announcing{s.store, s.committed}, Retry: s.model.Retry}
+	return erase.Key{Name: key, Engine: s.engine, Store: announcing{s.store, s.router, s.committed}, Retry: s.model.Retry}
 }
 
 // delivered reports whether r brings a command or events from the service itself, not from a caller.
@@ -62,7 +62,8 @@ func (r request) delivered() bool {
 	return strings.HasPrefix(r.id, reserved) && (r.Command.Data != "" || len(r.Compensation) > 0)
 }
 
-// prepareDeleted is prepare for what is delivered to a deleted key. The entry keeps none of its data.
+// prepareDeleted is prepare for what is delivered to a deleted key, or answers one that was. The entry
+// keeps none of its data.
 func (m *model[S, C, E]) prepareDeleted(_ S, r request) (envelope.Entry, []E, error) {
 	var returned envelope.Message
 	if r.Command.Data != "" { // Otherwise r is a compensation, which has nowhere to return to.

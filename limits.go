@@ -1,7 +1,6 @@
 package goferry
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -84,20 +83,4 @@ func (l limit) tooLarge() error {
 
 func (l limit) invalid(cause error) error {
 	return fmt.Errorf("%w: %s %w: %w", ErrInvalid, l.what, backends.ErrInvalid, cause)
-}
-
-// checkMessages refuses new messages that could be committed, but never delivered or compensated.
-func (m *model[S, C, E]) checkMessages(messages []envelope.Message) error {
-	for _, message := range messages {
-		_, err := m.commands.readBack(message.Command)
-		err = cmp.Or(err, messageLimit.checkEncoded(message.Command.Data))
-		for _, event := range message.Compensation {
-			_, eventErr := m.events.readBack(event)
-			err = cmp.Or(err, eventErr, compensationLimit.checkEncoded(event.Data))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

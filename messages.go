@@ -44,8 +44,7 @@ func (s *Service[S, C, E]) outbox() envelope.View {
 	return view
 }
 
-// outgoing validates and encodes the messages of new events. After the commit it would be too late
-// to find that one cannot be delivered.
+// outgoing validates and encodes the messages of new events.
 func (m *model[S, C, E]) outgoing(key string, events []E) ([]envelope.Message, error) {
 	if m.Messages == nil {
 		return nil, nil
@@ -55,8 +54,8 @@ func (m *model[S, C, E]) outgoing(key string, events []E) ([]envelope.Message, e
 		all = append(all, m.Messages(key, event)...)
 	}
 	return convertAll(all, func(message Message[C, E]) (envelope.Message, error) {
-		command, commandErr := m.commands.encode(message.Command)
-		compensation, eventsErr := convertAll(message.IfRejected, m.events.encode)
+		command, commandErr := m.commands.encodeMail(message.Command, messageLimit)
+		compensation, eventsErr := m.events.encodeReplies(message.IfRejected)
 		err := cmp.Or(checkKey("destination", message.To), commandErr, eventsErr)
 		return envelope.Message{To: message.To, Command: command, Compensation: compensation}, err
 	})

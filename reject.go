@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/route"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
@@ -23,7 +24,7 @@ func (s *Service[S, C, E]) RejectMessages(ctx context.Context, key string, offse
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
-	entry := stuck.Entry{Store: announcing{s.store, s.committed}, Key: key, Offset: offset}
+	entry := stuck.Entry{Store: announcing{s.store, s.router, s.committed}, Key: key, Offset: offset}
 	messages, err := entry.Reject(ctx, string(reason), s.model.Retry)
 	if errors.Is(err, backends.ErrInvalid) {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -38,13 +39,18 @@ func (s *Service[S, C, E]) RejectMessages(ctx context.Context, key string, offse
 	return rejected, nil
 }
 
-// announcing is a store that reports its commits, so that a compensation need not wait for a scan.
+// announcing is a store that runs the routes for its commits and reports them, so that a compensation
+// need not wait for a scan.
 type announcing struct {
 	envelope.Store
+	router    *route.Router
 	committed func(key string, before int64, stored envelope.Log)
 }
 
 func (a announcing) Commit(ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
+	for _, row := range next.Added() {
+		_ = a.router.Stamp(key, row) // A broken rule must not prevent an erasure. Its delivery reports it.
+	}
 	stored, err := a.Store.Commit(ctx, key, read, next)
 	if err == nil {
 		a.committed(key, read.Len, stored)

@@ -17,7 +17,7 @@ import (
 
 // Send is a command that a [Route] applies exactly once. E is the event type of the sender.
 type Send[C, E any] struct {
-	// To is the destination key.
+	// To is the destination key. If it or another field is invalid, the sender's command fails with [ErrInvalid].
 	To string
 	// Command is decided against the state of To.
 	Command C
@@ -26,7 +26,8 @@ type Send[C, E any] struct {
 	// that is out of date. Compute At from the entry, for example from its Time.
 	At time.Time
 	// IfAccepted or IfRejected is appended to the sender's log as one entry, once To has decided. Those
-	// events bypass decide, and views and routes get them like any others.
+	// events bypass decide, so evolve must accept them in any state that the key has reached meanwhile.
+	// They are dropped if the sender has been deleted since, even if its key is in use again.
 	IfAccepted, IfRejected []E
 
 	_ struct{}
@@ -37,10 +38,10 @@ type Send[C, E any] struct {
 // either order. The commands of one key to one destination are applied in order. One that fails with
 // anything but a [Rejection] is retried, and holds back only the later ones between those two keys.
 //
-// rule gets every entry, including rejections, replies and those that builds without the route commit.
-// It is called repeatedly, first during the commit, so it must be quick and pure, and a new build must
-// not change its result for an existing entry. If it panics or returns an invalid Send, the route stops
-// at that entry of the key.
+// rule gets every entry, including rejections and replies, and must be quick and pure. It runs in the
+// commit, and its result is stored with the entry, so a later build may change it. A panic or an invalid
+// Send fails the command. Only for an entry that was committed without the route does it run later, in
+// any process; a failure then stops the route at that entry of the key.
 //
 // [Open] rejects a new route of a service that has entries unless it has [View.Since]. [Service.Lag]
 // lists the route as "goferry:route:" followed by name, and the timers that are due as "goferry:timers".
@@ -65,17 +66,13 @@ func Route[C, E any](name, service string, rule func(entry Entry[E]) []Send[C, E
 	}}
 }
 
-// encode also checks the replies, which must not fail once the command is applied.
+// encode validates s, and encodes all but its command.
 func (s Send[C, E]) encode(events variants[E]) (route.Send, error) {
-	encode := func(event E) (envelope.Value, error) {
-		encoded, err := events.encode(event)
-		if err == nil {
-			_, err = events.readBack(encoded)
-		}
-		return encoded, err
+	if s.At.Year() >= 9999 {
+		return route.Send{}, fmt.Errorf("%w: Send.At is not before the year 9999", ErrInvalid)
 	}
-	accepted, acceptedErr := convertAll(s.IfAccepted, encode)
-	rejected, rejectedErr := convertAll(s.IfRejected, encode)
+	accepted, acceptedErr := events.encodeReplies(s.IfAccepted)
+	rejected, rejectedErr := events.encodeReplies(s.IfRejected)
 	send := route.Send{To: s.To, Command: s.Command, At: s.At, IfAccepted: accepted, IfRejected: rejected}
 	return send, cmp.Or(checkKey("destination", s.To), acceptedErr, rejectedErr)
 }
@@ -93,14 +90,20 @@ func (m *model[S, C, E]) routes() (routes []route.Route) {
 const startupTime = 5 * time.Second
 
 func (s *Service[S, C, E]) newRouter(db DB) *route.Router {
-	opened := time.Now()
+	opened, names := time.Now(), map[string]string{}
+	for t, variant := range s.model.commands.byType {
+		names[route.TypeName(t)] = variant.name
+	}
 	return &route.Router{
 		DB: db, Name: s.model.name, Retry: s.model.Retry, Routes: s.model.routes(),
-		Commands: reflect.TypeFor[C](), Submit: s.submitLetters,
+		Commands: reflect.TypeFor[C](), Variants: names, Submit: s.submitLetters, EncodeAny: encodeAny,
 		Encode: func(command any) (_ envelope.Value, err error) {
 			defer failure.Recover(&err)
-			typed, _ := command.(C) // Open has checked the type.
-			return s.model.commands.encode(typed)
+			typed, ok := command.(C)
+			if !ok && command != nil { // Open has checked that it is assignable.
+				typed = reflect.ValueOf(command).Convert(reflect.TypeFor[C]()).Interface().(C)
+			}
+			return s.model.commands.encodeMail(typed, messageLimit)
 		},
 		Open: func(namespace string) (envelope.Store, *route.Logs) {
 			other := openStorage(db, namespace)
@@ -108,6 +111,13 @@ func (s *Service[S, C, E]) newRouter(db DB) *route.Router {
 		},
 		Starting: func() bool { return time.Since(opened) < startupTime && !s.closing.Load() },
 	}
+}
+
+// encodeAny encodes command as the only variant of an interface.
+func encodeAny(command any) (_ envelope.Value, err error) {
+	defer failure.Recover(&err)
+	only, _ := newVariants("Definition.Commands", map[string]any{route.TypeName(reflect.TypeOf(command)): command}, messageLimit)
+	return only.encodeMail(command, messageLimit) // It fails for nil, as newVariants has.
 }
 
 // wireRoutes returns the views of the routes, and adds their couriers.

@@ -99,7 +99,7 @@ func results(t tb, s *jobs, key string) string {
 	return strings.Join(all, " ")
 }
 
-func kill(services ...*jobs) {
+func kill(services ...interface{ Close(context.Context) error }) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	for _, s := range services {
@@ -291,8 +291,11 @@ func TestInvalidRoutes(t *testing.T) {
 		_, err = goferry.Open(t.Context(), db, goferry.Define("workers", echo[int, int], func(int, int) int { return 0 }))
 		wantText(t, err, `but the commands of "workers" are int`)
 		open(t, goferry.Memory(), workers(nil))
+		_, err = s.Submit(t.Context(), "panics", "0", job{})
+		wantText(t, err, "panic")
+		unrouted := open(t, db, office()) // The rule runs after its commits.
 		for key, to := range map[string]string{"panics": "w", "empty": "", "absent": "w"} {
-			assign(t, s, key, 1, 0, to)
+			assign(t, unrouted, key, 1, 0, to)
 		}
 		time.Sleep(10 * time.Second)
 		for key, want := range map[string]string{"panics": "panic", "empty": "destination is empty", "absent": "not open on the same DB"} {

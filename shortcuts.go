@@ -66,12 +66,14 @@ func (s *Service[S, C, E]) remember(key string, read, stored envelope.Log) {
 // withHints returns the context for the commit of next.
 func (s *Service[S, C, E]) withHints(ctx context.Context, key string, next stream[S]) context.Context {
 	hints, rows := hint.Commit{Unread: next.unread}, next.Added()
-	sends := func(row envelope.Row) bool { return len(row.Entry.Messages) > 0 }
-	if _, registered := next.Mark(envelope.MessagesView); (registered || next.Fence == 0) && !slices.ContainsFunc(rows, sends) {
+	idle := func(view string) bool {
+		return !slices.ContainsFunc(rows, func(row envelope.Row) bool { return row.Entry.HasMail(view) })
+	}
+	if _, registered := next.Mark(envelope.MessagesView); (registered || next.Fence == 0) && idle(envelope.MessagesView) {
 		hints.Idle = append(hints.Idle, envelope.MessagesView)
 	}
 	for _, r := range s.router.Routes {
-		if r.Ignores(key, rows) {
+		if idle(r.View()) {
 			hints.Idle = append(hints.Idle, r.View())
 		}
 	}

@@ -83,7 +83,7 @@ func (s *Service[S, C, E]) submitBatch(ctx context.Context, batch []*submission)
 	var requests []request
 	for _, one := range batch {
 		if one.err == nil {
-			one.err = s.admitRequest(ctx, one.request)
+			one.err = s.admitRequest(ctx, one.request, nil)
 		}
 		if one.err != nil {
 			break
@@ -101,10 +101,17 @@ func (s *Service[S, C, E]) submitBatch(ctx context.Context, batch []*submission)
 				rest[i].out, rest[i].err = &out, err
 			}
 		})
-		if stored += n; !errors.Is(err, callctx.ErrNoSpare) {
+		switch stored += n; {
+		case errors.Is(err, errNoRoom):
+			if rest[n].err = s.admitRequest(ctx, rest[n].request, rest[n].out.Result.row.Entry); rest[n].err != nil {
+				return stored
+			}
+			for i := range requests {
+				requests[i].admitted = true
+			}
+		case !errors.Is(err, callctx.ErrNoSpare):
 			return stored
-		}
-		if n == 0 {
+		case n == 0:
 			_ = schedule.Sleep(ctx, pause) // The lanes report the end of ctx.
 		}
 	}

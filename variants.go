@@ -1,6 +1,7 @@
 package goferry
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -58,7 +59,7 @@ func (v variants[T]) encode(value T) (envelope.Value, error) {
 	t := reflect.TypeOf(boxed)
 	c, ok := v.byType[t]
 	if !ok {
-		return envelope.Value{}, fmt.Errorf("%w: %v is not in %s", backends.ErrInvalid, t, v.field)
+		return envelope.Value{}, v.invalid(fmt.Errorf("%v is not in %s", t, v.field))
 	}
 	if err := v.checkValue(reflect.ValueOf(boxed)); err != nil {
 		return envelope.Value{}, err
@@ -76,6 +77,21 @@ func (v variants[T]) encode(value T) (envelope.Value, error) {
 		}
 	}
 	return encoded, v.checkEncoded(encoded.Data)
+}
+
+// encodeMail encodes a value that is stored within l, and decoded only when it is delivered. It would
+// then be too late to find that it cannot be.
+func (v variants[T]) encodeMail(value T, l limit) (envelope.Value, error) {
+	encoded, err := v.encode(value)
+	if err == nil {
+		_, err = v.readBack(encoded)
+	}
+	return encoded, cmp.Or(err, l.checkEncoded(encoded.Data))
+}
+
+// encodeReplies is encodeMail for the events of a compensation or a reply.
+func (v variants[T]) encodeReplies(events []T) ([]envelope.Value, error) {
+	return convertAll(events, func(event T) (envelope.Value, error) { return v.encodeMail(event, compensationLimit) })
 }
 
 // readBack is decode for a value that is not stored yet, and must not be if this fails.

@@ -65,7 +65,8 @@ type Entry struct {
 	Detail    string    `json:"detail,omitempty"` // the text of an error that wrapped the rejection
 	Messages  []Message `json:"messages,omitempty"`
 	Metadata  JSON      `json:"metadata,omitempty"` // an object of strings; release c609059 cannot read it
-	// Routes names the routes that the committing build has run, and Sends is their result.
+	// Routes names the routes that the committing build has run, and Sends is their result. Release
+	// c609059 cannot read them either.
 	Routes []string `json:"routes,omitempty"`
 	Sends  []Send   `json:"sends,omitempty"`
 }
@@ -103,8 +104,9 @@ type Message struct {
 	To           string  `json:"to"`
 	Command      Value   `json:"command,omitzero"`
 	Compensation []Value `json:"compensation,omitempty"`
-	// Cause is the entry that sent the command. It is stored only with a message that returns.
-	Cause Cause `json:"cause,omitzero"`
+	// Cause is set for a routed command and its reply. A compensation needs none, because its key cannot
+	// be deleted until it has arrived.
+	Cause Cause `json:"-"`
 	// Metadata is for the entry that the message leads to. It is stored only once, in the sending entry.
 	Metadata JSON `json:"-"`
 }

@@ -16,32 +16,11 @@ func MessageID(key string, row Row, n int) string {
 	return "goferry:" + hex.EncodeToString(sum[:16])
 }
 
-// Cause is the entry that sent a command. It is zero if release c356395 or an earlier one wrote it.
-type Cause struct {
-	ID     string `json:"id"`
-	Offset int64  `json:"offset"`
-	Time   int64  `json:"time"`
-}
-
-// CauseOf returns the Cause of what row sends.
-func CauseOf(row Row) Cause { return Cause{row.ID, row.Pos, row.Entry.Time} }
-
-// Erased reports whether the sender has been deleted or purged since c. log must have been read for
-// c.ID. A purge leaves no trace, so it goes unnoticed once the new log is trimmed beyond c.Offset.
-func (c Cause) Erased(log Log) bool {
-	if c.ID == "" {
-		return false
-	}
-	row, found := log.Find(c.ID)
-	kept := found && row.Pos == c.Offset && (row.Trimmed || row.Entry.Time == c.Time)
-	return c.Offset < log.State.Start || c.Offset >= log.First && !kept
-}
-
 // Rejected returns the entry that rejects the command of m, and returns any compensation to from.
 func Rejected(time int64, from string, m Message, reason string) Entry {
 	entry := Entry{Time: time, From: from, Command: m.Command, Rejection: reason, Metadata: m.Metadata}
 	if len(m.Compensation) > 0 {
-		entry.Messages = []Message{{To: from, Compensation: m.Compensation, Cause: m.Cause}}
+		entry.Messages = []Message{{To: from, Compensation: m.Compensation}}
 	}
 	return entry
 }

@@ -42,6 +42,21 @@ type Timer struct {
 	Send
 }
 
+// Cause is the entry that sent a command. It is zero in a timer that release c356395 has scheduled.
+type Cause struct {
+	ID     string `json:"id"`
+	Offset int64  `json:"offset"`
+	Time   int64  `json:"time"`
+}
+
+// Erased reports whether the sender has been deleted or purged since c. log must have been read for
+// c.ID. A purge leaves no trace, so it goes unnoticed once the new log is trimmed beyond c.Offset.
+func (c Cause) Erased(log Log) bool {
+	row, found := log.Find(c.ID)
+	kept := found && row.Pos == c.Offset && (row.Trimmed || row.Entry.Time == c.Time)
+	return c.Offset < log.State.Start || c.Offset >= log.First && !kept
+}
+
 // SendsOf returns the commands of a route, in the order of their IDs. stored is false if the build
 // that committed e did not run the route, so that its rule must be run now.
 func (e *Entry) SendsOf(route string) (sends []Send, stored bool) {

@@ -61,7 +61,6 @@ func NewCourier(store envelope.Store, mail Mail) *Courier {
 		sending: fair.NewPool(maxSending, maxSlow, minPatience), fanOut: fair.NewPool(maxFanOut, maxSlow, minPatience),
 		detours: fair.NewPool(maxFanOut/2, maxSlow, minPatience),
 		senders: map[string]*sender{}, receivers: map[address]*receiver{},
-		transit: transit{commands: map[string]bool{}},
 	}
 }
 

@@ -114,7 +114,7 @@ func (submit Submit) WithReplies(ctx context.Context, letters []Letter) (done in
 			events = l.IfRejected
 		}
 		if len(events) > 0 {
-			reply := Letter{Message: envelope.Message{To: l.From, Compensation: events, Metadata: l.Metadata}, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after}
+			reply := Letter{Message: envelope.Message{To: l.From, Compensation: events, Cause: l.Cause, Metadata: l.Metadata}, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after}
 			replies, answers, after = append(replies, reply), append(answers, i), reply.ID
 		}
 	}

@@ -18,9 +18,8 @@ const (
 
 // transit applies backpressure to the commands that send messages.
 type transit struct {
-	total    int
-	commands map[string]bool // the stored names of the variants that have sent messages
-	room     chan struct{}   // closed when there may be room again; nil unless a caller waits
+	total int
+	room  chan struct{} // closed when there may be room again; nil unless a caller waits
 }
 
 // sent is a message in the entry at an offset.
@@ -30,27 +29,21 @@ type sent struct {
 	to     address
 }
 
-// Admit waits while too many messages are in transit, if commands of this variant have sent some.
-// It returns the error of ctx if that ends first.
-func (c *Courier) Admit(ctx context.Context, key, variant string) error {
-	for {
-		c.mu.Lock()
-		s := c.senders[key]
-		if !c.transit.commands[variant] || c.transit.total < maxTransit && (s == nil || len(s.sent) < maxTransitOfKey) {
-			c.mu.Unlock()
-			return nil
-		}
-		if c.transit.room == nil {
-			c.transit.room = make(chan struct{})
-		}
-		room := c.transit.room
-		c.mu.Unlock()
-		select {
-		case <-room:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// full returns nil if there is room for the mail of a new entry of key, and otherwise a channel that is
+// closed when there may be.
+func (c *Courier) full(key string, entry *envelope.Entry) <-chan struct{} {
+	if !entry.HasMail(c.mail.View) {
+		return nil
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.senders[key]; c.transit.total < maxTransit && (s == nil || len(s.sent) < maxTransitOfKey) {
+		return nil
+	}
+	if c.transit.room == nil {
+		c.transit.room = make(chan struct{})
+	}
+	return c.transit.room
 }
 
 // Busy reports whether messages that this process has committed are in transit.
@@ -62,9 +55,6 @@ func (c *Courier) Busy() bool {
 
 // count adds the letters of row. c.mu is held.
 func (c *Courier) count(s *sender, row envelope.Row, letters []Letter) {
-	if row.Entry.From == "" {
-		c.transit.commands[row.Entry.Command.Type] = true
-	}
 	before := len(s.sent)
 	for _, letter := range letters {
 		s.sent = append(s.sent, sent{row.Pos, letter.queue(), letter.address()})
@@ -116,12 +106,23 @@ func (all Couriers) Committed(key string, stored envelope.Log) {
 	}
 }
 
-// Admit is [Courier.Admit] for all.
-func (all Couriers) Admit(ctx context.Context, key, variant string) (err error) {
-	for i := 0; i < len(all) && err == nil; i++ {
-		err = all[i].Admit(ctx, key, variant)
+// Full reports whether a new entry of key has mail for a courier with too much in transit.
+func (all Couriers) Full(key string, entry *envelope.Entry) bool {
+	return slices.ContainsFunc(all, func(c *Courier) bool { return c.full(key, entry) != nil })
+}
+
+// Admit waits until each courier has had room for entry. It returns the error of ctx if that ends first.
+func (all Couriers) Admit(ctx context.Context, key string, entry *envelope.Entry) error {
+	for _, c := range all {
+		for room := c.full(key, entry); room != nil; room = c.full(key, entry) {
+			select {
+			case <-room:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
 	}
-	return err
+	return nil
 }
 
 // Busy reports whether any of them is.

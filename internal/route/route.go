@@ -1,5 +1,5 @@
-// Package route delivers commands between services, at once or at a due time. It turns entries into
-// letters for package relay, and finds their destinations. See docs/adr/0098.
+// Package route delivers commands between services, at once or at a due time. It stores them in new
+// entries, turns them into letters for package relay, and finds their destinations. See docs/adr/0098.
 package route
 
 import (
@@ -33,16 +33,6 @@ type Route struct {
 // View returns the name of the route's checkpoints.
 func (r Route) View() string { return envelope.RoutePrefix + r.Name }
 
-// Ignores reports whether r sends nothing for rows.
-func (r Route) Ignores(key string, rows []envelope.Row) bool {
-	for _, row := range rows {
-		if sends, err := r.Rule(key, row); err != nil || len(sends) > 0 {
-			return false
-		}
-	}
-	return true
-}
-
 // Router is a service as the sender and the destination of routes. Its fields must not change.
 type Router struct {
 	// DB identifies the database. Only services with equal values reach each other.
@@ -54,11 +44,14 @@ type Router struct {
 	// Starting reports whether destinations may still be about to open.
 	Starting func() bool
 
-	// Commands is the type that Encode takes.
+	// Commands is the type that Encode takes, and Variants has the stored names of its variants.
 	Commands reflect.Type
+	Variants map[string]string // by TypeName
 	Encode   func(command any) (envelope.Value, error)
-	Submit   relay.Submit
-	Routes   []Route
+	// EncodeAny encodes a command for a service that is not open, with its TypeName as Type.
+	EncodeAny func(command any) (envelope.Value, error)
+	Submit    relay.Submit
+	Routes    []Route
 
 	wheel *wheel // nil without routes
 }
@@ -91,65 +84,13 @@ func (r *Router) notOpen(service string) error {
 
 // Deliver returns the courier and the view of a route whose senders are in store.
 func (r *Router) Deliver(store envelope.Store, route Route) (*relay.Courier, envelope.View) {
-	return r.deliver(store, route.View(), func(key string, row envelope.Row) ([]relay.Letter, error) {
-		letters, err := r.letters(route, key, row)
-		if err != nil {
-			return nil, fmt.Errorf("route to %q: %w", route.Service, err)
-		}
-		return letters, nil
-	})
+	return r.deliver(store, route.View(), func(key string, row envelope.Row) ([]relay.Letter, error) { return r.letters(route, key, row) })
 }
 
 func (r *Router) deliver(store envelope.Store, name string, letters func(string, envelope.Row) ([]relay.Letter, error)) (*relay.Courier, envelope.View) {
 	mail := relay.Mail{View: name, Letters: letters, Submit: r.submit}
 	courier := relay.NewCourier(store, mail)
 	return courier, r.rejectable(courier.View(), mail)
-}
-
-func (r *Router) letters(route Route, key string, row envelope.Row) ([]relay.Letter, error) {
-	sends, err := route.Rule(key, row)
-	if err != nil || len(sends) == 0 {
-		return nil, err
-	}
-	to, err := r.find(route.Service)
-	if err != nil {
-		return nil, err
-	}
-	letters := make([]relay.Letter, len(sends))
-	for n, send := range sends {
-		c := command{
-			ID:      envelope.RoutedID(r.Name, route.Name, key, row, n, !send.At.IsZero()),
-			Service: route.Service, From: key, To: send.To, IfAccepted: send.IfAccepted, IfRejected: send.IfRejected,
-		}
-		if c.Command, err = to.Encode(send.Command); err != nil {
-			return nil, err
-		}
-		if send.At.IsZero() {
-			letters[n] = c.letter()
-		} else if letters[n], err = c.scheduled(send.At, row); err != nil {
-			return nil, err
-		}
-	}
-	return letters, nil
-}
-
-// command is an encoded [Send]. A slot stores it as JSON.
-type command struct {
-	ID         string           `json:"id"`
-	Service    string           `json:"service"`
-	From       string           `json:"from"`
-	To         string           `json:"to"`
-	Due        int64            `json:"due"` // Unix seconds
-	Command    envelope.Value   `json:"command"`
-	IfAccepted []envelope.Value `json:"ifAccepted,omitempty"`
-	IfRejected []envelope.Value `json:"ifRejected,omitempty"`
-}
-
-func (c command) letter() relay.Letter {
-	return relay.Letter{
-		Message: envelope.Message{To: c.To, Command: c.Command},
-		ID:      c.ID, From: c.From, Service: c.Service, IfAccepted: c.IfAccepted, IfRejected: c.IfRejected,
-	}
 }
 
 // submit hands letters to their service, and replies to this one.

@@ -3,7 +3,6 @@ package route
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"iter"
 	"math"
@@ -111,17 +110,9 @@ func (w *wheel) commit(store envelope.Store, ctx context.Context, key string, re
 	return stored, err
 }
 
-// scheduled returns the letter that adds c to the wheel. The due time is rounded up, and is not
-// before the sending entry, so that lag is measured from there.
-func (c command) scheduled(at time.Time, sender envelope.Row) (relay.Letter, error) {
-	if at.Year() >= 9999 {
-		return relay.Letter{}, errors.New("Send.At is not before the year 9999")
-	}
-	c.Due = max(at.Add(time.Second-1).Unix(), time.UnixMicro(sender.Entry.Time).Unix())
+// scheduled returns the letter that adds c to the wheel.
+func (c command) scheduled() (relay.Letter, error) {
 	data, err := json.Marshal(c)
-	if err == nil && !json.Valid(data) {
-		err = errors.New("the timer is nested too deeply")
-	}
 	return c.toSlot(envelope.Value{Data: envelope.JSON(data)}, math.MaxInt), err
 }
 

@@ -236,7 +236,8 @@ func (r *run) checkDeliveries(idleAt time.Time) (due time.Time) {
 		deleted := false // A deleted key, and no other, must reject it without keeping its content.
 		for _, rec := range r.log(to) {
 			e := rec.Entry
-			deleted = envelope.IsTombstone(rec.ID) || deleted && (e.From != "" || len(e.Events) == 0)
+			erased := strings.HasSuffix(id, envelope.ReplySuffix) && rec.Offset > cause.Offset // A reply stays void after reuse.
+			deleted = envelope.IsTombstone(rec.ID) || deleted && (erased || e.From != "" || len(e.Events) == 0)
 			matches := deleted && rec.result() == string(goferry.ErrDeleted) || !deleted && strings.HasSuffix(cmp.Or(show(e.Command), rec.result()), content)
 			if strings.TrimSuffix(rec.ID, envelope.RejectedSuffix) == id && matches && !applied[e] && rec.Offset >= latest[order] && !time.UnixMicro(e.Time).Before(at.Truncate(time.Microsecond)) {
 				applied[e], latest[order] = true, rec.Offset
