@@ -71,7 +71,8 @@ const (
 // Errors should be [*backends.Error]s with a class and a cause. The stores of this package add the
 // operation and the key, and treat any other error as an unknown outcome.
 //
-// The optional interfaces are [TurnEngine], [StopReporter], [CongestionReporter] and [Copier].
+// The optional interfaces are [TurnEngine], [StopReporter], [CongestionReporter], [SharingReporter]
+// and [Copier].
 type Engine interface {
 	// Read returns the record of key. It sees every write that had returned before Read was called.
 	Read(ctx context.Context, key string) (StoredRecord, error)

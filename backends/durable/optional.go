@@ -158,6 +158,25 @@ type CongestionReporter interface {
 	Congestion() error
 }
 
+// SharingReporter is an [Engine] or [LogEngine] whose keys share transactions.
+//
+// Without it, a service exports no metrics about that.
+type SharingReporter interface {
+	// Sharing returns the figures of the whole database handle, across kinds. It does no I/O.
+	Sharing() Sharing
+}
+
+// Sharing shows how well the keys of a database share transactions.
+type Sharing struct {
+	// Writes and Transactions count what has run since the database was opened, including what failed.
+	Writes, Transactions uint64
+	// KeysApart is the number of keys that stay out of the transactions of others, because they are locked
+	// or their view has failed. A key counts once for each cause.
+	KeysApart int
+
+	_ struct{}
+}
+
 // LagPoller is a [LogEngine] that has a cheaper way than LagOf to read lag for monitoring.
 //
 // Without it, the Health and Lag of a service call LagOf for each view.

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // mebibytes is a write of so many.
@@ -33,9 +32,10 @@ func TestStatementsOfABatch(t *testing.T) {
 	}{
 		{"all fit", []mebibytes{64, 32, 32}, 0, nil, "[64 32 32]", []error{nil, nil, nil}},
 		{"too large together", []mebibytes{64, 32, 33, 95, 1, 128}, 0, nil, "[64 32] [33 95] [1] [128]", []error{nil, nil, nil, nil, backends.ErrConflict, nil}},
-		{"refused for good", []mebibytes{2, 3, 4, 5, 1}, 4, invalid, "[2 3 4 5 1] [2 3 4] [2 3] [4] [5 1]",
+		{"refused for good", []mebibytes{2, 3, 4, 5, 1}, 4, invalid, "[2 3 4 5 1] [2 3] [4 5 1] [4] [5 1]",
 			[]error{nil, nil, backends.ErrRefused, nil, backends.ErrConflict}},
-		{"refused for now", []mebibytes{2, 3, 1}, 3, locked, "[2 3 1]", []error{share.ErrAlone, share.ErrAlone, share.ErrAlone}},
+		{"timed out", []mebibytes{2, 3, 4}, 2, &pgconn.PgError{Code: "57014"}, "[2 3 4] [2] [3 4]", []error{backends.ErrRefused, nil, nil}},
+		{"locked", []mebibytes{2, 3}, 3, locked, "[2 3]", []error{backends.ErrRefused, backends.ErrRefused}},
 		{"unknown", []mebibytes{2, 3, 4}, 3, dead, "[2 3 4]", []error{backends.ErrUnknown, backends.ErrUnknown, backends.ErrUnknown}},
 		{"not sent", []mebibytes{2, 3}, 3, &notSentError{dead}, "[2 3]", []error{backends.ErrRefused, backends.ErrRefused}},
 	}

@@ -103,9 +103,9 @@ func (c *conns) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	}
 }
 
-// use runs f with a connection, and closes that if it is dead. The error is then errDeadConn. Behind a
-// pooler only time can tell, so f gets patience. Once answered is set, f is left alone: the server
-// may be idle while a large reply is still on its way.
+// use runs f with a connection, and closes that if it is dead. The error is then errDeadConn. It is dead if
+// f has not returned within patience or, if that is zero, once the server says so. After answered is set,
+// f is left alone: the server may be idle while a large reply is still on its way.
 func (c *conns) use(ctx context.Context, patience time.Duration, answered *atomic.Bool, f func(*pgx.Conn) error) (err error) {
 	conn, err := c.acquire(ctx)
 	if err != nil {
@@ -113,9 +113,9 @@ func (c *conns) use(ctx context.Context, patience time.Duration, answered *atomi
 	}
 	var settled atomic.Bool // By the end of f or by the verdict, whichever is first.
 	began, socket, pid := time.Now(), conn.Conn().PgConn().Conn(), conn.Conn().PgConn().PID()
-	watch := time.AfterFunc(silence+limitsOf(ctx).transfer, func() {
+	watch := time.AfterFunc(silence, func() {
 		for ; !settled.Load() && !answered.Load(); time.Sleep(slowCall) {
-			dead := c.pooled && time.Since(began) >= patience || !c.pooled && c.isAbandoned(pid)
+			dead := patience > 0 && time.Since(began) >= patience || patience == 0 && c.isAbandoned(pid)
 			if dead && !answered.Load() && !settled.Swap(true) {
 				if !c.pooled {
 					c.reset()
@@ -154,31 +154,4 @@ func (c *conns) isAbandoned(pid uint32) (abandoned bool) {
 	}
 	conn.Release()
 	return abandoned
-}
-
-// limits are what the functions that share a write among keys, or retry it, tell those that send it.
-type limits struct {
-	transfer time.Duration // How long its data may take to reach the server.
-	lock     time.Duration // Its lock timeout. Zero leaves that to transact, and asSession to the session.
-}
-
-const asSession = -1
-
-type limitsKey struct{}
-
-func limitsOf(ctx context.Context) limits {
-	l, _ := ctx.Value(limitsKey{}).(limits)
-	return l
-}
-
-func withLockTimeout(ctx context.Context, timeout time.Duration) context.Context {
-	return context.WithValue(ctx, limitsKey{}, limits{limitsOf(ctx).transfer, timeout})
-}
-
-// withSize allows a second for each MiB, during which the server may seem idle.
-func withSize(ctx context.Context, bytes int) context.Context {
-	if bytes < 1<<20 {
-		return ctx
-	}
-	return context.WithValue(ctx, limitsKey{}, limits{time.Duration(bytes>>20) * time.Second, limitsOf(ctx).lock})
 }

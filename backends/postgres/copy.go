@@ -41,7 +41,7 @@ func (e engine) PutView(ctx context.Context, key string, fence backends.Fence, v
 	if err := e.checkWrite(key, len(view), nil); err != nil {
 		return classed(ctx, err)
 	}
-	return e.fenced(withSize(ctx, len(view)), e.sql.putView, key, fence, view)
+	return e.fenced(ctx, e.sql.putView, key, fence, view)
 }
 
 func (e engine) Views(ctx context.Context) ([]string, error) {
@@ -65,7 +65,7 @@ func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence
 	for _, m := range log.Marks {
 		views, firsts = append(views, m.View), append(firsts, m.First)
 	}
-	err := e.alone(withSize(ctx, op.size()), func(conn *pgx.Conn) error {
+	err := e.alone(ctx, func(conn *pgx.Conn) error {
 		errs := []error{&backends.Error{Class: backends.ErrConflict}}
 		store := slices.Concat(e.beginInteractive(), e.storeLogs([]*logOp{op}, errs))
 		err := committed(send(ctx, conn, store...))

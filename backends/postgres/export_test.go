@@ -29,7 +29,7 @@ func (d *DB) CommitTogether(ctx context.Context, keys []string, fences []backend
 	}
 	errs := aroundLocks(ctx, d, ops, w.run)
 	for i, err := range errs {
-		if errors.Is(err, share.ErrAlone) {
+		if isBlocked(err) {
 			errs[i] = w.do(ctx, d, ops[i])
 		}
 	}
@@ -155,15 +155,18 @@ func (d *DB) ShareCommits(n int) {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.creating.Close()
 	v.writing.Close()
-	v.writing = gatherOnce(n, sharing(v, v.commitAll))
+	v.writing = gatherOnce(n, sharing[*logOp]{v, share.Current, v.commitAll}.run)
 	v.creating = v.writing
+	d.slots = share.NewGate(d.config.MaxViewConns, 0) // No key is set apart.
 }
 
 // ShareMoves is ShareCommits for moves.
 func (d *DB) ShareMoves(n int) {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.moving.Close()
-	v.moving = gatherOnce(n, sharing(v, v.moveAll))
+	v.movingApart.Close()
+	v.moving = gatherOnce(n, sharing[*moveOp]{v, share.Apart, v.moveAll}.run)
+	v.movingApart = v.moving
 }
 
 // gatherOnce returns a group that runs its first n operations together, and later ones singly.

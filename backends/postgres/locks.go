@@ -16,7 +16,11 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-var errRowLocked = errors.New("another transaction has locked the key")
+var (
+	errRowLocked = errors.New("another transaction has locked the key")
+	// errLockWait marks a lock timeout that the store has set, as opposed to that of the session.
+	errLockWait = errors.New("another transaction holds a lock")
+)
 
 const (
 	// briefLock is the lock timeout of a write that is likely to be blocked.
@@ -30,7 +34,6 @@ const (
 // share a statement. One write at a time waits in the server, and the others poll.
 type locks struct {
 	waiter sync.Mutex // Held by the write that waits in the server.
-	alone  *share.Gate
 	polls  *share.Group[row]
 	found  atomic.Int64 // When a write was last blocked, in Unix nanoseconds.
 }
@@ -60,8 +63,16 @@ func (op *moveOp) row() row   { return row{op.place, true, 0} }
 
 func (r row) in(view string) share.Key { return share.Key{Kind: r.kind, View: view, Key: r.key} }
 
-// findLocked returns errRowLocked for the rows that are locked, without waiting. It ignores other
-// errors, which the writes will meet themselves.
+func rowsOf[T rowWrite](batch []T) []row {
+	rows := make([]row, len(batch))
+	for i, op := range batch {
+		rows[i] = op.row()
+	}
+	return rows
+}
+
+// findLocked returns errRowLocked for the rows that are locked, without waiting, and sets their keys apart
+// until it finds them free. It ignores other errors, which the writes will meet themselves.
 func (d *DB) findLocked(ctx context.Context, all []row) []error {
 	kinds, keys := placesOf(all)
 	isLog, fences, errs := make([]bool, len(all)), make([]int64, len(all)), make([]error, len(all))
@@ -80,9 +91,30 @@ func (d *DB) findLocked(ctx context.Context, all []row) []error {
 		return send(ctx, conn, statement{sql: begin}, pinWithin(briefLock), find, statement{sql: "ROLLBACK"})
 	})
 	if isLockTimeout(err) { // The whole table is locked.
-		return slices.Repeat([]error{errRowLocked}, len(all))
+		errs = slices.Repeat([]error{errRowLocked}, len(all))
+	}
+	for i, r := range all {
+		if errs[i] != nil {
+			d.slots.Suspect(r.in(""), 0)
+		} else {
+			d.slots.Clear(r.in(""))
+		}
 	}
 	return errs
+}
+
+// asSession leaves the lock timeout of a write to the session. Zero leaves it to transact.
+const asSession = -1
+
+type lockTimeoutKey struct{}
+
+func lockTimeoutOf(ctx context.Context) time.Duration {
+	timeout, _ := ctx.Value(lockTimeoutKey{}).(time.Duration)
+	return timeout
+}
+
+func withLockTimeout(ctx context.Context, timeout time.Duration) context.Context {
+	return context.WithValue(ctx, lockTimeoutKey{}, timeout)
 }
 
 // pinWithin is pin with a lock timeout.
@@ -95,51 +127,46 @@ func pinWithin(lock time.Duration) statement {
 
 // isBlocked reports whether a write has certainly failed, and only for the moment.
 func isBlocked(err error) bool {
-	return err != nil && !errors.Is(err, backends.ErrUnknown) && (isLockTimeout(err) || errors.Is(err, errRowLocked) || errors.Is(err, share.ErrBusy))
+	return err != nil && !errors.Is(err, backends.ErrUnknown) && (isLockTimeout(err) || errors.Is(err, errRowLocked))
 }
 
-// aroundLocks runs the writes of batch whose rows are not locked. The others get share.ErrAlone.
-func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run func(context.Context, []T) []error) (errs []error) {
-	wary := d.locks.wary()
-	if wary {
-		errs = slices.Repeat([]error{errRowLocked}, len(batch))
-	} else if errs = run(withLockTimeout(ctx, d.config.LockTimeout/4), batch); !slices.ContainsFunc(errs, isBlocked) {
+// aroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if the server names
+// its row, and errLockWait if it has timed out by itself.
+func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run func(context.Context, []T) []error) []error {
+	within := func(timeout time.Duration, some []T) []error {
+		errs := run(withLockTimeout(ctx, timeout), some)
+		for i, err := range errs {
+			if isBlocked(err) {
+				errs[i] = fmt.Errorf("%w: %w", errLockWait, err)
+			}
+		}
 		return errs
 	}
-	var rows []row
-	var at []int
-	for i, err := range errs {
-		if isBlocked(err) {
-			rows, at = append(rows, batch[i].row()), append(at, i)
-			errs[i] = fmt.Errorf("%w: %w", share.ErrAlone, err)
-		}
+	var warily func([]T) []error
+	warily = func(some []T) []error {
+		return share.Retry(some, d.findLocked(ctx, rowsOf(some)), nil, func(free []T) []error {
+			errs := within(briefLock, free)
+			if len(free) == 1 {
+				return errs
+			}
+			return share.Retry(free, errs, errLockWait, func(blocked []T) []error { return share.Halves(blocked, warily) })
+		})
 	}
-	var free []T
-	for i, locked := range d.findLocked(ctx, rows) {
-		if locked == nil {
-			at[len(free)], free = at[i], append(free, batch[at[i]])
-		} else {
-			errs[at[i]] = share.ErrAlone
-		}
+	if d.locks.wary() {
+		return warily(batch)
 	}
-	if !wary { // Only a timeout counts: under load, some row is always locked for a moment.
-		d.locks.alarm()
-	}
-	if len(free) == 0 || len(free) == len(rows) && !wary { // Or the lock is on another row, and would be met again.
-		return errs
-	}
-	for i, err := range run(withLockTimeout(ctx, briefLock), free) {
-		if errs[at[i]] = err; isBlocked(err) {
-			errs[at[i]] = fmt.Errorf("%w: %w", share.ErrAlone, err)
-		}
-	}
-	return errs
+	return share.Retry(batch, within(d.config.LockTimeout/4, batch), errLockWait, func(blocked []T) []error {
+		d.locks.alarm() // Only a timeout counts: under load, some row is always locked for a moment.
+		return warily(blocked)
+	})
 }
 
 // writes is the group of one type of write.
 type writes[T rowWrite] struct {
 	*share.Group[T]
 	run func(context.Context, []T) []error
+	// retries has the writes that wait for a lock that findLocked does not see. They would block Group again.
+	retries *share.Group[T]
 }
 
 func newWrites[T rowWrite](d *DB, run func(context.Context, []T) []error) *writes[T] {
@@ -150,34 +177,67 @@ func newWrites[T rowWrite](d *DB, run func(context.Context, []T) []error) *write
 		}
 		return aroundLocks(ctx, d, batch, run)
 	})
-	config.Gate, config.Key = d.locks.alone, func(op T) share.Key { return op.row().in("") }
-	return &writes[T]{share.New(config), run}
+	retries := config
+	retries.Workers, retries.Slow = 1, 0
+	return &writes[T]{share.New(config), run, share.New(retries)}
 }
 
+func (w *writes[T]) close() {
+	w.Close()
+	w.retries.Close()
+}
+
+// do runs op. If a lock blocks it, it waits outside the group until its row is free, and joins again.
 func (w *writes[T]) do(ctx context.Context, d *DB, op T) error {
-	if err := w.Do(ctx, op); !errors.Is(err, share.ErrAlone) {
-		return err
+	key, last := op.row().in(""), errRowLocked
+	if !d.slots.Suspects(key) {
+		if last = w.Do(ctx, op); !errors.Is(last, errRowLocked) && !errors.Is(last, errLockWait) {
+			return last
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.config.Timeout)
 	defer cancel()
-	return d.despiteLocks(ctx, op.row(), func(ctx context.Context) error { return w.run(ctx, []T{op})[0] })
+	err := d.despiteLocks(ctx, func(ctx context.Context) error { return w.run(ctx, []T{op})[0] }, func() error {
+		if err := d.locks.polls.Do(ctx, op.row()); err != nil {
+			return err
+		}
+		group := w.Group
+		if errors.Is(last, errLockWait) {
+			group = w.retries
+		}
+		last = group.Do(ctx, op)
+		return last
+	})
+	if err == nil {
+		d.slots.Clear(key)
+	}
+	return err
 }
 
-// despiteLocks repeats the write of one key until no lock is in its way. Polling ends after half of
-// Config.Timeout with a definite failure.
-func (d *DB) despiteLocks(ctx context.Context, r row, write func(context.Context) error) error {
+// despiteLocks repeats a write until no lock is in its way. One write at a time waits in the server, and the
+// others try briefly. That ends after half of Config.Timeout with a definite failure.
+func (d *DB) despiteLocks(ctx context.Context, wait func(context.Context) error, try func() error) error {
 	return poll(ctx, d.config.Timeout/2, func() (blocked bool, err error) {
 		if d.locks.waiter.TryLock() {
 			defer d.locks.waiter.Unlock()
-			if err = write(withLockTimeout(ctx, asSession)); err == nil {
-				d.locks.alone.Clear(r.in(""))
-			}
-			return false, err
+			return false, wait(withLockTimeout(ctx, asSession))
 		}
-		if err = d.locks.polls.Do(ctx, r); err == nil {
-			err = d.locks.alone.Do(ctx, r.in(""), silence, func(context.Context) error { return write(withLockTimeout(ctx, briefLock)) })
-		}
+		err = try()
 		return isBlocked(err), err
+	})
+}
+
+// whenFree calls try, and repeats it for about limit at most while r is locked. It looks for the lock first
+// if r was locked the last time, or if look is set.
+func (d *DB) whenFree(ctx context.Context, r row, look bool, limit time.Duration, try func() error) error {
+	return poll(ctx, limit, func() (blocked bool, err error) {
+		if look || d.slots.Suspects(r.in("")) {
+			err = d.locks.polls.Do(ctx, r)
+		}
+		if err == nil {
+			err = try()
+		}
+		return errors.Is(err, errRowLocked), err
 	})
 }
 

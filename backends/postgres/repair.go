@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // RepairView runs write while the checkpoint of view is locked. It never locks the log, so it cannot
@@ -14,7 +15,7 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 	if err := e.check(key, view); err != nil {
 		return classed(ctx, err)
 	}
-	return e.withView(ctx, row{place{e.kind, key}, true, -1}, view, maxTimeout, func(ctx context.Context, conn *pgx.Conn) error {
+	return e.withView(ctx, row{place{e.kind, key}, true, -1}, view, share.Backlog, func(conn *pgx.Conn) error {
 		held := false
 		lock := statement{e.sql.renewMark, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
 		if err := send(ctx, conn, append(e.beginInteractive(), lock, unpin)...); err != nil {

@@ -9,40 +9,51 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
-// slowView is how long the transaction of a view may take before it yields to those of other keys.
-const slowView = 200 * time.Millisecond
-
 type viewName struct{ kind, view string }
 
-// withView is alone for a transaction that runs a view function. Those get only Config.MaxViewConns
-// connections, so that the pool has others for commits and reads, including the reads of those
-// functions. It waits at most for wait, and leaves the caller most of its deadline. f may run again.
-func (e engine) withView(ctx context.Context, r row, view string, wait time.Duration, f func(context.Context, *pgx.Conn) error) error {
-	wait = timeShare(ctx, 4, wait)
-	if e.locks.wary() || e.slots.Suspects(r.in(view)) {
-		err := poll(ctx, min(wait, e.config.LockTimeout), func() (bool, error) {
-			err := e.locks.polls.Do(ctx, r)
-			return isBlocked(err), err
-		})
-		if err != nil {
-			return classed(ctx, err)
-		}
-	}
-	err := e.slots.Do(ctx, r.in(view), wait, func(slot context.Context) error {
-		return e.alone(ctx, func(conn *pgx.Conn) error {
-			err := f(slot, conn)
-			if err != nil && !errors.Is(err, errEndedTx) && errors.Is(context.Cause(slot), share.ErrPreempted) {
-				e.locks.alarm() // It may have been waiting for its row.
-				return &backends.Error{Class: backends.ErrRefused, Err: share.ErrPreempted}
-			}
-			return err
-		})
-	})
+// inSlot runs call with one of the Config.MaxViewConns connections, so that the pool has others for commits
+// and reads, including the reads of view functions.
+func (d *DB) inSlot(ctx context.Context, class share.Class, wait time.Duration, call func() error) error {
+	err := d.slots.Run(ctx, class, wait, call)
 	if errors.Is(err, share.ErrBusy) {
-		err = &notSentError{fmt.Errorf("Config.MaxViewConns: %w", err)}
+		return &notSentError{fmt.Errorf("Config.MaxViewConns: %w", err)}
+	}
+	return err
+}
+
+// viewLimits returns how long the transaction of a view may wait for a slot, and how long its statements
+// may take together. A commit leaves the caller time to commit without the view.
+func (d *DB) viewLimits(ctx context.Context, class share.Class) (wait, run time.Duration) {
+	wait, run = d.config.LockTimeout, d.config.ViewTimeout
+	if class != share.Current {
+		wait, run = max(wait, d.config.Timeout), hint.CatchUpFactor*run
+	}
+	return timeShare(ctx, 4, wait), timeShare(ctx, 2, run+d.config.LockTimeout)
+}
+
+// withView is alone for a transaction that runs a view function, in a commit (share.Current) or after it
+// (share.Backlog). A timeout sets the key apart, and a success ends that.
+func (e engine) withView(ctx context.Context, r row, view string, class share.Class, f func(*pgx.Conn) error) error {
+	key := r.in(view)
+	wait, _ := e.viewLimits(ctx, class)
+	if e.slots.Suspects(key) {
+		class = share.Apart
+	}
+	err := e.whenFree(ctx, r, class == share.Apart || e.locks.wary(), min(wait, e.config.LockTimeout), func() error {
+		return e.inSlot(ctx, class, wait, func() error { return e.alone(ctx, f) })
+	})
+	switch {
+	case err == nil:
+		e.slots.Clear(key)
+	case isLockTimeout(err):
+		e.locks.alarm()
+		fallthrough
+	case errors.Is(err, context.DeadlineExceeded) && errors.Is(err, backends.ErrRefused) && !isUnsent(err) && ctx.Err() == nil:
+		e.slots.Suspect(key, 0)
 	}
 	return classed(ctx, err)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/testenv/proxy"
@@ -62,6 +63,18 @@ func TestL83DeadConnections(t *testing.T) {
 			must(s.Commit(t.Context(), "new", emptyLog, appended(emptyLog)))
 		})
 	}
+}
+
+// L83: the server is idle while a reply of 2 MiB crosses a link of 1 MiB/s, but the connection is alive.
+func TestL83LargeReplyOnASlowLink(t *testing.T) {
+	t.Parallel()
+	p := must(proxy.New("unix", server.Socket()))
+	defer p.Close()
+	e := open(t, newPool(t, connStringOf(p.Addr().String()), nil), newSchema(t)).Engine("test")
+	_, _, err := e.CommitLog(t.Context(), "k", 0, make([]byte, 2<<20), []durable.StoredEntry{{ID: "a", Body: []byte("0")}})
+	noError(t, err)
+	p.Slow(time.Second / 16)
+	wantText(t, fmt.Sprint(2<<20), len(must(e.ReadLog(t.Context(), "k", nil)).State))
 }
 
 // L84: the keys below stuck are stuck until the others have finished, and have no deadline. There

@@ -122,7 +122,7 @@ func TestViewReadsItsStore(t *testing.T) {
 		if running.Add(1) > 3 {
 			t.Error("views have all connections of the pool")
 		}
-		if _, err := s.Read(context.WithoutCancel(ctx), key); err != nil { // On a busy machine the view may be preempted.
+		if _, err := s.Read(context.WithoutCancel(ctx), key); err != nil { // On a busy machine the view may time out.
 			t.Errorf("read in the view: %v", err)
 		}
 		return s.show(ctx, tx, key, rows)

@@ -3,15 +3,14 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -186,32 +185,25 @@ func inParts[T sized](ctx context.Context, batch []T, statement func(context.Con
 		for ; n < len(batch) && size+batch[n].size() <= maxStatement; n++ {
 			size += batch[n].size()
 		}
-		errs = append(errs, apart(withSize(ctx, size), batch[:n], statement)...)
+		errs = append(errs, apart(ctx, batch[:n], statement)...)
 		batch = batch[n:]
 	}
 	return errs
 }
 
 // apart runs ops as one statement. If the server refuses it, nothing was written, and only one of
-// ops may be the reason. A permanent error comes quickly, so halving finds it with the fewest
-// statements. Any other may take as long as a lock timeout each time, so the result is share.ErrAlone.
+// ops may be the reason, which halving finds. A lock timeout is left to aroundLocks.
 func apart[T any](ctx context.Context, ops []T, statement func(context.Context, []T, []error) error) []error {
 	errs := slices.Repeat([]error{&backends.Error{Class: backends.ErrConflict}}, len(ops))
 	err := classed(ctx, statement(ctx, ops, errs))
 	if err == nil {
 		return errs
 	}
-	if len(ops) == 1 || !errors.Is(err, backends.ErrRefused) || isUnsent(err) {
+	forAll := isUnsent(err) || isLockTimeout(err) || errors.Is(err, ErrStandby) || isState(err, "25006")
+	if len(ops) == 1 || !errors.Is(err, backends.ErrRefused) || forAll {
 		return slices.Repeat([]error{err}, len(ops))
 	}
-	if !failure.IsPermanent(err) {
-		return slices.Repeat([]error{fmt.Errorf("%w: %w", share.ErrAlone, err)}, len(ops))
-	}
-	errs = errs[:0]
-	for some := range slices.Chunk(ops, (len(ops)+1)/2) {
-		errs = append(errs, apart(ctx, some, statement)...)
-	}
-	return errs
+	return share.Halves(ops, func(half []T) []error { return apart(ctx, half, statement) })
 }
 
 // statement is one of a transaction, and what to do with each row that it returns, if anything.
@@ -227,20 +219,13 @@ const begin, commit = "BEGIN ISOLATION LEVEL READ COMMITTED", "COMMIT"
 // because with a stricter default a conflict of one write would fail the whole statement.
 func (d *DB) transact(ctx context.Context, statements ...statement) error {
 	once := func(ctx context.Context) error {
-		all := slices.Concat([]statement{{sql: begin}, pinWithin(limitsOf(ctx).lock)}, statements, []statement{{sql: commit}})
+		all := slices.Concat([]statement{{sql: begin}, pinWithin(lockTimeoutOf(ctx))}, statements, []statement{{sql: commit}})
 		return d.connected(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
 	}
-	if limitsOf(ctx).lock != 0 {
+	if lockTimeoutOf(ctx) != 0 {
 		return once(ctx)
 	}
-	if d.locks.waiter.TryLock() {
-		defer d.locks.waiter.Unlock()
-		return once(withLockTimeout(ctx, asSession))
-	}
-	if err := once(withLockTimeout(ctx, briefLock)); !isBlocked(err) {
-		return err
-	}
-	return d.despiteLocks(ctx, row{}, once)
+	return d.despiteLocks(ctx, once, func() error { return once(withLockTimeout(ctx, briefLock)) })
 }
 
 // connected gives f a connection for a transaction.
@@ -251,7 +236,13 @@ func (d *DB) connected(ctx context.Context, f func(*pgx.Conn) error) error {
 
 // session is connected without the statistics.
 func (d *DB) session(ctx context.Context, f func(*pgx.Conn) error) error {
-	return d.conns.use(ctx, d.config.Timeout, new(atomic.Bool), func(conn *pgx.Conn) error {
+	// The server cannot say whether the connection is dead if a pooler hides the session, nor in the simple
+	// protocol, where the session is idle until the last byte of a large write has arrived.
+	var patience time.Duration
+	if d.conns.pooled || d.queryMode == pgx.QueryExecModeSimpleProtocol {
+		patience = d.config.Timeout
+	}
+	return d.conns.use(ctx, patience, new(atomic.Bool), func(conn *pgx.Conn) error {
 		err := f(conn)
 		// The transaction must not be open when the pool gives the connection to another call. If the
 		// ROLLBACK fails, the pool closes the connection.
@@ -268,6 +259,12 @@ func (d *DB) session(ctx context.Context, f func(*pgx.Conn) error) error {
 // send runs statements in one round trip. If the last is a COMMIT and the server got that far, the
 // outcome is unknown whatever the error says: a cancellation can be reported after the commit.
 func send(ctx context.Context, conn *pgx.Conn, statements ...statement) error {
+	_, err := sendCounting(ctx, conn, statements)
+	return err
+}
+
+// sendCounting is send, and also returns the number of statements that have completed.
+func sendCounting(ctx context.Context, conn *pgx.Conn, statements []statement) (int, error) {
 	batch, completed := &pgx.Batch{}, 0
 	for _, s := range statements {
 		batch.Queue(s.sql, s.args...).Query(func(rows pgx.Rows) error {
@@ -284,9 +281,9 @@ func send(ctx context.Context, conn *pgx.Conn, statements ...statement) error {
 	}
 	err := conn.SendBatch(ctx, batch).Close()
 	if last := len(statements) - 1; err != nil && statements[last].sql == commit && completed >= last {
-		return &backends.Error{Class: backends.ErrUnknown, Err: redact(err)}
+		return completed, &backends.Error{Class: backends.ErrUnknown, Err: redact(err)}
 	}
-	return err
+	return completed, err
 }
 
 // notSentError is an error that came before anything was sent.

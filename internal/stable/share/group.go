@@ -1,17 +1,19 @@
-// Package share lets the keys of a store share database calls and connections, so that a key that
-// is stuck harms only itself.
+// Package share lets the keys of a store share database calls and connections. All its limits are fixed,
+// and it draws no conclusion from how long a call took.
 //
 // # Shared calls
 //
 // A [Group] runs the operations that wait as one call. Each call has a deadline, and a slow one stops
-// counting against the workers. If a call has certainly applied nothing, its members get [ErrAlone]
-// and retry by themselves. Any other error, an unknown outcome included, is passed on unchanged: the
-// group never runs an operation twice.
+// counting against the workers. The group passes every error on unchanged, and never runs an operation
+// twice. If a call has certainly applied nothing, the store runs it again without the keys that the
+// database has named ([Retry]), or in [Halves]. It never gives each member a call of its own, because
+// that would multiply the load just when the database is slow.
 //
-// # Calls of one key
+// # Keys that are set apart
 //
-// A [Gate] limits the calls that run alone, and remembers the keys that were slow or failed. Those
-// stay out of shared calls until they succeed, and the slow ones get only a share of the slots.
+// A [Gate] limits the calls that hold a connection for long, and remembers the keys that the database has
+// named or that have failed by themselves. Those stay out of the calls of other keys until they succeed,
+// and get a third of the slots.
 package share
 
 import (
@@ -49,8 +51,7 @@ type Config[T any] struct {
 	// key runs alone only when Run says so.
 	Gate *Gate
 	Key  func(T) Key
-	// Blame makes the members of an unusually slow call run alone the next time, so that Gate finds
-	// the cause. Set it, with Slow and Gate, if a call runs statements of the application.
+	// Blame is ignored. Released stores set it.
 	Blame bool
 	// Inline lets a lone caller make its call itself, which saves two switches of goroutines. Set it if
 	// Run returns as soon as its context ends, or never blocks.
@@ -71,7 +72,6 @@ type Group[T any] struct {
 	queue   []*member[T]  // guarded by mu
 	gone    int           // guarded by mu; at least the number of those in queue whose callers have left
 	slow    int           // guarded by mu; the calls whose workers have been replaced
-	typical average       // guarded by mu
 	running int           // guarded by mu; the calls that count against Workers
 	crowded bool          // guarded by mu; the last call had company
 	tick    chan struct{} // guarded by mu; closed within patience, and nil unless a caller has waited for it
@@ -272,13 +272,9 @@ func (g *Group[T]) run(ctx context.Context, c *call, members []*member[T], ops [
 	if g.config.Slow > 0 {
 		defer time.AfterFunc(g.config.Slow, func() { g.replace(c) }).Stop()
 	}
-	began := time.Now()
 	errs := g.config.Run(ctx, ops)
-	replaced, unusual := g.end(c, time.Since(began))
+	replaced = g.end(c)
 	for i, err := range errs {
-		if g.config.Gate != nil && (unusual && g.config.Blame || errors.Is(err, ErrAlone)) {
-			g.config.Gate.Suspect(g.config.Key(ops[i]), 0)
-		}
 		members[i].answer <- err
 	}
 	return replaced
@@ -317,7 +313,7 @@ func (g *Group[T]) replace(c *call) {
 	}
 }
 
-func (g *Group[T]) end(c *call, took time.Duration) (replaced, unusual bool) {
+func (g *Group[T]) end(c *call) (replaced bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if c.ended = true; c.replaced {
@@ -325,15 +321,5 @@ func (g *Group[T]) end(c *call, took time.Duration) (replaced, unusual bool) {
 	} else if g.running--; c.inline && len(g.queue) > 0 {
 		g.work.Signal()
 	}
-	unusual = took > g.typical.limit(g.config.Slow)
-	g.typical.add(took)
-	return c.replaced, unusual
+	return c.replaced
 }
-
-// average is the moving average of the duration of calls.
-type average time.Duration
-
-func (a *average) add(took time.Duration) { *a += (average(took) - *a) / 4 }
-
-// limit returns when a call is unusually slow. If all calls are slow, no key is to blame.
-func (a average) limit(atLeast time.Duration) time.Duration { return max(atLeast, 4*time.Duration(a)) }

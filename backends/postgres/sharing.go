@@ -1,0 +1,132 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/share"
+)
+
+// sharedTx is one transaction of a [sharedView].
+type sharedTx struct {
+	conn  *pgx.Conn
+	class share.Class
+	retry bool // An earlier one with these writes was rolled back.
+}
+
+// slices returns the statements of the writes for sendQueued. A retry merges no inserts across keys, so that
+// a queuedError names one write.
+func (tx sharedTx) slices(byWrite [][]statement) [][]statement {
+	if tx.retry {
+		return byWrite
+	}
+	return [][]statement{slices.Concat(byWrite...)}
+}
+
+// sharedWrite begins a transaction and clears the errors of the operations that it has written.
+type sharedWrite[T any] = func(ctx context.Context, tx sharedTx, ops []T, batches [][]Batch, errs []error) error
+
+// sharing runs the batches of one group of a view.
+type sharing[T rowWrite] struct {
+	*sharedView
+	class share.Class
+	write sharedWrite[T]
+}
+
+var errViewBlocked = &backends.Error{Class: backends.ErrRefused, Err: errors.New("the transactions that the keys of the view share keep failing or timing out")}
+
+func (s sharing[T]) run(ctx context.Context, batch []sharedOp[T]) []error {
+	return together(ctx, s.DB, batch, func(ctx context.Context, part []sharedOp[T], errs []error) error {
+		copy(errs, s.runFree(ctx, part, false))
+		return nil
+	})
+}
+
+// runFree is runAll without the writes whose rows are locked, which get errRowLocked.
+func (s sharing[T]) runFree(ctx context.Context, batch []sharedOp[T], retry bool) []error {
+	if !s.locks.wary() {
+		return s.runAll(ctx, batch, retry)
+	}
+	return share.Retry(batch, s.findLocked(ctx, rowsOf(batch)), nil, func(free []sharedOp[T]) []error { return s.runAll(ctx, free, retry) })
+}
+
+// runAll runs batch in one transaction. If that is rolled back, it runs again without the write that the
+// server has named, or else in halves. Only a write that was named or has failed by itself gets errRunAlone.
+func (s sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool) []error {
+	errs, cause := s.attempt(ctx, batch, retry)
+	if cause == nil {
+		return errs
+	}
+	queued, inView := errors.AsType[*queuedError](cause)
+	rowLock := isLockTimeout(cause) && !inView
+	if rowLock {
+		s.locks.alarm()
+	} else if isLockTimeout(cause) || isState(cause, "40P01") {
+		s.lastLockFailure.Store(time.Now().Unix())
+	}
+	// A catch-up that is merely too long is halved until it fits. Otherwise a slow view would make no progress.
+	tooLong := s.class != share.Current && errors.Is(cause, context.DeadlineExceeded)
+	errs = make([]error, len(batch))
+	for i, op := range batch {
+		if !tooLong && time.Now().After(op.expires) {
+			errs[i] = errViewBlocked
+		}
+	}
+	culprit := -1
+	if inView && retry {
+		culprit = queued.slice % len(batch)
+	} else if len(batch) == 1 && (retry || !rowLock) {
+		culprit = 0
+	}
+	if culprit >= 0 {
+		if errs[culprit] = errRunAlone; !errors.Is(cause, errRunAlone) {
+			s.slots.Suspect(batch[culprit].row().in(s.name.view), 0)
+		}
+	}
+	again := func(some []sharedOp[T]) []error { return s.runFree(ctx, some, true) }
+	return share.Retry(batch, errs, nil, func(rest []sharedOp[T]) []error {
+		if tooLong || retry && culprit < 0 {
+			return share.Halves(rest, again)
+		}
+		return again(rest)
+	})
+}
+
+// attempt runs one transaction, and returns the errors of its writes or why it was rolled back. The COMMIT
+// has its own round trip, so that whatever a view's statements do, including hanging or ending the session,
+// nothing is written.
+func (s sharing[T]) attempt(ctx context.Context, batch []sharedOp[T], retry bool) (errs []error, rolledBack error) {
+	ops, batches, wait, run := make([]T, len(batch)), make([][]Batch, len(batch)), maxTimeout, maxTimeout
+	for i, shared := range batch {
+		ops[i], batches[i], wait, run = shared.op, shared.batches, min(wait, shared.wait), min(run, shared.run)
+	}
+	errs = slices.Repeat([]error{errLoneConflict}, len(batch))
+	err := s.inSlot(ctx, s.class, wait, func() error {
+		ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
+		defer cancel()
+		return s.connected(ctx, func(conn *pgx.Conn) error {
+			limited, cancel := context.WithTimeout(ctx, run)
+			defer cancel()
+			err := s.write(limited, sharedTx{conn, s.class, retry}, ops, batches, errs)
+			if err == nil {
+				return send(ctx, conn, s.restoreAndCommit(conn)...)
+			}
+			if !errors.Is(err, errLoneConflict) {
+				rolledBack = err
+			}
+			return err
+		})
+	})
+	for i, op := range ops {
+		if errs[i] = cmp.Or(err, errs[i]); errs[i] == nil && s.class == share.Apart {
+			s.slots.Clear(op.row().in(s.name.view))
+		}
+	}
+	return errs, rolledBack
+}
