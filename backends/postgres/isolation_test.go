@@ -2,7 +2,10 @@ package postgres_test
 
 import (
 	"context"
+	"strconv"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -10,6 +13,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/isolation"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // inSchema is a database that knows where its tables are.
@@ -45,6 +49,58 @@ func TestL89Isolation(t *testing.T) {
 				t.Fatalf("got %v, %v, want %d rows locked", tag, err, len(keys))
 			}
 			return release
+		},
+	})
+}
+
+// slowCommits makes each transaction of the store hold its locks for 600 ms longer while the table slow has a row.
+const slowCommits = `
+	CREATE TABLE SCHEMA.slow ();
+	CREATE FUNCTION SCHEMA.linger() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		IF EXISTS (TABLE SCHEMA.slow) AND current_setting('test.slept', true) IS DISTINCT FROM 'yes' THEN
+			PERFORM set_config('test.slept', 'yes', true), pg_sleep(0.6);
+		END IF;
+		RETURN NULL;
+	END $$;
+	CREATE CONSTRAINT TRIGGER linger AFTER UPDATE ON SCHEMA.mark INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION SCHEMA.linger()`
+
+// With round trips of 10 ms, four connections carry 130 single transactions a second. It is not parallel,
+// because its load needs the server.
+func TestL122Recovery(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a minute")
+	}
+	const delay = 5 * time.Millisecond
+	p := must(proxy.New("unix", server.Socket()))
+	pool := must(pgxpool.New(context.Background(), connStringOf(p.Addr().String())+" pool_max_conns=4"))
+	t.Cleanup(func() { p.Close(); pool.Close() })
+	db := open(t, pool, newSchema(t))
+	run(t, admin, db.In("CREATE TABLE SCHEMA.shown (key text);"+slowCommits))
+	p.Slow(delay)
+	var hanging atomic.Bool
+	insert := db.In("INSERT INTO SCHEMA.shown VALUES ($1)")
+	isolation.Recover(t, isolation.Site{
+		DB: db, Conns: p.Peak, MaxConns: 24, // The pool, five more, and those that are closing or cancel a statement.
+		View: goferry.TxView("view", func(_ context.Context, b *postgres.Batch, entries []goferry.Entry[isolation.Command]) error {
+			for _, entry := range entries {
+				b.Queue(insert, entry.Key)
+			}
+			if hanging.Load() && isolation.Hangs(entries[0].Key) {
+				b.Queue("SELECT pg_sleep(60)")
+			}
+			return nil
+		}),
+		Rows: func() int { return must(strconv.Atoi(texts(t, db.In("SELECT count(*)::text FROM SCHEMA.shown"))[0])) },
+		Faults: map[string]func() func(){
+			"locked view table": func() func() { return inOpenTx(t, db.In("LOCK SCHEMA.shown")) },
+			"hanging view":      isolation.Switch(&hanging),
+			"slow commits": func() func() {
+				run(t, admin, db.In("INSERT INTO SCHEMA.slow DEFAULT VALUES"))
+				return func() { run(t, admin, db.In("DELETE FROM SCHEMA.slow")) }
+			},
+			"slow network":     func() func() { p.Slow(300 * time.Millisecond); return func() { p.Slow(delay) } },
+			"frozen server":    p.Freeze,
+			"dead connections": func() func() { p.BlackHole(); return func() {} },
 		},
 	})
 }

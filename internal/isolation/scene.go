@@ -3,7 +3,6 @@ package isolation
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -46,10 +45,8 @@ func newScene(t *testing.T, store Store) *scene {
 }
 
 func (s *scene) open(views ...goferry.View[Command]) {
-	d := goferry.Define("isolation",
-		func(_ int, c Command) ([]Command, error) { return []Command{c}, nil },
-		func(entries int, _ Command) int { return entries + 1 })
-	d.Views, d.Logger = views, slog.New(slog.DiscardHandler)
+	d := counting()
+	d.Views = views
 	d.Messages = func(_ string, c Command) []goferry.Message[Command, Command] {
 		if c.To == "" {
 			return nil

@@ -58,6 +58,7 @@ type Proxy struct {
 	listener         net.Listener
 	running          sync.WaitGroup
 	used             atomic.Bool
+	frozen           sync.RWMutex
 
 	mu    sync.Mutex
 	down  bool               // guarded by mu
@@ -65,6 +66,7 @@ type Proxy struct {
 	judge func(From) Verdict // guarded by mu, and called with mu held
 	armed *arming            // guarded by mu
 	links map[*link]bool     // guarded by mu
+	peak  int                // guarded by mu
 }
 
 // arming is a fault that waits for its request.
@@ -97,6 +99,19 @@ func (p *Proxy) Addr() *net.TCPAddr { return p.listener.Addr().(*net.TCPAddr) }
 
 // Used reports whether a client has ever connected.
 func (p *Proxy) Used() bool { return p.used.Load() }
+
+// Peak returns the most connections that were open at once.
+func (p *Proxy) Peak() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.peak
+}
+
+// Freeze holds back all pieces until thaw is called, as a stopped server would. Nothing is lost.
+func (p *Proxy) Freeze() (thaw func()) {
+	p.frozen.Lock()
+	return p.frozen.Unlock
+}
 
 // Arm chooses a fault for the next request. The channel is closed when the fault has happened,
 // which for LoseReply and Silence is when the server has replied. If the connection of the request
@@ -208,6 +223,7 @@ func (p *Proxy) add(l *link) bool {
 		return false
 	}
 	p.links[l] = true
+	p.peak = max(p.peak, len(p.links))
 	return true
 }
 
@@ -230,7 +246,9 @@ func (p *Proxy) forward(l *link, who From, from, to net.Conn) {
 		if err != nil {
 			return
 		}
+		p.frozen.RLock()
 		verdict, delay := p.hear(l, who)
+		p.frozen.RUnlock()
 		time.Sleep(delay)
 		switch verdict {
 		case Drop:
