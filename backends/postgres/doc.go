@@ -21,8 +21,8 @@
 // retried without it. [DB.Stats] counts writes and transactions.
 //
 // A write whose row another session has locked leaves its group. One such write at a time waits in
-// the server, under the session's lock_timeout. The others poll without holding a connection, and are
-// rejected after half of Config.Timeout.
+// the server, under the session's lock_timeout. The others poll without holding a connection, and join
+// the group again once their row is free. They are rejected after half of Config.Timeout.
 //
 // Reads are grouped in the same way. A projected.InTx function that takes a [Batch] only queues
 // statements, which share a transaction with the commits of many keys. One that takes a [Tx] runs
@@ -86,17 +86,18 @@
 // and three times as many while calls are slow; a delete, scan page or InTx write uses one. A reply
 // from a standby resets the pool.
 //
-// If a call gets no reply for a second, the DB asks the server about it on a connection of its own. A
-// dead connection is closed: a read is repeated, and a write has an unknown outcome. Behind a pooler
-// the server cannot tell, so a read is repeated anyway and a write waits for Config.Timeout. If the
-// pool provides no connection for half a second, the DB opens up to four spare ones with the pool's
-// configuration, and closes them when idle. Allow for these five in max_connections.
+// If a call gets no reply for a second, the DB asks the server about it on a connection of its own. If
+// the session is gone or idle, the connection is closed: a read is repeated, and a write has an unknown
+// outcome. Behind a pooler the server cannot tell, so a read is repeated anyway and a write waits for
+// Config.Timeout, as it does in the simple protocol. If the pool provides no connection for half a
+// second, the DB opens up to four spare ones with the pool's configuration, and closes them when idle.
+// Allow for these five in max_connections.
 //
-// InTx views use at most Config.MaxViewConns connections, under Config.LockTimeout and
-// Config.IdleTxTimeout, so a blocked view does not stop commits. Keys whose views are unusually slow
-// get a third of those connections: beyond that, their functions are cancelled while others wait, and
-// run again later. A process that freezes during a large transfer keeps its locks until its
-// connection closes.
+// InTx views use at most Config.MaxViewConns connections, under Config.ViewTimeout,
+// Config.LockTimeout and Config.IdleTxTimeout, so a blocked view does not stop commits. Catching up
+// gets two thirds of those connections. A key whose view has timed out, or has failed a shared
+// transaction, is set apart until it succeeds; such keys get a third. A process that freezes during a
+// large transfer keeps its locks until its connection closes.
 //
 // Every pgx query mode works on a direct connection. Behind a transaction pooler such as PgBouncer,
 // set default_query_exec_mode:
