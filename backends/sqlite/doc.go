@@ -35,9 +35,10 @@
 // random ID dirties an index page.
 //
 // A projected.InTx function receives a [Tx] and runs in the commit's transaction. It blocks all
-// other writes, so it must not wait for anything else or write through another connection. While
-// others wait, it is cancelled after a second. A key whose view has failed gets its own transactions
-// until it succeeds, and keys whose views keep hanging get about a fifth of the time.
+// other writes, so it must not wait for anything else or write through another connection. It is
+// cancelled after Config.ViewTimeout. A key whose view has failed gets its own transactions until it
+// succeeds, with five times as long after a timeout. A view that keeps timing out is paused, so that
+// its timeouts take a fifth of the time; so are the retries of all keys that have timed out.
 // Errors caused by its data are permanent for the entry: constraints (including a trigger's RAISE
 // and, with Config.ForeignKeys, foreign keys), type mismatches, size limits, integer overflow and
 // malformed JSON. Any other error counts as an outage and skips nothing. Such views use the writing

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -21,71 +22,78 @@ func commitWith(ctx context.Context, db *DB, key string, view viewFunc) error {
 	return err
 }
 
-// L84: the views of ten keys hang from the same moment, and are retried all the time. The other views
-// take some virtual time each.
-func TestL84HangingViews(t *testing.T) {
-	t.Parallel()
+// onBusyFile runs test in virtual time, on a file with the view "v".
+func onBusyFile(t *testing.T, config Config, test func(t *testing.T, db *DB)) {
 	synctest.Test(t, func(t *testing.T) {
-		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "store.db"), Config{Durability: Relaxed})
+		config.Durability = Relaxed
+		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "store.db"), config)
 		if err = errors.Join(err, engine{db, "test"}.Register(t.Context(), "v")); err != nil {
 			t.Fatal(err)
 		}
 		defer db.Close()
-		defer time.Sleep(time.Second) // For the timers of views.
-		const healthy, work, total = 4, 20 * time.Millisecond, 30 * time.Second
-		ctx, cancel := context.WithTimeout(t.Context(), total)
-		defer cancel()
-		var all sync.WaitGroup
-		for key := range 10 {
-			all.Go(func() {
-				for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-					err := commitWith(ctx, db, fmt.Sprint("stuck", key), func(ctx context.Context, _ any) error { <-ctx.Done(); return ctx.Err() })
-					if !errors.Is(err, backends.ErrRefused) && ctx.Err() == nil {
-						t.Errorf("a hanging view: got %v, want a rejection", err)
-					}
-				}
-			})
-		}
-		for caller := range healthy {
-			all.Go(func() {
-				n := 0
-				for ; ; n++ {
-					began, runs := time.Now(), 0
-					err := commitWith(ctx, db, fmt.Sprint(caller, "/", n), func(context.Context, any) error { runs++; time.Sleep(work); return nil })
-					if ctx.Err() != nil {
-						break
-					}
-					if took := time.Since(began); err != nil || runs > 2 || took > 3*maxHold/2 {
-						t.Errorf("a healthy key: got %v after %v and %d runs of its view", err, took, runs)
-					}
-				}
-				if usual := int(total / work / healthy); n < usual*7/10 {
-					t.Errorf("got %d commits, want 0.7 of %d", n, usual)
-				}
-			})
-		}
-		all.Wait()
+		db.stuck.pending.Add(1) // Another write always waits.
+		test(t, db)
 	})
 }
 
+func taking(d time.Duration) viewFunc {
+	return func(ctx context.Context, _ any) error { return schedule.Sleep(ctx, d) }
+}
+
+// L84: views hang from the same moment, and are retried all the time. Writes whose views work take some
+// virtual time each.
+func TestL84HangingViews(t *testing.T) {
+	t.Parallel()
+	for _, stuck := range []int{1, 10, 1000} {
+		onBusyFile(t, Config{}, func(t *testing.T, db *DB) {
+			const work, total = 100 * time.Millisecond, 2 * time.Minute
+			ctx, cancel := context.WithTimeout(t.Context(), total)
+			defer cancel()
+			var all sync.WaitGroup
+			for key := range stuck {
+				all.Go(func() {
+					for ; ctx.Err() == nil; time.Sleep(time.Second + time.Duration(key)*time.Millisecond) {
+						if err := commitWith(ctx, db, fmt.Sprint("stuck", key), taking(time.Hour)); !errors.Is(err, backends.ErrRefused) && ctx.Err() == nil {
+							t.Errorf("a hanging view: got %v, want a rejection", err)
+						}
+					}
+				})
+			}
+			writes, longest := 0, time.Duration(0)
+			for began := time.Now(); (engine{db, "test"}).do(ctx, "", 0, func(*tx) error { time.Sleep(work); return nil }) == nil; began = time.Now() {
+				writes, longest = writes+1, max(longest, time.Since(began)-work)
+			}
+			all.Wait()
+			t.Logf("%d hanging keys: %d of %d writes, longest wait %v", stuck, writes, total/work, longest)
+			if writes < int(total/work)/2 || longest > 9*time.Second {
+				t.Errorf("got %d writes and a wait of %v, want half of %d and at most 9 s", writes, longest, total/work)
+			}
+		})
+	}
+}
+
+// A view of 1.5 s succeeds at its second attempt, or at once if ViewTimeout allows it.
 func TestASlowViewSucceedsOnABusyFile(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		db, err := Open(t.Context(), filepath.Join(t.TempDir(), "store.db"), Config{Durability: Relaxed})
-		if err = errors.Join(err, engine{db, "test"}.Register(t.Context(), "v")); err != nil {
-			t.Fatal(err)
-		}
-		defer db.Close()
-		defer time.Sleep(time.Second) // For the timers of views.
-		db.stuck.pending.Add(1)       // Another write always waits.
-		slow := func(ctx context.Context, _ any) error { return schedule.Sleep(ctx, 2*time.Second) }
-		for attempt := 1; commitWith(t.Context(), db, "first", slow) != nil; attempt++ {
-			if time.Sleep(10 * time.Second); attempt == 10 {
-				t.Fatal("the view was cancelled ten times")
+	for timeout, first := range map[time.Duration]error{0: context.DeadlineExceeded, 2 * time.Second: nil} {
+		onBusyFile(t, Config{ViewTimeout: timeout}, func(t *testing.T, db *DB) {
+			err := commitWith(t.Context(), db, "k", taking(1500*time.Millisecond))
+			if assert.ErrorIs(t, err, first); err != nil {
+				assert.Equal(t, engine{db, "test"}.Sharing().KeysApart, 1)
+				assert.NoError(t, commitWith(t.Context(), db, "k", taking(1500*time.Millisecond)))
 			}
-		}
-		if err := commitWith(t.Context(), db, "second", slow); err != nil {
-			t.Errorf("after the view has succeeded once: %v", err)
+			assert.Equal(t, engine{db, "test"}.Sharing().KeysApart, 0)
+		})
+	}
+}
+
+// L122: one timeout does not shorten the time of later views.
+func TestL122OneTimeoutHasNoSequel(t *testing.T) {
+	t.Parallel()
+	onBusyFile(t, Config{}, func(t *testing.T, db *DB) {
+		assert.ErrorIs(t, commitWith(t.Context(), db, "slow", taking(1200*time.Millisecond)), context.DeadlineExceeded)
+		for key := range 20 {
+			assert.NoError(t, commitWith(t.Context(), db, fmt.Sprint(key), taking(110*time.Millisecond)))
 		}
 	})
 }
