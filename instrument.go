@@ -3,10 +3,13 @@ package goferry
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/projected"
 )
@@ -23,6 +26,9 @@ type Pipeline struct {
 	Stats func() ferry.Stats[string]
 	// Lags queries the backlog of each view, by name.
 	Lags map[string]func(context.Context) (backends.Lag, error)
+	// Sharing returns how well keys share transactions. It covers all services on the database, and is nil
+	// unless that is a [durable.SharingReporter].
+	Sharing func() durable.Sharing
 	// Sweepers do the background work, by view name. Awaited views share one, under their joined
 	// names. Set their fields only during Instrument; the service runs them.
 	Sweepers map[string]*projected.Sweeper[string, string]
@@ -43,9 +49,23 @@ func (s *Service[S, C, E]) openLanes(w write[S]) error {
 			s.uninstrument = sync.OnceValue(stop)
 		}
 	}
+	s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, logSlowKeys(s.model.Logger))
 	s.lanes = ferry.PerKeyWeighed(s.model.Lanes, request.key, s.model.weigher(), w.Provide(s.store).Call)
 	opened.Store(true)
 	return nil
+}
+
+// logSlowKeys logs the key of a batch that took more than a second. It writes one record in ten seconds at
+// most, because during an outage every key is slow.
+func logSlowKeys(log *slog.Logger) ferry.Observer {
+	const slow, pause = time.Second, 10 * time.Second
+	write, next := ferry.LogSlow(log, slow).BatchEnded, new(atomic.Int64)
+	return ferry.Observer{BatchEnded: func(ctx context.Context, b ferry.Batch, err error) {
+		now, due := time.Now(), next.Load()
+		if now.Sub(b.Start) > slow && now.UnixNano() >= due && next.CompareAndSwap(due, now.Add(pause).UnixNano()) {
+			write(ctx, b, err)
+		}
+	}}
 }
 
 func (s *Service[S, C, E]) pipeline(opened *atomic.Bool) Pipeline {
@@ -61,6 +81,9 @@ func (s *Service[S, C, E]) pipeline(opened *atomic.Bool) Pipeline {
 		},
 		Lags:     map[string]func(context.Context) (backends.Lag, error){},
 		Sweepers: map[string]*projected.Sweeper[string, string]{},
+	}
+	if reporter, ok := durable.As[durable.SharingReporter](s.engine); ok {
+		p.Sharing = reporter.Sharing
 	}
 	for _, view := range s.views {
 		p.Lags[view.Name] = s.lagOf(view)

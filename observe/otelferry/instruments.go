@@ -50,6 +50,13 @@ func (i *instruments) sum(name, unit, what string) metric.Int64ObservableUpDownC
 	return s
 }
 
+// total returns a counter that is read when metrics are collected.
+func (i *instruments) total(name, unit, what string) metric.Int64ObservableCounter {
+	c, err := i.meter.Int64ObservableCounter(name, metric.WithUnit(unit), metric.WithDescription(what))
+	i.errs = append(i.errs, err)
+	return c
+}
+
 // oldest returns a gauge for an age, which is read when metrics are collected.
 func (i *instruments) oldest(name, what string) metric.Float64ObservableGauge {
 	g, err := i.meter.Float64ObservableGauge(name, metric.WithUnit("s"), metric.WithDescription(what))

@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry"
 )
 
-// Instrument applies [Observer], [Gauges], [Lag] and [Sweeps] to a service until it is closed:
+// Instrument applies [Observer], [Gauges], [Sharing], [Lag] and [Sweeps] to a service until it is closed:
 //
 //	wallet.Instrument = otelferry.Instrument(otelferry.Config{})
 //
@@ -29,6 +29,9 @@ func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error
 		}
 		var all registrations
 		err = errors.Join(err, all.add(Gauges(cfg, p.Stats)))
+		if p.Sharing != nil {
+			err = errors.Join(err, all.add(Sharing(cfg, p.Sharing)))
+		}
 		for view, lag := range p.Lags {
 			err = errors.Join(err, all.add(Lag(cfg.labelled("goferry.view", view), lag)))
 		}

@@ -3,11 +3,18 @@ package otelferry_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/memengine"
 	"github.com/goferry/goferry/observe/otelferry"
 )
 
@@ -38,6 +45,35 @@ func TestInstrument(t *testing.T) {
 			t.Error(err)
 		}
 		l.want(t, map[string]string{pending: ""})
+	})
+}
+
+// reporting is a database whose engine reports on sharing.
+type reporting struct{ durable.LogEngine }
+
+func (r reporting) Kind(string) durable.Kind { return durable.LogsOnly(r) }
+func (reporting) Sharing() durable.Sharing {
+	return durable.Sharing{Writes: 12, Transactions: 3, KeysApart: 2}
+}
+
+// An operator sees how keys share transactions, and which key is slow, without a record for each.
+func TestSharingAndSlowKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, log := listen(), new(strings.Builder)
+		sum := goferry.Define("sum", func(_, n int) ([]int, error) { time.Sleep(time.Duration(n) * time.Second); return nil, nil }, func(sum, _ int) int { return sum })
+		sum.Logger, sum.Instrument = slog.New(slog.NewTextHandler(log, nil)), otelferry.Instrument(l.Config)
+		sums, err := goferry.Open(t.Context(), reporting{memengine.New()}, sum)
+		assert.Must(t, err)
+		for key, seconds := range []int{0, 2, 2, 9} {
+			_, err := sums.Submit(t.Context(), fmt.Sprint(key), "1", seconds)
+			assert.NoError(t, err)
+		}
+		l.want(t, map[string]string{
+			"goferry.store.writes{goferry.name=sum}": "12", "goferry.store.transactions{goferry.name=sum}": "3", "goferry.store.keys_apart{goferry.name=sum}": "2",
+		})
+		assert.NoError(t, sums.Close(t.Context()))
+		assert.Equal(t, fmt.Sprint(regexp.MustCompile(`key=\d`).FindAllString(log.String(), -1)), "[key=1 key=3]")
 	})
 }
 
