@@ -74,7 +74,11 @@
 // Open fails with [ErrUnsafe] on a standby, if it sees a sequence that is behind and, unless
 // [Relaxed], if fsync or synchronous_commit is off. Later connections are not checked for these
 // settings, but reads and scans that reach a standby fail with [ErrStandby].
-// Failover to an asynchronous standby can lose acknowledged writes.
+//
+// Failover to an asynchronous standby can lose acknowledged writes. Processes may keep running: a
+// fence is valid only until its server restarts or its tables are recreated, so a write that builds
+// on a lost one is a conflict. The exception is the crash of a single server process with
+// synchronous_commit off, which can lose writes without a restart.
 //
 // With a synchronous standby, a duplicate is acknowledged only once the standby has the original;
 // for records, only in the process whose commit was interrupted. To stop a session that waits for
@@ -102,11 +106,13 @@
 // Every pgx query mode works on a direct connection. Behind a transaction pooler such as PgBouncer,
 // set default_query_exec_mode:
 //
-//   - exec (recommended), simple_protocol and cache_describe work. The first two send a []byte as
-//     bytea, so views must pass JSON as a string.
-//   - cache_statement, the default, needs prepared statement support (PgBouncer 1.21 with
-//     max_prepared_statements). Otherwise calls are rejected with SQLSTATE 26000 or 42P05, which
-//     Open does not detect.
+//   - cache_statement, the default, is recommended. It needs PgBouncer 1.21 or later with
+//     max_prepared_statements above zero, and was tested with 1.24. Otherwise calls are rejected
+//     with SQLSTATE 26000 or 42P05, which Open does not detect. After you change the type of a
+//     column that a view uses, run RECONNECT in PgBouncer, which keeps the old statements.
+//   - exec, simple_protocol and cache_describe work with any version, but the server plans every
+//     statement on every call, which about triples its work for a lone commit. The first two send a
+//     []byte as bytea, so views must pass JSON as a string.
 //   - describe_exec could run another client's statement, so Open fails with [ErrUnsafe].
 //
 // # Schema

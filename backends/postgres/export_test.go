@@ -133,6 +133,12 @@ func (d *DB) In(sql string) string {
 	return strings.ReplaceAll(sql, "SCHEMA", schema)
 }
 
+// Stored returns a fence as the tables have it, or 0 if there is none.
+func (d *DB) Stored(fence backends.Fence) (stored backends.Fence) {
+	d.pool.QueryRow(context.Background(), d.In("SELECT $1::bigint # "+salt+" WHERE $1 <> 0"), int64(fence)).Scan(&stored)
+	return stored
+}
+
 // MigrateFiles is one patient attempt of Migrate, with other files.
 func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files fs.FS) error {
 	return migrate(ctx, pool, Config{Schema: schema}, files, storetest.Patience)

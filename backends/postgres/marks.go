@@ -25,7 +25,7 @@ const viewNames = `jsonb_object_agg(id, name)`
 func marksSQL(with, live, name, rescan string) string {
 	const advances = `(shown = before AND view = ANY (advancing))`
 	const changes = `(` + advances + ` OR NOT behind AND shown < len)`
-	columns := `n, ` + name + `, fence, first, shown, missed, missed > 0 OR shown < len, ` + stall
+	columns := `n, ` + name + `, fence # SALT, first, shown, missed, missed > 0 OR shown < len, ` + stall
 	return `
 WITH ` + with + `, changed AS (
 	UPDATE SCHEMA.mark SET fence = CASE WHEN ` + advances + ` THEN stored ELSE fence END, behind = NOT ` + advances + ` OR ` + waits + `,

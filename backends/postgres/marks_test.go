@@ -72,7 +72,7 @@ func TestMarksOfCommits(t *testing.T) {
 				var got []any
 				for j, mark := range marks {
 					got = append(got, mark.View, mark.Shown, mark.Behind)
-					if old := before[i][j]; (mark.Fence > old.Fence) != (mark.Shown > old.Shown) {
+					if old := before[i][j]; (mark.Fence != old.Fence) != (mark.Shown > old.Shown) {
 						t.Errorf("got %+v after %+v, want a new fence if and only if it has advanced", mark, old)
 					}
 				}

@@ -23,17 +23,25 @@ type queries struct {
 	logQueries
 }
 
+// salt identifies this run of the server and this copy of the tables. A failover or a restore takes the
+// sequence of fences back, so callers never see a stored fence: statements return and compare
+// fence # SALT. A fence of another history then matches nothing, even if the row has not changed.
+//
+// The result is positive, and bit 62, which no stored fence has, keeps it from being zero.
+const salt = `(hashint8extended('SCHEMA.fence'::regclass::oid::bigint, (date_part('epoch', pg_postmaster_start_time()) * 1e6)::bigint)
+	& 9223372036854775807 | 4611686018427387904)`
+
 // inKeyOrder sorts operations into the order in which all statements lock rows.
 const inKeyOrder = `ORDER BY kind COLLATE "C", key COLLATE "C", n`
 
 // lockedIn is a condition: another transaction has locked the row of op in table.
 func lockedIn(table string) string {
-	find := `SELECT FROM SCHEMA.` + table + ` WHERE kind = op.kind AND key = op.key AND op.fence IN (0, fence)`
+	find := `SELECT FROM SCHEMA.` + table + ` WHERE kind = op.kind AND key = op.key AND op.fence IN (0, fence # SALT)`
 	return `EXISTS (` + find + ` OFFSET 0) AND NOT EXISTS (` + find + ` FOR NO KEY UPDATE SKIP LOCKED)`
 }
 
 func newQueries(schema string) queries {
-	r := strings.NewReplacer("SCHEMA", quoted(schema))
+	r := strings.NewReplacer("SCHEMA", quoted(schema), "SALT", strings.ReplaceAll(salt, "SCHEMA", quoted(schema)))
 	return queries{
 		logQueries: newLogQueries(r),
 
@@ -45,7 +53,7 @@ SELECT kind, key, nextval('SCHEMA.fence'), behind, body
 FROM unnest($1::text[], $2::text[], $3::bool[], $4::bytea[]) WITH ORDINALITY AS op (kind, key, behind, body, n)
 ORDER BY kind COLLATE "C", key COLLATE "C", n
 ON CONFLICT (kind, key) DO NOTHING
-RETURNING kind, key, fence, behind`),
+RETURNING kind, key, fence # SALT, behind`),
 
 		// Arguments: kinds, keys, fences, behind, bodies. The result has the number of the
 		// operation, because several may be for one key.
@@ -56,14 +64,14 @@ WITH op AS MATERIALIZED (
 )
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = record.behind OR op.behind OR refusal IS NOT NULL,
 	since = CASE WHEN record.behind THEN since ELSE now() END, body = op.body
-FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence = op.fence
-RETURNING n, record.fence, record.behind`),
+FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence # SALT = op.fence
+RETURNING n, record.fence # SALT, record.behind`),
 
 		updateOne: r.Replace(`
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = behind OR $4::bool OR refusal IS NOT NULL,
 	since = CASE WHEN behind THEN since ELSE now() END, body = $5::bytea
-WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint
-RETURNING 1::bigint, fence, behind`),
+WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint
+RETURNING 1::bigint, fence # SALT, behind`),
 
 		// Arguments: kinds, keys, fences, whether there is a view, views; and for the rows: the
 		// numbers of their operations, ids, bodies.
@@ -73,7 +81,7 @@ WITH op AS MATERIALIZED (
 	WITH ORDINALITY AS op (kind, key, fence, shows, view, n) ` + inKeyOrder + `
 ), settled AS (
 	UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = false, refusal = NULL, view = CASE WHEN shows THEN op.view ELSE record.view END
-	FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence = op.fence
+	FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence # SALT = op.fence
 	RETURNING n, record.kind, record.key
 ), written AS (
 	INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
@@ -91,7 +99,7 @@ SELECT n FROM settled`),
 		settleOne: r.Replace(`
 WITH settled AS (
 	UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = false, refusal = NULL, view = CASE WHEN $4::bool THEN $5::bytea ELSE view END
-	WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint
+	WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint
 	RETURNING kind, key
 ), written AS (
 	INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
@@ -106,8 +114,8 @@ SELECT 1::bigint FROM settled`),
 		refuse: r.Replace(`
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = NOT $5::bool, refusal = nullif($4::text, ''),
 	since = CASE WHEN behind THEN since ELSE now() END
-WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint AND (behind OR refusal IS NOT NULL)
-RETURNING fence`),
+WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint AND (behind OR refusal IS NOT NULL)
+RETURNING fence # SALT`),
 
 		// Arguments: kinds, keys, ids, bodies. Of several rows with one ID the first is inserted, so
 		// puts that overlap keep the order of their rows.
@@ -121,7 +129,7 @@ ON CONFLICT (kind, key, id) DO NOTHING`),
 
 		remove: r.Replace(`
 WITH gone AS (
-	DELETE FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint RETURNING kind, key
+	DELETE FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint RETURNING kind, key
 ), rows AS (
 	DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM gone)
 )
@@ -130,7 +138,7 @@ SELECT 1::bigint FROM gone`),
 		// The lock keeps commits away until the rows are gone.
 		removeRows: r.Replace(`
 WITH held AS MATERIALIZED (
-	SELECT kind, key FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint FOR UPDATE
+	SELECT kind, key FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint FOR UPDATE
 ), rows AS (
 	DELETE FROM SCHEMA.view_row WHERE ctid = ANY (ARRAY(SELECT found.at FROM held, unnest($4::text[]) AS asked (id),
 		LATERAL (SELECT ctid AS at FROM SCHEMA.view_row WHERE kind = held.kind AND key = held.key AND id = asked.id OFFSET 0) AS found))
@@ -147,7 +155,7 @@ WHERE CASE WHEN is_log THEN ` + lockedIn("log") + ` ELSE ` + lockedIn("record") 
 
 		// Arguments: kinds, keys. The first arguments of the other reads are kind and key.
 		read: r.Replace(`
-SELECT n, fence, behind, coalesce(refusal, ''), body, ` + contended + `
+SELECT n, fence # SALT, behind, coalesce(refusal, ''), body, ` + contended + `
 FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS op (kind, key, n),
 LATERAL (SELECT * FROM SCHEMA.record WHERE kind = op.kind AND key = op.key OFFSET 0) AS record`),
 		view: r.Replace(`
@@ -170,7 +178,7 @@ SELECT count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
 FROM SCHEMA.record WHERE behind AND kind = $1::text`),
 		// kind, key, fence, view
 		putView: r.Replace(`
-UPDATE SCHEMA.record SET view = $4::bytea WHERE kind = $1::text AND key = $2::text AND fence = $3::bigint RETURNING 1::bigint`),
+UPDATE SCHEMA.record SET view = $4::bytea WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint RETURNING 1::bigint`),
 		// kind. It returns the next one. Each min looks at one entry of an index.
 		nextKind: r.Replace(`
 SELECT min(kind) FROM (

@@ -165,8 +165,8 @@ func TestLockedRowsLeaveTheirStatement(t *testing.T) {
 	db, keys := newDB(t, nil), numbered(1000)
 	noError(t, errors.Join(db.CommitTogether(t.Context(), keys, nil)...))
 	var fences []backends.Fence
-	for _, fence := range texts(t, db.In("SELECT fence::text FROM SCHEMA.record ORDER BY key::int")) {
-		fences = append(fences, backends.Fence(must(strconv.Atoi(fence))))
+	for _, key := range keys {
+		fences = append(fences, must(db.Kind("test").Read(t.Context(), key)).Fence)
 	}
 	unlock := inOpenTx(t, db.In("SELECT FROM SCHEMA.record WHERE key::int < 100 FOR UPDATE"))
 	defer unlock()

@@ -153,9 +153,9 @@ func wantReleasedRecords(t *testing.T, db *postgres.DB, lastFence backends.Fence
 		record := must(views.Read(ctx, key))
 		view, _, err := views.View(ctx, key)
 		noError(t, err)
-		wantText(t, want, record.Body, record.Fence, record.Behind, view, must(rows.Rows(ctx, key)))
-		if next, err := views.Commit(ctx, key, record, record); err != nil || next.Fence <= lastFence {
-			t.Errorf("%s: got fence %d, %v, want one above %d", key, next.Fence, err, lastFence)
+		wantText(t, want, record.Body, db.Stored(record.Fence), record.Behind, view, must(rows.Rows(ctx, key)))
+		if next, err := views.Commit(ctx, key, record, record); err != nil || db.Stored(next.Fence) <= lastFence {
+			t.Errorf("%s: got fence %d, %v, want one above %d", key, db.Stored(next.Fence), err, lastFence)
 		}
 	}
 	must(rows.ProjectRows(ctx, "rows", must(rows.Read(ctx, "rows"))))
@@ -179,7 +179,7 @@ func wantReleasedLogs(t *testing.T, db *postgres.DB) {
 	} {
 		log := must(store.ReadFor(ctx, key, []string{"a"}))
 		_, found := log.Find("a")
-		got := []any{log.Fence, log.State, found}
+		got := []any{db.Stored(log.Fence), log.State, found}
 		for at, err := range store.Entries(ctx, key, 0, log.Len) {
 			noError(t, err)
 			got = append(got, at.ID+at.Entry)

@@ -41,8 +41,8 @@ func FixtureRecords(t *testing.T, e durable.Engine, release string) {
 		next, err := e.Commit(t.Context(), key, fence, durable.StoredRecord{Body: []byte(`["next"]`), Behind: true})
 		err = errors.Join(err, e.Settle(t.Context(), key, next.Fence, []byte(`"next"`), []durable.StoredRow{{ID: "b", Body: []byte(`"b"`)}}))
 		rows, rowsErr := e.Rows(t.Context(), key)
-		if err := errors.Join(err, rowsErr); err != nil || next.Fence <= fence || rows[len(rows)-1].ID != "b" {
-			t.Errorf("%s: got fence %d after %d, rows %s, %v, want a greater fence and b last", key, next.Fence, fence, rows, err)
+		if err := errors.Join(err, rowsErr); err != nil || next.Fence == fence || rows[len(rows)-1].ID != "b" {
+			t.Errorf("%s: got fence %d after %d, rows %s, %v, want a new fence and b last", key, next.Fence, fence, rows, err)
 		}
 	}
 	if lag, err := e.Lag(t.Context()); lag != (backends.Lag{}) || err != nil {
