@@ -9,8 +9,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
+
+	sqlite3 "modernc.org/sqlite"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
 )
@@ -82,28 +86,87 @@ func TestBackupWhileWritersWrite(t *testing.T) {
 	}
 }
 
-// After a restore, as the documentation says, later writes are lost, and new ones get their fences.
+// L32: a restore loses later writes, and new commits do not get their fences. The file is replaced,
+// as the documentation says, or overwritten through the backup API while it is open.
 func TestRestore(t *testing.T) {
 	t.Parallel()
-	path := newFile(t)
-	db := open(t, path, sqlite.Config{})
-	s := storetest.OfNames(db.Kind("test"))
-	kept, keptErr := s.Commit(t.Context(), "k", record{}, record{Body: []string{"kept"}})
-	copied := backup(t, path)
-	lost, lostErr := s.Commit(t.Context(), "k", kept, record{Body: []string{"kept", "lost"}})
-	err := errors.Join(keptErr, lostErr, db.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm"), os.Rename(copied, path))
+	for _, live := range []bool{false, true} {
+		ctx, path := t.Context(), newFile(t)
+		db := open(t, path, sqlite.Config{})
+		commit := func(key, id string) (fences [2]backends.Fence) {
+			records, logs := db.Kind("test"), durable.NewLog[string, int, string, string](db.Kind("test"))
+			record, recordErr := records.Read(ctx, key)
+			log, logErr := logs.Read(ctx, key)
+			record, err := records.Commit(ctx, key, record.Fence, durable.StoredRecord{Body: []byte(id)})
+			err = errors.Join(recordErr, logErr, err)
+			if log, logErr = logs.Commit(ctx, key, log, log.Append(id, id, 0)); err != nil || logErr != nil {
+				t.Fatal(err, logErr)
+			}
+			return [2]backends.Fence{record.Fence, log.Fence}
+		}
+		kept, copied := commit("old", "kept"), backup(t, path)
+		lost := map[string][2]backends.Fence{"old": commit("old", "lost"), "new": commit("new", "lost")}
+		if live {
+			overwrite(t, path, copied)
+		} else if err := errors.Join(db.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm"), os.Rename(copied, path)); err != nil {
+			t.Fatal(err)
+		} else {
+			db = open(t, path, sqlite.Config{})
+		}
+		if got, err := db.Kind("test").Read(ctx, "old"); got.Fence != kept[0] || string(got.Body) != "kept" || err != nil {
+			t.Errorf("got %v, %v, want the record of the backup", got, err)
+		}
+		for key, lost := range lost {
+			if got := commit(key, "again"); got[0] == lost[0] || got[1] == lost[1] {
+				t.Errorf("%s key: got fences %d, want other than those of the lost commits, %d", key, got, lost)
+			}
+		}
+	}
+}
+
+// L32: while the clock stands still, a key that is deleted and written again gets no fence twice.
+func TestFencesNeedNoClock(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, db, seen := t.Context(), open(t, newFile(t), sqlite.Config{}), map[string]bool{}
+		fresh := func(of string, fence backends.Fence, errs ...error) {
+			if err := errors.Join(errs...); err != nil || seen[fmt.Sprint(of, fence)] {
+				t.Fatalf("%s: got fence %d, %v, want a new one", of, fence, err)
+			}
+			seen[fmt.Sprint(of, fence)] = true
+		}
+		records, logs := db.Kind("records"), db.Kind("logs")
+		for range 2 {
+			record, err := records.Commit(ctx, "k", 0, durable.StoredRecord{Body: []byte{}})
+			fresh("record", record.Fence, err, records.Delete(ctx, "k", record.Fence), logs.Register(ctx, "v"))
+			fence, marks, err := logs.CommitLog(ctx, "k", 0, []byte{}, []durable.StoredEntry{{Body: []byte{}}})
+			fresh("log", fence, err)
+			fresh("mark", marks[0].Fence)
+			mark, err := logs.MoveMark(ctx, "k", marks[0], backends.Move{Shown: 1})
+			fresh("mark", mark.Fence, err, logs.DeleteLog(ctx, "k", fence))
+		}
+	})
+}
+
+// overwrite does what the command .restore of the sqlite3 shell does.
+func overwrite(t *testing.T, path, from string) {
+	t.Helper()
+	conn, err := rawFile(t, path).Conn(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = storetest.OfNames(open(t, path, sqlite.Config{}).Kind("test"))
-	if got, err := s.Read(t.Context(), "k"); got.Fence != kept.Fence || !slices.Equal(got.Body, kept.Body) || err != nil {
-		t.Errorf("got %v, %v, want %v", got, err, kept)
-	}
-	if _, err := s.Commit(t.Context(), "k", lost, record{}); !errors.Is(err, backends.ErrConflict) {
-		t.Errorf("a write to the record that is lost: got %v, want a conflict", err)
-	}
-	if got, err := s.Commit(t.Context(), "k", kept, record{Body: []string{"kept", "new"}}); got.Fence != lost.Fence || err != nil {
-		t.Errorf("got fence %d, %v, want that of the lost record again, %d", got.Fence, err, lost.Fence)
+	defer conn.Close()
+	if err := conn.Raw(func(driver any) error {
+		restore, err := driver.(interface {
+			NewRestore(string) (*sqlite3.Backup, error)
+		}).NewRestore(from)
+		if err != nil {
+			return err
+		}
+		_, err = restore.Step(-1)
+		return errors.Join(err, restore.Finish())
+	}); err != nil {
+		t.Fatal(err)
 	}
 }
 

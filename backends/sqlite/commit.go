@@ -112,7 +112,7 @@ func (c *logCommit) store(t *tx) (h head, err error) {
 }
 
 func (c *logCommit) create(t *tx) (head, error) {
-	if err := t.fenced(insertLog, c.kind, c.key, len(c.added), c.state); err != nil {
+	if err := t.fenced(insertLog, c.kind, c.key, len(c.added), c.state, leastFence()); err != nil {
 		return head{}, err
 	}
 	if _, err := t.changed(makeMarks, c.kind, c.key, now()); err != nil {
@@ -137,8 +137,8 @@ func (c *logCommit) update(t *tx) (head, error) {
 			return h, err
 		}
 	}
-	h.fence++
-	_, err = t.changed(updateLog, h.id, len(c.added), c.state)
+	h.fence = max(h.fence+1, leastFence())
+	_, err = t.changed(updateLog, h.id, len(c.added), c.state, h.fence)
 	return h, err
 }
 

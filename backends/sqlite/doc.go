@@ -85,8 +85,9 @@
 // .backup command restarts on every concurrent write and may never finish.
 //
 // To restore, stop every process, remove accounts.db-wal and accounts.db-shm, and replace the file.
-// Stopping matters because the fences of lost writes are reused. Then resubmit lost inputs with
-// their original IDs.
+// Then resubmit lost inputs with their original IDs. A process that survives a .restore cannot
+// commit over a lost write, because commits take their fences from the clock. But a delivery that it
+// has under way may advance a checkpoint past entries that are new.
 //
 // # Test coverage
 //

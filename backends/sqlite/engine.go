@@ -39,9 +39,9 @@ func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, err
 }
 
 func (e engine) Commit(ctx context.Context, key string, fence backends.Fence, next durable.StoredRecord) (durable.StoredRecord, error) {
-	stmt, args := updateRecord, []any{next.Behind, now(), next.Body, e.kind, key, int64(fence)}
+	stmt, args := updateRecord, []any{leastFence(), next.Behind, now(), next.Body, e.kind, key, int64(fence)}
 	if fence == 0 {
-		stmt, args = insertRecord, []any{e.kind, key, next.Behind, now(), next.Body}
+		stmt, args = insertRecord, []any{e.kind, key, next.Behind, now(), next.Body, leastFence()}
 	}
 	var stored int64
 	write := func(tx *tx) error { return tx.answer(stmt, args, &stored, &next.Behind) }

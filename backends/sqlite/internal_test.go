@@ -51,7 +51,7 @@ func put(key, body string) write {
 	return func(tx *tx) error {
 		var fence int64
 		var behind bool
-		return tx.answer(insertRecord, []any{"test", key, true, now(), []byte(body)}, &fence, &behind)
+		return tx.answer(insertRecord, []any{"test", key, true, now(), []byte(body), 0}, &fence, &behind)
 	}
 }
 
@@ -112,7 +112,7 @@ func TestPagesMissNoKey(t *testing.T) {
 	var group []write
 	for _, key := range want {
 		group = append(group, put(key, `""`), func(tx *tx) error {
-			return tx.fenced(insertLog, "test", key, 1, []byte{})
+			return tx.fenced(insertLog, "test", key, 1, []byte{}, 0)
 		})
 	}
 	if err := errors.Join(db.commit(t.Context(), group)...); err != nil {
@@ -181,13 +181,15 @@ func TestTooLarge(t *testing.T) {
 		_, _, err := e.CommitLog(t.Context(), key, 0, state, []durable.StoredEntry{entry})
 		return err
 	}
-	first := backends.Fence(1 << 47)
 	tests := []struct {
 		name  string
 		write func(part []byte) error
 	}{
 		{"a body", func(part []byte) error { return commit("k", part) }},
-		{"a view", func(part []byte) error { return e.Settle(t.Context(), "k", first, part, nil) }},
+		{"a view", func(part []byte) error {
+			record, err := e.Read(t.Context(), "k")
+			return errors.Join(err, e.Settle(t.Context(), "k", record.Fence, part, nil))
+		}},
 		{"a row", func(part []byte) error { return e.Put(t.Context(), "k", []durable.StoredRow{{Body: part}}) }},
 		{"an identity", func(part []byte) error {
 			return e.Put(t.Context(), "k", []durable.StoredRow{{ID: string(part), Body: []byte{}}})
@@ -427,7 +429,7 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{selectFound, append([]any{1, 2}, slices.Repeat([]any{"a"}, presentAtOnce)...), "SEARCH entry USING INDEX entry_id (log=? AND id=? AND pos<?)"},
 		{selectEntries, []any{"test", "k", 1, 2, page}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{selectBehindView, []any{"test", "view", 0, page}, "SEARCH mark USING COVERING INDEX mark_behind (view=? AND log>?); "},
-		{updateLog, []any{1, 1, ""}, "SEARCH log USING INTEGER PRIMARY KEY (rowid=?)"},
+		{updateLog, []any{1, 1, "", 1}, "SEARCH log USING INTEGER PRIMARY KEY (rowid=?)"},
 		{selectTaken, []any{1, "a"}, "SEARCH entry USING COVERING INDEX entry_id (log=? AND id=?"},
 		{markBehind, []any{1, 2, 3}, "SEARCH mark USING PRIMARY KEY (log=?)"},
 		{moveMark, []any{1, "test", "k", "view", 1, 1}, "SEARCH mark USING PRIMARY KEY (log=? AND view=?)"},
@@ -503,8 +505,9 @@ func TestSmallWritesAreSmall(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := int64(0)
-			for n := range backends.Fence(writes) {
-				if err := tt.write(e, record.Fence+1+n); err != nil {
+			for n := range writes {
+				record, err := e.Read(t.Context(), "k")
+				if err := errors.Join(err, tt.write(e, record.Fence)); err != nil {
 					t.Fatal(err)
 				}
 				log, err := os.Stat(path + "-wal")

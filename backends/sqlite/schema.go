@@ -22,9 +22,9 @@ var (
 // migrations make the schema. The n-th, counted from 0, brings a file from version n to n+1. A
 // released migration is never changed: new ones are added at the end.
 //
-// Each write of a record makes its fence greater by one. A new record begins with a fence that is
-// greater than those of all deleted records and logs of its kind. So a key never gets the same
-// fence twice, and both kinds of commit need only one statement.
+// Each write of a record makes its fence greater: see [leastFence]. A new record begins with a fence
+// that is greater than those of all deleted records and logs of its kind. So a key never gets the
+// same fence twice, and both kinds of commit need only one statement.
 //
 // Fences begin at 1<<47, from where on SQLite stores every integer in 8 bytes. When a row keeps its
 // size, only those of its pages are written that differ: so a write that leaves the body alone
@@ -163,6 +163,10 @@ END;
 ALTER TABLE log_view ADD COLUMN registered INTEGER;
 UPDATE log_view SET registered = unixepoch() * 1000;
 `}
+
+// leastFence is the lower bound for the fence of a commit. A counter alone would repeat the fences
+// of the commits that a restore has lost. If the clock is behind, fences still grow by one.
+func leastFence() int64 { return time.Now().UnixNano() }
 
 // migrate brings the schema up to date in one transaction. If it is up to date already, migrate
 // takes no lock.
