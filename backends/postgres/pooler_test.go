@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
 // The stores work with a PgBouncer that gives the connection to another client after each
@@ -21,8 +22,11 @@ func TestPooler(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { pooler.Close() })
-	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol, pgx.QueryExecModeCacheDescribe} {
+	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeCacheStatement, pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol, pgx.QueryExecModeCacheDescribe} {
 		t.Run(mode.String(), func(t *testing.T) {
+			if mode == pgx.QueryExecModeCacheStatement && !pgserver.PoolerPrepares() {
+				t.Skip("needs PgBouncer 1.21 or later")
+			}
 			t.Parallel()
 			set := func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode }
 			t.Run("kit", func(t *testing.T) {

@@ -38,7 +38,11 @@ func (s *Server) Pooler() (*Server, error) {
 	}
 	settings := filepath.Join(dir, "settings")
 	p := &Server{dir: dir, bin: s.bin, program: []string{program, settings}}
-	err = errors.Join(p.own(), os.WriteFile(settings, fmt.Appendf(nil, poolerSettings, s.dir, dir), 0o644))
+	text := fmt.Appendf(nil, poolerSettings, s.dir, dir)
+	if PoolerPrepares() {
+		text = append(text, "max_prepared_statements = 200\n"...)
+	}
+	err = errors.Join(p.own(), os.WriteFile(settings, text, 0o644))
 	if err == nil {
 		err = p.Run()
 	}
@@ -46,6 +50,15 @@ func (s *Server) Pooler() (*Server, error) {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	return p, nil
+}
+
+// PoolerPrepares reports whether the installed PgBouncer supports prepared statements, as 1.21 and later do.
+func PoolerPrepares() bool {
+	program, _ := pooler() // Pooler reports a missing program.
+	said, _ := exec.Command(program, "--version").Output()
+	var major, minor int
+	fmt.Sscanf(string(said), "PgBouncer %d.%d", &major, &minor)
+	return major > 1 || minor >= 21
 }
 
 // pooler finds the program. Debian installs it in /usr/sbin, which is only on the PATH of root.
