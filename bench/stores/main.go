@@ -14,7 +14,7 @@
 //	go run ./stores -section postings    goferry against hand-written SQL; -cells selects workloads
 //	go run ./stores -section features    what messages, ten TxViews and three Subscriptions cost
 //	go run ./stores -section latency     open-loop latency at 100 and 1,000 requests a second
-//	go run ./stores -section sustained   five minutes on PostgreSQL with its default settings
+//	go run ./stores -section sustained   the WAL per entry as indexes grow, with PostgreSQL's defaults and tuned
 //	go run ./stores -against c609059     the service against a build of an earlier commit
 //	go run ./stores -quick               all of it, too short to judge speed by
 //	go run ./stores -dir /mnt/disk       on this disk: one in memory syncs for nothing

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/goferry/goferry/backends/durable/group"
 	"github.com/goferry/goferry/backends/faults"
 )
@@ -21,6 +23,7 @@ type client struct {
 	conns   int
 	delay   time.Duration
 	faults  *faults.Faults
+	tracer  pgx.QueryTracer // May be nil.
 	trips   atomic.Int64
 	closers []func() error
 }

@@ -33,8 +33,17 @@ func startPostgres(ctx context.Context, dir string, accounts int) (*server, erro
 	return startPostgresWith(ctx, dir, accounts, "shared_buffers = 1GB", "max_wal_size = 8GB", "checkpoint_timeout = 30min")
 }
 
-func startDefaultPostgres(ctx context.Context, dir string, accounts int) (*server, error) {
-	return startPostgresWith(ctx, dir, accounts)
+// fullScale is the number of accounts that the settings of startScaled are meant for.
+const fullScale = 100_000
+
+// startScaled starts a model of a server with so many MB of shared_buffers and max_wal_size. They
+// shrink with the accounts, so that a short run has the checkpoints of a long one.
+func startScaled(buffers, wal int, settings ...string) starter {
+	return func(ctx context.Context, dir string, accounts int) (*server, error) {
+		return startPostgresWith(ctx, dir, accounts, append(settings,
+			fmt.Sprintf("shared_buffers = %dkB", max(1024, 1024*buffers*accounts/fullScale)),
+			fmt.Sprintf("max_wal_size = %dMB", max(32, wal*accounts/fullScale)))...)
+	}
 }
 
 func startPostgresWith(ctx context.Context, dir string, accounts int, settings ...string) (*server, error) {
@@ -56,7 +65,7 @@ func startPostgresWith(ctx context.Context, dir string, accounts int, settings .
 			{pipelineTx, "pipeline", onStore(p.store, openPipeline, pgExec)},
 			{service, "service", onStore(p.store, openService, pgQueue)},
 		},
-		statement: p.statement, written: p.written, rewind: p.rewind,
+		statement: p.statement, written: p.written, rewind: p.rewind, admin: admin,
 		close: func() error { admin.Close(); return private.Close() },
 	}
 	p.addFeatures(s, accounts)
@@ -73,7 +82,7 @@ func startPostgresWith(ctx context.Context, dir string, accounts int, settings .
 // connect returns a pool whose connections are all open.
 func (p pg) connect(ctx context.Context, c *client) (*pgxpool.Pool, error) {
 	config := p.Config()
-	config.MaxConns, config.ConnConfig.DialFunc = int32(c.conns), c.DialContext
+	config.MaxConns, config.ConnConfig.DialFunc, config.ConnConfig.Tracer = int32(c.conns), c.DialContext, c.tracer
 	config.ConnConfig.RuntimeParams["search_path"] = c.data
 	if c.data == "plain" { // goferry pins its plans too.
 		config.ConnConfig.RuntimeParams["options"] = "-c plan_cache_mode=force_generic_plan -c enable_seqscan=off -c enable_bitmapscan=off -c enable_sort=off -c jit=off"

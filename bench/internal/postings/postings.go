@@ -13,6 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/goferry/goferry/bench/internal/load"
 )
 
@@ -50,7 +52,10 @@ var Sections = []Section{
 	{"postings", Databases, 100_000, 3, load.Window{Warm: warm, Measure: time.Second}, Summary},
 	{"features", onPostgres(startPostgres, transfers, deposits, manyViews, subscriptions), 10_000, 7, load.Window{Warm: warm, Measure: 2 * time.Second}, comparisons},
 	{"latency", onPostgres(startPostgres, openLoop(100), openLoop(1000)), 10_000, 3, load.Window{Warm: warm, Measure: 3 * time.Second}, latencies},
-	{"sustained", onPostgres(startDefaultPostgres, uniform.of(service)), 100_000, 5, load.Window{Measure: time.Minute}, minutes},
+	{"sustained", []Database{
+		{"postgres", "defaults", []workload{sustained}, startScaled(128, 1024)},
+		{"postgres-tuned", "tuned", []workload{sustained}, startScaled(2048, 8192, "checkpoint_timeout = 15min")},
+	}, fullScale / 32, 8, load.Window{}, decay},
 	{"against", []Database{
 		{"postgres", "PostgreSQL", []workload{uniform, zipf, hot, single, shared}, startPostgres},
 		{"sqlite", "SQLite", []workload{uniform, zipf, hot, single, shared}, startSQLite},
@@ -74,6 +79,7 @@ type server struct {
 	rewind func(ctx context.Context) error
 	// audit verifies what is not in a statement. It may be nil.
 	audit func(ctx context.Context, acked map[string]*checksum) error
+	admin *pgxpool.Pool // Only on PostgreSQL.
 	close func() error
 }
 

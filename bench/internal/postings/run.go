@@ -130,6 +130,14 @@ func (r run) drive(ctx context.Context, w workload, c *client, processes []proce
 	time.Sleep(r.Window.Warm)
 	var errWarm, errWindow error
 	window := func() { time.Sleep(r.Window.Measure) }
+	if rows := &r.acked[c.data].rows; w.entries > 0 {
+		end := rows.Load() + uint64(w.entries*r.Accounts)
+		window = func() {
+			for limit := time.Now().Add(10 * time.Minute); rows.Load() < end && ctx.Err() == nil && time.Now().Before(limit); {
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+	}
 	if w.drained { // No work crosses either end of the window.
 		errWarm = processes[0].after(ctx, stop())
 		window = func() {

@@ -79,13 +79,19 @@ func latencies(tables []Table) string {
 	return report.Table([]string{"", "p50 ms", "p99 ms", "errors"}, rows)
 }
 
-// minutes returns one row for each round of the service.
-func minutes(tables []Table) string {
-	var rows [][]string
-	for i, s := range tables[0].Samples[service] {
-		rows = append(rows, []string{fmt.Sprint(i + 1), report.Number(s.PerSecond), report.Number(p99Millis(s)), report.Number(s.Bytes), fmt.Sprint(s.Errors)})
+// decay returns one row for each round of the service, and two columns for each server.
+func decay(tables []Table) string {
+	header, rows := []string{"entries per account"}, make([][]string, len(tables[0].Samples[service]))
+	for i := range rows {
+		rows[i] = []string{fmt.Sprint((i + 1) * sustained.entries)}
 	}
-	return report.Table([]string{"minute", "entries/s", "p99 ms", "WAL bytes per entry", "errors"}, rows)
+	for _, t := range tables {
+		header = append(header, t.Database+": WAL bytes per entry", "server CPU µs")
+		for i, s := range t.Samples[service] {
+			rows[i] = append(rows[i], report.Number(s.Bytes), report.Number(s.ServerCPU))
+		}
+	}
+	return report.Table(header, rows)
 }
 
 func p50Millis(s Sample) float64 { return float64(s.P50) / float64(time.Millisecond) }

@@ -23,6 +23,7 @@ type workload struct {
 	transfer   bool
 	rate       int  // Requests per second, or 0 if each caller sends as fast as it can.
 	drained    bool // The window ends when the callers have stopped and the processes have settled.
+	entries    int  // Unless 0, the window ends after so many entries per account.
 }
 
 var (
@@ -33,6 +34,7 @@ var (
 	shared  = workload{name: "four instances on one key", keys: oneKey, processes: 4}
 	catchUp = workload{name: "catching up", contenders: []string{pipeline, pipelineTx}}
 
+	sustained     = workload{name: "sustained load", keys: uniformKeys, entries: 10}.of(service)
 	transfers     = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, withMessages)
 	deposits      = workload{name: "deposits with Messages set", keys: uniformKeys, drained: true}.of(service, withMessages)
 	manyViews     = workload{name: "ten TxViews", keys: uniformKeys, drained: true}.of(service, tenViews)

@@ -1,0 +1,119 @@
+package postings
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+)
+
+// statements counts what a pool sends.
+type statements struct{ atomic.Int64 }
+
+func (s *statements) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	s.Add(1)
+	return ctx
+}
+
+func (s *statements) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
+	s.Add(int64(data.Batch.Len()))
+	return ctx
+}
+func (*statements) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)     {}
+func (*statements) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
+func (*statements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)     {}
+
+// The limits are those of "Cost of a request" in docs/benchmarks.md. The test is not parallel, because
+// it counts the allocations of the process.
+func TestCostOfARequest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
+	const accounts, waves = 512, 4
+	ctx := t.Context()
+	r, err := newRun(ctx, func(ctx context.Context, dir string, accounts int) (*server, error) {
+		return startPostgresWith(ctx, dir, accounts, "full_page_writes = off", "autovacuum = off")
+	}, serverDir(t), Config{Accounts: accounts, Callers: 256, Contenders: []string{service, noView, subscribed, withMessages}})
+	check := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check(err)
+	defer r.close()
+	check(r.seed(ctx))
+	named := func(name string) contender {
+		return r.contenders[slices.IndexFunc(r.contenders, func(c contender) bool { return c.name == name })]
+	}
+	// wave sends one request for each account. The credits of transfers go to the other half.
+	wave := func(p process, callers, from, to int, transfer bool) {
+		var all errgroup.Group
+		all.SetLimit(callers)
+		for n := from; n < to; n++ {
+			request := posting{ID: newID(), Account: account(n), Amount: -1}
+			if transfer {
+				request.To = account(n + accounts/2)
+			}
+			all.Go(func() error { _, err := p.post(ctx, request); return err })
+		}
+		check(p.after(ctx, all.Wait()))
+	}
+	rowsOf := func(data string) (rows int64) { // A session reports its counts when it ends, at the latest.
+		for others := 1; others > 0; time.Sleep(10 * time.Millisecond) {
+			r.admin.Reset()
+			check(r.admin.QueryRow(ctx, "SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend'").Scan(&others))
+		}
+		check(r.admin.QueryRow(ctx, "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del) FROM pg_stat_user_tables WHERE schemaname = $1", data).Scan(&rows))
+		return rows
+	}
+	within := func(name, what string, total, requests, most int64) { // It rounds down, because sweepers poll meanwhile.
+		got := float64(total) / float64(requests)
+		if t.Logf("%s: %.1f %s", name, got, what); total/requests > most {
+			t.Errorf("%s: got %.1f %s per request, want at most %d", name, got, what, most)
+		}
+	}
+
+	for _, tt := range []struct {
+		name                     string
+		rows, allocations, bytes int64
+	}{{noView, 2, 65, 650}, {service, 4, 105, 1000}, {subscribed, 8, 350, 2600}, {withMessages, 11, 350, 2900}} {
+		c, rows := named(tt.name), rowsOf(named(tt.name).data)
+		check(c.with(ctx, uniform, func(_ *client, p []process) error {
+			wave(p[0], 256, 0, accounts/2, tt.name == withMessages) // Fills the caches.
+			var before, after runtime.MemStats
+			_, from, err := r.written(ctx)
+			check(err)
+			runtime.ReadMemStats(&before)
+			for range waves {
+				wave(p[0], 256, 0, accounts/2, tt.name == withMessages)
+			}
+			runtime.ReadMemStats(&after)
+			_, to, err := r.written(ctx)
+			within(tt.name, "allocations", int64(after.Mallocs-before.Mallocs), waves*accounts/2, tt.allocations)
+			within(tt.name, "WAL bytes", to-from, waves*accounts/2, tt.bytes)
+			return err
+		}))
+		within(tt.name, "rows", rowsOf(c.data)-rows, (waves+1)*accounts/2, tt.rows)
+	}
+
+	var sent statements
+	c := &client{data: "service", conns: 1, tracer: &sent}
+	defer c.close()
+	p, err := named(service).open(ctx, c)
+	check(err)
+	wave(p, 1, 200, 210, false) // Prepares the statements.
+	for _, tt := range []struct {
+		name              string
+		statements, trips int64
+	}{{"one caller", 12, 3}, {"one caller with cached heads", 10, 2}} {
+		statements, trips := sent.Load(), c.trips.Load()
+		wave(p, 1, 0, 200, false)
+		within(tt.name, "statements", sent.Load()-statements, 200, tt.statements)
+		within(tt.name, "round trips", c.trips.Load()-trips, 200, tt.trips)
+	}
+}
