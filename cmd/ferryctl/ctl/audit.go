@@ -32,14 +32,7 @@ type how struct {
 	orphans bool
 	rate    int
 	meter   *meter
-	found   func(key, id string, f finding)
-}
-
-// finding is an [audit.Finding] without its types.
-type finding struct {
-	verdict audit.Verdict
-	mended  bool
-	err     error
+	found   func(findingJSON)
 }
 
 // Keys lists the keys of a store, as its method Keys does.
@@ -85,7 +78,11 @@ func run[K, ID comparable](ctx context.Context, view audit.View[K, ID], keys Key
 	}
 	view.RemoveOrphans, view.Rate = how.orphans, how.rate
 	view.OnFinding = func(f audit.Finding[K, ID]) {
-		how.found(fmt.Sprint(f.Key), fmt.Sprint(f.ID), finding{f.Verdict, f.Mended, f.Err})
+		found := findingJSON{Key: fmt.Sprint(f.Key), Identity: fmt.Sprint(f.ID), Verdict: f.Verdict, Mended: f.Mended}
+		if f.Err != nil {
+			found.Cause = projected.Redact(f.Err.Error())
+		}
+		how.found(found)
 	}
 	walk := view.Verify
 	if how.rebuild {
@@ -174,7 +171,7 @@ func (s *session) audit(ctx context.Context, views []View, rebuild bool) error {
 		}
 		sum, err := v.audit(ctx, s.Store.Kind(v.kind), how{
 			keys: s.args, rebuild: rebuild, orphans: s.Bool("remove-orphans"), rate: s.Int("rate"), meter: meter,
-			found: func(key, id string, f finding) { out.add(s.Int("limit"), v, key, id, f) },
+			found: func(f findingJSON) { out.add(s.Int("limit"), v, f) },
 		})
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s %s: %s", v.kind, label(v.name), projected.Redact(err.Error())))
@@ -194,18 +191,15 @@ func (s *session) audit(ctx context.Context, views []View, rebuild bool) error {
 	return nil
 }
 
-func (out *auditJSON) add(limit int, v View, key, id string, f finding) {
+func (out *auditJSON) add(limit int, v View, f findingJSON) {
 	out.mu.Lock()
 	defer out.mu.Unlock()
 	if limit > 0 && len(out.Findings) == limit {
 		out.More++
 		return
 	}
-	found := findingJSON{Kind: v.kind, View: v.name, Key: key, Identity: id, Verdict: f.verdict, Mended: f.mended}
-	if f.err != nil {
-		found.Cause = projected.Redact(f.err.Error())
-	}
-	out.Findings = append(out.Findings, found)
+	f.Kind, f.View = v.kind, v.name
+	out.Findings = append(out.Findings, f)
 }
 
 func (out *auditJSON) text(w io.Writer) {

@@ -110,18 +110,19 @@ func (s *session) listKeys(ctx context.Context, parked bool) error {
 func (out *keysJSON) add(ctx context.Context, v view, parked bool, limit int) error {
 	keys, before := v.keys(ctx, false), len(out.Keys)
 	if parked {
-		keys = v.parkedKeys(ctx)
+		keys = v.unfinishedKeys(ctx)
 	}
 	for key, err := range keys {
+		var k keyJSON
+		if err == nil {
+			k, err = v.look(ctx, key, parked)
+		}
 		if err != nil {
 			return err
-		}
-		if out.More = limit > 0 && len(out.Keys) == limit; out.More {
+		} else if parked && !k.parked {
+			continue
+		} else if out.More = limit > 0 && len(out.Keys) == limit; out.More {
 			return nil
-		}
-		k, err := v.look(ctx, key, parked)
-		if err != nil {
-			return err
 		}
 		out.Keys = append(out.Keys, k)
 	}
@@ -165,30 +166,6 @@ func (v view) keys(ctx context.Context, parked bool) iter.Seq2[string, error] {
 				}
 			}
 			from = next
-		}
-	}
-}
-
-// parkedKeys yields the keys with anything parked. That includes logs which the store lists as
-// pending because they also have newer entries.
-func (v view) parkedKeys(ctx context.Context) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		for key, err := range v.keys(ctx, true) {
-			if !yield(key, err) {
-				return
-			}
-		}
-		if v.logs == nil {
-			return
-		}
-		for key, err := range v.keys(ctx, false) {
-			var k keyJSON
-			if err == nil {
-				k, err = v.look(ctx, key, true)
-			}
-			if (k.parked || err != nil) && !yield(key, err) {
-				return
-			}
 		}
 	}
 }
