@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -75,6 +76,9 @@ func (s storage) pollLags(ctx context.Context, views ...envelope.View) (map[stri
 		names[i] = view.Name
 	}
 	polled, err := s.poller.PollLags(ctx, names)
+	if i := slices.Index(names, envelope.TimersView); i >= 0 && err == nil { // They are in another namespace.
+		polled[i], err = views[i].Lag(s.store, ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("goferry: lag: %w", err)
 	}
