@@ -64,7 +64,7 @@ func (d *delivery) beat(ctx context.Context, done <-chan struct{}, lost func()) 
 func (d *delivery) touch(ctx context.Context) error {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
-	if !d.mark.Behind {
+	if !d.mark.Behind || ownerless(d.mark) {
 		return nil
 	}
 	return d.move(ctx, backends.Move{Shown: d.mark.Shown, Age: backends.KeepAge})

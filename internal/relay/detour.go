@@ -15,6 +15,7 @@ import (
 const (
 	detourPage = 256
 	// maxHeld bounds the destinations that a detour holds. More than that is an outage.
+	// A slot has no bound: its timers are unrelated, and each has a queue of its own.
 	maxHeld = 4096
 	// timeout bounds each read and each delivery of a detour.
 	timeout = time.Minute
@@ -108,7 +109,11 @@ func (c *Courier) plan(s *sender, mark backends.Mark, length int64) (start int64
 	defer c.mu.Unlock()
 	c.settleDetour(s)
 	d := &s.detour
-	if start, next = d.next, idleAfter; len(d.held) >= maxHeld {
+	start, next = d.next, idleAfter
+	if c.mail.View == envelope.TimersView && start < length { // Each timer is tried before any is retried.
+		return start, next
+	}
+	if len(d.held) >= maxHeld {
 		start = length
 		c.settleAll(s)
 	}
