@@ -29,6 +29,9 @@ type Slot struct {
 	Level int
 }
 
+// TopLevel is the level that reaches the year 9999.
+const TopLevel = 6
+
 // Key returns s as it is stored.
 func (s Slot) Key() string { return s.Opens.UTC().Format(time.RFC3339) + "/" + strconv.Itoa(s.Level) }
 

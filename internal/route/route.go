@@ -67,7 +67,7 @@ func (r *Router) Start(ctx context.Context) (run func()) {
 	}
 	detours := r.wheel.courier.Start(ctx)
 	return func() {
-		r.wheel.run(ctx)
+		r.runWheel(ctx)
 		leave()
 		detours()
 	}

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"math"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -61,27 +61,38 @@ func (r *Router) Timers() (*relay.Relay, envelope.View) {
 	}
 }
 
-// run deletes delivered slots until ctx ends.
-func (w *wheel) run(ctx context.Context) {
-	for schedule.Sleep(ctx, collectEvery) == nil {
-		w.collect(ctx)
+// runWheel deletes delivered slots until ctx ends. It begins with those that earlier processes have left.
+func (r *Router) runWheel(ctx context.Context) {
+	for pause := time.Duration(0); schedule.Sleep(ctx, pause) == nil; pause = collectEvery {
+		r.Collect(ctx)
 	}
-	_ = w.lanes.Close(ctx) // What it cancels is repeated, because no checkpoint has passed it.
+	_ = r.wheel.lanes.Close(ctx) // What it cancels is repeated, because no checkpoint has passed it.
 }
 
-// collect deletes the slots that are delivered. A timer that arrives meanwhile changes the fence, and
+// Collect deletes the slots that are delivered. A timer that arrives meanwhile changes the fence, and
 // so keeps its slot. After an error the next call continues.
-func (w *wheel) collect(ctx context.Context) {
+func (r *Router) Collect(ctx context.Context) {
+	w := r.wheel
+	if w == nil {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, collectEvery)
 	defer cancel()
+	var deleting sync.WaitGroup
+	defer deleting.Wait()
+	running := make(chan struct{}, 32) // Concurrent deletions share transactions.
 	for key, err := range envelope.OpenSlots(w.logs.Keys(ctx)) {
 		if err != nil {
 			return
 		}
-		log, err := w.store.Read(ctx, key)
-		if mark, _ := log.Mark(envelope.TimersView); err == nil && log.Len > 0 && mark.Shown == log.Len {
-			_ = w.logs.Delete(ctx, key, log)
-		}
+		running <- struct{}{}
+		deleting.Go(func() {
+			log, err := w.store.Read(ctx, key)
+			if mark, _ := log.Mark(envelope.TimersView); err == nil && log.Len > 0 && mark.Shown == log.Len {
+				_ = w.logs.Delete(ctx, key, log)
+			}
+			<-running
+		})
 	}
 }
 
@@ -113,7 +124,7 @@ func (w *wheel) commit(store envelope.Store, ctx context.Context, key string, re
 // scheduled returns the letter that adds c to the wheel.
 func (c command) scheduled() (relay.Letter, error) {
 	data, err := json.Marshal(c)
-	return c.toSlot(envelope.Value{Data: envelope.JSON(data)}, math.MaxInt), err
+	return c.toSlot(envelope.Value{Data: envelope.JSON(data)}, envelope.TopLevel), err
 }
 
 // toSlot returns the letter that adds c, encoded as stored, to the lowest level that reaches its due
