@@ -27,12 +27,7 @@ func copyCommands() []*cli.Command {
 			&cli.BoolFlag{Name: "quick", Usage: "do not compare log entries that TO already has"},
 			&cli.StringSliceFlag{Name: "remake", Usage: "reset the checkpoints of this `VIEW` in TO, so that sweepers backfill it; repeatable"},
 		},
-		Action: func(ctx context.Context, cmd *cli.Command) error {
-			if cmd.NArg() != 2 {
-				return usagef("copy takes FROM TO")
-			}
-			return copyStore(ctx, cmd)
-		},
+		Action: on(copyStore),
 	}}
 }
 
@@ -59,35 +54,33 @@ type differJSON struct {
 	Cause string `json:"cause"`
 }
 
-func copyStore(ctx context.Context, cmd *cli.Command) (err error) {
-	from, err := stores.Open(ctx, cmd.Args().Get(0), false)
+func copyStore(ctx context.Context, from *session) (err error) {
+	kinds, err := from.chosen(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, from.Close()) }()
-	kinds, err := chosen(ctx, cmd, from)
-	if err != nil {
+	if err := checkRemade(ctx, from); err != nil {
 		return err
 	}
-	if err := checkRemade(ctx, &session{Command: cmd, Store: from}); err != nil {
-		return err
-	}
-	to, err := stores.Open(ctx, cmd.Args().Get(1), true)
+	to, err := stores.Open(ctx, from.args[0], true)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	if cmd.IsSet("remake") && from.Location == to.Location {
+	if from.IsSet("remake") && from.Location == to.Location {
 		return errors.New("FROM and TO are the same store: -remake would reset the checkpoints of the source")
 	}
-	if cmd.Bool("delete") && !cmd.IsSet("kind") {
+	if from.Bool("delete") {
 		others, err := to.Kinds(ctx)
 		if err != nil {
 			return err
 		}
+		if from.IsSet("kind") {
+			others = withTimers(kinds, others)
+		}
 		kinds = slices.Compact(slices.Sorted(slices.Values(append(kinds, others...))))
 	}
-	return copyKinds(ctx, cmd, from, to, kinds)
+	return copyKinds(ctx, from, to, kinds)
 }
 
 // checkRemade rejects a -remake that names no view of the source's logs.
@@ -104,15 +97,15 @@ func checkRemade(ctx context.Context, source *session) error {
 	return nil
 }
 
-func copyKinds(ctx context.Context, cmd *cli.Command, from, to *stores.Store, kinds []string) error {
+func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []string) error {
 	meter := newMeter("copied")
 	defer meter.end()
 	out := &copyJSON{Differs: []differJSON{}, Incomplete: []incompleteJSON{}}
 	var copies []*copying.Copy
 	for _, kind := range kinds {
 		c := &copying.Copy{
-			From: from.Kind(kind), To: to.Kind(kind),
-			Delete: cmd.Bool("delete"), Quick: cmd.Bool("quick"), Remade: cmd.StringSlice("remake"),
+			From: from.Store.Kind(kind), To: to.Kind(kind),
+			Delete: from.Bool("delete"), Quick: from.Bool("quick"), Remade: from.StringSlice("remake"),
 			Grow: meter.grow, Step: meter.step,
 			Differs: func(key string, why error) { out.add(kind, key, why) },
 			Trimmed: func(view string, entries int64) { out.addTrimmed(kind, view, entries) },
@@ -129,7 +122,7 @@ func copyKinds(ctx context.Context, cmd *cli.Command, from, to *stores.Store, ki
 		}
 	}
 	meter.end()
-	if err := (&session{Command: cmd}).print(out, out.text); err != nil {
+	if err := from.print(out, out.text); err != nil {
 		return err
 	}
 	if n := int64(len(out.Differs)) + out.More; n > 0 {

@@ -28,6 +28,7 @@ import (
 
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 // Main runs the command line and exits: with status 0, with 1 if something needs attention, such as
@@ -38,14 +39,14 @@ func Main(views ...View) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := app(views).Run(ctx, os.Args)
 	stop()
-	switch found := (*foundError)(nil); {
-	case errors.As(err, &found):
-		fmt.Fprintln(os.Stderr, "ferryctl:", err)
-		os.Exit(1)
-	case err != nil:
-		fmt.Fprintln(os.Stderr, "ferryctl:", err)
-		os.Exit(2)
+	if err == nil {
+		return
 	}
+	fmt.Fprintln(os.Stderr, "ferryctl:", err)
+	if _, found := errors.AsType[*foundError](err); found {
+		os.Exit(1)
+	}
+	os.Exit(2)
 }
 
 // foundError is not a failure: a command has found something that somebody should look at.
@@ -96,7 +97,7 @@ type session struct {
 
 var (
 	jsonFlag = &cli.BoolFlag{Name: "json", Usage: "print JSON"}
-	kindFlag = &cli.StringSliceFlag{Name: "kind", Usage: "only the records and logs of this `KIND`; repeatable"}
+	kindFlag = &cli.StringSliceFlag{Name: "kind", Usage: "only the records and logs of this `KIND`, and its timers; repeatable"}
 )
 
 // on makes an action of a function that needs a store and, after it, as many arguments as usage
@@ -119,24 +120,31 @@ func on(do func(context.Context, *session) error) cli.ActionFunc {
 
 // chosen returns the kinds of the store that the command line asks for.
 func (s *session) chosen(ctx context.Context) ([]string, error) {
-	return chosen(ctx, s.Command, s.Store)
-}
-
-func chosen(ctx context.Context, cmd *cli.Command, from *stores.Store) ([]string, error) {
-	kinds, err := from.Kinds(ctx)
+	kinds, err := s.Kinds(ctx)
 	if err != nil {
 		return nil, err
 	}
-	wanted := cmd.StringSlice("kind")
+	wanted := s.StringSlice("kind")
 	for _, name := range wanted {
 		if !slices.Contains(kinds, name) {
-			return nil, fmt.Errorf("%s has no kind %q; it has %s", from.Name, name, quotedList(kinds))
+			return nil, fmt.Errorf("%s has no kind %q; it has %s", s.Store.Name, name, quotedList(kinds))
 		}
 	}
 	if len(wanted) > 0 {
-		return wanted, nil
+		return withTimers(wanted, kinds), nil
 	}
 	return kinds, nil
+}
+
+// withTimers adds to kinds the namespaces of their timers that exist.
+func withTimers(kinds, existing []string) []string {
+	all := slices.Clone(kinds)
+	for _, kind := range kinds {
+		if timers := stuck.TimersOf(kind); slices.Contains(existing, timers) && !slices.Contains(all, timers) {
+			all = append(all, timers)
+		}
+	}
+	return all
 }
 
 func quotedList(names []string) string {

@@ -9,9 +9,11 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -88,8 +90,8 @@ func deleteKey(ctx context.Context, s *session) error {
 	case err != nil:
 	case s.Bool("purge"):
 		outcome = "is purged"
-		err = cmp.Or(key.CheckPurge(ctx, log), s.confirm("forget %s and its IDs: a repeated request, a late delivery, "+
-			"another service's route or a waiting timer would be applied to a new key", name))
+		err = cmp.Or(key.CheckPurge(ctx, log), s.checkRoutes(ctx, kind, key.Name),
+			s.confirm("forget %s and its IDs: a repeated request or a delivery by a frozen process would be applied to a new key", name))
 		if err == nil {
 			err = key.Purge(ctx, log)
 		}
@@ -103,6 +105,28 @@ func deleteKey(ctx context.Context, s *session) error {
 	}
 	fmt.Fprintln(s.Root().Writer, name, outcome)
 	return erase.Scrub(ctx, key.Engine, storeRetry)
+}
+
+// checkRoutes fails if a route or a timer of any service may still deliver to key. Timers come last,
+// because a route hands its timers to them.
+func (s *session) checkRoutes(ctx context.Context, kind, key string) error {
+	views, err := s.viewsOf(ctx, s.Kinds)
+	for _, timers := range []bool{false, true} {
+		for _, v := range views {
+			if err != nil || !stuck.Routed(v.View) || (v.View == stuck.TimersView) != timers {
+				continue
+			}
+			err = v.outbox().Each(ctx, func(c stuck.Command) error {
+				// The reply to a timer of release c356395 cannot tell that its key was purged.
+				replies := v.Kind == stuck.TimersOf(kind) && c.From == key && c.Cause.ID == "" && len(c.IfAccepted)+len(c.IfRejected) > 0
+				if c.ID == "" || replies || c.Service == kind && c.To == key {
+					return fmt.Errorf("%w: %s %s %s may still deliver to the key from offset %d", backends.ErrHeldUp, v.Kind, v.View, failure.Quote(c.Key), c.Offset)
+				}
+				return nil
+			})
+		}
+	}
+	return err
 }
 
 func trimKey(ctx context.Context, s *session) error {

@@ -35,6 +35,10 @@ type view struct {
 
 func (v view) label() string { return label(v.View) }
 
+func (v view) outbox() stuck.Outbox {
+	return stuck.Outbox{Store: stuck.EntryOf(v.logs, "", 0).Store, Namespace: v.Kind, View: v.View}
+}
+
 // label is the name of a view for people. That of records has none.
 func label(view string) string {
 	if view == "" {
@@ -44,12 +48,14 @@ func label(view string) string {
 }
 
 // views returns the views that the store knows of, of the kinds that the command line asks for.
-func (s *session) views(ctx context.Context) (all []view, err error) {
-	kinds, err := s.chosen(ctx)
+func (s *session) views(ctx context.Context) ([]view, error) { return s.viewsOf(ctx, s.chosen) }
+
+func (s *session) viewsOf(ctx context.Context, list func(context.Context) ([]string, error)) (all []view, err error) {
+	kinds, err := list(ctx)
 	for _, kind := range kinds {
 		e := s.Store.Kind(kind)
-		records, _, listErr := e.List(ctx, durable.AllKeys, "")
-		if err = listErr; err != nil {
+		records, _, err := e.List(ctx, durable.AllKeys, "")
+		if err != nil {
 			return nil, err
 		}
 		if len(records) > 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 // CheckDelete fails with [backends.ErrHeldUp] if deleting log would lose an entry that a view needs,
@@ -15,6 +16,9 @@ import (
 // A commit with the fence of log makes the answer final. Once the key's messages are delivered, each
 // compensation is in its receiver's log, which stays pending until the key has been written.
 func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
+	if _, slot := log.Mark(envelope.TimersView); slot {
+		return fmt.Errorf("%w: %s is a slot of timers, which its service deletes", backends.ErrInvalid, failure.Quote(k.Name))
+	}
 	if err := k.checkViews(log); err != nil {
 		return err
 	}
@@ -36,17 +40,17 @@ func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
 	if !trimmed && len(receivers) == 0 {
 		return nil
 	}
-	return k.checkIncoming(ctx, func(from string) bool { return trimmed || receivers[from] }, func(m envelope.Message, id string) (bool, error) {
-		if m.Command.Data != "" {
+	return k.checkIncoming(ctx, func(from string) bool { return trimmed || receivers[from] }, func(c stuck.Command) (bool, error) {
+		if c.Command.Data != "" {
 			return false, nil
 		}
-		own, err := k.Read(ctx, id)
+		own, err := k.Read(ctx, c.ID)
 		return len(own.Own()) == 0, err
 	})
 }
 
 // CheckPurge fails unless log is deleted, every view knows that, and no key of the service can deliver
-// a message to it again.
+// a message to it again. Routes and timers may be in other namespaces, so the caller checks those.
 func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
 	if !log.State.Deleted {
 		return fmt.Errorf("%w: %s must be deleted first", backends.ErrInvalid, failure.Quote(k.Name))
@@ -54,7 +58,7 @@ func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
 	if err := k.checkViews(log); err != nil {
 		return err
 	}
-	return k.checkIncoming(ctx, func(string) bool { return true }, func(envelope.Message, string) (bool, error) { return true, nil })
+	return k.checkIncoming(ctx, func(string) bool { return true }, func(stuck.Command) (bool, error) { return true, nil })
 }
 
 // CheckDrop fails for the views that deliver the messages and timers of every build.
@@ -75,37 +79,22 @@ func (k Key) checkViews(log envelope.Log) error {
 }
 
 // checkIncoming fails if a message for k that blocks lies beyond the checkpoint of a wanted sender.
-func (k Key) checkIncoming(ctx context.Context, wanted func(from string) bool, blocks func(m envelope.Message, id string) (bool, error)) error {
+func (k Key) checkIncoming(ctx context.Context, wanted func(from string) bool, blocks func(stuck.Command) (bool, error)) error {
+	check := func(c stuck.Command) error {
+		if c.To != k.Name {
+			return nil
+		}
+		if blocked, err := blocks(c); err != nil || !blocked {
+			return err
+		}
+		return k.heldUp("%q of %s has a message for the key at offset %d", c.View, failure.Quote(c.From), c.Offset)
+	}
 	for from, err := range k.Store.Behind(ctx, envelope.MessagesView) {
 		if err == nil && wanted(from) {
-			err = k.checkSender(ctx, from, blocks)
+			err = stuck.Outbox{Store: k.Store, View: envelope.MessagesView}.EachOf(ctx, from, check)
 		}
 		if err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-func (k Key) checkSender(ctx context.Context, from string, blocks func(m envelope.Message, id string) (bool, error)) error {
-	sender, err := k.Store.Read(ctx, from)
-	if err != nil {
-		return err
-	}
-	mark, _ := sender.Mark(envelope.MessagesView)
-	for row, err := range k.Store.Entries(ctx, from, mark.Shown, sender.Len) {
-		if err != nil {
-			return err
-		}
-		for n, m := range row.Entry.Messages {
-			if m.To != k.Name {
-				continue
-			}
-			if blocked, err := blocks(m, envelope.MessageID(from, row, n)); err != nil {
-				return err
-			} else if blocked {
-				return k.heldUp("%q of %s has a message for the key at offset %d", envelope.MessagesView, failure.Quote(from), row.Pos)
-			}
 		}
 	}
 	return nil

@@ -11,8 +11,6 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
-	"github.com/goferry/goferry/internal/stable/stuck"
-	"github.com/goferry/goferry/schedule"
 )
 
 // posting is both command and event. With To it is a transfer, which no receiver can decide.
@@ -51,7 +49,7 @@ func withBank(ctx context.Context, s *stores.Store, version int, do func(*bank) 
 }
 
 // stickTransfer has version 0 write "saver" and version 1 trim it. Then "alice" sends a transfer to
-// "bob" at offset 0, which gets stuck.
+// "bob" at offset 0, which gets stuck before Close returns.
 func stickTransfer(ctx context.Context, s *stores.Store) error {
 	err := withBank(ctx, s, 0, func(b *bank) error {
 		_, first := b.Submit(ctx, "saver", "1", posting{Cents: 3})
@@ -61,11 +59,11 @@ func stickTransfer(ctx context.Context, s *stores.Store) error {
 	return errors.Join(err, withBank(ctx, s, 1, func(b *bank) error {
 		_, trimErr := b.Trim(ctx, "saver", goferry.End)
 		_, sendErr := b.Submit(ctx, "alice", "1", posting{Cents: -5, To: "bob"})
-		return errors.Join(trimErr, sendErr, awaitStall(ctx, s, "alice"))
+		return errors.Join(trimErr, sendErr)
 	}))
 }
 
-// stickRoute has "alice" send "bob" a command that he cannot decide, and a timer. Close waits for both.
+// stickRoute has "alice" send "bob" a command that he cannot decide, and "carol" a timer. Close waits for both.
 func stickRoute(ctx context.Context, s *stores.Store) error {
 	d := goferry.Define("routed", func(_ int, note string) ([]string, error) {
 		if note == Secret {
@@ -78,27 +76,15 @@ func stickRoute(ctx context.Context, s *stores.Store) error {
 		if e.Key != "alice" {
 			return nil
 		}
-		return []goferry.Send[string, string]{{To: "bob", Command: Secret}, {To: "bob", Command: Secret, At: e.Time.Add(time.Hour)}}
+		return []goferry.Send[string, string]{{To: "bob", Command: Secret}, {To: "carol", Command: "later", At: e.Time.Add(time.Hour)}}
 	}))
 	service, err := goferry.Open(ctx, database{s}, d)
 	if err != nil {
 		return err
 	}
-	_, err = service.Submit(ctx, "alice", "1", "send")
-	return errors.Join(err, service.Close(ctx))
-}
-
-func awaitStall(ctx context.Context, s *stores.Store, key string) error {
-	logs := stuck.EntryOf(database{s}.Kind("bank"), key, 0).Store
-	poll := schedule.Spaced(10 * time.Millisecond).And(schedule.Recurs(6000))
-	_, err := schedule.Retry(ctx, poll, func(ctx context.Context) (struct{}, error) {
-		log, err := logs.Read(ctx, key)
-		if mark, _ := log.Mark(stuck.View); err == nil && mark.Stall == "" {
-			err = errors.New("no message is stuck")
-		}
-		return struct{}{}, err
-	})
-	return err
+	_, err = service.Submit(ctx, "alice", "1", "send\x1b\u009b\u202e\n")
+	_, other := service.Submit(ctx, "carol", time.Now().String(), "hello")
+	return errors.Join(err, other, service.Close(ctx))
 }
 
 func printFunds(ctx context.Context, s *stores.Store, out io.Writer) (err error) {
