@@ -33,7 +33,7 @@ type Message[C, E any] struct {
 // outbox returns the view that delivers messages. A build that sends none must still deliver those
 // of other builds. It does not register the view, which would add a checkpoint to every key.
 func (s *Service[S, C, E]) outbox() envelope.View {
-	view := s.couriers[0].View()
+	view := s.router.Rejectable(s.couriers[0].View(), relay.Messages(s.submitLetters))
 	if s.model.Messages == nil {
 		view.Register = func(envelope.Store, context.Context) error { return nil }
 		view.Pending = func(log envelope.Log) bool { // Projecting without a checkpoint would register it.

@@ -38,6 +38,7 @@ func TestGeneratedNames(t *testing.T) {
 		"the same, for a long name": envelope.TimersOf(strings.Repeat("abcdefgh", 8)),
 		"namespace of retention":    retention.Namespace,
 		"request to retry":          stall.WithRetry("cause"),
+		"request to reject all":     stall.RejectAll("reason"),
 		"request to reject":         stall.Reject("reason"),
 	}
 	golden, err := os.ReadFile("testdata/names.txt")

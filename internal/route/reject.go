@@ -2,58 +2,86 @@ package route
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/internal/stall"
 	"github.com/goferry/goferry/projected"
 )
 
-// rejectable makes view carry out an operator's request to reject the commands of a blocking entry.
-// ferryctl cannot do that itself, because it has no rule. If the request fails, the ordinary
-// delivery replaces it with a cause.
-func (r *Router) rejectable(view envelope.View, mail relay.Mail) envelope.View {
+// lastAttempt bounds the delivery that precedes the rejection of a command.
+const lastAttempt = 5 * time.Second
+
+// Rejectable makes the view of mail carry out an operator's request to reject commands. ferryctl cannot
+// do that itself, because it can neither deliver one nor append a reply. If the request fails, the cause
+// replaces it.
+func (r *Router) Rejectable(view envelope.View, mail relay.Mail) envelope.View {
 	project := view.Project
 	view.Project = func(store envelope.Store, ctx context.Context, key string, log envelope.Log) (projected.Projection[string], error) {
 		mark, _ := log.Mark(view.Name)
-		if reason, requested := stall.Rejection(mark.Stall); requested {
-			for row, err := range store.Entries(ctx, key, mark.Shown, mark.Shown+1) {
-				if err == nil && r.rejectRow(ctx, mail, key, row, reason) == nil {
-					_, err := store.Move(ctx, key, mark, backends.Move{Shown: mark.Shown + 1, Age: backends.KeepAge})
-					return nil, err
-				}
-			}
+		reason, all, requested := stall.Rejection(mark.Stall)
+		if !requested {
+			return project(store, ctx, key, log)
+		} else if !all {
+			log.Len = mark.Shown + 1
 		}
-		return project(store, ctx, key, log)
+		rejecting := mail
+		rejecting.Submit = r.rejecting(store, mail.Submit, reason, all)
+		left, err := relay.NewCourier(store, rejecting).View().Project(store, ctx, key, log)
+		if failed, ok := errors.AsType[*backends.Error](err); ok && !failure.IsPermanent(failed) { // A store that is briefly away cancels nothing.
+			_, _ = store.Move(ctx, key, mark, backends.Move{Shown: mark.Shown, Stall: mark.Stall, Age: backends.KeepAge})
+		}
+		return left, err
 	}
 	return view
 }
 
-// rejectRow decides each command of row that its destination has not, and appends the replies. It
-// bypasses the lanes of the destination, which may hang or be unable to read their state.
-func (r *Router) rejectRow(ctx context.Context, mail relay.Mail, key string, row envelope.Row, reason string) error {
-	reject := relay.Submit(func(ctx context.Context, letters []relay.Letter) (int, error) {
-		l := &letters[0]
-		if l.Service == "" || l.Service == envelope.TimersView {
-			return mail.Submit(ctx, letters)
+// rejecting returns submit, except that it rejects commands: at once or, with try, after a last attempt.
+func (r *Router) rejecting(senders envelope.Store, submit relay.Submit, reason string, try bool) relay.Submit {
+	var hanging sync.Map // the destinations that have used up a last attempt, and get no other
+	return func(ctx context.Context, letters []relay.Letter) (int, error) {
+		if letters[0].Service == envelope.TimersView {
+			return submit(ctx, letters)
 		}
-		store, _ := r.Open(l.Service)
-		entry := envelope.Rejected(time.Now().UnixMicro(), l.From, l.Message, reason)
-		ids, err := r.appending(store, envelope.Store.Commit).Call(ctx, l.To, []record{{l.To, l.ID, entry}})
-		if err != nil {
-			return 0, err
+		for i := range letters {
+			l, to := &letters[i], letters[i].Service+"/"+letters[i].To
+			if _, hangs := hanging.Load(to); try && !hangs || l.Command.Data == "" {
+				attempt, cancel := context.WithTimeout(ctx, lastAttempt)
+				_, err := submit(attempt, letters[i:i+1])
+				if cancel(); err == nil {
+					continue
+				} else if l.Command.Data == "" || errors.Is(err, projected.ErrBehind) || errors.Is(err, ferry.ErrClosed) {
+					return i, err // A reply cannot be rejected, and a service that is opening or closing is not stuck.
+				} else if errors.Is(attempt.Err(), context.DeadlineExceeded) {
+					hanging.Store(to, nil)
+				}
+			}
+			if err := r.reject(ctx, senders, l, reason); err != nil {
+				return i, err
+			}
 		}
-		l.Rejected = ids[0] != l.ID
-		return 1, nil
-	})
-	letters, err := mail.Letters(key, row)
-	for i := 0; i < len(letters) && err == nil; i++ {
-		letters[i].Metadata = row.Entry.Metadata
-		_, err = reject.WithReplies(ctx, letters[i:i+1])
+		return len(letters), nil
 	}
+}
+
+// reject decides l, unless its destination has. It bypasses the lanes of the destination, which may
+// hang or be unable to read their state.
+func (r *Router) reject(ctx context.Context, senders envelope.Store, l *relay.Letter, reason string) error {
+	if l.Service == "" {
+		return stuck.Entry{Store: senders, Key: l.From, Offset: l.Offset}.RejectMessage(ctx, l.ID, l.Message, reason)
+	}
+	store, _ := r.Open(l.Service)
+	entry := envelope.Rejected(time.Now().UnixMicro(), l.From, l.Message, reason)
+	ids, err := r.appending(store, envelope.Store.Commit).Call(ctx, l.To, []record{{l.To, l.ID, entry}})
+	l.Rejected = err == nil && ids[0] != l.ID
 	return err
 }
 

@@ -90,7 +90,7 @@ func (r *Router) Deliver(store envelope.Store, route Route) (*relay.Courier, env
 func (r *Router) deliver(store envelope.Store, name string, letters func(string, envelope.Row) ([]relay.Letter, error)) (*relay.Courier, envelope.View) {
 	mail := relay.Mail{View: name, Letters: letters, Submit: r.submit}
 	courier := relay.NewCourier(store, mail)
-	return courier, r.rejectable(courier.View(), mail)
+	return courier, r.Rejectable(courier.View(), mail)
 }
 
 // submit hands letters to their service, and replies to this one.

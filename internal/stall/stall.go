@@ -19,7 +19,16 @@ const rejectPrefix = retryPrefix + "(reject requested) "
 // Reject returns the stall that asks a route to reject the commands of the blocking entry.
 func Reject(reason string) string { return rejectPrefix + reason }
 
-// Rejection returns the reason of a request made by [Reject].
-func Rejection(cause string) (reason string, requested bool) {
-	return strings.CutPrefix(cause, rejectPrefix)
+// rejectAllPrefix is a mere retry request to release c356395.
+const rejectAllPrefix = retryPrefix + "(reject all requested) "
+
+// RejectAll returns the stall that asks for the rejection of every command of the key that fails once more.
+func RejectAll(reason string) string { return rejectAllPrefix + reason }
+
+// Rejection returns the reason of a request made by [Reject] or [RejectAll].
+func Rejection(cause string) (reason string, all, requested bool) {
+	if reason, all = strings.CutPrefix(cause, rejectAllPrefix); !all {
+		reason, requested = strings.CutPrefix(cause, rejectPrefix)
+	}
+	return reason, all, all || requested
 }

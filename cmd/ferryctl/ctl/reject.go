@@ -4,14 +4,17 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/stuck"
-	"github.com/goferry/goferry/schedule"
 )
 
 func reject(ctx context.Context, s *session) error {
+	if s.Bool("all") && len(s.args) == 0 {
+		return rejectAll(ctx, s)
+	} else if s.Bool("all") || len(s.args) != 2 {
+		return usagef("reject takes STORE KEY OFFSET, or STORE and -all")
+	}
 	key := s.args[0]
 	v, offset, err := s.entry(ctx, s.String("view"), s.args[1])
 	if err != nil {
@@ -23,8 +26,7 @@ func reject(ctx context.Context, s *session) error {
 		}
 		return err
 	}
-	retry := schedule.Exponential(5 * time.Millisecond).Capped(time.Second).Jittered().And(schedule.Recurs(20))
-	messages, err := stuck.EntryOf(v.logs, key, offset).Reject(ctx, s.String("reason"), retry)
+	messages, err := stuck.EntryOf(v.logs, key, offset).Reject(ctx, s.String("reason"), storeRetry)
 	if err != nil {
 		return err
 	}
@@ -33,6 +35,28 @@ func reject(ctx context.Context, s *session) error {
 	}
 	for _, m := range messages {
 		s.report(v, key, describe(m)+" "+outcome(m))
+	}
+	return nil
+}
+
+func rejectAll(ctx context.Context, s *session) error {
+	v, _, err := s.entry(ctx, s.String("view"), "0")
+	if err != nil {
+		return err
+	}
+	for key, err := range v.keys(ctx, false) {
+		var k keyJSON
+		if err == nil {
+			k, err = v.look(ctx, key, false)
+		}
+		if err == nil && k.Stall != nil {
+			if err = stuck.EntryOf(v.logs, key, stuck.All).RequestRejection(ctx, v.View, s.String("reason")); err == nil {
+				s.report(v, key, "will have its failing commands rejected by the running service")
+			}
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }

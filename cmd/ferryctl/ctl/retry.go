@@ -38,11 +38,12 @@ func retryCommands() []*cli.Command {
 		Flags:  []cli.Flag{kindFlag, &cli.BoolFlag{Name: "force", Usage: "discard even undelivered messages"}},
 		Action: on(discard),
 	}, {
-		Name: "reject", Usage: "reject the stuck messages, routed commands or timer of a service's entry, so that the sender is compensated", ArgsUsage: "STORE KEY OFFSET",
+		Name: "reject", Usage: "reject the stuck messages, routed commands or timer of a service's entry, so that the sender is compensated", ArgsUsage: "STORE [KEY OFFSET]",
 		Description: "KEY and OFFSET are the sender's, as the pending command shows them.\n" +
 			"Each command is either applied or compensated, exactly once. It is safe to repeat the command.",
 		Flags: []cli.Flag{kindFlag,
 			&cli.StringFlag{Name: "view", Value: stuck.View, Usage: "the stuck `VIEW`: also goferry:route:NAME or goferry:timers"},
+			&cli.BoolFlag{Name: "all", Usage: "have the running service try each command of the view's stuck keys once more, and reject those that fail"},
 			&cli.StringFlag{Name: "reason", Value: "rejected by an operator", Usage: "the `TEXT` of the rejection that each receiver records"},
 		},
 		Action: on(reject),

@@ -3,6 +3,7 @@ package stuck
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"unicode/utf8"
 
@@ -31,8 +32,11 @@ func Lag(ctx context.Context, engine durable.LogEngine, view string) (backends.L
 	return engine.LagOf(ctx, view)
 }
 
+// All is the offset for every command of a key that fails once more, also in the view of messages.
+const All = math.MinInt64
+
 // RequestRejection asks the running service to reject the undelivered commands of e, which must block
-// a view that is [Routed]. Only the service has the rule that says which they are. It does not wait.
+// a view that is [Routed]. Only the service can append the replies. It does not wait. See also [All].
 func (e Entry) RequestRejection(ctx context.Context, view, reason string) error {
 	if reason == "" || !utf8.ValidString(reason) || strings.Contains(reason, "\x00") {
 		return fmt.Errorf("%w: the reason is empty, has NUL or is not UTF-8", backends.ErrInvalid)
@@ -43,11 +47,13 @@ func (e Entry) RequestRejection(ctx context.Context, view, reason string) error 
 			return err
 		}
 		mark, _ := log.Mark(view)
-		if !Routed(view) || mark.Stall == "" || mark.Shown != e.Offset {
+		move := backends.Move{Shown: mark.Shown, Stall: stall.Reject(reason), Age: backends.KeepAge}
+		if e.Offset == All && mark.Stall != "" && (Routed(view) || view == View) {
+			move.Stall = stall.RejectAll(reason)
+		} else if !Routed(view) || mark.Stall == "" || mark.Shown != e.Offset {
 			return fmt.Errorf("%w: no route or timer of %s is stuck at offset %d in %q", backends.ErrInvalid, failure.Quote(e.Key), e.Offset, view)
 		}
-		_, err = e.Store.Move(ctx, e.Key, mark, backends.Move{Shown: mark.Shown, Stall: stall.Reject(reason), Age: backends.KeepAge})
-		if !failure.IsConflict(err) {
+		if _, err = e.Store.Move(ctx, e.Key, mark, move); !failure.IsConflict(err) {
 			return err
 		}
 	}

@@ -136,6 +136,12 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 	return messages, err
 }
 
+// RejectMessage rejects the message of e with this ID, unless its receiver has decided it.
+func (e Entry) RejectMessage(ctx context.Context, id string, m envelope.Message, reason string) error {
+	_, err := rejection{from: e.Key, reason: reason}.fold().For(e.readReceiver).Provide(e.Store).Call(ctx, m.To, []Message{{Message: m, id: id}})
+	return err
+}
+
 // readReceiver fails if the receiver may have applied the message and forgotten its ID, which retention
 // does only after the sender's checkpoint has passed it.
 func (e Entry) readReceiver(store envelope.Store, ctx context.Context, key string, ids []string) (envelope.Log, error) {
