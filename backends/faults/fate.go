@@ -3,6 +3,8 @@ package faults
 import (
 	"context"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -44,6 +46,10 @@ func (f *Faults) decide(op Op, key any) fate {
 	case s.broken || s.isOut(time.Since(f.start)):
 		t.fault = ErrDown
 	default:
+		if f.plan.ByTime {
+			name := crc32.ChecksumIEEE(fmt.Append(nil, op, key))
+			s.draws = rand.New(rand.NewPCG(f.plan.Seed^uint64(name)<<32, uint64(time.Since(f.start))))
+		}
 		s.decide(&t)
 		f.crashed = s.count == s.CrashAfter
 	}

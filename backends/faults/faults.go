@@ -19,7 +19,8 @@
 // # Reproducibility
 //
 // Each operation has its own random sequence derived from the seed, so its nth call gets the same
-// fault in every run. With concurrent callers, scheduling decides which one that is.
+// fault in every run. With concurrent callers, scheduling decides which one that is, unless
+// [Plan].ByTime is set.
 //
 // # Concurrency
 //

@@ -29,6 +29,10 @@ type Plan struct {
 	// faults, whatever other operations are called. If one rate is changed, the faults of the
 	// others stay where they were. 0 is a seed like any other.
 	Seed uint64
+	// ByTime derives the random numbers of a call from Seed, its operation, its key and the time since
+	// [New]. In a synctest bubble, [Rate].P and latencies then do not depend on the order in which
+	// concurrent callers run. Set a latency too, or an immediate retry meets the same fault. Default false.
+	ByTime bool
 
 	// The faults of each operation. For Put, each row has a fault of its own.
 	Read, List, Missing, Commit, Project, Put, Clear Mix

@@ -31,6 +31,25 @@ func TestLatency(t *testing.T) {
 	}
 }
 
+func TestFaultsByTimeIgnoreOtherCalls(t *testing.T) {
+	t.Parallel()
+	latencyAfter := func(others int) (took time.Duration) {
+		synctest.Test(t, func(*testing.T) {
+			plan := faults.Plan{ByTime: true, Read: faults.Mix{Latency: faults.Latency{Max: time.Second}}}
+			store, start := faults.View(faults.New(plan), storetest.MemoryNames()), time.Now()
+			for range others {
+				go store.Read(ctx, "other")
+			}
+			synctest.Wait()
+			store.Read(ctx, "k")
+			took = time.Since(start)
+			time.Sleep(time.Second)
+		})
+		return took
+	}
+	assert.Equal(t, latencyAfter(3), latencyAfter(0))
+}
+
 func TestDrawnLatency(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
