@@ -1,10 +1,10 @@
 package projected
 
 import (
-	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/internal/fair"
 )
 
@@ -135,7 +135,7 @@ func (r *sweep[K, ID]) fillLater(share int, wait time.Duration) {
 // failed notes a failed visit for the backoff of the view. r.mu is held.
 func (r *sweep[K, ID]) failed(e *entry) {
 	if e.failures++; e.failures > 1 && r.Isolate {
-		e.jitter = rand.Float64()
+		e.jitter = callctx.Jitter()
 		r.failedRetries++
 	}
 }

@@ -2,10 +2,10 @@ package schedule
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 // Schedule decides whether a function runs again after it has run, and after which delay.
@@ -73,9 +73,8 @@ func (r *Run) Next(err error) (delay time.Duration, ok bool) {
 	} else {
 		now = time.Since(r.began)
 	}
-	// rand.Float64 needs no lock: each thread has its own source.
 	least := failure.After(err)
-	delay, ok = r.step(tick{now: now, err: err, least: least, random: rand.Float64})
+	delay, ok = r.step(tick{now: now, err: err, least: least, random: callctx.Jitter})
 	if !ok {
 		r.step = stop
 		return 0, false

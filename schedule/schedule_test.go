@@ -296,8 +296,8 @@ func TestImportsNextToNothing(t *testing.T) {
 	pkg, err := build.ImportDir(".", 0)
 	assert.Must(t, err)
 	for _, path := range pkg.Imports {
-		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") && path != "github.com/goferry/goferry/failure" {
-			t.Errorf("got import of %s, want the standard library and failure only", path)
+		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") && !strings.HasSuffix(path, "/failure") && !strings.HasSuffix(path, "/callctx") {
+			t.Errorf("got import of %s, want the standard library, failure and callctx only", path)
 		}
 	}
 }

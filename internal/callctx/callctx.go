@@ -15,7 +15,11 @@ package callctx
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 )
+
+// Jitter returns a random number in [0, 1). Package servicesim replaces it, to seed its own histories.
+var Jitter = rand.Float64
 
 // Teller is what a call of a ferry uses after its commit, so that a view that hangs fails no caller.
 type Teller interface {

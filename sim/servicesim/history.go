@@ -28,6 +28,8 @@ type record struct {
 	Offset  int64
 	Entry   *envelope.Entry
 	Head    *envelope.Head `json:",omitempty"` // of the last entry of a commit
+
+	by Service // the build that committed it
 }
 
 func (r record) row() envelope.Row { return envelope.Row{Pos: r.Offset, ID: r.ID, Entry: r.Entry} }
@@ -48,11 +50,11 @@ func show(values ...envelope.Value) string {
 	return strings.Join(texts, ", ")
 }
 
-// last returns the last build of a service, or nil.
-func (r *run) last(service string) Service {
+// build returns the build of a service that a process with this setup runs, or nil.
+func (r *run) build(service string, s setup) Service {
 	for _, builds := range r.services {
 		if builds[0].name() == service {
-			return builds[len(builds)-1]
+			return s.buildOf(builds)
 		}
 	}
 	return nil
@@ -88,9 +90,8 @@ func (r *run) advance(probe string, a address, next int64) int64 {
 
 // database is the store of a run as one process sees it.
 type database struct {
-	run       *run
-	who       string
-	failTrims bool // Package faults does not reach trims.
+	run *run
+	*process
 }
 
 func (d database) Kind(name string) durable.Kind {
@@ -111,23 +112,25 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 	fence, marks, err := e.Engine.CommitLog(ctx, key, fence, state, added)
 	for i := 0; err == nil && i < len(added); i++ {
 		a, r := address{e.service, key}, record{Key: key, ID: added[i].ID, Offset: added[i].Pos, Entry: parse[envelope.Entry](added[i].Body)}
-		step := picture.Step{Lane: e.who, Kind: picture.Write, Does: fmt.Sprintf("commit %s/%v", e.service, r)}
+		r.by = e.run.build(e.service, e.setup)
+		step := picture.Step{Lane: e.name, Kind: picture.Write, Does: fmt.Sprintf("commit %s/%v", e.service, r)}
 		if i == len(added)-1 {
 			r.Head = parse[envelope.Head](state)
 			step.Store = []string{fmt.Sprintf("v%d %s", r.Head.Version, r.Head.State)}
 		}
 		e.run.tape[a] = append(e.run.tape[a], r)
 		e.run.commits.Add(1)
-		if e.run.last(e.service) != nil { // Timers and retention have logs of their own.
+		if r.by != nil { // Timers and retention have logs of their own.
 			e.run.append(step)
+			e.run.reached.addEntry(e.service, r)
 		}
 	}
 	return fence, marks, err
 }
 
 func (e engine) TrimLog(ctx context.Context, key string, before int64) (int64, string, error) {
-	if e.failTrims {
-		e.run.note(e.who, picture.Trouble, "throttled", "trim %s", key)
+	if e.failTrims { // Package faults does not reach trims.
+		e.run.note(e.name, picture.Trouble, "throttled", "trim %s", key)
 		return 0, "", &backends.Error{Op: "trim", Key: key, Class: backends.ErrRefused, Err: faults.ErrThrottled}
 	}
 	return e.Engine.TrimLog(ctx, key, before)
@@ -136,20 +139,16 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (int64, s
 func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
 	mark, err := e.Engine.MoveMark(ctx, key, read, move)
 	if err == nil && (move.Stall != "" || read.View == "Kit.View" && mark.Shown > read.Shown) {
-		e.run.note(e.who, picture.Write, move.Stall, "checkpoint %s/%s of %s at #%d", e.service, key, read.View, mark.Shown)
+		e.run.note(e.name, picture.Write, move.Stall, "checkpoint %s/%s of %s at #%d", e.service, key, read.View, mark.Shown)
 	}
 	return mark, err
 }
 
-var opNames = map[faults.Op]string{faults.Read: "read", faults.Commit: "commit", faults.Clear: "checkpoint"}
-
-func (r *run) noteFault(who string, e faults.Event) {
-	switch {
-	case e.Landed:
-		r.note(who, picture.Late, "lands late", "%s %v", opNames[e.Op], e.Key)
-	case e.Fault != nil && e.Op != faults.List:
-		r.note(who, picture.Trouble, e.Fault.Error(), "%s %v", opNames[e.Op], e.Key)
-	}
+func (e engine) ListBehind(ctx context.Context, view string, parked bool, from string) ([]string, string, error) {
+	stagger(e.name + e.service + view)
+	keys, next, err := e.Engine.ListBehind(ctx, view, parked, from)
+	slices.Sort(keys) // They are in map order.
+	return keys, next, err
 }
 
 func (r *run) note(who string, kind picture.Kind, result, format string, args ...any) {
@@ -163,7 +162,7 @@ func (r *run) note(who string, kind picture.Kind, result, format string, args ..
 func (r *run) append(s picture.Step) {
 	same := func(old picture.Step) bool { return old.Lane == s.Lane && old.Does == s.Does && old.Event == s.Event }
 	if s.Kind == picture.Other || !slices.ContainsFunc(r.history[max(len(r.history)-3, 0):], same) {
-		r.history, r.times = append(r.history, s), append(r.times, time.Since(r.began).Round(time.Millisecond))
+		r.history, r.times = append(r.history, s), append(r.times, time.Since(origin).Round(time.Millisecond))
 	}
 }
 

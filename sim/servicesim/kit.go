@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/goferry/goferry/internal/inside"
 	"github.com/goferry/goferry/internal/route"
 	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim/internal/picture"
 )
 
@@ -28,13 +26,18 @@ type Kit[S, C, E any] struct {
 	Delete bool
 	// View returns the handler of a subscription to an empty read model, and a function that returns
 	// the contents of that model. They must be deeply equal to those of a second model that gets each
-	// entry once. handle is called concurrently, in no fixed order among keys. Default none.
+	// entry once. handle is called concurrently, in no fixed order among keys, and gets duplicates even
+	// after later entries. Default none.
 	View func() (handle func(context.Context, goferry.Entry[E]) error, contents func() any)
+	// WantView returns the contents that View must have, computed from the states or the entries. By
+	// default View is compared only with itself, so one that always omits some events passes.
+	WantView func(Outcome) any
 	// Invariant is called at the end of each history, when no work is left. Default none.
 	Invariant func(Outcome) error
 
 	definition goferry.Definition[S, C, E]
 	commands   *rapid.Generator[C]
+	generated  bool // It comes from nextVersion, so its Migrate is not the user's.
 	inside     inside.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E]
 }
 
@@ -73,6 +76,7 @@ type Service interface {
 	routes() []route.Route
 	nextVersion() Service
 	requests() *rapid.Generator[request]
+	addModel(*run)
 	open(*run, *process) (instance, error)
 	checkStates(r *run, last bool)
 	checkOutcome(*run)
@@ -86,6 +90,7 @@ func (k *Kit[S, C, E]) migrates() bool        { return k.definition.Migrate != n
 func (k *Kit[S, C, E]) nextVersion() Service {
 	next := *k
 	next.definition.Version++
+	next.generated = true
 	next.definition.Migrate = func(_ int, state []byte) (S, error) { return k.inside.DecodeState(envelope.JSON(state)) }
 	return &next
 }
@@ -96,13 +101,13 @@ func (k *Kit[S, C, E]) requests() *rapid.Generator[request] {
 	}
 	return rapid.Custom(func(t *rapid.T) request {
 		command := must(k.inside.EncodeCommand(k.commands.Draw(t, "command")))
-		return request{address{k.name(), oneOf(t, "key", k.Keys...)}, envelope.Value{Type: command.Type, Data: command.Data}}
+		return request{address: address{k.name(), oneOf(t, "key", k.Keys...)}, command: envelope.Value{Type: command.Type, Data: command.Data}}
 	})
 }
 
 // instance is a kit in one process. submit and read return an error if they got no answer.
 type instance interface {
-	submit(ctx context.Context, id string, r request) error
+	submit(context.Context, request) error
 	read(context.Context, address) error
 	shorten(ctx context.Context, a address, erase bool)
 	WaitIdle(context.Context) error
@@ -116,12 +121,6 @@ type opened[S, C, E any] struct {
 	who string
 }
 
-// readModel is the result of Kit.View, which all processes share.
-type readModel[E any] struct {
-	handle   func(context.Context, goferry.Entry[E]) error
-	contents func() any
-}
-
 // The kit adds two views of its own.
 const awaitedProbe, backgroundProbe = "probe-awaited", "probe-background"
 
@@ -132,15 +131,11 @@ func (k *Kit[S, C, E]) open(r *run, p *process) (_ instance, err error) {
 	d.Views = append(slices.Clip(d.Views),
 		goferry.AwaitedView(awaitedProbe, func(_ context.Context, entries []goferry.Entry[E]) error { return o.probe(awaitedProbe, entries...) }),
 		goferry.Subscription(backgroundProbe, func(_ context.Context, entry goferry.Entry[E]) error { return o.probe(backgroundProbe, entry) }))
-	if k.View != nil && r.models[k.name()] == nil {
-		handle, contents := k.View()
-		r.models[k.name()] = readModel[E]{handle, contents}
-	}
 	if model, ok := r.models[k.name()].(readModel[E]); ok {
-		d.Views = append(d.Views, goferry.Subscription("Kit.View", model.handle))
-	}
-	if d.Retry.IsZero() { // The default has jitter, which a replay could not repeat.
-		d.Retry = schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).And(schedule.Recurs(20))
+		d.Views = append(d.Views, goferry.Subscription("Kit.View", func(ctx context.Context, entry goferry.Entry[E]) error {
+			stagger("Kit.View")
+			return model.handle(ctx, entry)
+		}))
 	}
 	if p.narrow > 0 {
 		d.Lanes.MaxBatch, d.Lanes.MaxInFlight = p.narrow, p.narrow
@@ -187,6 +182,7 @@ func (o *opened[S, C, E]) committed(entry goferry.Entry[E]) bool {
 }
 
 func (o *opened[S, C, E]) probe(view string, entries ...goferry.Entry[E]) error {
+	stagger(view)
 	for _, e := range entries {
 		if next := o.run.advance(view, address{o.name(), e.Key}, e.Offset+1); e.Offset > next || !o.committed(e) {
 			o.run.fail(delivered, "%s expected at most offset %d, and got %+v", view, next, e)
@@ -195,22 +191,24 @@ func (o *opened[S, C, E]) probe(view string, entries ...goferry.Entry[E]) error 
 	return nil
 }
 
-func (o *opened[S, C, E]) submit(ctx context.Context, id string, r request) error {
+func (o *opened[S, C, E]) submit(ctx context.Context, r request) error {
 	command, err := o.inside.DecodeCommand(r.command)
 	if err != nil {
 		return nil // Only another build has this command.
 	}
-	result, err := o.Submit(ctx, r.key, id, command)
+	result, err := o.Submit(ctx, r.key, r.id, command)
 	_, rejected := errors.AsType[goferry.Rejection](err)
 	switch _, own := errors.AsType[decideError](err); {
-	case own && !rejected, errors.Is(err, goferry.ErrTrimmed):
+	case own && !rejected:
+		o.run.count(o.name(), "errors of decide")
+	case errors.Is(err, goferry.ErrTrimmed):
 	case err != nil && !rejected:
-		o.run.note(o.who, picture.Trouble, err.Error(), "%s fails", id)
+		o.run.note(o.who, picture.Trouble, err.Error(), "%v %s fails", r.address, r.id)
 		return err
-	case result.ID != id || !o.committed(result.Entry):
-		o.run.fail(oneAnswer, "%s was answered with %+v, which is not its entry in the log", id, result.Entry)
+	case result.ID != r.id || !o.committed(result.Entry):
+		o.run.fail(oneAnswer, "%s was answered with %+v, which is not its entry in the log", r.id, result.Entry)
 	case result.Status == projected.Projected && o.run.advance(awaitedProbe, r.address, 0) <= result.Offset:
-		o.run.fail(delivered, "%s was reported as projected before the awaited view had it", id)
+		o.run.fail(delivered, "%s was reported as projected before the awaited view had it", r.id)
 	}
 	return nil
 }
@@ -221,6 +219,7 @@ func (o *opened[S, C, E]) shorten(ctx context.Context, a address, erase bool) {
 		_ = o.Service.Delete(ctx, a.key)
 	} else if first, _ := o.Trim(ctx, a.key, goferry.End); first > 0 {
 		o.run.note(o.who, picture.Write, "", "trim %v before #%d", a, first)
+		o.run.count(o.name(), "trims")
 	}
 }
 

@@ -2,11 +2,11 @@ package servicesim
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -26,21 +26,24 @@ const ours = "A definition cannot cause this. Please report it to goferry, with 
 
 var (
 	opens         = law{0, "the service opens", "Leave out TxViews, which need a database, and pass the kit of every service that a route names."}
+	livelock      = law{0, "work does not loop", "Messages or routes probably form an endless cycle, or a timer keeps setting another in the past. If not, please report this history to goferry."}
 	deterministic = law{1, "evolve is deterministic", "evolve probably depends on map order, a random value or a variable outside the state. Sort the keys of maps, and put random values into events."}
 	timeless      = law{2, "evolve does not depend on the time", "evolve probably reads the clock. Read it in decide, and put the time into the event."}
 	storable      = law{3, "JSON preserves the state", `The state is stored as JSON after every entry. That drops fields tagged json:"-", and turns a number in an any into a float64. Use concrete, stored fields.`}
 	readable      = law{4, "stored events stay readable", "An event or one of its fields was probably renamed, retyped or removed. Keep its stored name, with a json tag or in Definition.Events, and add a new event instead."}
-	folded        = law{5, "a state is the result of its events", "If the state type or evolve has changed, raise Definition.Version. Otherwise make evolve deterministic."}
+	folded        = law{5, "a state is the result of its events", "If the state type or evolve has changed, raise Definition.Version. Otherwise evolve depends on more than its arguments, such as the clock."}
 	migrated      = law{4, "Migrate agrees with a rebuild", "Migrate must return the state that evolve would, or trimmed keys will differ from the others."}
 	answered      = law{6, "a healthy service answers", "Look for a panic in decide, evolve or Messages, a malformed key, or a value that cannot be stored. After JSON, an empty map with omitempty is nil and a number in an any is a float64."}
 	idle          = law{7, "background work ends", "A view or a destination keeps failing, or messages form an endless cycle. To refuse a message, decide must return a Rejection: other errors are retried."}
 	oneAnswer     = law{8, "an ID has one answer", ours}
 	serial        = law{8, "a key has a serial order", ours}
 	fresh         = law{8, "a read includes every earlier commit", ours}
-	exactlyOnce   = law{8, "a message or timer is applied exactly once, in order", "The rule of a route must be pure, and the same in every build. If it is, please report this history to goferry."}
+	exactlyOnce   = law{8, "a message or timer is applied exactly once, in order", "The rule of a route must be pure. If it is, please report this history to goferry."}
 	delivered     = law{8, "a view gets every entry, in order", ours}
-	idempotent    = law{9, "a view equals its log", "The view is probably not idempotent. Entries are delivered at least once: store each key's next offset with the view's data, and skip entries below it."}
-	invariant     = law{9, "the invariant holds", "Look at what decide accepted in this history. Commands of different keys are not atomic, and a message may arrive after later commands."}
+	idempotent    = law{9, "a view equals its log", "The view is probably not idempotent. Entries are delivered at least once, and a duplicate may follow later entries: store each key's next offset with the view's data, even after a deletion, and skip entries below it."}
+	told          = law{9, "a view tells entries apart", "The view probably skips entries by their ID or Time. Different keys use the same IDs, and entries can share a time. Use Entry.UID, or Key and Offset."}
+	expected      = law{9, "a view has the expected contents", "The view probably omits something: an event after the first of an entry, an entry that has From or Deleted set, or one whose Time is before its predecessor's."}
+	invariant     = law{9, "the invariant holds", "Look at what decide accepted in this history. Commands of different keys are not atomic, a message may arrive after later commands, and the clock may jump ahead or go back."}
 	compensated   = law{9, invariant.name, "A compensation is probably missing. Set IfRejected to the events that undo the sender's part."}
 )
 
@@ -62,16 +65,16 @@ func (r *run) fail(l law, format string, args ...any) {
 }
 
 // judge checks the finished logs.
-func (r *run) judge() {
+func (r *run) judge(t *testing.T) {
 	for _, builds := range r.services {
 		for i, k := range builds {
-			k.checkStates(r, i == len(builds)-1)
+			inBubble(t, time.Time{}, func() { k.checkStates(r, i == len(builds)-1) })
 		}
-		builds[len(builds)-1].checkOutcome(r)
+		inBubble(t, r.now, func() { builds[len(builds)-1].checkOutcome(r) })
 	}
 	if r.broken != nil && !r.thorough { // Nondeterminism may be the cause.
 		r.thorough = true
-		r.judge()
+		r.judge(t)
 	}
 }
 
@@ -116,6 +119,7 @@ type decision struct {
 }
 
 // checkStates compares the logs with the model. Only the last build must be able to read every entry.
+// It starts before the history and ends long after it, so every comparison of evolve with the clock changes.
 func (k *Kit[S, C, E]) checkStates(r *run, last bool) {
 	logs, firsts := r.logs(k.name()), [][]envelope.JSON{}
 	for _, log := range logs {
@@ -135,7 +139,7 @@ func (k *Kit[S, C, E]) checkStates(r *run, last bool) {
 		}
 		k.checkJSON(r, log[:len(states)-1])
 	}
-	time.Sleep(9876*time.Hour + 54321*time.Millisecond) // It changes every field of the date.
+	time.Sleep(max(time.Until(r.now), 0) + 9876*time.Hour + 54321*time.Millisecond) // It changes every field of the date.
 	for i, log := range logs {
 		k.checkAgain(r, timeless, log, firsts[i])
 	}
@@ -148,7 +152,7 @@ func (k *Kit[S, C, E]) checkHead(r *run, rec record, want envelope.JSON) {
 	}
 	law := folded
 	state, err := k.inside.DecodeState(head.State)
-	if head.Version < k.version() {
+	if head.Version < k.version() && !k.generated {
 		law = migrated
 		state, err = k.definition.Migrate(head.Version, []byte(head.State))
 	}
@@ -179,8 +183,11 @@ func (k *Kit[S, C, E]) checkJSON(r *run, log []record) {
 			state, _ = isolate.Copy(state)
 			return k.showResult(k.inside.Decide(state, command))
 		}
+		always := func(state S, result string) bool { // decide may be random, and have few results.
+			return !slices.ContainsFunc(slices.Repeat([]S{state}, 32), func(s S) bool { return decide(s) != result })
+		}
 		if _, copied := isolate.Copy(kept); err == nil && copied && !reflect.DeepEqual(stored, kept) {
-			if got, want := decide(stored), decide(kept); got != want && got == decide(stored) && want == decide(kept) { // decide may be random.
+			if got, want := decide(stored), decide(kept); got != want && always(stored, got) && always(kept, want) {
 				r.fail(storable, "%v: without JSON the state would be %+v, and the result %s", rec, kept, want)
 			}
 		}
@@ -196,7 +203,7 @@ func (k *Kit[S, C, E]) checkOutcome(r *run) {
 	used, window := map[[2]string]int64{}, k.definition.Retention.IDs.Microseconds()
 	for _, rec := range slices.Concat(r.logs(k.name())...) {
 		id := [2]string{rec.Key, rec.ID}
-		if at, ok := used[id]; ok && (window == 0 || rec.Entry.Time-at < window) {
+		if at, ok := used[id]; ok && (window == 0 || rec.Entry.Time-at < window-2*r.skew.Microseconds()) { // Slow clocks may date both.
 			r.fail(oneAnswer, "%v repeats an ID that was not yet to be forgotten", rec)
 		}
 		used[id] = rec.Entry.Time
@@ -208,15 +215,7 @@ func (k *Kit[S, C, E]) checkOutcome(r *run) {
 		}
 	}
 	if r.broken == nil && k.View != nil {
-		handle, contents := k.View()
-		for _, entry := range k.Entries(Outcome{r}) {
-			if err := handle(context.Background(), entry); err != nil {
-				r.fail(idle, "a new view failed: %v", err)
-			}
-		}
-		if got, want := r.models[k.name()].(readModel[E]).contents(), contents(); !reflect.DeepEqual(got, want) {
-			r.fail(idempotent, "the view has %+v, but %+v if it gets each entry once", got, want)
-		}
+		k.checkView(r)
 	}
 	if r.broken == nil && k.Invariant != nil {
 		if err := k.Invariant(Outcome{r}); err != nil && r.uncompensated != "" {
@@ -267,7 +266,13 @@ func (r *run) checkDeliveries(idleAt time.Time) (due time.Time) {
 					r.fail(exactlyOnce, "%v did not return the compensation for %v", to, rec)
 				}
 			}
+			committed := rec.by.routes()
 			for _, route := range builds[len(builds)-1].routes() {
+				for _, own := range committed {
+					if own.Name == route.Name { // The build that commits an entry decides what it sends.
+						route = own
+					}
+				}
 				sends, _ := route.Rule(rec.Key, rec.row()) // An error has kept the service from becoming idle.
 				for n, s := range sends {
 					to, id := address{route.Service, s.To}, envelope.RoutedID(service, route.Name, rec.Key, rec.row(), n, !s.At.IsZero())

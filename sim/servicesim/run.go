@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,17 +32,18 @@ func (s scenario) GoString() string { return fmt.Sprintf("%d steps", len(s.steps
 
 // setup is the configuration of a process.
 type setup struct {
-	build     int // Any index beyond the builds of a service means the last.
-	narrow    int // MaxBatch and MaxInFlight, unless it is 0
-	failTrims bool
-	plan      faults.Plan
+	build           int // Any index beyond the builds of a service means the last.
+	narrow          int // MaxBatch and MaxInFlight, unless it is 0
+	failTrims       bool
+	latency, lateBy time.Duration
+	plan            faults.Plan
 }
 
-const submit, retry, read, restart, trim, hang = "submit", "retry", "read", "restart", "trim", "hang"
+const submit, retry, read, restart, trim, hang, shift = "submit", "retry", "read", "restart", "trim", "hang", "shift"
 
 type step struct {
 	action     string
-	process, n int     // n chooses the request of retry, whether trim deletes, and what hangs for how long.
+	process, n int     // n chooses the request of retry, whether trim deletes, what hangs for how long, and the shift.
 	request    request // Only submit uses its command.
 	setup      setup   // of restart
 	pause      time.Duration
@@ -50,26 +52,27 @@ type step struct {
 type request struct {
 	address
 	command envelope.Value
+	id      string // set by submit; each key has an r1
 }
 
 func oneOf[T any](t *rapid.T, label string, of ...T) T { return rapid.SampledFrom(of).Draw(t, label) }
 
 func drawSetup(t *rapid.T) setup {
-	p := faults.Plan{Seed: rapid.Uint64Range(0, 99).Draw(t, "seed"), LateBy: oneOf(t, "late by", 8, 2, 60)}
+	p := faults.Plan{Seed: rapid.Uint64Range(0, 99).Draw(t, "seed")}
 	rates := []*faults.Rate{&p.Commit.Lost, &p.Commit.Late, &p.Clear.Throttle, &p.Clear.Late, &p.Commit.Throttle, &p.Clear.Lost, &p.Read.Throttle, &p.List.Lost}
 	for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(rates)-1), 0, 5).Draw(t, "faults") {
-		*rates[i] = faults.Rate{N: 1, M: oneOf(t, "every", 2, 3, 5, 1)}
+		*rates[i] = faults.Rate{P: oneOf(t, "rate", 0.5, 0.3, 0.2, 1)}
 	}
-	latency := faults.Latency{Max: oneOf[time.Duration](t, "latency", 0, 5, 5, 50) * time.Millisecond}
-	p.Read.Latency, p.List.Latency, p.Commit.Latency, p.Clear.Latency = latency, latency, latency, latency
+	latency := oneOf[time.Duration](t, "latency", 0, 5, 5, 50) * time.Millisecond
 	p.Commit.CrashAfter = oneOf(t, "crash after", 0, 0, 0, 0, 1, 2, 5, 9)
-	return setup{oneOf(t, "build", 0, 1, 0, 2, 3), oneOf(t, "narrow", 0, 0, 1, 2), oneOf(t, "fail trims", false, false, true), p}
+	lateBy := oneOf[time.Duration](t, "late by", 30, 3, 3000) * time.Millisecond
+	return setup{oneOf(t, "build", 0, 1, 0, 2, 3), oneOf(t, "narrow", 0, 0, 1, 2), oneOf(t, "fail trims", false, false, true), latency, lateBy, p}
 }
 
 func scenariosOf(requests *rapid.Generator[request]) *rapid.Generator[scenario] {
 	steps := rapid.Custom(func(t *rapid.T) step {
 		s := step{
-			action:  oneOf(t, "action", submit, submit, submit, trim, retry, read, restart, submit, hang, trim),
+			action:  oneOf(t, "action", submit, submit, submit, trim, retry, read, restart, submit, hang, shift, trim),
 			process: oneOf(t, "process", 0, 1), n: rapid.IntRange(0, 11).Draw(t, "n"), request: requests.Draw(t, "request"),
 			pause: oneOf[time.Duration](t, "pause", 100, 0, 0, 2, 20, 4000) * time.Millisecond,
 		}
@@ -108,10 +111,11 @@ const timerRounds = 5
 type run struct {
 	scenario      scenario
 	services      [][]Service
-	thorough      bool // Spend time on finding nondeterminism.
-	began         time.Time
+	thorough      bool          // Spend time on finding nondeterminism.
+	now           time.Time     // the true time when the last bubble stopped its processes
+	behind, skew  time.Duration // how far the clock of this bubble is behind the true time, and the most so far
 	started       []*process
-	requests      []request      // The ID of the first is r1.
+	requests      []request
 	models        map[string]any // readModel by service
 	explained     sync.Map       // of the *envelope.Entry values that are in their serial order
 	decided       sync.Map       // of decision
@@ -125,6 +129,9 @@ type run struct {
 	probed  map[string]int64     // the next offset, by view and address
 	history []picture.Step
 	times   []time.Duration // of history
+	reached tally
+	calls   map[callsOf]int
+	spun    int // how much of history to print after a livelock; 0 if there is none
 	broken  *violation
 }
 
@@ -134,45 +141,90 @@ type process struct {
 	faults   *faults.Faults
 	db       goferry.DB
 	services map[string]instance
+	killed   atomic.Bool
 }
 
 // play runs a scenario and checks every law.
 func play(t *testing.T, services [][]Service, s scenario, thorough bool) *run {
-	r := &run{scenario: s, services: services, thorough: thorough, models: map[string]any{}, tape: map[address][]record{}, probed: map[string]int64{}}
-	synctest.Test(t, func(*testing.T) {
-		r.began = time.Now()
-		r.start("", newest).kill() // A view that is registered after a trim would miss entries.
-		running := []*process{r.start("p1", s.setups[0]), r.start("p2", s.setups[1])}
-		for _, step := range s.steps {
-			synctest.Wait()
-			running[step.process] = r.do(step, running[step.process])
-			time.Sleep(step.pause)
-		}
-		r.clients.Wait()
-		running[0].kill()
-		running[1].kill()
+	r := &run{
+		scenario: s, services: services, thorough: thorough, now: origin, models: map[string]any{},
+		tape: map[address][]record{}, probed: map[string]int64{}, reached: tally{}, calls: map[callsOf]int{},
+	}
+	for _, k := range slices.Concat(services...) {
+		k.addModel(r) // Outside the bubbles, because they all use it.
+	}
+	inBubble(t, r.now, func() { r.stop(r.start("", newest)) }) // A view that is registered after a trim would miss entries.
+	for left := &s; left != nil; {
+		inBubble(t, r.now.Add(-r.behind), func() { left = r.playUntilShift(*left) })
+	}
+	r.behind = 0
+	inBubble(t, r.now, func() {
 		rollback := r.start("rollback", setup{})
 		_ = r.readAll(rollback) // The oldest build may fail, but must not return a wrong state.
 		rollback.kill()
-		for round, due := 0, r.began; round < timerRounds && !due.IsZero(); round++ {
+		for round, due := 0, r.now; round < timerRounds && !due.IsZero(); round++ {
 			time.Sleep(time.Until(due) - 10*time.Second) // With no process running, this costs nothing.
 			due = r.finish(due)
 		}
-		time.Sleep(patience) // Goroutines of killed processes need time to end.
-		synctest.Wait()
-		r.judge()
+		r.stop()
 	})
+	if r.spun > 0 {
+		r.history = r.history[:r.spun]
+	} else {
+		r.judge(t)
+	}
 	return r
+}
+
+// playUntilShift runs two processes up to the next shift of the clock. It returns what is then left of s, or nil.
+func (r *run) playUntilShift(s scenario) *scenario {
+	running := []*process{r.start("p1", s.setups[0]), r.start("p2", s.setups[1])}
+	for i, step := range s.steps {
+		if stagger("step"); step.action == shift {
+			by, what := shifts[step.n%len(shifts)], "pauses"
+			if by > 0 {
+				r.note(running[0].name, picture.Crash, "", "both processes restart after %v", by)
+			} else {
+				what = "slow clocks"
+				r.note(running[0].name, picture.Crash, "", "both processes restart with clocks %v behind", -by)
+			}
+			r.count(faultsRow, what)
+			r.stop(running...)
+			r.now, r.behind, r.skew = r.now.Add(max(by, 0)), max(-by, 0), max(r.skew, -by)
+			return &scenario{[2]setup{running[0].setup, running[1].setup}, s.steps[i+1:]}
+		}
+		running[step.process] = r.do(step, running[step.process])
+		time.Sleep(step.pause)
+	}
+	r.clients.Wait()
+	r.stop(running...)
+	return nil
+}
+
+// stop kills the processes, and prepares the end of the bubble.
+func (r *run) stop(running ...*process) {
+	synctest.Wait()
+	for _, p := range running {
+		p.kill()
+	}
+	r.now = time.Now().Add(r.behind)
+	time.Sleep(patience) // Goroutines of killed processes need time to end.
+	r.clients.Wait()
 }
 
 var newest = setup{build: 1 << 30}
 
 func (r *run) start(name string, s setup) *process {
-	s.plan.Hook = func(e faults.Event) { r.noteFault(name, e) }
-	p := &process{name: name, setup: s, faults: faults.New(s.plan), services: map[string]instance{}}
-	p.db = goferry.WithFaults(database{r, name, s.failTrims}, p.faults)
+	p := &process{name: name, setup: s, services: map[string]instance{}}
+	// Every call takes some time, and a different one in each process, so that few end at the same instant.
+	plan, latency := s.plan, faults.Latency{Min: time.Microsecond, Max: s.latency + 100*time.Microsecond}
+	plan.Read.Latency, plan.List.Latency, plan.Commit.Latency, plan.Clear.Latency = latency, latency, latency, latency
+	plan.Seed, plan.ByTime, plan.LateBy = plan.Seed+100*uint64(len(r.started)), true, -1
+	plan.Hook = func(e faults.Event) { r.observe(p, e) }
+	p.faults = faults.New(plan)
+	p.db = goferry.WithFaults(database{r, p}, p.faults)
 	for _, builds := range r.services {
-		if opened, err := builds[min(s.build, len(builds)-1)].open(r, p); err == nil {
+		if opened, err := p.buildOf(builds).open(r, p); err == nil {
 			p.services[builds[0].name()] = opened
 		} else if s.build == newest.build {
 			r.fail(opens, "%v", err)
@@ -182,7 +234,10 @@ func (r *run) start(name string, s setup) *process {
 	return p
 }
 
+func (s setup) buildOf(builds []Service) Service { return builds[min(s.build, len(builds)-1)] }
+
 func (p *process) kill() {
+	p.killed.Store(true)
 	p.faults.Crash()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -196,28 +251,30 @@ func (r *run) do(s step, p *process) *process {
 	a, client := s.request.address, func(context.Context, instance) {}
 	switch s.action {
 	case submit:
+		s.request.id = fmt.Sprint("r", 1+len(slices.DeleteFunc(slices.Clone(r.requests), func(q request) bool { return q.address != a })))
 		r.requests, s.n = append(r.requests, s.request), 0
 		fallthrough
 	case retry:
 		if len(r.requests) > 0 {
-			n := len(r.requests) - s.n%len(r.requests)
-			id, request := fmt.Sprint("r", n), r.requests[n-1]
-			r.note(p.name, picture.Other, "", "submit %v %s %s", request.address, id, show(request.command))
-			a, client = request.address, func(ctx context.Context, i instance) { _ = i.submit(ctx, id, request) }
+			request := r.requests[len(r.requests)-1-s.n%len(r.requests)]
+			r.note(p.name, picture.Other, "", "submit %v %s %s", request.address, request.id, show(request.command))
+			a, client = request.address, func(ctx context.Context, i instance) { _ = i.submit(ctx, request) }
 		}
 	case read:
 		client = func(ctx context.Context, i instance) { _ = i.read(ctx, a) }
 	case trim:
-		if r.last(a.service).migrates() {
+		if r.build(a.service, newest).migrates() {
 			client = func(ctx context.Context, i instance) { i.shorten(ctx, a, s.n%2 == 1) }
 		}
 	case restart:
 		p.kill()
 		r.note(p.name, picture.Crash, "", "restart")
+		r.count(faultsRow, "restarts")
 		return r.start(p.name, s.setup)
 	case hang:
 		op, wait := []faults.Op{faults.Commit, faults.Clear, faults.Read}[s.n%3], []time.Duration{300, 5000, 300, 40_000}[s.n/3]*time.Millisecond
 		r.note(p.name, picture.Trouble, "", "each %s of %s hangs for up to %v", opNames[op], a.key, wait)
+		r.count(faultsRow, "hangs")
 		time.AfterFunc(wait, p.faults.Hang(func(o faults.Op, key any) bool { return o == op && key == a.key }))
 	}
 	if i, ok := p.services[a.service]; ok {
@@ -240,9 +297,10 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	for n, request := range r.requests {
-		if err := p.services[request.service].submit(ctx, fmt.Sprint("r", n+1), request); err != nil {
-			r.fail(answered, "r%d: %v", n+1, err)
+	for _, request := range r.requests {
+		stagger("request")
+		if err := p.services[request.service].submit(ctx, request); err != nil {
+			r.fail(answered, "%v %s: %v", request.address, request.id, err)
 		}
 	}
 	for _, old := range r.started {
@@ -252,8 +310,8 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 	var idleAt time.Time
 	for before := int64(-1); before != r.commits.Load(); synctest.Wait() {
 		before, idleAt = r.commits.Load(), time.Now()
-		for name, i := range p.services {
-			if err := i.WaitIdle(ctx); err != nil {
+		for _, name := range slices.Sorted(maps.Keys(p.services)) {
+			if err := p.services[name].WaitIdle(ctx); err != nil {
 				r.fail(idle, "%s: %v", name, err)
 				return due
 			}
@@ -266,9 +324,9 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 }
 
 func (r *run) readAll(p *process) (err error) {
-	for name, i := range p.services {
+	for _, name := range slices.Sorted(maps.Keys(p.services)) {
 		for _, log := range r.logs(name) {
-			err = cmp.Or(err, i.read(context.Background(), address{name, log[0].Key}))
+			err = cmp.Or(err, p.services[name].read(context.Background(), address{name, log[0].Key}))
 		}
 	}
 	return err

@@ -1,9 +1,9 @@
 // Package servicesim property-tests goferry definitions, in virtual time and without a database.
 //
 // [Check] runs random commands through two processes, with throttling, lost replies, late writes,
-// hanging calls, crashes, retries, trims and version changes. A failure names the broken invariant
-// ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded] tests that a definition
-// still reads what its earlier releases have stored.
+// hanging calls, crashes, retries, trims, version changes, long pauses and clocks that go back. A failure
+// names the broken invariant ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded]
+// tests that a definition still reads what its earlier releases have stored.
 package servicesim
 
 import (
@@ -17,7 +17,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -26,15 +25,16 @@ import (
 var replays = 20
 
 // Check runs random histories of the kits, and fails t with a shrunk one that breaks a law. It must
-// not be called from a synctest bubble.
+// not be called from a synctest bubble. It logs what the histories have reached, and fails if a service
+// with a generator never accepted a command.
 //
 // Kits with the same name are builds of one service, oldest first. Each process runs any of them, and
 // the last must finish the work; logs are trimmed only if it has Migrate. A service with one kit gets
 // a second build that differs only in its Version.
 //
 // The flags of rapid set the number of histories and replay a failure. A replay repeats the commands,
-// their timing and the fault rates, but not goroutine scheduling, map order or the jitter of background
-// work. It is therefore tried up to 20 times, and a failure says how often it recurred.
+// faults, latencies and jitter, but not the order of goroutines that wake at the same instant. It is
+// therefore tried up to 20 times, and a failure says how often it recurred.
 func Check(t *testing.T, kits ...Service) {
 	t.Helper()
 	check(t, t, kits)
@@ -42,18 +42,13 @@ func Check(t *testing.T, kits ...Service) {
 
 func check(t *testing.T, tb rapid.TB, kits []Service) {
 	tb.Helper()
-	services := group(kits)
-	for i, builds := range services {
-		if len(builds) == 1 {
-			services[i] = append(builds, builds[0].nextVersion())
-		}
-	}
+	services, reached := upgraded(kits), tally{}
 	var shortest *run
 	defer func() { // Rapid runs the smallest scenario last, and then ends the test.
 		if tb.Helper(); shortest != nil {
 			recurred := 0
 			for range replays {
-				if failureOf(t, services, shortest.scenario, 1, true) != nil {
+				if failureOf(t, services, shortest.scenario, 1, true, tally{}) != nil {
 					recurred++
 				}
 			}
@@ -67,25 +62,47 @@ func check(t *testing.T, tb rapid.TB, kits []Service) {
 		s := scenarios.Draw(rt, "scenario")
 		failed, known := results[fmt.Sprint(s)]
 		if !known && replaying && len(results) == 0 {
-			failed = failureOf(t, services, s, replays, true)
+			failed = failureOf(t, services, s, replays, true, reached)
 		} else if !known {
-			failed = failureOf(t, services, s, 1, shortest != nil)
+			failed = failureOf(t, services, s, 1, shortest != nil, reached)
 		}
 		if results[fmt.Sprint(s)] = failed; failed != nil {
 			shortest = failed
 			rt.FailNow()
 		}
 	})
+	tb.Logf("servicesim: %d histories reached:%s", len(results), reached.text(services))
+	for _, k := range kits {
+		if k.requests() != nil && reached[[2]string{k.name(), "accepted"}] == 0 {
+			tb.Errorf("servicesim: %q never accepted a command, so little was tested.\nTo fix: Generate commands that decide accepts, starting from the zero state.", k.name())
+			break
+		}
+	}
 }
 
-// failureOf returns a run of s that breaks a law, or nil.
-func failureOf(t *testing.T, services [][]Service, s scenario, tries int, thorough bool) *run {
+// failureOf returns a run of s that breaks a law, or nil. It adds its runs to reached.
+func failureOf(t *testing.T, services [][]Service, s scenario, tries int, thorough bool, reached tally) *run {
 	for range tries {
-		if r := play(t, services, s, thorough); r.broken != nil {
+		r := play(t, services, s, thorough)
+		for what, n := range r.reached {
+			reached[what] += n
+		}
+		if r.broken != nil {
 			return r
 		}
 	}
 	return nil
+}
+
+// upgraded is group with a second build for each service that has one.
+func upgraded(kits []Service) [][]Service {
+	services := group(kits)
+	for i, builds := range services {
+		if len(builds) == 1 {
+			services[i] = append(builds, builds[0].nextVersion())
+		}
+	}
+	return services
 }
 
 // group returns the builds of each service.
@@ -160,7 +177,7 @@ func checkFile(t *testing.T, k Service, path string) error {
 		a := address{k.name(), rec.Key}
 		r.tape[a] = append(r.tape[a], rec)
 	}
-	if synctest.Test(t, func(*testing.T) { k.checkStates(r, true) }); r.broken != nil {
+	if inBubble(t, time.Time{}, func() { k.checkStates(r, true) }); r.broken != nil {
 		return r.broken
 	}
 	return err

@@ -1,24 +1,23 @@
 package servicesim
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/callctx"
 )
 
 func TestMain(m *testing.M) {
@@ -28,13 +27,14 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// reports keeps the failures of a test that is meant to fail.
+// reports keeps the output of a test that is meant to fail.
 type reports struct {
 	*testing.T
-	text string
+	text, log string
 }
 
 func (r *reports) Errorf(format string, args ...any) { r.text += fmt.Sprintf(format, args...) + "\n" }
+func (r *reports) Logf(format string, args ...any)   { r.log += fmt.Sprintf(format, args...) + "\n" }
 func (r *reports) Failed() bool                      { return r.text != "" }
 func (r *reports) FailNow()                          { runtime.Goexit() }
 
@@ -44,7 +44,7 @@ func reportOf(t *testing.T, kits ...Service) string {
 	var wg sync.WaitGroup
 	wg.Go(func() { check(t, r, kits) })
 	wg.Wait()
-	return r.text
+	return r.text + r.log
 }
 
 func wantText(t *testing.T, got string, patterns ...string) {
@@ -56,99 +56,50 @@ func wantText(t *testing.T, got string, patterns ...string) {
 	}
 }
 
-var small, errFull = rapid.IntRange(1, 3), goferry.Rejection("full")
-
 func echo[S, C any](_ S, command C) ([]C, error) { return []C{command}, nil }
 
-func sum(total, n int) int { return total + n }
-
-func evolving[S any](evolve func(S, int) S) *Kit[S, int, int] {
-	return For(goferry.Define("s", echo[S, int], evolve), small)
+func setFlag(t *testing.T, name, value string) {
+	old := flag.Lookup(name).Value.String()
+	must(0, flag.Set(name, value))
+	t.Cleanup(func() { must(0, flag.Set(name, old)) })
 }
 
-// lending has the key a lend to b, which refuses anything but 1 with the given error.
-func lending(refusal error, compensate bool) Service {
-	d := goferry.Define("s", func(_, n int) ([]int, error) {
-		if n < -1 {
-			return nil, refusal
+var histories = flag.String("histories", "100", "the number of histories of TestACorrectServicePasses")
+
+func TestACorrectServicePasses(t *testing.T) {
+	setFlag(t, "rapid.checks", *histories)
+	Check(t, mistake("").build(0), mistake("").build(1))
+}
+
+func TestReplaysRepeatTheirLogs(t *testing.T) {
+	const steady = mistake("decide is not random")
+	kits, repeated := []Service{steady.build(0), steady.build(1)}, 0
+	for seed := range 50 {
+		s := scenariosOf(requestsOf(kits)).Example(seed)
+		logs := func() any { return encode(play(t, upgraded(kits), s, false).logs("s")) }
+		if first := logs(); first == logs() {
+			repeated++
 		}
-		return []int{n}, nil
-	}, sum)
-	d.Messages = func(_ string, n int) []goferry.Message[int, int] {
-		if n < 0 {
-			return nil
-		}
-		return []goferry.Message[int, int]{{To: "b", Command: -n, IfRejected: map[bool][]int{true: {-n}}[compensate]}}
 	}
-	k := For(d, small)
-	k.Keys, k.Invariant = []string{"a"}, func(o Outcome) error {
-		if states := k.States(o); states["a"]+states["b"] != 0 {
-			return fmt.Errorf("unbalanced: %v", states)
-		}
-		return nil
+	if t.Logf("%d of 50 scenarios repeated their logs", repeated); repeated < 45 {
+		t.Error("want at least 45")
 	}
-	return k
 }
 
-func counting() Service {
-	k := evolving(sum)
-	k.View = func() (func(context.Context, goferry.Entry[int]) error, func() any) {
-		var mu sync.Mutex
-		counts := map[string]int{}
-		return func(_ context.Context, e goferry.Entry[int]) error {
-			mu.Lock()
-			defer mu.Unlock()
-			counts[e.Key]++
-			return nil
-		}, func() any { return counts }
-	}
-	return k
-}
-
-type hidden struct {
-	Used bool `json:"-"`
-}
-
-func once(h hidden, n int) ([]int, error) {
-	if h.Used {
-		return nil, errFull
-	}
-	return []int{n}, nil
-}
-
-// L120.
-func TestMistakesAreNamed(t *testing.T) {
-	inAny := func(s [1]any, n int) [1]any { total, _ := s[0].(int); return [1]any{total + n} }
-	for name, test := range map[string]struct {
-		kits []Service
-		law  law
-	}{
-		"clock":            {[]Service{evolving(func(_, _ int) int { return time.Now().Year() })}, timeless},
-		"map order":        {[]Service{evolving(func(m, n int) int { return slices.Collect(maps.Keys(map[int]bool{m: true, n: true}))[0] })}, deterministic},
-		"number in an any": {[]Service{evolving(inAny)}, storable},
-		"unstored field":   {[]Service{For(goferry.Define("s", once, func(hidden, int) hidden { return hidden{true} }), small)}, storable},
-		"panic":            {[]Service{evolving(func(m map[int]int, n int) map[int]int { m[n]++; return m })}, answered},
-		"counting view":    {[]Service{counting()}, idempotent},
-		"no compensation":  {[]Service{lending(errFull, false)}, compensated},
-		"plain error":      {[]Service{lending(errors.New("full"), true)}, idle},
-		"same Version":     {[]Service{evolving(sum), evolving(func(total, n int) int { return total - n })}, folded},
-	} {
-		t.Run(name, func(t *testing.T) {
-			wantText(t, reportOf(t, test.kits...), `law "`+test.law.name+`" broken`, regexp.QuoteMeta(test.law.fix), `submit s/. r1`)
-		})
-	}
+func TestOtherBubblesKeepRandomJitter(t *testing.T) {
+	inBubble(t, origin, func() { assert.Equal(t, callctx.Jitter(), drawNow("jitter")) })
+	synctest.Test(t, func(t *testing.T) { assert.Equal(t, callctx.Jitter() == drawNow("jitter"), false) })
 }
 
 func TestAFailureShrinksAndIsDrawn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("shrinks")
 	}
-	must(0, flag.Set("rapid.shrinktime", "5m"))
-	defer flag.Set("rapid.shrinktime", "1ms")
-	got := reportOf(t, lending(errFull, false))
-	wantText(t, got, `(?m)^3 .* commit s/b #0 from a -2 -> full .*\nPicture: `, `-rapid.seed=\d+`, "recurred in 2 of 2")
+	setFlag(t, "rapid.shrinktime", "5m")
+	got := reportOf(t, mistake("overdraft").build(0))
+	wantText(t, got, `(?m)^[2-6] .*\nPicture: `, `-rapid.seed=\d+`, "recurred in 2 of 2")
 	_, path, _ := strings.Cut(got, "Picture: ")
-	wantText(t, string(must(os.ReadFile(strings.Fields(path)[0]))), "Law broken: the invariant holds", "submit s/a r1 2")
+	wantText(t, string(must(os.ReadFile(strings.Fields(path)[0]))), "Law broken: the invariant holds", "submit s/a r1")
 }
 
 // L120.
