@@ -35,6 +35,7 @@ const (
 type locks struct {
 	waiter sync.Mutex // Held by the write that waits in the server.
 	polls  *share.Group[row]
+	tries  *share.Gate  // For the retries of writes without a group, which cannot poll.
 	found  atomic.Int64 // When a write was last blocked, in Unix nanoseconds.
 }
 
@@ -127,7 +128,7 @@ func pinWithin(lock time.Duration) statement {
 
 // isBlocked reports whether a write has certainly failed, and only for the moment.
 func isBlocked(err error) bool {
-	return err != nil && !errors.Is(err, backends.ErrUnknown) && (isLockTimeout(err) || errors.Is(err, errRowLocked))
+	return err != nil && !errors.Is(err, backends.ErrUnknown) && (isLockTimeout(err) || errors.Is(err, errRowLocked) || errors.Is(err, share.ErrBusy))
 }
 
 // aroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if the server names

@@ -170,6 +170,44 @@ func TestSharedFailureAffectsOneKey(t *testing.T) {
 	}
 }
 
+// L122: the server names the statement that fails a transaction of 32 keys. Only its key is set apart, and
+// the others stay together.
+func TestL122FailedTransactionStaysShared(t *testing.T) {
+	t.Parallel()
+	s := onFourConnections(t, storetest.Patience)
+	submit(t, s.pipelineOf(inBatch), 32, "a")
+	run(t, admin, s.db.In("DELETE FROM SCHEMA.shown; UPDATE SCHEMA.mark SET shown = 0, behind = true, stall = 'outage'; ALTER TABLE SCHEMA.shown ADD CHECK (key <> '7')"))
+	s.db.ShareMoves(32)
+	before := s.db.Stats().Transactions
+	concurrently(32, func(key int) error {
+		_, err := s.pipelineOf(inBatch.Strict()).Resume(t.Context(), fmt.Sprint(key))
+		return err
+	})
+	s.wantRows(t, 31)
+	after := s.db.Engine("test").Sharing()
+	wantText(t, "1 5", after.KeysApart, after.Transactions-before) // Merged, unmerged, the others, the key, its stall.
+}
+
+// Both types of view get the configured time inside a commit.
+func TestViewTimeout(t *testing.T) {
+	t.Parallel()
+	config := newSchema(t)
+	config.ViewTimeout = time.Minute
+	s := newShownLogs(open(t, admin, config))
+	for key, view := range []shownView{
+		projected.InTx("kit", func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
+			_, err := tx.Exec(ctx, "SELECT pg_sleep(1.5)")
+			return err
+		}),
+		projected.InTx("kit", func(_ *shownLogs, _ context.Context, b *postgres.Batch, _ string, _ entries) error {
+			b.Queue("SELECT pg_sleep(2.1)")
+			return nil
+		}),
+	} {
+		wantText(t, "1", must(view.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog))).Marks[0].Shown)
+	}
+}
+
 // One transaction has a stale commit, two commits with the same fence, and one whose view is behind.
 func TestSharedConflicts(t *testing.T) {
 	t.Parallel()

@@ -72,9 +72,11 @@ func (s sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool)
 	}
 	// A catch-up that is merely too long is halved until it fits. Otherwise a slow view would make no progress.
 	tooLong := s.class != share.Current && errors.Is(cause, context.DeadlineExceeded)
+	// And however long it has queued, it gets the retry that names the culprit.
+	expire := s.class == share.Current || retry && !tooLong
 	errs = make([]error, len(batch))
 	for i, op := range batch {
-		if !tooLong && time.Now().After(op.expires) {
+		if expire && time.Now().After(op.expires) {
 			errs[i] = errViewBlocked
 		}
 	}

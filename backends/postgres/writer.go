@@ -225,7 +225,14 @@ func (d *DB) transact(ctx context.Context, statements ...statement) error {
 	if lockTimeoutOf(ctx) != 0 {
 		return once(ctx)
 	}
-	return d.despiteLocks(ctx, once, func() error { return once(withLockTimeout(ctx, briefLock)) })
+	briefly, first := func() error { return once(withLockTimeout(ctx, briefLock)) }, true
+	return d.despiteLocks(ctx, once, func() error {
+		if first {
+			first = false
+			return briefly()
+		}
+		return d.locks.tries.Run(ctx, share.Current, silence, briefly)
+	})
 }
 
 // connected gives f a connection for a transaction.
