@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -32,24 +33,46 @@ func (tx sharedTx) slices(byWrite [][]statement) [][]statement {
 // sharedWrite begins a transaction and clears the errors of the operations that it has written.
 type sharedWrite[T any] = func(ctx context.Context, tx sharedTx, ops []T, batches [][]Batch, errs []error) error
 
+// newSharing returns the function of a group of v.
+func newSharing[T rowWrite](v *sharedView, class share.Class, write sharedWrite[T]) func(context.Context, []sharedOp[T]) []error {
+	return (&sharing[T]{sharedView: v, class: class, write: write}).run
+}
+
 // sharing runs the batches of one group of a view.
 type sharing[T rowWrite] struct {
 	*sharedView
-	class share.Class
-	write sharedWrite[T]
+	class   share.Class
+	write   sharedWrite[T]
+	failing atomic.Bool // The last transaction was rolled back.
 }
 
 var errViewBlocked = &backends.Error{Class: backends.ErrRefused, Err: errors.New("the transactions that the keys of the view share keep failing or timing out")}
 
-func (s sharing[T]) run(ctx context.Context, batch []sharedOp[T]) []error {
+// run holds one slot for batch and all its retries.
+func (s *sharing[T]) run(ctx context.Context, batch []sharedOp[T]) []error {
 	return together(ctx, s.DB, batch, func(ctx context.Context, part []sharedOp[T], errs []error) error {
-		copy(errs, s.runFree(ctx, part, false))
-		return nil
+		wait := slices.MinFunc(part, func(a, b sharedOp[T]) int { return cmp.Compare(a.wait, b.wait) }).wait
+		return s.inSlot(ctx, s.class, wait, func() error {
+			// While transactions fail, a write that has queued for long would only queue up more behind it.
+			copy(errs, share.Retry(part, expired(part, s.failing.Load()), nil, func(fresh []sharedOp[T]) []error { return s.runFree(ctx, fresh, false) }))
+			return nil
+		})
 	})
 }
 
+// expired returns errViewBlocked for the writes that have expired, if apply is set, and nil for the others.
+func expired[T rowWrite](batch []sharedOp[T], apply bool) []error {
+	errs := make([]error, len(batch))
+	for i, op := range batch {
+		if apply && time.Now().After(op.expires) {
+			errs[i] = errViewBlocked
+		}
+	}
+	return errs
+}
+
 // runFree is runAll without the writes whose rows are locked, which get errRowLocked.
-func (s sharing[T]) runFree(ctx context.Context, batch []sharedOp[T], retry bool) []error {
+func (s *sharing[T]) runFree(ctx context.Context, batch []sharedOp[T], retry bool) []error {
 	if !s.locks.wary() {
 		return s.runAll(ctx, batch, retry)
 	}
@@ -58,9 +81,9 @@ func (s sharing[T]) runFree(ctx context.Context, batch []sharedOp[T], retry bool
 
 // runAll runs batch in one transaction. If that is rolled back, it runs again without the write that the
 // server has named, or else in halves. Only a write that was named or has failed by itself gets errRunAlone.
-func (s sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool) []error {
+func (s *sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool) []error {
 	errs, cause := s.attempt(ctx, batch, retry)
-	if cause == nil {
+	if s.failing.Store(cause != nil); cause == nil {
 		return errs
 	}
 	queued, inView := errors.AsType[*queuedError](cause)
@@ -70,16 +93,10 @@ func (s sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool)
 	} else if isLockTimeout(cause) || isState(cause, "40P01") {
 		s.lastLockFailure.Store(time.Now().Unix())
 	}
-	// A catch-up that is merely too long is halved until it fits. Otherwise a slow view would make no progress.
+	// A catch-up always gets the retry that names the culprit. One that is merely too long is halved until
+	// it fits, or a slow view would make no progress.
 	tooLong := s.class != share.Current && errors.Is(cause, context.DeadlineExceeded)
-	// And however long it has queued, it gets the retry that names the culprit.
-	expire := s.class == share.Current || retry && !tooLong
-	errs = make([]error, len(batch))
-	for i, op := range batch {
-		if expire && time.Now().After(op.expires) {
-			errs[i] = errViewBlocked
-		}
-	}
+	errs = expired(batch, s.class == share.Current || retry && !tooLong)
 	culprit := -1
 	if inView && retry {
 		culprit = queued.slice % len(batch)
@@ -103,27 +120,25 @@ func (s sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool)
 // attempt runs one transaction, and returns the errors of its writes or why it was rolled back. The COMMIT
 // has its own round trip, so that whatever a view's statements do, including hanging or ending the session,
 // nothing is written.
-func (s sharing[T]) attempt(ctx context.Context, batch []sharedOp[T], retry bool) (errs []error, rolledBack error) {
-	ops, batches, wait, run := make([]T, len(batch)), make([][]Batch, len(batch)), maxTimeout, maxTimeout
+func (s *sharing[T]) attempt(ctx context.Context, batch []sharedOp[T], retry bool) (errs []error, rolledBack error) {
+	ops, batches, run := make([]T, len(batch)), make([][]Batch, len(batch)), maxTimeout
 	for i, shared := range batch {
-		ops[i], batches[i], wait, run = shared.op, shared.batches, min(wait, shared.wait), min(run, shared.run)
+		ops[i], batches[i], run = shared.op, shared.batches, min(run, shared.run)
 	}
 	errs = slices.Repeat([]error{errLoneConflict}, len(batch))
-	err := s.inSlot(ctx, s.class, wait, func() error {
-		ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.config.Timeout)
+	defer cancel()
+	err := s.connected(ctx, func(conn *pgx.Conn) error {
+		limited, cancel := context.WithTimeout(ctx, run)
 		defer cancel()
-		return s.connected(ctx, func(conn *pgx.Conn) error {
-			limited, cancel := context.WithTimeout(ctx, run)
-			defer cancel()
-			err := s.write(limited, sharedTx{conn, s.class, retry}, ops, batches, errs)
-			if err == nil {
-				return send(ctx, conn, s.restoreAndCommit(conn)...)
-			}
-			if !errors.Is(err, errLoneConflict) {
-				rolledBack = err
-			}
-			return err
-		})
+		err := s.write(limited, sharedTx{conn, s.class, retry}, ops, batches, errs)
+		if err == nil {
+			return send(ctx, conn, s.restoreAndCommit(conn)...)
+		}
+		if !errors.Is(err, errLoneConflict) {
+			rolledBack = err
+		}
+		return err
 	})
 	for i, op := range ops {
 		if errs[i] = cmp.Or(err, errs[i]); errs[i] == nil && s.class == share.Apart {

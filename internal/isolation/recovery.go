@@ -157,13 +157,18 @@ func (l *load) wantRecovery(from string) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), 30*time.Second)
 	defer cancel()
 	reporter, _ := durable.As[durable.SharingReporter](l.site.DB.Kind(l.pipeline.Name))
-	for last := "fewer than 300 commands"; ; {
-		committed, projected, failed, before := l.committed.Load(), l.projected.Load(), l.failed.Load(), reporter.Sharing()
-		for l.committed.Load() < committed+300 {
+	last := "too few commands"
+	await := func(committed int64) {
+		for l.committed.Load() < committed {
 			if schedule.Sleep(ctx, 50*time.Millisecond) != nil {
 				l.t.Fatalf("%s: no recovery within 30 s: %s", from, last)
 			}
 		}
+	}
+	await(l.committed.Load() + loadKeys) // The commands that the fault has held up say nothing about later ones.
+	for {
+		committed, projected, failed, before := l.committed.Load(), l.projected.Load(), l.failed.Load(), reporter.Sharing()
+		await(committed + 300)
 		committed, projected, failed = l.committed.Load()-committed, l.projected.Load()-projected, l.failed.Load()-failed
 		after, backlog := reporter.Sharing(), l.backlog(ctx)
 		writes, transactions := after.Writes-before.Writes, after.Transactions-before.Transactions
