@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,11 +90,12 @@ func batches(keys int) func(scene) {
 	}
 }
 
-// L104: keys that fail, panic or never return hold back only themselves.
+// L104: keys that fail or panic hold back only themselves, and one that hangs only those in its call.
 func stuckBatches(s scene) {
 	b, fixed := &broker{scene: s, next: map[string]int64{}}, make(chan struct{})
 	fix := sync.OnceFunc(func() { close(fixed) })
 	defer fix()
+	var hangs atomic.Bool
 	service := open(s, counter(goferry.BatchSubscription("broker", func(ctx context.Context, entries []entry) error {
 		for i, e := range entries {
 			select {
@@ -106,6 +108,7 @@ func stuckBatches(s scene) {
 				case "panics0":
 					panic("poison")
 				case "hangs0":
+					hangs.Store(true)
 					<-fixed
 				}
 			}
@@ -113,7 +116,14 @@ func stuckBatches(s scene) {
 		return b.publish(ctx, entries)
 	})))
 	for i, stuck := range []string{"fails", "panics", "hangs"} {
-		_, errs := service.SubmitAll(s.Context(), append(records(fmt.Sprint(i, "/"), 20, 10), records(stuck, 2, 1)...))
+		requests := records(stuck, 2, 1)
+		if stuck == "hangs" {
+			_, errs := service.SubmitAll(s.Context(), requests)
+			s.wantErr(errors.Join(errs...), nil)
+			s.await("the call that hangs", hangs.Load)
+			requests = nil
+		}
+		_, errs := service.SubmitAll(s.Context(), append(records(fmt.Sprint(i, "/"), 20, 10), requests...))
 		s.wantErr(errors.Join(errs...), nil)
 		began := time.Now()
 		s.await("the keys beside one that "+stuck, func() bool { n, _ := b.received(); return n == 20*(i+1) })
