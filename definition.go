@@ -90,7 +90,7 @@ func (d Definition[S, C, E]) withDefaults() Definition[S, C, E] {
 	d.Lanes.Observer = ferry.Observers(d.Lanes.Observer, ferry.LogObserver(d.Logger))
 	if d.Lanes.MaxInFlight == 0 {
 		d.Lanes.MaxInFlight = 256 // Stores group the commits of many keys.
-		// Otherwise package ferry takes that for an explicit, strict limit.
+		// A MaxInFlight of the user's may protect the store, so it stays strict unless StallAfter is set too.
 		d.Lanes.StallAfter = cmp.Or(d.Lanes.StallAfter, 250*time.Millisecond)
 	}
 	if d.Lanes.Values == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,6 +67,44 @@ func TestSlowCommandsOfOneKeyMakeProgress(t *testing.T) {
 		}
 		callers.Wait()
 		wantState(t, s, "k", 600)
+	})
+}
+
+// L18 and L86: the store has ten connections. First it manages 25 commands a second, and gets a burst of
+// 3,000 without deadlines. Then it manages 200, and is offered 600.
+func TestAServiceOnAnOverloadedStore(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var latency, succeeded atomic.Int64
+		f, connections := faults.New(faults.Plan{}), make(chan struct{}, 10)
+		s := open(t, goferry.WithFaults(db, f), bank())
+		f.Hang(func(op faults.Op, _ any) bool {
+			if op == faults.Read || op == faults.Commit {
+				connections <- struct{}{}
+				time.Sleep(time.Duration(latency.Load()))
+				<-connections
+			}
+			return false
+		})
+		offer := func(n int, gap, timeout, call time.Duration) int64 {
+			latency.Store(int64(call))
+			var callers sync.WaitGroup
+			for i := range n {
+				callers.Go(func() {
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
+					defer cancel()
+					if _, err := s.Submit(ctx, fmt.Sprint(n, "/", i), "id", Deposit{1}); err == nil {
+						succeeded.Add(1)
+					}
+				})
+				time.Sleep(gap)
+			}
+			callers.Wait()
+			return succeeded.Swap(0)
+		}
+		equal(t, offer(3000, 0, time.Hour, 200*time.Millisecond), 3000)
+		if got := offer(12000, time.Second/600, 5*time.Second, 25*time.Millisecond); got < 4000 {
+			t.Errorf("got %d commands in 20 s of overload, want the 4,000 that the store manages", got)
+		}
 	})
 }
 

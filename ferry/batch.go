@@ -83,7 +83,7 @@ func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Dura
 	}
 	l.stage, l.batch = busy, b
 	f.unanswered.push(&b.node, now)
-	if f.commitsStall {
+	if f.cfg.StallAfter > 0 {
 		f.watch(b.context, now)
 	}
 	f.admit(l)
@@ -138,7 +138,7 @@ func (f *Ferry[K, I, O]) finish(b *batch[K, I, O]) (waiters list[*waiter[K, I, O
 	f.unwatch(b.context)
 	f.resize(b)
 	if b.err == nil {
-		f.noteSuccess(b.context)
+		f.slotQueue.callTime, f.longestRead = f.lastReturn-b.calling.since, 0
 	}
 	wasStalled := b.context.isStalled()
 	f.freeSlot(b.context)

@@ -36,21 +36,21 @@ type Config struct {
 	// excludes calls that are stalled (see StallAfter), are in backoff, or were cancelled during
 	// backoff. Default 64.
 	MaxInFlight int
-	// StallAfter is how long a call may hold its slot. It then continues without one, so that stuck
-	// keys do not block the others. Up to 1,024 calls stall before their commit, and none while the
-	// store is merely overloaded. Up to 4,096 more stall while a pipeline of package projected waits
-	// for its view.
+	// StallAfter, if positive, makes the ferry work around stuck keys and hanging views. Default 0: a
+	// call keeps its slot and its key until it returns, and its callers wait for that.
 	//
-	// The default is 250 ms. But if MaxInFlight is set, by default only the wait for a view stalls,
-	// after one second. With a negative value every call keeps its slot and its key until its view
-	// has returned.
+	// A call that has run for StallAfter continues without a slot, so more than MaxInFlight calls may
+	// reach the store: up to 1,024 more before their commit, and 4,096 more while a pipeline of package
+	// projected waits for its view. Callers near their deadline then get the status Committed, and a
+	// projection may outlive its call. A call that commits only when it returns, or whose environment is
+	// valid only until then, must use [schedule.Holding].
 	StallAfter time.Duration
 	// MaxPausing bounds the number of calls in backoff. A further call is not retried: it fails
 	// with [ErrCrowded] joined with its last failure. A call in backoff takes about 10 KB of
 	// memory, including its callers'. Default a quarter of MaxQueued, at least 1.
 	MaxPausing int
 	// BatchTimeout is how long after the start of a call its context ends. After a batch has timed
-	// out, the batches of its key are smaller until quick ones succeed. Default 30 s.
+	// out, the batches of its key are smaller, and grow again as they succeed. Default 30 s.
 	BatchTimeout time.Duration
 	// CancelGrace is how long a call may take to return once its context has ended. After that its
 	// callers get an unknown outcome. Default 1 s.
@@ -123,10 +123,6 @@ func (c Config) withDefaults() Config {
 	c.MaxQueued = bound(c.MaxQueued, 16384)
 	c.MaxQueuedWeight = bound(c.MaxQueuedWeight, -1)
 	c.MaxQueuedPerKey = bound(c.MaxQueuedPerKey, max(c.MaxQueued/4, 1))
-	if c.MaxInFlight != 0 {
-		c.StallAfter = cmp.Or(c.StallAfter, time.Second)
-	}
-	c.StallAfter = cmp.Or(c.StallAfter, 250*time.Millisecond)
 	c.MaxInFlight = bound(c.MaxInFlight, 64)
 	c.MaxPausing = bound(c.MaxPausing, max(c.MaxQueued/4, 1))
 	c.BatchTimeout = cmp.Or(c.BatchTimeout, 30*time.Second)

@@ -32,7 +32,6 @@ type callContext[K comparable, I, O any] struct {
 
 	watched    node[*callContext[K, I, O]] // in Ferry.watched, or without a value
 	followUp   *followUp                   // that the call is waiting for, or nil
-	slow       bool                        // it has run for Config.StallAfter outside a follow-up
 	unanswered bool                        // its callers were given ErrStillOut
 
 	following atomic.Bool // its follow-up is running, which is inside the ferry even when detached

@@ -22,7 +22,7 @@ const lastCall = 3
 
 func (f *Ferry[K, I, O]) startCountdown(ctx context.Context) countdown {
 	deadline, ok := ctx.Deadline()
-	if !ok {
+	if !ok || f.cfg.StallAfter <= 0 {
 		return countdown{}
 	}
 	left := time.Until(deadline)
@@ -55,24 +55,28 @@ func (cd *countdown) next() {
 // stops waiting for its view. If w is in flight and this is the last call, w takes its provisional
 // answer. Only the goroutine of the caller calls it.
 func (f *Ferry[K, I, O]) nearDeadline(w *waiter[K, I, O], last bool) {
-	var answers func(I) (O, bool)
+	var c *callContext[K, I, O]
 	f.mu.Lock()
 	switch {
 	case w.state == settled || w.gone || w.lane.batch == nil:
 	case w.state != inFlight:
 		f.hurry(w.lane.batch.context)
 	case last:
-		if answers = w.lane.batch.context.provisional(); answers == nil {
-			f.hurry(w.lane.batch.context) // A wrapper has changed the types, so only the call can answer.
-		}
+		c = w.lane.batch.context
 	}
 	f.unlock()
-	if out, known := provisionalAnswer(answers, w.input); known {
-		f.mu.Lock()
-		defer f.unlock()
-		if w.state == inFlight {
-			w.early, w.gone = &out, true
-		}
+	if c == nil {
+		return
+	}
+	out, known := provisionalAnswer(c.provisional(), w.input)
+	f.mu.Lock()
+	defer f.unlock()
+	switch {
+	case w.state != inFlight:
+	case known:
+		w.early, w.gone = &out, true
+	default:
+		f.hurry(c) // Only the call can answer, for example because a wrapper has changed the types.
 	}
 }
 

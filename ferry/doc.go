@@ -17,7 +17,8 @@
 // no order between keys. Ready lanes queue for one of Config.MaxInFlight concurrency slots, so a
 // hot key gets larger batches rather than more of them. When more lanes wait than there are slots,
 // every other dispatch may prefer a lane with a single input. This at most doubles another lane's
-// wait.
+// wait. Under overload, while the first lane's caller would leave before its call returns, the newest
+// lane is served instead.
 //
 // # Results
 //
@@ -54,16 +55,18 @@
 //
 // # Stuck keys
 //
-// A batch that runs for Config.StallAfter gives up its slot, so that stuck keys do not block the
-// others. A view of package projected that hangs fails no caller and holds up no commit: the batch
-// returns Committed and leaves the projection running. [Ferry.Live] detects a deadlock.
+// By default a batch keeps its slot and its key until it returns. With a positive Config.StallAfter, a
+// batch that runs for so long gives up its slot, so that stuck keys do not block the others. A view of
+// package projected that hangs then fails no caller and holds up no commit: the batch returns Committed
+// and leaves the projection running. [Ferry.Live] detects a deadlock.
 //
 // # Backoff
 //
 // A batch releases its slot during [schedule.Pause], which fold and projected use between retries,
 // so up to Config.MaxPausing failing keys do not block the others. A retry must queue for a slot.
 // A batch that holds a shared resource, such as a pooled connection, must use [schedule.Holding]
-// to avoid deadlock. It then also waits for its projection, which may be using that resource.
+// to avoid deadlock. Its callers then get no result before it has returned, and its projection never
+// outlives it.
 //
 // # Cost
 //

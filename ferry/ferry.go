@@ -3,6 +3,7 @@ package ferry
 import (
 	"context"
 	"errors"
+	"math"
 	"reflect"
 	"sync"
 	"time"
@@ -20,13 +21,12 @@ type Ferry[K comparable, I, O any] struct {
 	weigh func(I) int
 	call  func(context.Context, K, []I) ([]O, error)
 
-	clock        clock
-	commitsStall bool      // Config.StallAfter applies to whole calls, not only to their follow-ups
-	noValues     bool      // Config.Values is NoValues, which needs no list of the callers
-	checkHash    bool      // a K may hold a value that cannot be hashed
-	waiterPool   sync.Pool // of *waiter
-	batchPool    sync.Pool // of *batch
-	timerPool    sync.Pool // of *time.Timer, stopped
+	clock      clock
+	noValues   bool      // Config.Values is NoValues, which needs no list of the callers
+	checkHash  bool      // a K may hold a value that cannot be hashed
+	waiterPool sync.Pool // of *waiter
+	batchPool  sync.Pool // of *batch
+	timerPool  sync.Pool // of *time.Timer, stopped
 
 	// mu guards the fields below, and those of all lanes, waiters and batches unless they say
 	// otherwise. It is never held while a function of the user runs, because that may block, panic
@@ -58,7 +58,7 @@ type Ferry[K comparable, I, O any] struct {
 	watched          timeline[*callContext[K, I, O]] // of callsOut: those that checkStall has yet to see
 	stalledCommits   int                             // of callsOut
 	stalledFollowUps int                             // of callsOut
-	congestedUntil   time.Duration                   // no commit stalls before then
+	longestRead      time.Duration                   // of those since a call last succeeded
 	detached         map[K]*followUp                 // still running, although their calls have returned
 	hangs            int                             // follow-ups found hanging since one last succeeded
 	setbacks         setbacks[K]
@@ -118,7 +118,6 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 	if f.cfg.BatchTimeout > 0 && f.cfg.CancelGrace >= 0 && longest > 0 {
 		f.unanswered = timeline[*batch[K, I, O]]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: longest, due: f.abandon}
 	}
-	f.commitsStall = cfg.StallAfter > 0 || cfg.StallAfter == 0 && cfg.MaxInFlight == 0
 	f.watched = timeline[*callContext[K, I, O]]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: f.cfg.StallAfter, due: f.checkStall}
 	f.setbacks.byKey = map[K]*keptSetback[K]{}
 	f.setbacks.expiry = timeline[K]{mu: &f.mu, unlock: f.unlock, clock: f.clock, stay: setbackLife, due: f.setbacks.forget}
@@ -136,8 +135,8 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 // withdrawn. If ctx ends later, Submit returns at once and the outcome is unknown. A result that is
 // ready when ctx ends is returned.
 //
-// If a pipeline of package projected has committed the input and still waits for its view, Submit
-// returns the status Committed shortly before the deadline of ctx.
+// With Config.StallAfter, if a pipeline of package projected has committed the input and still waits
+// for its view, Submit returns the status Committed shortly before the deadline of ctx.
 func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
 	w, err := f.enqueue(ctx, input, nil)
 	if err == nil && !f.awaitRoom(w) {
@@ -251,6 +250,10 @@ func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I
 	}
 	w := f.waiterPool.Get().(*waiter[K, I, O])
 	w.ctx, w.input, w.weight, w.node.since = ctx, input, weight, f.clock.now()
+	w.deadline = math.MaxInt64
+	if deadline, ok := ctx.Deadline(); ok {
+		w.deadline = deadline.Sub(f.clock.began)
+	}
 	return w, key, nil
 }
 

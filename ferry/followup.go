@@ -2,10 +2,10 @@ package ferry
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/goferry/goferry/internal/callctx"
-	"github.com/goferry/goferry/schedule"
 )
 
 // A follow-up is what a call does after its commit: the projection of a view. It runs in its own
@@ -19,7 +19,10 @@ import (
 //   - It is expected to hang, because the key's last one did, or the last hangStreak of all keys.
 //     Then it is a probe, for which the call waits only briefly.
 //
-// While a key has a detached follow-up, its calls skip theirs, and a sweeper does the work.
+// While a key has a detached follow-up, its calls skip theirs, and a sweeper does the work. Their commits
+// defeat the projection of a record, so the next one gets a turn without any: see attemptFailed.
+//
+// All of this needs a positive Config.StallAfter.
 const (
 	hangAfter     = 5 * time.Second // A follow-up that fails or is abandoned after this long has hung.
 	hangStreak    = 8
@@ -29,19 +32,26 @@ const (
 
 // followUp is guarded by Ferry.mu, until released is closed.
 type followUp struct {
-	began    time.Duration
-	probe    bool
-	detached bool
-	cancel   context.CancelFunc
-	released chan struct{} // closed when it has returned or is detached
+	began     time.Duration
+	turn      time.Duration // It is not detached earlier.
+	probe     bool
+	detached  bool
+	overtaken bool // The key has committed since it was detached.
+	lost      bool // It has failed since then, without hanging.
+	cancel    context.CancelFunc
+	released  chan struct{} // closed when it has returned or is detached
+	previous  *followUp     // a lost one that it replaces, until that has returned
+	returned  chan struct{} // made by the one that replaces it
 }
 
+// CanDetach implements [callctx.Teller].
+func (c *callContext[K, I, O]) CanDetach() bool { return c.ferry.cfg.StallAfter > 0 }
+
 // FollowUp implements [callctx.Teller].
-func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work func(context.Context) error) callctx.Progress {
+func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) callctx.Progress {
 	f := c.ferry
-	// Under schedule.Holding the work may use a resource that is valid only during the call.
-	if f.cfg.StallAfter < 0 || ctx.Err() != nil || ctx.Value(schedule.SlotKey{}) == nil {
-		_ = work(ctx)
+	if ctx.Err() != nil {
+		_ = work(ctx, func(bool) {})
 		return callctx.Finished
 	}
 	own, cancel := outlasting(ctx)
@@ -52,15 +62,24 @@ func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work func(context.C
 		if skip {
 			return callctx.Skipped
 		}
-		_ = work(ctx)
+		_ = work(ctx, func(bool) {})
 		return callctx.Finished
 	}
 	c.following.Store(true)
 	go func() {
 		defer f.workers.alive.Done()
 		err := ErrGoexit
-		defer func() { f.endFollowUp(c, key, u, err != nil, isTimeout(own.Err())) }()
-		err = work(own)
+		defer func() {
+			cancelled := errors.Is(own.Err(), context.Canceled) && errors.Is(err, context.Canceled)
+			if unheard := f.endFollowUp(c, key, u, err != nil, isTimeout(own.Err())); unheard && err != nil && !cancelled {
+				f.cfg.Observer.projectionFailed(key, err)
+			}
+		}()
+		if u.previous != nil {
+			<-u.previous.returned
+			u.previous = nil
+		}
+		err = work(own, func(conflict bool) { f.attemptFailed(key, u, conflict) })
 	}()
 	f.awaitFollowUp(ctx, c, u)
 	if u.detached {
@@ -88,10 +107,22 @@ func (f *Ferry[K, I, O]) startFollowUp(c *callContext[K, I, O], u *followUp) (ke
 		return key, false, false
 	}
 	key = c.lane.key
-	if f.detached[key] != nil || len(f.detached) >= maxDetached {
+	s := f.setbacks.of(key)
+	switch previous := f.detached[key]; {
+	case previous != nil && !previous.lost:
+		previous.overtaken = true
+		return key, false, true
+	case previous != nil:
+		u.previous, previous.returned = previous, make(chan struct{})
+		previous.cancel()
+		delete(f.detached, key)
+	case len(f.detached) >= maxDetached:
 		return key, false, true
 	}
-	c.followUp, u.probe = u, f.hangs >= hangStreak || f.setbacks.of(key).hung
+	c.followUp, u.turn, u.probe = u, s.turn, s.turn == 0 && (f.hangs >= hangStreak || s.hung)
+	if s.turn > 0 {
+		f.setbacks.set(key, setback{limit: s.limit})
+	}
 	if u.probe {
 		f.stall(c, stalledFollowUp)
 	}
@@ -127,7 +158,7 @@ func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I,
 // hurry detaches the follow-up of c, if it has one that has run for Config.StallAfter. Otherwise
 // callers with short deadlines would deprive the others of a healthy view's result.
 func (f *Ferry[K, I, O]) hurry(c *callContext[K, I, O]) {
-	if c.followUp != nil && f.clock.now()-c.followUp.began >= f.cfg.StallAfter {
+	if c.followUp != nil && f.clock.now()-c.followUp.began >= max(f.cfg.StallAfter, c.followUp.turn) {
 		f.detach(c)
 	}
 }
@@ -142,17 +173,41 @@ func (f *Ferry[K, I, O]) detach(c *callContext[K, I, O]) {
 	close(u.released)
 }
 
-func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp, failed, expired bool) {
+// attemptFailed notes that u, which projects a record, has tried and failed. If commits of the key have
+// overtaken it, they would defeat its retries and every probe too. So unless it hung, the key's next call
+// replaces it, and waits for its own. After a conflict, which proves that only the commits were in the way,
+// that call waits twice as long as u took even if callers miss their deadlines.
+func (f *Ferry[K, I, O]) attemptFailed(key K, u *followUp, conflict bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	took := f.clock.now() - u.began
+	if !u.overtaken || u.lost || !conflict && took >= hangAfter {
+		return
+	}
+	s := setback{limit: f.setbacks.of(key).limit, turn: f.cfg.StallAfter}
+	if conflict {
+		s.turn = max(s.turn, 2*took)
+	}
+	u.lost = true
+	f.setbacks.set(key, s)
+}
+
+// endFollowUp notes that u has returned, and reports whether its outcome reaches no caller.
+func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp, failed, expired bool) (unheard bool) {
 	u.cancel()
 	c.following.Store(false)
 	f.mu.Lock()
 	defer f.unlock()
 	switch s, took := f.setbacks.of(key), f.clock.now()-u.began; {
+	case u.returned != nil:
+		close(u.returned)
+		return true
 	case !failed:
 		f.hangs = 0
-		if s.hung {
+		if s.hung || s.turn > 0 {
 			f.setbacks.set(key, setback{limit: s.limit})
 		}
+	case u.lost:
 	case took >= hangAfter || expired && took >= f.cfg.StallAfter:
 		f.setbacks.set(key, setback{limit: s.limit, hung: true})
 		if !u.probe {
@@ -162,10 +217,11 @@ func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp
 	if u.detached {
 		delete(f.detached, key)
 		f.checkDrained()
-	} else {
-		c.followUp = nil
-		close(u.released)
+		return true
 	}
+	c.followUp = nil
+	close(u.released)
+	return c.batch == nil || !c.batch.hasCallers()
 }
 
 // hasCallers reports whether a caller still waits for b.

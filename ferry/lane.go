@@ -52,7 +52,7 @@ import "maps"
 // lane is the queue of one key. It exists while any input of the key is waiting, queued or in
 // flight.
 type lane[K comparable, I, O any] struct {
-	node            node[*lane[K, I, O]] // in Ferry.linger or Ferry.slotQueue
+	node            node[*lane[K, I, O]] // in Ferry.linger, or in Ferry.slotQueue, where since is that of its last input when it joined
 	single          node[*lane[K, I, O]] // in slotQueue.single, or without a value
 	joined          int                  // slotQueue.given when the lane joined that queue
 	key             K

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// LogObserver makes an observer that logs a warning for each failed batch, each overdue call, and
-// rejected inputs. A batch that is split is not a failure, although its parts may be. The records
-// have the key, the error and the number of inputs, but never an input. The text of a call's error
-// is up to the call.
+// LogObserver makes an observer that logs a warning for each failed batch, each overdue call, each failed
+// projection that no caller waited for, and rejected inputs. A batch that is split is not a failure,
+// although its parts may be. The records have the key, the error and the number of inputs, but never an
+// input. The text of a call's error is up to the call.
 //
 // Rejections are logged at most once a second for each limit, with their number since the last
 // record and the latest key. Later ones in the same second are counted in the next record, which is
@@ -30,6 +30,9 @@ func LogObserver(log *slog.Logger) Observer {
 		},
 		Overdue: func(b Batch) {
 			logBatch(context.Background(), log, "batch call overdue", b, slog.Any("error", ErrStillOut))
+		},
+		ProjectionFailed: func(key any, err error) {
+			log.LogAttrs(context.Background(), slog.LevelWarn, "projection failed", slog.Any("key", key), slog.Any("error", err))
 		},
 		Overloaded: func(key any, bound Bound) {
 			if n := refused.toTell(bound); n > 0 {

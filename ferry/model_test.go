@@ -408,6 +408,8 @@ func (m *model) resize(c *modelCall, ok bool) {
 		m.limits[key] = max(1, int(time.Duration(size)*timeout/(2*max(took, timeout))))
 	case ok && size == m.limits[key] && took < timeout/4:
 		m.limits[key] = min(2*size, m.cfg.MaxBatch)
+	case ok && size == m.limits[key]:
+		m.limits[key] = min(size+size/8+1, m.cfg.MaxBatch)
 	}
 }
 

@@ -23,6 +23,9 @@ type Observer struct {
 	// its context ended, by its deadline or by Close. Its callers get their errors afterwards. Its
 	// key stays taken until the call returns, and so does its slot unless it has stalled.
 	Overdue func(b Batch)
+	// ProjectionFailed is called when a projection fails or panics after its callers have stopped waiting
+	// for it: see Config.StallAfter. The view stays pending.
+	ProjectionFailed func(key any, err error)
 	// Overloaded is called for each input that was rejected because the limit bound was reached.
 	Overloaded func(key any, bound Bound)
 
@@ -70,6 +73,12 @@ func (o *Observer) ended(ctx context.Context, b Batch, err error) {
 func (o *Observer) overdue(b Batch) {
 	if o.Overdue != nil {
 		quietly(func() { o.Overdue(b) })
+	}
+}
+
+func (o *Observer) projectionFailed(key any, err error) {
+	if o.ProjectionFailed != nil {
+		quietly(func() { o.ProjectionFailed(key, err) })
 	}
 }
 

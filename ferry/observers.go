@@ -28,6 +28,11 @@ func Observers(observers ...Observer) Observer {
 				all[i].overdue(b)
 			}
 		},
+		ProjectionFailed: func(key any, err error) {
+			for i := range all {
+				all[i].projectionFailed(key, err)
+			}
+		},
 		Overloaded: func(key any, bound Bound) {
 			for i := range all {
 				all[i].overloaded(key, &BoundError{Bound: bound})

@@ -9,8 +9,9 @@ import (
 // setback is what a ferry remembers about a key after a timeout. It is not part of the lane, which
 // disappears when all its callers have failed and back off.
 type setback struct {
-	limit int  // inputs per batch, 0 for Config.MaxBatch
-	hung  bool // the last follow-up hung
+	limit int           // inputs per batch, 0 for Config.MaxBatch
+	hung  bool          // the last follow-up hung
+	turn  time.Duration // how long the next follow-up keeps the key's commits waiting: see attemptFailed
 }
 
 const (
@@ -67,7 +68,8 @@ func (f *Ferry[K, I, O]) batchLimit(key K) int {
 
 // resize adapts the batch limit of a key to how its batch b has ended. Without this, callers that
 // retry would form the same oversized batch forever. A batch that timed out is at least halved, and
-// further if that would not fit into half of Config.BatchTimeout. A full, quick one doubles.
+// further if that would not fit into half of Config.BatchTimeout. Every full batch that succeeds raises
+// the limit, because a call may be slow whatever its size: a quick one doubles it.
 func (f *Ferry[K, I, O]) resize(b *batch[K, I, O]) {
 	s, size := f.setbacks.of(b.key), len(b.inputs)
 	took, timeout := f.lastReturn-b.calling.since, f.cfg.BatchTimeout
@@ -80,9 +82,12 @@ func (f *Ferry[K, I, O]) resize(b *batch[K, I, O]) {
 	case b.err != nil || size != s.limit:
 		return
 	case timeout < 0 || took < timeout/4:
-		if s.limit *= 2; s.limit >= f.cfg.MaxBatch {
-			s.limit = 0
-		}
+		s.limit *= 2
+	default:
+		s.limit += s.limit/8 + 1
+	}
+	if s.limit >= f.cfg.MaxBatch {
+		s.limit = 0
 	}
 	f.setbacks.set(b.key, s)
 }

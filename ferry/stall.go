@@ -34,14 +34,14 @@ func (f *Ferry[K, I, O]) checkStall(c *callContext[K, I, O]) {
 	switch {
 	case c.followUp != nil:
 		f.stall(c, stalledFollowUp)
-		if c.batch == nil || now-c.followUp.began >= hangAfter && !c.batch.hasCallers() {
+		if u := c.followUp; c.batch == nil || now-u.began >= max(hangAfter, u.turn) && !c.batch.hasCallers() {
 			f.detach(c)
 		} else {
 			f.watch(c, now)
 		}
-	case f.commitsStall:
-		c.slow = true
-		if now >= f.congestedUntil {
+	default:
+		// An overloaded store answers every call slowly, and more calls would only make them time out.
+		if now-c.start >= 4*max(f.slotQueue.callTime, f.longestRead) {
 			f.stall(c, stalledCommit)
 		}
 		if !c.isStalled() {
@@ -70,12 +70,17 @@ func (c *callContext[K, I, O]) isStalled() bool {
 // isStalled reports whether the inputs of l are queued behind a stalled call.
 func (l *lane[K, I, O]) isStalled() bool { return l.batch != nil && l.batch.context.isStalled() }
 
-// noteSuccess tells an overloaded store from stuck keys. While calls keep succeeding and all of them
-// are slow, more concurrency would only make them time out, so no commit stalls.
-func (f *Ferry[K, I, O]) noteSuccess(c *callContext[K, I, O]) {
-	f.congestedUntil = 0
-	if c.slow {
-		f.congestedUntil = f.lastReturn + f.cfg.StallAfter
+// HasRead implements [callctx.Teller]. In a burst every read is ahead of the first commit, so slow reads
+// are the only sign of an overloaded store until a call succeeds.
+func (c *callContext[K, I, O]) HasRead() {
+	f := c.ferry
+	if f.cfg.StallAfter <= 0 {
+		return
+	}
+	if took := f.clock.now() - c.start; 4*took > f.cfg.StallAfter { // A quicker read delays no stall.
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.longestRead = max(f.longestRead, took)
 	}
 }
 

@@ -45,8 +45,8 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 		stuck, inFlight int
 		healthy         error
 	}{
-		"by default":        {ferry.Config{}, 200, 200, nil},
-		"as in a service":   {ferry.Config{MaxInFlight: 256, StallAfter: 250 * time.Millisecond}, 1000, 1000, nil},
+		"by default":        {ferry.Config{}, 100, 64, context.DeadlineExceeded},
+		"as in a service":   {likeAService, 1000, 1000, nil},
 		"beyond the limit":  {ferry.Config{MaxInFlight: 512, StallAfter: time.Millisecond}, 2000, 512 + 1024, context.DeadlineExceeded},
 		"with explicit max": {ferry.Config{MaxInFlight: 8}, 20, 8, context.DeadlineExceeded},
 		"switched off":      {ferry.Config{StallAfter: -1}, 100, 64, context.DeadlineExceeded},
@@ -66,7 +66,7 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		store := make(chan struct{}, 1)
-		f := ferry.PerKey(ferry.Config{}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+		f := ferry.PerKey(ferry.Config{StallAfter: 250 * ms}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			store <- struct{}{}
 			time.Sleep(50 * time.Millisecond)
 			<-store
@@ -83,7 +83,7 @@ func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 
 func TestL86StalledKeysLeaveTheReservedCapacity(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		f := stuckBelowZero(t, ferry.Config{MaxQueued: 40}, 20)
+		f := stuckBelowZero(t, ferry.Config{MaxQueued: 40, StallAfter: 250 * ms}, 20)
 		pass(time.Second)
 		for i := range 100 {
 			go f.Submit(context.Background(), -1-i%20)
@@ -115,7 +115,7 @@ func TestLive(t *testing.T) {
 // L88: the call fails at an earlier deadline than the batch's, as that of a pipeline does.
 func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
 	t.Parallel()
-	for each, want := range map[time.Duration][]int{100 * time.Millisecond: {256, 128, 128}, time.Second: {256, 15, 15}} {
+	for each, want := range map[time.Duration][]int{100 * time.Millisecond: {256, 128, 128}, time.Second: {256, 15, 17}} {
 		runInBubble(t, fmt.Sprint(each), func(t *testing.T) {
 			var cost atomic.Int64
 			cost.Store(int64(each))
@@ -128,7 +128,7 @@ func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
 				}
 				return inputs, nil
 			})
-			retry := schedule.Spaced(4 * time.Minute).And(schedule.Recurs(1)) // The lane disappears meanwhile.
+			retry := schedule.Spaced(4 * time.Minute).And(schedule.Recurs(3)) // The lane disappears meanwhile. A batch that has grown may time out again.
 			var callers sync.WaitGroup
 			for i := range 256 {
 				callers.Go(func() {

@@ -18,6 +18,7 @@ type waiter[K comparable, I, O any] struct {
 
 	// Written by the goroutine of the caller. Others read them once the waiter is in a list.
 	ctx       context.Context
+	deadline  time.Duration // of ctx, by the clock of the ferry; the largest value if it has none
 	input     I
 	weight    int
 	impatient bool // only the caller reads it: it has to wait for room, and may not for ever
@@ -130,7 +131,7 @@ func (f *Ferry[K, I, O]) recycleWaiter(w *waiter[K, I, O]) {
 // and returns what is known of it. If the answer is there already, it returns that.
 func (f *Ferry[K, I, O]) leave(w *waiter[K, I, O]) (O, error) {
 	reason := w.ctx.Err() // Before the lock is taken, because a context is code of the user.
-	if isTimeout(reason) {
+	if f.cfg.StallAfter > 0 && isTimeout(reason) {
 		f.nearDeadline(w, true)
 	}
 	if w.early != nil {

@@ -57,6 +57,7 @@ func (f *Ferry[K, I, O]) next(me *worker[K, I, O]) (stay bool) {
 		f.lastReturn = now
 		waiters = f.finish(done)
 	}
+	f.slotQueue.now = now
 	f.resumePaused()
 	me.batch, stay = nil, true
 	switch {

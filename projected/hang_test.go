@@ -1,9 +1,12 @@
 package projected_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,9 +21,11 @@ import (
 
 type viewOutcome = projected.Outcome[*storeError, int]
 
+const sameID = 1 << 20 // Inputs that differ by so much have one ID.
+
 // viewCall returns the call of a pipeline whose commits take 5 ms and always leave view pending.
 func viewCall(view func(ctx context.Context, key int) error) func(context.Context, int, []int) ([]viewOutcome, error) {
-	commit := fold.New[*storeError](func(input int) int { return input },
+	commit := fold.New[*storeError](func(input int) int { return input % sameID },
 		func(struct{}, context.Context, int) (bool, error) { return false, nil },
 		func(_ bool, input int) (bool, int, bool) { return true, input, true },
 		func(_ struct{}, ctx context.Context, _ int, _, next bool) (bool, error) {
@@ -30,8 +35,9 @@ func viewCall(view func(ctx context.Context, key int) error) func(context.Contex
 		func(_ struct{}, ctx context.Context, key int, _ bool) error { return view(ctx, key) }).Provide(struct{}{}).Call
 }
 
-// lanesOf returns a ferry whose inputs are spread over so many keys. It is closed with the test.
+// lanesOf returns a ferry with StallAfter, whose inputs are spread over so many keys. It is closed with the test.
 func lanesOf[O any](t *testing.T, cfg ferry.Config, keys int, call func(context.Context, int, []int) ([]O, error)) *ferry.Ferry[int, int, O] {
+	cfg.StallAfter = cmp.Or(cfg.StallAfter, 250*time.Millisecond)
 	f := ferry.PerKey(cfg, func(input int) int { return input % keys }, call)
 	t.Cleanup(func() {
 		if err := f.Close(context.Background()); err != nil || f.Stats().Detached != 0 {
@@ -81,7 +87,7 @@ func TestL87AHangingViewFailsNoCaller(t *testing.T) {
 		{ferry.Config{}, 1, true},
 		{ferry.Config{}, 20, false},
 		{ferry.Config{}, 1 << 30, true},
-		{ferry.Config{MaxInFlight: 64}, 1 << 30, false},
+		{ferry.Config{StallAfter: time.Second}, 1 << 30, false},
 	} {
 		runInBubble(t, fmt.Sprint(tt.keys, " keys, listens ", tt.listens), func(t *testing.T) {
 			f := lanesOf(t, tt.cfg, tt.keys, viewCall(hanging(t, tt.listens)))
@@ -198,6 +204,53 @@ func TestL87WrappedCalls(t *testing.T) {
 			}
 		})
 	}
+}
+
+// L87: the step gives inputs with one ID different results, so only their positions tell them apart.
+func TestL87EveryInputGetsItsOwnResult(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(hanging(t, true)))
+		wantCommitted(t, f, 5*time.Second, 1, 1+sameID, 2)
+	})
+}
+
+func TestL87TheFailureOfAnUnawaitedProjectionIsReported(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var log strings.Builder
+		f := lanesOf(t, ferry.Config{Observer: ferry.Observers(ferry.LogObserver(slog.New(slog.NewTextHandler(&log, nil))))}, 2,
+			viewCall(func(_ context.Context, key int) error {
+				time.Sleep(time.Duration(2+8*key) * time.Second) // Only the second is detached by then.
+				panic("broken view")
+			}))
+		wantCommitted(t, f, time.Second, 0, 1)
+		if err := f.Close(t.Context()); err != nil || strings.Count(log.String(), "broken view") != 2 {
+			t.Errorf("got %v and the log %q, want both panics in it", err, log.String())
+		}
+	})
+}
+
+// L87: without StallAfter, an impatient caller changes nothing for the others, and Flush waits for the view.
+func TestL87ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var views atomic.Int64
+		f := ferry.PerKey(ferry.Config{}, func(int) int { return 0 }, viewCall(func(ctx context.Context, _ int) error {
+			defer views.Add(1)
+			return schedule.Sleep(ctx, 10*time.Second)
+		}))
+		for i := range 2 { // One leaves from the batch, and one from the queue.
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if out, err := f.Submit(ctx, i); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("got %+v, %v, want no early answer", out, err)
+			}
+		}
+		if err := f.Flush(t.Context()); err != nil || views.Load() != 1 {
+			t.Errorf("Flush: got %v after %d projections, want 1", err, views.Load())
+		}
+		if out, err := f.Submit(t.Context(), 2); out.Status != projected.Projected || f.Close(t.Context()) != nil {
+			t.Errorf("got %+v, %v, want it projected", out, err)
+		}
+	})
 }
 
 func TestL24CloseCancelsDetachedProjections(t *testing.T) {

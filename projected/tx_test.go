@@ -198,7 +198,7 @@ func TestInTxLetsTheCommitProceed(t *testing.T) {
 		b := newTxBank()
 		b.took = time.Hour
 		call := keepIn(t, b, projected.InTx("rows", (*txBank).show)).Call
-		f := ferry.PerKey(ferry.Config{}, func(posting) string { return "k" }, call)
+		f := ferry.PerKey(ferry.Config{StallAfter: 250 * time.Millisecond}, func(posting) string { return "k" }, call)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		if got, err := f.Submit(ctx, posting{"a", 1}); err != nil || got.Status != projected.Committed {

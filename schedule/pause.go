@@ -41,6 +41,9 @@ func Pause(ctx context.Context, d time.Duration) error {
 
 // Holding returns a context in which [Pause] keeps the slot. Use it for a call that holds something
 // that others need to get on: if they had its slot meanwhile, all would wait for one another.
+//
+// Also use it for a call that is inside a transaction. A pipeline of package projected then lets its ferry
+// acknowledge nothing before the batch function has returned, and leaves no projection running.
 func Holding(ctx context.Context) context.Context {
 	return context.WithValue(ctx, SlotKey{}, nil)
 }

@@ -1,7 +1,7 @@
 // Package callctx holds the context values that one package of goferry passes to another. They
 // travel in the context because the user's functions and store wrappers lie between the layers.
 //
-//	ferry           -> projected   [Teller]
+//	ferry           -> projected   [Teller], also to fold
 //	goferry         -> ferry       [WithSpare]
 //	fold            -> durable     [Writer]
 //	projected.InTx  -> durable     [WithTx]
@@ -21,16 +21,24 @@ import (
 // Jitter returns a random number in [0, 1). Package servicesim replaces it, to seed its own histories.
 var Jitter = rand.Float64
 
-// Teller is what a call of a ferry uses after its commit, so that a view that hangs fails no caller.
+// Teller is how a call tells its ferry how far it has come.
 type Teller interface {
+	// HasRead says that the first read of the call has succeeded.
+	HasRead()
 	// Tell says what the call would return if it ended now. It takes a func(I) (O, bool), where I and
 	// O are the input and output types of the call. That function returns the output for an input, if
 	// there is one, and may be called concurrently. Tell(nil) removes it.
 	Tell(answers any)
+	// CanDetach reports whether the ferry has opted in to FollowUp.
+	CanDetach() bool
 	// FollowUp runs work, which the commit does not depend on, and waits for it for as long as the
-	// ferry can afford. work must not panic. Its error only tells the ferry whether it succeeded.
-	FollowUp(ctx context.Context, work func(context.Context) error) Progress
+	// ferry can afford.
+	FollowUp(ctx context.Context, work Work) Progress
 }
+
+// Work is a projection, which must not panic. If later commits of its key can defeat it, it calls failed
+// after each attempt that fails, and says whether the cause was a conflict.
+type Work func(ctx context.Context, failed func(conflict bool)) error
 
 // Progress is the state of the work when [Teller].FollowUp returns.
 type Progress int
