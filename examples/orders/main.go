@@ -1,5 +1,6 @@
-// Orders is a saga across three services: an order reserves stock, and gives it back if the payment
-// is declined or does not come in time. It may be killed at any moment, and run in several processes.
+// Orders is a saga across three services: an order reserves stock, and gives it back if it is cancelled,
+// or if the payment is declined or does not come in time.
+// It may be killed at any moment, and run in several processes.
 package main
 
 import (
@@ -13,55 +14,92 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
-// Order is the state of an order, and its commands and events, which name its next status.
-type Order struct {
-	Status          string
+// Terms are what the customer orders.
+type Terms struct {
 	Customer, Item  string
 	Quantity, Cents int
 }
 
-func (o Order) as(status string) []Order {
-	o.Status = status
-	return []Order{o}
+// Order is the state. Cancelled is no Status, because a reply that is on its way would overwrite that.
+type Order struct {
+	Status    string
+	Cancelled bool `json:",omitempty"`
+	Terms
 }
 
-// errStatus also rejects the timer of an order that was paid in time.
-const errStatus = goferry.Rejection("not possible in this status")
+// Step is a command or an event. An event repeats the terms, because routes do not see the state.
+type Step struct {
+	Status string
+	Terms
+}
 
-func decide(order, command Order) ([]Order, error) {
-	switch next := command.Status; {
-	case order.Status == "" && next == "placed" && command.Quantity > 0 && command.Cents > 0:
-		return command.as(next), nil
-	case order.Status == "reserved" && (next == "paying" || next == "expired"):
+func (t Terms) as(status string) []Step { return []Step{{status, t}} }
+
+const (
+	errTerms = goferry.Rejection("the order is incomplete")
+	// errStatus also rejects the timer of an order that was paid in time.
+	errStatus = goferry.Rejection("not possible in this status")
+)
+
+func decide(order Order, c Step) ([]Step, error) {
+	switch is, next := order.Status, c.Status; {
+	case next == "placed" && (c.Customer == "" || c.Item == "" || c.Quantity <= 0 || c.Cents <= 0):
+		return nil, errTerms
+	case is == "" && next == "placed":
+		return c.as(next), nil
+	case is == "placed" && next == "cancelled": // If the stock is still reserved afterwards, that expires.
+		return order.as(next), nil
+	case is == "reserved" && next == "cancelled":
+		return append(order.as(next), order.as("expired")...), nil
+	case is == "reserved" && (next == "expired" || next == "paying" && !order.Cancelled):
 		return order.as(next), nil
 	}
 	return nil, errStatus
 }
 
+// evolve changes only what an event is about. Replies bypass decide, and may follow later commands.
+func evolve(order Order, e Step) Order {
+	switch e.Status {
+	case "placed":
+		order.Status, order.Terms = e.Status, e.Terms
+	case "cancelled":
+		order.Cancelled = true
+	default:
+		order.Status = e.Status
+	}
+	return order
+}
+
 // on returns a rule that sends one command for each event with this status.
-func on[C any](status string, send func(e goferry.Entry[Order], o Order) goferry.Send[C, Order]) func(goferry.Entry[Order]) []goferry.Send[C, Order] {
-	return func(e goferry.Entry[Order]) []goferry.Send[C, Order] {
-		if len(e.Events) == 0 || e.Events[0].Status != status {
-			return nil
+func on[C any](status string, send func(goferry.Entry[Step], Terms) goferry.Send[C, Step]) func(goferry.Entry[Step]) []goferry.Send[C, Step] {
+	return func(e goferry.Entry[Step]) (sends []goferry.Send[C, Step]) {
+		for _, event := range e.Events {
+			if event.Status == status {
+				sends = append(sends, send(e, event.Terms))
+			}
 		}
-		return []goferry.Send[C, Order]{send(e, e.Events[0])}
+		return sends
 	}
 }
 
+// change is a command for a balance.
+type change = goferry.Send[int, Step]
+
+func reserve(_ goferry.Entry[Step], t Terms) change {
+	return change{To: t.Item, Command: -t.Quantity, IfAccepted: t.as("reserved"), IfRejected: t.as("sold out")}
+}
+
 // orders keeps a reservation for the duration hold.
-func orders(hold time.Duration) goferry.Definition[Order, Order, Order] {
-	type change = goferry.Send[int, Order]
-	release := func(_ goferry.Entry[Order], o Order) change { return change{To: o.Item, Command: o.Quantity} }
-	d := goferry.Define("orders", decide, func(_, next Order) Order { return next })
-	d.Views = []goferry.View[Order]{
-		goferry.Route("reserve", "inventory", on("placed", func(_ goferry.Entry[Order], o Order) change {
-			return change{To: o.Item, Command: -o.Quantity, IfAccepted: o.as("reserved"), IfRejected: o.as("sold out")}
+func orders(hold time.Duration) goferry.Definition[Order, Step, Step] {
+	release := func(_ goferry.Entry[Step], t Terms) change { return change{To: t.Item, Command: t.Quantity} }
+	d := goferry.Define("orders", decide, evolve)
+	d.Views = []goferry.View[Step]{
+		goferry.Route("reserve", "inventory", on("placed", reserve)),
+		goferry.Route("expire", "orders", on("reserved", func(e goferry.Entry[Step], _ Terms) goferry.Send[Step, Step] {
+			return goferry.Send[Step, Step]{To: e.Key, Command: Step{Status: "expired"}, At: e.Time.Add(hold)}
 		})),
-		goferry.Route("expire", "orders", on("reserved", func(e goferry.Entry[Order], _ Order) goferry.Send[Order, Order] {
-			return goferry.Send[Order, Order]{To: e.Key, Command: Order{Status: "expired"}, At: e.Time.Add(hold)}
-		})),
-		goferry.Route("charge", "payments", on("paying", func(_ goferry.Entry[Order], o Order) change {
-			return change{To: o.Customer, Command: -o.Cents, IfAccepted: o.as("paid"), IfRejected: o.as("declined")}
+		goferry.Route("charge", "payments", on("paying", func(_ goferry.Entry[Step], t Terms) change {
+			return change{To: t.Customer, Command: -t.Cents, IfAccepted: t.as("paid"), IfRejected: t.as("declined")}
 		})),
 		goferry.Route("release-expired", "inventory", on("expired", release)),
 		goferry.Route("release-declined", "inventory", on("declined", release)),
@@ -81,12 +119,12 @@ func balances(name string) goferry.Definition[int, int, int] {
 
 type shop struct {
 	inventory, payments *goferry.Service[int, int, int]
-	orders              *goferry.Service[Order, Order, Order]
+	orders              *goferry.Service[Order, Step, Step]
 }
 
 // open starts the services on one DB, through which routes find their destinations, and funds them once.
-func open(ctx context.Context, db goferry.DB, hold time.Duration) shop {
-	s := shop{must(goferry.Open(ctx, db, balances("inventory"))), must(goferry.Open(ctx, db, balances("payments"))), must(goferry.Open(ctx, db, orders(hold)))}
+func open(ctx context.Context, db goferry.DB, orders goferry.Definition[Order, Step, Step]) shop {
+	s := shop{must(goferry.Open(ctx, db, balances("inventory"))), must(goferry.Open(ctx, db, balances("payments"))), must(goferry.Open(ctx, db, orders))}
 	must(s.inventory.Submit(ctx, "book", "supply", 1000))
 	must(s.payments.Submit(ctx, "alice", "deposit", 5000))
 	return s
@@ -101,13 +139,13 @@ func (s shop) close(ctx context.Context) error {
 func (s shop) demo(ctx context.Context) {
 	for n, cents := range []int{3000, 3000, 10} {
 		key := fmt.Sprint("order-", n)
-		must(s.orders.Submit(ctx, key, "place", Order{"placed", "alice", "book", 1, cents}))
+		must(s.orders.Submit(ctx, key, "place", Step{"placed", Terms{"alice", "book", 1, cents}}))
 		for entry, err := range s.orders.Follow(ctx, key, 0) {
 			if must(entry, err).Rejection != "" {
 				continue
 			}
 			if status := entry.Events[0].Status; status == "reserved" && n < 2 {
-				_, _ = s.orders.Submit(ctx, key, "pay", Order{Status: "paying"}) // If it fails, the order expires.
+				_, _ = s.orders.Submit(ctx, key, "pay", Step{Status: "paying"}) // If it fails, the order expires.
 			} else if status != "placed" && status != "reserved" && status != "paying" {
 				fmt.Println(key, status)
 				break
@@ -120,7 +158,7 @@ func main() {
 	ctx := context.Background()
 	db := must(sqlite.Open(ctx, "orders.db", sqlite.Config{}))
 	defer db.Close()
-	s := open(ctx, db, 3*time.Second)
+	s := open(ctx, db, orders(3*time.Second))
 	defer s.close(ctx)
 	s.demo(ctx)
 }

@@ -3,11 +3,14 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -24,6 +27,7 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/internal/testenv/instances"
 	"github.com/goferry/goferry/internal/testenv/mishap"
+	"github.com/goferry/goferry/internal/testenv/released"
 )
 
 // TestMain of a child process places orders until it is killed, or its test is gone. A third are too dear, and a third abandoned.
@@ -32,11 +36,17 @@ func TestMain(m *testing.M) {
 	if store == "" {
 		os.Exit(m.Run())
 	}
-	s := open(ctx, connect(ctx, store), time.Second)
+	d := orders(time.Second)
+	if slices.Contains(os.Args, "changed") { // The reservation becomes the second command of its entry.
+		d.Views[0] = goferry.Route("reserve", "inventory", func(e goferry.Entry[Step]) []change {
+			return append([]change{{To: "book"}}, on("placed", reserve)(e)...)
+		})
+	}
+	s := open(ctx, connect(ctx, store), d)
 	for n, run := 0, rand.Text(); n < 1000; n++ { // Failures are part of the load.
-		_, _ = s.orders.Submit(ctx, fmt.Sprint(run, n), "place", Order{"placed", "alice", "book", 1 + n%4, []int{7, 9000, 7}[n%3]})
+		_, _ = s.orders.Submit(ctx, fmt.Sprint(run, n), "place", Step{"placed", Terms{"alice", "book", 1 + n%4, []int{7, 9000, 7}[n%3]}})
 		if n > 2 && n%3 < 2 {
-			_, _ = s.orders.Submit(ctx, fmt.Sprint(run, n-3), "pay", Order{Status: "paying"})
+			_, _ = s.orders.Submit(ctx, fmt.Sprint(run, n-3), "pay", Step{Status: "paying"})
 		}
 		fmt.Println("placed", n)
 		time.Sleep(20 * time.Millisecond)
@@ -82,7 +92,7 @@ func audit(t *testing.T, s shop) (statuses map[string]int) {
 
 func TestSagaInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, start := open(t.Context(), goferry.Memory(), 15*time.Minute), time.Now()
+		s, start := open(t.Context(), goferry.Memory(), orders(15*time.Minute)), time.Now()
 		s.demo(t.Context())
 		got, want := audit(t, s), map[string]int{"paid": 1, "declined": 1, "expired": 1}
 		if !maps.Equal(got, want) || time.Since(start).Round(time.Minute) != 15*time.Minute {
@@ -91,7 +101,44 @@ func TestSagaInVirtualTime(t *testing.T) {
 	})
 }
 
+func TestALateReplyKeepsACancellation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, db, terms := t.Context(), goferry.Memory(), Terms{"alice", "book", 1, 1}
+		must(0, open(ctx, db, orders(time.Hour)).close(ctx))
+		alone := must(goferry.Open(ctx, db, orders(time.Hour))) // No reply can come without the inventory.
+		must(alone.Submit(ctx, "order", "place", Step{"placed", terms}))
+		must(alone.Submit(ctx, "order", "cancel", Step{Status: "cancelled"}))
+		must(0, alone.Close(ctx))
+		s := open(ctx, db, orders(time.Hour))
+		time.Sleep(time.Minute)
+		order, _, _ := s.orders.State(ctx, "order")
+		if _, err := s.orders.Submit(ctx, "order", "pay", Step{Status: "paying"}); !errors.Is(err, errStatus) || order != (Order{"reserved", true, terms}) {
+			t.Errorf("got %v for the payment of %v, want a rejection of a cancelled reservation", err, order)
+		}
+		time.Sleep(time.Hour)
+		audit(t, s)
+	})
+}
+
+// withRelease returns this test program, built with the library of a release.
+func withRelease(t *testing.T, commit string) string {
+	dir := filepath.Join(must(released.Extract("../..", commit, must(released.Cache()))), "examples", "orders")
+	files := map[string]string{filepath.Join(dir, "saga_test.go"): ""}
+	for _, name := range []string{"main.go", "main_test.go"} {
+		files[filepath.Join(dir, name)] = must(filepath.Abs(name))
+	}
+	overlay, program := filepath.Join(t.TempDir(), "overlay.json"), filepath.Join(t.TempDir(), "orders")
+	must(0, os.WriteFile(overlay, must(json.Marshal(map[string]any{"Replace": files})), 0o600))
+	must(released.Run(dir, "go", "test", "-c", "-vet=off", "-buildvcs=false", "-overlay", overlay, "-o", program))
+	return program
+}
+
+// The processes go through a rolling upgrade from c356395 and a change of a rule, each with a rollback.
 func TestKillsConserveMoneyAndStock(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes and database servers")
+	}
+	old, current, changed := []string{withRelease(t, "c35639574c54524aad270bc1ffc20afe4fa59bbf")}, os.Args[:1], []string{os.Args[0], "changed"}
 	for name, start := range map[string]func(t *testing.T) string{
 		"sqlite":   func(t *testing.T) string { return filepath.Join(t.TempDir(), "orders.db") },
 		"postgres": func(t *testing.T) string { return instances.Postgres(t).ConnString("postgres") },
@@ -102,22 +149,28 @@ func TestKillsConserveMoneyAndStock(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if t.Parallel(); testing.Short() {
-				t.Skip("starts processes and database servers")
-			}
+			t.Parallel()
 			store := start(t)
 			kill := func() []string { return nil }
-			for n := range 4 { // Each process overlaps with the one before it.
-				cmd := exec.Command(os.Args[0])
-				cmd.Env = append(os.Environ(), "ORDERS_STORE="+store)
-				p := must(mishap.Start(cmd, "placed "))
-				t.Cleanup(func() { p.Kill() })
-				must(0, p.Await(15+n, instances.Patience))
-				kill()
-				kill = p.Kill
+			roll := func(builds ...[]string) { // Each process overlaps with the one before it.
+				for n, args := range builds {
+					cmd := exec.Command(args[0], args[1:]...)
+					cmd.Env = append(os.Environ(), "ORDERS_STORE="+store)
+					p := must(mishap.Start(cmd, "placed "))
+					t.Cleanup(func() { p.Kill() })
+					must(0, p.Await(15+n, instances.Patience))
+					kill()
+					kill = p.Kill
+				}
 			}
+			roll(old, current, old, current)
+			upgraded, db := time.Now(), connect(t.Context(), store)
+			s := open(t.Context(), db, orders(time.Second))
+			instances.Await(t, "delivery of the old entries", func() bool { return s.orders.Health(t.Context(), time.Since(upgraded)) == nil })
+			must(0, s.close(t.Context()))
+			roll(changed, current, changed)
 			kill()
-			statuses := audit(t, open(t.Context(), connect(t.Context(), store), time.Second))
+			statuses := audit(t, open(t.Context(), db, orders(time.Second)))
 			if t.Log(statuses); statuses["paid"] == 0 || statuses["declined"] == 0 || statuses["expired"] == 0 {
 				t.Error("the orders did not end in every way")
 			}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestSagaUnderFaults(t *testing.T) {
-	commands := rapid.SampledFrom([]Order{{"placed", "a", "a", 1, 1}, {Status: "paying"}, {"placed", "a", "a", 2, 4}})
+	commands := rapid.SampledFrom([]Step{{"placed", Terms{"a", "a", 1, 1}}, {Status: "paying"}, {"placed", Terms{"a", "a", 2, 4}}, {Status: "cancelled"}})
 	sales := servicesim.For(orders(3*time.Second), commands)
 	stock, money := servicesim.For(balances("inventory"), rapid.Just(2)), servicesim.For(balances("payments"), rapid.Just(2))
 	stock.Keys, money.Keys = []string{"a"}, []string{"a"}
