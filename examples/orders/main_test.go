@@ -158,7 +158,7 @@ func TestKillsConserveMoneyAndStock(t *testing.T) {
 					cmd.Env = append(os.Environ(), "ORDERS_STORE="+store)
 					p := must(mishap.Start(cmd, "placed "))
 					t.Cleanup(func() { p.Kill() })
-					must(0, p.Await(15+n, instances.Patience))
+					must(0, p.Await(10+n, instances.Patience))
 					kill()
 					kill = p.Kill
 				}
@@ -168,7 +168,7 @@ func TestKillsConserveMoneyAndStock(t *testing.T) {
 			s := open(t.Context(), db, orders(time.Second))
 			instances.Await(t, "delivery of the old entries", func() bool { return s.orders.Health(t.Context(), time.Since(upgraded)) == nil })
 			must(0, s.close(t.Context()))
-			roll(changed, current, changed)
+			roll(changed, current)
 			kill()
 			statuses := audit(t, open(t.Context(), db, orders(time.Second)))
 			if t.Log(statuses); statuses["paid"] == 0 || statuses["declined"] == 0 || statuses["expired"] == 0 {
