@@ -44,17 +44,20 @@ type Timer struct {
 
 // Cause is the entry that sent a command. It is zero in a timer that release c356395 has scheduled.
 type Cause struct {
+	// ID is set only for a timer. Until any other command is answered, its sender cannot be purged.
 	ID     string `json:"id"`
 	Offset int64  `json:"offset"`
 	Time   int64  `json:"time"`
 }
 
-// Erased reports whether the sender has been deleted or purged since c. log must have been read for
+// Erased reports whether the sender has been deleted or purged since c. log must have been read for any
 // c.ID. A purge leaves no trace, so it goes unnoticed once the new log is trimmed beyond c.Offset.
 func (c Cause) Erased(log Log) bool {
+	if c.ID == "" || c.Offset < max(log.First, log.State.Start) {
+		return c.Offset < log.State.Start
+	}
 	row, found := log.Find(c.ID)
-	kept := found && row.Pos == c.Offset && (row.Trimmed || row.Entry.Time == c.Time)
-	return c.Offset < log.State.Start || c.Offset >= log.First && !kept
+	return !found || row.Pos != c.Offset || !row.Trimmed && row.Entry.Time != c.Time
 }
 
 // SendsOf returns the commands of a route, in the order of their IDs. stored is false if the build

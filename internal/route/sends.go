@@ -86,8 +86,9 @@ func (r *Router) letters(route Route, key string, row envelope.Row) (_ []relay.L
 	letters := make([]relay.Letter, len(sends))
 	for n := 0; n < len(sends) && err == nil; n++ {
 		c := command{ID: envelope.RoutedID(r.Name, route.Name, key, row, n, sends[n].Due != 0), From: key, Send: sends[n]}
-		c.Cause = envelope.Cause{ID: row.ID, Offset: row.Pos, Time: row.Entry.Time}
+		c.Cause = envelope.Cause{Offset: row.Pos, Time: row.Entry.Time}
 		if c.Command, err = r.resolve(c.Send); err == nil && c.Due != 0 {
+			c.Cause.ID = row.ID
 			letters[n], err = c.scheduled()
 		} else {
 			letters[n] = c.letter()
