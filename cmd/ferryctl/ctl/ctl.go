@@ -23,6 +23,8 @@ import (
 	"syscall"
 	"text/tabwriter"
 	"time"
+	"unicode"
+	"unicode/utf16"
 
 	"github.com/urfave/cli/v3"
 
@@ -42,7 +44,7 @@ func Main(views ...View) {
 	if err == nil {
 		return
 	}
-	fmt.Fprintln(os.Stderr, "ferryctl:", err)
+	fmt.Fprintln(os.Stderr, "ferryctl:", escape(err.Error()))
 	if _, found := errors.AsType[*foundError](err); found {
 		os.Exit(1)
 	}
@@ -159,16 +161,35 @@ func quotedList(names []string) string {
 }
 
 // print writes v as JSON if that is asked for, and otherwise what text writes.
-func (s *session) print(v any, text func(w io.Writer)) error {
+func (s *session) print(v any, text func(w io.Writer)) (err error) {
+	var printed strings.Builder
 	if s.Bool("json") {
-		out := json.NewEncoder(s.Root().Writer)
+		out := json.NewEncoder(&printed)
 		out.SetIndent("", "  ")
 		out.SetEscapeHTML(false)
-		return out.Encode(v)
+		err = out.Encode(v)
+	} else {
+		w := tabwriter.NewWriter(&printed, 0, 0, 2, ' ', 0)
+		text(w)
+		err = w.Flush()
 	}
-	w := tabwriter.NewWriter(s.Root().Writer, 0, 0, 2, ' ', 0)
-	text(w)
-	return w.Flush()
+	_, writeErr := io.WriteString(s.Root().Writer, escape(printed.String()))
+	return errors.Join(err, writeErr)
+}
+
+// escape replaces the characters that could control a terminal, or be invisible in it, as JSON does.
+func escape(text string) string {
+	var escaped strings.Builder
+	for _, r := range text {
+		if r == '\n' || unicode.IsPrint(r) {
+			escaped.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&escaped, `\u%04x`, unit)
+		}
+	}
+	return escaped.String()
 }
 
 // age is a duration for people.

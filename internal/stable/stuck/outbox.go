@@ -9,6 +9,12 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
+// Stored is an entry of a service, and Value a command or an event in it.
+type (
+	Stored = envelope.Entry
+	Value  = envelope.Value
+)
+
 // TimersView is the name of the checkpoint of a slot of timers.
 const TimersView = envelope.TimersView
 
@@ -23,6 +29,9 @@ type Command struct {
 	Offset int64  `json:"offset"`
 	envelope.Timer
 }
+
+// IDs returns the IDs under which the destination may have decided c.
+func (c Command) IDs() []string { return []string{c.ID, c.ID + envelope.RejectedSuffix} }
 
 // Outbox is a view of a namespace: [View], or one that is [Routed].
 type Outbox struct {
