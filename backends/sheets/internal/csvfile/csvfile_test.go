@@ -263,10 +263,19 @@ func TestExcelGetsNoFormula(t *testing.T) {
 	}
 }
 
+func TestExcelGetsNoTextThatItWouldConvert(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"04567", "891e3", "123456789012345678", "1 234", "15%", "$5", "(4)", "０７"} {
+		var file bytes.Buffer
+		assert.Must(t, csvfile.Write(&file, []string{"id"}, []sheets.Row{{"id": text}}, true))
+		assert.Equal(t, file.String(), "\ufeffid\n'"+text+"\n")
+	}
+}
+
 // No file makes the parser panic or allocate out of proportion, and what it reads survives an export.
 func FuzzImport(f *testing.F) {
 	for _, file := range []string{
-		"id,v\na,1.10\nb,\"1.10\"", "id;v\na;1 234,5\nb;($4)", "t\n\nid, v\r\na, '=1\rb,\"\"\"\n\"", "id\tv\na\tTRUE\nb\t−1e21", "\xff\xfei\x00d\x00,\x00v\x00",
+		"id,v\na,1.10\nb,\"1.10\"", "id,v\n=\"07\",'=\"1\"\nb,''07\nc,8e3", "id;v\na;1 234,5\nb;($4)", "t\n\nid, v\r\na, '=1\rb,\"\"\"\n\"", "id\tv\na\tTRUE\nb\t−1e21", "\xff\xfei\x00d\x00,\x00v\x00",
 	} {
 		f.Add(file, false)
 	}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/width"
+
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 )
 
@@ -79,9 +81,10 @@ func guess(text string) Type {
 }
 
 // amount matches text that is probably a number although [guess] does not take it for one: with a
-// currency sign, parentheses, a Unicode minus, or a decimal separator.
+// currency sign, parentheses, a Unicode or trailing minus, an exponent, or separators.
 var amount = regexp.MustCompile(`^\s*(` + strings.Join([]string{
 	`[-−(]?\p{Sc}\pZ?[-−(]?` + digits + `\)?`, `[-−(]?` + digits + `\pZ?\p{Sc}\)?`, `\(` + digits + `\)`, `−` + digits,
+	digits + `[-−]`, `[-+−]?` + digits + `[eE][-+]?\d+`, `-?[1-9]\d{0,2}([\x{a0}\x{202f}'’]\d{3})+`,
 	`-?(0|[1-9][\d` + groupMarks + `]*|[1-9]\d{0,2}(,\d{3})+)\.\d+`, `-?(0|[1-9][\d` + groupMarks + `]*|[1-9]\d{0,2}(\.\d{3})+),\d+`,
 }, "|") + `)\s*$`)
 
@@ -89,14 +92,24 @@ const digits = `\d[\d.,` + groupMarks + `]*`
 
 var currency = regexp.MustCompile(`\pZ?\p{Sc}\pZ?`)
 
-// plainAmount removes the currency sign of an amount, and turns its parentheses into a minus.
+// looksLikeAmount is [amount] for text that may have full-width characters.
+func looksLikeAmount(text string) bool {
+	narrow := width.Fold.String(text)
+	return amount.MatchString(narrow) || narrow != text && guess(narrow) == Number
+}
+
+// plainAmount removes the currency sign of an amount, and turns its parentheses or trailing minus
+// into a leading one.
 func plainAmount(text string) string {
-	if !amount.MatchString(text) {
+	if !looksLikeAmount(text) {
 		return text
 	}
-	text = currency.ReplaceAllString(strings.TrimSpace(text), "")
+	text = currency.ReplaceAllString(strings.TrimSpace(width.Fold.String(text)), "")
 	if strings.HasPrefix(text, "(") && strings.HasSuffix(text, ")") {
 		return "-" + text[1:len(text)-1]
+	}
+	if unsigned := strings.TrimRight(text, "-−"); unsigned != text {
+		return "-" + unsigned
 	}
 	return text
 }

@@ -181,7 +181,7 @@ func (p *Parser) cell(c column, field string, old any) (any, error) {
 		return nil, nil
 	case c.asked != "":
 		return p.as(c.asked, c, text)
-	case text == Format(old) && p.decimal != "comma":
+	case text == Format(old) && p.decimal != "comma", field == old && field[0] == '=':
 		return old, nil
 	case c.declared == Date && typeOf(literal(text)) == Number:
 		if c.stored != Number && c.stored != mixed { // It may be a year, or a date without separators.
@@ -269,7 +269,7 @@ func (p *Parser) KeptAsText(r Record, i int, cell any) Type {
 	if !isText || i == p.file.Key || cmp.Or(c.asked, c.declared, c.stored) != "" || text != p.field(r, i) {
 		return ""
 	}
-	if amount.MatchString(text) {
+	if looksLikeAmount(text) {
 		return Number
 	}
 	if _, ok := parseLocalDate(text, p.file.opts.Dates); ok && p.file.opts.Dates != "" {

@@ -3,8 +3,11 @@ package csvfile
 import (
 	"bytes"
 	"io"
+	"regexp"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/width"
 
 	"github.com/goferry/goferry/backends/sheets"
 )
@@ -62,15 +65,23 @@ func guessColumn(rows []sheets.Row, name string) (t Type) {
 	return t
 }
 
+var (
+	// numeral matches text that Excel takes for a number although [guess] does not, such as 007.
+	numeral = regexp.MustCompile(`^\s*[.,]?` + digits + `%?\s*$`)
+	// wrapped matches the formula by which other programs keep Excel from converting text.
+	wrapped = regexp.MustCompile(`^="([^"]*)"$`)
+)
+
 // special reports whether text, after any apostrophes, looks like a formula, a number or a bool.
 func special(text string) bool {
 	text = strings.TrimLeft(text, "'")
-	return strings.IndexAny(strings.TrimSpace(text), "=+-@＝＋－＠") == 0 || guess(text) != Text
+	return strings.IndexAny(strings.TrimSpace(text), "=+-@＝＋－＠") == 0 || guess(text) != Text ||
+		numeral.MatchString(width.Fold.String(text)) || looksLikeAmount(text)
 }
 
-// escape marks special text with an apostrophe: if asked to, or if [unescape] would remove its own.
+// escape marks special text with an apostrophe: if asked to, or if [unescape] would change it.
 func escape(text string, asked bool) string {
-	if (asked || strings.HasPrefix(text, "'")) && special(text) {
+	if _, changed := unescape(text); changed || asked && special(text) {
 		return "'" + text
 	}
 	return text
@@ -79,6 +90,9 @@ func escape(text string, asked bool) string {
 func unescape(field string) (text string, escaped bool) {
 	if strings.HasPrefix(field, "'") && special(field) {
 		return field[1:], true
+	}
+	if m := wrapped.FindStringSubmatch(field); m != nil {
+		return m[1], true
 	}
 	return field, false
 }
