@@ -65,7 +65,7 @@ func ExampleLogView() {
 		fmt.Println(row...)
 	}
 	// Output:
-	// key account euros
+	// key account euros _origin
 	// acme/p1 acme 12.5
 	// acme/p2 acme 40
 }

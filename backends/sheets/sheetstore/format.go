@@ -32,6 +32,7 @@ const (
 	columnFence   = "fence" // Not _version, which also changes when a write only checks the fence.
 	columnRecord  = "record"
 	columnID      = "id"
+	columnOrigin  = "_origin" // see origin
 )
 
 // The states of a record.

@@ -3,11 +3,15 @@ package sheetstore
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
@@ -19,9 +23,10 @@ import (
 )
 
 // LogTable returns the table of a [LogView], for [sheets.Config]. Before the given columns it has the
-// column "key", which the view fills with the log's key and the entry's ID.
+// column "key", which the view fills with the log's key and the entry's ID. After them it has
+// "_origin", by which a [Subscription] finds the rows of a deleted key.
 func LogTable(name string, columns ...string) sheets.Table {
-	return sheets.Table{Name: name, Key: columnKey, Columns: append([]string{columnKey}, columns...)}
+	return sheets.Table{Name: name, Key: columnKey, Columns: slices.Concat([]string{columnKey}, columns, []string{columnOrigin})}
 }
 
 // LogView returns a view that writes one row for each entry of the logs in any store R to a
@@ -47,7 +52,7 @@ func LogView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 				valid = append(valid, c)
 			}
 		}
-		err := db.insertAbsent(ctx, table, valid)
+		err := db.changeAll(ctx, table, valid)
 		for i := range errs {
 			errs[i] = ofPut(key, cmp.Or(errs[i], err))
 		}
@@ -126,16 +131,34 @@ func ofPut[K comparable](key K, err error) error {
 // entry that needs no row. Strings are stored as text, never as formulas, numbers or dates.
 //
 // The column "key" holds [goferry.Entry.UID], so an entry that is delivered again keeps the row that it
-// has. A row that no cell can hold blocks the later entries of its key. Subscription panics if db or
-// row is nil.
+// has. A row that no cell can hold blocks the later entries of its key.
+//
+// On the tombstone of [goferry.Service.Delete] it removes the earlier rows of that key, and the next sync
+// those of the visible sheet. Rows without an "_origin" stay, and so does the file's version history.
+// Subscription panics if db or row is nil.
 func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) sheets.Row) goferry.View[E] {
 	if db == nil || row == nil {
 		panic("sheetstore: Subscription: db or row is nil")
 	}
+	var hasOrigin atomic.Bool // A table that an earlier release set up lacks the column until Initialize.
 	return goferry.BatchSubscription(table, func(ctx context.Context, entries []goferry.Entry[E]) error {
+		if !hasOrigin.Load() {
+			tables, err := db.queue.Tables(ctx)
+			if err != nil {
+				return batchFailure(err, false)
+			}
+			hasOrigin.Store(slices.ContainsFunc(tables, func(t sheets.Table) bool { return t.Name == table && slices.Contains(t.Columns, columnOrigin) }))
+		}
 		var inserts []change
+		deleted := map[string]int64{}
 		for _, entry := range entries {
-			if cells := row(entry); cells != nil {
+			if entry.Deleted {
+				deleted[origin(entry.Key)] = entry.Offset
+			}
+			if cells := maps.Clone(row(entry)); cells != nil {
+				if hasOrigin.Load() {
+					cells[columnOrigin] = fmt.Sprint(origin(entry.Key), "/", entry.Offset)
+				}
 				insert, err := logRow(table, entry.UID(), cells)
 				if err != nil {
 					return err
@@ -143,6 +166,30 @@ func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) 
 				inserts = append(inserts, insert)
 			}
 		}
-		return db.insertAbsent(ctx, table, inserts)
+		if err := db.changeAll(ctx, table, inserts); err != nil || len(deleted) == 0 {
+			return err
+		}
+		return db.removeBefore(ctx, table, deleted)
 	})
+}
+
+// origin stands for a service's key, which readers of the spreadsheet may not be meant to see. The
+// column of that name has it with the entry's offset.
+func origin(key string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(key))) }
+
+// removeBefore removes the rows that precede tombstones, whose offsets are given by origin. Later rows
+// stay, because a tombstone may be delivered again after its key has started anew.
+func (db *DB) removeBefore(ctx context.Context, table string, tombstones map[string]int64) error {
+	seen, err := db.read(ctx, table, sheets.Selection{Tables: []string{table}})
+	if err != nil {
+		return err
+	}
+	var removals []change
+	for key, row := range seen[table].rows {
+		from, at, _ := strings.Cut(text(row, columnOrigin), "/")
+		if offset, err := strconv.ParseInt(at, 10, 64); err == nil && offset < tombstones[from] {
+			removals = append(removals, change{table: table, key: key})
+		}
+	}
+	return db.changeAll(ctx, table, removals)
 }

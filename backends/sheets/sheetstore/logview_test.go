@@ -102,6 +102,9 @@ func TestLogAuditRefillsLostRows(t *testing.T) {
 }
 
 func noteRow(e goferry.Entry[string]) sheets.Row {
+	if e.Deleted {
+		return sheets.Row{"text": "deleted"}
+	}
 	if e.Events[0] == "" {
 		return nil
 	}
@@ -144,4 +147,33 @@ func TestSubscription(t *testing.T) {
 			}
 		}
 	}, table)
+}
+
+func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
+	table := sheetstore.LogTable("Notes", "text")
+	inBubble(t, func(t *testing.T, b book) {
+		notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
+		notes.Views = append(notes.Views, sheetstore.Subscription(b.open(t), "Notes", noteRow))
+		service, err := goferry.Open(t.Context(), goferry.Memory(), notes)
+		assert.Must(t, err)
+		note := func(key, text string) {
+			_, errs := service.SubmitAll(t.Context(), []goferry.Request[string]{{Key: key, ID: text, Command: text}})
+			assert.Must(t, errors.Join(errs[0], service.WaitIdle(t.Context())))
+		}
+		note("bob", "without origin")
+		queue := b.queue(t, table)
+		assert.Must(t, queue.Initialize(t.Context()))
+		note("ann", "secret")
+		note("bob", "kept")
+		assert.Must(t, queue.SyncProjection(t.Context(), "Notes"))
+		assert.Must(t, service.Delete(t.Context(), "ann"))
+		note("ann", "anew")
+		assert.Must(t, errors.Join(service.Close(t.Context()), queue.SyncProjection(t.Context(), "Notes")))
+		for _, tab := range b.Tabs(b.id) {
+			cells, want := fmt.Sprint(b.Rows(b.id, tab.Title)), strings.Contains(tab.Title, "Notes")
+			if strings.Contains(cells, "secret") || want && (len(b.Rows(b.id, tab.Title)) != 5 || !strings.Contains(cells, "anew")) {
+				t.Errorf("%s: got %s, want every note but the secret", tab.Title, cells)
+			}
+		}
+	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text"}})
 }

@@ -102,11 +102,12 @@ func (e engine) changeRows(ctx context.Context, key string, fence backends.Fence
 }
 
 func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) error {
-	return e.db.insertAbsent(ctx, e.records, e.inserts(key, rows))
+	return e.db.changeAll(ctx, e.records, e.inserts(key, rows))
 }
 
-// insertAbsent inserts the rows that are absent, in order, in as many transactions as they need.
-func (db *DB) insertAbsent(ctx context.Context, table string, changes []change) error {
+// changeAll inserts the rows that are absent and deletes those that are present, in order, in as many
+// transactions as they need.
+func (db *DB) changeAll(ctx context.Context, table string, changes []change) error {
 	for len(changes) > 0 {
 		var rest []change
 		err := db.write(ctx, table, selectRows(changes...), func(seen snapshot) (chunk []change, _ error) {
