@@ -121,7 +121,7 @@ func TestANewProcessSoonWaitsForNobody(t *testing.T) {
 		for i := range 5 {
 			w.enqueue(w.start(), insert(fmt.Sprint("old", i), fmt.Sprint("old", i), "x"))
 		}
-		q, begun := w.process(), time.Now()
+		q, begun := w.process(unpaced), time.Now()
 		for i := range 50 {
 			w.enqueue(q, insert(fmt.Sprint("new", i), fmt.Sprint("new", i), "x"))
 		}
@@ -237,7 +237,8 @@ func TestProvenRefusalsAreNamedAtOnce(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			one(t, func(w world) {
-				q := w.start()
+				q := w.process(unpaced)
+				w.must(q.Initialize(w.Context()))
 				w.server.ResetStats()
 				start := time.Now()
 				e := w.wantCode(tt.op(w, q), tt.code)
@@ -332,5 +333,38 @@ func TestAnswersAreFresh(t *testing.T) {
 				t.Errorf("lookup: got %+v, want %v", r, want)
 			}
 		}
+	})
+}
+
+// One insert a second would need twice the quota, unless batches grow.
+func TestASteadyLoadStaysWithinTheQuota(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w = newWorld(w.tb, sheetstest.Options{TB: w, Quota: true, Faults: liveLatency})
+		defer w.close()
+		q := w.start()
+		submit := func(ctx context.Context, id string) {
+			if out, err := q.Submit(ctx, insert(id, id, "x")); err != nil || out.Result.Verdict.Status != sheets.StatusDone {
+				w.Errorf("%s: got %+v, %v, want done", id, out, err)
+			}
+		}
+		quiet()
+		submit(w.Context(), "warm")
+		quiet()
+		burst, cancel := context.WithTimeout(w.Context(), 6*time.Second) // One read and ten writes, without a pause.
+		defer cancel()
+		for i := range 5 {
+			submit(burst, fmt.Sprint("burst", i))
+		}
+		var callers sync.WaitGroup
+		for i := range 180 {
+			callers.Go(func() {
+				ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
+				defer cancel()
+				submit(ctx, fmt.Sprint(i))
+			})
+			time.Sleep(time.Second)
+		}
+		callers.Wait()
 	})
 }

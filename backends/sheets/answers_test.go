@@ -257,14 +257,13 @@ func TestDependingOnWhatEndedLongAgo(t *testing.T) {
 	})
 }
 
-// A transaction behind one that another process has claimed is not claimed itself. Its caller learns what it
-// waits for.
+// A transaction behind one that other software has claimed waits. Its caller learns what for.
 func TestSubmitBehindAClaim(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q := w.start()
 		w.enqueue(q, people("a")...)
-		w.dies(2, func(ctx ctx) { _, _ = q.ProcessTaskQueue(ctx, sheets.ProcessOptions{}) })
+		w.markProcessing(1)
 		out, err := w.process().Submit(w.Context(), people("b")[0])
 		w.must(err)
 		if why, ok := errors.AsType[*sheets.WaitingError](out.Err); !ok || why.Behind != "t-a" || out.Status != projected.Committed {

@@ -24,9 +24,6 @@ func (p *passing) run(ctx context.Context, st *state, groups []*group) error {
 		return p.refused(ctx, groups)
 	}
 	if err != nil {
-		if full := errorOf(err); full.Code == CodeTooLarge {
-			p.waitForRoom(ctx, full)
-		}
 		return err
 	}
 	p.batch = min(p.limit, max(p.batch, 2*len(groups)))
@@ -34,14 +31,6 @@ func (p *passing) run(ctx context.Context, st *state, groups []*group) error {
 	p.progress.Done += len(groups) - failed
 	p.progress.Failed += failed
 	return nil
-}
-
-// waitForRoom gives back what this process has claimed, because the spreadsheet is full. That needs no
-// new cells. If it fails, the claims end with their lease.
-func (p *passing) waitForRoom(ctx context.Context, full *Error) {
-	if st, err := p.load(ctx); err == nil {
-		_ = p.giveBack(ctx, st, p.plan(st).run, full.Code, full.Detail)
-	}
 }
 
 // applyGroups applies groups to the tables in memory. It returns the change that writes what came
@@ -61,10 +50,10 @@ func applyGroups(meta *metaSheet, tables map[string]*table, groups []*group) (ch
 		}
 		if failure != nil {
 			failed[g.id] = true
-			ch.rows = append(ch.rows, g.set(now, StatusFailed, string(failure.Code), failure.message())...)
+			ch.rows = append(ch.rows, g.tried(now, StatusFailed, string(failure.Code), failure.message())...)
 			continue
 		}
-		ch.rows = append(ch.rows, g.set(now, StatusDone, "", "")...)
+		ch.rows = append(ch.rows, g.tried(now, StatusDone, "", "")...)
 		for _, r := range g.rows {
 			touched[r.task.Sheet] = tables[r.task.Sheet]
 		}

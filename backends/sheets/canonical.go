@@ -3,7 +3,6 @@ package sheets
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -52,7 +51,7 @@ func (q *Queue) tableNow(ctx context.Context, meta *metaSheet, sheet string) (*t
 		return nil, meta, &Error{Code: CodeSheetNotFound, Sheet: sheet, Detail: "the table is not set up"}
 	}
 	view, err := q.client.Read(ctx, fence.Range(), metaRange, grid.RowRange(queueTitle, 1), grid.Quote(sheets.Canonical))
-	if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
+	if grid.Rejected(err) {
 		tabs, err := q.tabs(ctx, sheets.Canonical)
 		if err == nil && tabs.Tabs[sheets.Canonical] == nil {
 			err = &Error{Code: CodeSheetNotFound, Sheet: sheets.Canonical, Detail: "the canonical sheet is gone"}

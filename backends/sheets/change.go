@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -27,7 +25,7 @@ type change struct {
 	layout bool
 	edit   func(*fence.State) // changes the fence row further; nil for not at all
 	edits  int64              // how many edits by people the commit counts in the fence row; draft fills it in
-	show   []tableRef         // tables that the response shall show as the commit left them
+	show   []tableRef         // tables that the response shall show, because the next commit applies the added rows
 	// once says that the requests address cells which people may change, so they must not be resent.
 	once bool
 	// look has further ranges for the response. seen gets the view of them, or nil if it was lost.
@@ -35,19 +33,11 @@ type change struct {
 	seen func(*grid.View)
 }
 
-// place gives the new rows their row numbers and the claims their stamps, which are the number of
-// the commit. It sorts the rows and the tables.
-func (ch *change) place(st *state, number int64) {
+// place gives the new rows their row numbers. It sorts the rows and the tables.
+func (ch *change) place(st *state) {
 	ch.rows, ch.added = slices.Clone(ch.rows), slices.Clone(ch.added)
 	for i := range ch.added {
 		ch.added[i].at = st.tail + 1 + i
-	}
-	for _, rows := range [][]queueRow{ch.rows, ch.added} {
-		for i := range rows {
-			if r := &rows[i]; r.code == stampCode && (r.message == "" || strings.HasPrefix(r.message, takeover)) {
-				r.message = strconv.FormatInt(number, 10) + r.message
-			}
-		}
 	}
 	slices.SortFunc(ch.rows, func(a, b queueRow) int { return cmp.Compare(a.at, b.at) })
 	// In byte order of their names, so that the same history always makes the same requests.

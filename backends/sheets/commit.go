@@ -3,7 +3,6 @@ package sheets
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -65,7 +64,7 @@ func (q *Queue) draft(st *state, ch change) draft {
 	q.mu.Lock()
 	d.edits = q.edited
 	q.mu.Unlock()
-	d.place(st, d.next.Number)
+	d.place(st)
 	d.advance(st, &d.next)
 	d.meta, d.batch = st.meta.set(d.metaTexts(st, d.next))
 	d.batch = append(d.batch, d.queueRequests(st)...)
@@ -80,7 +79,6 @@ func (q *Queue) draft(st *state, ch change) draft {
 // The view shows the ranges that the draft asks for; it is nil if the response that showed them was
 // lost.
 func (q *Queue) send(ctx context.Context, d draft) (*grid.View, error) {
-	q.sign(d)
 	commit := q.fence.Commit
 	if d.once {
 		commit = q.fence.CommitOnce
@@ -98,7 +96,7 @@ func (q *Queue) settle(d draft, view *grid.View) *state {
 	q.mu.Lock()
 	q.edited -= d.edits
 	q.seen, q.lost = max(q.seen, d.next.Number), 0
-	if !d.claims() { // Who has claimed transactions applies them before others go on.
+	if len(d.show) == 0 { // Otherwise the commit that applies the rows follows at once.
 		q.leaveGap()
 	}
 	q.mu.Unlock()
@@ -113,6 +111,7 @@ func (q *Queue) settle(d draft, view *grid.View) *state {
 	after.sent = d.sent
 	if view == nil {
 		q.keep(after)
+		q.outdate(after) // Only a read shows whether the commit was doubled, which later ones would hide.
 		return after
 	}
 	after.look(view, slices.DeleteFunc(slices.Clone(d.show), func(ref tableRef) bool {
@@ -139,31 +138,4 @@ func (q *Queue) failed(st *state, err error) error {
 		q.mu.Unlock()
 	}
 	return errorOf(err)
-}
-
-// sign remembers the token of a commit that claims transactions. It is called before the commit is
-// sent, because the commit may be applied although its response is lost.
-func (q *Queue) sign(d draft) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if number := d.next.Number; d.claims() {
-		q.mine[number] = append(q.mine[number], d.next.Token)
-	}
-	maps.DeleteFunc(q.mine, func(old int64, _ []string) bool { return old < d.next.Number-100 })
-}
-
-// claims reports whether the commit claims transactions.
-func (d draft) claims() bool {
-	return slices.ContainsFunc(slices.Concat(d.rows, d.added), func(r queueRow) bool {
-		stamp, ok := r.stamped(d.next.Number)
-		return ok && stamp == d.next.Number
-	})
-}
-
-// claimed reports whether this process made the commit number, and with it the claims that are
-// stamped with it. It is false for a commit that the fence row no longer remembers.
-func (q *Queue) claimed(f fence.State, number int64) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return slices.ContainsFunc(q.mine[number], func(token string) bool { return f.Holds(number, token) })
 }

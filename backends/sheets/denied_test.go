@@ -190,12 +190,12 @@ func TestSyncsSayWhatWasDenied(t *testing.T) {
 	})
 }
 
-// An account that may do everything but protect sheets can set up a queue. That is the last thing that
-// Initialize does.
+// An account that may do everything but protect sheets and test the fence can set up a queue. Those are
+// the last things that Initialize does.
 func TestInitializeSaysWhatWasDenied(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
-		w.denied(job{name: "Initialize", without: 2, prepare: func(w *world, _ int) {
+		w.denied(job{name: "Initialize", without: 4, prepare: func(w *world, _ int) {
 			w.id = w.server.Create("new")
 			w.visibleUsers("u1|Ann|")
 		}, call: func(w world, q *sheets.Queue, _ int) error { return q.Initialize(w.Context()) }})

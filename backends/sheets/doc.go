@@ -32,10 +32,9 @@
 // it fails with a [Code] and has no effect. This holds despite lost responses, delayed or
 // duplicated requests, crashes and clock skew.
 //
-// A failed transaction does not block later ones. One that is incomplete, claimed by another
-// process or awaiting a retry does. Throttling, outages and a full spreadsheet only delay a
-// transaction. But since it could itself be crashing its processor, it fails after thirty
-// consecutive abandoned claims, which takes at least two hours.
+// A failed transaction does not block later ones. One that is incomplete, awaiting a retry or
+// marked as processing by other software does. Throttling, outages and a full spreadsheet only delay
+// a transaction. A process holds no lock or lease, so one that stops blocks no other.
 //
 // Task IDs are idempotency keys until [Queue.Cleanup] removes their rows. After an unknown outcome,
 // resubmit the same transaction from any process. Redacted tasks without a fingerprint are matched
@@ -74,6 +73,9 @@
 // metadata ID cannot be created twice. It does not depend on fresh reads, error messages, or
 // whether a write that got a 429 or 500 was applied.
 //
+// Write from one process until sheetsq probe has confirmed them. If the service applies two racing
+// commits, the queue stops with [CodeFenceBroken], and rows may have been overwritten.
+//
 // # Fairness and timeouts
 //
 // A process runs its operations in FIFO order. After a commit it yields two seconds for each
@@ -86,8 +88,8 @@
 // # Limits
 //
 // A cell or payload holds 50,000 characters, and a transaction must fit in a 1.8 MB request. The
-// usual quota of 60 writes per minute allows 30 batches of up to 256 transactions. No other
-// software may process the same queue concurrently.
+// queue paces itself to [Config].Quota, by default to 27 batches a minute of up to 256
+// transactions. No other software may process the same queue concurrently.
 //
 // # Security
 //

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
-
-	"github.com/goferry/goferry/schedule"
 )
 
 // EditPolicy says what a sync does with manual edits of a table's visible sheet. [Queue.Initialize]
@@ -52,12 +50,13 @@ func (s syncer) configure(ctx context.Context, policy EditPolicy) (done bool, er
 }
 
 // drain applies pending transactions within the caller's turn, because edits cannot overtake them.
-func drain(ctx context.Context, q *Queue, asked int64) error {
+// It returns the state in which no more could be applied.
+func (q *Queue) drain(ctx context.Context, asked int64) (*state, error) {
 	p := q.newPass(ProcessOptions{MaxRuntime: patience / 4}, unbounded)
 	p.asked = asked
 	for {
-		if more, err := p.next(ctx); err != nil || !more {
-			return err
+		if st, more, err := p.next(ctx); err != nil || !more {
+			return st, err
 		}
 	}
 }
@@ -83,7 +82,7 @@ func (s syncer) importEdits(ctx context.Context) error {
 		}
 		edits := newReview(s.view, config, from, to, changes).run()
 		due := len(edits) > 0 && round < maxRounds && config.Edits.imports()
-		if due && !s.st.pending() {
+		if due && len(s.st.groups) == 0 {
 			if err := s.save(ctx, from, to, edits, changes); err != nil {
 				return err
 			}
@@ -93,36 +92,11 @@ func (s syncer) importEdits(ctx context.Context) error {
 		case err != nil:
 			return err
 		case done && due:
-			return s.awaitOpen(ctx)
+			return &Error{Code: CodeConflict, Sheet: s.tab.Title, Transaction: s.st.groups[0].id, Detail: "edits stay in the sheet, unsaved, until this transaction has ended"}
 		case done:
 			return nil
 		}
 	}
-}
-
-// claimWait is how long a sync waits for another process to apply a transaction that it has claimed.
-var claimWait = schedule.Exponential(250 * time.Millisecond).Capped(2 * time.Second).UpTo(10 * time.Second)
-
-// awaitOpen waits for the first open transaction, which edits may not overtake. It returns errMoved
-// once that has ended, and otherwise an error that says that the edits are not saved.
-func (s syncer) awaitOpen(ctx context.Context) error {
-	for waits := claimWait.Start(); len(s.st.groups) > 0; {
-		first := s.st.groups[0].id
-		if delay, again := waits.Next(nil); !again || schedule.Sleep(ctx, delay) != nil {
-			return &Error{
-				Code: CodeConflict, Sheet: s.tab.Title, Transaction: first, Err: context.Cause(ctx),
-				Detail: "edits stay in the sheet, unsaved, until this transaction has ended",
-			}
-		}
-		st, err := s.queue.fresh(ctx)
-		if err != nil {
-			return err
-		}
-		if st.group(first) == nil {
-			break
-		}
-	}
-	return errorOf(errMoved)
 }
 
 // save commits as many edits as fit one batch: their queue rows, already done, their effect on the

@@ -115,13 +115,12 @@ func TestImportOfEdits(t *testing.T) {
 		}, "a|Ann|3 b|B|1 c|C|1", ""},
 		{"claimed transaction comes first", func(w world, q queue) {
 			w.enqueue(q, update("1", "a", "app", 1))
-			w.dies(2, func(ctx ctx) { _, _ = w.process().ProcessTaskQueue(ctx, sheets.ProcessOptions{}) })
+			w.enqueue(q, update("2", "b", "B", 1)) // The checksum covers only the rows of the last commit.
+			w.markProcessing(4)
 			w.typeRow(1, 1, "Ann")
-			if err := q.SyncProjection(w.Context(), "Users"); w.queueRows(colStatus)[3] != "done" {
-				w.wantError(err, sheets.CodeConflict, "edits stay in the sheet, unsaved")
-			}
+			w.wantError(q.SyncProjection(w.Context(), "Users"), sheets.CodeConflict, "edits stay in the sheet, unsaved")
 			quiet()
-		}, "a|app|2 b|B|1 c|C|1", "Not saved: the table has another version of this row. You entered: name = Ann"},
+		}, "a|app|2 b|B|2 c|C|1", "Not saved: the table has another version of this row. You entered: name = Ann"},
 		{"distant row swapped with a deleted one", func(w world, q queue) {
 			w.shown(q, people("d")...)
 			w.enqueue(q, remove("1", "a", "A", 1))

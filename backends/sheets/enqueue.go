@@ -93,25 +93,17 @@ func stepAll(st *state, txs []Transaction) (*state, []answer, bool) {
 }
 
 func (c *caller) appendPending(ctx context.Context, _ string, read, next *state) (*state, error) {
-	return c.commit(ctx, read, c.addition(read, next.added, StatusPending))
+	return c.commit(ctx, read, addition(next.added))
 }
 
 // addition returns the change that appends the rows of new transactions.
-func (q *Queue) addition(st *state, added []enqueued, status Status) change {
+func addition(added []enqueued) change {
 	now := time.Now()
 	var ch change
 	for _, e := range added {
 		for i := range e.tx.Tasks {
-			r := newQueueRow(e.tx, i, e.sequence+int64(i), status, now)
-			if status == StatusProcessing {
-				r.attempts, r.code = 1, stampCode
-			}
-			ch.added = append(ch.added, r)
+			ch.added = append(ch.added, newQueueRow(e.tx, i, e.sequence+int64(i), StatusPending, now))
 		}
-	}
-	if status == StatusProcessing {
-		groups, _ := groupRows(ch.added)
-		ch.show = q.refs(st.meta, groups)
 	}
 	return ch
 }

@@ -28,14 +28,13 @@ const (
 	// CodePartialApply: other software or a user left the transaction unfinished, and the tables do
 	// not reveal whether all of it was applied. Not retried.
 	CodePartialApply Code = "partial_apply"
-	// CodeProcessorTimeout: [ProcessOptions].MaxRuntime expired after the transaction was claimed
-	// and before it was applied. Retried, without using an attempt.
+	// CodeProcessorTimeout: an earlier release ran out of [ProcessOptions].MaxRuntime before it
+	// applied the transaction. Retried, without using an attempt.
 	CodeProcessorTimeout Code = "processor_timeout"
 	// CodeInternalError: an unexpected failure, for example of the service. Retried until the
 	// attempts are used up.
 	CodeInternalError Code = "internal_error"
-	// CodeRetryLimitExceeded: the attempts are used up, or thirty consecutive claims of the
-	// transaction were abandoned.
+	// CodeRetryLimitExceeded: the attempts are used up.
 	CodeRetryLimitExceeded Code = "retry_limit_exceeded"
 	// CodeDuplicateTask: the task's id is taken by another task.
 	CodeDuplicateTask Code = "duplicate_task"
@@ -56,8 +55,8 @@ const (
 	// CodeInvalidMeta: a row of the meta sheet cannot be read. Copy it back from a copy of an
 	// earlier version; restoring a version of the file undoes later transactions.
 	CodeInvalidMeta Code = "invalid_meta"
-	// CodeFenceBroken: the fence sheet is gone or was edited, or the spreadsheet is a copy. Call
-	// [Queue.RepairFence].
+	// CodeFenceBroken: the fence sheet is gone or was edited, the spreadsheet is a copy, or the
+	// service applied two racing commits. Call [Queue.RepairFence].
 	CodeFenceBroken Code = "fence_broken"
 	// CodeFenceRewound: the fence is at an older commit than before, for example because an old
 	// version of the spreadsheet was restored. Call [Queue.RepairFence].
@@ -116,7 +115,9 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // NotWritten reports whether it is certain that the call wrote nothing, and that nothing will be
 // written. It is false if a call of several writes failed after the first.
-func (e *Error) NotWritten() bool { return e.Code != CodeUnknownOutcome && !e.wrote }
+func (e *Error) NotWritten() bool {
+	return e.Code != CodeUnknownOutcome && !e.wrote && !errors.Is(e.Err, fence.ErrDoubled)
+}
 
 // Conflict reports whether another write came first.
 func (e *Error) Conflict() bool { return e.Code == CodeConflict }
@@ -155,6 +156,11 @@ var (
 	errMoved  = errors.New("sheets: another commit came between two reads")
 )
 
+const (
+	doubled     = "the service applied two racing commits, which may have overwritten each other's rows"
+	doubledCure = "stop all writers, check the tables, call RepairFence (sheetsq repair), and write from one process only"
+)
+
 // errorOf returns err as an *Error.
 func errorOf(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
@@ -178,17 +184,17 @@ func errorOf(err error) *Error {
 		return &Error{Code: CodeInternalError, Detail: "the service refused the batch", Err: fence.ErrRefused}
 	case errors.Is(err, fence.ErrLost):
 		return &Error{Code: CodeInternalError, Detail: "the service failed each time", Err: fence.ErrLost}
-	case errors.Is(err, fence.ErrDenied):
-		return &Error{Code: CodeConfiguration, Detail: cmp.Or(why, "no access, or no such spreadsheet"), Err: cause}
 	case errors.Is(err, fence.ErrUnknown):
 		return &Error{Code: CodeUnknownOutcome, Detail: "the write may have happened, or may still" + because, Err: cause}
 	case errors.Is(err, fence.ErrMissing), errors.Is(err, fence.ErrUnreadable):
 		return &Error{Code: CodeFenceBroken, Sheet: fence.Title, Detail: "the fence is gone or was edited; call RepairFence"}
+	case errors.Is(err, fence.ErrDoubled):
+		return &Error{Code: CodeFenceBroken, Sheet: fence.Title, Detail: doubled + "; " + doubledCure, Err: fence.ErrDoubled}
 	case errors.Is(err, fence.ErrCopied):
 		return &Error{Code: CodeFenceBroken, Sheet: fence.Title, Detail: "the spreadsheet is a copy; call RepairFence to make a queue of it"}
 	case errors.Is(err, fence.ErrForeign):
 		return &Error{Code: CodeSystemSheetNameCollision, Sheet: fence.Title, Detail: "another sheet, or a metadata entry, has its title or id"}
-	case failed && failure.Kind == grid.Denied:
+	case errors.Is(err, fence.ErrDenied), failed && failure.Kind == grid.Denied:
 		return &Error{Code: CodeConfiguration, Detail: cmp.Or(why, "no access, or no such spreadsheet"), Err: cause}
 	case failed:
 		return &Error{Code: CodeInternalError, Detail: "a read failed" + because, Err: cause}

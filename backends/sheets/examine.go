@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -165,6 +166,8 @@ func (e *examination) fence(ctx context.Context) error {
 		e.find(fence.Title, 2, "the fence was edited", cure)
 	case m.Number > f.Number || m.Epoch > f.Epoch:
 		e.find(fence.Title, 2, "the fence went back: an old version was restored", cure)
+	case f.Doubled:
+		e.find(fence.Title, 2, doubled, doubledCure)
 	case f.Number < seen:
 		e.find("", 0, "the spreadsheet was restored to an earlier version, and the transactions since then are lost",
 			"restore the latest version; or "+cure+", and rebuild the views that it holds")
@@ -191,12 +194,7 @@ func (e *examination) internal() {
 }
 
 func (e *examination) sorted() []*grid.Tab {
-	var tabs []*grid.Tab
-	for _, tab := range e.tabs.Tabs {
-		tabs = append(tabs, tab)
-	}
-	slices.SortFunc(tabs, func(a, b *grid.Tab) int { return cmp.Compare(a.Title, b.Title) })
-	return tabs
+	return slices.SortedFunc(maps.Values(e.tabs.Tabs), func(a, b *grid.Tab) int { return cmp.Compare(a.Title, b.Title) })
 }
 
 func (e *examination) tables(ctx context.Context) error {

@@ -18,7 +18,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	queue := sheets.Open(service, server.Create("Shop"), sheets.Config{Tables: []sheets.Table{
+	queue := sheets.Open(service, server.Create("Shop"), sheets.Config{Quota: -1, Tables: []sheets.Table{
 		{Name: "Users", Key: "id", Columns: []string{"id", "name"}},
 		{Name: "Orders", Key: "id", Columns: []string{"id", "user"}},
 	}})
@@ -62,7 +62,7 @@ func ExampleQueue_EnqueueTasks() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	queue := sheets.Open(service, server.Create("Shop"), sheets.Config{Tables: []sheets.Table{
+	queue := sheets.Open(service, server.Create("Shop"), sheets.Config{Quota: -1, Tables: []sheets.Table{
 		{Name: "Users", Key: "id", Columns: []string{"id", "name"}},
 	}})
 	if err := queue.Initialize(ctx); err != nil {

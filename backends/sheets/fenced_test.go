@@ -1,11 +1,17 @@
 package sheets_test
 
 import (
+	"cmp"
+	"fmt"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // A broken fence stops the queue. RepairFence lets it go on, and nothing is lost.
@@ -223,3 +229,86 @@ func TestRowsThatMoveBetweenBatchesAreFound(t *testing.T) {
 		w.wantRows(usersTitle, "u1|a|1", "u2|b|1", "u3|c|1", "u4|d|1")
 	})
 }
+
+// L125: if the service applies two racing commits, no caller is told that its write failed, every
+// process stops, and Examine names the cause.
+func TestL125ADoubleCommitStopsTheQueue(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []sheetstest.Kind{sheetstest.None, sheetstest.CutAnswer} {
+		for write := 1; write <= 2; write++ { // The append races, or the apply.
+			subtest(t, fmt.Sprint(kind, write), one, func(w world) {
+				w = newWorld(w.tb, sheetstest.Options{TB: w, RacingIDs: true})
+				defer w.close()
+				a, b := w.start(), w.process()
+				w.shown(a, people("a", "b")...)
+				w.server.Inject(sheetstest.OpBatchUpdate, write, sheetstest.Fault{Kind: kind, Before: func() { w.enqueue(b, update("tb", "b", "Bea", 1)) }})
+				out, err := a.Submit(w.Context(), update("ta", "a", "Ann", 1))
+				if out.Result.Verdict.Final() || failure.IsNotWritten(err) {
+					w.Errorf("got %+v, %v, want no verdict", out, err)
+				}
+				w.wantError(cmp.Or(err, out.Err), sheets.CodeFenceBroken, "two racing commits")
+				for _, q := range []*sheets.Queue{b, a, w.process()} {
+					_, err := q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
+					w.wantError(err, sheets.CodeFenceBroken, "two racing commits")
+				}
+				if findings, err := b.Examine(w.Context()); err != nil || !strings.Contains(fmt.Sprint(findings), "two racing commits") {
+					w.Errorf("got %v, %v, want the double commit", findings, err)
+				}
+				w.must(b.RepairFence(w.Context()))
+				w.enqueue(a, update("ta", "a", "Ann", 1), update("tb", "b", "Bea", 1))
+				w.processAll(a)
+				w.wantRows(usersTitle, "a|Ann|2", "b|Bea|2")
+			})
+		}
+	}
+}
+
+// L125: two processes increment a counter each until the service lets their commits race.
+func TestL125NoVerdictIsWrongAfterARace(t *testing.T) {
+	t.Parallel()
+	for seed := range 20 {
+		one(t, func(w world) {
+			w = newWorld(w.tb, sheetstest.Options{TB: w, RacingIDs: true})
+			defer w.close()
+			w.shown(w.start(), people("a", "b")...)
+			w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+				return sheetstest.Fault{Delay: time.Duration(300+(c.N+seed)*(73+seed)%400) * time.Millisecond}
+			})
+			var all sync.WaitGroup
+			for i, key := range []string{"a", "b"} {
+				q := w.process()
+				all.Go(func() {
+					time.Sleep(time.Duration(i*seed) * 300 * time.Millisecond)
+					for version := 1.0; version < 30; version++ {
+						out, err := q.Submit(w.Context(), update(fmt.Sprint(key, version), key, "x", version))
+						stored := w.server.Rows(w.id, usersTitle)[1+i][2]
+						if done := out.Result.Verdict.Status == sheets.StatusDone; !done || stored != version+1 {
+							if out.Result.Verdict.Final() || failure.IsNotWritten(err) && stored != version {
+								w.Errorf("seed %d: update of version %v: got %+v, %v, and version %v is stored", seed, version, out, err, stored)
+							}
+							return
+						}
+					}
+				})
+			}
+			all.Wait()
+		})
+	}
+}
+
+func TestInitializeTestsTheFenceOnce(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w.start()
+		w.server.ResetStats()
+		w.start()
+		assert.Equal(w, w.server.Stats()[sheetstest.OpBatchUpdate].Calls, 0)
+		w = newWorld(w.tb, sheetstest.Options{TB: w, Profile: acceptsUsedIDs})
+		defer w.close()
+		for range 2 {
+			w.wantError(w.process().Initialize(w.Context()), sheets.CodeConfiguration, "accepts a metadata ID that is in use")
+		}
+	})
+}
+
+const acceptsUsedIDs = sheetstest.P3 //lint:ignore SA1019 It is the service on which the fence fails.

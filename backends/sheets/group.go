@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 )
 
@@ -52,11 +51,14 @@ func (g *group) sequence() int64 {
 	return first
 }
 
-// attempts returns how many attempts the transaction has used up.
+// attempts returns how many attempts the transaction has used up. A stamp counted one in advance.
 func (g *group) attempts() int {
 	most := 0
 	for _, r := range g.rows {
 		most = max(most, r.attempts)
+	}
+	if g.stamped() {
+		return max(0, most-1)
 	}
 	return most
 }
@@ -149,21 +151,14 @@ func (g *group) failWith(code Code, problem string) {
 	}
 }
 
-// stampedBy returns the number of the commit that claimed the whole group, 0 if none did.
-func (g *group) stampedBy(number int64) int64 {
-	claim, ok := g.rows[0].stamped(number)
-	for _, r := range g.rows {
-		n, stamped := r.stamped(number)
-		ok = ok && stamped && n == claim
-	}
-	if !ok {
-		return 0
-	}
-	return claim
+// stamped reports whether an earlier release has claimed the whole group, which is then unapplied.
+func (g *group) stamped() bool {
+	return !slices.ContainsFunc(g.rows, func(r queueRow) bool {
+		return r.status != StatusProcessing || r.code != stampCode || r.message != g.rows[0].message
+	})
 }
 
-// set returns the rows of the group with another status and error. A status of processing counts an
-// attempt.
+// set returns the rows of the group with another status and error.
 func (g *group) set(now time.Time, status Status, code, message string) []queueRow {
 	changed := slices.Clone(g.rows)
 	for i := range changed {
@@ -172,9 +167,6 @@ func (g *group) set(now time.Time, status Status, code, message string) []queueR
 		if status == StatusDone {
 			r.payload = redacted
 		}
-		if status == StatusProcessing {
-			r.attempts = g.attempts() + 1
-		}
 		if r.fingerprint == "" && r.problem == "" && r.task.Payload != redacted {
 			r.fingerprint = fingerprint(r.transaction, r.index, r.task)
 		}
@@ -182,21 +174,14 @@ func (g *group) set(now time.Time, status Status, code, message string) []queueR
 	return changed
 }
 
-// claim returns the rows of the group as claimed by the next commit. A claim counts an attempt, but
-// not if it takes over another one: that led to nothing, as a rule because the service let nothing
-// more through, which is no fault of the transaction. Those are counted in the stamp.
-func (g *group) claim(now time.Time) []queueRow {
-	claimed := g.set(now, StatusProcessing, stampCode, "")
-	if g.all(StatusProcessing) {
-		for i := range claimed {
-			claimed[i].attempts, claimed[i].message = g.attempts(), takeover+strconv.Itoa(g.lost()+1)
-		}
+// tried is [group.set] for the result of an attempt, which it counts.
+func (g *group) tried(now time.Time, status Status, code, message string) []queueRow {
+	rows, attempts := g.set(now, status, code, message), g.attempts()+1
+	for i := range rows {
+		rows[i].attempts = attempts
 	}
-	return claimed
+	return rows
 }
-
-// lost returns how many claims of the group led to nothing since it was pending.
-func (g *group) lost() int { return g.rows[0].lost() }
 
 // haveWant describes an incomplete group to people.
 func (g *group) haveWant() string {

@@ -2,7 +2,6 @@ package sheets
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,7 +86,7 @@ func (s syncer) readChanged(ctx context.Context) (from, to *table, err error) {
 			break
 		}
 		view, err := s.queue.readAtIn(ctx, s.st, grid.Formulas, append(a, b...))
-		if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
+		if grid.Rejected(err) {
 			break // Rows are gone.
 		}
 		if err != nil {

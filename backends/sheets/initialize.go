@@ -1,7 +1,9 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
@@ -20,7 +22,9 @@ import (
 // Initialize also hides and protects internal sheets that users have unhidden or unprotected. If
 // the account lacks permission to protect them, it logs that to the default logger and succeeds.
 //
-// Initialize fails if the queue's fence is missing or broken: see [Queue.RepairFence].
+// Initialize fails if the queue's fence is missing or broken: see [Queue.RepairFence]. Once per
+// spreadsheet it checks that the service refuses a repeated commit, and otherwise fails with
+// [CodeConfiguration].
 func (q *Queue) Initialize(ctx context.Context) error {
 	for _, t := range q.config.Tables {
 		if err := t.check(); err != nil {
@@ -52,7 +56,31 @@ func (q *Queue) Initialize(ctx context.Context) error {
 		return err
 	}
 	protector{queue: q, st: st}.run(ctx)
-	return ctx.Err()
+	return cmp.Or(q.turn(ctx, q.testFence), ctx.Err())
+}
+
+// testFence checks that the service refuses a metadata ID in use, and records that. A test that is
+// inconclusive, or that the account may not make, is left to a later call.
+func (q *Queue) testFence(ctx context.Context) error {
+	st, err := q.read(ctx)
+	if err != nil || st.meta.rows[testedKey].text != "" {
+		return err
+	}
+	if q.fence.Full(st.fence) || st.fence.Number < st.fence.BlockFirst { // No entry of its sheet may exist.
+		st, err = q.commit(ctx, st, change{})
+	}
+	if err == nil {
+		switch replayed := q.fence.Replay(ctx, st.fence); {
+		case replayed == nil:
+			return &Error{Code: CodeConfiguration, Detail: "the service accepts a metadata ID that is in use, so the queue cannot keep writers apart; run sheetsq probe and report its result"}
+		case grid.Rejected(replayed):
+			_, err = q.commit(ctx, st, change{meta: map[string]string{testedKey: "true"}})
+		}
+	}
+	if errors.Is(err, &Error{Code: CodeSheetProtected}) || errors.Is(err, &Error{Code: CodeConfiguration}) {
+		return nil
+	}
+	return err
 }
 
 // storeSettings records the format version, the protection policy and the column types, and hides the

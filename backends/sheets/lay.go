@@ -2,7 +2,6 @@ package sheets
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -103,7 +102,7 @@ func (q *Queue) fenceRemains(ctx context.Context, view *grid.View) (old []int64,
 		return old, s, nil
 	}
 	shown, err := q.client.Read(ctx, fence.Range())
-	if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
+	if grid.Rejected(err) {
 		return old, s, nil // Somebody cut the grid of the sheet.
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ func (q *Queue) readSince(ctx context.Context, asked int64) (*state, error) {
 // readWhole is readSince with an index that has the transactions that ended long ago, too. It reads
 // them once. Those who apply transactions do not need them.
 func (q *Queue) readWhole(ctx context.Context, asked int64) (st *state, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, errPatience)
+	ctx, cancel := patient(ctx)
 	defer cancel()
 	failed := q.settled(ctx, func(ctx context.Context) error {
 		if st, err = q.readSince(ctx, asked); err != nil {
@@ -114,7 +114,7 @@ func (q *Queue) newest(ctx context.Context, good func(*state) bool) (st *state, 
 	if st := known(); st != nil {
 		return st, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, errPatience)
+	ctx, cancel := patient(ctx)
 	defer cancel()
 	if q.reads.Acquire(ctx, 1) != nil {
 		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.Throttling()})
@@ -180,7 +180,7 @@ func (q *Queue) again(p *waits, err error) (time.Duration, *Error) {
 		wait, final = p.lag, q.rewound()
 	case fence.Unfit(err) && q.hasSeen():
 		wait = p.lag
-	case isEdited, fence.Unfit(err):
+	case isEdited, fence.Unfit(err), errors.Is(err, fence.ErrDoubled):
 		wait = p.doubt
 	default:
 		return 0, final
@@ -313,7 +313,7 @@ const metaRange = "'" + metaTitle + "'!A1:B"
 // with.
 func (q *Queue) survey(ctx context.Context) (*state, error) {
 	view, err := q.client.Read(ctx, grid.Rows(queueTitle, 1, 1, len(queueHeader)), fence.Range(), metaRange)
-	if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
+	if grid.Rejected(err) {
 		return nil, cmp.Or(q.checkTabs(ctx), errMoved)
 	}
 	if err != nil {
@@ -369,7 +369,11 @@ func (q *Queue) stateOf(view *grid.View) (*state, error) {
 	q.mu.Lock()
 	behind := f.Number < max(q.seen, q.rivals)
 	q.mu.Unlock()
-	if ok, _ := st.meta.load(fenceKey, &m); behind || ok && (m.Number > f.Number || m.Epoch > f.Epoch) {
+	mirrored, _ := st.meta.load(fenceKey, &m)
+	switch rewound := mirrored && (m.Number > f.Number || m.Epoch > f.Epoch); {
+	case f.Doubled && !rewound:
+		return nil, fence.ErrDoubled
+	case behind || rewound:
 		return nil, errBehind
 	}
 	return st, nil

@@ -17,6 +17,7 @@ import (
 // keys are left alone.
 const (
 	fenceKey      = "fence"
+	testedKey     = "fenceTested"
 	formatKey     = "format"
 	protectionKey = "protection"
 	mappingKey    = "sheetMapping:"

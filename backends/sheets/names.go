@@ -19,10 +19,9 @@ const (
 // The ids that internal sheets get when they are made. Later they are found by their titles, so
 // that other ids would do as well.
 const (
-	metaSheetID    = 1_600_000_001
-	queueSheetID   = 1_600_000_002
-	scratchSheetID = 1_600_000_003
-	dataSheetID    = 1_610_000_000 // and up
+	metaSheetID  = 1_600_000_001
+	queueSheetID = 1_600_000_002
+	dataSheetID  = 1_610_000_000 // and up
 )
 
 const maxTitle = 100

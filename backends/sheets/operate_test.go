@@ -286,7 +286,8 @@ func TestStatus(t *testing.T) {
 		if s := want(sheets.StatePending, 2, 0, 0, 0); s.OldestPending.Before(before.Truncate(time.Millisecond)) || s.Waiting != 2 {
 			t.Errorf("oldest pending: got %v, want about %v", s.OldestPending, before)
 		}
-		w.dies(2, func(ctx ctx) { _, _ = q.ProcessTaskQueue(ctx, sheets.ProcessOptions{}) })
+		w.markProcessing(1)
+		quiet()
 		want(sheets.StateRecovering, 1, 1, 0, 0)
 		w.processAll(q)
 		want(sheets.StateProcessed, 0, 0, 2, 0)
@@ -451,7 +452,6 @@ func TestRunFinishesAndSyncs(t *testing.T) {
 	one(t, func(w world) {
 		q := w.start()
 		receipts := w.enqueue(q, insert("t1", "u1", "Ann"))
-		w.dies(2, func(ctx ctx) { _, _ = q.ProcessTaskQueue(ctx, sheets.ProcessOptions{}) })
 		sweeper := w.process(func(c *sheets.Config) { c.Sync = sheets.SyncSweeper })
 		ctx, stop := withCancel(w)
 		var running sync.WaitGroup

@@ -13,7 +13,7 @@ type passing struct {
 	room     int             // how many transactions it may still run
 	limit    int             // how many may be in one batch
 	batch    int             // how many the next batch gets: fewer than limit after the service refused one
-	later    map[string]bool // transactions that it gave back, and leaves to a later pass
+	later    map[string]bool // transactions whose attempt failed, which it leaves to a later pass
 	progress Progress
 	asked    int64 // the time of Queue.clock from which on it must see everything
 }
@@ -39,7 +39,7 @@ func (p *passing) expired() bool { return !p.until.IsZero() && !time.Now().Befor
 func (p *passing) pass(ctx context.Context) error {
 	for more := true; more; {
 		err := p.turn(ctx, func(ctx context.Context) (err error) {
-			more, err = p.next(ctx)
+			_, more, err = p.next(ctx)
 			more = more && !p.emptied()
 			return err
 		})
@@ -58,16 +58,17 @@ func (p *passing) emptied() bool {
 	return p.last != nil && !p.last.pending()
 }
 
-// next reads the state and does one step. The caller has the turn.
-func (p *passing) next(ctx context.Context) (more bool, err error) {
-	st, err := p.readSince(ctx, p.asked)
+// next does one step, and returns the state that it read before. The caller has the turn.
+func (p *passing) next(ctx context.Context) (st *state, more bool, err error) {
+	st, err = p.readSince(ctx, p.asked)
 	if err == nil && st.dependsOnEnded() {
 		st, err = p.readWhole(ctx, p.asked)
 	}
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
-	return p.step(ctx, st)
+	more, err = p.step(ctx, st)
+	return st, more, err
 }
 
 // step does what comes next after st, and reports whether there may be more to do.
@@ -75,8 +76,6 @@ func (p *passing) step(ctx context.Context, st *state) (more bool, err error) {
 	switch d := p.plan(st); {
 	case d.prepares() || len(st.twins) > 0:
 		return true, p.prepare(ctx, st, d)
-	case len(d.run) > 0 && p.expired():
-		return true, p.giveBack(ctx, st, d.run, CodeProcessorTimeout, "the pass ended before it was tried")
 	case len(d.run) > 0:
 		return true, p.run(ctx, st, d.run)
 	default:
@@ -86,42 +85,25 @@ func (p *passing) step(ctx context.Context, st *state) (more bool, err error) {
 }
 
 func (p *passing) plan(st *state) plan {
-	mine := func(number int64) bool { return p.claimed(st.fence, number) }
 	return planner{
-		mine: mine, now: time.Now(), lease: p.config.Lease, maxAttempts: p.config.MaxAttempts, later: p.later,
+		now: time.Now(), lease: p.config.Lease, maxAttempts: p.config.MaxAttempts, later: p.later,
 		closed: p.expired(), room: min(p.room, p.batch), weight: maxRequest - overhead,
 	}.plan(st)
 }
 
-// giveBack puts claimed groups back into the queue that are not to blame for that. They keep their
-// attempts.
-func (p *passing) giveBack(ctx context.Context, st *state, groups []*group, code Code, why string) error {
-	var ch change
-	for _, g := range groups {
-		rows := g.set(time.Now(), StatusPending, string(code), why)
-		for i := range rows {
-			rows[i].attempts = max(0, g.attempts()-1)
-		}
-		ch.rows = append(ch.rows, rows...)
-	}
-	_, err := p.commit(ctx, st, ch)
-	return err
-}
-
-// release puts a claimed group back into the queue after an attempt that failed. Without attempts
-// left the group fails.
+// release records an attempt that failed. Without attempts left the group fails.
 func (p *passing) release(ctx context.Context, st *state, g *group, code Code, why string) error {
 	p.later[g.id] = true
-	if g.attempts() >= p.config.MaxAttempts {
+	if g.attempts()+1 >= p.config.MaxAttempts {
 		return p.end(ctx, st, g, CodeRetryLimitExceeded, string(code)+": "+why)
 	}
-	_, err := p.commit(ctx, st, change{rows: g.set(time.Now(), StatusPending, string(code), why)})
+	_, err := p.commit(ctx, st, change{rows: g.tried(time.Now(), StatusPending, string(code), why)})
 	return err
 }
 
 // end makes one group fail.
 func (p *passing) end(ctx context.Context, st *state, g *group, code Code, why string) error {
-	_, err := p.commit(ctx, st, change{rows: g.set(time.Now(), StatusFailed, string(code), why)})
+	_, err := p.commit(ctx, st, change{rows: g.tried(time.Now(), StatusFailed, string(code), why)})
 	if err == nil {
 		p.progress.Failed++
 	}

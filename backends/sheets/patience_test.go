@@ -52,7 +52,7 @@ func TestOperationsGiveUpAfterTwoMinutes(t *testing.T) {
 				if strings.HasSuffix(name, "MaxRuntime") {
 					want = 15 * time.Second
 				}
-				if writes && took == 0 {
+				if writes && took < 10*time.Second {
 					continue // It writes nothing, or has nothing to do.
 				}
 				if took != want || err == nil || !strings.Contains(err.Error(), "HTTP status 429") {

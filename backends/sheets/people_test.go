@@ -206,7 +206,7 @@ func TestAThrottledSyncReadsAgain(t *testing.T) {
 		w.editUsers(func(tab tabEditor) { tab.ProtectRange("1:1") }) // It must be blamed for nothing.
 		w.enqueue(q, update("1", "b", "new", 1))
 		w.beforeWrite(sheetstest.None, func() {
-			w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: sheetstest.TooManyRequests, Before: func() { w.typeRow(2, 1, "typed") }})
+			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Kind: sheetstest.TooManyRequests, Before: func() { w.typeRow(2, 1, "typed") }})
 		})
 		w.shown(q)
 		w.wantInSheet("You entered: name = typed")
@@ -274,33 +274,29 @@ func TestFormattedNumbersKeepTheirMeaning(t *testing.T) {
 
 func TestEditsAreSavedBesideABusyProcess(t *testing.T) {
 	t.Parallel()
-	one(t, func(w world) {
-		q, busy := w.editable(sheets.ImportEdits), w.process()
-		save := func(i int) {
-			w.must(q.SyncProjection(w.Context(), "Users"))
-			if got, want := line(w.server.Rows(w.id, usersTitle)[1]), fmt.Sprintf("a|%d|%d", i, i+2); got != want {
-				t.Fatalf("got %s, want %s", got, want)
-			}
-		}
-		w.typeRow(1, 1, "0")
-		w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Delay: 5 * time.Second}) // The first sync meets a claim.
-		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-			return sheetstest.Fault{Delay: time.Duration(200+c.N*73%200) * time.Millisecond}
-		})
-		defer w.background(func(ctx context.Context) {
-			for i := 0; ctx.Err() == nil; i++ {
-				if _, err := busy.Submit(ctx, people(fmt.Sprint(i))[0]); err != nil && ctx.Err() == nil {
-					t.Errorf("submit: %v", err)
+	for _, latency := range []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second} {
+		subtest(t, latency.String(), one, func(w world) {
+			q, busy := w.editable(sheets.ImportEdits), w.process()
+			w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+				return sheetstest.Fault{Delay: latency * time.Duration(80+c.N*73%40) / 100}
+			})
+			defer w.background(func(ctx context.Context) {
+				for i := 0; ctx.Err() == nil; i++ {
+					if _, err := busy.Submit(ctx, update(fmt.Sprint(i), "b", "B", float64(i+1))); err != nil && ctx.Err() == nil {
+						w.Errorf("submit: %v", err)
+					}
+				}
+			})()
+			for i := range 12 {
+				time.Sleep(time.Duration(i%3*65) * time.Second) // After two minutes the busy process has forgotten this one.
+				w.typeRow(1, 1, fmt.Sprint(i))
+				w.must(q.SyncProjection(w.Context(), "Users"))
+				if got, want := line(w.server.Rows(w.id, usersTitle)[1]), fmt.Sprintf("a|%d|%d", i, i+2); got != want {
+					w.Fatalf("got %s, want %s", got, want)
 				}
 			}
-		})()
-		time.Sleep(2 * time.Second)
-		save(0)
-		for i := 1; i < 12; i++ {
-			w.typeRow(1, 1, fmt.Sprint(i))
-			save(i)
-		}
-	})
+		})
+	}
 }
 
 func TestCallsOfASyncThatImports(t *testing.T) {

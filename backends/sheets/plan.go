@@ -13,8 +13,8 @@ type WaitingError struct {
 	Why         Why
 	// Behind is the ID of the earlier transaction that blocks it. Set for WaitingBehind.
 	Behind string
-	// Until is when other processes may take over a claimed transaction, or when an incomplete one
-	// fails. Set for WaitingClaimed and WaitingIncomplete.
+	// Until is when a claimed transaction is reconciled, or when an incomplete one fails.
+	// Set for WaitingClaimed and WaitingIncomplete.
 	Until time.Time
 	// Attempt is how many attempts it has used up. Set for WaitingRetry.
 	Attempt int
@@ -38,7 +38,7 @@ const (
 	WaitingIncomplete Why = "incomplete"
 	// WaitingRetry: its last attempt failed, and a later pass retries it.
 	WaitingRetry Why = "retry"
-	// WaitingClaimed: another process has claimed it.
+	// WaitingClaimed: other software has marked it as processing, and [Config].Lease has not passed.
 	WaitingClaimed Why = "claimed"
 )
 
@@ -58,14 +58,13 @@ func (e *WaitingError) Error() string {
 	return text + "claimed until " + isoTime(e.Until)
 }
 
-// plan is what a pass does next with each open transaction. It writes fails, reconcile and claims
-// first, and then runs those in run.
+// plan is what a pass does next with each open transaction. It writes fails and reconcile first,
+// and then runs those in run.
 type plan struct {
 	fails     []failing
 	reconcile []*group
-	claims    []*group
 	run       []*group
-	weight    int // of claims and run
+	weight    int // of run
 	waiting   map[string]error
 }
 
@@ -77,7 +76,7 @@ type failing struct {
 }
 
 // prepares reports whether something must be written before transactions are run.
-func (p *plan) prepares() bool { return len(p.fails)+len(p.reconcile)+len(p.claims) > 0 }
+func (p *plan) prepares() bool { return len(p.fails)+len(p.reconcile) > 0 }
 
 // planner makes the plan, from the state, the time, and what the pass has done so far. It changes
 // nothing.
@@ -85,11 +84,10 @@ type planner struct {
 	now         time.Time
 	lease       time.Duration
 	maxAttempts int
-	mine        func(commit int64) bool // whether this process made the claims of a commit
-	later       map[string]bool         // transactions that this pass gave back
-	closed      bool                    // the pass may claim nothing more
-	room        int                     // how many transactions may be claimed or run
-	weight      int                     // how much one batch holds
+	later       map[string]bool // transactions whose attempt failed in this pass
+	closed      bool            // the pass may start nothing more
+	room        int             // how many transactions may run
+	weight      int             // how much one batch holds
 }
 
 // plan goes through the open transactions by sequence. The first that stays open and does not run
@@ -113,7 +111,7 @@ func (d planner) decide(p *plan, st *state, g *group, behind string) *WaitingErr
 	expires := g.touched().Add(d.lease)
 	fresh := d.now.Before(expires) && d.now.Add(d.lease).After(g.touched()) // A time far in the future is a mistake.
 	dependency := d.dependency(st, g)
-	stamp := g.stampedBy(st.fence.Number)
+	unapplied := g.all(StatusPending) || g.stamped()
 	switch {
 	case g.problem != "":
 		return p.fail(g, g.code, g.problem)
@@ -121,9 +119,9 @@ func (d planner) decide(p *plan, st *state, g *group, behind string) *WaitingErr
 		return &WaitingError{Transaction: g.id, Why: WaitingIncomplete, Have: len(g.rows), Want: g.want(), Until: expires}
 	case !g.complete():
 		return p.fail(g, CodeInvalidTask, g.haveWant())
-	case !g.all(StatusPending) && stamp == 0 && fresh, stamp != 0 && !d.mine(stamp) && fresh:
+	case !unapplied && fresh:
 		return &WaitingError{Transaction: g.id, Why: WaitingClaimed, Until: expires}
-	case !g.all(StatusPending) && stamp == 0:
+	case !unapplied:
 		p.reconcile = append(p.reconcile, g)
 		return nil
 	case behind != "":
@@ -131,7 +129,7 @@ func (d planner) decide(p *plan, st *state, g *group, behind string) *WaitingErr
 	case dependency != "":
 		return p.fail(g, CodeDependencyFailed, dependency)
 	}
-	return d.take(p, g, stamp)
+	return d.take(p, g)
 }
 
 // fail puts g on the list of those that fail.
@@ -140,32 +138,18 @@ func (p *plan) fail(g *group, code Code, why string) *WaitingError {
 	return nil
 }
 
-// maxLost is how many processes in a row may claim a transaction without an end. It is high, because
-// the service may be throttled for hours, and because nothing tells whether it was that or whether
-// the transaction ends each process, by the memory that it needs for example. After half as many
-// a transaction is not claimed together with earlier ones, so that such a one fails alone.
-const maxLost = 30
-
-// take lets a transaction run whose turn it is. One that this process has claimed runs now, another
-// one must be claimed first.
-func (d planner) take(p *plan, g *group, stamp int64) *WaitingError {
-	mine := stamp != 0 && d.mine(stamp)
-	taken, weight := len(p.claims)+len(p.run), g.weight()
+// take lets a transaction run whose turn it is.
+func (d planner) take(p *plan, g *group) *WaitingError {
+	taken, weight := len(p.run), g.weight()
 	switch {
-	case d.later[g.id] && g.attempts() < d.maxAttempts:
-		return &WaitingError{Transaction: g.id, Why: WaitingRetry, Attempt: g.attempts()}
-	case stamp == 0 && g.attempts() >= d.maxAttempts:
+	case g.attempts() >= d.maxAttempts:
 		return p.fail(g, CodeRetryLimitExceeded, fmt.Sprintf("%d attempts", g.attempts()))
-	case !mine && g.lost()+1 >= maxLost:
-		return p.fail(g, CodeRetryLimitExceeded, fmt.Sprintf("%d processes claimed it and did not finish", g.lost()+1))
-	case taken >= d.room, taken > 0 && (p.weight+weight > d.weight || g.lost() >= maxLost/2), !mine && d.closed:
+	case d.later[g.id]:
+		return &WaitingError{Transaction: g.id, Why: WaitingRetry, Attempt: g.attempts()}
+	case d.closed, taken >= d.room, taken > 0 && p.weight+weight > d.weight:
 		return &WaitingError{Transaction: g.id, Why: WaitingBudget}
-	case mine:
-		p.run = append(p.run, g)
-	default:
-		p.claims = append(p.claims, g)
 	}
-	p.weight += weight
+	p.run, p.weight = append(p.run, g), p.weight+weight
 	return nil
 }
 

@@ -50,12 +50,11 @@ func claimedBy(stamp string) func(r *queueRow) {
 	return func(r *queueRow) { r.status, r.code, r.message = StatusProcessing, stampCode, stamp }
 }
 
-// TestPlan has a line for each reason to run a transaction, to let it wait, or to let it fail. Commits up
-// to 50 are those of others, and the lease is a minute.
+// TestPlan has a line for each reason to run a transaction, to let it wait, or to let it fail. The lease
+// is a minute.
 func TestPlan(t *testing.T) {
 	t.Parallel()
 	long := at(noon.Add(-time.Minute))
-	const mine, others = "51", "50"
 	tests := []struct {
 		name string
 		d    planner // without what is the same in all lines
@@ -63,44 +62,35 @@ func TestPlan(t *testing.T) {
 		want string
 	}{
 		{"nothing", planner{}, nil, ""},
-		{"new ones", planner{}, slices.Concat(queued("a", 1), queued("b", 2)), "claim a, claim b"},
-		{"in the order of their sequences", planner{}, slices.Concat(queued("b", 2), queued("a", 1)), "claim a, claim b"},
-		{"one that ended", planner{}, slices.Concat(queued("a", 1, is(StatusDone)), queued("b", 2)), "claim b"},
-		{"its own", planner{}, slices.Concat(queued("a", 1, claimedBy(mine)), queued("b", 2, claimedBy(mine))), "run a, run b"},
-		{"its own, also when the lease has ended", planner{}, queued("a", 1, claimedBy(mine), long), "run a"},
-		{"that of another", planner{}, slices.Concat(queued("a", 1, claimedBy(others)), queued("b", 2)), "a waits: claimed until 12:01, b waits: behind a"},
-		{"that of another, whose lease has ended", planner{}, queued("a", 1, claimedBy(others), long), "claim a"},
-		{"a stamp of the future", planner{}, queued("a", 1, claimedBy("101")), "a waits: claimed until 12:01"},
-		{"a time of the far future", planner{}, queued("a", 1, claimedBy(others), at(noon.Add(time.Hour))), "claim a"},
+		{"new ones", planner{}, slices.Concat(queued("a", 1), queued("b", 2)), "run a, run b"},
+		{"in the order of their sequences", planner{}, slices.Concat(queued("b", 2), queued("a", 1)), "run a, run b"},
+		{"one that ended", planner{}, slices.Concat(queued("a", 1, is(StatusDone)), queued("b", 2)), "run b"},
+		{"claimed by an earlier release", planner{}, slices.Concat(queued("a", 1, claimedBy("7")), queued("b", 2)), "run a, run b"},
+		{"claimed by two commits", planner{}, slices.Concat(queued("a", 1, claimedBy("7"))[:1], queued("a", 1, claimedBy("8"))[1:]), "a waits: claimed until 12:01"},
+		{"a time of the far future", planner{}, queued("a", 1, is(StatusProcessing), at(noon.Add(time.Hour))), "reconcile a"},
 		{"claimed without a stamp", planner{}, queued("a", 1, is(StatusProcessing)), "a waits: claimed until 12:01"},
-		{"claimed without a stamp, long ago", planner{}, slices.Concat(queued("a", 1, is(StatusProcessing), long), queued("b", 2)), "reconcile a, claim b"},
+		{"claimed without a stamp, long ago", planner{}, slices.Concat(queued("a", 1, is(StatusProcessing), long), queued("b", 2)), "reconcile a, run b"},
 		{"half done, long ago", planner{}, slices.Concat(queued("a", 1, is(StatusDone), long)[:1], queued("a", 1, long)[1:]), "reconcile a"},
 		{"incomplete", planner{}, slices.Concat(queued("a", 1)[:1], queued("b", 2)), "a waits: incomplete 1 of 2 until 12:01, b waits: behind a"},
-		{"incomplete, long ago", planner{}, slices.Concat(queued("a", 1, long)[1:], queued("b", 2)), "fail a (invalid_task: incomplete: 1 of 2 rows), claim b"},
-		{"malformed", planner{}, slices.Concat(queued("a", 1, func(r *queueRow) { r.problem = "odd" }), queued("b", 2)), "fail a (invalid_task: odd), claim b"},
-		{"tried before", planner{}, queued("a", 1, tried(2)), "claim a"},
-		{"tried too often", planner{}, slices.Concat(queued("a", 1, tried(3)), queued("b", 2)), "fail a (retry_limit_exceeded: 3 attempts), claim b"},
-		{"the last attempt", planner{}, queued("a", 1, claimedBy(mine), tried(3)), "run a"},
+		{"incomplete, long ago", planner{}, slices.Concat(queued("a", 1, long)[1:], queued("b", 2)), "fail a (invalid_task: incomplete: 1 of 2 rows), run b"},
+		{"malformed", planner{}, slices.Concat(queued("a", 1, func(r *queueRow) { r.problem = "odd" }), queued("b", 2)), "fail a (invalid_task: odd), run b"},
+		{"tried before", planner{}, queued("a", 1, tried(2)), "run a"},
+		{"tried too often", planner{}, slices.Concat(queued("a", 1, tried(3)), queued("b", 2)), "fail a (retry_limit_exceeded: 3 attempts), run b"},
+		{"the last attempt", planner{}, queued("a", 1, claimedBy("7"), tried(3)), "run a"},
 		{"given back in this pass", planner{later: map[string]bool{"a": true}}, slices.Concat(queued("a", 1, tried(1)), queued("b", 2)), "a waits: retry 1, b waits: behind a"},
 		{"given back for the last time", planner{later: map[string]bool{"a": true}}, queued("a", 1, tried(3)), "fail a (retry_limit_exceeded: 3 attempts)"},
-		{"lost by many", planner{}, queued("a", 1, claimedBy(others+takeover+"28"), long), "claim a"},
-		{"lost by too many", planner{}, queued("a", 1, claimedBy(others+takeover+"29"), long), "fail a (retry_limit_exceeded: 30 processes claimed it and did not finish)"},
-		{"lost by some, beside another", planner{}, slices.Concat(queued("a", 1), queued("b", 2, claimedBy(others+takeover+"14"), long)), "claim a, claim b"},
-		{"lost by half as many, beside another", planner{}, slices.Concat(queued("a", 1), queued("b", 2, claimedBy(others+takeover+"15"), long), queued("c", 3)), "claim a, b waits: budget, c waits: behind b"},
-		{"lost by half as many, alone", planner{}, queued("a", 1, claimedBy(others+takeover+"15"), long), "claim a"},
-		{"more than there is room for", planner{room: 1}, slices.Concat(queued("a", 1), queued("b", 2), queued("c", 3)), "claim a, b waits: budget, c waits: behind b"},
-		{"more than fits a batch", planner{weight: 1}, slices.Concat(queued("a", 1), queued("b", 2)), "claim a, b waits: budget"},
-		{"after the time is up", planner{closed: true}, slices.Concat(queued("a", 1, claimedBy(mine)), queued("b", 2)), "run a, b waits: budget"},
-		{"after one that is done", planner{}, slices.Concat(queued("a", 1, is(StatusDone)), queued("b", 2, dependsOn("a"))), "claim b"},
-		{"after one that runs before", planner{}, slices.Concat(queued("a", 1), queued("b", 2, dependsOn("a"))), "claim a, claim b"},
+		{"more than there is room for", planner{room: 1}, slices.Concat(queued("a", 1), queued("b", 2), queued("c", 3)), "run a, b waits: budget, c waits: behind b"},
+		{"more than fits a batch", planner{weight: 1}, slices.Concat(queued("a", 1), queued("b", 2)), "run a, b waits: budget"},
+		{"after the time is up", planner{closed: true}, slices.Concat(queued("a", 1), queued("b", 2)), "a waits: budget, b waits: behind a"},
+		{"after one that is done", planner{}, slices.Concat(queued("a", 1, is(StatusDone)), queued("b", 2, dependsOn("a"))), "run b"},
+		{"after one that runs before", planner{}, slices.Concat(queued("a", 1), queued("b", 2, dependsOn("a"))), "run a, run b"},
 		{"after one that failed", planner{}, slices.Concat(queued("a", 1, is(StatusFailed)), queued("b", 2, dependsOn("a"))), "fail b (dependency_failed: the transaction it depends on failed)"},
-		{"after one that comes later", planner{}, slices.Concat(queued("a", 1, dependsOn("b")), queued("b", 2)), "fail a (dependency_failed: the transaction it depends on comes later), claim b"},
+		{"after one that comes later", planner{}, slices.Concat(queued("a", 1, dependsOn("b")), queued("b", 2)), "fail a (dependency_failed: the transaction it depends on comes later), run b"},
 		{"after one that is not there", planner{}, queued("a", 1, dependsOn("z")), "fail a (dependency_failed: the transaction it depends on is not in the queue)"},
 	}
 	for _, tt := range tests {
 		d := tt.d
 		d.now, d.lease, d.maxAttempts = noon, time.Minute, 3
-		d.mine = func(commit int64) bool { return commit > 50 }
 		if d.room == 0 {
 			d.room = 10
 		}
@@ -111,7 +101,7 @@ func TestPlan(t *testing.T) {
 		if got := planText(p); got != tt.want {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
 		}
-		if got, want := p.prepares(), strings.Contains(" "+tt.want, " claim ") || strings.Contains(tt.want, "fail ") || strings.Contains(tt.want, "reconcile "); got != want {
+		if got, want := p.prepares(), strings.Contains(tt.want, "fail ") || strings.Contains(tt.want, "reconcile "); got != want {
 			t.Errorf("%s: something must be written first: got %v, want %v", tt.name, got, want)
 		}
 	}
@@ -125,7 +115,7 @@ func planText(p plan) string {
 	for _, list := range []struct {
 		does   string
 		groups []*group
-	}{{"reconcile", p.reconcile}, {"claim", p.claims}, {"run", p.run}} {
+	}{{"reconcile", p.reconcile}, {"run", p.run}} {
 		for _, g := range list.groups {
 			all = append(all, list.does+" "+g.id)
 		}
@@ -198,7 +188,7 @@ func TestCounts(t *testing.T) {
 		st.counter = 4
 		st.fence.Tail = tt.tail
 		next := fence.State{Counts: [4]int64{2, 2, 0, 0}}
-		tt.ch.place(st, 101)
+		tt.ch.place(st)
 		tt.ch.advance(st, &next)
 		got := fence.State{Tail: next.Tail, Head: next.Head, Counter: next.Counter, Foreign: next.Foreign, Tampered: next.Tampered, Layout: next.Layout, Counts: next.Counts}
 		if !reflect.DeepEqual(got, tt.want) {

@@ -6,13 +6,11 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
-
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// prepare writes everything that must stand in the queue before transactions are run: failures, the
-// results of reconciliation, and the claims. What does not fit one request is left for the next
-// call.
+// prepare writes everything that must stand in the queue before transactions are run: failures and
+// the results of reconciliation. What does not fit one request is left for the next call.
 func (p *passing) prepare(ctx context.Context, st *state, d plan) error {
 	reconciled, err := p.reconcile(ctx, st, d.reconcile)
 	if err != nil {
@@ -37,13 +35,7 @@ func (p *passing) prepare(ctx context.Context, st *state, d plan) error {
 			recovered++
 		}
 	}
-	for _, g := range d.claims {
-		fits.add(g.claim(now))
-	}
-	_, err = p.commit(ctx, st, change{
-		rows: fits.rows, show: p.refs(st.meta, slices.Concat(d.claims, d.run)),
-		edit: func(s *fence.State) { s.Tampered += tampered },
-	})
+	_, err = p.commit(ctx, st, change{rows: fits.rows, edit: func(s *fence.State) { s.Tampered += tampered }})
 	if err == nil {
 		p.progress.Failed += failed
 		p.progress.Recovered += recovered

@@ -16,9 +16,8 @@ type ProcessOptions struct {
 	// MaxTransactions is how many transactions the call may run. Default all.
 	MaxTransactions int
 	// MaxRuntime is how long the call may start transactions. It then returns its progress without
-	// an error. A transaction that is claimed but not yet tried is released, and keeps its
-	// attempts. If the service blocks the release, the call fails at most ten seconds after
-	// MaxRuntime. Default no limit.
+	// an error. If the service blocks a batch that has started, the call fails at most ten seconds
+	// after MaxRuntime. Default no limit.
 	MaxRuntime time.Duration
 	_          struct{}
 }

@@ -1,8 +1,8 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -63,14 +63,12 @@ func (p protector) attempt(ctx context.Context) error {
 	}
 	policy = policy.With(meta.Guard) // Every writer is an editor of the meta sheet.
 	err = p.apply(ctx, policy, tabs)
-	if f, ok := errors.AsType[*grid.Failure](err); !ok || f.Kind != grid.Refused || len(policy.Editors) == 0 || len(meta.Guard.Editors) > 0 {
-		return err
+	if grid.Rejected(err) && len(policy.Editors) > 0 && len(meta.Guard.Editors) == 0 {
+		// The list may lack the caller, whose address the API does not tell. A protection without a
+		// list includes it, so the next attempt finds it among the editors of the meta sheet.
+		return cmp.Or(p.apply(ctx, grid.Protection{}, tabs), err)
 	}
-	caller, err := p.queue.client.DefaultEditors(ctx, freeID(view, scratchSheetID))
-	if err != nil {
-		return err
-	}
-	return p.apply(ctx, policy.With(caller), tabs)
+	return err
 }
 
 // tabs returns the sheets to protect.

@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -22,9 +23,13 @@ type Config struct {
 	// [CodeRetryLimitExceeded]. A write that the service rejects uses one. Throttling, outages and
 	// a full spreadsheet use none. Default 3.
 	MaxAttempts int
-	// Lease is how long a process's claim on a transaction excludes other processes, and how long
-	// they wait for missing rows. Clock skew costs time, never safety. Default 5 minutes.
+	// Lease is how long the queue waits for a transaction that other software has marked as
+	// processing, or that lacks rows. Default 5 minutes.
 	Lease time.Duration
+	// Quota is how many reads, and how many writes, the API allows per minute. The queue paces its
+	// requests to stay within it, so that batches grow under load. A negative value turns that off,
+	// as tests against a fake may want. Default 60.
+	Quota int
 	// Sync selects how visible sheets are updated. Default [SyncOff].
 	Sync Sync
 	// Cleanup makes [Queue.Run] call [Queue.Cleanup] with these options about a minute after it
@@ -93,23 +98,22 @@ type Queue struct {
 	located map[string]located // guarded by turns: the row positions of visible sheets, by table
 
 	mu         sync.Mutex
-	last       *state             // guarded by mu: the newest that is known, nil if the next read must be cold
-	seen       int64              // guarded by mu: the highest commit number that was read or made
-	rivals     int64              // guarded by mu: the highest number that another writer is known to have taken
-	mine       map[int64][]string // guarded by mu: the tokens under which this process tried to claim, by commit number
-	edited     int64              // guarded by mu: people's edits that were noticed and are not yet counted in the fence row
-	edit       int64              // guarded by mu: the commit whose rows were edited, and are taken as they are
-	suspicious bool               // guarded by mu: the next read has to show every row
-	gap        time.Time          // guarded by mu: until when other processes go first
-	rested     time.Time          // guarded by mu: when this process last left room for others
-	lost       time.Duration      // guarded by mu: how many races in a row this process has lost
+	last       *state        // guarded by mu: the newest that is known, nil if the next read must be cold
+	seen       int64         // guarded by mu: the highest commit number that was read or made
+	rivals     int64         // guarded by mu: the highest number that another writer is known to have taken
+	edited     int64         // guarded by mu: people's edits that were noticed and are not yet counted in the fence row
+	edit       int64         // guarded by mu: the commit whose rows were edited, and are taken as they are
+	suspicious bool          // guarded by mu: the next read has to show every row
+	gap        time.Time     // guarded by mu: until when this process waits for others, or for the quota
+	rested     time.Time     // guarded by mu: when this process last left room for others
+	lost       time.Duration // guarded by mu: how many races in a row this process has lost
 	// met, guarded by mu, has the other writers, and when their last commits were noticed.
 	met map[string]time.Time
 }
 
 // Open returns the queue of the spreadsheet with that ID. It does no I/O. It panics, naming the
-// field, if service is nil, a number in config is negative, or config.Ferry or config.Cleanup is
-// invalid.
+// field, if service is nil, config.MaxAttempts or config.Lease is negative, or config.Ferry or
+// config.Cleanup is invalid.
 func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	switch {
 	case service == nil:
@@ -121,15 +125,10 @@ func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	case config.Cleanup != nil && !config.Cleanup.valid():
 		panic("sheets: Config.Cleanup: " + invalidCleanup)
 	}
-	if config.MaxAttempts == 0 {
-		config.MaxAttempts = defaultMaxAttempts
-	}
-	if config.Lease == 0 {
-		config.Lease = defaultLease
-	}
-	client := grid.NewClient(service, id)
+	config.MaxAttempts, config.Lease = cmp.Or(config.MaxAttempts, defaultMaxAttempts), cmp.Or(config.Lease, defaultLease)
+	client := grid.NewClient(service, id).Paced(config.Quota)
 	q := &Queue{
-		id: id, config: config, client: client, mine: map[int64][]string{}, met: map[string]time.Time{},
+		id: id, config: config, client: client, met: map[string]time.Time{},
 		size: gauge{lock: semaphore.NewWeighted(1)}, located: map[string]located{},
 		turns: semaphore.NewWeighted(1), reads: semaphore.NewWeighted(1),
 		fence: fence.New(client),

@@ -366,35 +366,6 @@ func TestProcessIsBounded(t *testing.T) {
 	})
 }
 
-// A transaction that was claimed when MaxRuntime ended, and not tried, keeps its attempts.
-func TestTimeEndsAfterTheClaim(t *testing.T) {
-	t.Parallel()
-	one(t, func(w world) {
-		q := w.start()
-		w.enqueue(q, insert("t1", "u1", "a"))
-		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-			if c.Write {
-				return sheetstest.Fault{Delay: 6 * time.Second}
-			}
-			return sheetstest.Fault{}
-		})
-		for range 4 { // More than there are attempts.
-			p, err := q.ProcessTaskQueue(w.Context(), sheets.ProcessOptions{MaxRuntime: 5 * time.Second})
-			w.must(err)
-			w.wantColumn(colStatus, "pending")
-			w.wantColumn(colAttempts, "0")
-			w.wantColumn(colCode, "processor_timeout")
-			if why, _ := errors.AsType[*sheets.WaitingError](p.Waiting["t1"]); why == nil || why.Why != sheets.WaitingBudget {
-				w.Errorf("waiting: got %v, want the budget", p.Waiting)
-			}
-			quiet()
-		}
-		w.processAll(w.process())
-		w.wantColumn(colStatus, "done")
-		w.wantRows(usersTitle, "u1|a|1")
-	})
-}
-
 // L42: a batch writes sheets in byte order of their names, so that the same history always makes
 // the same requests.
 func TestSheetsAreWrittenInOrder(t *testing.T) {

@@ -40,48 +40,36 @@ func (w world) diesBy(kind sheetstest.Kind, atWrite int, f func(ctx context.Cont
 	w.server.SetFaults(nil)
 }
 
-// If a process dies after claiming a transaction, another one applies it after the lease, once.
-func TestAnotherProcessFinishesAClaim(t *testing.T) {
+// L42: wherever a process is killed, the next one applies its transactions, once and without waiting.
+func TestAKilledProcessBlocksNobody(t *testing.T) {
 	t.Parallel()
-	each(t, func(w world) {
-		q := w.start()
-		w.enqueue(q, insert("t1", "u1", "Ann"), insert("t2", "u2", "Bob"))
-		w.dies(2, func(ctx context.Context) { _, _ = q.ProcessTaskQueueBulk(ctx, sheets.ProcessOptions{}) })
-		w.wantColumn(colStatus, "processing", "processing")
-		w.wantColumn(colCode, "claimed", "claimed")
-		other := w.process()
-		p := w.processAll(other)
-		why, _ := errors.AsType[*sheets.WaitingError](p.Waiting["t1"])
-		if why == nil || why.Why != sheets.WaitingClaimed {
-			t.Errorf("before the lease: got %v, want t1 claimed", p.Waiting)
+	for _, kind := range []sheetstest.Kind{sheetstest.HangUnapplied, sheetstest.HangApplied} {
+		for write := 1; write <= 2; write++ {
+			subtest(t, fmt.Sprint(kind, write), each, func(w world) {
+				q := w.start()
+				quiet()
+				w.server.SetFaults(liveLatency)
+				w.server.Inject(sheetstest.OpBatchUpdate, write, sheetstest.Fault{Kind: kind})
+				killed, cancel := context.WithTimeout(w.Context(), 20*time.Second)
+				defer cancel()
+				_, _ = q.Submit(killed, insert("t1", "u1", "Ann"))
+				_ = q.Close(killed)
+				ctx, cancel := context.WithTimeout(w.Context(), 15*time.Second)
+				defer cancel()
+				other := w.process()
+				for _, tx := range []sheets.Transaction{insert("t1", "u1", "Ann"), insert("t2", "u2", "Bob")} {
+					if out, err := other.Submit(ctx, tx); err != nil || out.Result.Verdict.Status != sheets.StatusDone {
+						w.Errorf("%s: got %+v, %v, want done", tx.ID, out, err)
+					}
+				}
+				w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
+				w.wantColumn(colAttempts, "1", "1")
+			})
 		}
-		quiet()
-		w.processAll(other)
-		w.wantColumn(colStatus, "done", "done")
-		w.wantColumn(colAttempts, "1", "1")
-		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
-		// The first process comes back, and finds nothing to do.
-		w.processAll(q)
-		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
-	})
+	}
 }
 
-// A process goes on with its own claim at once, without waiting for the lease or using up an
-// attempt.
-func TestAProcessGoesOnWithItsOwnClaim(t *testing.T) {
-	t.Parallel()
-	each(t, func(w world) {
-		q := w.start()
-		w.enqueue(q, insert("t1", "u1", "Ann"))
-		w.dies(2, func(ctx context.Context) { _, _ = q.ProcessTaskQueueBulk(ctx, sheets.ProcessOptions{}) })
-		w.processAll(q)
-		w.wantColumn(colStatus, "done")
-		w.wantColumn(colAttempts, "1")
-	})
-}
-
-// L42: no attempt is used up when the service lets claims through and nothing after them. Each pass is
-// a new process, as that of a command is.
+// L42: no attempt is used up while the service lets no write through.
 func TestThrottledPassesUseUpNoAttempts(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []sheetstest.Kind{sheetstest.TooManyRequests, sheetstest.Unavailable} {
@@ -92,13 +80,13 @@ func TestThrottledPassesUseUpNoAttempts(t *testing.T) {
 			}
 			w.enqueue(w.start(), txs...)
 			for range 5 { // More than there are attempts.
-				w.failWrites(2, kind)
+				w.failWrites(1, kind)
 				if _, err := w.process().ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{MaxRuntime: 10 * time.Second}); err == nil {
 					w.Fatal("got no error, want that of the service")
 				}
 				w.server.SetFaults(nil)
-				w.wantColumn(colStatus, slices.Repeat([]string{"processing"}, 20)...)
-				w.wantColumn(colAttempts, slices.Repeat([]string{"1"}, 20)...)
+				w.wantColumn(colStatus, slices.Repeat([]string{"pending"}, 20)...)
+				w.wantColumn(colAttempts, slices.Repeat([]string{"0"}, 20)...)
 				quiet()
 			}
 			if p := w.processAll(w.process()); p.Done != 20 {
@@ -106,38 +94,6 @@ func TestThrottledPassesUseUpNoAttempts(t *testing.T) {
 			}
 		})
 	}
-}
-
-// L42: a transaction that ends every process which applies it fails in the end, alone. The others
-// are applied, also those that were claimed together with it.
-func TestATransactionThatEndsProcessesFails(t *testing.T) {
-	t.Parallel()
-	one(t, func(w world) {
-		w.enqueue(w.start(), insert("t1", "u1", "a"), insert("t2", "deadly", "b"), insert("t3", "u3", "c"))
-		deaths := 0
-		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
-			if strings.Count(string(c.Body), `"stringValue":"deadly"`) == 2 { // In the queue and in the table.
-				deaths++
-				return sheetstest.Fault{Kind: sheetstest.HangUnapplied}
-			}
-			return sheetstest.Fault{}
-		})
-		for i := range 50 {
-			if i == 20 {
-				w.enqueue(w.process(), insert("t4", "u4", "d"))
-			}
-			ctx, cancel := context.WithTimeout(w.Context(), 30*time.Second)
-			_, _ = w.process().ProcessTaskQueueBulk(ctx, sheets.ProcessOptions{})
-			cancel()
-			quiet()
-		}
-		w.wantColumn(colStatus, "done", "failed", "done", "done")
-		w.wantColumn(colCode, "", "retry_limit_exceeded", "", "")
-		w.wantRows(usersTitle, "u1|a|1", "u3|c|1", "u4|d|1")
-		if deaths != 30 {
-			t.Errorf("it ended %d processes, want 30", deaths)
-		}
-	})
 }
 
 // L41: whichever response of a Submit is lost, and in whichever way, the transaction is applied
@@ -450,7 +406,7 @@ func TestTransactionsWaitForRoom(t *testing.T) {
 			w.wantCode(err, sheets.CodeTooLarge)
 			w.wantColumn(colStatus, slices.Repeat([]string{"pending"}, n)...)
 			w.wantColumn(colAttempts, slices.Repeat([]string{"0"}, n)...)
-			time.Sleep(time.Minute) // No lease is left to wait for.
+			time.Sleep(time.Minute)
 		}
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Large").Delete() })
 		if p := w.processAll(w.process()); p.Done != n {

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
@@ -42,14 +41,9 @@ const (
 // redacted replaces the payload of a terminal row.
 const redacted = `{"redacted":true}`
 
-// stampCode as the lastErrorCode of a row says that it was claimed by the commit whose number is
-// its lastErrorMessage. Such a row has not been applied, because the batch that applies it also
-// marks it as done. If others had claimed it before, and did not finish, takeover and their number
-// follow.
-const (
-	stampCode = "claimed"
-	takeover  = " after "
-)
+// stampCode is the lastErrorCode with which earlier releases claim a row. Such a row has not been
+// applied, because the batch that applies it also marks it as done.
+const stampCode = "claimed"
 
 // queueRow is one row of the queue. Rows in a state are shared: change a copy.
 type queueRow struct {
@@ -76,11 +70,10 @@ type queueRow struct {
 // newQueueRow returns the row of one task of a new transaction.
 func newQueueRow(t Transaction, index int, sequence int64, status Status, now time.Time) queueRow {
 	task := t.Tasks[index]
-	r := queueRow{
+	return queueRow{
 		task: task, transaction: t.ID, index: index, sequence: sequence, status: status, payload: task.Payload,
 		created: now, updated: now, fingerprint: fingerprint(t.ID, index, task), size: len(t.Tasks), dependsOn: t.DependsOn,
 	}
-	return r
 }
 
 // values returns the cells of the row. A malformed row keeps its cells, except those that
@@ -261,24 +254,6 @@ func (t Task) checkStored(p payload) string {
 		return "payload has no version"
 	}
 	return ""
-}
-
-// stamped returns the number of the commit that claimed the row, and false if the row has no claim
-// of a commit up to number.
-func (r queueRow) stamped(number int64) (int64, bool) {
-	text, _, _ := strings.Cut(r.message, takeover)
-	n, err := strconv.ParseInt(text, 10, 64)
-	return n, err == nil && r.status == StatusProcessing && r.code == stampCode && n > 0 && n <= number
-}
-
-// lost returns how many claims the last one has taken over.
-func (r queueRow) lost() int {
-	_, text, _ := strings.Cut(r.message, takeover)
-	n, err := strconv.Atoi(text)
-	if err != nil || r.code != stampCode {
-		return 0
-	}
-	return n
 }
 
 // anyTexts returns texts as the values of cells.

@@ -227,44 +227,13 @@ func TestGroupsAreInSequence(t *testing.T) {
 	assert.EqualSlices(t, unreadable, []int{4})
 }
 
-func TestStamps(t *testing.T) {
-	t.Parallel()
-	tests := []struct {
-		status        Status
-		code, message string
-		number        int64 // of the commit that claimed the row, 0 for none
-		lost          int   // how many claims before it led to nothing
-	}{
-		{StatusProcessing, stampCode, "7", 7, 0}, {StatusProcessing, stampCode, "1", 1, 0}, {StatusProcessing, stampCode, "8", 0, 0},
-		{StatusProcessing, stampCode, "0", 0, 0}, {StatusProcessing, stampCode, "x", 0, 0}, {StatusProcessing, "", "7", 0, 0},
-		{StatusPending, stampCode, "7", 0, 0}, {StatusProcessing, stampCode, "7 after 3", 7, 3}, {StatusProcessing, "", "7 after 3", 0, 0},
-		{StatusProcessing, stampCode, "7 after x", 7, 0},
-	}
-	for _, tt := range tests {
-		r := queueRow{status: tt.status, code: tt.code, message: tt.message}
-		number, ok := r.stamped(7)
-		if ok != (tt.number > 0) || ok && number != tt.number || r.lost() != tt.lost {
-			t.Errorf("%+v: got %d, %v and %d", tt, number, ok, r.lost())
-		}
-		if got := (&group{rows: []queueRow{r, r}}).stampedBy(7); got != tt.number {
-			t.Errorf("%+v: the group is claimed by %d", tt, got)
-		}
-	}
-	g := &group{rows: []queueRow{
-		{status: StatusProcessing, code: stampCode, message: "7"}, {status: StatusProcessing, code: stampCode, message: "6"},
-	}}
-	if g.stampedBy(9) != 0 {
-		t.Error("a group with two stamps counts as claimed by one")
-	}
-}
-
 // L42: all rows of a transaction have the same number of attempts.
 func TestSetCountsOneAttemptForTheGroup(t *testing.T) {
 	t.Parallel()
 	rows := rowsOf(good(), 2, 5, StatusPending)
 	rows[1].attempts = 2
 	g := &group{id: "tx", rows: rows}
-	for _, r := range g.set(noon, StatusProcessing, stampCode, "1") {
+	for _, r := range g.tried(noon, StatusPending, "", "") {
 		assert.Equal(t, r.attempts, 3)
 	}
 	for _, r := range g.set(noon, StatusDone, "", "") {

@@ -10,7 +10,6 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
-	"github.com/goferry/goferry/schedule"
 )
 
 // Selection names the rows that [Queue.ReadRows] returns.
@@ -186,17 +185,7 @@ func (s *selector) fetch(ctx context.Context, st *state, ranges []string) (*grid
 	if !s.Linearizable {
 		return s.queue.client.Read(ctx, ranges...)
 	}
-	unclear := 0
-	transient := schedule.WhileFailure(grid.Backoff(), func(f *grid.Failure) bool {
-		if f.Kind == grid.Unclear { // The service may answer an invalid range with a 500.
-			unclear++
-			return unclear < selectTries
-		}
-		return f.Kind == grid.Throttled
-	})
-	return schedule.Retry(ctx, transient, func(ctx context.Context) (*grid.View, error) {
-		return s.queue.client.Batch(ctx, []*sheetsv4.Request{grid.Rename(st.meta.id, metaTitle)}, ranges...)
-	})
+	return s.queue.client.Repeat(ctx, []*sheetsv4.Request{grid.Rename(st.meta.id, metaTitle)}, ranges...)
 }
 
 // diagnose returns errMoved if a request may have failed because a range no longer exists.

@@ -1,5 +1,7 @@
 package sheets
 
+import "slices"
+
 // answer is the result of step for one transaction: its receipt, or why it is refused.
 type answer struct {
 	Receipt
@@ -104,21 +106,11 @@ func (s *state) admit(tx Transaction) *Error {
 }
 
 func (s *state) adds(task string) bool {
-	for _, e := range s.added {
-		for _, t := range e.tx.Tasks {
-			if t.ID == task {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.added, func(e enqueued) bool {
+		return slices.ContainsFunc(e.tx.Tasks, func(t Task) bool { return t.ID == task })
+	})
 }
 
 func (s *state) addsTransaction(id string) bool {
-	for _, e := range s.added {
-		if e.tx.ID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.added, func(e enqueued) bool { return e.tx.ID == id })
 }

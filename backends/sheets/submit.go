@@ -50,7 +50,7 @@ const applying = time.Minute
 // write is the round trip of [Queue.Submit]: transactions are appended to the queue, and then
 // applied to the tables.
 var write = projected.New(
-	fold.New[*Error](Transaction.id, (*caller).readShared, step, (*caller).appendClaimed, contested).For(
+	fold.New[*Error](Transaction.id, (*caller).readShared, step, (*caller).appendToApply, contested).For(
 		func(c *caller, ctx context.Context, key string, _ []string) (*state, error) {
 			return c.readInTurn(ctx, key)
 		}),
@@ -82,14 +82,13 @@ func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 		})
 }
 
-// appendClaimed commits what step accepted. When nothing else is open it claims the rows in the
-// same write, which saves the one that would claim them.
-func (c *caller) appendClaimed(ctx context.Context, _ string, read, next *state) (*state, error) {
-	status := StatusProcessing
-	if read.pending() {
-		status = StatusPending
-	}
-	return c.commit(ctx, read, c.addition(read, next.added, status))
+// appendToApply commits what step accepted. The response shows the rows of the tables that the new
+// transactions need, which saves a read before they are applied.
+func (c *caller) appendToApply(ctx context.Context, _ string, read, next *state) (*state, error) {
+	ch := addition(next.added)
+	groups, _ := groupRows(ch.added)
+	ch.show = c.refs(read.meta, groups)
+	return c.commit(ctx, read, ch)
 }
 
 // project applies the queue. It reads the newest state itself, in turns of its own.

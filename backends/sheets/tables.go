@@ -3,7 +3,6 @@ package sheets
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -67,7 +66,7 @@ func (q *Queue) needTables(ctx context.Context, st *state, refs []tableRef) (*st
 		}
 		next := *st
 		view, err := q.readAt(ctx, st, next.ask(missing))
-		if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
+		if grid.Rejected(err) {
 			left, err := q.existing(ctx, missing)
 			if err != nil {
 				return nil, nil, err
@@ -135,7 +134,7 @@ func (q *Queue) wholeTables(ctx context.Context, st *state, detail grid.Detail, 
 		ranges = append(ranges, grid.Quote(ref.title))
 	}
 	view, err := q.readAtIn(ctx, st, detail, ranges)
-	if failure, ok := errors.AsType[*grid.Failure](err); ok && failure.Kind == grid.Refused {
+	if grid.Rejected(err) {
 		left, err := q.existing(ctx, refs)
 		switch {
 		case err != nil:

@@ -56,7 +56,6 @@ func TestNotWrittenSaysNoMoreThanIsKnown(t *testing.T) {
 			{"denied", []sheetstest.Kind{sheetstest.Unauthenticated}, false, true},
 			{"response cut, then denied", []sheetstest.Kind{sheetstest.CutAnswer, sheetstest.Unauthenticated}, false, false},
 			{"enqueued, then denied", []sheetstest.Kind{sheetstest.None, sheetstest.Forbidden}, true, false},
-			{"claimed, then denied", []sheetstest.Kind{sheetstest.None, sheetstest.None, sheetstest.Forbidden}, true, false},
 		}
 		for _, tt := range tests {
 			writes := 0

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/schedule"
 )
@@ -22,6 +23,8 @@ const (
 	slot = 2 * time.Second
 	// greed is how long a process goes on without a pause while it knows of no other.
 	greed = 30 * time.Second
+	// announceAfter is how often an operation is overtaken before it calls [Queue.announce].
+	announceAfter = 2
 )
 
 // errPatience is the cause of a context that ended because of patience.
@@ -65,10 +68,15 @@ func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error 
 		return err
 	}
 	defer q.turns.Release(1)
+	tries := 0
 	_, err := schedule.Retry(ctx, contested, func(ctx context.Context) (_ struct{}, err error) {
 		defer failure.Recover(&err) // In the user's HTTP client.
-		if err = q.giveWay(ctx); err == nil {
-			err = op(ctx)
+		if err = q.giveWay(ctx); err == nil && tries == announceAfter {
+			err = q.announce(ctx)
+		}
+		if err == nil {
+			tries++
+			err = op(grid.OnCredit(ctx))
 		}
 		if err != nil {
 			return struct{}{}, errorOf(err)
@@ -81,6 +89,16 @@ func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error 
 		return &final
 	}
 	return nil
+}
+
+// announce makes an empty commit, which is how other processes learn that this one needs a slot. It
+// fits into a pause that is too short for an operation of several reads.
+func (q *Queue) announce(ctx context.Context) error {
+	st, err := q.read(ctx)
+	if err == nil {
+		_, err = q.commit(context.WithValue(ctx, wroteKey{}, new(bool)), st, change{}) // It is no write of the caller's.
+	}
+	return err
 }
 
 // wroteKey is the key under which a context has the note of [noting].
@@ -116,20 +134,20 @@ func (q *Queue) giveWay(ctx context.Context) error {
 	}
 	q.mu.Unlock()
 	if err := schedule.Sleep(ctx, gap); err != nil {
-		return &Error{Code: CodeConflict, Detail: "other processes came first all the time", Err: err}
+		return &Error{Code: CodeConflict, Detail: "other processes came first all the time, or the API quota is exhausted", Err: err}
 	}
 	return nil
 }
 
-// leaveGap is called after a turn. It leaves room for a newcomer now and then, because one that never
-// wins cannot be known. q.mu is held.
+// leaveGap is called after a turn, and delays the next one until the quota allows it. It leaves room
+// for a newcomer now and then, because one that never wins cannot be known. q.mu is held.
 func (q *Queue) leaveGap() {
-	others := q.others()
+	others, backlog := q.others(), q.client.Backlog()
 	if others == 0 && time.Since(q.rested) > greed {
 		others = 1
 	}
-	q.gap = time.Now().Add(q.gapFor(others))
-	if others > 0 {
+	q.gap = time.Now().Add(max(q.gapFor(others), backlog))
+	if others > 0 || backlog > q.client.Latency() {
 		q.rested = q.gap
 	}
 }

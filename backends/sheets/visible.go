@@ -81,12 +81,11 @@ func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
 func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool) error {
 	var placed placedWrite
 	return q.turn(ctx, func(ctx context.Context) error {
+		read := (*Queue).readSince
 		if q.config.table(sheet).Edits.imports() {
-			if err := drain(ctx, q, asked); err != nil {
-				return err
-			}
+			read = (*Queue).drain
 		}
-		st, err := q.readSince(ctx, asked)
+		st, err := read(q, ctx, asked)
 		if err != nil {
 			return err
 		}

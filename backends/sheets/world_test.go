@@ -293,3 +293,15 @@ func (w world) unfreeze(title string) {
 		}
 	}
 }
+
+// liveLatency gives each call the duration that has been reported for the live service.
+func liveLatency(sheetstest.Call) sheetstest.Fault {
+	return sheetstest.Fault{Delay: 500 * time.Millisecond}
+}
+
+// markProcessing leaves a row of the queue as other software does while it applies it.
+func (w world) markProcessing(row int) {
+	w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(row, colStatus, "processing") })
+}
+
+func unpaced(c *sheets.Config) { c.Quota = -1 }

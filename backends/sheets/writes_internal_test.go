@@ -118,32 +118,6 @@ func TestWhatACommitWrites(t *testing.T) {
 	}
 }
 
-// A claim is stamped with the number of its commit, also if it takes over another one.
-func TestClaimsAreStamped(t *testing.T) {
-	t.Parallel()
-	st := knowing(slices.Concat(queued("a", 1), queued("b", 2, claimedBy("99")), queued("c", 3, claimedBy("98"+takeover+"3")))...)
-	tests := []struct {
-		id, want string
-		attempts int
-	}{{"a", "101", 1}, {"b", "101 after 1", 0}, {"c", "101 after 4", 0}}
-	for _, tt := range tests {
-		ch := change{rows: st.group(tt.id).claim(noon)}
-		ch.place(st, 101)
-		for _, r := range ch.rows {
-			if r.message != tt.want || r.code != stampCode || r.status != StatusProcessing || r.attempts != tt.attempts {
-				t.Errorf("%s: got %s %s %q and %d attempts, want %q and %d", tt.id, r.status, r.code, r.message, r.attempts, tt.want, tt.attempts)
-			}
-		}
-		if n := (&group{rows: ch.rows}).stampedBy(101); n != 101 {
-			t.Errorf("%s: claimed by commit %d, want 101", tt.id, n)
-		}
-	}
-	ch := change{rows: (&group{rows: queued("a", 1)}).set(noon, StatusFailed, stampCode+"?", "a reason")}
-	if ch.place(st, 101); ch.rows[0].message != "a reason" {
-		t.Errorf("a failure is stamped: %q", ch.rows[0].message)
-	}
-}
-
 // TestNeighbours has what a response may show above and below the rows of the queue that a commit has
 // written. Others stand there if somebody has moved rows meanwhile.
 func TestNeighbours(t *testing.T) {
@@ -169,7 +143,7 @@ func TestNeighbours(t *testing.T) {
 	}
 	for _, tt := range tests {
 		st := knowing(slices.Concat(a, b, c)...)
-		tt.ch.place(st, 101)
+		tt.ch.place(st)
 		var rows [][]any
 		for _, id := range tt.ids {
 			rows = append(rows, []any{id})

@@ -67,6 +67,7 @@ func run(ctx context.Context, id string, orders int) error {
 // place says where the spreadsheet is.
 type place struct {
 	id      string
+	quota   int // see sheets.Config
 	options []option.ClientOption
 	disturb func() // Starts the faults and the edits.
 	shut    func()
@@ -83,7 +84,7 @@ func open(ctx context.Context, id string) (*place, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &place{id: server.Create("Shop"), options: []option.ClientOption{option.WithEndpoint(url), option.WithoutAuthentication()}}
+	p := &place{id: server.Create("Shop"), quota: -1, options: []option.ClientOption{option.WithEndpoint(url), option.WithoutAuthentication()}}
 	person, stop := context.WithCancel(ctx)
 	var editing sync.WaitGroup
 	p.disturb = func() {
@@ -124,7 +125,7 @@ func (p *place) process(ctx context.Context) (*sheets.Queue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot make a client (are there application-default credentials?): %w", err)
 	}
-	return sheets.Open(service, p.id, sheets.Config{Tables: []sheets.Table{
+	return sheets.Open(service, p.id, sheets.Config{Quota: p.quota, Tables: []sheets.Table{
 		{Name: "Orders", Key: "id", Columns: []string{"id", "total"}},
 	}}), nil
 }

@@ -62,7 +62,11 @@ func (d *draft) metadataID(asked int64) (int64, error) {
 	inUse := func(id int64) bool {
 		return slices.ContainsFunc(d.metadata, func(e *entry) bool { return e.id == id })
 	}
-	if asked != 0 && inUse(asked) && !d.traits.reusesIDs {
+	has := func(b *book) bool {
+		return slices.ContainsFunc(b.metadata, func(e *entry) bool { return e.id == asked })
+	}
+	raced := d.traits.racingIDs && has(d.base) && !has(d.arrival)
+	if asked != 0 && inUse(asked) && !d.traits.reusesIDs && !raced {
 		return 0, firmly("%s", d.traits.duplicateID)
 	}
 	if asked == 0 {

@@ -39,6 +39,7 @@ type traits struct {
 	badRequestIs500    bool
 	duplicateID        string
 	reusesIDs          bool
+	racingIDs          bool
 	growsOnUpdate      bool
 	readsBeyondGrid    bool
 }

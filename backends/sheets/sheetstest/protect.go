@@ -35,7 +35,9 @@ func addProtectedRange(d *draft, req *sheets.AddProtectedRangeRequest) (*sheets.
 	}
 	p.RequestingUserCanEdit = true // The account that protects a range may edit it.
 	t.protected = append(t.protected, &p)
-	return &sheets.Response{AddProtectedRange: &sheets.AddProtectedRangeResponse{ProtectedRange: copyProtected(&p)}}, nil
+	reply := copyProtected(&p)
+	reply.Editors = nil // As in recorded replies of the service.
+	return &sheets.Response{AddProtectedRange: &sheets.AddProtectedRangeResponse{ProtectedRange: reply}}, nil
 }
 
 // wholeSheet reports whether a protection is that of its whole sheet, of which there is one.

@@ -34,6 +34,11 @@ type Options struct {
 	// get a 429. Default off.
 	Quota bool
 
+	// RacingIDs lets a batch create a metadata ID that another batch created after this one arrived,
+	// that is during its [Fault].Delay or Before, or while it was [Late]. Both are applied. The
+	// service is reported to treat sheet titles in that way. Default off.
+	RacingIDs bool
+
 	// Account is the email address of the client. If it is set, the editors of a protected range
 	// must include it, and default to it. A service account, whose address ends in
 	// gserviceaccount.com, cannot create spreadsheets. Default none: neither rule applies.
@@ -80,6 +85,7 @@ func New(opts Options) *Server {
 		stats:    map[Op]Stat{},
 		calls:    map[Op]int{},
 	}
+	s.traits.racingIDs = opts.RacingIDs
 	if s.maxCells == 0 {
 		s.maxCells = defaultMaxCells
 	}

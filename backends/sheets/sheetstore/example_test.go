@@ -44,7 +44,7 @@ func ExampleLogView() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	queue := sheets.Open(service, id, sheets.Config{Tables: []sheets.Table{sheetstore.LogTable("Payments", "account", "euros")}})
+	queue := sheets.Open(service, id, sheets.Config{Quota: -1, Tables: []sheets.Table{sheetstore.LogTable("Payments", "account", "euros")}})
 	if err := queue.Initialize(ctx); err != nil {
 		log.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func ExampleDB_Kind() {
 	}
 	statement := func(cents int) string { return fmt.Sprint(cents, " cents") }
 
-	queue := sheets.Open(service, id, sheets.Config{Tables: sheetstore.Tables("accounts")})
+	queue := sheets.Open(service, id, sheets.Config{Quota: -1, Tables: sheetstore.Tables("accounts")})
 	if err := queue.Initialize(ctx); err != nil {
 		log.Fatal(err)
 	}

@@ -24,10 +24,10 @@ func TestConformance(t *testing.T) {
 	if testing.Short() {
 		t.Skip("makes thousands of API calls")
 	}
+	t.Run("P2/views", func(t *testing.T) { // TestLive of sheetsq has them under P1.
+		conform(t, sheetstest.P2, storetest.OfNames, sim.ForViewStore(nil, (*storetest.NameViews).View))
+	})
 	for _, profile := range profiles {
-		t.Run(profile.String()+"/views", func(t *testing.T) {
-			conform(t, profile, storetest.OfNames, sim.ForViewStore(nil, (*storetest.NameViews).View))
-		})
 		t.Run(profile.String()+"/rows", func(t *testing.T) {
 			conform(t, profile, storetest.OfNamesInRows, sim.ForRowStore(nil, (*storetest.NameRows).Rows))
 		})
@@ -43,6 +43,7 @@ func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable
 			b = newBook(t, sheetstest.Options{Profile: profile, Faults: slow})
 		} else { // The check of listings runs in real time. Its set-up need not.
 			synctest.Test(t, func(t *testing.T) { b = newBook(t, sheetstest.Options{Profile: profile}) })
+			b.quota = -1
 		}
 		return store(b.engine(t))
 	}

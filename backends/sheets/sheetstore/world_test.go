@@ -24,7 +24,8 @@ var profiles = []sheetstest.Profile{sheetstest.P1, sheetstest.P2}
 // book is an initialised spreadsheet on the fake.
 type book struct {
 	*sheetstest.Server
-	id string
+	id    string
+	quota int
 }
 
 // newBook must be called in a synctest bubble.
@@ -48,7 +49,7 @@ func (b book) queue(t *testing.T, tables ...sheets.Table) *sheets.Queue {
 	t.Helper()
 	service, err := b.Service(t.Context())
 	assert.Must(t, err)
-	queue := sheets.Open(service, b.id, sheets.Config{Tables: tables})
+	queue := sheets.Open(service, b.id, sheets.Config{Tables: tables, Quota: b.quota})
 	t.Cleanup(func() { assert.Must(t, queue.Close(context.Background())) })
 	return queue
 }

@@ -25,7 +25,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	queue := sheets.Open(service, server.Create("Bank"), sheets.Config{Tables: []sheets.Table{tables.Schema[Account]()}})
+	queue := sheets.Open(service, server.Create("Bank"), sheets.Config{Quota: -1, Tables: []sheets.Table{tables.Schema[Account]()}})
 	defer func() { _ = queue.Close(ctx) }()
 	if err := queue.Initialize(ctx); err != nil {
 		log.Fatal(err)
@@ -78,7 +78,7 @@ func ExampleDB_Enqueue() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	queue := sheets.Open(service, server.Create("Bank"), sheets.Config{Tables: []sheets.Table{tables.Schema[Account]()}})
+	queue := sheets.Open(service, server.Create("Bank"), sheets.Config{Quota: -1, Tables: []sheets.Table{tables.Schema[Account]()}})
 	if err := queue.Initialize(ctx); err != nil {
 		log.Fatal(err)
 	}

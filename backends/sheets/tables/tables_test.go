@@ -291,6 +291,7 @@ func TestL72ObjectsAreNotShared(t *testing.T) {
 func TestL72WritesEmptyTheCache(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
+		time.Sleep(time.Minute) // Until no call waits for the quota.
 		u := w.find(c, "ann")
 		u.Name = "Anna"
 		w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Delay: time.Second}) // The one that applies the update.

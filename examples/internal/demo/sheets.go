@@ -41,19 +41,22 @@ func connect(ctx context.Context, id string) (*sheetsv4.Service, string, error) 
 
 // openSheets opens the accounts in a spreadsheet. end also brings the visible sheets up to date.
 func openSheets(ctx context.Context, id string) (engine durable.Engine, end func() error, err error) {
+	config := sheets.Config{Tables: sheetstore.Tables("accounts")}
+	if id == "" {
+		config.Quota = -1 // The fake has none.
+	}
 	service, id, err := connect(ctx, id)
 	if err != nil {
 		return nil, nil, err
 	}
-	tables := sheetstore.Tables("accounts")
-	queue := sheets.Open(service, id, sheets.Config{Tables: tables})
+	queue := sheets.Open(service, id, config)
 	if err := queue.Initialize(ctx); err != nil {
 		return nil, nil, err
 	}
 	db := sheetstore.New(queue)
 	return paced{db.Kind("accounts")}, func() error {
 		err := errors.Join(db.Close(ctx), queue.Close(ctx))
-		for _, table := range tables {
+		for _, table := range config.Tables {
 			err = errors.Join(err, queue.SyncProjection(ctx, table.Name))
 		}
 		return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
@@ -141,7 +142,7 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 	inShop(t, func(s shop) {
 		tabs, metadata := s.Tabs(s.id), s.Metadata(s.id)
 		s.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Kind: sheetstest.CutAnswer})
-		s.want(0, "| one is applied |", "probe")
+		s.want(0, "each time? | yes |", "probe")
 		s.Inject(sheetstest.OpBatchUpdate, 3, sheetstest.Fault{Kind: sheetstest.HangApplied})
 		s.want(1, "deadline exceeded", "probe", "-timeout", "10s")
 		if !reflect.DeepEqual(s.Tabs(s.id), tabs) || !reflect.DeepEqual(s.Metadata(s.id), metadata) {
@@ -152,6 +153,46 @@ func TestProbeLeavesNoTrace(t *testing.T) {
 		s.want(1, "set -spreadsheet", "probe")
 		s.Server = sheetstest.New(sheetstest.Options{}) // As a user, who may create files.
 		s.want(0, "You can delete", "probe")
+	})
+}
+
+func TestProbeFailsUnlessItProvesTheFence(t *testing.T) {
+	inShop(t, func(s shop) {
+		s.Server = sheetstest.New(sheetstest.Options{RacingIDs: true, Quota: true})
+		s.id = s.Create("Racy")
+		s.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 500 * time.Millisecond} })
+		s.want(1, "each time? | no |", "probe", "-throttle")
+		s.SetFaults(func(c sheetstest.Call) (f sheetstest.Fault) {
+			if bytes.Contains(c.Body, []byte("createDeveloperMetadata")) {
+				f.Kind = sheetstest.Unavailable
+			}
+			return f
+		})
+		s.want(1, "each time? | inconclusive", "probe", "-timeout", "1h")
+	})
+}
+
+func TestARepeatedImportFinishesAnInterruptedOne(t *testing.T) {
+	inShop(t, func(s shop) {
+		for write := 1; write <= 2; write++ {
+			for i, kind := range []sheetstest.Kind{sheetstest.HangUnapplied, sheetstest.HangApplied} {
+				file := fmt.Sprintf("id,note\na,%d\nnew%[1]d,x\n", 2*write+i)
+				s.Inject(sheetstest.OpBatchUpdate, write, sheetstest.Fault{Kind: kind})
+				s.wantImport(1, "deadline exceeded", file, "-timeout", "30s")
+				s.wantImport(0, "0 not written", file, "-timeout", "30s")
+			}
+		}
+		s.want(0, "0 pending, 0 processing, 8 done, 0 failed", "status")
+		s.wantImport(0, "1 rows enqueued", "id,note\nb,1\n", "-enqueue")
+		s.wantImport(0, "warning: 1 transactions are still queued", "id,note\nc,1\n", "-enqueue")
+	})
+}
+
+func TestImportUnwrapsTextAndReadsAmounts(t *testing.T) {
+	inShop(t, func(s shop) {
+		const file = "id,price,note\n=\"00123\",45.25-,\"=\"\"1e3\"\"\"\nb,１２．５,=\"x\"\nc,1.5E+03,\n"
+		s.wantImport(0, "3 rows written", file, "-type", "price=number")
+		s.want(0, "00123,-45.25,,1e3\nb,12.5,,x\nc,1500,,\n", "export", "-table", "Items")
 	})
 }
 
@@ -181,7 +222,7 @@ func TestTerminalEscapesControlCharacters(t *testing.T) {
 }
 
 func TestImportNamesTheFlagForAmountsAndDates(t *testing.T) {
-	for _, amount := range []string{"1 234,5", "(45.25)", "$89.99", "−3"} {
+	for _, amount := range []string{"1 234,5", "(45.25)", "$89.99", "−3", "45.25-", "1.5E+03", "1e3", "1\u00a0200", "１２３"} {
 		t.Run(amount, func(t *testing.T) {
 			inShop(t, func(s shop) {
 				s.wantImport(0, `line 3, column "price" looks like a number, but is stored as text; -type "price=number"`, "id;price\na;n/a\nb;"+amount+"\n")

@@ -21,8 +21,8 @@ func checkCommands() []*cli.Command {
 		Action:      on(func(ctx context.Context, s *session) error { return s.queue.RepairFence(ctx) }),
 	}, {
 		Name: "probe", Usage: "test the undocumented behaviour of the service",
-		Description: "It prints a report for an issue. With -spreadsheet it adds two scratch sheets there and removes them.\n" +
-			"Otherwise it creates a spreadsheet, which a service account cannot. It uses most of a minute's write quota.",
+		Description: "It prints a report for an issue. With -spreadsheet it adds scratch sheets there and removes them.\n" +
+			"Otherwise it creates a spreadsheet, which a service account cannot. It uses the write quota for about three minutes.",
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "throttle", Usage: "also use up the quota of a minute"}},
 		Action: probe,
 	}}

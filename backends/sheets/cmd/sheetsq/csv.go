@@ -144,7 +144,8 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 	return opts, nil
 }
 
-// planImport compares the file with the table. It writes nothing.
+// planImport compares the file with the table. It first applies what is queued, such as the rows of
+// an interrupted import, which would otherwise conflict with the plan.
 func (s *session) planImport(ctx context.Context) (plan, error) {
 	table, err := s.table(ctx, s.String("table"))
 	if err != nil {
@@ -157,6 +158,13 @@ func (s *session) planImport(ctx context.Context) (plan, error) {
 	status, err := s.queue.ReadTaskQueueStatus(ctx)
 	if err != nil {
 		return plan{}, err
+	}
+	if status.Waiting > 0 && s.Bool("enqueue") {
+		fmt.Fprintf(s.Root().ErrWriter, "warning: %d transactions are still queued, and rows that they change will fail with a conflict\n", status.Waiting)
+	} else if status.Waiting > 0 {
+		if _, err := s.process(ctx, math.MaxInt, time.Hour); err != nil {
+			return plan{}, err
+		}
 	}
 	rows, err := s.queue.ReadCanonical(ctx, table.Name)
 	if err != nil {

@@ -105,9 +105,22 @@ func on(do func(context.Context, *session) error) cli.ActionFunc {
 		if s.service, err = connect(ctx, cmd); err != nil {
 			return err
 		}
-		s.queue = sheets.Open(s.service, s.id, sheets.Config{})
+		s.queue = s.open(sheets.Config{})
 		return do(ctx, s)
 	}
+}
+
+func (s *session) open(config sheets.Config) *sheets.Queue {
+	config.Quota = quota(s.Command)
+	return sheets.Open(s.service, s.id, config)
+}
+
+// quota is [sheets.Config].Quota. That of another endpoint, such as the fake, is unknown.
+func quota(cmd *cli.Command) int {
+	if cmd.String("endpoint") != "" {
+		return -1
+	}
+	return 0
 }
 
 // clientKey is the key under which a context may have the HTTP client to use. Tests have one that

@@ -64,7 +64,7 @@ func initialize(ctx context.Context, s *session) error {
 	} else if s.IsSet("columns") || s.IsSet("edits") {
 		return usagef("which table? Set -table")
 	}
-	if err := sheets.Open(s.service, s.id, config).Initialize(ctx); err != nil {
+	if err := s.open(config).Initialize(ctx); err != nil {
 		return err
 	}
 	s.printf("initialised\n")

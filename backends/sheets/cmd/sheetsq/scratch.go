@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
@@ -18,28 +19,56 @@ type scratch int64
 
 func (s scratch) title() string { return fmt.Sprintf("sheetsq probe %d", s) }
 
-func (s scratch) at(cells string) string { return grid.Quote(s.title()) + "!" + cells }
+func (s scratch) column() string { return grid.Quote(s.title()) + "!A:A" }
 
-// cell returns the first cell of a row, nil if the view does not show it.
-func (s scratch) cell(view *grid.View, row int) any {
-	if tab := view.Tabs[s.title()]; tab != nil {
-		return tab.At(row, 0)
-	}
-	return nil
+func (s scratch) add() *sheetsv4.Request { return grid.AddTab(int64(s), s.title(), 100, 1, true) }
+
+// write sets cells from a row on downwards.
+func (s scratch) write(row int, cells ...any) *sheetsv4.Request {
+	return grid.Write(int64(s), row, 0, slices.Collect(slices.Chunk(cells, 1)))
 }
 
-// prober asks questions on two scratch sheets, and touches nothing else.
+// mark creates metadata of the size of a commit's.
+func (s scratch) mark(id int64) *sheetsv4.Request {
+	return grid.AddMark(id, int64(s), "p", "sheetsqprobe")
+}
+
+// cell returns the cell of a row, nil if the view is nil or does not show it.
+func (s scratch) cell(view *grid.View, row int) any {
+	if view == nil || view.Tabs[s.title()] == nil {
+		return nil
+	}
+	return view.Tabs[s.title()].At(row, 0)
+}
+
+// cells returns the cells of the first n rows.
+func (s scratch) cells(view *grid.View, n int) (cells []any) {
+	for i := range n {
+		cells = append(cells, s.cell(view, 1+i))
+	}
+	return cells
+}
+
+// prober asks questions on scratch sheets, and touches nothing else.
 type prober struct {
 	service *sheetsv4.Service
-	id      string
+	client  *grid.Client
 	a, b    scratch
-	absent  scratch // no sheet has this id
+	c       scratch // exists only during a question
+	last    int64   // of nextID
+}
+
+// nextID returns a number that has not been used as a value or as a metadata ID.
+func (p *prober) nextID() int64 {
+	p.last++
+	return p.last
 }
 
 // newProber picks unused sheet ids. They and the metadata ids derived from them lie below those of
 // the queue.
-func newProber(ctx context.Context, service *sheetsv4.Service, id string) (*prober, error) {
-	view, err := grid.NewClient(service, id).Tabs(ctx)
+func newProber(ctx context.Context, service *sheetsv4.Service, id string, quota int) (*prober, error) {
+	client := grid.NewClient(service, id).Paced(quota)
+	view, err := client.Tabs(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the spreadsheet: %w", err)
 	}
@@ -49,39 +78,34 @@ func newProber(ctx context.Context, service *sheetsv4.Service, id string) (*prob
 	}
 	for {
 		if a := 100_000_000 + rand.N[scratch](500_000_000); !taken[a] && !taken[a+1] && !taken[a+2] {
-			return &prober{service, id, a, a + 1, a + 2}, nil
+			return &prober{service, client, a, a + 1, a + 2, int64(a)}, nil
 		}
 	}
 }
 
-// withScratch calls do while the scratch sheets exist. It also removes them after ctx has ended.
+// withScratch calls do while the scratch sheets exist.
 func (p *prober) withScratch(ctx context.Context, do func() error) error {
-	err := p.ensure(ctx, true, grid.AddTab(int64(p.a), p.a.title(), 1000, 1, true), grid.AddTab(int64(p.b), p.b.title(), 1000, 1, true))
+	_, err := p.client.Repeat(ctx, []*sheetsv4.Request{p.a.add(), p.b.add()})
+	if err != nil {
+		_, err = p.look(ctx) // Only the response may have been lost.
+	}
 	if err != nil {
 		err = fmt.Errorf("cannot add the scratch sheets: %w", err)
 	} else {
 		err = do()
 	}
-	if left := p.ensure(context.WithoutCancel(ctx), false, grid.DeleteTab(int64(p.a)), grid.DeleteTab(int64(p.b))); left != nil {
-		return errors.Join(err, fmt.Errorf("delete the hidden sheets %q and %q if they exist: %w", p.a.title(), p.b.title(), left))
-	}
-	return err
+	return errors.Join(err, p.remove(ctx, p.a), p.remove(ctx, p.b))
 }
 
-// ensure sends requests until the scratch sheets exist, or do not. It outlasts a minute without quota.
-func (p *prober) ensure(ctx context.Context, exist bool, requests ...*sheetsv4.Request) error {
-	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
+// remove deletes a scratch sheet if it exists, also after ctx has ended.
+func (p *prober) remove(ctx context.Context, s scratch) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 90*time.Second) // It outlasts a minute without quota.
 	defer cancel()
-	client := grid.NewClient(p.service, p.id)
-	retries := schedule.WhileFailure(grid.Backoff(), func(f *grid.Failure) bool { return f.Kind != grid.Denied })
-	_, err := schedule.Retry(ctx, retries, func(ctx context.Context) (*grid.View, error) {
-		view, err := client.Batch(ctx, requests)
-		if err != nil { // Only the response may have been lost.
-			if view, unread := client.Tabs(ctx); unread == nil && (view.Tabs[p.a.title()] != nil) == exist {
-				return view, nil
-			}
+	if _, err := p.client.Repeat(ctx, []*sheetsv4.Request{grid.DeleteTab(int64(s))}); err != nil {
+		_ = schedule.Sleep(ctx, staleFor) // If it fails, so does the read.
+		if view, unread := p.client.Tabs(ctx); unread != nil || view.Tabs[s.title()] != nil {
+			return fmt.Errorf("delete the hidden sheet %q if it exists: %w", s.title(), err)
 		}
-		return view, err
-	})
-	return err
+	}
+	return nil
 }

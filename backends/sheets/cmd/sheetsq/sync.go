@@ -16,7 +16,7 @@ func sync(ctx context.Context, s *session) error {
 		return err
 	}
 	if s.Bool("import-edits") { // Only a queue that is configured with the policy saves edits.
-		s.queue = sheets.Open(s.service, s.id, sheets.Config{Tables: tables})
+		s.queue = s.open(sheets.Config{Tables: tables})
 	}
 	policies := map[string]sheets.EditPolicy{}
 	for _, t := range tables {

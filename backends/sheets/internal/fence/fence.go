@@ -5,9 +5,13 @@
 // use fails, and with it the whole batch. Commits are numbered, and each batch creates the entry
 // whose id belongs to its number. So at most one batch of each number is ever applied, however late
 // it arrives, and however often it is sent.
+//
+// The service does not promise that of batches that race. So each commit also keeps the fence row
+// that it replaces, which shows afterwards whether that was the one that its writer had read.
 package fence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,18 +51,41 @@ var (
 	ErrLost = errors.New("fence: the batch did not get through")
 	// ErrDenied: the account may not write the spreadsheet. Nothing was written.
 	ErrDenied = errors.New("fence: access denied")
+	// ErrDoubled: a commit was applied on top of one that its writer had not read. Either may have
+	// overwritten the other.
+	ErrDoubled = errors.New("fence: two commits followed the same one")
 	// ErrUnknown: the commit may have been applied, or may still be.
 	ErrUnknown = errors.New("fence: outcome unknown")
 )
 
 // Guard returns the requests that let a batch be applied only as the successor of from, and that
-// write next as the fence row. They must come first in the batch.
+// move the fence row up to make room for next. They must come first in the batch.
 func (f *Fence) Guard(from, next State) []*sheetsv4.Request {
-	return []*sheetsv4.Request{guard(from, next), f.row(next)}
+	id := sheetID(from)
+	return []*sheetsv4.Request{guard(from, next), grid.DeleteRows(id, 1, 1), grid.AddRows(id, 1), grid.Write(id, 2, 0, next.cells()[1:])}
 }
 
 func (f *Fence) row(s State) *sheetsv4.Request {
 	return grid.Write(sheetID(s), 1, 0, s.cells())
+}
+
+// send sends a batch that makes the commit next, once. The error is a [*grid.Failure] or [ErrDoubled].
+func (f *Fence) send(ctx context.Context, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
+	view, err := f.client.Batch(ctx, batch, append([]string{Range()}, ranges...)...)
+	if err != nil {
+		return nil, err
+	}
+	if now, err := f.Decode(view); err == nil && (now.Doubled || !now.Holds(next.Number, next.Token)) {
+		return nil, ErrDoubled
+	}
+	return view, nil
+}
+
+// Replay creates the metadata entry of the commit s again, which the service must refuse. s must not
+// be the commit of a [Fence.Roll].
+func (f *Fence) Replay(ctx context.Context, s State) error {
+	_, err := f.client.Repeat(ctx, []*sheetsv4.Request{newMark(markID(s)-1, s, s.Token)})
+	return err
 }
 
 // suspicious is how many responses in a row may prove nothing before the batch itself is suspected.
@@ -70,7 +97,7 @@ const suspicious = 4
 //
 // After a response that does not prove what became of the batch, Commit sends the same bytes again,
 // until it knows or ctx ends: at most one copy is ever applied. The error is or wraps
-// [ErrConflict], [ErrRefused], [ErrLost], [ErrDenied], [ErrUnknown] or [ErrForeign].
+// [ErrConflict], [ErrRefused], [ErrLost], [ErrDenied], [ErrUnknown], [ErrDoubled] or [ErrForeign].
 func (f *Fence) Commit(ctx context.Context, from, next State, requests []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
 	return f.commit(ctx, from, next, append(f.Guard(from, next), requests...), ranges...)
 }
@@ -79,11 +106,11 @@ func (f *Fence) Commit(ctx context.Context, from, next State, requests []*sheets
 // them: after a failure it settles the commit, and returns [ErrLost] if it was not applied. That
 // error wraps the [*grid.Failure].
 func (f *Fence) CommitOnce(ctx context.Context, from, next State, requests []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
-	view, err := f.client.Batch(ctx, append(f.Guard(from, next), requests...), ranges...)
+	view, err := f.send(ctx, next, append(f.Guard(from, next), requests...), ranges...)
 	failure, failed := errors.AsType[*grid.Failure](err)
 	switch {
 	case !failed:
-		return view, nil
+		return view, err
 	case failure.Kind == grid.Denied:
 		return nil, fmt.Errorf("%w: %w", ErrDenied, err)
 	}
@@ -100,12 +127,11 @@ func (f *Fence) CommitOnce(ctx context.Context, from, next State, requests []*sh
 func (f *Fence) commit(ctx context.Context, from, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
 	waits := grid.Backoff().Start()
 	for tries, unclear := 1, 0; ; tries++ {
-		view, err := f.client.Batch(ctx, batch, ranges...)
-		if err == nil {
-			return view, nil
-		}
-		failure, _ := errors.AsType[*grid.Failure](err)
+		view, err := f.send(ctx, next, batch, ranges...)
+		failure, failed := errors.AsType[*grid.Failure](err)
 		switch {
+		case !failed:
+			return view, err
 		case ctx.Err() != nil, failure.Kind == grid.Denied && tries > 1:
 			return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
 		case failure.Kind == grid.Denied:
@@ -135,79 +161,44 @@ func (f *Fence) visible(ctx context.Context, from State) bool {
 	return err == nil && token != ""
 }
 
-// Resolve is [Fence.Settle] with an error as its result: nil if the commit was applied, otherwise
-// [ErrConflict], [ErrRefused] or [ErrUnknown].
-func (f *Fence) Resolve(ctx context.Context, from State, token string) error {
-	outcome, err := f.Settle(ctx, from, token)
-	switch {
-	case err != nil:
-		return err
-	case outcome == Committed:
-		return nil
-	case outcome == Superseded:
-		return ErrConflict
-	case outcome == Barred:
-		return ErrRefused
-	}
-	return ErrUnknown
-}
-
-// Outcome is what became of a commit.
-type Outcome int
-
-// The outcomes of a commit.
-const (
-	// Unknown: it may have been applied, or may still be.
-	Unknown Outcome = iota
-	// Committed: it was applied.
-	Committed
-	// Superseded: another commit has its number. It was not applied, and never will be.
-	Superseded
-	// Barred: a probe has its number. It was not applied, and never will be, and no other writer is
-	// the reason.
-	Barred
-)
-
-// Settle finds out what became of the commit after from that was made with token. If no commit of
-// that number is visible, it sends a probe, an empty commit of the same number: when that is
-// applied, the other one never can be. So every outcome but [Unknown] is final.
+// Resolve finds out what became of the commit after from that was made with token: nil if it was
+// applied, [ErrConflict] if another commit has its number, and [ErrRefused] if the probe has. That is
+// an empty commit, which Resolve sends if none is visible: once it is applied, the other never can be.
 //
 // It tries until ctx ends, because that a commit is not visible proves nothing. Then it returns
-// Unknown, as it does if the account has lost its access.
-func (f *Fence) Settle(ctx context.Context, from State, token string) (Outcome, error) {
-	probe := from.Next()
+// [ErrUnknown], as it does if the account has lost its access.
+func (f *Fence) Resolve(ctx context.Context, from State, token string) error {
+	probe, held := from.Next(), ""
 	if f.Look != nil {
-		if now, err := f.Look(ctx); err == nil {
-			switch now.holder(from.Number + 1) {
-			case "":
-			case token:
-				return Committed, nil
-			default:
-				return Superseded, nil
-			}
+		now, err := f.Look(ctx)
+		if errors.Is(err, ErrDoubled) {
+			return err
 		}
+		held = now.holder(from.Number + 1)
 	}
-	waits := grid.Backoff().Start()
-	for {
-		held, err := f.holder(ctx, from)
-		switch {
-		case errors.Is(err, ErrForeign):
-			return Unknown, err
-		case held == token:
-			return Committed, nil
-		case held == probe.Token:
-			return Barred, nil
-		case held != "":
-			return Superseded, nil
+	for waits := grid.Backoff().Start(); held == ""; {
+		var err error
+		if held, err = f.holder(ctx, from); errors.Is(err, ErrForeign) {
+			return err
+		} else if held != "" {
+			break
 		}
-		if _, err = f.client.Batch(ctx, f.Guard(from, probe)); err == nil {
-			return Barred, nil
+		_, err = f.send(ctx, probe, f.Guard(from, probe))
+		failure, failed := errors.AsType[*grid.Failure](err)
+		if !failed {
+			return cmp.Or(err, ErrRefused)
 		}
-		failure, _ := errors.AsType[*grid.Failure](err)
 		if delay, _ := waits.Next(err); failure.Kind == grid.Denied || schedule.Sleep(ctx, delay) != nil {
-			return Unknown, nil
+			return ErrUnknown
 		}
 	}
+	switch held {
+	case token:
+		return nil
+	case probe.Token:
+		return ErrRefused
+	}
+	return ErrConflict
 }
 
 // Full reports whether [Fence.Roll] must come before the next commit.

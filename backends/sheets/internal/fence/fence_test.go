@@ -184,17 +184,17 @@ func TestAnUnknownCommitIsSettledForGood(t *testing.T) {
 		name  string
 		kind  sheetstest.Kind
 		rival bool
-		want  fence.Outcome
+		want  error
 		log   []string
 	}{
-		{"answer cut", sheetstest.CutAnswer, false, fence.Committed, []string{"mine"}},
-		{"answer truncated", sheetstest.TruncatedAnswer, false, fence.Committed, []string{"mine"}},
-		{"junk answer", sheetstest.JunkAnswer, false, fence.Committed, []string{"mine"}},
-		{"past the deadline", sheetstest.HangApplied, false, fence.Committed, []string{"mine"}},
-		{"never arrived", sheetstest.HangUnapplied, false, fence.Barred, nil},
-		{"never arrived, then a rival", sheetstest.HangUnapplied, true, fence.Superseded, []string{"rival"}},
-		{"applied, then a rival", sheetstest.CutAnswer, true, fence.Committed, []string{"mine"}},
-		{"late, before the probe", sheetstest.Late, false, fence.Committed, []string{"mine"}},
+		{"answer cut", sheetstest.CutAnswer, false, nil, []string{"mine"}},
+		{"answer truncated", sheetstest.TruncatedAnswer, false, nil, []string{"mine"}},
+		{"junk answer", sheetstest.JunkAnswer, false, nil, []string{"mine"}},
+		{"past the deadline", sheetstest.HangApplied, false, nil, []string{"mine"}},
+		{"never arrived", sheetstest.HangUnapplied, false, fence.ErrRefused, nil},
+		{"never arrived, then a rival", sheetstest.HangUnapplied, true, fence.ErrConflict, []string{"rival"}},
+		{"applied, then a rival", sheetstest.CutAnswer, true, nil, []string{"mine"}},
+		{"late, before the probe", sheetstest.Late, false, nil, []string{"mine"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -204,14 +204,14 @@ func TestAnUnknownCommitIsSettledForGood(t *testing.T) {
 				mine := w.lost(s, "mine", tt.kind)
 				if tt.rival {
 					_, err := w.commit(s, "rival")
-					if got, want := err == nil, tt.want == fence.Superseded; got != want {
+					if got, want := err == nil, errors.Is(tt.want, fence.ErrConflict); got != want {
 						w.Errorf("rival committed: got %v, want %v (%v)", got, want, err)
 					}
 				}
 				for range 2 { // The outcome is final.
-					got, err := w.Settle(w.Context(), s, mine.Token)
-					if err != nil || got != tt.want && !(tt.want == fence.Barred && got == fence.Superseded) {
-						w.Fatalf("settle: got %v, %v, want %v", got, err, tt.want)
+					got := w.Resolve(w.Context(), s, mine.Token) // The second call takes the first one's probe for a rival.
+					if !errors.Is(got, tt.want) && !(errors.Is(tt.want, fence.ErrRefused) && errors.Is(got, fence.ErrConflict)) {
+						w.Fatalf("got %v, want %v", got, tt.want)
 					}
 				}
 				w.server.DeliverLate()

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // The ids are part of the format.
@@ -39,12 +41,7 @@ func guard(from, next State) *sheetsv4.Request { return newMark(markID(from), fr
 
 // newMark returns the request that creates the entry of a commit on the fence sheet of a state.
 func newMark(id int64, on State, token string) *sheetsv4.Request {
-	return &sheetsv4.Request{CreateDeveloperMetadata: &sheetsv4.CreateDeveloperMetadataRequest{
-		DeveloperMetadata: &sheetsv4.DeveloperMetadata{
-			MetadataId: id, MetadataKey: markKey, MetadataValue: token, Visibility: "DOCUMENT",
-			Location: &sheetsv4.DeveloperMetadataLocation{SheetId: sheetID(on)},
-		},
-	}}
+	return grid.AddMark(id, sheetID(on), markKey, token)
 }
 
 // holder returns the token of the commit that follows from, or "" if none is visible.

@@ -51,6 +51,8 @@ type State struct {
 	Checksum               string
 	// Foreign is 1 while rows of the queue may be open that no commit has written.
 	Foreign int64
+	// Doubled says that the row replaced another one than that of its predecessor: see [ErrDoubled].
+	Doubled bool
 	swap    bool   // the row is on the sheet of a swap fence
 	ring    []mark // the last commits, oldest first
 	writer  string // the beginning of the tokens of the fence that made this value
@@ -181,8 +183,9 @@ func (s State) cells() [][]any {
 	return [][]any{append(names, "ring", "foreign"), append(values, strings.Join(ring, " "), float64(s.Foreign))}
 }
 
-// Range returns the A1 range of the fence row. Every read of the queue includes it.
-func Range() string { return grid.Rows(Title, 2, 2, columns) }
+// Range returns the A1 range of the fence row and the one that it replaced. Every read of the queue
+// includes it.
+func Range() string { return grid.Rows(Title, 1, 2, columns) }
 
 // The errors of [Fence.Decode].
 var (
@@ -221,6 +224,9 @@ func (f *Fence) Decode(view *grid.View) (State, error) {
 	}
 	if tab.At(2, len(fields)+1) != 0.0 {
 		s.Foreign = 1
+	}
+	if number, moved := tab.At(1, 0).(float64); moved { // A new sheet has a header there, as earlier releases write it.
+		s.Doubled = int64(number) != s.Number-1 || tab.At(1, 1) != s.holder(s.Number-1)
 	}
 	switch {
 	case s.Spreadsheet != view.ID:

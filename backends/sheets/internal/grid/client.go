@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
 	"google.golang.org/api/googleapi"
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -22,8 +23,9 @@ type Client struct {
 	service *sheetsv4.Service
 	id      string
 
-	throttled atomic.Pointer[time.Time] // when the last 429 arrived
-	latency   atomic.Int64              // see Latency
+	reads, writes *rate.Limiter             // nil unless Paced
+	throttled     atomic.Pointer[time.Time] // when the last 429 arrived
+	latency       atomic.Int64              // see Latency
 }
 
 // NewClient returns the client of the spreadsheet with that id.
@@ -80,7 +82,7 @@ func (c *Client) Tabs(ctx context.Context) (*View, error) {
 }
 
 func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []string) (*sheetsv4.Spreadsheet, error) {
-	return retryRead(ctx, func(ctx context.Context) (*sheetsv4.Spreadsheet, error) {
+	return retryRead(ctx, c, func(ctx context.Context) (*sheetsv4.Spreadsheet, error) {
 		call := c.service.Spreadsheets.Get(c.id).Context(ctx).Fields(fields)
 		if len(ranges) > 0 {
 			call = call.Ranges(ranges...)
@@ -100,14 +102,14 @@ func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []stri
 
 // retryRead repeats a read. A slow one cannot be told from one that hangs, so it is not cancelled after
 // a minute: a second one runs beside it, and the first result counts.
-func retryRead[T any](ctx context.Context, op func(context.Context) (T, error)) (T, error) {
-	return retryWithin(ctx, longestRead, func(ctx context.Context) (got T, err error) {
+func retryRead[T any](ctx context.Context, c *Client, op func(context.Context) (T, error)) (T, error) {
+	return retryWithin(ctx, c, longestRead, func(ctx context.Context) (got T, err error) {
 		ctx, cancel := context.WithCancel(ctx)
 		second := make(chan T, 1)
 		hedge := time.AfterFunc(longest, func() {
 			defer close(second)
 			defer failure.Recover(new(error)) // In the user's HTTP client. The first read decides then.
-			if got, err := retryWithin(ctx, longest, op); err == nil {
+			if got, err := retryWithin(ctx, c, longest, op); err == nil {
 				second <- got
 				cancel()
 			}
@@ -123,9 +125,12 @@ func retryRead[T any](ctx context.Context, op func(context.Context) (T, error)) 
 	})
 }
 
-func retryWithin[T any](ctx context.Context, limit time.Duration, op func(context.Context) (T, error)) (T, error) {
+func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op func(context.Context) (T, error)) (T, error) {
 	passing := schedule.WhileFailure(Backoff(), func(f *Failure) bool { return f.Kind == Unclear || f.Kind == Throttled })
-	return schedule.Retry(ctx, passing, func(ctx context.Context) (T, error) {
+	return schedule.Retry(ctx, passing, func(ctx context.Context) (none T, _ error) {
+		if err := await(ctx, c.reads); err != nil {
+			return none, err
+		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		return op(ctx)
@@ -134,7 +139,35 @@ func retryWithin[T any](ctx context.Context, limit time.Duration, op func(contex
 
 // Batch sends an atomic batch, once. If the error is nil it was applied, and the view shows the
 // ranges as the batch left them. Otherwise the error is a [*Failure].
+//
+// Batch uses the quota but does not wait for it, because a batch must follow its read closely. Wait
+// for [Client.Backlog] before that read.
 func (c *Client) Batch(ctx context.Context, requests []*sheetsv4.Request, ranges ...string) (*View, error) {
+	if c.writes != nil {
+		c.writes.Reserve()
+	}
+	return c.batch(ctx, requests, ranges)
+}
+
+// Repeat is [Client.Batch] for requests that may be applied late or twice. It waits for the quota,
+// and retries. It gives up after three unclear failures, because a bad request may get a 500.
+func (c *Client) Repeat(ctx context.Context, requests []*sheetsv4.Request, ranges ...string) (*View, error) {
+	unclear := 0
+	transient := schedule.WhileFailure(Backoff(), func(f *Failure) bool {
+		if f.Kind == Unclear {
+			unclear++
+		}
+		return f.Kind == Throttled || f.Kind == Unclear && unclear < 3
+	})
+	return schedule.Retry(ctx, transient, func(ctx context.Context) (*View, error) {
+		if err := await(ctx, c.writes); err != nil {
+			return nil, err
+		}
+		return c.batch(ctx, requests, ranges)
+	})
+}
+
+func (c *Client) batch(ctx context.Context, requests []*sheetsv4.Request, ranges []string) (*View, error) {
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
 	body := &sheetsv4.BatchUpdateSpreadsheetRequest{Requests: requests}
@@ -168,7 +201,7 @@ type Mark struct {
 
 // Mark returns the entry of developer metadata with that id, and false if none is visible.
 func (c *Client) Mark(ctx context.Context, id int64) (Mark, bool, error) {
-	got, err := retryRead(ctx, func(ctx context.Context) (*sheetsv4.DeveloperMetadata, error) {
+	got, err := retryRead(ctx, c, func(ctx context.Context) (*sheetsv4.DeveloperMetadata, error) {
 		m, err := c.service.Spreadsheets.DeveloperMetadata.Get(c.id, id).Context(ctx).Do()
 		if err != nil {
 			return nil, c.failure(ctx, err)
@@ -189,7 +222,7 @@ func (c *Client) Marks(ctx context.Context) ([]Mark, error) {
 	everything := &sheetsv4.SearchDeveloperMetadataRequest{DataFilters: []*sheetsv4.DataFilter{{
 		DeveloperMetadataLookup: &sheetsv4.DeveloperMetadataLookup{Visibility: "DOCUMENT"},
 	}}}
-	return retryRead(ctx, func(ctx context.Context) ([]Mark, error) {
+	return retryRead(ctx, c, func(ctx context.Context) ([]Mark, error) {
 		got, err := c.service.Spreadsheets.DeveloperMetadata.Search(c.id, everything).Context(ctx).Do()
 		if err != nil {
 			return nil, c.failure(ctx, err)

@@ -134,3 +134,9 @@ func transportFailure(err error) *Failure {
 	}
 	return &Failure{Kind: Unclear}
 }
+
+// Rejected reports whether err says that the service refused a request as invalid.
+func Rejected(err error) bool {
+	f, ok := errors.AsType[*Failure](err)
+	return ok && f.Kind == Refused
+}

@@ -1,7 +1,6 @@
 package grid
 
 import (
-	"context"
 	"slices"
 	"strings"
 
@@ -64,22 +63,4 @@ func (p Protection) protect(sheetID int64) *sheetsv4.Request {
 		protected.Editors = &sheetsv4.Editors{Users: p.Editors, Groups: p.Groups}
 	}
 	return &sheetsv4.Request{AddProtectedRange: &sheetsv4.AddProtectedRangeRequest{ProtectedRange: protected}}
-}
-
-// DefaultEditors returns the editors that a protection gets without a list, which include the
-// caller. The Sheets API has no other way to learn the caller's address. It protects a sheet with the
-// unused id scratch, which exists only within one batch.
-func (c *Client) DefaultEditors(ctx context.Context, scratch int64) (Protection, error) {
-	got, err := c.service.Spreadsheets.BatchUpdate(c.id, &sheetsv4.BatchUpdateSpreadsheetRequest{
-		Requests: []*sheetsv4.Request{AddTab(scratch, "", 1, 1, true), Protection{}.protect(scratch), DeleteTab(scratch)},
-	}).Context(ctx).Do()
-	if err != nil {
-		return Protection{}, c.failure(ctx, err)
-	}
-	for _, reply := range got.Replies {
-		if reply != nil && reply.AddProtectedRange != nil && reply.AddProtectedRange.ProtectedRange != nil {
-			return protectionOf(reply.AddProtectedRange.ProtectedRange), nil
-		}
-	}
-	return Protection{}, &Failure{Kind: Unclear}
 }

@@ -132,3 +132,13 @@ func Hide(sheetID int64) *sheetsv4.Request {
 		Properties: &sheetsv4.SheetProperties{SheetId: sheetID, Hidden: true}, Fields: "hidden",
 	}}
 }
+
+// AddMark returns the request that creates an entry of developer metadata on a sheet.
+func AddMark(id, sheetID int64, key, value string) *sheetsv4.Request {
+	return &sheetsv4.Request{CreateDeveloperMetadata: &sheetsv4.CreateDeveloperMetadataRequest{
+		DeveloperMetadata: &sheetsv4.DeveloperMetadata{
+			MetadataId: id, MetadataKey: key, MetadataValue: value, Visibility: "DOCUMENT",
+			Location: &sheetsv4.DeveloperMetadataLocation{SheetId: sheetID},
+		},
+	}}
+}
