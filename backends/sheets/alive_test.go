@@ -368,3 +368,24 @@ func TestASteadyLoadStaysWithinTheQuota(t *testing.T) {
 		callers.Wait()
 	})
 }
+
+// Callers that gave up while they waited for the quota have used none of it.
+func TestAnOverloadLeavesNoBacklog(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		read := func() error {
+			ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
+			defer cancel()
+			_, err := q.ReadRows(ctx, sheets.Selection{Tables: []string{"Users"}})
+			return err
+		}
+		var callers sync.WaitGroup
+		for range 600 {
+			callers.Go(func() { _ = read() })
+			time.Sleep(100 * time.Millisecond)
+		}
+		callers.Wait()
+		w.must(read())
+	})
+}

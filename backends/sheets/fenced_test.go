@@ -303,12 +303,11 @@ func TestInitializeTestsTheFenceOnce(t *testing.T) {
 		w.server.ResetStats()
 		w.start()
 		assert.Equal(w, w.server.Stats()[sheetstest.OpBatchUpdate].Calls, 0)
-		w = newWorld(w.tb, sheetstest.Options{TB: w, Profile: acceptsUsedIDs})
+		//lint:ignore SA1019 P3 is the service on which the fence fails.
+		w = newWorld(w.tb, sheetstest.Options{TB: w, Profile: sheetstest.P3})
 		defer w.close()
 		for range 2 {
 			w.wantError(w.process().Initialize(w.Context()), sheets.CodeConfiguration, "accepts a metadata ID that is in use")
 		}
 	})
 }
-
-const acceptsUsedIDs = sheetstest.P3 //lint:ignore SA1019 It is the service on which the fence fails.

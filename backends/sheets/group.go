@@ -86,12 +86,7 @@ func (g *group) all(status Status) bool {
 func (g *group) touched() time.Time {
 	var last time.Time
 	for _, r := range g.rows {
-		if r.updated.After(last) {
-			last = r.updated
-		}
-		if r.created.After(last) {
-			last = r.created
-		}
+		last = slices.MaxFunc([]time.Time{last, r.updated, r.created}, time.Time.Compare)
 	}
 	return last
 }

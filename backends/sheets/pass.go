@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -19,10 +20,7 @@ type passing struct {
 }
 
 func (q *Queue) newPass(opts ProcessOptions, batch int) *passing {
-	p := &passing{Queue: q, room: opts.MaxTransactions, limit: batch, batch: batch, later: map[string]bool{}}
-	if p.room <= 0 {
-		p.room = 1 << 30
-	}
+	p := &passing{Queue: q, room: cmp.Or(max(0, opts.MaxTransactions), unbounded), limit: batch, batch: batch, later: map[string]bool{}}
 	if opts.MaxRuntime > 0 {
 		p.until = time.Now().Add(opts.MaxRuntime)
 	}

@@ -399,7 +399,8 @@ func TestSheetsAreWrittenInOrder(t *testing.T) {
 func TestAnAbandonedProjectionKeepsNoTurn(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
-		q := w.start()
+		q := w.process(unpaced, func(c *sheets.Config) { c.Ferry.StallAfter = time.Second })
+		w.must(q.Initialize(w.Context()))
 		var committed atomic.Bool
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
 			if committed.Load() {

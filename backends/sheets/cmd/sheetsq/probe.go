@@ -65,10 +65,9 @@ func (p *prober) report(ctx context.Context, cmd *cli.Command) error {
 		}
 		fmt.Fprintf(out, "| %s | %s | %s |\n", q.ask, answer, q.need)
 	}
-	switch {
-	case wrong > 0:
+	if wrong > 0 {
 		return fmt.Errorf("%d answers are not what the queue needs: please open an issue with this report", wrong)
-	case open > 0:
+	} else if open > 0 {
 		return fmt.Errorf("%d answers are inconclusive: try again while nothing else uses the quota", open)
 	}
 	return nil

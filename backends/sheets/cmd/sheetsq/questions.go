@@ -83,9 +83,6 @@ func (p *prober) usedID(ctx context.Context) (string, error) {
 
 func (p *prober) usedSheetID(ctx context.Context) (string, error) {
 	again := grid.AddTab(int64(p.c), p.c.title()+" again", 1, 1, true)
-	if _, err := p.send(ctx, p.c.add(), grid.DeleteTab(int64(p.c))); err != nil {
-		return "", err
-	}
 	_, err := p.client.Repeat(ctx, []*sheetsv4.Request{p.c.add(), again, grid.DeleteTab(int64(p.c))})
 	if f, ok := errors.AsType[*grid.Failure](err); ok && f.Status == http.StatusInternalServerError { // Three times in a row.
 		return yes, nil
@@ -106,8 +103,7 @@ func (p *prober) race(ctx context.Context) (string, error) {
 		var all errgroup.Group
 		for i := range racers {
 			all.Go(func() error {
-				_, err := refused(p.client.Batch(ctx, []*sheetsv4.Request{p.a.mark(id), p.a.write(1+i, float64(id))}))
-				if err == nil {
+				if _, err := refused(p.client.Batch(ctx, []*sheetsv4.Request{p.a.mark(id), p.a.write(1+i, float64(id))})); err == nil {
 					answered.Add(1)
 				}
 				return nil

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
 	"google.golang.org/api/googleapi"
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -23,7 +22,7 @@ type Client struct {
 	service *sheetsv4.Service
 	id      string
 
-	reads, writes *rate.Limiter             // nil unless Paced
+	reads, writes bucket
 	throttled     atomic.Pointer[time.Time] // when the last 429 arrived
 	latency       atomic.Int64              // see Latency
 }
@@ -128,7 +127,7 @@ func retryRead[T any](ctx context.Context, c *Client, op func(context.Context) (
 func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op func(context.Context) (T, error)) (T, error) {
 	passing := schedule.WhileFailure(Backoff(), func(f *Failure) bool { return f.Kind == Unclear || f.Kind == Throttled })
 	return schedule.Retry(ctx, passing, func(ctx context.Context) (none T, _ error) {
-		if err := await(ctx, c.reads); err != nil {
+		if err := c.reads.await(ctx); err != nil {
 			return none, err
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -143,9 +142,7 @@ func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op 
 // Batch uses the quota but does not wait for it, because a batch must follow its read closely. Wait
 // for [Client.Backlog] before that read.
 func (c *Client) Batch(ctx context.Context, requests []*sheetsv4.Request, ranges ...string) (*View, error) {
-	if c.writes != nil {
-		c.writes.Reserve()
-	}
+	c.writes.charge()
 	return c.batch(ctx, requests, ranges)
 }
 
@@ -160,7 +157,7 @@ func (c *Client) Repeat(ctx context.Context, requests []*sheetsv4.Request, range
 		return f.Kind == Throttled || f.Kind == Unclear && unclear < 3
 	})
 	return schedule.Retry(ctx, transient, func(ctx context.Context) (*View, error) {
-		if err := await(ctx, c.writes); err != nil {
+		if err := c.writes.await(ctx); err != nil {
 			return nil, err
 		}
 		return c.batch(ctx, requests, ranges)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"github.com/goferry/goferry/schedule"
@@ -17,18 +18,14 @@ import (
 func (c *Client) Paced(perMinute int) *Client {
 	if perMinute = cmp.Or(perMinute, 60); perMinute > 0 {
 		limit, burst := rate.Limit(perMinute)*0.9/60, max(1, perMinute/10)
-		c.reads, c.writes = rate.NewLimiter(limit, burst), rate.NewLimiter(limit, burst)
+		c.reads = bucket{rate.NewLimiter(limit, burst), semaphore.NewWeighted(1)}
+		c.writes = bucket{rate.NewLimiter(limit, burst), semaphore.NewWeighted(1)}
 	}
 	return c
 }
 
 // Backlog returns how long it takes until the quota allows another write.
-func (c *Client) Backlog() time.Duration {
-	if c.writes == nil {
-		return 0
-	}
-	return time.Duration(max(0, 1-c.writes.Tokens()) / float64(c.writes.Limit()) * float64(time.Second))
-}
+func (c *Client) Backlog() time.Duration { return c.writes.backlog() }
 
 // creditKey is the context key of [OnCredit].
 type creditKey struct{}
@@ -39,19 +36,36 @@ func OnCredit(ctx context.Context) context.Context {
 	return context.WithValue(ctx, creditKey{}, new(atomic.Bool))
 }
 
-// await takes a token from bucket, which may be nil. Unlike [rate.Limiter.Wait] it fails only once
-// ctx has ended, which is how callers tell a timeout from a failure of the service.
-func await(ctx context.Context, bucket *rate.Limiter) error {
-	if bucket == nil {
-		return nil
+// bucket is a quota. The zero value has no limit.
+type bucket struct {
+	tokens *rate.Limiter
+	line   *semaphore.Weighted // Reservations would not do: cancelled ones mostly keep their tokens.
+}
+
+func (b bucket) backlog() time.Duration {
+	if b.tokens == nil {
+		return 0
 	}
-	token := bucket.Reserve()
-	if begun, ok := ctx.Value(creditKey{}).(*atomic.Bool); ok && begun.Swap(true) || token.Delay() == 0 {
-		return nil
+	return time.Duration(max(0, 1-b.tokens.Tokens()) / float64(b.tokens.Limit()) * float64(time.Second))
+}
+
+// charge takes a token without waiting. The service forgets calls after a minute, and so does it.
+func (b bucket) charge() {
+	if b.tokens != nil && b.backlog() < time.Minute {
+		b.tokens.Reserve()
 	}
-	if err := schedule.Sleep(ctx, token.Delay()); err != nil {
-		token.Cancel()
-		return &Failure{Err: err, Cause: causeQuota}
+}
+
+// await takes a token when there is one, in the order of the callers. It fails only once ctx has ended.
+func (b bucket) await(ctx context.Context) error {
+	if begun, ok := ctx.Value(creditKey{}).(*atomic.Bool); !(ok && begun.Swap(true)) && b.backlog() > 0 {
+		if b.line.Acquire(ctx, 1) == nil {
+			defer b.line.Release(1)
+		}
+		if err := schedule.Sleep(ctx, b.backlog()); err != nil { // Also if ctx ended in the line.
+			return &Failure{Err: err, Cause: causeQuota}
+		}
 	}
+	b.charge()
 	return nil
 }
