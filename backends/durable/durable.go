@@ -66,7 +66,8 @@ const (
 
 // Engine stores the records of one kind (namespace) in a database. Its methods are safe for
 // concurrent use, and return soon after their context ends. The bodies passed to them are never
-// nil.
+// nil. Neither side modifies bytes that it has passed or returned, and the other may keep them: copy
+// what the driver reuses or unmaps.
 //
 // Errors should be [*backends.Error]s with a class and a cause. The stores of this package add the
 // operation and the key, and treat any other error as an unknown outcome.

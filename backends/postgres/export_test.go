@@ -161,7 +161,7 @@ func (d *DB) ShareCommits(n int) {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.creating.Close()
 	v.writing.Close()
-	v.writing = gatherOnce(n, newSharing(v, share.Current, v.commitAll))
+	v.writing = gatherOnce(n, (&sharing[*logOp]{sharedView: v, write: v.commitAll}).run)
 	v.creating = v.writing
 	d.slots = share.NewGate(d.config.MaxViewConns, 0) // No key is set apart.
 }
@@ -171,7 +171,7 @@ func (d *DB) ShareMoves(n int) {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.moving.Close()
 	v.movingApart.Close()
-	v.moving = gatherOnce(n, newSharing(v, share.Apart, v.moveAll))
+	v.moving = gatherOnce(n, (&sharing[*moveOp]{sharedView: v, class: share.Apart, write: v.moveAll}).run)
 	v.movingApart = v.moving
 }
 

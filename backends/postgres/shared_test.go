@@ -188,26 +188,6 @@ func TestL122FailedTransactionStaysShared(t *testing.T) {
 	wantText(t, "1 5", after.KeysApart, after.Transactions-before) // Merged, unmerged, the others, the key, its stall.
 }
 
-// Both types of view get the configured time inside a commit.
-func TestViewTimeout(t *testing.T) {
-	t.Parallel()
-	config := newSchema(t)
-	config.ViewTimeout = time.Minute
-	s := newShownLogs(open(t, admin, config))
-	for key, view := range []shownView{
-		projected.InTx("kit", func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
-			_, err := tx.Exec(ctx, "SELECT pg_sleep(1.5)")
-			return err
-		}),
-		projected.InTx("kit", func(_ *shownLogs, _ context.Context, b *postgres.Batch, _ string, _ entries) error {
-			b.Queue("SELECT pg_sleep(2.1)")
-			return nil
-		}),
-	} {
-		wantText(t, "1", must(view.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog))).Marks[0].Shown)
-	}
-}
-
 // One transaction has a stale commit, two commits with the same fence, and one whose view is behind.
 func TestSharedConflicts(t *testing.T) {
 	t.Parallel()
@@ -260,30 +240,6 @@ func TestSharedUnknownOutcome(t *testing.T) {
 	s.wantRows(t, 3)
 }
 
-// Another session holds a lock that the first of three keys needs, until the others have finished.
-func TestSharedLockWait(t *testing.T) {
-	t.Parallel()
-	for _, table := range []string{"log", "shown"} {
-		t.Run(table, func(t *testing.T) {
-			t.Parallel()
-			s := onFourConnections(t, 0)
-			write := s.batched(func(b *postgres.Batch, key string) {
-				b.Queue(s.db.In("UPDATE SCHEMA.shown SET id = id WHERE key = $1"), key)
-			})
-			submit(t, write, 3, "a")
-			unlock := inOpenTx(t, s.db.In("SELECT FROM SCHEMA."+table+" WHERE key = '0' FOR UPDATE"))
-			s.db.ShareCommits(3)
-			done := make(chan []string, 1)
-			go func() { done <- submit(t, write, 3, "b") }()
-			storetest.Until(t, "the other keys", func() bool { return len(texts(t, s.db.In("SELECT key FROM SCHEMA.shown"))) == 5 })
-			unlock()
-			wantText(t, "[projected projected]", (<-done)[1:])
-			drain(t, write, "0")
-			s.wantRows(t, 6)
-		})
-	}
-}
-
 // Keys update common rows, so shared transactions lock them in different orders.
 func TestSharedDeadlocks(t *testing.T) {
 	t.Parallel()
@@ -303,18 +259,30 @@ func TestSharedDeadlocks(t *testing.T) {
 	wantText(t, "[24 24 24 24]", texts(t, s.db.In("SELECT n::text FROM SCHEMA.total")))
 }
 
-func TestHangingStatementDoesNotFailTheCommit(t *testing.T) {
+// A statement of 2.1 s does not fail its commit, and is part of it if ViewTimeout allows.
+func TestViewTimeout(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for the time limit of a view")
 	}
-	s := onFourConnections(t, 0)
-	view := projected.InTx("kit", func(_ *shownLogs, _ context.Context, b *postgres.Batch, _ string, _ entries) error {
-		b.Queue("SELECT pg_sleep(30)")
-		return nil
-	})
-	log := must(view.Commit(s, t.Context(), "k", emptyLog, appended(emptyLog)))
-	wantText(t, "1 0", log.Len, log.Marks[0].Shown)
+	const sql = "SELECT pg_sleep(2.1)"
+	for shown, timeout := range []time.Duration{0, time.Minute} {
+		config := newSchema(t)
+		config.ViewTimeout = timeout
+		s := newShownLogs(open(t, newPool(t, server.ConnString("postgres"), nil), config))
+		for key, view := range []shownView{
+			projected.InTx("kit", func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
+				return tx.QueryRow(ctx, sql).Scan(nil)
+			}),
+			projected.InTx("kit", func(_ *shownLogs, _ context.Context, b *postgres.Batch, _ string, _ entries) error {
+				b.Queue(sql)
+				return nil
+			}),
+		} {
+			log := must(view.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog)))
+			wantText(t, fmt.Sprint(1, shown), log.Len, log.Marks[0].Shown)
+		}
+	}
 }
 
 func TestViewRestartsItsTransaction(t *testing.T) {

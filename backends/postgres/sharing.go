@@ -33,11 +33,6 @@ func (tx sharedTx) slices(byWrite [][]statement) [][]statement {
 // sharedWrite begins a transaction and clears the errors of the operations that it has written.
 type sharedWrite[T any] = func(ctx context.Context, tx sharedTx, ops []T, batches [][]Batch, errs []error) error
 
-// newSharing returns the function of a group of v.
-func newSharing[T rowWrite](v *sharedView, class share.Class, write sharedWrite[T]) func(context.Context, []sharedOp[T]) []error {
-	return (&sharing[T]{sharedView: v, class: class, write: write}).run
-}
-
 // sharing runs the batches of one group of a view.
 type sharing[T rowWrite] struct {
 	*sharedView

@@ -95,22 +95,15 @@ func drain(t *testing.T, write pipeline, keys ...string) {
 
 func TestLockedViewTable(t *testing.T) {
 	t.Parallel()
-	lockedViewTable(t, inTable)
-}
-
-func TestLockedBatchTable(t *testing.T) {
-	t.Parallel()
-	lockedViewTable(t, inBatch)
-}
-
-func lockedViewTable(t *testing.T, view shownView) {
-	s := onFourConnections(t, 200*time.Millisecond)
-	write := s.pipelineOf(view)
-	finish := inOpenTx(t, s.db.In("CREATE INDEX ON SCHEMA.shown (key)"))
-	callKeys(t, write, projected.Committed)
-	finish()
-	drain(t, write, numbered(64)...)
-	s.wantRows(t, 64)
+	for _, view := range []shownView{inTable, inBatch} {
+		s := onFourConnections(t, 200*time.Millisecond)
+		write := s.pipelineOf(view)
+		finish := inOpenTx(t, s.db.In("CREATE INDEX ON SCHEMA.shown (key)"))
+		callKeys(t, write, projected.Committed)
+		finish()
+		drain(t, write, numbered(64)...)
+		s.wantRows(t, 64)
+	}
 }
 
 func TestViewReadsItsStore(t *testing.T) {

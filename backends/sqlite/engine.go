@@ -105,12 +105,12 @@ func (e engine) do(ctx context.Context, key string, largest int, w write) error 
 	if len(e.kind)+len(key)+largest > e.maxRow-overhead {
 		return &backends.Error{Class: backends.ErrRefused, Err: backends.ErrTooLarge}
 	}
-	if err, paused := ctx.Value(pausedKey{}).(error); paused {
+	if err, paused := ctx.Value(apartKey{}).(error); paused {
 		return err
 	}
 	e.stuck.pending.Add(1)
 	defer e.stuck.pending.Add(-1)
-	if ctx.Value(aloneKey{}) != nil {
+	if ctx.Value(apartKey{}) != nil {
 		return classify(e.alone.Do(ctx, w))
 	}
 	return classify(e.group.Do(ctx, w))

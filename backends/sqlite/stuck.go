@@ -57,12 +57,9 @@ func (s *stuckViews) charge(debtor share.Key, took time.Duration) {
 	s.paidOff[debtor] = time.Now().Add(max(0, time.Until(s.paidOff[debtor])) + payback*took)
 }
 
-// Under aloneKey, the context of a write says that it needs a transaction of its own. Under pausedKey it
-// has the error for a write that must not be queued, because it would only roll back the others.
-type (
-	aloneKey  struct{}
-	pausedKey struct{}
-)
+// apartKey marks the context of a write that must stay out of shared transactions. Its value is errViewPaused
+// with its class if the write must not run at all, because it would only roll back the others.
+type apartKey struct{}
 
 // guard returns write with a time limit, and the context for its operation. The view of a suspect gets
 // a transaction of its own, so that no other write has to run again if it fails.
@@ -72,10 +69,10 @@ func (e engine) guard(ctx context.Context, key, view string, write viewFunc) (co
 		return e.stuck.run(hint.WithViewTimeout(ctx, e.stuck.timeout), id, func(ctx context.Context) error { return t.run(ctx, write) })
 	}
 	if _, _, err := e.stuck.terms(id); err != nil {
-		return context.WithValue(ctx, pausedKey{}, err), run
+		return context.WithValue(ctx, apartKey{}, err), run
 	}
-	if e.stuck.suspects.Suspects(id) {
-		return context.WithValue(ctx, aloneKey{}, true), run
+	if e.stuck.suspects.Suspects(id) && ctx.Value(apartKey{}) == nil {
+		return context.WithValue(ctx, apartKey{}, true), run
 	}
 	return ctx, run
 }

@@ -72,7 +72,8 @@ func TestL84HangingViews(t *testing.T) {
 	}
 }
 
-// A view of 1.5 s succeeds at its second attempt, or at once if ViewTimeout allows it.
+// L122: a view of 1.5 s succeeds at its second attempt, or at once if ViewTimeout allows it. Its timeout
+// does not shorten the time of other keys.
 func TestASlowViewSucceedsOnABusyFile(t *testing.T) {
 	t.Parallel()
 	for timeout, first := range map[time.Duration]error{0: context.DeadlineExceeded, 2 * time.Second: nil} {
@@ -80,22 +81,12 @@ func TestASlowViewSucceedsOnABusyFile(t *testing.T) {
 			err := commitWith(t.Context(), db, "k", taking(1500*time.Millisecond))
 			if assert.ErrorIs(t, err, first); err != nil {
 				assert.Equal(t, engine{db, "test"}.Sharing().KeysApart, 1)
+				assert.NoError(t, commitWith(t.Context(), db, "other", taking(900*time.Millisecond)))
 				assert.NoError(t, commitWith(t.Context(), db, "k", taking(1500*time.Millisecond)))
 			}
 			assert.Equal(t, engine{db, "test"}.Sharing().KeysApart, 0)
 		})
 	}
-}
-
-// L122: one timeout does not shorten the time of later views.
-func TestL122OneTimeoutHasNoSequel(t *testing.T) {
-	t.Parallel()
-	onBusyFile(t, Config{}, func(t *testing.T, db *DB) {
-		assert.ErrorIs(t, commitWith(t.Context(), db, "slow", taking(1200*time.Millisecond)), context.DeadlineExceeded)
-		for key := range 20 {
-			assert.NoError(t, commitWith(t.Context(), db, fmt.Sprint(key), taking(110*time.Millisecond)))
-		}
-	})
 }
 
 // Every second write of a transaction fails.

@@ -23,7 +23,7 @@ import (
 
 var (
 	combinations = flag.Int("recovery.random", 0, "the recovery suite runs this many random combinations of faults, instead of each by itself")
-	seed         = flag.Uint64("recovery.seed", 0, "the seed of those combinations; 0 picks one")
+	seed         = flag.Uint64("recovery.seed", rand.Uint64(), "the seed of those combinations")
 )
 
 // Each key gets a command in each period, at the same moment as others: 333 a second, 50 at once.
@@ -73,8 +73,7 @@ func Recover(t *testing.T, site Site) {
 		for _, name := range names {
 			suffer(period, name)
 		}
-	} else if *seed == 0 {
-		*seed = rand.Uint64()
+	} else {
 		t.Logf("-recovery.seed %d", *seed)
 	}
 	random := rand.New(rand.NewPCG(*seed, 0))
@@ -103,9 +102,9 @@ func startLoad(t *testing.T, site Site) *load {
 	l, d := &load{t: t, site: site}, counting()
 	d.Views = []goferry.View[Command]{site.View, goferry.Subscription("subscription", func(context.Context, goferry.Entry[Command]) error { return nil })}
 	d.Instrument = func(p goferry.Pipeline) (func() error, error) { l.pipeline = p; return nil, nil }
-	var err error
-	l.service, err = goferry.Open(t.Context(), site.DB, d)
+	service, err := goferry.Open(t.Context(), site.DB, d)
 	assert.Must(t, err)
+	l.service = service
 	running, cancel := context.WithCancel(t.Context())
 	var callers sync.WaitGroup
 	began := time.Now()

@@ -21,12 +21,12 @@ import (
 func TestInstrument(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := listen()
-		sum := goferry.Define("sum", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
+		l, log := listen(), new(strings.Builder)
+		sum := goferry.Define("sum", func(_, n int) ([]int, error) { time.Sleep(time.Duration(n-1) * time.Second); return []int{n}, nil }, func(sum, n int) int { return sum + n })
 		sum.Views = append(sum.Views, goferry.Subscription("mail", func(context.Context, goferry.Entry[int]) error { return errBad }))
-		sum.Logger = slog.New(slog.DiscardHandler)
+		sum.Logger = slog.New(slog.NewTextHandler(log, nil))
 		sum.Instrument = otelferry.Instrument(l.Config)
-		sums, err := goferry.Open(t.Context(), goferry.Memory(), sum)
+		sums, err := goferry.Open(t.Context(), reporting{memengine.New()}, sum)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,12 +39,18 @@ func TestInstrument(t *testing.T) {
 			"goferry.batch.size{goferry.name=sum}":                       "1 in 1",
 			"goferry.queue.size{goferry.name=sum}":                       "0",
 			"goferry.sweeper.rounds{goferry.name=sum,goferry.view=mail}": "1",
+			"goferry.store.writes{goferry.name=sum}":                     "12", "goferry.store.transactions{goferry.name=sum}": "3", "goferry.store.keys_apart{goferry.name=sum}": "2",
 			pending: "1",
 		})
+		for key, n := range []int{3, 3, 10} { // All are slow, and the second ends soon after the first.
+			_, err := sums.Submit(t.Context(), fmt.Sprint(key), "1", n)
+			assert.NoError(t, err)
+		}
 		if err := sums.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
 		l.want(t, map[string]string{pending: ""})
+		assert.Equal(t, fmt.Sprint(regexp.MustCompile(`slow" service=sum key=.`).FindAllString(log.String(), -1)), `[slow" service=sum key=0 slow" service=sum key=2]`)
 	})
 }
 
@@ -54,27 +60,6 @@ type reporting struct{ durable.LogEngine }
 func (r reporting) Kind(string) durable.Kind { return durable.LogsOnly(r) }
 func (reporting) Sharing() durable.Sharing {
 	return durable.Sharing{Writes: 12, Transactions: 3, KeysApart: 2}
-}
-
-// An operator sees how keys share transactions, and which key is slow, without a record for each.
-func TestSharingAndSlowKeys(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		l, log := listen(), new(strings.Builder)
-		sum := goferry.Define("sum", func(_, n int) ([]int, error) { time.Sleep(time.Duration(n) * time.Second); return nil, nil }, func(sum, _ int) int { return sum })
-		sum.Logger, sum.Instrument = slog.New(slog.NewTextHandler(log, nil)), otelferry.Instrument(l.Config)
-		sums, err := goferry.Open(t.Context(), reporting{memengine.New()}, sum)
-		assert.Must(t, err)
-		for key, seconds := range []int{0, 2, 2, 9} {
-			_, err := sums.Submit(t.Context(), fmt.Sprint(key), "1", seconds)
-			assert.NoError(t, err)
-		}
-		l.want(t, map[string]string{
-			"goferry.store.writes{goferry.name=sum}": "12", "goferry.store.transactions{goferry.name=sum}": "3", "goferry.store.keys_apart{goferry.name=sum}": "2",
-		})
-		assert.NoError(t, sums.Close(t.Context()))
-		assert.Equal(t, fmt.Sprint(regexp.MustCompile(`key=\d`).FindAllString(log.String(), -1)), "[key=1 key=3]")
-	})
 }
 
 func TestDeliveriesLinkToTheirRequest(t *testing.T) {

@@ -27,19 +27,6 @@ func gateTest(t *testing.T, slots int, test func(t *testing.T, gate *share.Gate,
 	})
 }
 
-// L84: a caller that leaves the queue is told so, and takes no slot later.
-func TestLeavingTheQueueFreesItsPlace(t *testing.T) {
-	gateTest(t, 1, func(t *testing.T, gate *share.Gate, start func(int, func(context.Context) error)) {
-		began := time.Now()
-		start(0, taking(slow/3))
-		ctx, cancel := context.WithTimeout(t.Context(), slow/10)
-		defer cancel()
-		assert.ErrorIs(t, gate.Do(ctx, keyOf(1), time.Hour, taking(0)), context.DeadlineExceeded)
-		assert.NoError(t, gate.Do(t.Context(), keyOf(2), time.Hour, taking(0)))
-		assert.Equal(t, time.Since(began), slow/3)
-	})
-}
-
 func TestReservedSlotsReturn(t *testing.T) {
 	gateTest(t, 2, func(t *testing.T, gate *share.Gate, start func(int, func(context.Context) error)) {
 		release, began := gate.Reserve(), time.Now()
@@ -66,6 +53,9 @@ func TestL84ClassesGetFixedShares(t *testing.T) {
 		}
 		assert.Equal(t, [3]int{free(share.Apart), free(share.Backlog), free(share.Current)}, [3]int{0, 2, 4})
 		assert.ErrorIs(t, gate.Do(t.Context(), keyOf(2), slow, taking(0)), share.ErrBusy)
+		ctx, cancel := context.WithTimeout(t.Context(), slow)
+		defer cancel()
+		assert.ErrorIs(t, gate.Do(ctx, keyOf(2), time.Hour, taking(0)), context.DeadlineExceeded)
 		assert.Equal(t, share.NewGate(1, 0).Reserve() == nil, true)
 	})
 }

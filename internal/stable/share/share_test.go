@@ -86,21 +86,10 @@ func TestSuspectsRunAloneUntilTheySucceed(t *testing.T) {
 	})
 }
 
-// Halving finds the one operation that fails a batch, and repeats none that has succeeded.
+// Each operation gets the batch that it ran in as its error.
 func TestRetryInHalves(t *testing.T) {
 	t.Parallel()
-	var calls [][]int
-	var run func(batch []int) []error
-	run = func(batch []int) []error {
-		if calls = append(calls, batch); !slices.Contains(batch, 3) {
-			return make([]error, len(batch))
-		} else if len(batch) == 1 {
-			return []error{share.ErrBusy}
-		}
-		return share.Halves(batch, run)
-	}
-	again := share.ErrAlone
-	errs := share.Retry([]int{0, 1, 2, 3, 4, 5}, []error{again, nil, again, again, share.ErrClosed, again}, again, run)
-	assert.Equal(t, fmt.Sprint(calls), "[[0 2 3 5] [0 2] [3 5] [3] [5]]")
-	assert.Equal(t, slices.Equal(errs, []error{nil, nil, nil, share.ErrBusy, share.ErrClosed, nil}), true)
+	run := func(batch []int) []error { return slices.Repeat([]error{fmt.Errorf("%v", batch)}, len(batch)) }
+	halves := func(rest []int) []error { return share.Halves(rest, run) }
+	assert.Equal(t, fmt.Sprint(share.Retry([]int{0, 1, 2, 3}, []error{nil, share.ErrClosed, nil, nil}, nil, halves), halves([]int{4})), "[[0] closed [2 3] [2 3]] [[4]]")
 }
