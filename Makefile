@@ -34,7 +34,7 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test test-full race race-build race-all timers metering seeds sim sim-lanes sim-race sim-all tables
+.PHONY: help all demo install test test-full race race-build race-all timers metering recovery histories seeds sim sim-lanes sim-race sim-all tables
 .PHONY: mutants mutants-all mutants-sample formal formal-large services mongodb mongodb-rest demo-mongodb clients api pin release
 .PHONY: tools-test install-test release-test check check-long check-all lint bench tidy
 
@@ -84,6 +84,13 @@ timers: ## the idle cost of a million waiting timers
 metering: ## examples/metering on a million records, killed and restarted
 	go -C examples test -count=1 -timeout=20m -run TestKilledAndRestarted ./metering -args -records=1000000
 
+recovery: ## random combinations of faults, on each store that has the recovery suite
+	@set -e; for m in $$(git grep -l '^func TestL122Recovery' backends | xargs -n 1 dirname); do echo "== $$m"; \
+		go -C $$m test -count=1 -timeout=20m -run TestL122Recovery . -args -recovery.random=8; done
+
+histories: ## 20,000 histories of a correct service, in which servicesim must report nothing
+	go test -count=1 -timeout=60m -run TestACorrectServicePasses ./sim/servicesim -args -histories=20000 -rapid.shrinktime=30s
+
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
 	go -C backends/sheets test -count=1 -timeout=20m -run '^TestConformance$$' ./sheetstore -args -seed=0
@@ -125,6 +132,7 @@ formal-large: ## the remaining configurations
 services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBouncer and strace)
 	@set -e; for m in $(SERVICES); do echo "== $$m"; go -C $$m test -timeout=20m -skip '$(ON_MONGODB)' ./...; done
 	go -C bench test ./stores -args -stores.all
+	go -C bench test -run TestCostOfARequest ./internal/postings
 
 mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and PostgreSQL's programs)
 	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
@@ -169,7 +177,7 @@ check: ## what CI runs on every change
 	@.ci/stages demo test-full services mongodb sim api tools-test race -- lint race-build install-test
 
 check-long: ## the checks that are too slow for that, except the mutants
-	@.ci/stages test race-all mongodb-rest demo-mongodb clients release-test timers metering seeds \
+	@.ci/stages test race-all mongodb-rest demo-mongodb clients release-test timers metering recovery histories seeds \
 		sim-lanes sim-all sim-race formal formal-large mutants-sample
 
 check-all: ## everything: nightly, and before a release
