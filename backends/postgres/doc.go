@@ -111,7 +111,7 @@
 //     with SQLSTATE 26000 or 42P05, which Open does not detect. After you change the type of a
 //     column that a view uses, run RECONNECT in PgBouncer, which keeps the old statements.
 //   - exec, simple_protocol and cache_describe work with any version, but the server plans every
-//     statement on every call, which about triples its work for a lone commit. The first two send a
+//     statement on every call, which more than doubles its work for a lone commit. The first two send a
 //     []byte as bytea, so views must pass JSON as a string.
 //   - describe_exec could run another client's statement, so Open fails with [ErrUnsafe].
 //
