@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// A transaction is abandoned once it has waited this long for its client, which is more than a
-	// view may take. Ending one by mistake is safe: its commit fails and is retried.
-	abandonedAfter = 8 * time.Second
+	// A transaction is abandoned once it has waited for its client this much longer than a view may
+	// take. Ending one by mistake is safe: its commit fails and is retried.
+	abandonedAfter = 3 * time.Second
 	// A mongos keeps listing a transaction that the shards have ended.
 	forgottenAfter = 5 * time.Minute
 	// abandonedPause is the time between two searches while writes keep conflicting.
@@ -35,7 +35,7 @@ func (d *DB) endAbandoned(ctx context.Context) {
 		{"$match": bson.M{
 			"type": "idleSession",
 			"transaction.parameters.readConcern.afterClusterTime": d.signature(),
-			"transaction.timeInactiveMicros":                      bson.M{"$gt": abandonedAfter.Microseconds(), "$lt": forgottenAfter.Microseconds()},
+			"transaction.timeInactiveMicros":                      bson.M{"$gt": (d.catchUpTime() + abandonedAfter).Microseconds(), "$lt": forgottenAfter.Microseconds()},
 			"transaction.commitStartWallClockTime":                bson.M{"$exists": false},
 		}},
 		{"$project": bson.M{"id": "$lsid.id"}},

@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Batch collects the writes of a transactional view whose function takes a *Batch instead of a [Tx].
@@ -33,14 +34,11 @@ func (b *Batch) Queue(collection string, writes ...mongo.WriteModel) {
 	}
 }
 
-// viewTime is what projected.InTx allows a view.
-const viewTime = 5 * time.Second
-
 // send leaves half of the transaction's time, so that keys can still try alone or without the view.
-func (b *Batch) send(ctx context.Context, database *mongo.Database) (err error) {
+func (b *Batch) send(ctx context.Context, database *mongo.Database, limit time.Duration) (err error) {
 	defer failure.Recover(&err)   // Encoding a value calls its methods.
 	deadline, _ := ctx.Deadline() // Every transaction has one.
-	ctx, cancel := context.WithTimeout(ctx, min(viewTime, time.Until(deadline)/2))
+	ctx, cancel := context.WithTimeout(ctx, min(limit, time.Until(deadline)/2))
 	defer cancel()
 	for collection, writes := range b.writes {
 		if _, err := database.Collection(collection).BulkWrite(ctx, writes); err != nil {
@@ -58,7 +56,7 @@ func (e engine) ForTx(tx any) durable.TxEngine {
 	return e
 }
 
-// batchEngine runs views that take a [Batch]. Only their commits share transactions.
+// batchEngine runs views that take a [Batch]. Unlike the others, their keys share transactions.
 type batchEngine struct{ engine }
 
 func (e batchEngine) CommitLogWith(
@@ -67,17 +65,17 @@ func (e batchEngine) CommitLogWith(
 	views := viewsOf(ctx, view, write)
 	for i, v := range views {
 		b := new(Batch)
-		if err := v.write(ctx, b); err != nil {
+		if err := v.write(hint.WithViewTimeout(ctx, e.viewTimeout), b); err != nil {
 			return 0, nil, refused(viewCause(err))
 		}
-		views[i].step = e.batchStep(b)
+		views[i].step = e.batchStep(b, e.viewTimeout)
 	}
 	return e.commitWithViews(ctx, logCommit{key: key, fence: fence, state: state, added: added, shared: true}, views)
 }
 
 // batchStep adds the writes of b to those of a shared transaction, and otherwise sends them.
-func (e batchEngine) batchStep(b *Batch) txFunc {
-	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database) })
+func (e batchEngine) batchStep(b *Batch, limit time.Duration) txFunc {
+	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database, limit) })
 	return func(ctx context.Context, w *writeSet) error {
 		if w.shared == nil {
 			return alone(ctx, w)
@@ -90,20 +88,20 @@ func (e batchEngine) batchStep(b *Batch) txFunc {
 }
 
 func (e batchEngine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
-	return e.engine.MoveMarkWith(ctx, key, read, move, e.immediately(write))
+	b := new(Batch)
+	if err := write(hint.WithViewTimeout(ctx, e.viewTimeout), b); err != nil {
+		return backends.Mark{}, refused(viewCause(err))
+	}
+	return e.move(ctx, key, read, move, e.batchStep(b, e.catchUpTime()), true)
 }
 
+// RepairView calls write inside the transaction, because it checks the view under the lock.
 func (e batchEngine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
-	return e.engine.RepairView(ctx, key, view, e.immediately(write))
-}
-
-// immediately turns write into a [Tx] view.
-func (e batchEngine) immediately(write viewFunc) viewFunc {
-	return func(ctx context.Context, _ any) error {
+	return e.engine.RepairView(ctx, key, view, func(ctx context.Context, _ any) error {
 		var b Batch
 		if err := write(ctx, &b); err != nil {
 			return err
 		}
-		return b.send(ctx, e.database)
-	}
+		return b.send(ctx, e.database, e.catchUpTime())
+	})
 }

@@ -2,9 +2,13 @@ package mongodb_test
 
 import (
 	"context"
+	"fmt"
 	"net/url"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -12,6 +16,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/internal/isolation"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 // Its cases have deadlines, so each gets the server to itself.
@@ -49,6 +54,62 @@ func TestL89Isolation(t *testing.T) {
 				return err
 			})
 			return release
+		},
+	})
+}
+
+// It is not parallel, because its load needs the server, which has only one failpoint.
+func TestL122Recovery(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a minute")
+	}
+	const delay = 5 * time.Millisecond
+	direct := newDB(t, replicaSet)
+	address, _, _ := strings.Cut(strings.TrimPrefix(replicaSet.URI(""), "mongodb://"), "/")
+	p, err := proxy.New("tcp", address)
+	check(t, err)
+	t.Cleanup(func() { p.Close() })
+	h, rows := connect(t, fmt.Sprint("mongodb://", p.Addr(), "/?directConnection=true"), direct.database.Name()).open(t), direct.database.Collection("rows")
+	_, err = rows.InsertOne(t.Context(), bson.M{"_id": "hang"})
+	check(t, err)
+	p.Slow(delay)
+	var hanging atomic.Bool
+	isolation.Recover(t, isolation.Site{
+		DB: h, Conns: p.Peak, MaxConns: 200, // The pool, and those that are closing.
+		View: goferry.TxView("view", func(_ context.Context, b *mongodb.Batch, entries []goferry.Entry[isolation.Command]) error {
+			for range entries {
+				b.Queue("rows", insertRow())
+			}
+			if hanging.Load() && isolation.Hangs(entries[0].Key) {
+				b.Queue("rows", mongo.NewDeleteOneModel().SetFilter(bson.M{"_id": "hang", "$where": "sleep(6000); return false"}))
+			}
+			return nil
+		}),
+		Rows: func() int {
+			n, err := rows.CountDocuments(t.Context(), bson.M{})
+			check(t, err)
+			return int(n) - 1
+		},
+		Faults: map[string]func() func(){
+			"locked view table": func() func() {
+				ctx, unlock := context.WithCancel(t.Context())
+				var locking sync.WaitGroup
+				locking.Go(func() { // As collMod or an index build would, a second at a time.
+					for ctx.Err() == nil {
+						command(t, direct.admin(), `{"sleep": 1, "millis": 1000, "lock": "w", "lockTarget": "%s.rows"}`, h.database.Name())
+					}
+				})
+				return func() { unlock(); locking.Wait() }
+			},
+			"hanging view": isolation.Switch(&hanging),
+			"slow commits": func() func() {
+				command(t, direct.admin(), `{"configureFailPoint": "failCommand", "mode": "alwaysOn",
+					"data": {"appName": %q, "failCommands": ["commitTransaction"], "blockConnection": true, "blockTimeMS": 600}}`, h.database.Name())
+				return func() { command(t, direct.admin(), `{"configureFailPoint": "failCommand", "mode": "off"}`) }
+			},
+			"slow network":     func() func() { p.Slow(300 * time.Millisecond); return func() { p.Slow(delay) } },
+			"frozen server":    p.Freeze,
+			"dead connections": func() func() { p.BlackHole(); return func() {} },
 		},
 	})
 }

@@ -45,7 +45,7 @@ func (e engine) putMark(w *writeSet, l *logState, m *markDoc) {
 }
 
 func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
-	return e.move(ctx, key, read, move, nil)
+	return e.move(ctx, key, read, move, nil, true)
 }
 
 // move advances a checkpoint, and runs view in the same transaction unless it is nil.
@@ -53,11 +53,11 @@ func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 // A move that takes the key off the pending list locks the head, or it could miss a concurrent
 // commit. It does so last, so commits do not wait for the view. If one gets there first, the retry
 // no longer reaches the end of the log and needs no lock: a busy key cannot starve its view.
-func (e engine) move(ctx context.Context, key string, read backends.Mark, move backends.Move, view txFunc) (backends.Mark, error) {
+func (e engine) move(ctx context.Context, key string, read backends.Mark, move backends.Move, view txFunc, shared bool) (backends.Mark, error) {
 	var moved backends.Mark
-	u := logUpdate{p: e.partition(key), stateless: true, shared: view == nil && len(move.Left)+len(move.Done) == 0}
+	u := logUpdate{p: e.partition(key), stateless: true, shared: shared && len(move.Left)+len(move.Done) == 0}
 	if view != nil {
-		u.view = read.View
+		u.view, u.catchUp = read.View, true
 	}
 	u.apply = func(ctx context.Context, w *writeSet, l *logState) error {
 		m := l.mark(read.View)

@@ -44,9 +44,12 @@ type Config struct {
 	// Collection is the name of the collection, which must hold nothing else. Default "goferry".
 	Collection string
 	// Timeout bounds a read of one key, a transaction with its retries, and separately its commit,
-	// so that callers without a deadline get past a frozen server. Keep it above the 5 s that a
-	// transactional view may take. Default 20 s.
+	// so that callers without a deadline get past a frozen server. Keep it above ten times
+	// ViewTimeout. Default 20 s, or twenty times ViewTimeout if that is longer.
 	Timeout time.Duration
+	// ViewTimeout is how long a transactional view may run inside a commit. After that the entries are
+	// committed without the view, which has five times as long to catch up. Default 1 s.
+	ViewTimeout time.Duration
 
 	_ struct{}
 }
@@ -59,6 +62,9 @@ type DB struct {
 	concern  *writeconcern.WriteConcern
 	timeout  time.Duration
 	sharded  bool
+
+	viewTimeout          time.Duration
+	writes, transactions atomic.Uint64
 
 	cluster       *shard // The replica set, or what spans all shards.
 	placement     atomic.Pointer[placement]
@@ -117,10 +123,14 @@ func newDB(ctx context.Context, database *mongo.Database, config Config) (*DB, e
 	if config.Timeout < 0 {
 		return nil, fmt.Errorf("Config.Timeout is negative: %v", config.Timeout)
 	}
+	if config.ViewTimeout < 0 {
+		return nil, fmt.Errorf("Config.ViewTimeout is negative: %v", config.ViewTimeout)
+	}
 	d := &DB{
-		database: database,
-		concern:  &writeconcern.WriteConcern{W: "majority", Journal: new(true)},
-		timeout:  cmp.Or(config.Timeout, 20*time.Second),
+		database:    database,
+		concern:     &writeconcern.WriteConcern{W: "majority", Journal: new(true)},
+		timeout:     cmp.Or(config.Timeout, 20*max(time.Second, config.ViewTimeout)),
+		viewTimeout: cmp.Or(config.ViewTimeout, time.Second),
 	}
 	d.docs = d.ownDatabase(database.Name(), readconcern.Majority()).Collection(cmp.Or(config.Collection, "goferry"))
 	d.committed = *d.signature()
@@ -166,11 +176,32 @@ type engine struct {
 	kind string
 }
 
+// count notes a transaction with so many writes.
+func (d *DB) count(writes int) {
+	d.writes.Add(uint64(writes))
+	d.transactions.Add(1)
+}
+
+func (e engine) Sharing() durable.Sharing {
+	shards := map[*shard]bool{e.cluster: true}
+	if ranges := e.placement.Load(); ranges != nil {
+		for _, r := range *ranges {
+			shards[r.shard] = true
+		}
+	}
+	sharing := durable.Sharing{Writes: e.writes.Load(), Transactions: e.transactions.Load()}
+	for s := range shards {
+		sharing.KeysApart += s.alone.Len()
+	}
+	return sharing
+}
+
 var (
-	_ durable.TxEngine     = engine{}
-	_ durable.Copier       = engine{}
-	_ durable.LogCopier    = engine{}
-	_ durable.KeyRegistrar = engine{}
-	_ durable.TurnEngine   = engine{}
-	_ durable.LagPoller    = engine{}
+	_ durable.SharingReporter = engine{}
+	_ durable.TxEngine        = engine{}
+	_ durable.Copier          = engine{}
+	_ durable.LogCopier       = engine{}
+	_ durable.KeyRegistrar    = engine{}
+	_ durable.TurnEngine      = engine{}
+	_ durable.LagPoller       = engine{}
 )

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/stable/share"
@@ -43,9 +45,7 @@ func (d *DB) read(ctx context.Context, r read) (*readResult, error) {
 	if errors.Is(err, share.ErrAlone) {
 		bounded, cancel := context.WithTimeout(ctx, d.timeout)
 		defer cancel()
-		err = s.alone.Do(bounded, r.key(), d.timeout, func(slot context.Context) error {
-			return preempted(slot, d.serve(slot, []*read{&r}))
-		})
+		err = s.alone.Do(bounded, r.key(), d.timeout, func(ctx context.Context) error { return d.serve(ctx, []*read{&r}) })
 	}
 	if err != nil {
 		return nil, rejected(ctx, err) // The group may still be using r.
@@ -53,11 +53,23 @@ func (d *DB) read(ctx context.Context, r read) (*readResult, error) {
 	return r.result, nil
 }
 
-func (d *DB) readTogether(ctx context.Context, s *shard, reads []*read) []error {
-	if s.call(ctx, func(work context.Context) error { return d.serve(work, reads) }) != nil {
-		return slices.Repeat([]error{share.ErrAlone}, len(reads))
+// readTogether serves reads within limit, or else in halves. A read that fails by itself is set apart.
+func (d *DB) readTogether(ctx context.Context, s *shard, reads []*read, limit time.Duration) []error {
+	work, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := d.serve(work, reads)
+	switch {
+	case err == nil:
+		return make([]error, len(reads))
+	case ctx.Err() != nil:
+		return slices.Repeat([]error{ctx.Err()}, len(reads))
+	case len(reads) == 1:
+		s.alone.Suspect(reads[0].key(), 0)
+		return []error{share.ErrAlone}
+	case mongo.IsTimeout(err):
+		limit *= 2
 	}
-	return make([]error, len(reads))
+	return share.Halves(reads, func(half []*read) []error { return d.readTogether(ctx, s, half, limit) })
 }
 
 // serve sets the result of reads. The number of its requests does not depend on theirs.

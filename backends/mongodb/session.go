@@ -15,7 +15,6 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/readpref"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/share"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -116,13 +115,14 @@ type txFunc func(ctx context.Context, w *writeSet) error
 func (d *DB) transact(ctx context.Context, p partition, view string, body txFunc) error {
 	gate, wait := d.shardOf(p).alone, d.timeout
 	if view != "" {
-		wait = min(wait, viewTime) // Then the caller commits without the view.
+		wait = min(wait, d.catchUpTime()) // Then the caller commits without the view.
 	}
 	tries := 0
 	return d.retry(ctx, math.MaxInt, d.timeout, func(work context.Context) error {
 		run := func() error {
-			return rejected(ctx, gate.Do(work, p.in(view), wait, func(slot context.Context) error {
-				return preempted(slot, d.attempt(ctx, slot, body))
+			return rejected(ctx, gate.Do(work, p.in(view), wait, func(work context.Context) error {
+				d.count(1)
+				return d.attempt(ctx, work, body)
 			}))
 		}
 		if tries++; view == "" {
@@ -130,14 +130,6 @@ func (d *DB) transact(ctx context.Context, p partition, view string, body txFunc
 		}
 		return d.viewConflicts.run(work, tries == 2 && !d.viewConflicts.futile(), run)
 	})
-}
-
-// preempted tells the gate to run a call again that it has interrupted, unless that may have written.
-func preempted(slot context.Context, err error) error {
-	if errors.Is(context.Cause(slot), share.ErrPreempted) && errors.Is(err, context.Canceled) && !errors.Is(err, backends.ErrUnknown) {
-		return share.ErrPreempted
-	}
-	return err
 }
 
 // maxBackoff keeps the retries of locked keys, three requests each, from loading the server.

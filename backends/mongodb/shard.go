@@ -2,23 +2,18 @@ package mongodb
 
 import (
 	"context"
-	"errors"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"go.mongodb.org/mongo-driver/v2/mongo"
-
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
 const (
 	groupWorkers, groupSize = 2, 64
-	// A call is slow after slowTime. For sharedTime, see shard.call.
+	// After slowTime, another call starts beside a shared one. sharedTime is its first deadline, which gets
+	// it past a dead connection. Each timeout doubles that for its halves, within Config.Timeout.
 	slowTime, sharedTime = 500 * time.Millisecond, 2 * time.Second
 	// The number of calls that keys make alone: on a replica set, on one shard, and across all shards.
-	// With the groups, a shard that is down gets 64 of the 100 connections in a default pool.
 	replicaSetSlots, shardSlots, allShardsSlots = 64, 32, 8
 )
 
@@ -28,47 +23,48 @@ type shard struct {
 	reads       *share.Group[*read]
 	updates     *share.Group[*logUpdate]
 	viewUpdates *share.Group[*logUpdate] // Separate, so that a slow view delays no other write.
-	alone       *share.Gate
-	conflicts   *arbiter
-	slowest     atomic.Int64 // The duration of the slowest recent shared call.
+	// The keys that are set apart catch up with each other, so after an outage they all return at once.
+	catchUps, catchUpsApart *share.Group[*logUpdate]
+
+	alone     *share.Gate
+	backlog   *share.Gate // Limits the slots of alone that views take to catch up.
+	conflicts *arbiter
 }
 
 func (d *DB) newShard(slots int) *shard {
-	s := &shard{alone: share.NewGate(slots, slowTime), conflicts: newArbiter()}
+	s := &shard{alone: share.NewGate(slots, 0), backlog: share.NewGate(slots, 0), conflicts: newArbiter()}
 	s.reads = share.New(share.Config[*read]{
 		Workers: groupWorkers, Max: groupSize, Timeout: d.timeout, Slow: slowTime, Gate: s.alone, Key: (*read).key,
-		Run: func(ctx context.Context, batch []*read) []error { return d.readTogether(ctx, s, batch) },
+		Run: func(ctx context.Context, batch []*read) []error { return d.readTogether(ctx, s, batch, sharedTime) },
 	})
 	updates := share.Config[*logUpdate]{
 		Workers: groupWorkers, Max: groupSize, Slow: slowTime, Gate: s.alone, Key: (*logUpdate).key,
-		Run: func(ctx context.Context, batch []*logUpdate) []error { return d.updateTogether(ctx, s, batch) },
+		Run: func(ctx context.Context, batch []*logUpdate) []error {
+			return sharedCall{DB: d, shard: s, ends: time.Now().Add(d.timeout), tries: sharedTries}.run(ctx, batch)
+		},
 	}
-	// Without Blame: a view that is too slow splits its call anyway, and on a busy cluster the duration of
-	// two-phase commits varies so much that many keys would run alone.
-	s.updates, s.viewUpdates = share.New(updates), share.New(updates)
+	s.updates, s.viewUpdates, s.catchUps = share.New(updates), share.New(updates), share.New(updates)
+	updates.Workers, updates.Slow, updates.Gate = 1, 0, nil
+	s.catchUpsApart = share.New(updates)
 	return s
 }
 
-// call runs a shared call, and bounds it up to its commit. Splitting a call adds load, so the bound
-// grows with the time of recent calls, and a call that times out gets one longer try.
-func (s *shard) call(ctx context.Context, run func(work context.Context) error) (err error) {
-	limit := max(sharedTime, 4*time.Duration(s.slowest.Load()))
-	for _, limit := range []time.Duration{limit, 4 * limit} {
-		began := time.Now()
-		work, cancel := context.WithTimeout(ctx, limit)
-		err = run(work)
-		cancel()
-		s.slowest.Store(max(int64(time.Since(began)), s.slowest.Load()/8*7))
-		if !mongo.IsTimeout(err) || errors.Is(err, backends.ErrUnknown) || ctx.Err() != nil {
-			break
-		}
+func (s *shard) groupOf(u *logUpdate) *share.Group[*logUpdate] {
+	switch {
+	case u.view == "":
+		return s.updates
+	case !u.catchUp:
+		return s.viewUpdates
+	case s.alone.Suspects(u.key()):
+		return s.catchUpsApart
 	}
-	return err
+	return s.catchUps
 }
 
 func (s *shard) close() {
-	s.updates.Close()
-	s.viewUpdates.Close()
+	for _, g := range []*share.Group[*logUpdate]{s.updates, s.viewUpdates, s.catchUps, s.catchUpsApart} {
+		g.Close()
+	}
 	s.reads.Close()
 }
 

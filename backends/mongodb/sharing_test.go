@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
@@ -289,4 +291,37 @@ func TestHotKeyIsFair(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+// L122: a view catches up in shared transactions, and only the key whose write is invalid is set apart.
+func TestCatchUpsShare(t *testing.T) {
+	h, ctx := newDB(t, replicaSet), t.Context()
+	check(t, errors.Join(h.logs.Register(ctx, "v"), h.database.CreateCollection(ctx, "rows")))
+	logs, errs := make([]durable.StoredLog, callers), make([]error, callers)
+	each := func(f func(k int) error) {
+		var all sync.WaitGroup
+		for k := range callers {
+			all.Go(func() { errs[k] = f(k) })
+		}
+		all.Wait()
+	}
+	each(func(k int) (err error) { logs[k], err = h.extend(ctx, fmt.Sprint(k), logs[k], 1); return err })
+	check(t, errors.Join(errs...))
+	e, reporter := h.logs.(durable.TxChooser).ForTx(new(mongodb.Batch)), h.logs.(durable.SharingReporter)
+	before := reporter.Sharing()
+	each(func(k int) error {
+		_, err := e.MoveMarkWith(ctx, fmt.Sprint(k), logs[k].Marks[0], backends.Move{Shown: 1}, func(ctx context.Context, b any) error {
+			if k == 7 {
+				return queue(ctx, b.(*mongodb.Batch), mongo.NewInsertOneModel().SetDocument(bson.M{"_id": bson.A{}}))
+			}
+			return queue(ctx, b.(*mongodb.Batch), insertRow())
+		})
+		return err
+	})
+	wantError(t, errs[7], backends.ErrInvalid)
+	check(t, errors.Join(slices.Delete(errs, 7, 8)...))
+	if after := reporter.Sharing(); after.Transactions-before.Transactions > callers/4 || after.KeysApart != 1 {
+		t.Errorf("got %+v after %+v, want at most %d more transactions and one key apart", after, before, callers/4)
+	}
+	h.wantLag(t, "v", 1, 1)
 }

@@ -40,9 +40,11 @@ func (engine) CheckTx(t reflect.Type) error {
 
 type viewFunc = func(ctx context.Context, tx any) error
 
-// An operation runs its view again at most maxViewRuns times, and after viewRetryTime only once.
+// An operation runs its view again at most maxViewRuns times, and after Config.ViewTimeout only once.
 // Then it is rejected, so that a blocked view does not hold up a commit.
-const maxViewRuns, viewRetryTime = 8, time.Second
+const maxViewRuns = 8
+
+func (d *DB) catchUpTime() time.Duration { return hint.CatchUpFactor * d.viewTimeout }
 
 // viewStep returns the part of a transaction that runs write, after the buffered writes have taken
 // their locks. It serves one operation, including its retries.
@@ -50,7 +52,7 @@ func (d *DB) viewStep(write viewFunc) txFunc {
 	runs, began := 0, time.Now()
 	cause := "a write conflict, or an error that the view ignored"
 	return func(ctx context.Context, w *writeSet) error {
-		if runs == maxViewRuns || runs > 1 && time.Since(began) > viewRetryTime {
+		if runs == maxViewRuns || runs > 1 && time.Since(began) > d.viewTimeout {
 			return fmt.Errorf("the transaction of the view was aborted %d times: %s", runs, cause)
 		}
 		if err := w.flush(ctx); err != nil {
@@ -59,7 +61,7 @@ func (d *DB) viewStep(write viewFunc) txFunc {
 		runs++
 		session := mongo.SessionFromContext(ctx)
 		number := transactionNumber(session)
-		err := write(ctx, Tx{d.database})
+		err := write(hint.WithViewTimeout(ctx, d.viewTimeout), Tx{d.database})
 		if !session.TransactionRunning() || transactionNumber(session) != number {
 			return unknown(errors.New("the view ended the transaction"))
 		}
@@ -131,7 +133,7 @@ func (e engine) commitWithViews(ctx context.Context, c logCommit, views []commit
 }
 
 func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
-	return e.move(ctx, key, read, move, e.viewStep(write))
+	return e.move(ctx, key, read, move, e.viewStep(write), false)
 }
 
 // RepairView runs write while the checkpoint of view is locked.
