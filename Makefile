@@ -84,8 +84,8 @@ timers: ## the idle cost of a million waiting timers
 metering: ## examples/metering on a million records, killed and restarted
 	go -C examples test -count=1 -timeout=20m -run TestKilledAndRestarted ./metering -args -records=1000000
 
-recovery: ## random combinations of faults, on each store that has the recovery suite
-	@set -e; for m in $$(git grep -l '^func TestL122Recovery' backends | xargs -n 1 dirname); do echo "== $$m"; \
+recovery: ## random combinations of faults, on SQLite, PostgreSQL and MongoDB
+	@set -e; for m in backends/sqlite backends/postgres backends/mongodb; do echo "== $$m"; \
 		go -C $$m test -count=1 -timeout=20m -run TestL122Recovery . -args -recovery.random=8; done
 
 histories: ## 20,000 histories of a correct service, in which servicesim must report nothing
