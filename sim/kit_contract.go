@@ -26,8 +26,8 @@ type ContractKit[R any] = Kit[R, *backends.Error, string, string, string, backen
 //		sim.ForViewStore(open, (*Store).View).Test(t)
 //	}
 //
-// Keys and names may have any bytes. If the store takes only text, set Key to [AnyText], and Input
-// to a function that returns such text.
+// Keys may have any bytes, and names are text. If the store takes only text as keys, set Key to
+// [AnyText]. If it takes any bytes as names, set Input to a function that returns [AnyBytes].
 func ForViewStore[R backends.ViewStore[string, []string]](
 	open func(t *testing.T) R,
 	view func(store R, ctx context.Context, key string) (names []string, ok bool, err error),
@@ -98,7 +98,7 @@ func fillInNames[R, S any](k *Kit[R, *backends.Error, string, string, string, S,
 	k.Open, k.PendingKeys = open, pending
 	k.Failure = func() *backends.Error { return &backends.Error{Op: "store", Class: backends.ErrRefused} }
 	k.Key = AnyBytes
-	k.Input = func(_ string, n int) string { return AnyBytes(n) }
+	k.Input = func(_ string, n int) string { return AnyText(n) } // JSON, the default codec, takes only text.
 }
 
 func fillIn[R any](k *ContractKit[R], open func(*testing.T) R, pending func(R, context.Context) iter.Seq2[string, error]) {

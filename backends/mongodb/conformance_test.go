@@ -119,6 +119,7 @@ func runKit[R, S any](
 		check(t, h.logs.Register(t.Context(), "kit"))
 		kit := newKit(func(*testing.T) R { return store(h.Kind("test")) })
 		kit.Histories = 10
+		kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
 		kit.Reopen = func(t *testing.T, _ R) R { return store(h.another(t, c).Kind("test")) }
 		kit.SecondHandle = kit.Reopen
 		if name == "rows" { // Network faults are slow, and rows use the same transactions as views.

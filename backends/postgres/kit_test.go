@@ -82,21 +82,19 @@ func TestModes(t *testing.T) {
 
 func viewKit(open func(*testing.T) *views) *sim.ContractKit[*views] {
 	kit := sim.ForViewStore(open, (*views).View)
-	kit.Key = sim.AnyText // Keys must be UTF-8. Inputs are only in bodies, and may be any bytes.
+	kit.Key = sim.AnyText // Keys must be UTF-8.
 	return kit
 }
 
 func rowKit(open func(*testing.T) *rows) *sim.ContractKit[*rows] {
 	kit := sim.ForRowStore(open, (*rows).Rows)
 	kit.Key = sim.AnyText
-	kit.Input = func(_ string, n int) string { return sim.AnyText(n) }
 	return kit
 }
 
 func logKit(open func(*testing.T) *logs) *sim.LogKit[*logs] {
 	kit := sim.ForLogStore(open)
 	kit.Key = sim.AnyText
-	kit.Input = func(_ string, n int) string { return sim.AnyText(n) }
 	return kit
 }
 

@@ -109,7 +109,6 @@ type shownView = projected.LogView[*shownLogs, string, string, backends.Log[int,
 func shownKit(open func(*testing.T) *shownLogs, view shownView) *sim.LogKit[*shownLogs] {
 	kit := sim.ForLogView(open, view, (*shownLogs).shown)
 	kit.Key = sim.AnyText
-	kit.Input = func(_ string, n int) string { return sim.AnyText(n) }
 	return kit
 }
 

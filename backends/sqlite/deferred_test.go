@@ -122,7 +122,6 @@ func TestPlainStore(t *testing.T) {
 	slow(t)
 	kit := sim.ForViewStore(openPlain, (*plain).View)
 	kit.Key = sim.AnyText // Its columns are text.
-	kit.Input = func(_ string, n int) string { return sim.AnyText(n) }
 	kit.Histories = 200
 	kit.Test(t)
 }

@@ -74,6 +74,7 @@ type file struct {
 // tell gives a kit the functions that open a file again, open it twice, and start a process that
 // writes to it. part is the name of what that process does.
 func tell[R comparable, S any](f files[R], k *kit[R, S], part string) *kit[R, S] {
+	k.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
 	k.SecondHandle = func(t *testing.T, store R) R { return f.at(t, f.opened[store].path) }
 	k.Reopen = func(t *testing.T, store R) R {
 		f.opened[store].db.Close()

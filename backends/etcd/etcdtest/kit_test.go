@@ -67,6 +67,7 @@ type prefix[R any] struct {
 
 func (p prefix[R]) tell(kit *sim.ContractKit[R]) *sim.ContractKit[R] {
 	again := func(t *testing.T, _ R) R { return p.open(t) }
+	kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
 	kit.SecondHandle, kit.Reopen = again, again
 	kit.Server.Address = func(*testing.T) string { return p.cluster.Endpoints()[0] }
 	kit.Server.Dial = func(t *testing.T, address string) R { return p.on(t, address) }

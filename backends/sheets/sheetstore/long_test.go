@@ -47,6 +47,7 @@ func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable
 		}
 		return store(b.engine(t))
 	}
+	kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
 	kit.SecondHandle = func(t *testing.T, _ R) R { return store(b.engine(t)) }
 	kit.Reopen, kit.VirtualTime, kit.Histories, kit.Seed = kit.SecondHandle, true, 5, *seed
 	kit.Test(t)

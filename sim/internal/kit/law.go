@@ -24,7 +24,7 @@ var (
 	Typed = Law{"a conflict is a typed failure",
 		"The error of a refused write must be, or wrap, the failure type of the fold (the first type argument of fold.New), because any other error is a defect, which is never retried."}
 	Accepted = Law{"an operation that nobody disturbs succeeds",
-		"A write on the record that the store holds must succeed, and so must a read. Look for a fence that is not the same in the record that Read returns, in the record that Write returns, and in the store."}
+		"A write on the record that the store holds must succeed, and so must a read. Look for a fence that is not the same in the record that Read returns, in the record that Write returns, and in the store. If the store or its codec rejects a key or an input as invalid, set Kit.Key or Kit.Input to values that it takes."}
 	Ended = Law{"a write under an ended context is answered honestly",
 		"When the context has ended, either fail without writing, or return an error that leaves the outcome unknown: its NotWritten method returns false, or does not exist."}
 	NewLife = Law{"a deleted key begins a new life",
