@@ -21,23 +21,8 @@ import (
 
 type logStore = *memory.LogStore[string, int, string, string]
 
-// conform returns the laws that the stores of a kit break in the scripts, with one way to project.
-func conform[R any, E error, K comparable, I any, ID comparable, S, O any](t *testing.T, k *Kit[R, E, K, I, ID, S, O], way int) (broken []string) {
-	t.Helper()
-	must(t, k.prepare())
-	k.projections[way].set(k.subject)
-	e := &recorder{T: t, all: map[string]*kit.Violation{}, open: func() *kit.Store { return k.subject.Open(k.Open(t)) }}
-	kit.Conform(e, kit.Has{View: true, Rows: k.subject.Project == nil, Delete: k.Delete != nil, Park: k.Park != nil})
-	for name, v := range e.all {
-		broken = append(broken, name+": "+v.Text)
-	}
-	slices.Sort(broken)
-	return broken
-}
-
-// TestStoresInMemoryConform has the kits of the contract with stores that keep it, and what they are
-// tested for.
-func TestStoresInMemoryConform(t *testing.T) {
+// Package memory runs these kits in full.
+func TestKitsFindOptionalMethods(t *testing.T) {
 	t.Parallel()
 	rows := ForRowStore(func(*testing.T) rowStore {
 		return memory.NewRows[string](EachName, func(name string) string { return name })
@@ -46,13 +31,6 @@ func TestStoresInMemoryConform(t *testing.T) {
 		return memory.New[string](slices.Clone[[]string])
 	}, (*memory.Store[string, []string, []string]).View)
 	logs := ForLogStore(func(*testing.T) logStore { return memory.NewLog[string, int, string, string]() })
-	for name, broken := range map[string][]string{
-		"row by row": conform(t, rows, 0), "rows at once": conform(t, rows, 1), "a view": conform(t, views, 0), "a log": conform(t, logs, 0),
-	} {
-		if len(broken) > 0 {
-			t.Errorf("%s: got %q, want no law broken", name, broken)
-		}
-	}
 	if rows.Delete == nil || rows.Park == nil || views.Delete == nil || views.Park == nil || logs.Delete == nil || logs.Park != nil {
 		t.Error("a kit does not set Delete or Park as the methods of its store say")
 	}

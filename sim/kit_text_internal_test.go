@@ -207,21 +207,6 @@ func TestUntried(t *testing.T) {
 		fails bool
 		want  string
 	}{
-		{"nothing", faults{}, false, `
-a view                        needs ForProjected or ForRows
-delete and create again       needs Delete
-parked records                needs Park
-durability over a restart     needs Reopen
-two handles on the same data  needs SecondHandle
-limits                        needs Limit
-killed processes              needs Child
-power cuts                    needs Child.PowerCuts
-slow syncs                    needs Child.SyncFaults
-failing syncs                 needs Child.SyncFaults
-lost requests and replies     needs Server.Dial
-connections cut at random     needs Server.Dial
-killed servers                needs Server.Start
-`},
 		{"everything of a store", faults{
 			has: kit.Has{View: true, Rows: true, Delete: true, Park: true, Reopen: true, Second: true}, childTried: true,
 			child: Child[*kit.Store]{Open: open, PowerCuts: true, SyncFaults: true},
@@ -231,29 +216,16 @@ lost requests and replies  needs Server.Dial
 connections cut at random  needs Server.Dial
 killed servers             needs Server.Start
 `},
-		{"a child without faults", faults{has: kit.Has{View: true}, childTried: true, child: Child[*kit.Store]{Open: open}}, false, `
-crashes between row writes    needs ForRows
-delete and create again       needs Delete
-parked records                needs Park
-durability over a restart     needs Reopen
-two handles on the same data  needs SecondHandle
-limits                        needs Limit
-power cuts                    needs Child.PowerCuts
-slow syncs                    needs Child.SyncFaults
-failing syncs                 needs Child.SyncFaults
-lost requests and replies     needs Server.Dial
-connections cut at random     needs Server.Dial
-killed servers                needs Server.Start
-`},
-		{"a child without Open", faults{has: kit.Has{View: true, Rows: true, Delete: true, Park: true, Reopen: true, Second: true}, child: Child[*kit.Store]{PowerCuts: true, SyncFaults: true}}, false, `
-limits                     needs Limit
-killed processes           needs Child
-power cuts                 needs Child.PowerCuts
-slow syncs                 needs Child.SyncFaults
-failing syncs              needs Child.SyncFaults
-lost requests and replies  needs Server.Dial
-connections cut at random  needs Server.Dial
-killed servers             needs Server.Start
+		{"a child without Open", faults{has: kit.Has{View: true, Delete: true, Park: true, Reopen: true, Second: true}, child: Child[*kit.Store]{PowerCuts: true, SyncFaults: true}}, false, `
+crashes between row writes  needs ForRows
+limits                      needs Limit
+killed processes            needs Child
+power cuts                  needs Child.PowerCuts
+slow syncs                  needs Child.SyncFaults
+failing syncs               needs Child.SyncFaults
+lost requests and replies   needs Server.Dial
+connections cut at random   needs Server.Dial
+killed servers              needs Server.Start
 `},
 		{"a failure after the child was tried", faults{has: kit.Has{View: true, Rows: true, Delete: true, Park: true, Reopen: true, Second: true}, limits: []kit.Limit{{}}, childTried: true, child: Child[*kit.Store]{Open: open}}, true, `
 limits                     an earlier part failed

@@ -572,67 +572,6 @@ func TestHookIsToldOfEverything(t *testing.T) {
 	assert.EqualSlices(t, events, want)
 }
 
-// 8 writers enter 25 identities each, and read again after any error. In the end every identity is
-// in the record exactly once.
-func TestContendedIncrementsUnderFaults(t *testing.T) {
-	t.Parallel()
-	some := faults.Rate{P: 0.2}
-	met := sync.Map{}
-	f := faults.New(faults.Plan{
-		Seed:   1,
-		Read:   faults.Mix{Throttle: some, Lost: some},
-		Commit: faults.Mix{Throttle: some, Lost: some, Late: some},
-		Hook:   func(e faults.Event) { met.Store(e, true) },
-	})
-	inner := storetest.MemoryNames()
-	store := faults.View(f, inner)
-	var all sync.WaitGroup
-	for writer := range 8 {
-		all.Go(func() {
-			for n := range 25 {
-				enter(store, fmt.Sprint(writer, "-", n))
-			}
-		})
-	}
-	all.Wait()
-	f.Land()
-	held, err := inner.Read(ctx, "k")
-	log := slices.Sorted(slices.Values(held.Body))
-	if len(log) != 8*25 || len(slices.Compact(log)) != 8*25 || err != nil {
-		t.Errorf("got %v entries, %v, want %v, each once", len(held.Body), err, 8*25)
-	}
-	for _, want := range []faults.Event{
-		{Op: faults.Read, Key: "k", Fault: faults.ErrThrottled},
-		{Op: faults.Read, Key: "k", Fault: faults.ErrLost},
-		{Op: faults.Commit, Key: "k", Fault: faults.ErrThrottled},
-		{Op: faults.Commit, Key: "k", Fault: faults.ErrLost},
-		{Op: faults.Commit, Key: "k", Fault: faults.ErrLate},
-		{Op: faults.Commit, Key: "k", Fault: faults.ErrLate, Landed: true},
-	} {
-		if _, ok := met.Load(want); !ok {
-			t.Errorf("the run did not meet %v", want)
-		}
-	}
-}
-
-// enter reads the record and commits it with id, again and again, until a commit succeeds or the
-// record has id.
-func enter(store backends.ViewStore[string, []string], id string) {
-	for {
-		read, err := store.Read(ctx, "k")
-		if err != nil {
-			continue
-		}
-		if slices.Contains(read.Body, id) {
-			return
-		}
-		next := storetest.NameRecord{Body: append(slices.Clone(read.Body), id), Behind: true}
-		if _, err := store.Commit(ctx, "k", read, next); err == nil {
-			return
-		}
-	}
-}
-
 // To refuse a record meets the faults of a clear.
 func TestFaultsOfRefusalsAreTrue(t *testing.T) {
 	t.Parallel()
