@@ -1,13 +1,14 @@
 package durable_test
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -16,95 +17,131 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-// broken is an engine with a defect in the method of the store that it names.
+// broken is an engine with the defect that it names. Those with a method's name are for sim.Kit too.
 type broken struct {
 	*logMaps
-	method string
+	defect string
 }
 
-func (b broken) TrimLog(ctx context.Context, key string, before int64) (int64, string, error) {
-	if b.method != "Trim" {
-		return b.logMaps.TrimLog(ctx, key, before)
+// early reads a log in a transaction of its own, and lets other writers in before the next.
+func (b broken) early(ctx context.Context, key string) durable.StoredLog {
+	log, _ := b.ReadLog(ctx, key, nil)
+	time.Sleep(time.Millisecond)
+	return log
+}
+
+func (b broken) change(key string, change func(*mapLog)) {
+	_ = b.locked(key, func(log *mapLog) error { change(cmp.Or(log, new(mapLog))); return nil })
+}
+
+func (b broken) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
+	switch b.defect {
+	case "Trim":
+		b.change(key, func(*mapLog) { delete(b.logs, key) })
+	case "L52 early checkpoints":
+		b.change(key, func(log *mapLog) { first, lacking = log.trimmable(before) })
+		b.early(ctx, key)
+		b.change(key, func(log *mapLog) { log.first = first })
 	}
-	return before, "", b.locked(key, func(*mapLog) error {
-		delete(b.logs, key)
-		return nil
-	})
+	return b.logMaps.TrimLog(ctx, key, before)
 }
 
 func (b broken) Drop(ctx context.Context, view string) error {
-	if b.method != "Drop" {
-		return b.logMaps.Drop(ctx, view)
-	}
-	return nil
+	return b.logMaps.Drop(ctx, map[bool]string{true: view}[b.defect != "Drop"])
 }
 
 func (b broken) LagOf(ctx context.Context, view string) (backends.Lag, error) {
-	if b.method != "Lag" {
-		return b.logMaps.LagOf(ctx, view)
-	}
-	return backends.Lag{}, nil
+	return b.logMaps.LagOf(ctx, map[bool]string{true: view}[b.defect != "Lag"])
 }
 
 func (b broken) ListLogs(ctx context.Context, from string) ([]string, string, error) {
-	if b.method != "Keys" {
-		return b.logMaps.ListLogs(ctx, from)
-	}
-	return nil, "", nil
+	return b.list(from, func(*mapLog) bool { return b.defect != "Keys" })
 }
 
 func (b broken) Register(ctx context.Context, view string) error {
-	if b.method != "Register" {
-		return b.logMaps.Register(ctx, view)
+	if b.defect == "Register" {
+		b.change("", func(*mapLog) { b.views = append(b.views, view) })
 	}
-	return b.locked("", func(*mapLog) error {
-		b.views = append(b.views, view)
-		return nil
-	})
+	return b.logMaps.Register(ctx, view)
 }
 
 func (b broken) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
-	stored, marks, err := b.logMaps.CommitLog(ctx, key, fence, state, added)
-	if b.method != "Commit" || !errors.Is(err, backends.ErrCommitted) {
-		return stored, marks, err
+	switch b.defect {
+	case "Commit":
+		added = slices.Clone(added)
+		b.change(key, func(log *mapLog) {
+			for i := range added {
+				if slices.ContainsFunc(log.entries, func(e durable.StoredEntry) bool { return e.ID == added[i].ID }) {
+					added[i].ID += " again"
+				}
+			}
+		})
+	case "L45 no fence":
+		fence = b.early(ctx, key).Fence
+	case "L48 early registry":
+		var views []string
+		b.change(key, func(*mapLog) { views = b.views })
+		b.early(ctx, key)
+		defer b.change(key, func(log *mapLog) {
+			for _, view := range b.views[len(views):] {
+				delete(log.marks, view)
+			}
+		})
 	}
-	added = slices.Clone(added)
-	for i := range added {
-		added[i].ID += " again"
+	return b.logMaps.CommitLog(ctx, key, fence, state, added)
+}
+
+func (b broken) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
+	switch b.defect {
+	case "L46 no fence":
+		b.change(key, func(log *mapLog) { read.Fence = log.marks[read.View].Fence })
+	case "L47 early length":
+		behind := move.Shown < b.early(ctx, key).Len
+		defer b.change(key, func(log *mapLog) { m := log.marks[read.View]; m.Behind = behind; log.marks[read.View] = m })
+	case "L51 no skips":
+		move.Left = nil
 	}
-	return b.CommitLog(ctx, key, fence, state, added)
+	return b.logMaps.MoveMark(ctx, key, read, move)
+}
+
+func (b broken) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
+	if b.defect == "L53 early fence" && b.early(ctx, key).Fence == fence {
+		b.change(key, func(log *mapLog) { fence = log.fence })
+	}
+	return b.logMaps.DeleteLog(ctx, key, fence)
 }
 
 // The suites run in a child process, because they must fail.
 func TestBrokenEnginesAreCaught(t *testing.T) {
 	t.Parallel()
-	const variable = "GOFERRY_BROKEN_METHOD"
-	if method, child := os.LookupEnv(variable); child {
-		open := func(string) broken { return broken{newLogMaps(), method} }
+	const variable = "GOFERRY_DEFECT"
+	if defect, child := os.LookupEnv(variable); child {
+		open := func(string) broken { return broken{newLogMaps(), defect} }
 		t.Run("enginetest", func(t *testing.T) { enginetest.Logs(t, open, enginetest.Options{}) })
-		t.Run("sim", sim.ForLogStore(func(*testing.T) *storetest.NameLogs { return storetest.OfNamesInLogs(open("")) }).Test)
+		if !strings.Contains(defect, " ") { // With the default codecs and inputs.
+			t.Run("sim", sim.ForLogStore(func(*testing.T) *storetest.NameLogs { return durable.NewLog[string, int, string, string](open("")) }).Test)
+		}
 		return
 	}
-	run := func(method, check string) (string, error) {
+	run := func(defect, check string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$/./^(log_contract|"+check+")$")
-		cmd.Env = append(os.Environ(), variable+"="+method)
+		cmd.Env = append(os.Environ(), variable+"="+defect)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	var checks []string
-	for method, check := range map[string]string{
-		"Trim": "trimmed", "Drop": "dropped_views", "Lag": "late_views",
-		"Keys": "listings", "Register": "registered_views", "Commit": "identities",
+	all := "simulation"
+	for defect, check := range map[string]string{
+		"Trim": "trimmed", "Drop": "dropped_views", "Lag": "late_views", "Keys": "listings", "Register": "registered_views", "Commit": "identities",
+		"L45 no fence": "stale_writes", "L46 no fence": "stale_writes", "L47 early length": "move_races_commit", "L48 early registry": "register_races_commit",
+		"L51 no skips": "left_out", "L52 early checkpoints": "skip_races_trim", "L53 early fence": "delete_races_commit",
 	} {
-		checks = append(checks, check)
-		out, err := run(method, check)
-		for _, want := range []string{"--- FAIL: " + t.Name() + "/enginetest/" + check, method + " must "} {
-			if err == nil || !strings.Contains(out, want) {
-				t.Errorf("a broken %s: got %v, want a failure with %q:\n%s", method, err, want, out)
-			}
+		all += "|" + check
+		out, err := run(defect, check)
+		if !strings.Contains(out, "--- FAIL: "+t.Name()+"/enginetest/"+check) || !strings.Contains(defect, " ") && !strings.Contains(out, defect+" must ") {
+			t.Errorf("%s: got %v, want %s to fail:\n%s", defect, err, check, out)
 		}
 	}
-	if out, err := run("none", strings.Join(checks, "|")); err != nil {
+	if out, err := run("none", all); err != nil {
 		t.Errorf("a correct engine: got %v:\n%s", err, out)
 	}
 }

@@ -26,14 +26,14 @@ type logMaps struct {
 type mapLog struct {
 	fence   backends.Fence
 	state   []byte
-	first   int64 // Those before it have no body.
-	entries []durable.StoredEntry
+	first   int64                 // Those before it have no body.
+	entries []durable.StoredEntry // by offset; a forgotten one is the zero value with Pos -1
 	marks   map[string]backends.Mark
 	left    map[string][]backends.Left
 	since   map[string]time.Time // when the mark of a view got behind, or last moved
 }
 
-var _ durable.LogEngine = (*logMaps)(nil)
+var _ durable.Expirer = (*logMaps)(nil)
 
 func newLogMaps() *logMaps { return &logMaps{logs: map[string]*mapLog{}} }
 
@@ -80,7 +80,7 @@ func (m *logMaps) ReadLog(_ context.Context, key string, ids []string) (stored d
 		}
 		stored = durable.StoredLog{Fence: log.fence, First: log.first, Len: int64(len(log.entries)), State: log.state, Marks: log.all()}
 		for _, entry := range log.entries {
-			if slices.Contains(ids, entry.ID) {
+			if entry.Pos >= 0 && slices.Contains(ids, entry.ID) {
 				entry.Trimmed = entry.Pos < log.first
 				stored.Found = append(stored.Found, entry)
 			}
@@ -100,7 +100,7 @@ func (m *logMaps) CommitLog(_ context.Context, key string, fence backends.Fence,
 			return &backends.Error{Class: backends.ErrConflict}
 		}
 		for _, entry := range log.entries {
-			if slices.ContainsFunc(added, func(a durable.StoredEntry) bool { return a.ID == entry.ID }) {
+			if entry.Pos >= 0 && slices.ContainsFunc(added, func(a durable.StoredEntry) bool { return a.ID == entry.ID }) {
 				return &backends.Error{Class: backends.ErrRefused, Err: backends.ErrCommitted}
 			}
 		}
@@ -256,26 +256,31 @@ func (m *logMaps) Register(_ context.Context, view string) error {
 	})
 }
 
+// trimmable returns how far a trim may go, and the view that stops it early.
+func (l *mapLog) trimmable(before int64) (until int64, lacking string) {
+	until = min(before, int64(len(l.entries))-1)
+	for view, mark := range l.marks {
+		lacks := mark.Shown
+		if left := l.left[view]; len(left) > 0 {
+			lacks = left[0].Pos
+		}
+		if lacks < until {
+			until, lacking = lacks, view
+		}
+	}
+	return until, lacking
+}
+
 func (m *logMaps) TrimLog(_ context.Context, key string, before int64) (first int64, lacking string, err error) {
 	err = m.locked(key, func(log *mapLog) error {
 		if log == nil {
 			return nil
 		}
-		until := min(before, int64(len(log.entries))-1)
-		for view, mark := range log.marks {
-			lacks := mark.Shown
-			if left := log.left[view]; len(left) > 0 {
-				lacks = left[0].Pos
-			}
-			if lacks < until {
-				until, lacking = lacks, view
-			}
+		first, lacking = log.trimmable(before)
+		first, log.entries = max(log.first, first), slices.Clone(log.entries)
+		for ; log.first < first; log.first++ {
+			log.entries[log.first].Body = nil
 		}
-		log.first, log.entries = max(log.first, until), slices.Clone(log.entries)
-		for i := range log.first {
-			log.entries[i].Body = nil
-		}
-		first = log.first
 		return nil
 	})
 	return first, lacking, err
@@ -289,4 +294,41 @@ func (m *logMaps) DeleteLog(_ context.Context, key string, fence backends.Fence)
 		delete(m.logs, key)
 		return nil
 	})
+}
+
+// Identities and ExpireLog make the engine a [durable.Expirer], which retention needs.
+func (m *logMaps) Identities(_ context.Context, key string, from, to int64) (page []durable.StoredEntry, err error) {
+	err = m.locked(key, func(log *mapLog) error {
+		for pos := from; log != nil && pos < min(to, int64(len(log.entries))); pos++ {
+			entry := log.entries[pos]
+			if entry.Trimmed = pos < log.first; !entry.Trimmed {
+				entry.Body = nil
+			}
+			if entry.Pos >= 0 {
+				page = append(page, entry)
+			}
+		}
+		return nil
+	})
+	return page, err
+}
+
+func (m *logMaps) ExpireLog(_ context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
+	err = m.locked(key, func(log *mapLog) error {
+		last := entries[len(entries)-1]
+		if log == nil || last.Pos+1 >= int64(len(log.entries)) || log.entries[last.Pos].ID != last.ID {
+			return &backends.Error{Class: backends.ErrConflict}
+		}
+		if _, lacking = log.trimmable(last.Pos + 1); lacking != "" {
+			return nil
+		}
+		log.first, log.entries = max(log.first, last.Pos+1), slices.Clone(log.entries)
+		for _, entry := range entries {
+			if log.entries[entry.Pos].Body = entry.Body; len(entry.Body) == 0 {
+				log.entries[entry.Pos] = durable.StoredEntry{Pos: -1}
+			}
+		}
+		return nil
+	})
+	return lacking, err
 }

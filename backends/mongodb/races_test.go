@@ -24,31 +24,6 @@ func twoProcesses(t *testing.T) (first, second *handle) {
 	return first, first.another(t, replicaSet)
 }
 
-// L47.
-func TestCommitDuringAMove(t *testing.T) {
-	t.Parallel()
-	a, b := twoProcesses(t)
-	log := a.add(t, "k", 1)
-	a.before(1, "update", func() { b.add(t, "k", 1) })
-	if moved, err := a.logs.MoveMark(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}); err != nil || !moved.Behind {
-		t.Errorf("got %+v, %v, want it behind", moved, err)
-	}
-	a.wantLag(t, "v", 1, 1)
-}
-
-// L47.
-func TestMoveDuringACommit(t *testing.T) {
-	t.Parallel()
-	a, b := twoProcesses(t)
-	log := a.add(t, "k", 1)
-	a.before(1, "update", func() {
-		_, err := b.logs.MoveMark(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1})
-		check(t, err)
-	})
-	a.add(t, "k", 1)
-	a.wantLag(t, "v", 1, 1)
-}
-
 // L48: the commit has read the registry already.
 func TestRegisterDuringAFirstCommit(t *testing.T) {
 	t.Parallel()

@@ -82,40 +82,6 @@ func (r race) wantBehind(view string, shown int64) {
 	}
 }
 
-// L47: a commit begins while a move of the view to the end of the log is not committed yet. The
-// flag that it sees is the one that the move takes away.
-func TestCommitAfterAMove(t *testing.T) {
-	t.Parallel()
-	r := newRace(t)
-	log, err := r.store.Commit(t.Context(), "k", backends.Log[int, string, string]{}, appended(backends.Log[int, string, string]{}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.run(func() error { return r.db.MoveIn(t.Context(), r.tx, "k", log.Marks[0], 1) }, func() error {
-		_, err := r.store.Commit(t.Context(), "k", log, appended(log))
-		return err
-	})
-	r.wantBehind("kit", 1)
-}
-
-// L47: a move to the end of the log begins while a commit that adds to it is not committed yet.
-func TestMoveAfterACommit(t *testing.T) {
-	t.Parallel()
-	r := newRace(t)
-	log, err := r.store.Commit(t.Context(), "k", backends.Log[int, string, string]{}, appended(backends.Log[int, string, string]{}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.run(func() error { return r.db.AppendIn(t.Context(), r.tx, "k", log.Fence, log.Len) }, func() error {
-		moved, err := r.store.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1})
-		if !moved.Behind {
-			t.Errorf("got %+v, want it behind", moved)
-		}
-		return err
-	})
-	r.wantBehind("kit", 1)
-}
-
 // L48: a view is registered while a commit that creates a key is not committed yet.
 func TestRegisterAfterACommit(t *testing.T) {
 	t.Parallel()

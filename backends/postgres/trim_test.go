@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -40,24 +39,6 @@ func TestRegisterWhileTrimming(t *testing.T) {
 	if late, _ := log.Mark("late"); err != nil || log.First != 3 || late.First != 3 || late.Shown != 3 {
 		t.Errorf("got a log from %d, with %+v, %v, want both to begin at 3", log.First, late, err)
 	}
-}
-
-// L52: a log is trimmed while a view that has left out an entry is not committed yet.
-func TestTrimWhileLeavingOut(t *testing.T) {
-	t.Parallel()
-	r := newRace(t)
-	r.show(r.longer(5), backends.Move{Shown: 5})
-	r.run(func() error {
-		_, err := r.tx.Exec(t.Context(), r.db.In(`WITH held AS (SELECT FROM SCHEMA.log FOR SHARE)
-			INSERT INTO SCHEMA.left_out SELECT log, view, 2, 0, 1, '', false FROM SCHEMA.mark, held`))
-		return err
-	}, func() error {
-		first, err := r.store.Trim(t.Context(), "k", 4)
-		if first != 2 || !errors.Is(err, backends.ErrHeldUp) {
-			t.Errorf("got %d, %v, want it to stop at 2", first, err)
-		}
-		return nil
-	})
 }
 
 // L53: a log is deleted while a view that is being registered makes its mark.

@@ -46,7 +46,7 @@ func (o Options) largeValue(t *testing.T) int {
 }
 
 // Records checks a [durable.Engine]: conditional writes, both view types, listings, lag, parking,
-// deletion and audits.
+// deletion and audits. It also checks [durable.Copier] if the engine has it.
 func Records[E durable.Engine](t *testing.T, kind func(name string) E, options Options) {
 	t.Helper()
 	open, large := numbered(t, "records", kind), options.largeValue(t)
@@ -57,12 +57,15 @@ func Records[E durable.Engine](t *testing.T, kind func(name string) E, options O
 	t.Run("empty values", func(t *testing.T) { storetest.NoBytes(t, open()) })
 	t.Run("deleted", func(t *testing.T) { storetest.Deleted(t, rows(open())) })
 	t.Run("compared", func(t *testing.T) { storetest.Compared(t, views(open()), rows(open())) })
+	if copier, ok := durable.As[durable.Copier](open()); ok {
+		t.Run("copies", func(t *testing.T) { storetest.TakesViews(t, copier) })
+	}
 	t.Run("poison", func(t *testing.T) { storetest.Poison(t, durable.New[string](open(), storetest.Balance), large) })
 }
 
 // Logs checks a [durable.LogEngine]: commits, idempotency keys, checkpoints, registration, listings,
-// lag, parking, trimming and deletion. It also checks [durable.KeyRegistrar] and [durable.Expirer] if
-// the engine has them.
+// lag, parking, trimming and deletion, and races between them. It also checks [durable.KeyRegistrar],
+// [durable.Expirer] and [durable.LogCopier] if the engine has them.
 func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options Options) {
 	t.Helper()
 	open, large := numbered(t, "logs", kind), options.largeValue(t)
@@ -75,6 +78,10 @@ func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options O
 	}
 	if expirer, ok := durable.As[durable.Expirer](engine); ok {
 		t.Run("expiry", func(t *testing.T) { storetest.Expires(t, expirer, open()) })
+	}
+	if from, ok := durable.As[durable.LogCopier](open()); ok {
+		to, _ := durable.As[durable.LogCopier](open())
+		t.Run("copies", func(t *testing.T) { storetest.TakesLogs(t, from, to) })
 	}
 	t.Run("large entry", func(t *testing.T) { storetest.LargeEntry(t, store(), large) })
 }

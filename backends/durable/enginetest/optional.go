@@ -21,6 +21,7 @@ var optionals = []struct {
 	{"StopReporter", is[any], has[durable.StopReporter]},
 	{"Scrubber", is[durable.LogEngine], has[durable.Scrubber]},
 	{"CongestionReporter", is[any], has[durable.CongestionReporter]},
+	{"SharingReporter", is[any], has[durable.SharingReporter]},
 	{"LagPoller", is[durable.LogEngine], has[durable.LagPoller]},
 	{"Copier", is[durable.Engine], has[durable.Copier]},
 	{"LogCopier", is[durable.LogEngine], has[durable.LogCopier]},

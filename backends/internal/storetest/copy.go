@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// Copies checks that an empty database tells what it keeps, and takes it from another one.
+// Copies checks that an empty database lists the kinds that it is given data for.
 func Copies[E durable.Engine](t *testing.T, db interface {
 	Kinds(ctx context.Context) ([]string, error)
 }, kind func(name string) E) {
@@ -25,18 +25,18 @@ func Copies[E durable.Engine](t *testing.T, db interface {
 	}
 	wantKinds()
 	for _, name := range []string{"b", "a.c", "a", "a-b"} {
-		takesViews(t, durable.Engine(kind(name)).(durable.Copier))
+		TakesViews(t, durable.Engine(kind(name)).(durable.Copier))
 	}
 	wantKinds("a", "a-b", "a.c", "b")
 	if from, keepsLogs := durable.Engine(kind("logs")).(durable.LogCopier); keepsLogs {
-		takesLogs(t, from, durable.Engine(kind("copied")).(durable.LogCopier))
+		TakesLogs(t, from, durable.Engine(kind("copied")).(durable.LogCopier))
 		wantKinds("a", "a-b", "a.c", "b", "copied", "logs")
 	}
 }
 
-// takesViews wants a late view to be stored beside the record that was read, and nothing else to
+// TakesViews wants a late view to be stored beside the record that was read, and nothing else to
 // change.
-func takesViews(t *testing.T, e durable.Copier) {
+func TakesViews(t *testing.T, e durable.Copier) {
 	ctx := t.Context()
 	first, err := e.Commit(ctx, "k", 0, durable.StoredRecord{Behind: true, Body: []byte("one")})
 	assert.Must(t, err)
@@ -57,9 +57,9 @@ func takesViews(t *testing.T, e durable.Copier) {
 	}
 }
 
-// takesLogs has a log in which there is everything that a log can have, and wants the other kind to
+// TakesLogs has a log in which there is everything that a log can have, and wants the other kind to
 // have it too.
-func takesLogs(t *testing.T, from, to durable.LogCopier) {
+func TakesLogs(t *testing.T, from, to durable.LogCopier) {
 	ctx := t.Context()
 	must := func(err error) {
 		t.Helper()

@@ -38,34 +38,37 @@ type LedgerLog = backends.Log[int, string, Entry]
 // Logs checks stores of logs. open returns an empty one.
 func Logs(t *testing.T, open func() Ledger) {
 	for name, check := range map[string]func(*testing.T, Ledger){
-		"reads back":                      readsBack,
-		"one moment":                      oneMoment,
-		"stale writes":                    staleWrites,
-		"identities":                      identities,
-		"nothing added":                   nothingAdded,
-		"registered views":                registeredViews,
-		"moves":                           moves,
-		"left out":                        leftOut,
-		"dropped views":                   droppedViews,
-		"late views":                      lateViews,
-		"stalls":                          stalls,
-		"backlogs":                        backlogs,
-		"repairs":                         repairs,
-		"slow view":                       slowTail,
-		"strict view":                     strictTail,
-		"mutating view":                   mutatingTail,
-		"blocked view":                    blockedTail,
-		"parked entries":                  parkedEntries,
-		"a view beside a writer":          viewBesideWriter,
-		"trimmed":                         trimmed,
-		"trimmed beside others":           trimmedBesideOthers,
-		"trimmed while it is read":        trimmedWhileRead,
-		"deleted":                         deletedLogs,
-		"deleted beside others":           deletedBesideOthers,
-		"listings":                        listings,
-		"ended contexts":                  endedContexts,
-		"several writers":                 severalWriters,
-		"keys while a view is registered": keysWhileRegistering,
+		"reads back":               readsBack,
+		"one moment":               oneMoment,
+		"stale writes":             staleWrites,
+		"identities":               identities,
+		"nothing added":            nothingAdded,
+		"registered views":         registeredViews,
+		"moves":                    moves,
+		"left out":                 leftOut,
+		"dropped views":            droppedViews,
+		"late views":               lateViews,
+		"stalls":                   stalls,
+		"backlogs":                 backlogs,
+		"repairs":                  repairs,
+		"slow view":                slowTail,
+		"strict view":              strictTail,
+		"mutating view":            mutatingTail,
+		"blocked view":             blockedTail,
+		"parked entries":           parkedEntries,
+		"a view beside a writer":   viewBesideWriter,
+		"trimmed":                  trimmed,
+		"trimmed beside others":    trimmedBesideOthers,
+		"trimmed while it is read": trimmedWhileRead,
+		"deleted":                  deletedLogs,
+		"deleted beside others":    deletedBesideOthers,
+		"listings":                 listings,
+		"ended contexts":           endedContexts,
+		"several writers":          severalWriters,
+		"move races commit":        moveRacesCommit,
+		"register races commit":    registerRacesCommit,
+		"skip races trim":          skipRacesTrim,
+		"delete races commit":      deleteRacesCommit,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -582,16 +585,18 @@ func endedContexts(t *testing.T, s Ledger) {
 	wantClass(t, "keys", err, backends.ErrUnknown)
 }
 
+// summing appends entries, and returns their offsets.
+var summing = fold.New[*backends.Error](Entry.Ident, Ledger.Read,
+	backends.LogStep(Entry.Ident,
+		func(sum int, e Entry, pos int64) (int, Entry, int64, bool) { return sum + e.N, e, pos, true },
+		func(at backends.At[string, Entry]) int64 { return at.Pos }),
+	Ledger.Commit, schedule.Exponential(time.Millisecond).Capped(20*time.Millisecond).Jittered()).
+	For(Ledger.ReadFor)
+
 // severalWriters has writers submit the same entries at once, as a client does that has missed its
 // answer, each through a fold.
 func severalWriters(t *testing.T, s Ledger) {
 	const writers, each = 4, 30
-	add := fold.New[*backends.Error](Entry.Ident, Ledger.Read,
-		backends.LogStep(Entry.Ident,
-			func(sum int, e Entry, pos int64) (int, Entry, int64, bool) { return sum + e.N, e, pos, true },
-			func(at backends.At[string, Entry]) int64 { return at.Pos }),
-		Ledger.Commit, schedule.Exponential(time.Millisecond).Capped(20*time.Millisecond).Jittered()).
-		For(Ledger.ReadFor).Provide(s)
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
 	var mu sync.Mutex
@@ -601,7 +606,7 @@ func severalWriters(t *testing.T, s Ledger) {
 		all.Go(func() {
 			for n := range each {
 				id := fmt.Sprint(n)
-				got, err := add.Call(ctx, "k", []Entry{{ID: id, N: 1}, {ID: id + "b", N: 1}})
+				got, err := summing.Provide(s).Call(ctx, "k", []Entry{{ID: id, N: 1}, {ID: id + "b", N: 1}})
 				if err != nil {
 					t.Errorf("entry %s: %v", id, err)
 					return
@@ -627,32 +632,6 @@ func severalWriters(t *testing.T, s Ledger) {
 	}
 	if next != 2*each || log.Len != next || log.State != 2*each {
 		t.Errorf("got %d entries, length %d and state %d, want %d", next, log.Len, log.State, 2*each)
-	}
-}
-
-// keysWhileRegistering creates keys while a view is registered, by callers that do not know it.
-func keysWhileRegistering(t *testing.T, s Ledger) {
-	const writers, each = 4, 25
-	var all sync.WaitGroup
-	for w := range writers {
-		all.Go(func() {
-			for n := range each {
-				if _, err := s.Commit(t.Context(), fmt.Sprint(w, "-", n), LedgerLog{}, posted(LedgerLog{}, 1)); err != nil {
-					t.Errorf("commit: %v", err)
-				}
-				if n == each/2 {
-					if err := s.Register(t.Context(), fmt.Sprint("view", w%2)); err != nil {
-						t.Errorf("register: %v", err)
-					}
-				}
-			}
-		})
-	}
-	all.Wait()
-	for _, view := range []string{"view0", "view1"} {
-		if got := collect(t, s.Behind(t.Context(), view)); len(got) != writers*each {
-			t.Errorf("%s: got %d keys, want %d", view, len(got), writers*each)
-		}
 	}
 }
 

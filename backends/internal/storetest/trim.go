@@ -6,12 +6,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/schedule"
 )
 
 // wantTrimmed trims a log, and wants it to begin at first then, held up by a view unless that is
@@ -224,17 +221,11 @@ func deletedLogs(t *testing.T, s Ledger) {
 // registered and dropped. What is there in the end is one log.
 func deletedBesideOthers(t *testing.T, s Ledger) {
 	const writers, each = 3, 40
-	add := fold.New[*backends.Error](Entry.Ident, Ledger.Read,
-		backends.LogStep(Entry.Ident,
-			func(sum int, e Entry, pos int64) (int, Entry, int64, bool) { return sum + e.N, e, pos, true },
-			func(at backends.At[string, Entry]) int64 { return at.Pos }),
-		Ledger.Commit, schedule.Exponential(time.Millisecond).Capped(20*time.Millisecond).Jittered()).
-		For(Ledger.ReadFor).Provide(s)
 	var all sync.WaitGroup
 	for w := range writers {
 		all.Go(func() {
 			for n := range each {
-				if _, err := add.Call(t.Context(), "k", []Entry{{ID: fmt.Sprint(w, "-", n), N: 1}}); err != nil {
+				if _, err := summing.Provide(s).Call(t.Context(), "k", []Entry{{ID: fmt.Sprint(w, "-", n), N: 1}}); err != nil {
 					t.Errorf("write: %v", err)
 				}
 			}
