@@ -46,9 +46,7 @@ func (s Schedule) at(now time.Duration) stepFunc {
 }
 
 // Start returns a new [Run] of s. Its time begins with the first [Run.Next].
-func (s Schedule) Start() *Run {
-	return &Run{schedule: s}
-}
+func (s Schedule) Start() *Run { return &Run{schedule: s} }
 
 // Run makes the decisions of a [Schedule] one after the other. [Schedule.Start] makes one. It must
 // not be used concurrently.
@@ -82,7 +80,6 @@ func (r *Run) Next(err error) (delay time.Duration, ok bool) {
 	return max(delay, least), true
 }
 
-// require panics with the message unless ok is true.
 func require(ok bool, format string, args ...any) {
 	if !ok {
 		panic("schedule: " + fmt.Sprintf(format, args...))

@@ -110,9 +110,9 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 	e.run.mu.Lock()
 	defer e.run.mu.Unlock()
 	fence, marks, err := e.Engine.CommitLog(ctx, key, fence, state, added)
+	by := e.run.build(e.service, e.setup)
 	for i := 0; err == nil && i < len(added); i++ {
-		a, r := address{e.service, key}, record{Key: key, ID: added[i].ID, Offset: added[i].Pos, Entry: parse[envelope.Entry](added[i].Body)}
-		r.by = e.run.build(e.service, e.setup)
+		a, r := address{e.service, key}, record{Key: key, ID: added[i].ID, Offset: added[i].Pos, Entry: parse[envelope.Entry](added[i].Body), by: by}
 		step := picture.Step{Lane: e.name, Kind: picture.Write, Does: fmt.Sprintf("commit %s/%v", e.service, r)}
 		if i == len(added)-1 {
 			r.Head = parse[envelope.Head](state)

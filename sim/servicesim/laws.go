@@ -266,9 +266,8 @@ func (r *run) checkDeliveries(idleAt time.Time) (due time.Time) {
 					r.fail(exactlyOnce, "%v did not return the compensation for %v", to, rec)
 				}
 			}
-			committed := rec.by.routes()
 			for _, route := range builds[len(builds)-1].routes() {
-				for _, own := range committed {
+				for _, own := range rec.by.routes() {
 					if own.Name == route.Name { // The build that commits an entry decides what it sends.
 						route = own
 					}

@@ -181,13 +181,11 @@ func (r *run) playUntilShift(s scenario) *scenario {
 	running := []*process{r.start("p1", s.setups[0]), r.start("p2", s.setups[1])}
 	for i, step := range s.steps {
 		if stagger("step"); step.action == shift {
-			by, what := shifts[step.n%len(shifts)], "pauses"
-			if by > 0 {
-				r.note(running[0].name, picture.Crash, "", "both processes restart after %v", by)
-			} else {
-				what = "slow clocks"
-				r.note(running[0].name, picture.Crash, "", "both processes restart with clocks %v behind", -by)
+			by, what, how := shifts[step.n%len(shifts)], "pauses", "after %v"
+			if by < 0 {
+				what, how = "slow clocks", "with clocks %v behind"
 			}
+			r.note(running[0].name, picture.Crash, "", "both processes restart "+how, by.Abs())
 			r.count(faultsRow, what)
 			r.stop(running...)
 			r.now, r.behind, r.skew = r.now.Add(max(by, 0)), max(-by, 0), max(r.skew, -by)

@@ -42,7 +42,12 @@ func Check(t *testing.T, kits ...Service) {
 
 func check(t *testing.T, tb rapid.TB, kits []Service) {
 	tb.Helper()
-	services, reached := upgraded(kits), tally{}
+	services, reached := group(kits), tally{}
+	for i, builds := range services {
+		if len(builds) == 1 {
+			services[i] = append(builds, builds[0].nextVersion())
+		}
+	}
 	var shortest *run
 	defer func() { // Rapid runs the smallest scenario last, and then ends the test.
 		if tb.Helper(); shortest != nil {
@@ -92,17 +97,6 @@ func failureOf(t *testing.T, services [][]Service, s scenario, tries int, thorou
 		}
 	}
 	return nil
-}
-
-// upgraded is group with a second build for each service that has one.
-func upgraded(kits []Service) [][]Service {
-	services := group(kits)
-	for i, builds := range services {
-		if len(builds) == 1 {
-			services[i] = append(builds, builds[0].nextVersion())
-		}
-	}
-	return services
 }
 
 // group returns the builds of each service.

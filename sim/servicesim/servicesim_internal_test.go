@@ -76,7 +76,7 @@ func TestReplaysRepeatTheirLogs(t *testing.T) {
 	kits, repeated := []Service{steady.build(0), steady.build(1)}, 0
 	for seed := range 50 {
 		s := scenariosOf(requestsOf(kits)).Example(seed)
-		logs := func() any { return encode(play(t, upgraded(kits), s, false).logs("s")) }
+		logs := func() any { return encode(play(t, group(kits), s, false).logs("s")) }
 		if first := logs(); first == logs() {
 			repeated++
 		}
