@@ -24,8 +24,8 @@ func sending[C any](name, service string, commands ...C) goferry.View[job] {
 	}).Since(time.Unix(0, 0))
 }
 
-// The procedures of docs/routes.md. Each build runs beside its predecessor and its successor. It commits
-// and delivers an entry, crashes before the checkpoint, and leaves the entry to the other build.
+// The procedures of docs/routes.md. Two successive builds commit to one key, in either order, and crash
+// before they move a checkpoint. The build of the first entry then delivers both again.
 func TestL123ChangingARoute(t *testing.T) {
 	type build struct {
 		routes map[string][]job
@@ -50,17 +50,19 @@ func TestL123ChangingARoute(t *testing.T) {
 					return open(t, db, d), w
 				}
 				for n := range 2 * (len(builds) - 1) {
-					key, committing, f := fmt.Sprint(n), builds[(n+1)/2], faults.New(faults.Plan{})
-					other, w := start(db, builds[n/2+1-n%2])
-					crashing, its := start(goferry.WithFaults(db, f), committing)
+					key, a, b, f := fmt.Sprint(n), builds[n/2+1-n%2], builds[(n+1)/2], faults.New(faults.Plan{})
+					sa, wa := start(goferry.WithFaults(db, f), a)
+					sb, wb := start(goferry.WithFaults(db, f), b)
 					f.Hang(func(op faults.Op, _ any) bool { return op == faults.Clear })
-					assign(t, crashing, key, 0, 0)
-					time.Sleep(time.Second)
+					assign(t, sa, key, 0, 0)
+					assign(t, sb, key, 1, 0)
+					time.Sleep(10 * time.Second)
 					f.Crash()
-					kill(crashing, its)
-					settle(t, other)
-					equal(t, results(t, w, key), committing.want)
-					kill(other, w)
+					kill(sa, sb, wa, wb)
+					s, w := start(db, a)
+					settle(t, s)
+					equal(t, results(t, w, key), strings.TrimSpace(a.want+" "+b.want))
+					kill(s, w)
 				}
 			})
 		})
