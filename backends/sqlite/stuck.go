@@ -93,10 +93,11 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 	took := time.Since(began)
 	if took >= limit {
 		err = &backends.Error{Class: backends.ErrRefused, Err: errViewTooSlow}
-	} else if !errors.Is(err, context.DeadlineExceeded) {
-		took = 0 // It has failed rather than hung.
+		s.suspects.Suspect(key, took)
+	} else if ctx.Err() == nil { // The end of the caller's context says nothing about the key.
+		s.suspects.Suspect(key, 0)
 	}
-	if s.suspects.Suspect(key, took); took > 0 && s.pending.Load() > 1 {
+	if errors.Is(err, context.DeadlineExceeded) && s.pending.Load() > 1 {
 		s.charge(debtor, took)
 	}
 	return err
