@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
@@ -65,16 +67,24 @@ func TestL83DeadConnections(t *testing.T) {
 	}
 }
 
-// L83: the server is idle while a reply of 2 MiB crosses a link of 1 MiB/s, but the connection is alive.
+// slowLink receives 40 KB a second.
+type slowLink struct{ net.Conn }
+
+func (l slowLink) Read(p []byte) (int, error) {
+	n, err := l.Conn.Read(p[:min(len(p), 4000)])
+	time.Sleep(time.Duration(n) * time.Second / 40_000)
+	return n, err
+}
+
+// L83: the server is idle while its reply, which fits the socket's buffer, arrives for 3 s.
 func TestL83LargeReplyOnASlowLink(t *testing.T) {
 	t.Parallel()
-	p := must(proxy.New("unix", server.Socket()))
-	defer p.Close()
-	e := open(t, newPool(t, connStringOf(p.Addr().String()), nil), newSchema(t)).Engine("test")
-	_, _, err := e.CommitLog(t.Context(), "k", 0, make([]byte, 2<<20), []durable.StoredEntry{{ID: "a", Body: []byte("0")}})
+	e := newDB(t, func(c *pgxpool.Config) {
+		c.ConnConfig.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) { return slowLink{conn}, nil }
+	}).Engine("test")
+	_, _, err := e.CommitLog(t.Context(), "k", 0, make([]byte, 120_000), []durable.StoredEntry{{ID: "a", Body: []byte("0")}})
 	noError(t, err)
-	p.Slow(time.Second / 16)
-	wantText(t, fmt.Sprint(2<<20), len(must(e.ReadLog(t.Context(), "k", nil)).State))
+	wantText(t, "120000", len(must(e.ReadLog(t.Context(), "k", nil)).State))
 }
 
 // L84: the keys below stuck are stuck until the others have finished, and have no deadline. There
