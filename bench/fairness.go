@@ -22,7 +22,7 @@ const (
 )
 
 func fairness(r *results, s scale) error {
-	r.Text(fairnessText)
+	fmt.Fprintln(r.show, fairnessText)
 	batching := peer.All[:peer.Mutex]
 	var rows, summary [][]string
 	for _, keys := range []int{16, 40} {
@@ -50,7 +50,7 @@ func fairness(r *results, s scale) error {
 		header = append(header, p.Name)
 	}
 	r.summary = report.Table(header, summary)
-	r.Table("", slices.Concat([]string{"", ""}, rates, []string{"cold p50", "cold p99", "served"}), rows)
+	fmt.Fprintln(r.show, report.Table(slices.Concat([]string{"", ""}, rates, []string{"cold p50", "cold p99", "served"}), rows))
 	return nil
 }
 

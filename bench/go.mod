@@ -11,14 +11,11 @@ require (
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261226102706-440ca3663005
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226021514-87e48e5b93ea
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
 	github.com/sourcegraph/conc v0.3.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.mongodb.org/mongo-driver/v2 v2.11.0
-	go.opentelemetry.io/otel/sdk v1.47.0
-	go.opentelemetry.io/otel/sdk/metric v1.47.0
 	gocloud.dev v0.49.0
 	golang.org/x/sync v0.25.0
 	golang.org/x/sys v0.49.0
@@ -30,6 +27,7 @@ require (
 	github.com/xdg-go/scram v1.4.0 // indirect
 	github.com/xdg-go/stringprep v1.0.4 // indirect
 	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // indirect
+	go.opentelemetry.io/otel/sdk v1.47.0 // indirect
 	go.uber.org/zap v1.28.0 // indirect
 	modernc.org/sqlite v1.62.0 // indirect
 )
@@ -132,7 +130,6 @@ replace (
 	github.com/goferry/goferry/backends/postgres => ../backends/postgres
 	github.com/goferry/goferry/backends/sheets => ../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../backends/sqlite
-	github.com/goferry/goferry/observe/otelferry => ../observe/otelferry
 )
 
 replace github.com/goferry/goferry/backends/mongodb => ../backends/mongodb

@@ -43,17 +43,6 @@ var goals = []goal{
 	{"fairness", "40 hot keys: cold p99 to the best batching peer", atMost, 1.1},
 	{"fairness", "40 hot keys: share of the cold load that is served", atLeast, 0.95},
 	{"fairness", "40 hot keys: hot entries/s to first come, first served", atLeast, 0.85},
-
-	{"outage", "commits of 64 keys fail: healthy entries/s to none", atLeast, 0.95},
-	{"outage", "commits of 256 keys fail: healthy entries/s to none", atLeast, 0.95},
-	{"outage", "commits of 1,000 keys fail: healthy entries/s to none", atLeast, 0.95},
-	{"outage", "the view of 1,000 keys is down: healthy entries/s to none", atLeast, 0.95},
-	{"outage", "commits of 3,000 keys fail, 64 may pause: healthy entries/s to none", atLeast, 0.95},
-
-	{"pipelines", "FoldWrite: ns a call beyond the loop by hand", atMost, 60},
-	{"pipelines", "FoldWrite: ns an input beyond the loop by hand", atMost, 15},
-	{"pipelines", "ProjectedWrite: ns a call beyond the loop by hand", atMost, 60},
-	{"pipelines", "ProjectedWrite: ns an input beyond the loop by hand", atMost, 15},
 }
 
 // judge prints the goals of a section and returns how many were missed. They are not part of the page.
@@ -75,7 +64,7 @@ func (r *results) judge(section string, all []goal) (missed int) {
 		rows = append(rows, []string{g.figure, string(g.is) + " " + report.Number(g.bound), report.Number(got), verdict})
 	}
 	if len(rows) > 0 {
-		fmt.Fprintln(r.Show, report.Table([]string{"Goal", "", "measured", ""}, rows))
+		fmt.Fprintln(r.show, report.Table([]string{"Goal", "", "measured", ""}, rows))
 	}
 	return missed
 }

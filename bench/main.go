@@ -1,10 +1,10 @@
-// Bench measures goferry beside other ways to do the same. docs/benchmarks.md has the results.
+// Bench measures goferry's lanes beside other batchers, and under contention, on simulated stores.
+// docs/benchmarks.md has the results.
 //
-//	go run .                           measures everything, in about eight minutes
-//	go run . -section goals            measures what has goals, in about four minutes
-//	go run . -section outage,writes    measures these sections
-//	go run . -write                    also updates the page with the summaries of throughput, fairness and writes
-//	go run . -quick                    measures everything for too short a time, to see that it runs
+//	go run .                             measures everything, in about ten minutes
+//	go run . -section fairness,writes    measures these sections
+//	go run . -write                      also updates the page
+//	go run . -quick                      measures everything for too short a time, to see that it runs
 //
 // It exits with 1 if a goal is missed. The contenders take turns within seconds, in several rounds,
 // and the goals are for ratios within a round, because absolute figures depend on the machine.
@@ -16,7 +16,6 @@ import (
 	"io"
 	"log"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
@@ -34,21 +33,14 @@ type section struct {
 var sections = []section{
 	{"throughput", "Throughput and latency", throughput},
 	{"fairness", "Fairness", fairness},
-	{"outage", "Outages", outage},
-	{"writes", "Projected writes", writes},
-	{"pipelines", "Pipelines", pipelines},
-	{"operations", "Single operations", operations},
-	{"memory", "Memory", footprint},
+	{"writes", "Contention", writes},
 }
-
-// judged are the sections that -section goals runs. They take less than five minutes.
-const judged = "throughput,fairness,pipelines"
 
 // results are what a section found.
 type results struct {
-	report.Report
+	show    io.Writer          // Gets the detail.
 	figures map[string]float64 // By what they compare. Some have a goal.
-	summary string             // For the published page. It may be empty.
+	summary string             // For the published page.
 }
 
 // scale says how much is run.
@@ -69,7 +61,7 @@ func (s scale) some(n int) int { return max(n/s.fewer, 1) }
 
 func main() {
 	log.SetFlags(0)
-	only := flag.String("section", "", "names of the sections to run, such as fairness,outage; goals is "+judged+"; empty is all of them")
+	only := flag.String("section", "", "names of the sections to run, such as fairness,writes; empty is all of them")
 	isQuick := flag.Bool("quick", false, "one short round, to see that everything runs; the figures mean little")
 	write := flag.Bool("write", false, "update "+report.Page)
 	flag.Parse()
@@ -86,7 +78,7 @@ func main() {
 	for _, section := range chosen {
 		r, n, err := section.measure(os.Stdout, s)
 		if err == nil && *write {
-			err = r.publish(report.Page, section.name)
+			err = report.Publish(report.Page, section.name, r.summary)
 		}
 		if err != nil {
 			log.Fatalf("section %s: %v", section.name, err)
@@ -103,15 +95,13 @@ func selected(only string) ([]section, error) {
 	if only == "" {
 		return sections, nil
 	}
-	only = strings.ReplaceAll(only, "goals", judged)
 	return program.Chosen("-section", only, sections, func(s section) string { return s.name })
 }
 
 // measure runs a section, and returns what it found and the number of goals that it missed.
 func (sec section) measure(show io.Writer, s scale) (r *results, missed int, err error) {
-	r = &results{figures: map[string]float64{}}
-	r.Show = show
-	r.Text("\n## %s\n", sec.title)
+	r = &results{show: show, figures: map[string]float64{}}
+	fmt.Fprintf(show, "\n## %s\n\n", sec.title)
 	run := program.Begin()
 	if err := sec.run(r, s); err != nil {
 		return nil, 0, err
@@ -121,17 +111,7 @@ func (sec section) measure(show io.Writer, s scale) (r *results, missed int, err
 	if s.short {
 		origin = "**A short run, whose figures mean little.** " + origin
 	}
-	r.Text("%s", origin)
-	if r.summary != "" {
-		r.summary += "\n" + origin
-	}
+	r.summary += "\n" + origin
+	fmt.Fprintln(show, r.summary)
 	return r, missed, nil
-}
-
-// publish puts the section's summary on the page. Sections without one are only printed.
-func (r *results) publish(page, section string) error {
-	if r.summary == "" {
-		return nil
-	}
-	return report.Publish(page, section, r.summary)
 }

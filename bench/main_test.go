@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -35,7 +33,8 @@ func TestSections(t *testing.T) {
 	for _, s := range sections {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			r, _, err := s.measure(io.Discard, tiny)
+			var printed strings.Builder
+			r, _, err := s.measure(&printed, tiny)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -44,16 +43,16 @@ func TestSections(t *testing.T) {
 					t.Errorf("got no figure for the goal %q", g.figure)
 				}
 			}
-			if text := r.Body(); strings.Contains(text, "%!") || strings.Count(text, "\n## ") != 1 {
+			if text := printed.String(); strings.Contains(text, "%!") || strings.Count(text, "\n## ") != 1 {
 				t.Errorf("got a verb that was not filled in, or a second heading:\n%s", text)
 			}
 			page, err := os.ReadFile(report.Page)
 			copied := filepath.Join(t.TempDir(), "page.md")
-			if err := errors.Join(err, os.WriteFile(copied, page, 0o644), r.publish(copied, s.name)); err != nil {
+			if err := errors.Join(err, os.WriteFile(copied, page, 0o644), report.Publish(copied, s.name, r.summary)); err != nil {
 				t.Error(err)
 			}
-			if marked := strings.Contains(string(page), "<!-- "+s.name+" -->"); marked != (r.summary != "") {
-				t.Errorf("got markers on the page: %v, and the summary %q", marked, r.summary)
+			if !strings.HasPrefix(r.summary, "| ") {
+				t.Errorf("got a summary without a table: %q", r.summary)
 			}
 		})
 	}
@@ -73,8 +72,7 @@ func TestJudge(t *testing.T) {
 	}
 	for _, tt := range tests {
 		var printed strings.Builder
-		r := &results{figures: tt.figures}
-		r.Show = &printed
+		r := &results{show: &printed, figures: tt.figures}
 		if missed := r.judge("s", of); missed != tt.missed || strings.Count(printed.String(), "missed") != missed {
 			t.Errorf("%v: got %d goals missed, want %d:\n%s", tt.figures, missed, tt.missed, &printed)
 		}
@@ -83,10 +81,10 @@ func TestJudge(t *testing.T) {
 
 func TestSelected(t *testing.T) {
 	t.Parallel()
-	if got, err := selected("goals,outage"); err != nil || len(got) != 4 || got[0].name != "throughput" || got[3].name != "outage" {
-		t.Errorf("got %v, %v, want the sections with goals", got, err)
+	if got, err := selected("writes,fairness"); err != nil || len(got) != 2 || got[0].name != "writes" {
+		t.Errorf("got %v, %v, want writes and fairness", got, err)
 	}
-	if _, err := selected("outage,x"); err == nil || !strings.Contains(err.Error(), `"x"`) {
+	if _, err := selected("writes,x"); err == nil || !strings.Contains(err.Error(), `"x"`) {
 		t.Errorf("got %v, want an error that names x", err)
 	}
 }
@@ -97,7 +95,7 @@ func TestStoreCallsPerEntry(t *testing.T) {
 	t.Parallel()
 	for _, later := range []int{1, 16, 256} {
 		synctest.Test(t, func(t *testing.T) {
-			s := openShop(1, patient)
+			s := openShop(1, recommended)
 			var callers sync.WaitGroup
 			submit := func(id int) {
 				callers.Go(func() {
@@ -126,7 +124,7 @@ func TestStoreCallsPerEntry(t *testing.T) {
 func TestConflict(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := openShop(2, patient)
+		s := openShop(2, recommended)
 		var callers sync.WaitGroup
 		for id := range 2 {
 			callers.Go(func() {
@@ -143,28 +141,6 @@ func TestConflict(t *testing.T) {
 			t.Errorf("got %d store calls, want more than the three for each entry", calls)
 		}
 	})
-}
-
-// The loops by hand return the same as goferry.
-func TestPipelinesAgree(t *testing.T) {
-	t.Parallel()
-	ctx := context.Background()
-	s, ins := &noop{}, []booking{{1, 10}, {2, 5}, {1, 10}}
-	outs, err := foldWrite.Provide(s).Call(ctx, "k", ins)
-	_, byHand, errByHand := foldByHand(s, ctx, "k", ins)
-	if want := "[10 15 15] <nil>"; fmt.Sprint(outs, err) != want || fmt.Sprint(byHand, errByHand) != want {
-		t.Errorf("got %v %v and by hand %v %v, want %s", outs, err, byHand, errByHand, want)
-	}
-	outcomes, err := projectedWrite.Provide(s).Call(ctx, "k", ins)
-	outcomesByHand, errByHand := projectByHand(s, ctx, "k", ins)
-	if err != nil || errByHand != nil {
-		t.Fatalf("got %v and by hand %v", err, errByHand)
-	}
-	for i, out := range outcomes {
-		if out.Result != outcomesByHand[i].result || out.Err != nil || outcomesByHand[i].err != nil {
-			t.Errorf("got %+v and by hand %+v", out, outcomesByHand[i])
-		}
-	}
 }
 
 // For profiles of what a Submit adds to a store without cost.
@@ -188,18 +164,5 @@ func BenchmarkSubmit(b *testing.B) {
 				}
 			})
 		})
-	}
-}
-
-func BenchmarkPipelines(b *testing.B) {
-	for _, p := range pairs() {
-		for _, o := range p.operations(b.Context(), 1) {
-			b.Run(p.name+"/"+o.name, func(b *testing.B) {
-				b.ReportAllocs()
-				for b.Loop() {
-					o.do()
-				}
-			})
-		}
 	}
 }

@@ -115,17 +115,11 @@ func throughput(r *results, s scale) error {
 			details = append(details, append(row, report.Number(load.Median(got[i], allocations))))
 		}
 	}
-	r.Text(gainText)
 	r.summary = report.Table([]string{"store latency, keys", "mutex per key", "best batcher", "goferry"}, table)
-	r.Text("%s", r.summary)
-	r.Text(throughputText)
-	r.Table("", slices.Concat([]string{"", ""}, rates, []string{"allocs/entry"}), details)
+	fmt.Fprintln(r.show, throughputText)
+	fmt.Fprintln(r.show, report.Table(slices.Concat([]string{"", ""}, rates, []string{"allocs/entry"}), details))
 	return nil
 }
-
-const gainText = `Entries per second and p99 latency, by store latency. 256 callers each submit one entry at a time to 10,000 keys. "Even" keys are uniform;
-"hot" keys are Zipf-distributed, with a fifth of the load on one. The batching peers are Go CDK's batcher, Google's bundler and a goroutine per key.
-`
 
 const throughputText = `CPU time below includes callers and store. "Call" is the measured store latency: a 100 µs sleep takes ten times as long on idle cores, so compare
 only rows where it is similar. Concurrency is unlimited. "16 goferries" shards the keys over independent ferries.

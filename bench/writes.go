@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,98 +19,53 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-const writesText = `Ferry and ProjectedWrite on the memory store, with simulated network latency. A "call" here is a whole batch: read, commit and projection, each
-delayed by a millisecond. Every round checks that each acknowledged entry is stored once.
+const writesText = `Ferry and ProjectedWrite on the memory store, whose reads, commits and projections each take a millisecond. 128 callers in several
+processes write one key. "Failed" batches exhausted their retries on conflicts; p99 includes resubmitting them. Every round checks that
+each acknowledged entry is stored once.
 `
-
-const crowdText = `Below, 128 callers in several processes write one key under three retry schedules, all with jittered exponential backoff from 10 ms.
-"Failed" batches exhausted their retries on conflicts; p99 includes resubmitting them.
-`
-
-// visit is one workload of the section writes.
-type visit struct {
-	processes, callers, keys int
-	retry                    schedule.Schedule
-}
-
-var visits = []visit{{1, 4, 4, patient}, {1, 64, 4, patient}, {1, 1024, 4, patient}, {1, 128, 1, patient}}
 
 var (
-	delays  = schedule.Exponential(10 * time.Millisecond)
-	patient = delays.Capped(100 * time.Millisecond).Jittered().And(schedule.Recurs(20))
-
-	crowds    = []int{1, 2, 4, 8, 16, 32}
-	schedules = []struct {
-		name string
-		schedule.Schedule
-	}{
-		{"5 retries", delays.Jittered().And(schedule.Recurs(5))},
-		{"10, up to 200 ms", delays.Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))},
-		{"20, up to 100 ms", patient},
-	}
+	delays      = schedule.Exponential(10 * time.Millisecond)
+	recommended = delays.Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
+	fiveRetries = delays.Jittered().And(schedule.Recurs(5))
 )
 
-func writes(r *results, s scale) error {
-	r.Text(writesText)
-	got, err := load.Turns(s.rounds, len(visits), func(i int) (load.Sample, error) {
-		sample, _, err := visits[i].run(s)
-		return sample, err
-	})
-	if err != nil {
-		return err
-	}
-	var rows [][]string
-	for i, v := range visits {
-		rows = append(rows, slices.Concat([]string{fmt.Sprint(v.callers), fmt.Sprint(v.keys)}, rate(got[i])))
-	}
-	r.Table("", slices.Concat([]string{"callers", "keys"}, rates), rows)
-	return crowded(r, s)
+// contended is one round of the section writes.
+type contended struct {
+	load.Sample
+	failed float64 // The share of the batches.
 }
 
-// crowded is the part of the section with several processes on one key.
-func crowded(r *results, s scale) error {
-	r.Text(crowdText)
+func writes(r *results, s scale) error {
+	fmt.Fprintln(r.show, writesText)
 	s.window.Measure *= 5 // There are few batches.
-	failed := make([][]float64, len(crowds)*len(schedules))
-	got, err := load.Turns(s.rounds, len(failed), func(i int) (load.Sample, error) {
-		v := visit{processes: crowds[i/len(schedules)], callers: 128, keys: 1, retry: schedules[i%len(schedules)].Schedule}
-		sample, share, err := v.run(s)
-		failed[i] = append(failed[i], share)
-		return sample, err
-	})
-	if err != nil {
-		return err
+	schedules := []schedule.Schedule{recommended, fiveRetries}
+	failed := func(all []contended) string {
+		return fmt.Sprintf("%.1f %%", 100*load.Median(all, func(c contended) float64 { return c.failed }))
 	}
-	header := []string{"processes"}
-	for _, retry := range schedules {
-		header = append(header, retry.name+": failed", "p99", "entries/s")
-	}
-	rows := make([][]string, len(crowds))
-	for i := range failed {
-		row := &rows[i/len(schedules)]
-		if *row == nil {
-			*row = []string{fmt.Sprint(crowds[i/len(schedules)])}
+	var rows [][]string
+	for _, processes := range []int{1, 2, 4, 8, 16, 32} {
+		got, err := load.Turns(s.rounds, len(schedules), func(i int) (contended, error) { return contend(processes, schedules[i], s) })
+		if err != nil {
+			return err
 		}
-		*row = append(*row,
-			fmt.Sprintf("%.1f %%", 100*load.Median(failed[i], func(f float64) float64 { return f })),
-			report.Duration(load.Median(got[i], func(s load.Sample) time.Duration { return s.P99 })),
-			report.Number(load.Median(got[i], perSecond)))
+		rows = append(rows, []string{
+			fmt.Sprint(processes),
+			report.Number(load.Median(got[0], func(c contended) float64 { return c.PerSecond })),
+			report.Duration(load.Median(got[0], func(c contended) time.Duration { return c.P99 })),
+			failed(got[0]), failed(got[1]),
+		})
 	}
-	r.Table("", header, rows)
-	var summary [][]string
-	for _, row := range rows { // Each schedule has three columns. The second is the recommended one.
-		summary = append(summary, []string{row[0], row[6], row[5], row[4], row[1]})
-	}
-	r.summary = report.Table([]string{"processes", "entries/s", "p99", "failed batches", "with 5 retries"}, summary)
+	r.summary = report.Table([]string{"processes", "entries/s", "p99", "failed batches", "with 5 retries"}, rows)
 	return nil
 }
 
-// run runs callers, spread over keys, for the time of a window. failed is the share of the calls.
-func (v visit) run(s scale) (sample load.Sample, failed float64, err error) {
-	shop := openShop(v.processes, v.retry)
-	got, err := load.Run(&shop.batches, shop.submit, s.window, load.Group{Callers: max(s.some(v.callers), v.processes), Key: load.One(load.Keys(v.keys))})
+// contend measures one round in which the callers of several processes write one key.
+func contend(processes int, retry schedule.Schedule, s scale) (contended, error) {
+	shop := openShop(processes, retry)
+	got, err := load.Run(&load.Meter{}, shop.submit, s.window, load.Group{Callers: max(s.some(128), processes), Key: load.One(load.Keys(1))})
 	err = errors.Join(err, shop.close())
-	return got[0], float64(shop.failed.Load()) / float64(shop.calls.Load()), err
+	return contended{got[0], float64(shop.failed.Load()) / float64(shop.calls.Load())}, err
 }
 
 // tally is the body of a record, and its view: the number of entries that were written. It has no
@@ -136,7 +90,6 @@ type shop struct {
 	disk      *memory.Store[string, tally, tally]
 	processes []*ferry.Ferry[string, peer.Entry, tallyOutcome]
 
-	batches                      load.Meter
 	ops, calls, failed, answered atomic.Int64
 }
 
@@ -156,7 +109,7 @@ func openShop(processes int, retry schedule.Schedule) *shop {
 			}
 			return outs, err
 		}
-		lanes := ferry.PerKey(ferry.Config{}, func(e peer.Entry) string { return e.Key }, metered(&s.batches, counted))
+		lanes := ferry.PerKey(ferry.Config{}, func(e peer.Entry) string { return e.Key }, counted)
 		s.processes = append(s.processes, lanes)
 	}
 	return s

@@ -43,8 +43,8 @@ type Total struct {
 	Batch            float64       // The mean number of entries in a call of the store.
 	CallP50, CallP99 time.Duration // How long the calls of the store took.
 	// Per entry. They include the callers, who allocate nothing, and the store.
-	CPU           time.Duration
-	Allocs, Bytes float64
+	CPU    time.Duration
+	Allocs float64
 }
 
 // Submit is the method of a [peer.Carrier].
@@ -107,7 +107,6 @@ func (r *run) measure(m *Meter, d time.Duration) (Total, time.Duration) {
 		CallP99: calls.quantile(0.99),
 		CPU:     time.Duration(float64(used) / entries),
 		Allocs:  float64(after.Mallocs-before.Mallocs) / entries,
-		Bytes:   float64(after.TotalAlloc-before.TotalAlloc) / entries,
 	}, took
 }
 

@@ -30,15 +30,9 @@ func Chosen[T any](flag, value string, all []T, name func(T) string) (chosen []T
 }
 
 // CPU returns the CPU time that this process has used.
-func CPU() time.Duration { return clock(unix.CLOCK_PROCESS_CPUTIME_ID) }
-
-// ThreadCPU returns the CPU time that the calling thread has used. It is for goroutines that are
-// locked to their thread.
-func ThreadCPU() time.Duration { return clock(unix.CLOCK_THREAD_CPUTIME_ID) }
-
-func clock(id int32) time.Duration {
+func CPU() time.Duration {
 	var t unix.Timespec
-	if err := unix.ClockGettime(id, &t); err != nil {
+	if err := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t); err != nil {
 		panic(err) // Every system that has the clock lets a process read its own.
 	}
 	return time.Duration(t.Nano())
