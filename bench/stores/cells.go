@@ -139,15 +139,14 @@ type run struct {
 	over  atomic.Bool
 
 	// By writer. Only the writer uses its element.
-	acked   []uint32 // The number of acknowledged entries.
-	slowest []time.Duration
+	acked []uint32 // The number of acknowledged entries.
 }
 
 func newRun(c cell, name string, t target) (r *run, end func(context.Context) error) {
 	p := &probe{store: t.store}
 	r = &run{
 		cell: c, name: name, probe: p, call: plain.Provide(p).Call,
-		acked: make([]uint32, c.writers), slowest: make([]time.Duration, c.writers),
+		acked: make([]uint32, c.writers),
 	}
 	end = func(context.Context) error { return nil }
 	switch {
@@ -179,12 +178,10 @@ func (r *run) write(ctx context.Context, writer int) error {
 	for i := range batch {
 		batch[i].ID = idOf(writer, r.acked[writer]+uint32(i))
 	}
-	begun := time.Now()
 	outs, err := r.call(ctx, r.key(writer), slices.Clone(batch))
 	if err != nil {
 		return err
 	}
-	r.slowest[writer] = max(r.slowest[writer], time.Since(begun))
 	for i, e := range batch {
 		if outs[i] != e.ID {
 			return fmt.Errorf("entry %d of writer %d: got the output for entry %d of writer %d", e.ID.number(), writer, outs[i].number(), outs[i].writer())

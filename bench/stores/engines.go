@@ -49,9 +49,7 @@ type engine struct {
 	name   string // Selects the engine.
 	title  string
 	start  func(ctx context.Context, dir string) (*server, error)
-	aims   aims
-	traced string                                       // The engine to run with a slow disk. "" means none.
-	remote func(context.Context, string, *remote) error // Connects through proxies. Nil if there is no connection.
+	shared float64 // The limit for transactions per commit when 64 keys are written at once.
 }
 
 // server is a running engine.
@@ -74,20 +72,14 @@ func kindsOf[E durable.Engine](open ...func(name string) E) (kinds []durable.Kin
 
 var engines = []engine{
 	{name: "memory", title: "Memory", start: startMemory},
-	{name: "sqlite", title: "SQLite", start: startSQLite, traced: "sqlite",
-		aims: aims{batch: 40, grouped: 3, shared: 0.15, seq1: 2000, p50: 400 * time.Microsecond, seq64: 110_000, keys: 9000, proj64: 40_000,
-			slow: 15, syncs: 1.1, sharedSyncs: 0.15}},
-	{name: "postgres", title: "PostgreSQL", start: startPostgres, traced: "postgres", remote: remotePostgres,
-		aims: aims{batch: 30, shared: 1, seq1: 1300, p50: 600 * time.Microsecond, seq64: 60_000, keys: 4000, proj64: 23_000,
-			slow: 5, slowest: 250 * time.Millisecond}},
-	{name: "etcd", title: "etcd, 3 nodes", start: startEtcd(3), traced: "etcd1", remote: remoteEtcd,
-		aims: aims{batch: 35, shared: 1, seq1: 350, p50: 2 * time.Millisecond, seq64: 18_000, keys: 1400, proj64: 8000,
-			slow: 10, slowest: 500 * time.Millisecond}},
+	{name: "sqlite", title: "SQLite", start: startSQLite, shared: 0.15},
+	{name: "postgres", title: "PostgreSQL", start: startPostgres, shared: 1},
+	{name: "etcd", title: "etcd, 3 nodes", start: startEtcd(3), shared: 1},
 }
 
 // oneNode is only measured when it is named. It is for slow disks, where three nodes on one disk
 // would wait for each other's syncs.
-var oneNode = engine{name: "etcd1", title: "etcd, 1 node", start: startEtcd(1), aims: aims{shared: 1}}
+var oneNode = engine{name: "etcd1", title: "etcd, 1 node", start: startEtcd(1), shared: 1}
 
 // inMemory is the memory store with a ProjectRows, as the other stores have it.
 type inMemory struct {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -100,44 +100,29 @@ var errNoLogs = errors.New("left out, because it has no durable logs")
 // compare returns the median times of a batch. The two logs are in databases of their own, and get
 // their batches in turns, so that both meet the same machine.
 func (e engine) compare(ctx context.Context, parent string, h history, id func(int) string) (short, long time.Duration, err error) {
-	dir, remove, err := folder(parent)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { err = errors.Join(err, remove()) }()
-	running, err := e.start(ctx, dir)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { err = errors.Join(err, running.close()) }()
-	if running.kinds == nil {
-		return 0, 0, errNoLogs
-	}
-	logs := []*growingLog{newGrowingLog(running.kinds[0], id), newGrowingLog(running.kinds[1], id)}
-	for i, length := range []int{h.short, h.long} {
-		for logs[i].length < length {
-			if _, err := logs[i].write(ctx, min(10_000, length-logs[i].length)); err != nil {
-				return 0, 0, err
+	err = e.with(ctx, parent, func(running *server) error {
+		if running.kinds == nil {
+			return errNoLogs
+		}
+		logs := []*growingLog{newGrowingLog(running.kinds[0], id), newGrowingLog(running.kinds[1], id)}
+		for i, length := range []int{h.short, h.long} {
+			for logs[i].length < length {
+				if _, err := logs[i].write(ctx, min(10_000, length-logs[i].length)); err != nil {
+					return err
+				}
 			}
 		}
-	}
-	times := make([][]time.Duration, len(logs))
-	for n := range h.batches {
-		for i := range logs {
-			i = (i + n) % 2 // Who begins changes.
-			took, err := logs[i].write(ctx, 64)
-			if err != nil {
-				return 0, 0, err
-			}
-			times[i] = append(times[i], took)
+		times, err := load.Turns(h.batches, len(logs), func(i int) (time.Duration, error) { return logs[i].write(ctx, 64) })
+		if err == nil {
+			short, long = median(times[0]), median(times[1])
 		}
-	}
-	return median(times[0]), median(times[1]), nil
+		return err
+	})
+	return short, long, err
 }
 
 func median(times []time.Duration) time.Duration {
-	slices.Sort(times)
-	return times[len(times)/2]
+	return load.Median(times, func(d time.Duration) time.Duration { return d })
 }
 
 // growingLog is the log of one key.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/program"
@@ -12,8 +11,8 @@ import (
 )
 
 // legend says how to read the printed tables.
-func legend(cuts int) string {
-	return fmt.Sprintf(`With %[2]s.
+func legend() string {
+	return fmt.Sprintf(`With %s.
 
 All workloads use records of 1 KiB plus 100 bytes per entry of the last write, and read before every commit:
 
@@ -25,10 +24,7 @@ All workloads use records of 1 KiB plus 100 bytes per entry of the last write, a
 
 Rates, times and per-round ratios are medians of three rounds. Transactions and statements are per commit and include projections.
 Clients and servers share the cores. Every run is checked for lost and duplicated entries.
-
-In the last table, strace delays and counts the syncs; etcd has one node on the slow disk.
-Connections were cut %[1]d times, every 30 to 90 ms, mostly with a reply in transit.
-`, cuts, program.Versions("modernc.org/sqlite", "github.com/jackc/pgx/v5", "go.etcd.io/etcd/server/v3"))
+`, program.Versions("modernc.org/sqlite", "github.com/jackc/pgx/v5", "go.etcd.io/etcd/server/v3"))
 }
 
 // summary returns the published table: the entries per second of the main cells on each database.
@@ -61,7 +57,7 @@ func origin(run program.Run, sync time.Duration) string {
 }
 
 // syncTime returns the median time of a small write within a file and its sync, as in a log.
-func syncTime(dir string) (median time.Duration, err error) {
+func syncTime(dir string) (_ time.Duration, err error) {
 	f, err := os.CreateTemp(dir, "sync")
 	if err != nil {
 		return 0, err
@@ -81,6 +77,5 @@ func syncTime(dir string) (median time.Duration, err error) {
 		}
 		times[i] = time.Since(begun)
 	}
-	slices.Sort(times)
-	return times[len(times)/2], nil
+	return median(times), nil
 }

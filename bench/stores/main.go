@@ -1,15 +1,13 @@
 // Stores measures goferry's stores side by side, and checks every entry that it wrote.
 // docs/benchmarks.md has a summary.
 //
-// The cells of an engine run in turns. The goals for speed are mostly ratios within a round,
-// because absolute figures depend on the machine. Counts hold on any machine. The program fails if
-// a count misses its goal, if an entry was lost or doubled, or if an engine cannot be started. It
-// never fails because of a speed, except in the section growth, which fails if a batch costs more
-// on a key with a long history.
+// The cells of an engine run in turns. The program fails if a count exceeds its limit, if an entry
+// was lost or doubled, or if an engine cannot be started. It never fails because of a speed, except
+// in the section growth, which fails if a batch costs more on a key with a long history.
 //
 //	go run ./stores -write               everything, in about three minutes, and updates the page
 //	go run ./stores -only sqlite,etcd    some of memory, sqlite, postgres and etcd, or etcd1, which has one node
-//	go run ./stores -cells seq1,proj64   some of the cells, and nothing else
+//	go run ./stores -cells seq1,proj64   some of the cells
 //	go run ./stores -section growth      what a batch costs on a key with a million entries, in ten minutes
 //	go run ./stores -section postings    goferry against hand-written SQL; -cells selects workloads
 //	go run ./stores -section features    what messages, ten TxViews and three Subscriptions cost
@@ -18,10 +16,10 @@
 //	go run ./stores -against c609059     the service against a build of an earlier commit
 //	go run ./stores -quick               all of it, too short to judge speed by
 //	go run ./stores -dir /mnt/disk       on this disk: one in memory syncs for nothing
-//	go run ./stores -json                figures and goals on standard output, tables on standard error
+//	go run ./stores -json                figures on standard output, tables on standard error
 //
 // PostgreSQL is a private server that uses the programs of the system, and etcd is a cluster in
-// this process. The figures for slow disks and the numbers of syncs need strace.
+// this process.
 package main
 
 import (
@@ -35,7 +33,6 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
@@ -49,12 +46,11 @@ type scale struct {
 	rounds int
 	window load.Window
 	cells  []cell
-	cuts   int // How often connections are cut. 0 means that only cells are run.
 }
 
 var (
-	full  = scale{rounds: 3, window: load.Window{Warm: 150 * time.Millisecond, Measure: 700 * time.Millisecond}, cells: cells, cuts: 100}
-	quick = scale{rounds: 1, window: load.Window{Warm: 20 * time.Millisecond, Measure: 100 * time.Millisecond}, cells: cells, cuts: 10}
+	full  = scale{rounds: 3, window: load.Window{Warm: 150 * time.Millisecond, Measure: 700 * time.Millisecond}, cells: cells}
+	quick = scale{rounds: 1, window: load.Window{Warm: 20 * time.Millisecond, Measure: 100 * time.Millisecond}, cells: cells}
 )
 
 var errPartial = errors.New("-write needs a run of everything at full length")
@@ -62,10 +58,10 @@ var errPartial = errors.New("-write needs a run of everything at full length")
 func main() {
 	log.SetFlags(0)
 	only := flag.String("only", "", "engines to measure, such as sqlite,etcd; empty is all of them")
-	some := flag.String("cells", "", "cells to run, such as seq1,proj64, and nothing else; empty is everything")
+	some := flag.String("cells", "", "cells to run, such as seq1,proj64; empty is all of them")
 	section := flag.String("section", "", "run only this: growth (a batch on a long log and on a short one) or one of postings, features, latency and sustained (see "+report.Page+")")
 	isQuick := flag.Bool("quick", false, "one short round of the cells, to see that everything runs and counts; the speeds mean little")
-	asJSON := flag.Bool("json", false, "write figures and goals to standard output as JSON, and the tables to standard error")
+	asJSON := flag.Bool("json", false, "write figures to standard output as JSON, and the tables to standard error")
 	write := flag.Bool("write", false, "update "+report.Page+", if everything is measured at full length")
 	dir := flag.String("dir", os.TempDir(), "where the engines keep their data; its disk is measured with them")
 	flag.Parse()
@@ -102,7 +98,6 @@ func main() {
 		log.Fatalf("-section %s: want growth, postings, features, latency or sustained", *section)
 	}
 	if *some != "" {
-		s.cuts = 0
 		if s.cells, err = cellsOf(*some); err != nil {
 			log.Fatal(err)
 		}
@@ -139,104 +134,64 @@ func cellsOf(names string) ([]cell, error) {
 }
 
 // document measures engines, prints the detail, and returns the summary of those that could be
-// measured. The error says which could not, and which counts miss their goals.
+// measured. The error says which could not, and which counts exceed their limits.
 func document(ctx context.Context, show io.Writer, dir string, chosen []engine, s scale) (doc string, all []measured, failed error) {
 	run := program.Begin()
 	sync, err := syncTime(dir)
 	if err != nil {
 		return "", nil, err
 	}
-	r := &report.Report{Show: show}
-	r.Text("%s", legend(s.cuts))
+	fmt.Fprintln(show, legend())
 	for _, e := range chosen {
-		m, err := e.measure(ctx, show, dir, s)
+		m, err := e.measure(ctx, dir, s)
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", e.name, err))
 			continue
 		}
-		if s.cuts > 0 {
-			failed = errors.Join(failed, e.disturb(ctx, show, dir, s, &m))
-		}
-		m.Goals = e.aims.judge(m)
 		all = append(all, m)
-		m.tell(r)
-		failed = errors.Join(failed, m.wrong())
+		fmt.Fprintln(show, m.table())
+		failed = errors.Join(failed, m.wrong(e.shared))
 	}
-	compare(r, all)
-	r.Text("**Disk and network**\n\n%s", disturbances(all))
-	fmt.Fprintln(show, acceptance(all))
-	r.Text("%s", origin(run, sync))
-	return summary(all) + "\n" + origin(run, sync), all, failed
+	doc = summary(all) + "\n" + origin(run, sync)
+	fmt.Fprint(show, doc)
+	return doc, all, failed
 }
 
-// measure starts the engine, runs its cells in turns, and stops it.
-func (e engine) measure(ctx context.Context, show io.Writer, parent string, s scale) (m measured, err error) {
+// with starts the engine in a new folder, calls f, and stops the engine.
+func (e engine) with(ctx context.Context, parent string, f func(*server) error) (err error) {
 	dir, remove, err := folder(parent)
 	if err != nil {
-		return measured{}, err
+		return err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
 	running, err := e.start(ctx, dir)
 	if err != nil {
-		return measured{}, err
+		return err
 	}
 	defer func() { err = errors.Join(err, running.close()) }()
-	defer fmt.Fprintln(show)
-	m = measured{Engine: e.name, title: e.title, Cells: map[string][]figures{}, Others: map[string]other{}}
-	for round := range s.rounds {
-		fmt.Fprintf(show, "%s, round %d of %d:", e.title, round+1, s.rounds)
-		for _, c := range s.turns(round) {
-			t := running.of(c)
-			if t.store == nil {
-				continue
-			}
-			fmt.Fprintf(show, " %s,", c.name)
-			f, err := c.measure(ctx, fmt.Sprintf("%s/%d", c.name, round), t, s.window)
-			if err != nil {
-				return measured{}, fmt.Errorf("%s: %w", c.name, err)
-			}
-			m.Cells[c.name] = append(m.Cells[c.name], f)
-		}
-		fmt.Fprintln(show, " done")
-	}
-	return m, nil
+	return f(running)
 }
 
-// disturb measures a slow disk, the number of syncs, and connections that are cut. If this machine
-// cannot measure a figure, its place in the table says why.
-func (e engine) disturb(ctx context.Context, show io.Writer, dir string, s scale, m *measured) error {
-	note := func(what string, got float64, err error) {
-		o := other{Got: got}
-		if err != nil {
-			o.Skipped, _, _ = strings.Cut(err.Error(), "\n")
+// measure runs the cells that the engine has, in turns.
+func (e engine) measure(ctx context.Context, parent string, s scale) (measured, error) {
+	m := measured{Engine: e.name, title: e.title, Cells: map[string][]figures{}}
+	return m, e.with(ctx, parent, func(running *server) error {
+		cells := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return running.of(c).store == nil })
+		turn := 0
+		got, err := load.Turns(s.rounds, len(cells), func(i int) (figures, error) {
+			c := cells[i]
+			turn++
+			f, err := c.measure(ctx, fmt.Sprintf("%s/%d", c.name, turn), running.of(c), s.window)
+			if err != nil {
+				return f, fmt.Errorf("%s: %w", c.name, err)
+			}
+			return f, nil
+		})
+		for i, rounds := range got {
+			m.Cells[cells[i].name] = rounds
 		}
-		m.Others[what] = o
-	}
-	fmt.Fprintf(show, "%s, disturbed:", e.title)
-	defer fmt.Fprintln(show, " done")
-	if e.traced != "" {
-		fmt.Fprint(show, " a slow disk,")
-		got, err := onSlowDisk(ctx, dir, e.traced)
-		note(slowRatio, got, err)
-	}
-	if e.aims.syncs > 0 {
-		fmt.Fprint(show, " syncs,")
-		got, err := syncs(ctx, dir, e.traced, "seq1")
-		note(syncsAlone, got, err)
-		got, err = syncs(ctx, dir, e.traced, "64 keys")
-		note(syncsShared, got, err)
-	}
-	if e.remote == nil {
-		return nil
-	}
-	fmt.Fprint(show, " cuts,")
-	slowest, f, err := underCuts(ctx, dir, e.remote, s.cuts)
-	if err != nil {
-		return fmt.Errorf("%s: cuts: %w", e.name, err)
-	}
-	note(slowestInput, slowest.Seconds(), nil)
-	m.Cells["cuts"] = []figures{f}
-	return nil
+		return err
+	})
 }
 
 // folder makes a folder for an engine. Its path is short, because that of a socket in it is
@@ -246,16 +201,6 @@ func folder(parent string) (dir string, remove func() error, err error) {
 		return "", nil, err
 	}
 	return dir, func() error { return os.RemoveAll(dir) }, os.Chmod(dir, 0o711)
-}
-
-// turns returns the cells in the order of a round. Cells that are compared are next to each other,
-// and every other round runs backwards.
-func (s scale) turns(round int) []cell {
-	order := slices.Clone(s.cells)
-	if round%2 == 1 {
-		slices.Reverse(order)
-	}
-	return order
 }
 
 // of returns the store that a cell writes to.

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,7 +39,7 @@ func TestMain(m *testing.M) {
 }
 
 // Every cell runs on every engine, loses and doubles nothing, and makes no more statements,
-// transactions and writes than its goals allow.
+// transactions and writes than its limits allow.
 func TestCounts(t *testing.T) {
 	t.Parallel()
 	chosen, err := selected("memory,sqlite")
@@ -57,12 +55,11 @@ func TestCounts(t *testing.T) {
 	for _, e := range chosen {
 		t.Run(e.name, func(t *testing.T) {
 			t.Parallel()
-			m, err := e.measure(t.Context(), io.Discard, os.TempDir(), tiny)
+			m, err := e.measure(t.Context(), os.TempDir(), tiny)
 			if err != nil {
 				t.Fatal(err)
 			}
-			m.Goals = e.aims.judge(m)
-			if err := m.wrong(); err != nil {
+			if err := m.wrong(e.shared); err != nil {
 				t.Error(err)
 			}
 			for _, c := range cells {
@@ -135,13 +132,10 @@ func slowDisks(t *testing.T) {
 // underAFewCuts checks that nothing is lost or doubled when connections are cut.
 func underAFewCuts(t *testing.T) {
 	t.Parallel()
-	for _, e := range engines {
-		if e.remote == nil {
-			continue
-		}
-		slowest, f, err := underCuts(t.Context(), os.TempDir(), e.remote, quick.cuts)
-		if err != nil || slowest == 0 || f.Entries == 0 || f.Lost > 0 || f.Doubled > 0 {
-			t.Errorf("%s: got %v and %+v, %v, want entries, none of them lost or doubled", e.name, slowest, f, err)
+	for name, connect := range map[string]func(context.Context, string, *remote) error{"postgres": remotePostgres, "etcd": remoteEtcd} {
+		f, err := underCuts(t.Context(), os.TempDir(), connect, 10)
+		if err != nil || f.Entries == 0 || f.Lost > 0 || f.Doubled > 0 {
+			t.Errorf("%s: got %+v, %v, want entries, none of them lost or doubled", name, f, err)
 		}
 	}
 }
@@ -305,7 +299,7 @@ func TestDocument(t *testing.T) {
 	if fmt.Sprint(err) != "missing: unexpected EOF" || len(all) != 1 {
 		t.Errorf("got %d engines and %v, want one and the other's error", len(all), err)
 	}
-	for _, want := range []string{"- seq1, seq64: ", "**Disk and network**", "| doubled ", "**Memory**", "| hot8 lanes", "**Side by side**"} {
+	for _, want := range []string{"- seq1, seq64: ", "| doubled ", "| Memory ", "| hot8 lanes"} {
 		if !strings.Contains(doc, want) {
 			t.Errorf("got a document without %q:\n%s", want, doc)
 		}
@@ -315,53 +309,6 @@ func TestDocument(t *testing.T) {
 	}
 	if strings.Contains(doc, "%!") {
 		t.Error("got a document with a verb that was not filled in")
-	}
-}
-
-// The report gets the figures that no cell has, without their goals.
-func TestDisturbances(t *testing.T) {
-	t.Parallel()
-	m := measured{title: "A", Others: map[string]other{syncsAlone: {Got: 2}}}
-	m.Goals = aims{syncs: 1}.judge(m)
-	got := disturbances([]measured{m})
-	if strings.Count(got, "\n") != 3 || !strings.HasSuffix(got, "| "+syncsAlone+" | 2.00 |\n") {
-		t.Errorf("want one row, with the number of syncs:\n%s", got)
-	}
-}
-
-// The tests that the report names exist.
-func TestDecided(t *testing.T) {
-	t.Parallel()
-	folders := map[string][]string{
-		"sqlite":   {"backends/sqlite"},
-		"postgres": {"backends/postgres"},
-		"etcd":     {"backends/etcd", "backends/etcd/etcdtest", "examples/fleet"},
-	}
-	sources := map[string]string{}
-	for engine, all := range folders {
-		for _, folder := range all {
-			files, err := filepath.Glob("../../" + folder + "/*_test.go")
-			if err != nil || len(files) == 0 {
-				t.Fatalf("%s: got %v, %v, want tests", folder, files, err)
-			}
-			for _, file := range files {
-				source, err := os.ReadFile(file)
-				if err != nil {
-					t.Fatal(err)
-				}
-				sources[engine] += string(source)
-			}
-		}
-	}
-	name := regexp.MustCompile(`Test\w+`)
-	for _, row := range tests {
-		for engine, by := range row.by {
-			for _, test := range name.FindAllString(by, -1) {
-				if !strings.Contains(sources[engine], "\nfunc "+test+"(") {
-					t.Errorf("%s: %s has no %s", row.what, engine, test)
-				}
-			}
-		}
 	}
 }
 
@@ -375,8 +322,7 @@ func TestSelected(t *testing.T) {
 	}
 }
 
-// Goals are compared with the median of the rounds, and the program fails if a count misses its
-// goal.
+// Ratios are the median of the rounds, and the program fails if a count exceeds its limit.
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	m := measured{Engine: "e", Cells: map[string][]figures{
@@ -388,20 +334,11 @@ func TestJudge(t *testing.T) {
 	if got := m.ratio("seq64", "seq1"); got != 30 {
 		t.Errorf("got the ratio %v, want 30: the lower of two", got)
 	}
-	m.Goals = aims{batch: 31, seq1: 10, shared: 0.15}.judge(m)
-	met := map[string]bool{}
-	for _, g := range m.Goals {
-		met[g.What] = g.Met
-	}
-	if met["seq64 to seq1"] || !met["entries/s, seq1"] {
-		t.Errorf("got the goals %+v, want the ratio missed and the rate met", m.Goals)
-	}
-	if got, want := fmt.Sprint(m.wrong()), "e: lost: got 1, want at most 0"; got != want {
+	if got, want := fmt.Sprint(m.wrong(0.15)), "e: lost: got 1, want at most 0"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	m.Cells["seq1"][0].Work.Transactions = 11
-	m.Goals = aims{shared: 0.15}.judge(m)
-	if got := fmt.Sprint(m.wrong()); !strings.Contains(got, "transactions per commit, seq1") {
+	if got := fmt.Sprint(m.wrong(0.15)); !strings.Contains(got, "transactions per commit, seq1") {
 		t.Errorf("got %q, want the transactions named", got)
 	}
 }

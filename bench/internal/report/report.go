@@ -1,41 +1,13 @@
-// Package report collects texts and tables in a document, and prints them as soon as they are
-// complete.
+// Package report formats figures and tables, and publishes them on the page of results.
 package report
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"strings"
 	"time"
 	"unicode/utf8"
 )
-
-// Report is a document in progress. The zero value is ready to use, and prints nothing.
-type Report struct {
-	Show io.Writer // Gets each part as soon as it is complete. Nil means that nothing is printed.
-	body strings.Builder
-}
-
-// Text adds a paragraph.
-func (r *Report) Text(format string, args ...any) {
-	text := fmt.Sprintf(format, args...) + "\n"
-	r.body.WriteString(text)
-	if r.Show != nil {
-		fmt.Fprint(r.Show, text)
-	}
-}
-
-// Table adds a table, with a caption above it unless that is empty.
-func (r *Report) Table(caption string, header []string, rows [][]string) {
-	if caption != "" {
-		r.Text("%s\n", caption)
-	}
-	r.Text("%s", Table(header, rows))
-}
-
-// Body returns the document so far.
-func (r *Report) Body() string { return strings.TrimRight(r.body.String(), "\n") + "\n" }
 
 // Table returns a table in Markdown, padded so that it is also readable as text.
 func Table(header []string, rows [][]string) string {

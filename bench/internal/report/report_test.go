@@ -5,36 +5,19 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-func Example() {
-	r := &report.Report{}
-	r.Text("# Speed")
-	r.Table("**Entries**", []string{"", "time"}, [][]string{{"ours", "1.2 µs"}, {"theirs", "12 ns"}})
-	fmt.Print(r.Body())
+func ExampleTable() {
+	fmt.Print(report.Table([]string{"", "time"}, [][]string{{"ours", "1.2 µs"}, {"theirs", "12 ns"}}))
 	// Output:
-	// # Speed
-	// **Entries**
-	//
 	// |        |   time |
 	// |--------|-------:|
 	// | ours   | 1.2 µs |
 	// | theirs |  12 ns |
-}
-
-func TestShowsAsItComes(t *testing.T) {
-	t.Parallel()
-	var shown strings.Builder
-	r := &report.Report{Show: &shown}
-	r.Text("How fast it is.")
-	if !strings.Contains(shown.String(), "How fast") {
-		t.Errorf("got %q shown", shown.String())
-	}
 }
 
 // Publish replaces one part of the page and leaves the rest. Without both markers it changes nothing.

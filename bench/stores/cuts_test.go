@@ -102,29 +102,29 @@ func remoteEtcd(ctx context.Context, dir string, r *remote) error {
 // underCuts lets writers write, each to a key of its own, while their connections are cut every 30
 // to 90 ms. In three of four cases the server has replied before. What they wrote is checked as for
 // a cell.
-func underCuts(ctx context.Context, parent string, connect func(context.Context, string, *remote) error, cuts int) (slowest time.Duration, f figures, err error) {
+func underCuts(ctx context.Context, parent string, connect func(context.Context, string, *remote) error, cuts int) (f figures, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(cuts)*100*time.Millisecond+grace)
 	defer cancel()
 	dir, remove, err := folder(parent)
 	if err != nil {
-		return 0, figures{}, err
+		return figures{}, err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
 	var far remote
 	defer func() { err = errors.Join(err, far.close()) }()
 	if err := connect(ctx, dir, &far); err != nil {
-		return 0, figures{}, err
+		return figures{}, err
 	}
 	r, _ := newRun(cell{name: "cuts", writers: slots, batch: 1, patient: true}, "cuts", target{store: far.store})
 	writers := r.begin(ctx)
 	cutErr := cut(ctx, far.proxies, cuts)
 	r.over.Store(true)
 	if err := errors.Join(cutErr, writers.Wait()); err != nil {
-		return 0, figures{}, err
+		return figures{}, err
 	}
 	f.Entries, f.Commits, f.Refused = r.done.Load(), r.probe.commits.Load(), r.probe.refused.Load()
 	f.Lost, f.Doubled, err = r.check(ctx)
-	return slices.Max(r.slowest), f, err
+	return f, err
 }
 
 func cut(ctx context.Context, proxies []*proxy.Proxy, cuts int) error {
