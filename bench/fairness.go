@@ -22,7 +22,7 @@ const (
 )
 
 func fairness(r *results, s scale) error {
-	fmt.Fprintln(r.show, fairnessText)
+	fmt.Fprint(r.show, fairnessText, "\n")
 	batching := peer.All[:peer.Mutex]
 	var rows, summary [][]string
 	for _, keys := range []int{16, 40} {

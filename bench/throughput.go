@@ -116,7 +116,7 @@ func throughput(r *results, s scale) error {
 		}
 	}
 	r.summary = report.Table([]string{"store latency, keys", "mutex per key", "best batcher", "goferry"}, table)
-	fmt.Fprintln(r.show, throughputText)
+	fmt.Fprint(r.show, throughputText, "\n")
 	fmt.Fprintln(r.show, report.Table(slices.Concat([]string{"", ""}, rates, []string{"allocs/entry"}), details))
 	return nil
 }

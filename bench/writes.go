@@ -37,7 +37,7 @@ type contended struct {
 }
 
 func writes(r *results, s scale) error {
-	fmt.Fprintln(r.show, writesText)
+	fmt.Fprint(r.show, writesText, "\n")
 	s.window.Measure *= 5 // There are few batches.
 	schedules := []schedule.Schedule{recommended, fiveRetries}
 	failed := func(all []contended) string {
