@@ -81,7 +81,9 @@ func ExampleDB_Kind() {
 	}
 	statement := func(cents int) string { return fmt.Sprint(cents, " cents") }
 
-	queue := sheets.Open(service, id, sheets.Config{Quota: -1, Tables: sheetstore.Tables("accounts")})
+	config := sheets.Config{Tables: sheetstore.Tables("accounts")}
+	config.Quota = -1 // The fake has none.
+	queue := sheets.Open(service, id, config)
 	if err := queue.Initialize(ctx); err != nil {
 		log.Fatal(err)
 	}
