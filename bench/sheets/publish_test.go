@@ -2,6 +2,7 @@ package sheets_test
 
 import (
 	"flag"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,22 +18,22 @@ var write = flag.Bool("write", false, "update the benchmark page")
 var pageMu sync.Mutex // The tests run in parallel.
 
 // publish logs a table. With -write it also puts the rows of some scenarios on the page, between
-// the markers of name.
-func publish(t *testing.T, name, table string, scenarios ...string) {
+// the markers of name. The scenario is the second column.
+func publish(t *testing.T, name string, header []string, rows [][]string, scenarios ...string) {
 	t.Helper()
-	t.Log("\n" + table)
+	t.Log("\n" + report.Table(header, rows))
 	if !*write {
 		return
 	}
-	var kept strings.Builder
-	for i, line := range slices.Collect(strings.Lines(table)) {
-		if i < 2 || slices.ContainsFunc(scenarios, func(s string) bool { return strings.Contains(line, "| "+s+" |") }) {
-			kept.WriteString(line)
-		}
-	}
+	kept := slices.DeleteFunc(rows, func(cells []string) bool { return !slices.Contains(scenarios, cells[1]) })
 	pageMu.Lock()
 	defer pageMu.Unlock()
-	if err := report.Publish(filepath.Join("..", report.Page), name, kept.String()+"\nMeasured "+time.Now().Format(time.DateOnly)+"."); err != nil {
+	if err := report.Publish(filepath.Join("..", report.Page), name, report.Table(header, kept)+"\nMeasured "+time.Now().Format(time.DateOnly)+"."); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// row formats the cells of a table, which format separates with "|".
+func row(format string, args ...any) []string {
+	return strings.Split(fmt.Sprintf(format, args...), "|")
 }

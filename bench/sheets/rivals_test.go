@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -99,19 +98,18 @@ func others(t *testing.T, r *rivalry, queue *sheets.Queue, p int, end time.Time)
 // TestRivals reports how long each operation takes while several processes are busy. None may fail.
 func TestRivals(t *testing.T) {
 	t.Parallel()
-	var table strings.Builder
-	fmt.Fprintln(&table, "| processes | operation | calls | median s | p99 s |")
-	fmt.Fprintln(&table, "| ---: | --- | ---: | ---: | ---: |")
+	header := []string{"processes", "operation", "calls", "median s", "p99 s"}
+	var table [][]string
 	for _, n := range []int{2, 4, 8} {
 		r := compete(t, n)
 		for _, name := range []string{"Submit", "EnqueueTasks", "ProcessTaskQueueBulk", "ReadTaskQueueStatus", "ReadCanonical", "SyncProjection", "Cleanup"} {
 			took := r.took[name]
 			slices.Sort(took)
-			fmt.Fprintf(&table, "| %d | %s | %d | %.1f | %.1f |\n", n, name, len(took), took[len(took)/2].Seconds(), took[len(took)*99/100].Seconds())
+			table = append(table, row("%d|%s|%d|%.1f|%.1f", n, name, len(took), took[len(took)/2].Seconds(), took[len(took)*99/100].Seconds()))
 			if err := r.fails[name]; err != nil {
 				t.Errorf("%d processes, %s: %v", n, name, err)
 			}
 		}
 	}
-	publish(t, "sheets-processes", table.String(), "Submit")
+	publish(t, "sheets-processes", header, table, "Submit")
 }

@@ -230,9 +230,8 @@ var tableScenarios = []struct {
 // TestTables measures what the size of a table costs.
 func TestTables(t *testing.T) {
 	t.Parallel()
-	var table strings.Builder
-	fmt.Fprintln(&table, "| rows | scenario | reads | writes | virtual s | KB |")
-	fmt.Fprintln(&table, "| ---: | --- | ---: | ---: | ---: | ---: |")
+	header := []string{"rows", "scenario", "reads", "writes", "virtual s", "KB"}
+	var table [][]string
 	for _, n := range numbers(t, "rows", *rows) {
 		steady := map[string]figures{}
 		inBubble(t, func(b book, measure func(func()) figures) {
@@ -245,26 +244,25 @@ func TestTables(t *testing.T) {
 				time.Sleep(2 * time.Minute) // The quota refills, but no full comparison becomes due.
 				got := measure(func() { s.run(b, other) })
 				steady[s.name] = got
-				fmt.Fprintf(&table, "| %d | %s | %d | %d | %.1f | %d |\n", n, s.name, got.reads, got.writes, got.seconds, got.bytes/1024)
+				table = append(table, row("%d|%s|%d|%d|%.1f|%d", n, s.name, got.reads, got.writes, got.seconds, got.bytes/1024))
 			}
 		})
 		if got := steady["submit, steady state"].bytes; got > 50_000 {
 			t.Errorf("%d rows: a submit takes %d bytes, want at most 50,000", n, got)
 		}
 	}
-	publish(t, "sheets-tables", table.String(), "first submit of a process", "submit, steady state")
+	publish(t, "sheets-tables", header, table, "first submit of a process", "submit, steady state")
 }
 
 func TestReport(t *testing.T) {
 	t.Parallel()
-	var table strings.Builder
-	fmt.Fprintln(&table, "| callers | scenario | reads | writes | calls per task | virtual s | ms per task | KB |")
-	fmt.Fprintln(&table, "| ---: | --- | ---: | ---: | ---: | ---: | ---: | ---: |")
+	header := []string{"callers", "scenario", "reads", "writes", "calls per task", "virtual s", "ms per task", "KB"}
+	var table [][]string
 	for _, n := range numbers(t, "callers", *callers) {
 		for _, s := range scenarios {
 			got := inBubble(t, func(b book, measure func(func()) figures) { s.run(b, orders(n), measure) })
-			fmt.Fprintf(&table, "| %d | %s | %d | %d | %.3f | %.1f | %.0f | %d |\n", n, s.name, got.reads, got.writes,
-				float64(got.reads+got.writes)/float64(n), got.seconds, 1000*got.seconds/float64(n), got.bytes/1024)
+			table = append(table, row("%d|%s|%d|%d|%.3f|%.1f|%.0f|%d", n, s.name, got.reads, got.writes,
+				float64(got.reads+got.writes)/float64(n), got.seconds, 1000*got.seconds/float64(n), got.bytes/1024))
 			// The first caller may have a batch of its own, so there are up to two batches with two
 			// writes each. There is no read.
 			if s.name == "submit, steady state" && (got.writes > 4 || got.reads > 0) {
@@ -272,5 +270,5 @@ func TestReport(t *testing.T) {
 			}
 		}
 	}
-	publish(t, "sheets-batching", table.String(), "submit, steady state", "one append and one process per write")
+	publish(t, "sheets-batching", header, table, "submit, steady state", "one append and one process per write")
 }
