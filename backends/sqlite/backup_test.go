@@ -136,14 +136,20 @@ func TestFencesNeedNoClock(t *testing.T) {
 			seen[fmt.Sprint(of, fence)] = true
 		}
 		records, logs := db.Kind("records"), db.Kind("logs")
-		for range 2 {
+		for round := range 2 {
 			record, err := records.Commit(ctx, "k", 0, durable.StoredRecord{Body: []byte{}})
 			fresh("record", record.Fence, err, records.Delete(ctx, "k", record.Fence), logs.Register(ctx, "v"))
 			fence, marks, err := logs.CommitLog(ctx, "k", 0, []byte{}, []durable.StoredEntry{{Body: []byte{}}})
 			fresh("log", fence, err)
 			fresh("mark", marks[0].Fence)
 			mark, err := logs.MoveMark(ctx, "k", marks[0], backends.Move{Shown: 1})
-			fresh("mark", mark.Fence, err, logs.DeleteLog(ctx, "k", fence))
+			fresh("mark", mark.Fence, err)
+			if round == 1 { // Earlier, a new view would hide whether deleting a log remembers its marks.
+				err := errors.Join(logs.Drop(ctx, "v"), logs.Register(ctx, "v"))
+				log, readErr := logs.ReadLog(ctx, "k", nil)
+				fresh("mark", log.Marks[0].Fence, err, readErr)
+			}
+			fresh("deletion", fence, logs.DeleteLog(ctx, "k", fence))
 		}
 	})
 }
