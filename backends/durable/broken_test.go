@@ -111,13 +111,28 @@ func (b broken) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 	return b.logMaps.DeleteLog(ctx, key, fence)
 }
 
+// tablesOf is for one check of [enginetest.InTx] that uses one key.
+func tablesOf(m *txMaps) enginetest.Tables[*[]string] {
+	return enginetest.Tables[*[]string]{
+		Kind:         func(string) durable.Kind { return durable.LogsOnly(m) },
+		Insert:       func(tx *[]string, _ context.Context, _, id string) error { *tx = append(*tx, id); return nil },
+		Fail:         func(*[]string, context.Context) {},
+		Remove:       func(*testing.T, string, string) {},
+		Rows:         func(*testing.T, string) []string { return m.lines },
+		Transactions: func() uint64 { return uint64(m.count) },
+	}
+}
+
 // The suites run in a child process, because they must fail.
 func TestBrokenEnginesAreCaught(t *testing.T) {
 	t.Parallel()
 	const variable = "GOFERRY_DEFECT"
 	if defect, child := os.LookupEnv(variable); child {
 		open := func(string) broken { return broken{newLogMaps(), defect} }
-		t.Run("enginetest", func(t *testing.T) { enginetest.Logs(t, open, enginetest.Options{}) })
+		t.Run("enginetest", func(t *testing.T) {
+			enginetest.Logs(t, open, enginetest.Options{})
+			enginetest.InTx(t, tablesOf(&txMaps{logMaps: newLogMaps(), leaks: defect == "L50 no rollback"}))
+		})
 		if !strings.Contains(defect, " ") { // With the default codecs and inputs.
 			t.Run("sim", sim.ForLogStore(func(*testing.T) *storetest.NameLogs { return durable.NewLog[string, int, string, string](open("")) }).Test)
 		}
@@ -133,7 +148,7 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 	for defect, check := range map[string]string{
 		"Trim": "trimmed", "Drop": "dropped_views", "Lag": "late_views", "Keys": "listings", "Register": "registered_views", "Commit": "identities",
 		"L45 no fence": "stale_writes", "L46 no fence": "stale_writes", "L47 early length": "move_races_commit", "L48 early registry": "register_races_commit",
-		"L51 no skips": "left_out", "L52 early checkpoints": "skip_races_trim", "L53 early fence": "delete_races_commit",
+		"L50 no rollback": "refused_for_now", "L51 no skips": "left_out", "L52 early checkpoints": "skip_races_trim", "L53 early fence": "delete_races_commit",
 	} {
 		all += "|" + check
 		out, err := run(defect, check)

@@ -21,7 +21,8 @@ var _ projected.TxStore[string, int, string, int] = (*durable.LogStore[string, i
 type txMaps struct {
 	*logMaps
 	lines []string
-	count int // of transactions
+	count int  // of transactions
+	leaks bool // A rollback keeps the lines.
 }
 
 var _ durable.TxEngine = (*txMaps)(nil)
@@ -30,6 +31,9 @@ func (m *txMaps) within(ctx context.Context, write func(context.Context, any) er
 	m.count++
 	var added []string
 	if err := write(ctx, &added); err != nil {
+		if m.leaks {
+			m.lines = append(m.lines, added...)
+		}
 		return &backends.Error{Class: backends.ErrRefused, Err: err}
 	}
 	err := do()
