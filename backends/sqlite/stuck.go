@@ -10,7 +10,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/stable/hint"
-	"github.com/goferry/goferry/internal/stable/lazy"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -84,8 +83,9 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 		return err
 	}
 	began := time.Now()
-	limited := lazy.WithDeadline(ctx, began.Add(limit))
-	defer limited.Cancel()
+	limited, cancel := context.WithCancel(ctx) // Not a deadline, of which projected.InTx would give the view half.
+	defer cancel()
+	defer time.AfterFunc(limit, cancel).Stop()
 	if err = view(limited); err == nil {
 		s.suspects.Clear(key)
 		return nil
@@ -98,7 +98,7 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 		s.suspects.Suspect(key, 0)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && s.pending.Load() > 1 {
-		s.charge(debtor, took)
+		s.charge(debtor, min(took, limit)) // Or a view that ignores its context would be paused long after it works again.
 	}
 	return err
 }
