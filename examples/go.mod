@@ -5,9 +5,9 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
+	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
 	github.com/goferry/goferry/backends/sheets v0.0.0
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226152440-2e2cf80da6a9
 	github.com/sourcegraph/conc v0.3.0
 	google.golang.org/api v0.315.0
 )

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
+	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
 	modernc.org/sqlite v1.62.0
 )
 

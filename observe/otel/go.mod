@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226021514-87e48e5b93ea
+	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226152440-2e2cf80da6a9
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 

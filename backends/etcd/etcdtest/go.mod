@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089
+	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261226152440-2e2cf80da6a9
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )

@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261226091443-d43513f86d99
+	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
@@ -22,10 +22,10 @@ require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261225102105-83e80becc089 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226054551-fc855896d8b9
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261226102706-440ca3663005 // indirect
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226021514-87e48e5b93ea // indirect
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261226152440-2e2cf80da6a9 // indirect
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261226152440-2e2cf80da6a9 // indirect
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226152440-2e2cf80da6a9 // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
