@@ -61,8 +61,8 @@ func TestClosed(t *testing.T) {
 func TestDefaults(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ config, want Config }{
-		{Config{}, Config{Durability: Full, BusyTimeout: 5 * time.Second, Readers: 4, MaxGroup: 256, LegacyKind: "default"}},
-		{Config{Durability: Relaxed, BusyTimeout: time.Second, Readers: 2, MaxGroup: 3, LegacyKind: "old"}, Config{Durability: Relaxed, BusyTimeout: time.Second, Readers: 2, MaxGroup: 3, LegacyKind: "old"}},
+		{Config{}, Config{Durability: Full, BusyTimeout: 5 * time.Second, Readers: 4, MaxGroup: 256, ViewTimeout: time.Second, LegacyKind: "default"}},
+		{Config{Durability: Relaxed, BusyTimeout: time.Second, Readers: 2, MaxGroup: 3, ViewTimeout: time.Minute, LegacyKind: "old"}, Config{Durability: Relaxed, BusyTimeout: time.Second, Readers: 2, MaxGroup: 3, ViewTimeout: time.Minute, LegacyKind: "old"}},
 	} {
 		if got, err := tt.config.withDefaults(); got != tt.want || err != nil {
 			t.Errorf("%+v: got %+v, %v, want %+v", tt.config, got, err, tt.want)
