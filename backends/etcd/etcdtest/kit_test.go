@@ -23,6 +23,8 @@ type (
 func newNameViews(db *etcd.DB) *views { return storetest.OfNames(db.Kind("test")) }
 func newNameRows(db *etcd.DB) *rows   { return storetest.OfNamesInRows(db.Kind("test")) }
 
+func anyBytes(_ string, n int) string { return sim.AnyBytes(n) }
+
 // TestKit runs the kit of the sim package.
 func TestKit(t *testing.T) {
 	t.Parallel()
@@ -67,7 +69,7 @@ type prefix[R any] struct {
 
 func (p prefix[R]) tell(kit *sim.ContractKit[R]) *sim.ContractKit[R] {
 	again := func(t *testing.T, _ R) R { return p.open(t) }
-	kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
+	kit.Input = anyBytes
 	kit.SecondHandle, kit.Reopen = again, again
 	kit.Server.Address = func(*testing.T) string { return p.cluster.Endpoints()[0] }
 	kit.Server.Dial = func(t *testing.T, address string) R { return p.on(t, address) }

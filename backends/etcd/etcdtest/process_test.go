@@ -52,7 +52,9 @@ func beWriter(dir string) error {
 	if err != nil {
 		return err
 	}
-	return sim.ForRowStore(nil, (*rows).Rows).WriteForever(newNameRows(db))
+	kit := sim.ForRowStore(nil, (*rows).Rows)
+	kit.Input = anyBytes
+	return kit.WriteForever(newNameRows(db))
 }
 
 // processes is a cluster whose nodes run in a process each, so that SIGKILL can kill them.
