@@ -82,21 +82,23 @@ func TestModes(t *testing.T) {
 
 func viewKit(open func(*testing.T) *views) *sim.ContractKit[*views] {
 	kit := sim.ForViewStore(open, (*views).View)
-	kit.Key = sim.AnyText // Keys must be UTF-8.
+	kit.Key, kit.Input = sim.AnyText, anyBytes // Keys must be UTF-8.
 	return kit
 }
 
 func rowKit(open func(*testing.T) *rows) *sim.ContractKit[*rows] {
 	kit := sim.ForRowStore(open, (*rows).Rows)
-	kit.Key = sim.AnyText
+	kit.Key, kit.Input = sim.AnyText, anyBytes
 	return kit
 }
 
 func logKit(open func(*testing.T) *logs) *sim.LogKit[*logs] {
 	kit := sim.ForLogStore(open)
-	kit.Key = sim.AnyText
+	kit.Key, kit.Input = sim.AnyText, anyBytes
 	return kit
 }
+
+func anyBytes(_ string, n int) string { return sim.AnyBytes(n) }
 
 // schema has what is needed to open the stores of a kit. They share one schema of a database,
 // because a kit never uses a key twice.
