@@ -81,7 +81,7 @@ func TestL122Recovery(t *testing.T) {
 				b.Queue("rows", insertRow())
 			}
 			if hanging.Load() && isolation.Hangs(entries[0].Key) {
-				b.Queue("rows", mongo.NewDeleteOneModel().SetFilter(bson.M{"_id": "hang", "$where": "sleep(6000); return false"}))
+				b.Queue("rows", mongo.NewDeleteOneModel().SetFilter(bson.M{"_id": "hang", "$where": "if (this.on) sleep(6000); return false"}))
 			}
 			return nil
 		}),
@@ -101,7 +101,15 @@ func TestL122Recovery(t *testing.T) {
 				})
 				return func() { unlock(); locking.Wait() }
 			},
-			"hanging view": isolation.Switch(&hanging),
+			"hanging view": func() func() { // The server knows when it ends, because the store repeats queued writes.
+				set := func(on bool) {
+					hanging.Store(on)
+					_, err := rows.UpdateByID(t.Context(), "hang", bson.M{"$set": bson.M{"on": on}})
+					check(t, err)
+				}
+				set(true)
+				return func() { set(false) }
+			},
 			"slow commits": func() func() {
 				command(t, direct.admin(), `{"configureFailPoint": "failCommand", "mode": "alwaysOn",
 					"data": {"appName": %q, "failCommands": ["commitTransaction"], "blockConnection": true, "blockTimeMS": 600}}`, h.database.Name())
