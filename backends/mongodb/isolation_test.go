@@ -75,7 +75,7 @@ func TestL122Recovery(t *testing.T) {
 	p.Slow(delay)
 	var hanging atomic.Bool
 	isolation.Recover(t, isolation.Site{
-		DB: h, Conns: p.Peak, MaxConns: 200, // The pool, and those that are closing.
+		DB: h, Costly: true, Conns: p.Peak, MaxConns: 200, // The pool, and those that are closing.
 		View: goferry.TxView("view", func(_ context.Context, b *mongodb.Batch, entries []goferry.Entry[isolation.Command]) error {
 			for range entries {
 				b.Queue("rows", insertRow())

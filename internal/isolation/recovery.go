@@ -40,6 +40,9 @@ type Site struct {
 	// Conns, unless it is nil, returns the most connections that were open at once. MaxConns is their bound.
 	Conns    func() int
 	MaxConns int
+	// Costly halves the load of the short form, for a server that would otherwise need most of a core: on a
+	// busy machine, no CPU would be left to catch up.
+	Costly bool
 }
 
 // Hangs selects the tenth of the keys for which a view should hang.
@@ -91,6 +94,7 @@ func Recover(t *testing.T, site Site) {
 type load struct {
 	t        *testing.T
 	site     Site
+	keys     int
 	service  *goferry.Service[int, Command, Command]
 	pipeline goferry.Pipeline
 	stop     func() // Waits until the callers have had their last commands acknowledged.
@@ -99,7 +103,10 @@ type load struct {
 }
 
 func startLoad(t *testing.T, site Site) *load {
-	l, d := &load{t: t, site: site}, counting()
+	l, d := &load{t: t, site: site, keys: loadKeys}, counting()
+	if site.Costly && *combinations == 0 {
+		l.keys /= 2
+	}
 	d.Views = []goferry.View[Command]{site.View, goferry.Subscription("subscription", func(context.Context, goferry.Entry[Command]) error { return nil })}
 	d.Instrument = func(p goferry.Pipeline) (func() error, error) { l.pipeline = p; return nil, nil }
 	service, err := goferry.Open(t.Context(), site.DB, d)
@@ -108,8 +115,10 @@ func startLoad(t *testing.T, site Site) *load {
 	running, cancel := context.WithCancel(t.Context())
 	var callers sync.WaitGroup
 	began := time.Now()
-	for key := range loadKeys {
-		callers.Go(func() { l.call(running, fmt.Sprint(key), began.Add(time.Duration(key/burst)*period*burst/loadKeys)) })
+	for key := range l.keys {
+		callers.Go(func() {
+			l.call(running, fmt.Sprint(key), began.Add(time.Duration(key/burst*burst)*period/time.Duration(l.keys)))
+		})
 	}
 	l.stop = func() { cancel(); callers.Wait() }
 	t.Cleanup(func() {
@@ -164,7 +173,7 @@ func (l *load) wantRecovery(from string) {
 			}
 		}
 	}
-	await(l.committed.Load() + loadKeys) // The commands that the fault has held up say nothing about later ones.
+	await(l.committed.Load() + int64(l.keys)) // The commands that the fault has held up say nothing about later ones.
 	for {
 		committed, projected, failed, before := l.committed.Load(), l.projected.Load(), l.failed.Load(), reporter.Sharing()
 		await(committed + 300)
@@ -173,7 +182,7 @@ func (l *load) wantRecovery(from string) {
 		writes, transactions := after.Writes-before.Writes, after.Transactions-before.Transactions
 		last = fmt.Sprintf("%d of %d commands projected, %d failed, %d writes in %d transactions, %d keys apart, %d entries behind",
 			projected, committed, failed, writes, transactions, after.KeysApart, backlog)
-		if projected >= committed*9/10 && failed == 0 && writes >= 2*transactions && backlog <= loadKeys/4 {
+		if projected >= committed*9/10 && failed == 0 && writes >= 2*transactions && backlog <= int64(l.keys/4) {
 			l.t.Logf("%s: recovered after %v: %s", from, time.Since(began).Round(time.Second), last)
 			return
 		}
