@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry v0.0.0-20261226155319-1317b59bf259
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

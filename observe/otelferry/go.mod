@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otelferry
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry v0.0.0-20261226155319-1317b59bf259
 	go.opentelemetry.io/otel v1.47.0
 	go.opentelemetry.io/otel/metric v1.47.0
 	go.opentelemetry.io/otel/trace v1.47.0
