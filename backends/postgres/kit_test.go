@@ -82,23 +82,22 @@ func TestModes(t *testing.T) {
 
 func viewKit(open func(*testing.T) *views) *sim.ContractKit[*views] {
 	kit := sim.ForViewStore(open, (*views).View)
-	kit.Key, kit.Input = sim.AnyText, anyBytes // Keys must be UTF-8.
+	kit.Key = sim.AnyText // Keys must be UTF-8. Inputs are only in bodies, and may be any bytes.
+	kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
 	return kit
 }
 
 func rowKit(open func(*testing.T) *rows) *sim.ContractKit[*rows] {
 	kit := sim.ForRowStore(open, (*rows).Rows)
-	kit.Key, kit.Input = sim.AnyText, anyBytes
+	kit.Key = sim.AnyText
 	return kit
 }
 
 func logKit(open func(*testing.T) *logs) *sim.LogKit[*logs] {
 	kit := sim.ForLogStore(open)
-	kit.Key, kit.Input = sim.AnyText, anyBytes
+	kit.Key = sim.AnyText
 	return kit
 }
-
-func anyBytes(_ string, n int) string { return sim.AnyBytes(n) }
 
 // schema has what is needed to open the stores of a kit. They share one schema of a database,
 // because a kit never uses a key twice.

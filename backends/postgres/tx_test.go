@@ -108,7 +108,7 @@ type shownView = projected.LogView[*shownLogs, string, string, backends.Log[int,
 
 func shownKit(open func(*testing.T) *shownLogs, view shownView) *sim.LogKit[*shownLogs] {
 	kit := sim.ForLogView(open, view, (*shownLogs).shown)
-	kit.Key, kit.Input = sim.AnyText, anyBytes
+	kit.Key = sim.AnyText
 	return kit
 }
 
