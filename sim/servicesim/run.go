@@ -314,9 +314,9 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 				return due
 			}
 		}
-	}
-	if err := r.readAll(p); err != nil {
-		r.fail(answered, "%v", err)
+		if err := r.readAll(p); err != nil { // Reading takes time, in which retention may append an entry.
+			r.fail(answered, "%v", err)
+		}
 	}
 	return r.checkDeliveries(idleAt)
 }
