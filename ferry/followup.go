@@ -24,7 +24,8 @@ import (
 //
 // All of this needs a positive Config.StallAfter.
 const (
-	hangAfter     = 5 * time.Second // A follow-up that fails or is abandoned after this long has hung.
+	hangAfter     = 5 * time.Second  // A follow-up that fails or is abandoned after this long has hung.
+	hangMemory    = 25 * time.Second // A key that is idle for so long after a hang waits for its view again.
 	hangStreak    = 8
 	probePatience = 100 * time.Millisecond
 	maxDetached   = 2048 // With so many, all calls skip their follow-ups.
@@ -119,7 +120,7 @@ func (f *Ferry[K, I, O]) startFollowUp(c *callContext[K, I, O], u *followUp) (ke
 	case len(f.detached) >= maxDetached:
 		return key, false, true
 	}
-	c.followUp, u.turn, u.probe = u, s.turn, s.turn == 0 && (f.hangs >= hangStreak || s.hung)
+	c.followUp, u.turn, u.probe = u, s.turn, s.turn == 0 && (f.hangs >= hangStreak || u.began < s.hungUntil)
 	if s.turn > 0 {
 		f.setbacks.set(key, setback{limit: s.limit})
 	}
@@ -204,12 +205,12 @@ func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp
 		return true
 	case !failed:
 		f.hangs = 0
-		if s.hung || s.turn > 0 {
+		if s.hungUntil > 0 || s.turn > 0 {
 			f.setbacks.set(key, setback{limit: s.limit})
 		}
 	case u.lost:
 	case took >= hangAfter || expired && took >= f.cfg.StallAfter:
-		f.setbacks.set(key, setback{limit: s.limit, hung: true})
+		f.setbacks.set(key, setback{limit: s.limit, hungUntil: u.began + took + hangMemory})
 		if !u.probe {
 			f.hangs++
 		}

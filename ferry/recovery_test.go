@@ -232,6 +232,7 @@ func TestL121RecoveryOfBusyPipelines(t *testing.T) {
 		"a transaction overruns":   {Keys: 1, Rate: 5, Latency: ms, View: ms, InTx: true, Fault: "deaf", Lasts: 40 * s},
 		"a view hangs once":        {Keys: 1, Rate: 50, Deadline: 5 * s, Latency: 5 * ms, View: 150 * ms, Fault: "hang", Lasts: 6 * s},
 		"every view hangs":         {Keys: 20, Rate: 50, Deadline: 5 * s, Latency: 5 * ms, View: 150 * ms, Fault: "hang", Lasts: 40 * s},
+		"idle keys have hung":      {Config: ferry.Config{BatchTimeout: 2 * s}, Keys: 200, Rate: 5, Latency: 5 * ms, View: 150 * ms, Fault: "hang", Lasts: 40 * s},
 		"slow calls time out":      {Config: ferry.Config{BatchTimeout: 2 * s}, Keys: 1, Rate: 50, Deadline: 5 * s, Latency: 300 * ms, Fault: "outage", Lasts: 15 * s},
 	} {
 		for _, l.Config.StallAfter = range []time.Duration{0, 250 * ms} {

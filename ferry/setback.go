@@ -9,9 +9,9 @@ import (
 // setback is what a ferry remembers about a key after a timeout. It is not part of the lane, which
 // disappears when all its callers have failed and back off.
 type setback struct {
-	limit int           // inputs per batch, 0 for Config.MaxBatch
-	hung  bool          // the last follow-up hung
-	turn  time.Duration // how long the next follow-up keeps the key's commits waiting: see attemptFailed
+	limit     int           // inputs per batch, 0 for Config.MaxBatch
+	hungUntil time.Duration // The last follow-up hung, so until then the next is a probe.
+	turn      time.Duration // how long the next follow-up keeps the key's commits waiting: see attemptFailed
 }
 
 const (
