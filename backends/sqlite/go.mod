@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226161841-2e996ba9108c
+	github.com/goferry/goferry v0.0.0-20261226162715-9ee8585398fe
 	modernc.org/sqlite v1.62.0
 )
 

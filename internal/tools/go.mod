@@ -10,7 +10,7 @@ tool (
 )
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226161841-2e996ba9108c
+	github.com/goferry/goferry v0.0.0-20261226162715-9ee8585398fe
 	golang.org/x/exp v0.0.0-20251219203646-944ab1f22d93
 	golang.org/x/mod v0.42.0
 	golang.org/x/sync v0.25.0
