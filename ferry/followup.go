@@ -209,7 +209,7 @@ func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp
 			f.setbacks.set(key, setback{limit: s.limit})
 		}
 	case u.lost:
-	case took >= hangAfter || expired && took >= f.cfg.StallAfter:
+	case took >= hangAfter || expired && took >= f.cfg.StallAfter || u.began < s.hungUntil:
 		f.setbacks.set(key, setback{limit: s.limit, hungUntil: u.began + took + hangMemory})
 		if !u.probe {
 			f.hangs++
