@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261226162715-9ee8585398fe
+	github.com/goferry/goferry v0.0.0-20261226163113-27bc331373f3
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
