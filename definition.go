@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/jsonvalue"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/service/relay"
 )
 
 // Store returns the logs of s.

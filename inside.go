@@ -1,11 +1,11 @@
 package goferry
 
-import "github.com/goferry/goferry/internal/inside"
+import "github.com/goferry/goferry/internal/service/introspect"
 
 type anyDefinition interface{ inside() (any, error) }
 
 func init() {
-	inside.Of = func(definition any) (any, error) { return definition.(anyDefinition).inside() }
+	introspect.Of = func(definition any) (any, error) { return definition.(anyDefinition).inside() }
 }
 
 func (d Definition[S, C, E]) inside() (any, error) {
@@ -13,7 +13,7 @@ func (d Definition[S, C, E]) inside() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return inside.Definition[Definition[S, C, E], Entry[E], S, C, E]{
+	return introspect.Definition[Definition[S, C, E], Entry[E], S, C, E]{
 		Name: d.name, Routes: m.routes(), Decide: d.decide, Evolve: d.evolve, EncodeCommand: m.commands.encode, EncodeEvent: m.events.encode,
 		DecodeCommand: m.commands.decode, DecodeState: m.decodeState, DecodeEntry: m.decode.entry,
 		WithDecide: func(decide func(S, C) ([]E, error)) Definition[S, C, E] {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/retention"
+	"github.com/goferry/goferry/internal/service/retention"
 )
 
 // origin lets a delivery prove that its message was not applied and then forgotten: see docs/adr/0097.

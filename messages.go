@@ -8,7 +8,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/service/relay"
 )
 
 // Message is a command from one key of a service to another: see [Definition].Messages. It is

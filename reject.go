@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/route"
+	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 

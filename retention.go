@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/pace"
-	"github.com/goferry/goferry/internal/retention"
+	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/service/retention"
 )
 
 // Retention removes old entries and IDs in the background. The zero value keeps everything.

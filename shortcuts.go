@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/heads"
+	"github.com/goferry/goferry/internal/service/heads"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 

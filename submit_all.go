@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/callctx"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/fair"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/schedule"
 )
 

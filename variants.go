@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/isolate"
-	"github.com/goferry/goferry/internal/jsonvalue"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
 // variants encodes commands or events. A concrete T is its own only variant, named "".
@@ -48,7 +48,7 @@ func newVariants[T any](field string, samples map[string]T, l limit) (variants[T
 		if other, taken := v.byType[t]; taken {
 			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other.name, name)
 		}
-		c := &variant[T]{codec.JSONVariant(sample), name, isolate.IsFlat(t), jsonvalue.AlwaysPreserved(t)}
+		c := &variant[T]{codec.JSONVariant(sample), name, deepcopy.IsFlat(t), jsonvalue.AlwaysPreserved(t)}
 		v.byType[t], v.byName[name] = c, c
 	}
 	return v, nil

@@ -55,7 +55,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pace"
+	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // Ferry carries inputs to a call in batches, in one lane for each key. Make one with [PerKey] or

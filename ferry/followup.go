@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // A follow-up is what a call does after its commit: the projection of a view. It runs in its own

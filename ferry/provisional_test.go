@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // L10: if a call does not return in time, its callers get what it has told before.

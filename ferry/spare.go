@@ -3,7 +3,7 @@ package ferry
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // enqueueSpare queues inputs under one lock, so that no batch starts with only the first of them. It

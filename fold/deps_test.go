@@ -13,6 +13,6 @@ func TestImports(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", ".").Output()
 	assert.Must(t, err)
-	want := []string{"github.com/goferry/goferry/failure", "github.com/goferry/goferry/internal/callctx", "github.com/goferry/goferry/schedule", "github.com/goferry/goferry/fold"}
+	want := []string{"github.com/goferry/goferry/failure", "github.com/goferry/goferry/internal/pipeline/callctx", "github.com/goferry/goferry/schedule", "github.com/goferry/goferry/fold"}
 	assert.EqualSlices(t, strings.Fields(string(out)), want)
 }

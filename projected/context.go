@@ -3,7 +3,7 @@ package projected
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/pace"
+	"github.com/goferry/goferry/internal/pipeline/pace"
 )
 
 // sweeping is what a sweeper passes in the context to the functions that it runs. Outside a sweeper

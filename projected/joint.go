@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 // ErrBehind means that a view has advanced but still has a backlog, because the work of one call or
@@ -82,7 +82,7 @@ func (v LogView[R, K, ID, L]) Strict() LogView[R, K, ID, L] {
 
 // copied returns a copy of value for the function of a view.
 func copied[T any](value T) T {
-	value, _ = isolate.Copy(value)
+	value, _ = deepcopy.Copy(value)
 	return value
 }
 

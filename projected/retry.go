@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/internal/stall"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 )
 
 // pollsPerRound is how many keys in backoff a round reads to find an operator's retry request. More
@@ -46,6 +46,6 @@ func (b *bound[R, E, K, I, ID, S, O]) retryRequested(ctx context.Context, key K,
 	log, ok := any(&record).(checkpointed)
 	return ok && slices.ContainsFunc(views, func(view string) bool {
 		mark, _ := log.Mark(view)
-		return stall.HasRetry(mark.Stall)
+		return operator.HasRetry(mark.Stall)
 	}), nil
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/fair"
-	"github.com/goferry/goferry/internal/pace"
+	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/internal/callctx"
-	"github.com/goferry/goferry/internal/fair"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 // ErrLeftOut means that a view made by [Tail] or [InTx] has skipped an entry after a permanent
@@ -52,7 +52,7 @@ func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, 
 		panic("projected: Tail: put is nil")
 	}
 	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
-		own, _ := isolate.CopyAll(rows)
+		own, _ := deepcopy.CopyAll(rows)
 		errs := put(p.env, ctx, p.key, own)
 		if len(errs) != len(rows) {
 			return nil, &CountError{Key: p.key, Got: len(errs), Want: len(rows)}

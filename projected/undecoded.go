@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/undecoded"
+	"github.com/goferry/goferry/internal/pipeline/undecoded"
 )
 
 // mover is the part of a log store that writes checkpoints.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/jsonvalue"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
 // JSON returns a codec that stores a T as encoding/json writes it. It refuses types and values that

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // moveOrRepair is MoveMarkWith, unless the move changes nothing and ctx asks for a repair.

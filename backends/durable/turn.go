@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // readInTurn calls read, which reports whether key is contended. For a fold on such a key, the last

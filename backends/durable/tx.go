@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // CommitWith is Commit that also projects the new entries into view, in the same transaction. It is

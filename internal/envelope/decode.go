@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/internal/jsonvalue"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
 // The deepest nesting of a user's value in each position. The envelope takes the remaining levels

@@ -10,8 +10,8 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/callctx"
-	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -55,7 +55,7 @@ func (v Value) Equal(other Value) bool { return v.Type == other.Type && v.Data =
 // Entry is the result of one command. A compensation has no command, and an entry that was added only
 // to store a state has no events either. Builds ignore fields that they do not know.
 type Entry struct {
-	_ isolate.Immutable `json:"-"`
+	_ deepcopy.Immutable `json:"-"`
 
 	Time      int64     `json:"time"` // Unix microseconds
 	From      string    `json:"from,omitempty"`

@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/retention"
-	"github.com/goferry/goferry/internal/stall"
+	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/service/retention"
 )
 
 // A build that generates another ID applies a redelivered command twice, and one that uses another
@@ -37,9 +37,9 @@ func TestGeneratedNames(t *testing.T) {
 		"namespace of timers":       envelope.TimersOf("orders"),
 		"the same, for a long name": envelope.TimersOf(strings.Repeat("abcdefgh", 8)),
 		"namespace of retention":    retention.Namespace,
-		"request to retry":          stall.WithRetry("cause"),
-		"request to reject all":     stall.RejectAll("reason"),
-		"request to reject":         stall.Reject("reason"),
+		"request to retry":          operator.WithRetry("cause"),
+		"request to reject all":     operator.RejectAll("reason"),
+		"request to reject":         operator.Reject("reason"),
 	}
 	golden, err := os.ReadFile("testdata/names.txt")
 	assert.Must(t, err)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/inside"
-	"github.com/goferry/goferry/internal/route"
+	"github.com/goferry/goferry/internal/service/introspect"
+	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim/internal/picture"
 )
@@ -38,13 +38,13 @@ type Kit[S, C, E any] struct {
 	definition goferry.Definition[S, C, E]
 	commands   *rapid.Generator[C]
 	generated  bool // It comes from nextVersion, so its Migrate is not the user's.
-	inside     inside.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E]
+	inside     introspect.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E]
 }
 
 // For returns the kit of a definition, and panics if that is invalid. commands may be nil if other kits
 // send all commands. The definition's views run too, so leave out those that need a database.
 func For[S, C, E any](definition goferry.Definition[S, C, E], commands *rapid.Generator[C]) *Kit[S, C, E] {
-	parts := must(inside.Of(definition)).(inside.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E])
+	parts := must(introspect.Of(definition)).(introspect.Definition[goferry.Definition[S, C, E], goferry.Entry[E], S, C, E])
 	return &Kit[S, C, E]{Keys: []string{"a", "b", "c"}, definition: definition, commands: commands, inside: parts}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 // law is an invariant, and the likely mistake if it is broken. One mistake may break several, so the
@@ -180,13 +180,13 @@ func (k *Kit[S, C, E]) checkJSON(r *run, log []record) {
 	for _, rec := range log {
 		command, err := k.inside.DecodeCommand(rec.Entry.Command)
 		decide := func(state S) string {
-			state, _ = isolate.Copy(state)
+			state, _ = deepcopy.Copy(state)
 			return k.showResult(k.inside.Decide(state, command))
 		}
 		always := func(state S, result string) bool { // decide may be random, and have few results.
 			return !slices.ContainsFunc(slices.Repeat([]S{state}, 32), func(s S) bool { return decide(s) != result })
 		}
-		if _, copied := isolate.Copy(kept); err == nil && copied && !reflect.DeepEqual(stored, kept) {
+		if _, copied := deepcopy.Copy(kept); err == nil && copied && !reflect.DeepEqual(stored, kept) {
 			if got, want := decide(stored), decide(kept); got != want && always(stored, got) && always(kept, want) {
 				r.fail(storable, "%v: without JSON the state would be %+v, and the result %s", rec, kept, want)
 			}

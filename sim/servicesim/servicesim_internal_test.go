@@ -17,7 +17,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/callctx"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 func TestMain(m *testing.M) {

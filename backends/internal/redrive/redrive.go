@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stall"
-	"github.com/goferry/goferry/internal/undecoded"
+	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/pipeline/undecoded"
 )
 
 // Unpark returns the move that reopens the parked entries among left, in a log of this length. It
@@ -29,8 +29,8 @@ func Unpark(mark backends.Mark, left []backends.Left, length int64) *backends.Mo
 func Retry(mark backends.Mark, left []backends.Left, length int64) *backends.Move {
 	move := &backends.Move{Shown: mark.Shown}
 	// Every write of a checkpoint looks like another process at work, so repeating a request would delay it.
-	if mark.Stall != "" && mark.Stall != undecoded.Stall && !stall.HasRetry(mark.Stall) {
-		move.Stall = stall.WithRetry(mark.Stall)
+	if mark.Stall != "" && mark.Stall != undecoded.Stall && !operator.HasRetry(mark.Stall) {
+		move.Stall = operator.WithRetry(mark.Stall)
 	} else if len(left) == 0 {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stall"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 )
 
 // Routed reports whether view delivers the commands of a route, or timers.
@@ -47,9 +47,9 @@ func (e Entry) RequestRejection(ctx context.Context, view, reason string) error 
 			return err
 		}
 		mark, _ := log.Mark(view)
-		move := backends.Move{Shown: mark.Shown, Stall: stall.Reject(reason), Age: backends.KeepAge}
+		move := backends.Move{Shown: mark.Shown, Stall: operator.Reject(reason), Age: backends.KeepAge}
 		if e.Offset == All && mark.Stall != "" && (Routed(view) || view == View) {
-			move.Stall = stall.RejectAll(reason)
+			move.Stall = operator.RejectAll(reason)
 		} else if !Routed(view) || mark.Stall == "" || mark.Shown != e.Offset {
 			return fmt.Errorf("%w: no route or timer of %s is stuck at offset %d in %q", backends.ErrInvalid, failure.Quote(e.Key), e.Offset, view)
 		}

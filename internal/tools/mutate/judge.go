@@ -28,13 +28,13 @@ type suite struct {
 
 // elsewhere lists, for packages whose laws are tested in other packages too, the suites of these.
 var elsewhere = map[string][]suite{
-	".":                {{"observe/otelferry", nil}},
-	"backends":         {{"backends/memory", nil}, {"backends/durable", nil}},
-	"backends/durable": {{"backends/sqlite", nil}},
-	"fold":             {{"projected", nil}, worlds("fold")},
-	"projected":        {worlds("fold"), worlds("logs")},
-	"ferry":            {worlds("lanes")},
-	"internal/relay":   {{".", nil}},
+	".":                      {{"observe/otelferry", nil}},
+	"backends":               {{"backends/memory", nil}, {"backends/durable", nil}},
+	"backends/durable":       {{"backends/sqlite", nil}},
+	"fold":                   {{"projected", nil}, worlds("fold")},
+	"projected":              {worlds("fold"), worlds("logs")},
+	"ferry":                  {worlds("lanes")},
+	"internal/service/relay": {{".", nil}},
 
 	"internal/stable/share": {{"backends/durable/group", nil}},
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 // AlwaysPreserved reports whether every value of t that codec.JSON encodes is decoded unchanged.
@@ -82,7 +82,7 @@ func (c compiler) compile(t reflect.Type, omittable bool) check {
 	case t == reflect.TypeFor[json.Number](), omittable && hasAny(t, zeroers):
 		return never
 	case hasAny(t, hooks):
-		if !isolate.IsFlat(t) || kind == reflect.Float32 || kind == reflect.Float64 { // Equality would miss aliases and signs.
+		if !deepcopy.IsFlat(t) || kind == reflect.Float32 || kind == reflect.Float64 { // Equality would miss aliases and signs.
 			return never
 		}
 		return decodesEqual

@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/fair"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

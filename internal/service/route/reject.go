@@ -11,9 +11,9 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/stable/stuck"
-	"github.com/goferry/goferry/internal/stall"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -27,7 +27,7 @@ func (r *Router) Rejectable(view envelope.View, mail relay.Mail) envelope.View {
 	project := view.Project
 	view.Project = func(store envelope.Store, ctx context.Context, key string, log envelope.Log) (projected.Projection[string], error) {
 		mark, _ := log.Mark(view.Name)
-		reason, all, requested := stall.Rejection(mark.Stall)
+		reason, all, requested := operator.Rejection(mark.Stall)
 		if !requested {
 			return project(store, ctx, key, log)
 		} else if !all {

@@ -1,6 +1,6 @@
-// Package isolate copies the values that are passed to views, so that a view which modifies its
+// Package deepcopy copies the values that are passed to views, so that a view which modifies its
 // arguments affects neither the log nor another view.
-package isolate
+package deepcopy
 
 import (
 	"reflect"

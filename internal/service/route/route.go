@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

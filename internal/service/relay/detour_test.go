@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
-	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/service/relay"
 )
 
 var errBroken = errors.New("broken")

@@ -1,6 +1,6 @@
-// Package stall encodes an operator's retry request in the stall of a checkpoint, where the sweepers
+// Package operator encodes an operator's retry request in the stall of a checkpoint, where the sweepers
 // of every process can read it. The next attempt clears or replaces the stall, and the request with it.
-package stall
+package operator
 
 import "strings"
 

@@ -12,7 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/goferry/goferry/internal/jsonvalue"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
 type (

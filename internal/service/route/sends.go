@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/relay"
+	"github.com/goferry/goferry/internal/service/relay"
 )
 
 // Stamp runs the rules for a row that is about to be committed, and stores their result in its entry.

@@ -14,8 +14,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/fair"
-	"github.com/goferry/goferry/internal/pace"
+	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/fair"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
 // delivery is the store as one projection of a relay sees it. It tracks the checkpoint, whose fence

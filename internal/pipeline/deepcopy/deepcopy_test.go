@@ -1,4 +1,4 @@
-package isolate_test
+package deepcopy_test
 
 import (
 	"io"
@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry/internal/isolate"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 type embedded struct{ Bytes []byte }
@@ -33,7 +33,7 @@ func sample() *node {
 func TestCopySharesNothing(t *testing.T) {
 	t.Parallel()
 	original := sample()
-	got, complete := isolate.Copy(original)
+	got, complete := deepcopy.Copy(original)
 	if !complete || !reflect.DeepEqual(got, original) || got.Next != got {
 		t.Fatalf("complete is %v, want an equal copy with its own cycle", complete)
 	}
@@ -48,7 +48,7 @@ func TestCopySharesNothing(t *testing.T) {
 func TestCopyReportsWhatStaysShared(t *testing.T) {
 	t.Parallel()
 	for _, value := range []any{big.NewInt(7), *big.NewInt(7), io.EOF, make(chan int), map[*int]int{new(1): 1}, struct{ m map[int]int }{map[int]int{}}} {
-		if got, complete := isolate.Copy(value); complete || !reflect.DeepEqual(got, value) {
+		if got, complete := deepcopy.Copy(value); complete || !reflect.DeepEqual(got, value) {
 			t.Errorf("%T: got %v, complete %v, want an equal and incomplete copy", value, got, complete)
 		}
 	}
@@ -57,11 +57,11 @@ func TestCopyReportsWhatStaysShared(t *testing.T) {
 func TestCopySharesImmutableValues(t *testing.T) {
 	t.Parallel()
 	type frozen struct {
-		_     isolate.Immutable
+		_     deepcopy.Immutable
 		Bytes []byte
 	}
 	original := []*frozen{{Bytes: []byte("a")}}
-	if got, complete := isolate.Copy(original); !complete || got[0] != original[0] || &got[0] == &original[0] {
+	if got, complete := deepcopy.Copy(original); !complete || got[0] != original[0] || &got[0] == &original[0] {
 		t.Errorf("complete is %v, want a new slice of the same pointers", complete)
 	}
 }

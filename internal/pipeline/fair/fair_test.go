@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/goferry/goferry/internal/fair"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
 func TestHangingOperationsAreBounded(t *testing.T) {

@@ -1,9 +1,9 @@
-// Package inside gives package servicesim the unexported parts of a goferry.Definition.
-package inside
+// Package introspect gives package servicesim the unexported parts of a goferry.Definition.
+package introspect
 
 import (
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/route"
+	"github.com/goferry/goferry/internal/service/route"
 )
 
 // Definition is the inside of a goferry.Definition of type D, whose entries have the type Entry.
