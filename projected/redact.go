@@ -36,7 +36,7 @@ var (
 // Redact returns the text of a view's error on one line, without the driver messages that may quote
 // row values. It recognizes those of pgx, lib/pq, database/sql, MySQL and MongoDB writes, and keeps all
 // other text. The causes of stalls and of skipped or parked work are redacted before they are stored.
-// Use Redact for causes that earlier releases have stored, and for errors that you log.
+// Use Redact for errors that you log, and for stored causes that may not have been redacted.
 func Redact(text string) string {
 	text = postgresError.ReplaceAllStringFunc(text, func(message string) string {
 		if harmlessError.MatchString(message) {

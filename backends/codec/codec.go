@@ -92,7 +92,7 @@ func hasText[K any]() bool {
 //
 // Its Decode returns an error for a text that Encode would write differently, such as "007" for the
 // number 7. This holds only if Stored is comparable, as string is. Bytes are not checked, because
-// an earlier release may have encoded the same body differently.
+// another build may have encoded the same body differently.
 func Checked[T, Stored any](c Codec[T, Stored]) Codec[T, Stored] {
 	canonical := reflect.TypeFor[Stored]().Comparable()
 	return Codec[T, Stored]{

@@ -34,7 +34,7 @@ type Config struct {
 	// MaxRequestBytes must be the --max-request-bytes of the servers, or less. Default 1.5 MiB, as
 	// that of the servers.
 	MaxRequestBytes int
-	// LegacyKind is the kind that gets the records of release 38d6b10, which had no kinds, and the
+	// LegacyKind is the kind that gets the records written before kinds existed, and the
 	// kind that [New] and [NewRows] use. The first [Open] that finds such records stores the name;
 	// a later one that names another kind fails. Default: the stored name, or [DefaultKind].
 	LegacyKind string

@@ -72,15 +72,15 @@
 //
 // The prefix is configurable. NAME and ID are URL-escaped, so they may hold any bytes.
 //
-// Release 38d6b10 had no KIND in its keys. [Open] assigns them to Config.LegacyKind with one write
-// to goferry/format, and they stay in place. Under such a prefix the kinds r, p, x and v are stored
+// Legacy keys have no KIND (see docs/upgrading.md). [Open] assigns them to Config.LegacyKind with one
+// write to goferry/format, and they stay in place. Under such a prefix the kinds r, p, x and v are stored
 // as ~r, ~p, ~x and ~v.
 //
 // # Requirements
 //
 // The servers must run etcd 3.5.5 or later. The user needs read and write access to the prefix, but
 // not the root role. A user who may not read goferry/format gets no format check and does not see
-// the keys of 38d6b10.
+// legacy keys.
 //
 // # Test coverage
 //

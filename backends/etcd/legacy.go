@@ -11,7 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// DefaultKind is the kind that has the records written before kinds existed (release 38d6b10),
+// DefaultKind is the kind that has the records written before kinds existed,
 // unless Config.LegacyKind names another.
 const DefaultKind = "default"
 

@@ -40,9 +40,9 @@ const minServer = 12
 // number of processes may call it at once: one does it, and the others wait for that. If the tables
 // have a later version, Migrate fails with [ErrSchema].
 //
-// Writers of release b655c3e or later may keep running: they pause while the tables change. If
+// Writers may keep running: they pause while the tables change. If
 // another session keeps a table locked, as a backup does, Migrate waits until ctx ends and lets
-// writes continue meanwhile. Processes of release 38d6b10 must be stopped first.
+// writes continue meanwhile. docs/upgrading.md says which processes must be stopped first.
 //
 // The role of the pool must own the tables. It needs the right to create tables in the schema and,
 // if there is no schema yet, the right to create one. The role that calls [Open] needs none of this.

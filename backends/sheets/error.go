@@ -28,8 +28,8 @@ const (
 	// CodePartialApply: other software or a user left the transaction unfinished, and the tables do
 	// not reveal whether all of it was applied. Not retried.
 	CodePartialApply Code = "partial_apply"
-	// CodeProcessorTimeout: an earlier release ran out of [ProcessOptions].MaxRuntime before it
-	// applied the transaction. Retried, without using an attempt.
+	// CodeProcessorTimeout: [ProcessOptions].MaxRuntime ended before the transaction was applied.
+	// It is found only in old queue rows. Retried, without using an attempt.
 	CodeProcessorTimeout Code = "processor_timeout"
 	// CodeInternalError: an unexpected failure, for example of the service. Retried until the
 	// attempts are used up.

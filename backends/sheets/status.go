@@ -18,7 +18,7 @@ type State string
 // The states. If several apply, the queue is in the first of them.
 const (
 	StateFailed     State = "failed"     // a transaction failed
-	StateRecovering State = "recovering" // other software or an earlier release has marked one as processing
+	StateRecovering State = "recovering" // other software has marked one as processing
 	StatePending    State = "pending"    // one waits to be applied
 	StateProcessed  State = "processed"  // all are done or discarded
 	StateIdle       State = "idle"       // there are none

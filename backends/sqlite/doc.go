@@ -67,9 +67,8 @@
 // rejects a newer schema ([ErrNewerSchema]) or another application's file ([ErrForeignFile]).
 // With Config.Shared it adds the tables to your application's file instead, and switches that to WAL.
 //
-// A file of release 38d6b10 is migrated into the kind Config.LegacyKind. Stop that release's
-// processes first. The tables are rewritten, so keep about twice the file's size free. Processes of
-// release b655c3e keep running through a migration, but cannot restart after it.
+// Before you open a file with an older schema, read docs/upgrading.md. It says which processes must be
+// stopped, and how much free space the migration needs.
 //
 // The settings are journal_mode WAL, synchronous FULL (NORMAL if Relaxed), busy_timeout, BEGIN
 // IMMEDIATE, secure_delete, fullfsync and checkpoint_fullfsync. On Linux, modernc.org/sqlite.Fdatasync speeds up

@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// DefaultKind is the kind that receives the records of a file written before kinds existed
-// (release 38d6b10), unless Config.LegacyKind names another.
+// DefaultKind is the kind that receives the records of a file written before kinds existed,
+// unless Config.LegacyKind names another.
 const DefaultKind = "default"
 
 // legacyVersion stands for the schema of release 38d6b10. Its files record version 1, like those of

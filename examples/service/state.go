@@ -3,7 +3,7 @@ package main
 import "encoding/json"
 
 // Account is the state of a log. Until its first rejection it is stored as a bare balance, the
-// format of earlier releases of this service. A new service needs neither JSON method.
+// format of earlier builds of this service. A new service needs neither JSON method.
 type Account struct {
 	Balance int64 `json:"balance"`
 	// Rejected counts the entries that have no statement line, so that line numbers have no gaps.

@@ -3,7 +3,7 @@
 // [Check] runs random commands through two processes, with throttling, lost replies, late writes,
 // hanging calls, crashes, retries, trims, version changes, long pauses and clocks that go back. A failure
 // names the broken invariant ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded]
-// tests that a definition still reads what its earlier releases have stored.
+// tests that a definition still reads what its earlier builds have stored.
 package servicesim
 
 import (
