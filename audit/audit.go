@@ -87,7 +87,9 @@ type View[K, ID comparable] struct {
 	// OnFinding, if not nil, is called for each finding. It is called concurrently.
 	OnFinding func(Finding[K, ID])
 
-	_ struct{}
+	// checkIDs fails with errForgotten unless the log of key, which is trimmed before first, has all the
+	// IDs that it ever had. Only [Service] sets it.
+	checkIDs func(ctx context.Context, key K, first int64) error
 }
 
 // Verify compares the views of keys with their sources, and writes nothing. It blocks until it has

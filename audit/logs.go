@@ -2,11 +2,13 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -138,6 +140,11 @@ func (l entries[R, K, S, ID, T]) page(ctx context.Context, key K, from, to int64
 // committed while its old row is removed, the row is written again.
 //
 // Do not look for orphans while logs are being deleted: the log decides which rows belong.
+//
+// Retention removes the IDs of a service, so a row without one may be correct, and the only copy.
+// Orphans therefore skips the keys that have forgotten an ID, and all keys of a definition with
+// [goferry.Retention].IDs. It reports the rows of a service's key that has no log, but never removes
+// them. Make the view of a service with [Service]: with any other, every trimmed key is skipped.
 func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	store R, view View[K, ID],
 	rows func(env R, ctx context.Context, key K) iter.Seq2[ID, error],
@@ -147,10 +154,9 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 		panic("audit: Orphans: rows is nil")
 	}
 	// split returns those of ids that the log has, and those that it has not.
-	split := func(ctx context.Context, key K, ids []ID) (held, orphaned []ID, err error) {
-		log, err := store.ReadFor(ctx, key, ids)
-		if err != nil {
-			return nil, nil, err
+	split := func(ctx context.Context, key K, ids []ID) (log backends.Log[S, ID, T], held, orphaned []ID, err error) {
+		if log, err = store.ReadFor(ctx, key, ids); err != nil {
+			return log, nil, nil, err
 		}
 		for _, id := range ids {
 			if _, ok := log.Find(id); ok {
@@ -159,7 +165,19 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 				orphaned = append(orphaned, id)
 			}
 		}
-		return held, orphaned, nil
+		return log, held, orphaned, nil
+	}
+	// orphans returns those of ids that the log has never had.
+	orphans := func(ctx context.Context, key K, ids []ID) (log backends.Log[S, ID, T], orphaned []ID, err error) {
+		log, _, orphaned, err = split(ctx, key, ids)
+		switch _, ofService := log.Mark(envelope.MessagesView); {
+		case len(orphaned) == 0:
+		case view.checkIDs != nil: // After the read, so that it sees whatever was forgotten before that.
+			err = view.checkIDs(ctx, key, log.First)
+		case ofService && log.First > 0:
+			err = errForgotten
+		}
+		return log, orphaned, err
 	}
 	entries := view.Compare
 	view.Compare = func(ctx context.Context, key K) iter.Seq2[backends.Comparison[ID], error] {
@@ -172,9 +190,9 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 			for page, err := range pages(rows(store, ctx, key)) {
 				var found backends.Comparison[ID]
 				if err == nil { // The log is read after the rows: an entry is there before its row.
-					_, found.Orphaned, err = split(ctx, key, page)
+					_, found.Orphaned, err = orphans(ctx, key, page)
 				}
-				if !yield(found, err) || err != nil {
+				if errors.Is(err, errForgotten) || !yield(found, err) || err != nil {
 					return
 				}
 			}
@@ -184,7 +202,10 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 		return view
 	}
 	view.Remove = func(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
-		_, orphaned, err := split(ctx, key, ids)
+		log, orphaned, err := orphans(ctx, key, ids)
+		if err == nil && log.Len == 0 && view.checkIDs != nil { // An earlier policy may have removed the key.
+			err = errForgotten
+		}
 		if err == nil && len(orphaned) > 0 {
 			err = remove(store, ctx, key, orphaned)
 		}
@@ -192,7 +213,7 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 			return nil, err
 		}
 		// A projection may have found the row of an entry that has come meanwhile, before it was removed.
-		held, _, err := split(ctx, key, ids)
+		_, held, _, err := split(ctx, key, ids)
 		if err != nil || len(held) == 0 {
 			return nil, err
 		}

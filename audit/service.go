@@ -1,11 +1,13 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"iter"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
@@ -28,11 +30,35 @@ func Service[S, C, E any](
 		panic("audit: Service: " + err.Error())
 	}
 	store := durable.NewLogOf[envelope.Store](engine)
-	return Entries(envelope.Store(store), projection, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) (map[string]bool, error) {
-		entries, err := decode(key, rows)
+	entries := Entries(envelope.Store(store), projection, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) (map[string]bool, error) {
+		decoded, err := decode(key, rows)
 		if err != nil {
 			return nil, err
 		}
-		return find(ctx, entries)
-	}), store.Keys
+		return find(ctx, decoded)
+	})
+	entries.checkIDs = func(ctx context.Context, key string, first int64) error {
+		if definition.Retention.IDs > 0 { // A key that was removed and is in use again has no gap.
+			return errForgotten
+		}
+		return checkGaps(ctx, engine, key, first)
+	}
+	return entries, store.Keys
+}
+
+var errForgotten = failure.New("audit: retention may have removed the entry, so its row is kept")
+
+// checkGaps fails with errForgotten if an offset before first has no ID.
+func checkGaps(ctx context.Context, engine durable.LogEngine, key string, first int64) error {
+	expirer, expires := durable.As[durable.Expirer](engine)
+	for next := int64(0); next < first; {
+		if !expires { // A wrapper may hide it.
+			return errForgotten
+		}
+		page, err := expirer.Identities(ctx, key, next, first)
+		if next += int64(len(page)); err != nil || len(page) == 0 || page[len(page)-1].Pos != next-1 {
+			return cmp.Or(err, errForgotten)
+		}
+	}
+	return nil
 }
