@@ -1,23 +1,17 @@
 package goferry
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"log/slog"
 	"reflect"
-	"time"
 
-	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/service"
 	"github.com/goferry/goferry/schedule"
 )
 
 // Definition describes a service with state S, commands C and events E. Create one with [Define],
-// and set any fields before [Open]. Values are stored as JSON, under the rules of [codec.JSON].
+// and set any fields before [Open]. Values are stored as JSON, under the rules of codec.JSON.
 type Definition[S, C, E any] struct {
 	// Commands is required if C is an interface. It maps the stored name of each variant to any
 	// value of that type. The name "" is for values that were stored while C was a concrete type.
@@ -85,50 +79,51 @@ func Define[S, C, E any](name string, decide func(state S, command C) ([]E, erro
 	return Definition[S, C, E]{name: name, decide: decide, evolve: evolve, auditable: envelope.NewAuditable(Definition[S, C, E].viewOf)}
 }
 
-func (d Definition[S, C, E]) withDefaults() Definition[S, C, E] {
-	d.Logger = cmp.Or(d.Logger, slog.Default()).With("service", d.name)
-	d.Lanes.Observer = ferry.Observers(d.Lanes.Observer, ferry.LogObserver(d.Logger))
-	if d.Lanes.MaxInFlight == 0 {
-		d.Lanes.MaxInFlight = 256 // Stores group the commits of many keys.
-		// A MaxInFlight of the user's may protect the store, so it stays strict unless StallAfter is set too.
-		d.Lanes.StallAfter = cmp.Or(d.Lanes.StallAfter, 250*time.Millisecond)
+// untyped returns d for package service, which passes its functions only values of their types.
+func (d Definition[S, C, E]) untyped() service.Definition {
+	u := service.Definition{
+		Name: d.name, StateType: reflect.TypeFor[S](), CommandType: reflect.TypeFor[C](), EventType: reflect.TypeFor[E](),
+		CommandVariants: untypedMap(d.Commands), EventVariants: untypedMap(d.Events), RejectionOf: rejectionOf,
+		Version: d.Version, MaxCommandBytes: d.MaxCommandBytes, MaxStateBytes: d.MaxStateBytes,
+		Retention: service.Retention{Entries: d.Retention.Entries, IDs: d.Retention.IDs, Rate: d.Retention.Rate},
+		Lanes:     d.Lanes, Retry: d.Retry, Logger: d.Logger, Instrument: untypedInstrument(d.Instrument),
 	}
-	if d.Lanes.Values == nil {
-		d.Lanes.Values = ferry.NoValues
+	if d.decide != nil && d.evolve != nil {
+		u.Decide = func(state, command any) ([]any, error) {
+			events, err := d.decide(state.(S), command.(C))
+			return untypedSlice(events), err
+		}
+		u.Evolve = func(state, event any) any { return d.evolve(state.(S), event.(E)) }
 	}
-	if d.Retry.IsZero() {
-		d.Retry = schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(20))
+	if d.Messages != nil {
+		u.Messages = func(key string, event any) (messages []service.Message) {
+			for _, m := range d.Messages(key, event.(E)) {
+				messages = append(messages, service.Message{To: m.To, Command: m.Command, IfRejected: untypedSlice(m.IfRejected)})
+			}
+			return messages
+		}
 	}
-	return d
+	if d.Migrate != nil {
+		u.Migrate = func(version int, state []byte) (any, error) { return d.Migrate(version, state) }
+	}
+	for _, view := range d.Views {
+		u.Views = append(u.Views, view.untyped)
+	}
+	return u
 }
 
-// model is a valid definition with its codecs. It does no I/O.
-type model[S, C, E any] struct {
-	Definition[S, C, E]
-	states    codec.Codec[S, []byte]
-	preserved func(S) bool // reports whether states would decode the value unchanged
-	commands  variants[C]
-	events    variants[E]
-	decode    decoder[E]
+func untypedSlice[T any](values []T) []any {
+	untyped := make([]any, len(values))
+	for i, value := range values {
+		untyped[i] = value
+	}
+	return untyped
 }
 
-// newModel panics where the lower packages do: on an invalid name, and on types that lose data.
-func newModel[S, C, E any](d Definition[S, C, E]) (*model[S, C, E], error) {
-	switch {
-	case d.decide == nil || d.evolve == nil:
-		return nil, errors.New("decide or evolve is nil: pass both to Define")
-	case d.Version < 0:
-		return nil, errors.New("Definition.Version is negative")
-	case d.MaxCommandBytes < 0 || d.MaxStateBytes < 0:
-		return nil, errors.New("Definition.MaxCommandBytes or MaxStateBytes is negative")
-	case reflect.TypeFor[S]().Kind() == reflect.Interface:
-		return nil, fmt.Errorf("the state type %v is an interface", reflect.TypeFor[S]())
+func untypedMap[T any](values map[string]T) map[string]any {
+	untyped := make(map[string]any, len(values))
+	for name, value := range values {
+		untyped[name] = value
 	}
-	durable.CheckKind(d.name)
-	commands, commandsErr := newVariants("Definition.Commands", d.Commands, d.commandLimit())
-	events, eventsErr := newVariants("Definition.Events", d.Events, eventLimit)
-	if err := errors.Join(commandsErr, eventsErr, checkViews(d.Views), d.Lanes.Validate()); err != nil {
-		return nil, err
-	}
-	return &model[S, C, E]{d.withDefaults(), codec.JSONVariant(*new(S)), jsonvalue.Preserved[S](), commands, events, decoder[E]{events, commands.decodeOrRaw, new(Tracer)}}, nil
+	return untyped
 }

@@ -2,39 +2,36 @@ package goferry
 
 import (
 	"errors"
-	"fmt"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/service"
 )
 
-// These errors are permanent: see [failure.IsPermanent].
+// These errors are permanent: see failure.IsPermanent.
 var (
 	// ErrInvalid means that a request is malformed. Keys, IDs and message destinations must be 1 to
 	// 1,000 bytes of UTF-8 without NUL, an ID must not start with "goferry:", and a command must be
 	// registered. The command, and the events, messages, routed commands and state that it leads to, must
 	// be within the limits for size and nesting, and be decodable once they are encoded.
-	ErrInvalid = failure.New("goferry: invalid request")
+	ErrInvalid = service.ErrInvalid
 	// ErrTooLarge means that a value exceeds [Definition].MaxCommandBytes or MaxStateBytes, and then
 	// comes with [ErrInvalid], or that a commit exceeds the limit of the database.
 	ErrTooLarge = backends.ErrTooLarge
 	// ErrMismatch means that the ID was already used for a different command on this key.
-	ErrMismatch = failure.New("goferry: the ID was used for a different command")
+	ErrMismatch = service.ErrMismatch
 	// ErrWrongOffset means that the key's next offset is not [Request].ExpectedOffset. Nothing was
 	// stored, so the ID can be used again with another offset.
-	ErrWrongOffset = failure.New("goferry: the next offset is not the expected one")
+	ErrWrongOffset = service.ErrWrongOffset
 	// ErrTrimmed means that an entry needed for the answer was removed by [Service.Trim] or [Retention].
-	ErrTrimmed = failure.New("goferry: trimmed")
+	ErrTrimmed = service.ErrTrimmed
 	// ErrVersion means that a key's state has another version, its events were trimmed, and
 	// [Definition].Migrate is missing or the stored version is newer. Another build can use the key.
-	ErrVersion = failure.New("goferry: the state of a trimmed log has another version")
+	ErrVersion = service.ErrVersion
 )
 
 // ErrSkipped means that [Service.SubmitAll] did not decide a request, because an earlier one of its key
 // had failed. Resubmit both.
-var ErrSkipped = errors.New("goferry: skipped after an earlier request of the key failed")
+var ErrSkipped = service.ErrSkipped
 
 // Rejection is a business error of decide. It is stored, so the ID gets it on every retry, even if
 // the command would succeed by then. Declare rejections as constants:
@@ -48,8 +45,13 @@ type Rejection string
 // Error returns the text of r.
 func (r Rejection) Error() string { return string(r) }
 
-// Permanent returns true. It implements [failure.Permanent].
+// Permanent returns true. It implements failure.Permanent.
 func (r Rejection) Permanent() bool { return true }
+
+func rejectionOf(err error) (string, bool) {
+	rejection, ok := errors.AsType[Rejection](err)
+	return string(rejection), ok
+}
 
 // detailed is a rejection that decide had wrapped.
 type detailed struct {
@@ -59,29 +61,3 @@ type detailed struct {
 
 func (d *detailed) Error() string { return d.text }
 func (d *detailed) Unwrap() error { return d.rejection }
-
-const (
-	// maxName lets a key and an ID together fit into an index entry of every store.
-	maxName = 1000
-	// reserved starts the IDs and view names that this package generates.
-	reserved = "goferry:"
-)
-
-func checkKey(what, key string) error {
-	switch {
-	case key == "":
-		return fmt.Errorf("%w: the %s is empty", ErrInvalid, what)
-	case len(key) > maxName:
-		return fmt.Errorf("%w: the %s has %d bytes, and the limit is %d", ErrInvalid, what, len(key), maxName)
-	case !utf8.ValidString(key) || strings.Contains(key, "\x00"):
-		return fmt.Errorf("%w: the %s contains NUL or invalid UTF-8", ErrInvalid, what)
-	}
-	return nil
-}
-
-func checkUnreserved(what, name string) error {
-	if strings.HasPrefix(name, reserved) {
-		return fmt.Errorf("%w: the %s has the reserved prefix %q", ErrInvalid, what, reserved)
-	}
-	return checkKey(what, name)
-}

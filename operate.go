@@ -2,16 +2,9 @@ package goferry
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/schedule"
 )
 
 // Live is a liveness probe. It fails after Close, if background work has ignored its deadline for a
@@ -19,110 +12,48 @@ import (
 // database has stopped writing until it is reopened, as with sqlite.ErrStopped. It does no I/O, and
 // stays healthy during a database outage.
 func (s *Service[S, C, E]) Live() error {
-	if s.life.Err() != nil {
-		return ferry.ErrClosed
-	}
-	if err := s.lanes.Live(); err != nil {
-		return fmt.Errorf("goferry: %w", err)
-	}
-	for _, sw := range s.sweepers {
-		if err := sw.Live(); err != nil && !errors.Is(err, projected.ErrNotSweeping) { // It may still be starting.
-			return fmt.Errorf("goferry: view %q: %w", sw.view, err)
-		}
-	}
-	return s.checkWriting()
+	return s.core.Live()
 }
 
 // Health is a check for alerts. It fails if the database cannot be read or has stopped writing, and with
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
 // The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention].
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
-	if s.poller == nil { // A poll is a read already.
-		if _, err := s.store.Read(ctx, reserved+"health"); err != nil {
-			return fmt.Errorf("goferry: %w", err)
-		}
-	}
-	lags, err := s.Lag(ctx)
-	errs := []error{s.checkWriting(), s.checkRetention(ctx, maxLag), err}
-	for _, view := range s.views {
-		known := func(context.Context) (backends.Lag, error) { return lags[view.Name], nil }
-		if err := projected.Health(known, maxLag)(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view.Name, err))
-		}
-	}
-	return errors.Join(errs...)
+	return s.core.Health(ctx, maxLag)
 }
 
 // Lag returns the backlog of each view across all processes, by name. Messages are listed as
 // "goferry:messages". It is for monitoring: to wait for the views, use [Service.WaitIdle].
 func (s *Service[S, C, E]) Lag(ctx context.Context) (map[string]backends.Lag, error) {
-	return s.pollLags(ctx, s.views...)
-}
-
-func (s *Service[S, C, E]) lagOf(view envelope.View) func(context.Context) (backends.Lag, error) {
-	return func(ctx context.Context) (backends.Lag, error) {
-		lags, err := s.pollLags(ctx, view)
-		return lags[view.Name], err
-	}
-}
-
-// pollLags is readLags in the cheapest way that the database has.
-func (s storage) pollLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
-	if s.poller == nil {
-		return s.readLags(ctx, views...)
-	}
-	names := make([]string, len(views))
-	for i, view := range views {
-		names[i] = view.Name
-	}
-	polled, err := s.poller.PollLags(ctx, names)
-	if i := slices.Index(names, envelope.TimersView); i >= 0 && err == nil { // They are in another namespace.
-		polled[i], err = views[i].Lag(s.store, ctx)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("goferry: lag: %w", err)
-	}
-	lags := make(map[string]backends.Lag, len(views))
-	for i, name := range names {
-		lags[name] = polled[i]
-	}
-	return lags, nil
-}
-
-// readLags includes every commit that any process had acknowledged before the call.
-func (s storage) readLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
-	lags := make(map[string]backends.Lag, len(views))
-	for _, view := range views {
-		lag, err := view.Lag(s.store, ctx)
-		if err != nil {
-			return nil, fmt.Errorf("goferry: view %q: %w", view.Name, err)
-		}
-		lags[view.Name] = lag
-	}
-	return lags, nil
+	return s.core.Lag(ctx)
 }
 
 // WaitIdle blocks until all messages are applied and all views have caught up, or ctx ends. It is
 // for tests and batch jobs: a service under constant load is never idle.
 func (s *Service[S, C, E]) WaitIdle(ctx context.Context) error {
-	poll := schedule.Exponential(time.Millisecond).Capped(100 * time.Millisecond)
-	_, err := schedule.Retry(ctx, poll, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.checkIdle(ctx) })
-	return err
+	return s.core.WaitIdle(ctx)
 }
 
-func (s *Service[S, C, E]) checkIdle(ctx context.Context) error {
-	if s.life.Err() != nil {
-		return ferry.ErrClosed
-	}
-	before := s.commits.Load()
-	lags, err := s.readLags(ctx, s.views...)
-	for name, lag := range lags {
-		if lag.Pending > 0 {
-			return fmt.Errorf("goferry: view %q: %d keys are pending", name, lag.Pending)
-		}
-	}
-	if err == nil && s.commits.Load() != before {
-		return errors.New("goferry: commands are still being committed")
-	}
-	return err
+// Retry asks all processes to retry the entry of key that blocks view, without waiting for its
+// backoff. It does not wait for the result, and does nothing if no entry has failed. view is a name
+// that [Service.Lag] reports; any other is an [ErrInvalid].
+func (s *Service[S, C, E]) Retry(ctx context.Context, key, view string) error {
+	return s.core.Retry(ctx, key, view)
+}
+
+// Discard gives up on the entry of key at offset, so that view continues after it. The log and the
+// other views keep the entry. It fails with [ErrInvalid] unless that entry has failed and blocks the
+// view, and for messages and routes, which would lose commands: use [Service.RejectMessages] or ferryctl reject.
+func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset int64) error {
+	return s.core.Discard(ctx, key, view, offset)
+}
+
+// DropView deletes the checkpoints of a view that was removed from the definition. Until then they
+// hold up [Service.Trim] and [Service.Delete]. The view's own rows stay. Dropping an unknown view
+// succeeds, and after an error it is safe to repeat the call. Name a route as [Service.Lag] does.
+//
+// It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either:
+// one that does would register it again, and deliver the whole retained history.
+func (s *Service[S, C, E]) DropView(ctx context.Context, view string) error {
+	return s.core.DropView(ctx, view)
 }

@@ -1,16 +1,17 @@
 package goferry
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/schedule"
+	"github.com/goferry/goferry/internal/service"
 )
 
 // Entry is the stored result of one command or compensation. [Service.Trim] may add one that has
@@ -42,26 +43,15 @@ type Entry[E any] struct {
 	Metadata map[string]string `json:"-"`
 }
 
-// decoder turns stored rows into entries.
-type decoder[E any] struct {
-	events  variants[E]
-	command func(envelope.Value) any
-	tracer  *Tracer // set during Open
+// UID identifies e within its service, as 32 hex digits: use it to deduplicate deliveries. Unlike Key
+// and Offset, it stays unique when a key is purged and used again.
+func (e Entry[E]) UID() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%d\x00%d", e.Key, e.ID, e.Offset, e.Time.UnixMicro()))
+	return fmt.Sprintf("%x", sum[:16])
 }
 
-func (d decoder[E]) eventsOf(key string, row envelope.Row) ([]E, error) {
-	if row.Entry == nil {
-		return nil, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
-	}
-	events, err := convertAll(row.Entry.Events, d.events.decode)
-	if err != nil {
-		return nil, fmt.Errorf("goferry: entry %d of %s: %w", row.Pos, failure.Quote(key), err)
-	}
-	return events, nil
-}
-
-func (d decoder[E]) entry(key string, row envelope.Row) (Entry[E], error) {
-	events, err := d.eventsOf(key, row)
+func entryOf[E any](m *service.Model, key string, row envelope.Row) (Entry[E], error) {
+	events, err := service.EventsOf[E](m, key, row)
 	if err != nil {
 		return Entry[E]{}, err
 	}
@@ -69,31 +59,43 @@ func (d decoder[E]) entry(key string, row envelope.Row) (Entry[E], error) {
 		Key: key, ID: row.ID, Offset: row.Pos, Time: time.UnixMicro(row.Entry.Time).UTC(),
 		From: row.Entry.From, Events: events, Rejection: Rejection(row.Entry.Rejection),
 		Deleted: envelope.IsTombstone(row.ID),
-		Command: d.command(row.Entry.Command), Detail: row.Entry.Detail, Metadata: decodeMetadata(row.Entry.Metadata),
+		Command: m.Commands.DecodeOrRaw(row.Entry.Command), Detail: row.Entry.Detail, Metadata: service.DecodeMetadata(row.Entry.Metadata),
 	}, nil
 }
 
-func (d decoder[E]) entries(key string, rows []envelope.Row) ([]Entry[E], error) {
-	return convertAll(rows, func(row envelope.Row) (Entry[E], error) { return d.entry(key, row) })
+// entriesOf decodes the rows of parts, in their order.
+func entriesOf[E any](m *service.Model, parts ...service.Part) ([]Entry[E], error) {
+	entries := []Entry[E]{}
+	for _, part := range parts {
+		entries = slices.Grow(entries, len(part.Rows))
+		for _, row := range part.Rows {
+			entry, err := entryOf[E](m, part.Key, row)
+			if err != nil {
+				return nil, err
+			}
+			entries = append(entries, entry)
+		}
+	}
+	return entries, nil
 }
 
 // State returns the state of key, including every command that any process has acknowledged, and
 // the offset of its next entry, from which [Service.Follow] can continue. For an unused key both
 // are zero. The caller may modify the state.
 func (s *Service[S, C, E]) State(ctx context.Context, key string) (state S, next int64, err error) {
-	loaded, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (stream[S], error) {
-		return s.load(s.store, ctx, key, nil)
-	})
-	return loaded.state, loaded.Len, err
+	untyped, next, err := s.core.State(ctx, key)
+	state, _ = untyped.(S) // It is nil with an error.
+	return state, next, err
 }
 
 // History returns up to limit entries of key, oldest first, starting at the offset from or at the
 // first entry that was not trimmed. The next page starts at the last Offset plus one.
 func (s *Service[S, C, E]) History(ctx context.Context, key string, from int64, limit int) ([]Entry[E], error) {
-	return s.page(ctx, key, from, limit, func(log envelope.Log) (int64, int64) {
-		start := max(from, log.First)
-		return start, start + min(int64(limit), log.Len-start)
-	})
+	rows, err := s.core.History(ctx, key, from, limit)
+	if err != nil {
+		return nil, err
+	}
+	return entriesOf[E](s.model, service.Part{Key: key, Rows: rows})
 }
 
 // End is an offset beyond every entry, for the first page of [Service.HistoryBefore].
@@ -102,46 +104,36 @@ const End int64 = math.MaxInt64
 // HistoryBefore returns up to limit entries of key with offsets below before, newest first. Pass
 // [End] for the first page, and then the last Offset.
 func (s *Service[S, C, E]) HistoryBefore(ctx context.Context, key string, before int64, limit int) ([]Entry[E], error) {
-	entries, err := s.page(ctx, key, before, limit, func(log envelope.Log) (int64, int64) {
-		end := min(before, log.Len)
-		return max(end-int64(limit), log.First), end
-	})
-	slices.Reverse(entries)
-	return entries, err
-}
-
-func (s *Service[S, C, E]) page(ctx context.Context, key string, offset int64, limit int, span func(envelope.Log) (start, end int64)) ([]Entry[E], error) {
-	if offset < 0 || limit < 1 {
-		return nil, fmt.Errorf("%w: the offset %d is negative or the limit %d is not positive", ErrInvalid, offset, limit)
-	}
-	return retryRead(ctx, s.model.Retry, key, func(ctx context.Context) ([]Entry[E], error) {
-		log, err := envelope.ReadMarks(ctx, s.store, key)
-		if err != nil {
-			return nil, err
-		}
-		var rows []envelope.Row
-		start, end := span(log)
-		for row, err := range s.store.Entries(ctx, key, start, end) {
-			if err != nil {
-				return nil, err
-			}
-			rows = append(rows, row)
-		}
-		if int64(len(rows)) < end-start { // Trimmed meanwhile. A short page would look like the last.
-			return nil, &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict}
-		}
-		return s.model.decode.entries(key, rows)
-	})
-}
-
-func retryRead[T any](ctx context.Context, retry schedule.Schedule, key string, read func(context.Context) (T, error)) (none T, err error) {
-	if err := checkKey("key", key); err != nil {
-		return none, err
-	}
-	// A view that reads may hold a connection, so it must keep its lane's slot during backoff.
-	value, err := schedule.RetryFailures[*backends.Error](schedule.Holding(ctx), retry, read)
+	rows, err := s.core.HistoryBefore(ctx, key, before, limit)
 	if err != nil {
-		return none, err
+		return nil, err
 	}
-	return value, nil
+	return entriesOf[E](s.model, service.Part{Key: key, Rows: rows})
+}
+
+// Follow yields the entries of key from an offset on, and then waits for new ones. It sees this
+// service's commits at once. Those of other processes are polled once per key: every second, and
+// up to five seconds apart while the key is idle.
+//
+// It ends after yielding an error: that of ctx, [ferry.ErrClosed], [ErrTrimmed] if it would have to
+// skip entries or the key was purged, or a store error that outlasted the retries. Unlike a [Subscription] it stores no
+// checkpoint.
+func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) iter.Seq2[Entry[E], error] {
+	return func(yield func(Entry[E], error) bool) {
+		var decodeErr error
+		err := s.core.Follow(ctx, key, from, func(row envelope.Row) bool {
+			var entry Entry[E]
+			entry, decodeErr = entryOf[E](s.model, key, row)
+			return decodeErr == nil && yield(entry, nil)
+		})
+		if err = cmp.Or(err, decodeErr); err != nil {
+			yield(Entry[E]{}, err)
+		}
+	}
+}
+
+// Keys yields every key that has entries and is not deleted, in no particular order. To find out, it
+// reads each key's stored state. It stops after an error.
+func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
+	return s.core.Keys(ctx)
 }

@@ -1,18 +1,11 @@
 package goferry
 
 import (
-	"cmp"
-	"context"
-	"fmt"
 	"reflect"
 	"time"
 
-	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/service/route"
-	"github.com/goferry/goferry/schedule"
+	untyped "github.com/goferry/goferry/internal/service" // Route has a parameter named service.
 )
 
 // Send is a command that a [Route] applies exactly once. E is the event type of the sender.
@@ -47,135 +40,17 @@ type Send[C, E any] struct {
 // lists the route as "goferry:route:" followed by name, and the timers that are due as "goferry:timers".
 func Route[C, E any](name, service string, rule func(entry Entry[E]) []Send[C, E]) View[E] {
 	if rule == nil {
-		return View[E]{name: name}
+		return View[E]{untyped.View{Name: name}}
 	}
-	return View[E]{name: name, kind: routed, route: func(decode decoder[E], since *time.Time) route.Route {
-		durable.CheckKind(service)
-		sends := func(key string, row envelope.Row) (_ []route.Send, err error) {
-			defer failure.Recover(&err)
-			if since != nil && row.Entry.Time < since.UnixMicro() {
-				return nil, nil
-			}
-			entry, err := decode.entry(key, row)
-			if err != nil {
-				return nil, err
-			}
-			return convertAll(rule(entry), func(send Send[C, E]) (route.Send, error) { return send.encode(decode.events) })
-		}
-		return route.Route{Name: name, Service: service, Commands: reflect.TypeFor[C](), Rule: sends}
-	}}
-}
-
-// encode validates s, and encodes all but its command.
-func (s Send[C, E]) encode(events variants[E]) (route.Send, error) {
-	if s.At.Year() >= 9999 {
-		return route.Send{}, fmt.Errorf("%w: Send.At is not before the year 9999", ErrInvalid)
-	}
-	accepted, acceptedErr := events.encodeReplies(s.IfAccepted)
-	rejected, rejectedErr := events.encodeReplies(s.IfRejected)
-	send := route.Send{To: s.To, Command: s.Command, At: s.At, IfAccepted: accepted, IfRejected: rejected}
-	return send, cmp.Or(checkKey("destination", s.To), acceptedErr, rejectedErr)
-}
-
-func (m *model[S, C, E]) routes() (routes []route.Route) {
-	for _, view := range m.Views {
-		if view.kind == routed {
-			routes = append(routes, view.route(m.decode, view.since))
-		}
-	}
-	return routes
-}
-
-// startupTime is how long after Open a route waits for its destination without reporting a failure.
-const startupTime = 5 * time.Second
-
-func (s *Service[S, C, E]) newRouter(db DB) *route.Router {
-	opened, names := time.Now(), map[string]string{}
-	for t, variant := range s.model.commands.byType {
-		names[route.TypeName(t)] = variant.name
-	}
-	return &route.Router{
-		DB: db, Name: s.model.name, Retry: s.model.Retry, Routes: s.model.routes(),
-		Commands: reflect.TypeFor[C](), Variants: names, Submit: s.submitLetters, EncodeAny: encodeAny,
-		Encode: func(command any) (_ envelope.Value, err error) {
-			defer failure.Recover(&err)
-			typed, ok := command.(C)
-			if !ok && command != nil { // Open has checked that it is assignable.
-				typed = reflect.ValueOf(command).Convert(reflect.TypeFor[C]()).Interface().(C)
-			}
-			return s.model.commands.encodeMail(typed, messageLimit)
-		},
-		Open: func(namespace string) (envelope.Store, *route.Logs) {
-			other := openStorage(db, namespace)
-			return other.store, other.logs
-		},
-		Starting: func() bool { return time.Since(opened) < startupTime && !s.closing.Load() },
-	}
-}
-
-// encodeAny encodes command as the only variant of an interface.
-func encodeAny(command any) (_ envelope.Value, err error) {
-	defer failure.Recover(&err)
-	only, _ := newVariants("Definition.Commands", map[string]any{route.TypeName(reflect.TypeOf(command)): command}, messageLimit)
-	return only.encodeMail(command, messageLimit) // It fails for nil, as newVariants has.
-}
-
-// wireRoutes returns the views of the routes, and adds their couriers.
-func (s *Service[S, C, E]) wireRoutes() (views []envelope.View) {
-	for _, r := range s.router.Routes {
-		courier, view := s.router.Deliver(s.store, r)
-		s.couriers, views = append(s.couriers, courier), append(views, view)
-	}
-	return views
-}
-
-// wireTimers adds the timers as one more background view, if there are routes.
-func (s *Service[S, C, E]) wireTimers() {
-	if len(s.router.Routes) > 0 {
-		r, view := s.router.Timers()
-		s.views, s.relays = append(s.views, view), append(s.relays, r)
-		s.addSweeper(r.Sweeper, view.Name, background)
-	}
-}
-
-// checkRoutes keeps a new route from acting on the whole history by accident. A registered view has a
-// checkpoint in every log, so one log tells.
-func (s *Service[S, C, E]) checkRoutes(ctx context.Context) error {
-	for _, view := range s.model.Views {
-		if view.kind != routed || view.since != nil {
-			continue
-		}
-		log, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)
+	sends := func(m *untyped.Model, key string, row envelope.Row) (all []untyped.Send, _ error) {
+		entry, err := entryOf[E](m, key, row)
 		if err != nil {
-			return fmt.Errorf("check the route %q: %w", view.name, err)
+			return nil, err
 		}
-		if _, known := log.Mark(envelope.RoutePrefix + view.name); log.Len > 0 && !known {
-			return fmt.Errorf("the route %q is new, and the service has entries: set its start with Since", view.name)
+		for _, s := range rule(entry) {
+			all = append(all, untyped.Send{To: s.To, Command: s.Command, At: s.At, IfAccepted: untypedSlice(s.IfAccepted), IfRejected: untypedSlice(s.IfRejected)})
 		}
+		return all, nil
 	}
-	return s.router.Check()
-}
-
-// anyLog returns the length and the checkpoints of some log, if there is one. It decodes nothing.
-func (s storage) anyLog(ctx context.Context) (envelope.Log, error) {
-	for key, err := range s.logs.Keys(ctx) {
-		var stored durable.StoredLog
-		if err == nil {
-			stored, err = s.engine.ReadLog(ctx, key, nil)
-		}
-		if err != nil || stored.Len > 0 {
-			return envelope.Log{Len: stored.Len, Marks: stored.Marks}, err
-		}
-	}
-	return envelope.Log{}, nil
-}
-
-type runningService struct{}
-
-// ServiceOf returns the service that is calling a [Subscription] with ctx, or nil if ctx is not from
-// a service of these types. A subscription may run before [Open] returns, so it must use this rather
-// than a variable that is assigned the result of Open.
-func ServiceOf[S, C, E any](ctx context.Context) *Service[S, C, E] {
-	s, _ := ctx.Value(runningService{}).(*Service[S, C, E])
-	return s
+	return View[E]{untyped.Route(name, service, reflect.TypeFor[C](), sends)}
 }

@@ -10,9 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"pgregory.net/rapid"
 )
 
 type (
@@ -48,7 +47,7 @@ func TestPreserved(t *testing.T) {
 	t.Parallel()
 	list, cycle := []int{1, 2}, &state{}
 	cycle.Next = cycle
-	preserved, day := jsonvalue.Preserved[state](), time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)
+	preserved, day := jsonvalue.Preserved(reflect.TypeFor[state]()), time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)
 	for _, s := range []state{
 		{},
 		{inner: inner{1}, Counts: map[string]int{"a": 1}, Lists: map[int][]int{1: list, 2: {}, 3: nil}},
@@ -81,7 +80,7 @@ func TestPreserved(t *testing.T) {
 			t.Errorf("%s: got preserved", name)
 		}
 	}
-	if jsonvalue.Preserved[struct{ *Outer }]()(struct{ *Outer }{&Outer{}}) {
+	if jsonvalue.Preserved(reflect.TypeFor[struct{ *Outer }]())(struct{ *Outer }{&Outer{}}) {
 		t.Error("embedded pointer: got preserved")
 	}
 }

@@ -16,18 +16,18 @@ import (
 // AlwaysPreserved reports whether every value of t that codec.JSON encodes is decoded unchanged.
 func AlwaysPreserved(t reflect.Type) bool { return compiler{}.compile(t, false) == nil }
 
-// Preserved returns a function that reports whether a value is certain to be decoded unchanged if
+// Preserved returns a function that reports whether a value of t is certain to be decoded unchanged if
 // codec.JSON encodes it. Memory that the value refers to twice counts as a change, because decoding
-// makes two copies of it. The function skips the parts of T that are always preserved, such as the
+// makes two copies of it. The function skips the parts of t that are always preserved, such as the
 // elements of a map[string]int.
-func Preserved[T any]() func(T) bool {
-	survives := compiler{}.compile(reflect.TypeFor[T](), false)
+func Preserved(t reflect.Type) func(value any) bool {
+	survives := compiler{}.compile(t, false)
 	if survives == nil {
-		return func(T) bool { return true }
+		return func(any) bool { return true }
 	}
-	return func(value T) bool {
+	return func(value any) bool {
 		var w walk
-		return survives(&w, reflect.ValueOf(&value).Elem()) && w.disjoint()
+		return survives(&w, reflect.ValueOf(value)) && w.disjoint()
 	}
 }
 

@@ -34,6 +34,7 @@ var elsewhere = map[string][]suite{
 	"fold":                   {{"projected", nil}, worlds("fold")},
 	"projected":              {worlds("fold"), worlds("logs")},
 	"ferry":                  {worlds("lanes")},
+	"internal/service":       {{".", nil}, {"observe/otelferry", nil}},
 	"internal/service/relay": {{".", nil}},
 
 	"internal/stable/share": {{"backends/durable/group", nil}},

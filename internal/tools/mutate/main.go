@@ -51,7 +51,7 @@ var sampled = []string{"schedule", "failure", "fold", "projected", "ferry", "bac
 // mutated are the packages that are mutated if none are named: code that runs in users' programs.
 // The simulators can still be named.
 var mutated = slices.Concat(
-	[]string{".", "internal/service/relay", "backends/durable/group", "internal/stable/share", "audit", "backends"},
+	[]string{".", "internal/service", "internal/service/relay", "backends/durable/group", "internal/stable/share", "audit", "backends"},
 	sampled,
 	[]string{"backends/sqlite", "backends/postgres", "backends/mongodb", "observe/otelferry", "backends/sheets"},
 )

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"cmp"
@@ -15,30 +15,31 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
-// variants encodes commands or events. A concrete T is its own only variant, named "".
-type variants[T any] struct {
+// Variants encodes commands or events. A concrete type is its own only variant, named "".
+type Variants struct {
 	limit
 	field  string // of Definition, for errors
-	byType map[reflect.Type]*variant[T]
-	byName map[string]*variant[T]
+	byType map[reflect.Type]*variant
+	byName map[string]*variant
 }
 
-type variant[T any] struct {
-	codec.Codec[T, []byte]
+type variant struct {
+	codec.Codec[any, []byte]
+	typ      reflect.Type
 	name     string
 	flat     bool // Copies share no mutable memory, so one decoded value serves every reader.
 	lossless bool // The original value can stand in for the decoded one.
 }
 
-func newVariants[T any](field string, samples map[string]T, l limit) (variants[T], error) {
-	v := variants[T]{l, field, map[reflect.Type]*variant[T]{}, map[string]*variant[T]{}}
-	switch t := reflect.TypeFor[T](); {
+func newVariants(field string, t reflect.Type, samples map[string]any, l limit) (Variants, error) {
+	v := Variants{l, field, map[reflect.Type]*variant{}, map[string]*variant{}}
+	switch {
 	case t.Kind() == reflect.Interface && len(samples) == 0:
 		return v, fmt.Errorf("%v is an interface: list its variants in %s", t, field)
 	case t.Kind() != reflect.Interface && len(samples) > 0:
 		return v, fmt.Errorf("%s is set, but %v is not an interface", field, t)
 	case len(samples) == 0:
-		samples = map[string]T{"": *new(T)}
+		samples = map[string]any{"": reflect.Zero(t).Interface()}
 	}
 	for name, sample := range samples {
 		t := reflect.TypeOf(sample)
@@ -48,20 +49,20 @@ func newVariants[T any](field string, samples map[string]T, l limit) (variants[T
 		if other, taken := v.byType[t]; taken {
 			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other.name, name)
 		}
-		c := &variant[T]{codec.JSONVariant(sample), name, deepcopy.IsFlat(t), jsonvalue.AlwaysPreserved(t)}
+		c := &variant{codec.JSONVariant(sample), t, name, deepcopy.IsFlat(t), jsonvalue.AlwaysPreserved(t)}
 		v.byType[t], v.byName[name] = c, c
 	}
 	return v, nil
 }
 
-func (v variants[T]) encode(value T) (envelope.Value, error) {
-	boxed := any(value)
-	t := reflect.TypeOf(boxed)
+// Encode fails with [ErrInvalid] unless value is a variant and within the limits.
+func (v Variants) Encode(value any) (envelope.Value, error) {
+	t := reflect.TypeOf(value)
 	c, ok := v.byType[t]
 	if !ok {
 		return envelope.Value{}, v.invalid(fmt.Errorf("%v is not in %s", t, v.field))
 	}
-	if err := v.checkValue(reflect.ValueOf(boxed)); err != nil {
+	if err := v.checkValue(reflect.ValueOf(value)); err != nil {
 		return envelope.Value{}, err
 	}
 	data, err := c.Encode(value)
@@ -70,7 +71,7 @@ func (v variants[T]) encode(value T) (envelope.Value, error) {
 	}
 	encoded := envelope.Value{Type: c.name, Data: envelope.JSON(data)}
 	if c.lossless {
-		encoded.Decoded = boxed
+		encoded.Decoded = value
 	} else if c.flat {
 		if decoded, err := c.Decode(data); err == nil { // Otherwise readBack reports the error.
 			encoded.Decoded = decoded
@@ -81,8 +82,8 @@ func (v variants[T]) encode(value T) (envelope.Value, error) {
 
 // encodeMail encodes a value that is stored within l, and decoded only when it is delivered. It would
 // then be too late to find that it cannot be.
-func (v variants[T]) encodeMail(value T, l limit) (envelope.Value, error) {
-	encoded, err := v.encode(value)
+func (v Variants) encodeMail(value any, l limit) (envelope.Value, error) {
+	encoded, err := v.Encode(value)
 	if err == nil {
 		_, err = v.readBack(encoded)
 	}
@@ -90,44 +91,42 @@ func (v variants[T]) encodeMail(value T, l limit) (envelope.Value, error) {
 }
 
 // encodeReplies is encodeMail for the events of a compensation or a reply.
-func (v variants[T]) encodeReplies(events []T) ([]envelope.Value, error) {
-	return convertAll(events, func(event T) (envelope.Value, error) { return v.encodeMail(event, compensationLimit) })
+func (v Variants) encodeReplies(events []any) ([]envelope.Value, error) {
+	return convertAll(events, func(event any) (envelope.Value, error) { return v.encodeMail(event, compensationLimit) })
 }
 
-// readBack is decode for a value that is not stored yet, and must not be if this fails.
-func (v variants[T]) readBack(encoded envelope.Value) (T, error) {
-	value, err := v.decode(encoded)
+// readBack is Decode for a value that is not stored yet, and must not be if this fails.
+func (v Variants) readBack(encoded envelope.Value) (any, error) {
+	value, err := v.Decode(encoded)
 	if err != nil {
 		err = v.invalid(err)
 	}
 	return value, err
 }
 
-func (v variants[T]) decode(stored envelope.Value) (value T, err error) {
+// Decode returns a value of the stored variant.
+func (v Variants) Decode(stored envelope.Value) (value any, err error) {
 	c, ok := v.byName[stored.Type]
 	if !ok {
 		return value, fmt.Errorf("%w: %q is not in %s", backends.ErrUndecodable, stored.Type, v.field)
 	}
 	if stored.Decoded != nil {
-		return stored.Decoded.(T), nil
+		return stored.Decoded, nil
 	}
 	if value, err = c.Decode([]byte(stored.Data)); err != nil {
-		return value, fmt.Errorf("%w: a %T: %w", backends.ErrUndecodable, value, err)
+		return value, fmt.Errorf("%w: a %v: %w", backends.ErrUndecodable, c.typ, err)
 	}
 	return value, nil
 }
 
-// decodeOrRaw returns a T, or the JSON of a value that this build cannot decode, or nil for no value.
-func (v variants[T]) decodeOrRaw(stored envelope.Value) any {
+// DecodeOrRaw returns a variant, or the JSON of a value that this build cannot decode, or nil for no value.
+func (v Variants) DecodeOrRaw(stored envelope.Value) any {
 	if stored.Data == "" {
 		return nil
 	}
-	if _, ok := stored.Decoded.(T); ok { // Converting it again would allocate.
-		return stored.Decoded
-	}
-	value, err := func() (_ T, err error) {
+	value, err := func() (_ any, err error) {
 		defer failure.Recover(&err)
-		return v.decode(stored)
+		return v.Decode(stored)
 	}()
 	if err != nil {
 		return json.RawMessage(stored.Data)
@@ -135,17 +134,17 @@ func (v variants[T]) decodeOrRaw(stored envelope.Value) any {
 	return value
 }
 
-// same reports whether stored is value, whose encoding is given. Another build may have stored it
+// same reports whether stored is the value that this build has encoded. Another build may have stored it
 // with more or fewer fields, so it is compared as this build sees it. A hash would not allow that.
-func (v variants[T]) same(stored, encoded envelope.Value, value T) bool {
+func (v Variants) same(stored, encoded envelope.Value) bool {
 	if stored.Equal(encoded) {
 		return true
 	}
-	pointer := reflect.New(reflect.TypeOf(value))
+	pointer := reflect.New(v.byName[encoded.Type].typ)
 	if stored.Type != encoded.Type || json.Unmarshal([]byte(stored.Data), pointer.Interface()) != nil {
 		return false
 	}
-	again, err := v.encode(pointer.Elem().Interface().(T))
+	again, err := v.Encode(pointer.Elem().Interface())
 	return err == nil && again.Equal(encoded)
 }
 

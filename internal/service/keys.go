@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -13,12 +13,10 @@ import (
 // keysAtOnce is how many keys are read concurrently, so that the store can group the reads.
 const keysAtOnce = 128
 
-// Keys yields every key that has entries and is not deleted, in no particular order. To find out, it
-// reads each key's stored state. It stops after an error.
-func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
+func (s *Service) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		var page []string
-		for key, err := range s.logs.Keys(ctx) {
+		for key, err := range s.Logs.Keys(ctx) {
 			if err != nil {
 				yield("", err)
 				return
@@ -34,12 +32,12 @@ func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	}
 }
 
-func (s *Service[S, C, E]) yieldLive(ctx context.Context, keys []string, yield func(string, error) bool) bool {
+func (s *Service) yieldLive(ctx context.Context, keys []string, yield func(string, error) bool) bool {
 	deleted, errs := make([]bool, len(keys)), make([]error, len(keys))
 	var reads sync.WaitGroup
 	for i, key := range keys {
 		reads.Go(func() {
-			log, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (envelope.Log, error) { return s.store.Read(ctx, key) })
+			log, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (envelope.Log, error) { return s.Store.Read(ctx, key) })
 			if deleted[i] = log.State.Deleted; !errors.Is(err, backends.ErrUndecodable) && !errors.Is(err, ErrInvalid) { // Those keys exist.
 				errs[i] = err
 			}

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -14,30 +14,19 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// Pipeline exposes the parts of a service to [Definition].Instrument.
+// Pipeline is goferry.Pipeline.
 type Pipeline struct {
-	// Name is the name of the definition.
-	Name string
-	// Observe adds an observer of the lanes. Call it only during Instrument.
-	Observe func(ferry.Observer)
-	// Trace sets the tracer, which replaces any earlier one. Call it only during Instrument.
-	Trace func(Tracer)
-	// Stats returns the state of the lanes.
-	Stats func() ferry.Stats[string]
-	// Lags queries the backlog of each view, by name.
-	Lags map[string]func(context.Context) (backends.Lag, error)
-	// Sharing returns how well keys share transactions. It covers all services on the database, and is nil
-	// unless that is a [durable.SharingReporter].
-	Sharing func() durable.Sharing
-	// Sweepers do the background work, by view name. Awaited views share one, under their joined
-	// names. Set their fields only during Instrument; the service runs them.
+	Name     string
+	Observe  func(ferry.Observer)
+	Trace    func(Tracer)
+	Stats    func() ferry.Stats[string]
+	Lags     map[string]func(context.Context) (backends.Lag, error)
+	Sharing  func() durable.Sharing
 	Sweepers map[string]*projected.Sweeper[string, string]
-
-	_ struct{}
 }
 
 // openLanes calls Instrument, which may add observers, and then creates the lanes.
-func (s *Service[S, C, E]) openLanes(w write[S]) error {
+func (s *Service) openLanes(w write) error {
 	var opened atomic.Bool
 	s.uninstrument = func() error { return nil }
 	if s.model.Instrument != nil {
@@ -50,7 +39,7 @@ func (s *Service[S, C, E]) openLanes(w write[S]) error {
 		}
 	}
 	s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, logSlowKeys(s.model.Logger))
-	s.lanes = ferry.PerKeyWeighed(s.model.Lanes, request.key, s.model.weigher(), w.Provide(s.store).Call)
+	s.lanes = ferry.PerKeyWeighed(s.model.Lanes, request.key, s.model.weigher(), w.Provide(s.Store).Call)
 	opened.Store(true)
 	return nil
 }
@@ -68,11 +57,11 @@ func logSlowKeys(log *slog.Logger) ferry.Observer {
 	}}
 }
 
-func (s *Service[S, C, E]) pipeline(opened *atomic.Bool) Pipeline {
+func (s *Service) pipeline(opened *atomic.Bool) Pipeline {
 	p := Pipeline{
-		Name:    s.model.name,
+		Name:    s.model.Name,
 		Observe: func(o ferry.Observer) { s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, o) },
-		Trace:   func(t Tracer) { *s.model.decode.tracer = t },
+		Trace:   func(t Tracer) { s.model.tracer = t },
 		Stats: func() ferry.Stats[string] {
 			if !opened.Load() {
 				return ferry.Stats[string]{}
@@ -82,7 +71,7 @@ func (s *Service[S, C, E]) pipeline(opened *atomic.Bool) Pipeline {
 		Lags:     map[string]func(context.Context) (backends.Lag, error){},
 		Sweepers: map[string]*projected.Sweeper[string, string]{},
 	}
-	if reporter, ok := durable.As[durable.SharingReporter](s.engine); ok {
+	if reporter, ok := durable.As[durable.SharingReporter](s.Engine); ok {
 		p.Sharing = reporter.Sharing
 	}
 	for _, view := range s.views {

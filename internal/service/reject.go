@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -11,21 +11,12 @@ import (
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
-// RejectMessages gives up on the undelivered messages of the entry at offset, which must be the one
-// that blocks the messages of key; ferryctl pending shows it. Each receiver records reason as if
-// its decide had returned it, so the sender gets the compensation and its later messages proceed.
-//
-// A message is either applied or compensated, exactly once, even if its receiver recovers during
-// the call. The result counts the entry's messages that their receivers' logs hold as rejected, so
-// zero means that none needed it. After an error it is safe to repeat the call.
-//
-// It fails with [ErrInvalid] if the entry is not stuck, or if what is stuck is a compensation.
-func (s *Service[S, C, E]) RejectMessages(ctx context.Context, key string, offset int64, reason Rejection) (rejected int, err error) {
+func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, reason string) (rejected int, err error) {
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
-	entry := stuck.Entry{Store: announcing{s.store, s.router, s.committed}, Key: key, Offset: offset}
-	messages, err := entry.Reject(ctx, string(reason), s.model.Retry)
+	entry := stuck.Entry{Store: announcing{s.Store, s.router, s.committed}, Key: key, Offset: offset}
+	messages, err := entry.Reject(ctx, reason, s.model.Retry)
 	if errors.Is(err, backends.ErrInvalid) {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
 	} else if err != nil {

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"errors"
@@ -71,9 +71,9 @@ type reply struct {
 }
 
 // stream is the record of the fold. Every attempt decodes its own state, so evolve may modify it.
-type stream[S any] struct {
+type stream struct {
 	envelope.Log
-	state   S
+	state   any
 	encoded envelope.JSON // what state was decoded from, if the last step had to encode it
 	invalid error         // why the last step's state cannot be stored; the commit then splits the batch
 	unread  bool          // The log came from the cache of heads.
@@ -88,7 +88,7 @@ var (
 
 // step folds one request into cur. A panic of evolve may have damaged the state, so it is left to
 // the fold, which runs the batch again without this request.
-func (s *Service[S, C, E]) step(cur stream[S], r request) (stream[S], reply, bool) {
+func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 	if cur.invalid != nil {
 		return cur, reply{err: cur.invalid}, false
 	}
@@ -124,7 +124,7 @@ func (s *Service[S, C, E]) step(cur stream[S], r request) (stream[S], reply, boo
 }
 
 // newRow returns the row that r would add to cur, with all that it sends, and its events.
-func (s *Service[S, C, E]) newRow(cur stream[S], r request) (envelope.Row, []E, error) {
+func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 	prepare := s.model.prepare
 	if cur.State.Deleted && r.delivered() || r.answers() && r.Cause.Erased(cur.Log) {
 		prepare = s.model.prepareDeleted
@@ -143,9 +143,9 @@ func (s *Service[S, C, E]) newRow(cur stream[S], r request) (envelope.Row, []E, 
 // apply returns the state after an entry as it would be read from the store, so that it does not
 // matter which entries share a commit. encoded is empty if JSON preserves the state anyway. If the
 // state cannot be stored and read back, it is returned as evolve left it, with an error.
-func (m *model[S, C, E]) apply(state S, events []E) (next S, encoded envelope.JSON, err error) {
+func (m *Model) apply(state any, events []any) (next any, encoded envelope.JSON, err error) {
 	for _, event := range events {
-		state = m.evolve(state, event)
+		state = m.Evolve(state, event)
 	}
 	if m.preserved(state) {
 		return state, "", nil
@@ -155,40 +155,43 @@ func (m *model[S, C, E]) apply(state S, events []E) (next S, encoded envelope.JS
 
 // prepare returns the entry for r, and leaves state unchanged. The events are decoded from the
 // entry, so that evolve sees exactly what a rebuild will.
-func (m *model[S, C, E]) prepare(state S, r request) (entry envelope.Entry, events []E, err error) {
+func (m *Model) prepare(state any, r request) (entry envelope.Entry, events []any, err error) {
 	defer failure.Recover(&err)
 	entry = envelope.Entry{Time: time.Now().UnixMicro(), From: r.from, Command: r.Command, Metadata: r.Metadata}
 	if r.Command.Data == "" {
 		entry.Events = r.Compensation
 	} else if entry.Events, err = m.decideEncoded(state, r.Command); err != nil {
-		entry, err = rejected(entry, r, err)
+		entry, err = m.rejected(entry, r, err)
 		return entry, nil, err
 	}
-	if events, err = convertAll(entry.Events, m.events.readBack); err != nil {
+	if events, err = convertAll(entry.Events, m.Events.readBack); err != nil {
 		return entry, nil, err
 	}
 	entry.Messages, err = m.outgoing(r.To, events)
 	return entry, events, err
 }
 
-func (m *model[S, C, E]) decideEncoded(state S, encoded envelope.Value) ([]envelope.Value, error) {
-	command, err := m.commands.readBack(encoded)
+func (m *Model) decideEncoded(state any, encoded envelope.Value) ([]envelope.Value, error) {
+	command, err := m.Commands.readBack(encoded)
 	if err != nil {
 		return nil, err
 	}
 	if state, err = m.copyState(state); err != nil { // Only events may change the state.
 		return nil, err
 	}
-	events, err := m.decide(state, command)
+	events, err := m.Decide(state, command)
 	if err != nil {
 		return nil, err
 	}
-	return convertAll(events, m.events.encode)
+	return convertAll(events, m.Events.Encode)
 }
 
 // copyState returns a copy that shares nothing with state. Memory behind unexported fields, as in
 // a big.Int, can be copied only through the codec.
-func (m *model[S, C, E]) copyState(state S) (S, error) {
+func (m *Model) copyState(state any) (any, error) {
+	if m.flat {
+		return state, nil
+	}
 	if copied, complete := deepcopy.Copy(state); complete {
 		return copied, nil
 	}
@@ -197,16 +200,16 @@ func (m *model[S, C, E]) copyState(state S) (S, error) {
 }
 
 // rejected records err in entry if it is a rejection, together with the compensation of r.
-func rejected(entry envelope.Entry, r request, err error) (envelope.Entry, error) {
-	rejection, ok := errors.AsType[Rejection](err)
+func (m *Model) rejected(entry envelope.Entry, r request, err error) (envelope.Entry, error) {
+	rejection, ok := m.RejectionOf(err)
 	if !ok {
 		return entry, err
 	}
 	if rejection == "" {
 		return entry, fmt.Errorf("%w: decide returned an empty Rejection", backends.ErrInvalid)
 	}
-	entry = envelope.Rejected(entry.Time, r.from, r.Message, strings.ToValidUTF8(string(rejection), "\uFFFD"))
-	if text := err.Error(); text != string(rejection) {
+	entry = envelope.Rejected(entry.Time, r.from, r.Message, strings.ToValidUTF8(rejection, "\uFFFD"))
+	if text := err.Error(); text != rejection {
 		entry.Detail = strings.ToValidUTF8(text, "\uFFFD")
 	}
 	return entry, nil

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -30,16 +30,16 @@ func (r request) isLate(log envelope.Log) bool {
 
 // confirmPending fails unless the sender's checkpoint is still before requests, the first of which was
 // late. No ID is forgotten until then, so neither that one nor its successors had been applied.
-func (s *Service[S, C, E]) confirmPending(ctx context.Context, requests []request, late lateError) error {
+func (s *Service) confirmPending(ctx context.Context, requests []request, late lateError) error {
 	from, sent := requests[0].from, requests[0].origin
-	log, err := s.store.Read(ctx, from)
+	log, err := s.Store.Read(ctx, from)
 	if err != nil {
 		return err
 	}
 	if mark, _ := log.Mark(envelope.MessagesView); mark.Shown > sent.offset {
 		return errDelivered
 	}
-	for row, err := range s.store.Entries(ctx, from, sent.offset, sent.offset+1) {
+	for row, err := range s.Store.Entries(ctx, from, sent.offset, sent.offset+1) {
 		if err != nil || row.Entry.Time == sent.time { // Otherwise the sender's log was replaced.
 			for i := range requests {
 				requests[i].origin.absent = int64(late)

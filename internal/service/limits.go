@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"errors"
@@ -37,13 +37,13 @@ func lowest(settings ...int) int {
 	return bytes
 }
 
-func (d Definition[S, C, E]) commandLimit() limit {
+func (d Definition) commandLimit() limit {
 	return limit{"command", lowest(d.MaxCommandBytes, d.Lanes.MaxWeight, d.Lanes.MaxQueuedWeight), envelope.MaxCommandDepth}
 }
 
 // stateLimitAfter returns the limit for the state that replaces stored, which may be larger than
 // the setting allows.
-func (d Definition[S, C, E]) stateLimitAfter(stored envelope.JSON) limit {
+func (d Definition) stateLimitAfter(stored envelope.JSON) limit {
 	l := stateLimit
 	l.bytes = max(lowest(d.MaxStateBytes), len(stored))
 	return l
@@ -51,7 +51,7 @@ func (d Definition[S, C, E]) stateLimitAfter(stored envelope.JSON) limit {
 
 // weigher returns the weight function of the lanes. It caps the weight, because a message that a
 // build with other limits has committed must still be delivered.
-func (m *model[S, C, E]) weigher() func(request) int {
+func (m *Model) weigher() func(request) int {
 	most := lowest(m.Lanes.MaxWeight, m.Lanes.MaxQueuedWeight)
 	return func(r request) int { return min(len(r.Command.Data), most) }
 }
@@ -78,7 +78,7 @@ func (l limit) checkEncoded(encoded envelope.JSON) error {
 }
 
 func (l limit) tooLarge() error {
-	return fmt.Errorf("%w: %s %w: its JSON has more than %d bytes", ErrInvalid, l.what, ErrTooLarge, l.bytes)
+	return fmt.Errorf("%w: %s %w: its JSON has more than %d bytes", ErrInvalid, l.what, backends.ErrTooLarge, l.bytes)
 }
 
 func (l limit) invalid(cause error) error {

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"cmp"
@@ -15,17 +15,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// SubmitAll is [Service.SubmitRequest] for any number of requests, which share commits. It blocks until
-// each has a result or an error; those at index n belong to request n. It is not atomic.
-//
-// A request is decided only once all earlier ones of its key are stored. A key continues after a
-// [Rejection], [ErrMismatch] or [ErrTrimmed]. After any other error its remaining requests may fail with
-// [ErrSkipped], and other keys are not affected. It is safe to resubmit all requests, or the failed
-// ones in their order.
-//
-// SubmitAll leaves half of the queue to other callers, and waits for room instead of failing with
-// [ferry.ErrOverloaded].
-func (s *Service[S, C, E]) SubmitAll(ctx context.Context, requests []Request[C]) ([]Result[E], []error) {
+func (s *Service) SubmitAll(ctx context.Context, requests []Request) ([]Result, []error) {
 	all := make([]submission, len(requests))
 	var runs [][]*submission
 	index := map[string]int{}
@@ -44,10 +34,10 @@ func (s *Service[S, C, E]) SubmitAll(ctx context.Context, requests []Request[C])
 	}
 	running.Wait()
 
-	results, errs := make([]Result[E], len(all)), make([]error, len(all))
+	results, errs := make([]Result, len(all)), make([]error, len(all))
 	for i, one := range all {
 		if errs[i] = one.err; one.err == nil {
-			results[i], errs[i] = s.answer(one.request, requests[i].Command, *one.out)
+			results[i], errs[i] = s.answer(one.request, *one.out)
 		}
 	}
 	return results, errs
@@ -61,7 +51,7 @@ type submission struct {
 }
 
 // submitKey submits the requests of one key, a batch at a time. It holds the slots for the first.
-func (s *Service[S, C, E]) submitKey(ctx context.Context, run []*submission, release func(succeeded bool)) {
+func (s *Service) submitKey(ctx context.Context, run []*submission, release func(succeeded bool)) {
 	for {
 		batch := run[:min(len(run), s.bulk.batch)]
 		stored := s.submitBatch(ctx, batch)
@@ -79,7 +69,7 @@ func (s *Service[S, C, E]) submitKey(ctx context.Context, run []*submission, rel
 }
 
 // submitBatch returns the number of requests before the first that failed.
-func (s *Service[S, C, E]) submitBatch(ctx context.Context, batch []*submission) (stored int) {
+func (s *Service) submitBatch(ctx context.Context, batch []*submission) (stored int) {
 	var requests []request
 	for _, one := range batch {
 		if one.err == nil {
@@ -119,7 +109,7 @@ func (s *Service[S, C, E]) submitBatch(ctx context.Context, batch []*submission)
 
 // submitRun queues requests of one key together, and passes the outcome of each to report. It returns
 // the number of requests before the first that failed, and the error of that one.
-func (s *Service[S, C, E]) submitRun(ctx context.Context, requests []request, report func(i int, out outcome, err error)) (stored int, first error) {
+func (s *Service) submitRun(ctx context.Context, requests []request, report func(i int, out outcome, err error)) (stored int, first error) {
 	outs, errs := s.lanes.SubmitAll(ctx, requests)
 	for i, out := range outs {
 		if report(i, out, s.explain(errs[i])); first == nil {

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -14,18 +14,10 @@ import (
 // maxMetadataBytes is small because every message of an entry inherits a copy.
 const maxMetadataBytes = 4096
 
-// Tracer connects requests to their deliveries through their metadata: see [Pipeline].Trace. Its
-// functions are called concurrently, and either may be nil.
+// Tracer is goferry.Tracer.
 type Tracer struct {
-	// Metadata returns what to add to a request that is submitted with ctx. The request's own values
-	// take precedence, and nothing is added if the result would be invalid.
 	Metadata func(ctx context.Context) map[string]string
-	// Deliver is called before a view gets entries, with the metadata of each, and with the view
-	// "goferry:messages" before messages or routed commands are submitted.
-	// It returns the context of that delivery, and a function that is called with its error.
-	Deliver func(ctx context.Context, view string, metadata []map[string]string) (_ context.Context, end func(error))
-
-	_ struct{}
+	Deliver  func(ctx context.Context, view string, metadata []map[string]string) (_ context.Context, end func(error))
 }
 
 // metadata returns what to store for a request with own.
@@ -41,23 +33,19 @@ func (t *Tracer) metadata(ctx context.Context, own map[string]string) (envelope.
 	return encodeMetadata(own)
 }
 
-// traced calls deliver, which hands items to view.
-func traced[T any](ctx context.Context, t *Tracer, view string, items []T, metadataOf func(T) map[string]string, deliver func(context.Context) error) (err error) {
-	if t.Deliver == nil {
+// Traced calls deliver, which hands items to view.
+func Traced[T any](ctx context.Context, m *Model, view string, items []T, metadataOf func(T) map[string]string, deliver func(context.Context) error) (err error) {
+	if m.tracer.Deliver == nil {
 		return deliver(ctx)
 	}
 	metadata := make([]map[string]string, len(items))
 	for i, item := range items {
 		metadata[i] = metadataOf(item)
 	}
-	ctx, end := t.Deliver(ctx, view, metadata)
+	ctx, end := m.tracer.Deliver(ctx, view, metadata)
 	defer func() { end(err) }()
 	defer failure.Recover(&err)
 	return deliver(ctx)
-}
-
-func (d decoder[E]) traced(ctx context.Context, view string, entries []Entry[E], deliver func(context.Context) error) error {
-	return traced(ctx, d.tracer, view, entries, func(e Entry[E]) map[string]string { return e.Metadata }, deliver)
 }
 
 func encodeMetadata(metadata map[string]string) (envelope.JSON, error) {
@@ -76,7 +64,8 @@ func encodeMetadata(metadata map[string]string) (envelope.JSON, error) {
 	return envelope.JSON(encoded), nil
 }
 
-func decodeMetadata(stored envelope.JSON) map[string]string {
+// DecodeMetadata returns nil if an entry has none.
+func DecodeMetadata(stored envelope.JSON) map[string]string {
 	if stored == "" {
 		return nil
 	}

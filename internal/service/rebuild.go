@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"cmp"
@@ -59,7 +59,7 @@ func (r *rebuilds) forget(key string) {
 }
 
 // rebuild returns the state after length entries, starting from base or from earlier progress.
-func (s *Service[S, C, E]) rebuild(ctx context.Context, key string, base envelope.Snapshot, length int64) (none S, err error) {
+func (s *Service) rebuild(ctx context.Context, key string, base envelope.Snapshot, length int64) (_ any, err error) {
 	var p progress
 	if length-base.Offset > shortRebuild {
 		slot := s.rebuilds.of(key)
@@ -67,12 +67,12 @@ func (s *Service[S, C, E]) rebuild(ctx context.Context, key string, base envelop
 		case p = <-slot:
 			defer func() { slot <- p }()
 		case <-ctx.Done():
-			return none, ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
 	switch valid, err := s.matchesLog(ctx, key, p); {
 	case err != nil:
-		return none, err
+		return nil, err
 	case !valid || p.Offset < base.Offset:
 		p = progress{Snapshot: base}
 	}
@@ -84,11 +84,11 @@ func (s *Service[S, C, E]) rebuild(ctx context.Context, key string, base envelop
 }
 
 // matchesLog reports whether p was made from this log, rather than a deleted one with the same key.
-func (s *Service[S, C, E]) matchesLog(ctx context.Context, key string, p progress) (bool, error) {
+func (s *Service) matchesLog(ctx context.Context, key string, p progress) (bool, error) {
 	if p.lastID == "" {
 		return false, nil
 	}
-	for row, err := range s.store.Entries(ctx, key, p.Offset-1, p.Offset) {
+	for row, err := range s.Store.Entries(ctx, key, p.Offset-1, p.Offset) {
 		return row.ID == p.lastID && row.Entry.Time == p.lastTime, err
 	}
 	return false, nil
@@ -96,18 +96,18 @@ func (s *Service[S, C, E]) matchesLog(ctx context.Context, key string, p progres
 
 // replay applies the entries from p to length, stops at a gap, and returns the offset that it has
 // reached. It saves its progress in p, also if it fails on the way.
-func (s *Service[S, C, E]) replay(ctx context.Context, key string, p *progress, length int64) (state S, reached int64, err error) {
-	if state, err = s.model.decodeState(p.State); err != nil {
+func (s *Service) replay(ctx context.Context, key string, p *progress, length int64) (state any, reached int64, err error) {
+	if state, err = s.model.DecodeState(p.State); err != nil {
 		return state, p.Offset, err
 	}
 	next := *p // A panic of evolve must leave p consistent.
 	var unstorable error
-	for row, readErr := range s.store.Entries(ctx, key, p.Offset, length) {
+	for row, readErr := range s.Store.Entries(ctx, key, p.Offset, length) {
 		if err = cmp.Or(readErr, ctx.Err()); err != nil || row.Pos != next.Offset {
 			break
 		}
-		var events []E
-		if events, err = s.model.decode.eventsOf(key, row); err != nil {
+		var events []any
+		if events, err = EventsOf[any](s.model, key, row); err != nil {
 			break
 		}
 		// The entry is committed, so it counts even if the state after it could not be stored.

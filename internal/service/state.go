@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -14,15 +14,16 @@ import (
 )
 
 // load reads a log with the entries of ids, and its state in this build's version.
-func (s *Service[S, C, E]) load(store envelope.Store, ctx context.Context, key string, ids []string) (loaded stream[S], err error) {
+func (s *Service) load(store envelope.Store, ctx context.Context, key string, ids []string) (loaded stream, err error) {
 	defer failure.Recover(&err)
+	loaded.state = s.model.zero
 	loaded.Log, err = store.ReadFor(ctx, key, slices.Compact(slices.Clone(ids))) // Many replies may refer to one large entry.
 	switch {
 	case err != nil || loaded.Len == 0 || loaded.State.Deleted:
 	case loaded.State.State == "":
 		err = envelope.ErrForeign
 	case loaded.State.Version == s.model.Version:
-		if loaded.state, err = s.model.decodeState(loaded.State.State); err != nil {
+		if loaded.state, err = s.model.DecodeState(loaded.State.State); err != nil {
 			loaded.state, err = s.salvage(ctx, key, loaded.Log, err)
 		}
 	default:
@@ -33,22 +34,26 @@ func (s *Service[S, C, E]) load(store envelope.Store, ctx context.Context, key s
 
 // salvage rebuilds a state that was stored although it cannot be decoded, or returns cause. The
 // result must encode to the stored bytes: otherwise a build with other types or rules wrote them.
-func (s *Service[S, C, E]) salvage(ctx context.Context, key string, log envelope.Log, cause error) (none S, err error) {
+func (s *Service) salvage(ctx context.Context, key string, log envelope.Log, cause error) (_ any, err error) {
 	if log.First > log.State.Start {
-		return none, cause
+		return nil, cause
 	}
 	state, err := s.rebuild(ctx, key, envelope.Snapshot{Offset: log.State.Start}, log.Len)
-	if err != nil && !failure.IsPermanent(err) {
-		return none, err
+	if failure.IsPermanent(err) {
+		return nil, cause
+	} else if err != nil {
+		return nil, err
 	}
-	if encoded, encodeErr := json.Marshal(&state); err != nil || encodeErr != nil || envelope.JSON(encoded) != log.State.State {
-		return none, cause
+	pointer := reflect.New(s.model.StateType) // MarshalJSON may have a pointer receiver.
+	pointer.Elem().Set(reflect.ValueOf(state))
+	if encoded, err := json.Marshal(pointer.Interface()); err != nil || envelope.JSON(encoded) != log.State.State {
+		return nil, cause
 	}
 	return state, nil
 }
 
 // convert returns the state of a log that was last written with another version.
-func (s *Service[S, C, E]) convert(ctx context.Context, key string, log envelope.Log) (none S, err error) {
+func (s *Service) convert(ctx context.Context, key string, log envelope.Log) (_ any, err error) {
 	head, version := log.State, s.model.Version
 	base := envelope.Snapshot{Offset: head.Start}
 	if head.Previous.Version == version && head.Previous.Offset > head.Start { // Version 0 also matches no snapshot.
@@ -58,20 +63,21 @@ func (s *Service[S, C, E]) convert(ctx context.Context, key string, log envelope
 	case base.Offset >= log.First:
 		return s.rebuild(ctx, key, base, log.Len)
 	case head.Version > version:
-		return none, fmt.Errorf("%w: %d is newer than this build's %d", ErrVersion, head.Version, version)
+		return nil, fmt.Errorf("%w: %d is newer than this build's %d", ErrVersion, head.Version, version)
 	case s.model.Migrate == nil:
-		return none, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d", ErrVersion, head.Version, version)
+		return nil, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d", ErrVersion, head.Version, version)
 	}
 	state, err := s.model.Migrate(head.Version, []byte(head.State))
 	if err != nil {
-		return none, fmt.Errorf("migrate the state from version %d: %w", head.Version, err)
+		return nil, fmt.Errorf("migrate the state from version %d: %w", head.Version, err)
 	}
 	return state, nil
 }
 
-func (m *model[S, C, E]) decodeState(stored envelope.JSON) (state S, err error) {
+// DecodeState returns the zero state if nothing is stored.
+func (m *Model) DecodeState(stored envelope.JSON) (state any, err error) {
 	if stored == "" {
-		return state, nil
+		return m.zero, nil
 	}
 	if state, err = m.states.Decode([]byte(stored)); err != nil {
 		return state, fmt.Errorf("%w: if the state type has changed, raise Definition.Version: %w", backends.ErrUndecodable, err)
@@ -79,7 +85,7 @@ func (m *model[S, C, E]) decodeState(stored envelope.JSON) (state S, err error) 
 	return state, nil
 }
 
-func (m *model[S, C, E]) encodeState(state S) (envelope.JSON, error) {
+func (m *Model) encodeState(state any) (envelope.JSON, error) {
 	encoded, err := m.states.Encode(state)
 	if err != nil {
 		return "", stateLimit.invalid(err)
@@ -88,7 +94,7 @@ func (m *model[S, C, E]) encodeState(state S) (envelope.JSON, error) {
 }
 
 // roundTrip returns the encoding of state and what that decodes to, or state itself with an error.
-func (m *model[S, C, E]) roundTrip(state S) (_ S, encoded envelope.JSON, err error) {
+func (m *Model) roundTrip(state any) (_ any, encoded envelope.JSON, err error) {
 	value := reflect.ValueOf(state)
 	if err = stateLimit.checkValue(value); err == nil {
 		encoded, err = m.encodeState(state)
@@ -101,14 +107,14 @@ func (m *model[S, C, E]) roundTrip(state S) (_ S, encoded envelope.JSON, err err
 		err = stateLimit.invalid(fmt.Errorf("it would not be read back: %w", decodeErr))
 	}
 	// A rejection on a new key stores the zero state, which a type such as an enum may not allow.
-	if zero, nullErr := m.decodeState(envelope.ZeroState); nullErr == nil && value.IsZero() {
+	if zero, nullErr := m.DecodeState(envelope.ZeroState); nullErr == nil && value.IsZero() {
 		return zero, envelope.ZeroState, nil
 	}
 	return state, "", err
 }
 
 // head returns what replaces the head of read when next is committed.
-func (m *model[S, C, E]) head(read envelope.Log, next stream[S]) (head envelope.Head, err error) {
+func (m *Model) head(read envelope.Log, next stream) (head envelope.Head, err error) {
 	defer failure.Recover(&err)
 	head, err = envelope.Head{Version: m.Version, State: next.encoded, Start: next.State.Start, Deleted: next.State.Deleted}, next.invalid
 	if err == nil && head.State == "" {
@@ -130,7 +136,7 @@ func (m *model[S, C, E]) head(read envelope.Log, next stream[S]) (head envelope.
 }
 
 // commit is the write of the fold.
-func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key string, read, next stream[S]) (_ stream[S], err error) {
+func (s *Service) commit(store envelope.Store, ctx context.Context, key string, read, next stream) (_ stream, err error) {
 	if next.State, err = s.model.head(read.Log, next); err != nil {
 		if !errors.Is(err, ErrInvalid) { // A panic. Only a permanent error splits the batch.
 			err = stateLimit.invalid(err)
@@ -139,7 +145,7 @@ func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key
 	}
 	ctx = s.withHints(ctx, key, next)
 	stored, err := s.awaited.Commit(store, ctx, key, read.Log, next.Log)
-	if errors.Is(err, ErrTooLarge) && next.State.Previous.State != "" { // It must not take the room of the state.
+	if errors.Is(err, backends.ErrTooLarge) && next.State.Previous.State != "" { // It must not take the room of the state.
 		next.State.Previous = envelope.Snapshot{}
 		stored, err = s.awaited.Commit(store, ctx, key, read.Log, next.Log)
 	}
@@ -155,7 +161,7 @@ func (s *Service[S, C, E]) commit(store envelope.Store, ctx context.Context, key
 }
 
 // committed starts the background work for what this process has appended to a log of length before.
-func (s *Service[S, C, E]) committed(key string, before int64, stored envelope.Log) {
+func (s *Service) committed(key string, before int64, stored envelope.Log) {
 	s.couriers.Committed(key, stored)
 	for _, r := range s.relays {
 		r.Committed(key, before, stored)

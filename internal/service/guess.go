@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 const maxGuessed = 4
 
 // newHeads returns nil for an engine on which a wrong guess would disturb other keys.
-func (s storage) newHeads() *heads.Cache {
-	if _, ok := durable.As[hint.Checker](s.engine); !ok {
+func (s Storage) newHeads() *heads.Cache {
+	if _, ok := durable.As[hint.Checker](s.Engine); !ok {
 		return nil
 	}
 	return new(heads.Cache)
@@ -27,7 +27,7 @@ func (s storage) newHeads() *heads.Cache {
 
 // guess is the Guess of the fold. Generated requests always read: whether they are duplicates depends
 // on more than the ID that the commit checks, and trimming changes no fence.
-func (s *Service[S, C, E]) guess(_ envelope.Store, key string, requests []request) (guessed stream[S], ok bool) {
+func (s *Service) guess(_ envelope.Store, key string, requests []request) (guessed stream, ok bool) {
 	if s.heads == nil || len(requests) > maxGuessed {
 		return guessed, false
 	}
@@ -42,17 +42,17 @@ func (s *Service[S, C, E]) guess(_ envelope.Store, key string, requests []reques
 		return guessed, false
 	}
 	var err error
-	guessed.state, err = s.model.decodeState(guessed.State.State)
+	guessed.state, err = s.model.DecodeState(guessed.State.State)
 	guessed.unread = true
 	return guessed, err == nil
 }
 
 // remember keeps a committed head for guess. One with a previous state must be read, to learn when that
 // can be erased, and so must one with a TxView that is behind, to learn when it can join commits again.
-func (s *Service[S, C, E]) remember(key string, read, stored envelope.Log) {
-	behind := func(view View[E]) bool {
-		mark, _ := stored.Mark(view.name)
-		return view.kind == transactional && mark.Shown < stored.Len
+func (s *Service) remember(key string, read, stored envelope.Log) {
+	behind := func(view View) bool {
+		mark, _ := stored.Mark(view.Name)
+		return view.Kind == Transactional && mark.Shown < stored.Len
 	}
 	switch {
 	case s.heads == nil:
@@ -64,7 +64,7 @@ func (s *Service[S, C, E]) remember(key string, read, stored envelope.Log) {
 }
 
 // withHints returns the context for the commit of next.
-func (s *Service[S, C, E]) withHints(ctx context.Context, key string, next stream[S]) context.Context {
+func (s *Service) withHints(ctx context.Context, key string, next stream) context.Context {
 	hints, rows := hint.Commit{Unread: next.unread}, next.Added()
 	idle := func(view string) bool {
 		return !slices.ContainsFunc(rows, func(row envelope.Row) bool { return row.Entry.HasMail(view) })

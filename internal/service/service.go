@@ -1,4 +1,10 @@
-package goferry
+// Package service runs a goferry.Service. It composes a ferry, a fold and a projected write on one
+// namespace of logs, and runs the background work: see docs/architecture.md.
+//
+// It has no type parameters, so it is compiled once for all services. States, commands and events are
+// values of the types in the [Definition], and package goferry converts them. That package also has the
+// documentation of every exported name that both share.
+package service
 
 import (
 	"cmp"
@@ -23,10 +29,17 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Service is a running [Definition]. Create one with [Open]. It is safe for concurrent use.
-type Service[S, C, E any] struct {
-	storage
-	model    *model[S, C, E]
+// Service is an open [Model] with its lanes, views and background workers.
+//
+// The store is the only source of truth. Everything in a Service is a cache, a queue of callers that are
+// still waiting, or work that another process can find in the store, so a crash loses nothing that was
+// acknowledged. Commands, messages and routed commands all enter a log through its key's lane. Only
+// operators' entries bypass it, and the fence orders those like the commits of another process.
+//
+// Open and Start set every field. After that, only the atomic ones change.
+type Service struct {
+	Storage
+	model    *Model
 	lanes    *ferry.Ferry[string, request, outcome]
 	views    []envelope.View // all of them, that of the messages first
 	awaited  envelope.View   // those that Submit waits for, joined
@@ -52,49 +65,38 @@ type Service[S, C, E any] struct {
 type sweeper struct {
 	*projected.Sweeper[string, string]
 	view string
-	kind viewKind
+	kind ViewKind
 }
 
-type write[S any] = projected.ProjectedWrite[envelope.Store, *backends.Error, string, request, string, stream[S], reply]
+type write = projected.ProjectedWrite[envelope.Store, *backends.Error, string, request, string, stream, reply]
 
-// Open validates definition, registers its views in db, and starts the background work, including
-// any that an earlier process left unfinished. ctx bounds only the opening: the service runs until
-// [Service.Close].
-func Open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E]) (*Service[S, C, E], error) {
-	s, err := open(ctx, db, definition)
-	if err != nil {
-		return nil, fmt.Errorf("goferry: open %q: %w", definition.name, err)
-	}
-	s.start()
-	return s, nil
-}
-
-func open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E]) (_ *Service[S, C, E], err error) {
+// Open returns a service whose views are registered, and which does no background work yet.
+func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err error) {
 	defer failure.Recover(&err) // The lower packages panic on configuration mistakes.
 	if db == nil {
 		return nil, errors.New("db is nil")
 	}
-	m, err := newModel(definition)
+	m, err := NewModel(definition)
 	if err != nil {
 		return nil, err
 	}
-	s := &Service[S, C, E]{
-		storage: openStorage(db, m.name), model: m, bulk: newBulkLimit(m.Lanes.MaxBatch),
+	s := &Service{
+		Storage: OpenStorage(db, m.Name), model: m, bulk: newBulkLimit(m.Lanes.MaxBatch),
 		rebuilds: rebuilds{keys: map[string]chan progress{}},
 	}
 	if err := s.openRetention(db); err != nil {
 		return nil, err
 	}
 	for _, view := range m.Views {
-		if view.kind != transactional {
+		if view.Kind != Transactional {
 			continue
 		}
-		switch checked, err := s.checkTx(view.tx); {
+		switch checked, err := s.checkTx(view.Tx); {
 		case err != nil:
-			return nil, fmt.Errorf("the transaction type of the view %q: %w", view.name, err)
+			return nil, fmt.Errorf("the transaction type of the view %q: %w", view.Name, err)
 		case !checked:
 			m.Logger.WarnContext(ctx, "goferry: cannot check the view's transaction type: the engine is neither a durable.TxChecker nor a durable.Wrapper around one",
-				"view", view.name, "type", view.tx.String())
+				"view", view.Name, "type", view.Tx.String())
 		}
 	}
 	s.router = s.newRouter(db)
@@ -109,9 +111,12 @@ func open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E
 	return s, s.openLanes(w)
 }
 
-func (s *Service[S, C, E]) registerViews(ctx context.Context) error {
+// Model returns the validated definition of s.
+func (s *Service) Model() *Model { return s.model }
+
+func (s *Service) registerViews(ctx context.Context) error {
 	for _, view := range s.views {
-		register := func(ctx context.Context) (struct{}, error) { return struct{}{}, view.Register(s.store, ctx) }
+		register := func(ctx context.Context) (struct{}, error) { return struct{}{}, view.Register(s.Store, ctx) }
 		if _, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, register); err != nil {
 			return fmt.Errorf("register the view %q: %w", view.Name, err)
 		}
@@ -120,46 +125,46 @@ func (s *Service[S, C, E]) registerViews(ctx context.Context) error {
 }
 
 // wire creates the views and their sweepers, and returns the write that the lanes call.
-func (s *Service[S, C, E]) wire() write[S] {
-	s.followers, s.couriers = relay.NewFollowers(s.store), relay.Couriers{relay.NewCourier(s.store, relay.Messages(s.submitLetters))}
-	s.views = slices.Concat([]envelope.View{s.outbox()}, s.wireRoutes(), s.model.viewsOf(background))
+func (s *Service) wire() write {
+	s.followers, s.couriers = relay.NewFollowers(s.Store), relay.Couriers{relay.NewCourier(s.Store, relay.Messages(s.SubmitLetters))}
+	s.views = slices.Concat([]envelope.View{s.outbox()}, s.wireRoutes(), s.model.viewsOf(Background))
 	for _, view := range s.views {
-		r := relay.New(s.store, view)
+		r := relay.New(s.Store, view)
 		s.relays = append(s.relays, r)
-		s.addSweeper(r.Sweeper, view.Name, background)
+		s.addSweeper(r.Sweeper, view.Name, Background)
 	}
 	for _, r := range s.relays[:len(s.couriers)] {
 		r.Sweeper.Concurrency = 256 // The checkpoints of messages and routes must keep pace with the lanes.
 	}
 	s.wireTimers()
-	views := append(s.model.viewsOf(transactional), s.model.viewsOf(awaited)...) // TxViews join commits only if one is first.
+	views := append(s.model.viewsOf(Transactional), s.model.viewsOf(Awaited)...) // TxViews join commits only if one is first.
 	s.views, s.awaited = append(s.views, views...), joinViews(views)
 	w := s.newWrite(s.awaited)
 	if len(views) > 0 {
-		s.addSweeper(projected.NewSweeper(w, s.store, s.awaited.PendingKeys), s.awaited.Name, awaited)
+		s.addSweeper(projected.NewSweeper(w, s.Store, s.awaited.PendingKeys), s.awaited.Name, Awaited)
 	}
 	return w
 }
 
-func (s *Service[S, C, E]) newWrite(view envelope.View) write[S] {
+func (s *Service) newWrite(view envelope.View) write {
 	// Only sweepers read without IDs, and they do not need the state.
-	read := func(store envelope.Store, ctx context.Context, key string) (stream[S], error) {
+	read := func(store envelope.Store, ctx context.Context, key string) (stream, error) {
 		log, err := envelope.ReadMarks(ctx, store, key)
-		return stream[S]{Log: log}, err
+		return stream{Log: log}, err
 	}
 	commit := fold.New[*backends.Error](request.ident, read, s.step, s.commit, s.model.Retry).For(s.load)
 	commit.Refs, commit.Guess = request.refs, s.guess
 	return projected.New(commit,
-		func(stored stream[S]) bool { return view.Pending(stored.Log) },
-		func(store envelope.Store, ctx context.Context, key string, stored stream[S]) (projected.Projection[string], error) {
+		func(stored stream) bool { return view.Pending(stored.Log) },
+		func(store envelope.Store, ctx context.Context, key string, stored stream) (projected.Projection[string], error) {
 			return view.Project(store, ctx, key, stored.Log)
 		})
 }
 
-func (s *Service[S, C, E]) addSweeper(sw *projected.Sweeper[string, string], view string, kind viewKind) {
+func (s *Service) addSweeper(sw *projected.Sweeper[string, string], view string, kind ViewKind) {
 	sw.Concurrency, sw.Isolate = 64, true // Stores group concurrent visits, but a backfill must leave room for commands.
 	for _, v := range s.model.Views {
-		if v.name == view {
+		if v.Name == view {
 			sw.Concurrency = max(sw.Concurrency, v.keysAtOnce)
 		}
 	}
@@ -167,8 +172,9 @@ func (s *Service[S, C, E]) addSweeper(sw *projected.Sweeper[string, string], vie
 	s.sweepers = append(s.sweepers, sweeper{sw, view, kind})
 }
 
-func (s *Service[S, C, E]) start() {
-	s.life, s.stop = context.WithCancel(context.WithValue(context.Background(), runningService{}, s))
+// Start starts the background work. Its contexts carry owner, for [OwnerOf].
+func (s *Service) Start(owner any) {
+	s.life, s.stop = context.WithCancel(worker{s, owner, 0}.in(context.Background()))
 	s.stopped = make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(s.router.Start(s.life))
@@ -176,10 +182,10 @@ func (s *Service[S, C, E]) start() {
 		running.Go(courier.Start(s.life))
 	}
 	for _, sw := range s.sweepers {
-		running.Go(func() { _ = sw.Run(context.WithValue(s.life, s, sw.kind)) }) // It ends only with its context.
+		running.Go(func() { _ = sw.Run(worker{s, owner, sw.kind}.in(s.life)) }) // It ends only with its context.
 	}
 	if s.retention != nil {
-		running.Go(func() { s.retention.Run(context.WithValue(s.life, s, background)) })
+		running.Go(func() { s.retention.Run(worker{s, owner, Background}.in(s.life)) })
 	}
 	go func() {
 		running.Wait()
@@ -187,18 +193,38 @@ func (s *Service[S, C, E]) start() {
 	}()
 }
 
+// worker is in the context of all background work, so that a service recognizes calls from its own views.
+type worker struct {
+	service *Service
+	owner   any
+	kind    ViewKind // zero if it calls no view
+}
+
+type workerKey struct{}
+
+func (w worker) in(ctx context.Context) context.Context {
+	return context.WithValue(ctx, workerKey{}, w)
+}
+
+// OwnerOf returns what was passed to Start for the service whose background work has ctx, or nil.
+func OwnerOf(ctx context.Context) any {
+	w, _ := ctx.Value(workerKey{}).(worker)
+	return w.owner
+}
+
+// callingView returns the kind of the view of s that has ctx, or zero.
+func (s *Service) callingView(ctx context.Context) ViewKind {
+	if w, _ := ctx.Value(workerKey{}).(worker); w.service == s {
+		return w.kind
+	}
+	return 0
+}
+
 // drainTime bounds how long Close waits for background work, which other processes can keep adding.
 const drainTime = 5 * time.Second
 
-// Close rejects new commands with [ferry.ErrClosed], finishes the accepted ones, gives messages, routes
-// and subscriptions up to 5 seconds to catch up, and stops. That includes what a crashed process has
-// left, but not what a running one is delivering. Unfinished work is durable, and another process
-// or the next [Open] resumes it.
-//
-// If ctx ends first, Close cancels what is running and returns the error of ctx. It does not close
-// the database. It may be called repeatedly, but not from a view.
-func (s *Service[S, C, E]) Close(ctx context.Context) error {
-	if ctx.Value(s) != nil {
+func (s *Service) Close(ctx context.Context) error {
+	if s.callingView(ctx) != 0 {
 		return ferry.ErrReentrant
 	}
 	if err := s.lanes.FlushKey(ctx, ""); errors.Is(err, ferry.ErrReentrant) { // No request has this key.
@@ -216,7 +242,7 @@ func (s *Service[S, C, E]) Close(ctx context.Context) error {
 	return cmp.Or(flushErr, s.lanes.Close(ctx), s.uninstrument(), ctx.Err())
 }
 
-func (s *Service[S, C, E]) drain(ctx context.Context) {
+func (s *Service) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
 	if s.life.Err() == nil {

@@ -1,4 +1,4 @@
-package goferry
+package service
 
 import (
 	"cmp"
@@ -11,31 +11,20 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Trim deletes the contents of key's entries below the offset before, and returns the offset of the
-// first that remains. The state, all IDs, and the last entry with its command are kept. It stops with
-// [backends.ErrHeldUp] at an entry that a view or a message still needs.
-//
-// If the stored state has another version, Trim first stores this build's, by appending an entry
-// without events that views receive like any other. If this build cannot read the state, Trim
-// deletes nothing and returns the reason. Another such entry removes the state of the previous
-// version, if events below before have changed it.
-//
-// A trimmed key cannot be rebuilt, so later versions need [Definition].Migrate, and an earlier one
-// can use the key only while before has passed no event after its last commit.
-func (s *Service[S, C, E]) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
+func (s *Service) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
 	first, removed, err := s.trim(ctx, key, before)
 	if !removed {
 		return first, err
 	}
 	// A backup must not make trims fail or wait.
-	if err := erase.Scrub(ctx, s.engine, schedule.Once()); err != nil {
+	if err := erase.Scrub(ctx, s.Engine, schedule.Once()); err != nil {
 		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of trimmed entries until a later Trim or Delete", "error", err)
 	}
 	return first, err
 }
 
 // trim is Trim without the cost of a scrub. removed is false if it has certainly removed nothing.
-func (s *Service[S, C, E]) trim(ctx context.Context, key string, before int64) (first int64, removed bool, err error) {
+func (s *Service) trim(ctx context.Context, key string, before int64) (first int64, removed bool, err error) {
 	if err := checkKey("key", key); err != nil {
 		return 0, false, err
 	}
@@ -50,13 +39,13 @@ func (s *Service[S, C, E]) trim(ctx context.Context, key string, before int64) (
 }
 
 // secureState makes sure that this build can get the state of key without the entries of log.
-func (s *Service[S, C, E]) secureState(ctx context.Context, key string, log envelope.Log) (err error) {
+func (s *Service) secureState(ctx context.Context, key string, log envelope.Log) (err error) {
 	defer failure.Recover(&err)
 	switch {
 	case log.State.Deleted:
 		return nil
 	case log.State.Version == s.model.Version:
-		_, err := s.model.decodeState(log.State.State)
+		_, err := s.model.DecodeState(log.State.State)
 		return err
 	}
 	if err := s.admit(ctx); err != nil {

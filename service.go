@@ -1,0 +1,88 @@
+package goferry
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service"
+)
+
+// Service is a running [Definition]. Create one with [Open]. It is safe for concurrent use.
+type Service[S, C, E any] struct {
+	core  core
+	model *service.Model
+}
+
+// core is a *service.Service. The compiler instantiates, in each package that opens a service, every
+// generic type that it can reach from Service. This interface keeps the pipeline out of that reach:
+// see docs/adr/0107.
+type core interface {
+	Start(owner any)
+	Close(ctx context.Context) error
+
+	SubmitRequest(ctx context.Context, r service.Request) (service.Result, error)
+	SubmitAll(ctx context.Context, requests []service.Request) ([]service.Result, []error)
+
+	State(ctx context.Context, key string) (state any, next int64, err error)
+	History(ctx context.Context, key string, from int64, limit int) ([]envelope.Row, error)
+	HistoryBefore(ctx context.Context, key string, before int64, limit int) ([]envelope.Row, error)
+	Follow(ctx context.Context, key string, from int64, yield func(envelope.Row) bool) error
+	Keys(ctx context.Context) iter.Seq2[string, error]
+
+	Trim(ctx context.Context, key string, before int64) (first int64, err error)
+	Delete(ctx context.Context, key string) error
+
+	Live() error
+	Health(ctx context.Context, maxLag time.Duration) error
+	Lag(ctx context.Context) (map[string]backends.Lag, error)
+	WaitIdle(ctx context.Context) error
+	Retry(ctx context.Context, key, view string) error
+	Discard(ctx context.Context, key, view string, offset int64) error
+	DropView(ctx context.Context, view string) error
+	RejectMessages(ctx context.Context, key string, offset int64, reason string) (rejected int, err error)
+}
+
+// Open validates definition, registers its views in db, and starts the background work, including
+// any that an earlier process left unfinished. ctx bounds only the opening: the service runs until
+// [Service.Close].
+func Open[S, C, E any](ctx context.Context, db DB, definition Definition[S, C, E]) (*Service[S, C, E], error) {
+	core, model, err := open(ctx, db, definition.untyped())
+	if err != nil {
+		return nil, fmt.Errorf("goferry: open %q: %w", definition.name, err)
+	}
+	s := &Service[S, C, E]{core, model}
+	core.Start(s)
+	return s, nil
+}
+
+//go:noinline // Inlined, it would bring *service.Service within reach again.
+func open(ctx context.Context, db DB, definition service.Definition) (core, *service.Model, error) {
+	s, err := service.Open(ctx, db, definition)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s, s.Model(), nil
+}
+
+// Close rejects new commands with [ferry.ErrClosed], finishes the accepted ones, gives messages, routes
+// and subscriptions up to 5 seconds to catch up, and stops. That includes what a crashed process has
+// left, but not what a running one is delivering. Unfinished work is durable, and another process
+// or the next [Open] resumes it.
+//
+// If ctx ends first, Close cancels what is running and returns the error of ctx. It does not close
+// the database. It may be called repeatedly, but not from a view.
+func (s *Service[S, C, E]) Close(ctx context.Context) error {
+	return s.core.Close(ctx)
+}
+
+// ServiceOf returns the service that is calling a [Subscription] with ctx, or nil if ctx is not from
+// a service of these types. A subscription may run before [Open] returns, so it must use this rather
+// than a variable that is assigned the result of Open.
+func ServiceOf[S, C, E any](ctx context.Context) *Service[S, C, E] {
+	s, _ := service.OwnerOf(ctx).(*Service[S, C, E])
+	return s
+}

@@ -1,0 +1,57 @@
+package goferry
+
+import (
+	"context"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/projected"
+)
+
+// Pipeline exposes the parts of a service to [Definition].Instrument.
+type Pipeline struct {
+	// Name is the name of the definition.
+	Name string
+	// Observe adds an observer of the lanes. Call it only during Instrument.
+	Observe func(ferry.Observer)
+	// Trace sets the tracer, which replaces any earlier one. Call it only during Instrument.
+	Trace func(Tracer)
+	// Stats returns the state of the lanes.
+	Stats func() ferry.Stats[string]
+	// Lags queries the backlog of each view, by name.
+	Lags map[string]func(context.Context) (backends.Lag, error)
+	// Sharing returns how well keys share transactions. It covers all services on the database, and is nil
+	// unless that is a [durable.SharingReporter].
+	Sharing func() durable.Sharing
+	// Sweepers do the background work, by view name. Awaited views share one, under their joined
+	// names. Set their fields only during Instrument; the service runs them.
+	Sweepers map[string]*projected.Sweeper[string, string]
+
+	_ struct{}
+}
+
+// Tracer connects requests to their deliveries through their metadata: see [Pipeline].Trace. Its
+// functions are called concurrently, and either may be nil.
+type Tracer struct {
+	// Metadata returns what to add to a request that is submitted with ctx. The request's own values
+	// take precedence, and nothing is added if the result would be invalid.
+	Metadata func(ctx context.Context) map[string]string
+	// Deliver is called before a view gets entries, with the metadata of each, and with the view
+	// "goferry:messages" before messages or routed commands are submitted.
+	// It returns the context of that delivery, and a function that is called with its error.
+	Deliver func(ctx context.Context, view string, metadata []map[string]string) (_ context.Context, end func(error))
+
+	_ struct{}
+}
+
+func untypedInstrument(instrument func(Pipeline) (func() error, error)) func(service.Pipeline) (func() error, error) {
+	if instrument == nil {
+		return nil
+	}
+	return func(p service.Pipeline) (func() error, error) {
+		trace := func(t Tracer) { p.Trace(service.Tracer{Metadata: t.Metadata, Deliver: t.Deliver}) }
+		return instrument(Pipeline{Name: p.Name, Observe: p.Observe, Trace: trace, Stats: p.Stats, Lags: p.Lags, Sharing: p.Sharing, Sweepers: p.Sweepers})
+	}
+}
