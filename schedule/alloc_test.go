@@ -31,22 +31,3 @@ func TestAllocations(t *testing.T) {
 		t.Errorf("no delay: got %v allocations for a step and %v for 1000, want the same", one, many)
 	}
 }
-
-func BenchmarkRetrySuccess(b *testing.B) {
-	s := schedule.Exponential(ms).Jittered().And(schedule.Recurs(5))
-	op := func(context.Context) (int, error) { return 1, nil }
-	b.ReportAllocs()
-	for b.Loop() {
-		_, _ = schedule.Retry(b.Context(), s, op)
-	}
-}
-
-func BenchmarkNext(b *testing.B) {
-	s := schedule.Exponential(ms).Jittered()
-	b.ReportAllocs()
-	b.RunParallel(func(pb *testing.PB) {
-		for run := s.Start(); pb.Next(); {
-			run.Next(errFailed)
-		}
-	})
-}
