@@ -131,8 +131,7 @@ formal-large: ## the remaining configurations
 
 services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBouncer and strace)
 	@set -e; for m in $(SERVICES); do echo "== $$m"; go -C $$m test -timeout=20m -skip '$(ON_MONGODB)' ./...; done
-	go -C bench test ./stores -args -stores.all
-	go -C bench test -run TestCostOfARequest ./internal/postings
+	go -C bench test -run 'TestCounts|TestSyncs|TestCostOfARequest' . ./internal/postings
 
 mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and PostgreSQL's programs)
 	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
@@ -192,8 +191,6 @@ $(TOOLS): internal/tools/go.sum
 	go -C internal/tools build -o $(CURDIR)/bin/ tool
 
 bench: ## side-by-side benchmarks; updates docs/benchmarks.md
-	go -C bench run ./stores -write
-	set -e; for s in postings features latency sustained; do go -C bench run ./stores -section $$s -write; done
 	go -C bench run . -write
 
 tidy: ## go mod tidy in every module, which must all require the same versions

@@ -13,7 +13,6 @@ require (
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226152440-2e2cf80da6a9
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
-	github.com/sourcegraph/conc v0.3.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	gocloud.dev v0.49.0

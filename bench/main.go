@@ -1,117 +1,182 @@
-// Bench measures goferry's lanes beside other batchers, and under contention, on simulated stores.
-// docs/benchmarks.md has the results.
+// Bench runs goferry's benchmarks. docs/benchmarks.md has their methods and results.
 //
-//	go run .                             measures everything, in about ten minutes
-//	go run . -section fairness,writes    measures these sections
-//	go run . -write                      also updates the page
-//	go run . -quick                      measures everything for too short a time, to see that it runs
+//	go run . -write                          every published section, and updates the page
+//	go run . -quick                          the same, too briefly for the figures to mean anything
+//	go run . -section postings -only sqlite  one section on one database
+//	go run . -against COMMIT -rounds 9       the working tree against another commit
 //
-// It exits with 1 if a goal is missed. The contenders take turns within seconds, in several rounds,
-// and the goals are for ratios within a round, because absolute figures depend on the machine.
+// It starts its own servers, and needs PostgreSQL's programs and mongod for that. It fails if a
+// contender returns or stores a wrong result, and never because of a speed.
 package main
 
 import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"log"
 	"os"
+	"os/signal"
+	"runtime/pprof"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
-	"github.com/goferry/goferry/bench/internal/program"
+	"github.com/goferry/goferry/bench/internal/postings"
 	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// section is one part of the report.
-type section struct {
-	name  string // Selects the section.
-	title string
-	run   func(*results, scale) error
+var sections = append(slices.Clip(postings.Sections), retention, throughput, fairness, writes, records, growth)
+
+// settings are the values of the flags.
+type settings struct {
+	suite.Filter
+	suite.Config
+	dir, against, profile string
+	write, asJSON         bool
 }
-
-var sections = []section{
-	{"throughput", "Throughput and latency", throughput},
-	{"fairness", "Fairness", fairness},
-	{"writes", "Contention", writes},
-}
-
-// results are what a section found.
-type results struct {
-	show    io.Writer          // Gets the detail.
-	figures map[string]float64 // By what they compare. Some have a goal.
-	summary string             // For the published page.
-}
-
-// scale says how much is run.
-type scale struct {
-	rounds int
-	window load.Window
-	fewer  int  // The numbers of callers and keys are divided by this.
-	short  bool // The figures mean little.
-}
-
-var (
-	// The queue of a hot key takes about a second to reach its length.
-	full  = scale{rounds: 5, window: load.Window{Warm: time.Second, Measure: 400 * time.Millisecond}, fewer: 1}
-	quick = scale{rounds: 1, window: load.Window{Warm: 300 * time.Millisecond, Measure: 150 * time.Millisecond}, fewer: 1, short: true}
-)
-
-func (s scale) some(n int) int { return max(n/s.fewer, 1) }
 
 func main() {
 	log.SetFlags(0)
-	only := flag.String("section", "", "names of the sections to run, such as fairness,writes; empty is all of them")
-	isQuick := flag.Bool("quick", false, "one short round, to see that everything runs; the figures mean little")
-	write := flag.Bool("write", false, "update "+report.Page)
-	flag.Parse()
-	s := full
-	if *isQuick {
-		s = quick
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	o, err := parse(os.Args[1:])
+	if err == nil {
+		err = o.run(ctx, os.Stdout)
 	}
-	chosen, err := selected(*only)
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("Peers:", program.Versions("google.golang.org/api", "gocloud.dev", "github.com/failsafe-go/failsafe-go"))
-	missed := 0
-	for _, section := range chosen {
-		r, n, err := section.measure(os.Stdout, s)
-		if err == nil && *write {
-			err = report.Publish(report.Page, section.name, r.summary)
+}
+
+func parse(args []string) (o settings, err error) {
+	flags := flag.NewFlagSet("bench", flag.ExitOnError)
+	list := func(names *[]string, flag, usage string) {
+		flags.Func(flag, usage, func(value string) error {
+			*names = strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
+			return nil
+		})
+	}
+	var names []string
+	for _, s := range sections {
+		names = append(names, s.Name)
+	}
+	list(&o.Sections, "section", "run these `sections`, of "+strings.Join(names, ","))
+	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-tuned,mongodb,mongodb-sharded,etcd,etcd1,memory")
+	list(&o.Workloads, "cells", "run these `workloads`, such as 'seq1,one hot key'")
+	list(&o.Contenders, "contenders", "run these `contenders`, such as 'transaction,goferry service'")
+	flags.IntVar(&o.Rounds, "rounds", 0, "the number of interleaved rounds; 0 is the section's default")
+	flags.IntVar(&o.Accounts, "accounts", 0, "postings: the number of accounts; 0 is the section's default")
+	flags.IntVar(&o.Callers, "callers", 32, "retention: the number of callers")
+	flags.IntVar(&o.Keys, "keys", 32, "retention: the number of busy keys")
+	flags.DurationVar(&o.Period, "period", 20*time.Second, "retention: Retention.IDs while throughput is measured")
+	flags.BoolVar(&o.Quick, "quick", false, "one short round, to see that everything runs")
+	flags.BoolVar(&o.write, "write", false, "update "+report.Page)
+	flags.BoolVar(&o.asJSON, "json", false, "write every sample to standard output as JSON, and the tables to standard error")
+	flags.StringVar(&o.dir, "dir", os.TempDir(), "keep the databases in this `folder`, whose disk is measured with them")
+	flags.StringVar(&o.against, "against", "", "compare the service with a build of this `commit`")
+	flags.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this `file`; rounds have the label contender")
+	_ = flags.Parse(args) // It exits on an error.
+	partial := ""
+	flags.Visit(func(f *flag.Flag) {
+		if !slices.Contains([]string{"write", "section", "rounds", "json", "dir", "against", "cpuprofile"}, f.Name) {
+			partial = f.Name
 		}
+	})
+	switch {
+	case flags.NArg() > 0:
+		return o, fmt.Errorf("unexpected argument %q: select with -section", flags.Arg(0))
+	case o.Accounts < 0 || o.Accounts == 1:
+		return o, fmt.Errorf("-accounts %d: want at least 2", o.Accounts)
+	case o.Rounds < 0 || o.Callers < 1 || o.Keys < 1 || o.Period <= 0:
+		return o, errors.New("-rounds, -callers, -keys and -period must be positive")
+	case o.write && partial != "":
+		return o, fmt.Errorf("-write needs a complete run, so it excludes -%s", partial)
+	case o.against == "" && slices.Contains(o.Sections, "against"):
+		return o, errors.New("-section against needs -against COMMIT")
+	}
+	return o, nil
+}
+
+func (o settings) run(ctx context.Context, stdout io.Writer) (err error) {
+	if o.dir, err = suite.Folder(o.dir); err != nil {
+		return err
+	}
+	defer os.RemoveAll(o.dir)
+	chosen := sections
+	if o.against != "" {
+		o.Sections, chosen = []string{"against"}, []suite.Section{against(o.dir)}
+	}
+	if chosen, err = o.Apply(chosen); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(chosen, func(s suite.Section) bool { return o.Rounds > 0 && o.Rounds < s.Rounds }); i >= 0 && o.write {
+		return fmt.Errorf("-write needs at least %d rounds of %s", chosen[i].Rounds, chosen[i].Name)
+	}
+	if o.against != "" {
+		if err := buildWorkers(o.dir, o.against); err != nil {
+			return err
+		}
+	}
+	if o.profile != "" {
+		file, err := os.Create(o.profile)
 		if err != nil {
-			log.Fatalf("section %s: %v", section.name, err)
+			return err
 		}
-		missed += n
+		defer file.Close()
+		if err := pprof.StartCPUProfile(file); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
 	}
-	if missed > 0 {
-		log.Fatalf("%d goals were missed.", missed)
+	show, all := stdout, map[string][]suite.Result{}
+	if o.asJSON {
+		show = os.Stderr
+		defer func() { err = errors.Join(err, json.NewEncoder(stdout).Encode(all)) }()
 	}
+	for _, section := range chosen {
+		var failed error
+		all[section.Name], failed = o.measure(ctx, show, section)
+		err = errors.Join(err, failed)
+	}
+	return err
 }
 
-// selected returns the sections with these names.
-func selected(only string) ([]section, error) {
-	if only == "" {
-		return sections, nil
+// measure runs a section and prints its summary. If a database fails, the others still run, and
+// the page is left as it is.
+func (o settings) measure(ctx context.Context, show io.Writer, section suite.Section) (results []suite.Result, err error) {
+	o.Window = section.Window
+	if o.Quick {
+		section.Rounds, o.Window = 1, load.Window{Warm: 20 * time.Millisecond, Measure: 100 * time.Millisecond}
 	}
-	return program.Chosen("-section", only, sections, func(s section) string { return s.name })
-}
-
-// measure runs a section, and returns what it found and the number of goals that it missed.
-func (sec section) measure(show io.Writer, s scale) (r *results, missed int, err error) {
-	r = &results{show: show, figures: map[string]float64{}}
-	fmt.Fprintf(show, "\n## %s\n\n", sec.title)
-	run := program.Begin()
-	if err := sec.run(r, s); err != nil {
-		return nil, 0, err
+	o.Rounds = cmp.Or(o.Rounds, section.Rounds)
+	origin, err := report.Origin(o.dir)
+	if err != nil || ctx.Err() != nil {
+		return nil, cmp.Or(err, ctx.Err())
 	}
-	missed = r.judge(sec.name, goals)
-	origin := "Measured " + run.Origin()
-	if s.short {
-		origin = "**A short run, whose figures mean little.** " + origin
+	fmt.Fprintf(show, "## %s\n\n", section.Name)
+	for _, s := range section.Suites {
+		more, failed := s.Run(ctx, show, o.dir, o.Config)
+		if results = append(results, more...); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s on %s: %w", section.Name, s.Name, failed))
+		}
 	}
-	r.summary += "\n" + origin
-	fmt.Fprintln(show, r.summary)
-	return r, missed, nil
+	var tables report.Tables
+	for _, r := range results {
+		section.Summary(&tables, r)
+	}
+	summary := tables.String() + "\n" + origin()
+	fmt.Fprintf(show, "### Summary\n\n%s\n\n", summary)
+	if err != nil || !o.write || section.Unpublished {
+		return results, err
+	}
+	if section.Name == "postings" {
+		err = os.WriteFile("../docs/benchmarks-postings.svg", postings.Chart(results), 0o644)
+	}
+	return results, errors.Join(err, report.Publish(report.Page, section.Name, summary))
 }

@@ -13,16 +13,12 @@ import (
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/peer"
 	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/bench/internal/suite"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
-
-const writesText = `Ferry and ProjectedWrite on the memory store, whose reads, commits and projections each take a millisecond. 128 callers in several
-processes write one key. "Failed" batches exhausted their retries on conflicts; p99 includes resubmitting them. Every round checks that
-each acknowledged entry is stored once.
-`
 
 var (
 	delays      = schedule.Exponential(10 * time.Millisecond)
@@ -30,43 +26,28 @@ var (
 	fiveRetries = delays.Jittered().And(schedule.Recurs(5))
 )
 
-// contended is one round of the section writes.
-type contended struct {
-	load.Sample
-	failed float64 // The share of the batches.
+var writes = simulated("writes", 2*time.Second, func(t *report.Tables, r suite.Result) {
+	row := t.Row("processes", r.Workload)
+	row.Set("entries/s", r.Rate(r.Contenders[0]))
+	row.Set("p99 ms", r.P99(r.Contenders[0]))
+	for _, c := range r.Contenders {
+		row.Set("failed batches, "+c, fmt.Sprintf("%.1f %%", r.Count(c, "% failed").Median()))
+	}
+}, contended(1), contended(2), contended(4), contended(8), contended(16), contended(32))
+
+// contended has 128 callers in several processes that write one key. A batch fails when it has more
+// conflicts than retries, and the latency includes submitting its entries again.
+func contended(processes int) simulation {
+	w := suite.Workload{Name: fmt.Sprint(processes), Contenders: []string{"10 retries", "5 retries"}}
+	return simulation{w, func(ctx context.Context, w load.Window, contender int) (load.Sample, error) {
+		shop := openShop(processes, []schedule.Schedule{recommended, fiveRetries}[contender])
+		s, err := load.Run(ctx, w, load.Group{Callers: 128, Request: submitting(shop.submit, func(int, int) string { return shopKey })})
+		s.Counts = map[string]float64{"% failed": 100 * float64(shop.failed.Load()) / float64(shop.calls.Load())}
+		return s, errors.Join(err, shop.close())
+	}}
 }
 
-func writes(r *results, s scale) error {
-	fmt.Fprint(r.show, writesText, "\n")
-	s.window.Measure *= 5 // There are few batches.
-	schedules := []schedule.Schedule{recommended, fiveRetries}
-	failed := func(all []contended) string {
-		return fmt.Sprintf("%.1f %%", 100*load.Median(all, func(c contended) float64 { return c.failed }))
-	}
-	var rows [][]string
-	for _, processes := range []int{1, 2, 4, 8, 16, 32} {
-		got, err := load.Turns(s.rounds, len(schedules), func(i int) (contended, error) { return contend(processes, schedules[i], s) })
-		if err != nil {
-			return err
-		}
-		rows = append(rows, []string{
-			fmt.Sprint(processes),
-			report.Number(load.Median(got[0], func(c contended) float64 { return c.PerSecond })),
-			report.Duration(load.Median(got[0], func(c contended) time.Duration { return c.P99 })),
-			failed(got[0]), failed(got[1]),
-		})
-	}
-	r.summary = report.Table([]string{"processes", "entries/s", "p99", "failed batches", "with 5 retries"}, rows)
-	return nil
-}
-
-// contend measures one round in which the callers of several processes write one key.
-func contend(processes int, retry schedule.Schedule, s scale) (contended, error) {
-	shop := openShop(processes, retry)
-	got, err := load.Run(&load.Meter{}, shop.submit, s.window, load.Group{Callers: max(s.some(128), processes), Key: load.One(load.Keys(1))})
-	err = errors.Join(err, shop.close())
-	return contended{got[0], float64(shop.failed.Load()) / float64(shop.calls.Load())}, err
-}
+const shopKey = "key"
 
 // tally is the body of a record, and its view: the number of entries that were written. It has no
 // identities, so that its size does not grow, and cannot find replays. That is good enough for
@@ -146,19 +127,9 @@ func (s *shop) close() error {
 			return err
 		}
 	}
-	written := 0
-	for key, err := range s.disk.Keys(context.Background()) {
-		if err != nil {
-			return err
-		}
-		record, err := s.disk.Read(context.Background(), key)
-		if err != nil {
-			return err
-		}
-		written += int(record.Body)
+	stored, err := s.disk.Read(context.Background(), shopKey)
+	if answered := int(s.answered.Load()); err == nil && int(stored.Body) != answered {
+		return fmt.Errorf("%d entries were written, want the %d that were acknowledged", stored.Body, answered)
 	}
-	if answered := int(s.answered.Load()); written != answered {
-		return fmt.Errorf("%d entries were written, want the %d that were acknowledged", written, answered)
-	}
-	return nil
+	return err
 }

@@ -1,190 +1,174 @@
-// Package load runs callers that each submit an entry, wait for the result, and submit the next.
+// Package load runs concurrent callers, and measures their throughput and latency.
 package load
 
 import (
 	"context"
-	"fmt"
-	"runtime"
+	"math/rand/v2"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/sourcegraph/conc/pool"
-
-	"github.com/goferry/goferry/bench/internal/peer"
-	"github.com/goferry/goferry/bench/internal/program"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 )
 
-// Group is a number of callers that do the same.
+// Request sends the n-th request of a caller and waits for its result. An error ends the run.
+type Request func(ctx context.Context, caller, n int) error
+
+// Group is a number of callers that each send one request at a time.
 type Group struct {
 	Callers int
-	// Key returns the key of a caller's n-th entry.
-	Key func(caller, n int) string
-	// Think is how long a caller pauses after each entry.
+	Request Request
+	// Think is how long a caller pauses after each request.
 	Think time.Duration
+	// Rate, unless it is 0, makes an open loop with so many requests per second. They fall due at
+	// random (Poisson) times, and their latency includes any wait for a free caller.
+	Rate int
 }
 
 // Window says when to measure: for the time Measure, after the time Warm.
 type Window struct{ Warm, Measure time.Duration }
 
-// Sample is what was measured within the window for a group.
+// Sample is the result of one round.
 type Sample struct {
-	PerSecond float64 // Entries that were answered.
-	// The times include those of entries that were still in flight when the window ended. Without
-	// them, the slowest entries would be missing.
+	PerSecond float64
+	// The latencies include requests that outlast the window, or the slowest would be missing.
 	P50, P99 time.Duration
-	// Think is how long the pauses of the callers really were, on average, because a sleep takes
-	// longer than it is asked to.
-	Think time.Duration
-	Total
+	Errors   int                // Requests that had to be repeated.
+	Counts   map[string]float64 // Further figures, by name.
 }
 
-// Total is what the store and the process measured for all groups together.
-type Total struct {
-	Batch            float64       // The mean number of entries in a call of the store.
-	CallP50, CallP99 time.Duration // How long the calls of the store took.
-	// Per entry. They include the callers, who allocate nothing, and the store.
-	CPU    time.Duration
-	Allocs float64
+// Run runs a group for one window.
+func Run(ctx context.Context, w Window, g Group) (Sample, error) {
+	r := Start(ctx, g)
+	r.Wait(w.Warm)
+	r.Record()
+	r.Wait(w.Measure)
+	return r.Stop()
 }
 
-// Submit is the method of a [peer.Carrier].
-type Submit func(context.Context, peer.Entry) (peer.Entry, error)
+// Running is a group whose callers have started. One goroutine controls it, and must call Stop.
+type Running struct {
+	// Stop ends the window, waits for the requests in flight, and returns the first error of a
+	// caller or of the context. Later calls return the same.
+	Stop func() (Sample, error)
 
-// Run runs the callers of all groups at the same time, and returns what each group measured. The
-// store notes its calls in m. Run returns an error if a submission fails, or returns a wrong output.
-func Run(m *Meter, submit Submit, w Window, groups ...Group) ([]Sample, error) {
-	r := &run{submit: submit, ended: make(chan struct{})}
-	running := pool.New().WithContext(context.Background()).WithCancelOnError().WithFirstError()
-	callers := make([][]*caller, len(groups))
-	for i, g := range groups {
-		for id := range g.Callers {
-			c := &caller{run: r, Group: g, id: id}
-			callers[i] = append(callers[i], c)
-			running.Go(c.loop)
+	ctx       context.Context // Ends when the callers stop or fail.
+	recording atomic.Bool
+	begun     time.Time
+	cpu       time.Duration // Of the process, when the window began.
+
+	mu        sync.Mutex
+	latencies []time.Duration // guarded by mu
+	answered  int             // guarded by mu; within the window
+}
+
+// Start starts the callers of g. Nothing is measured before [Running.Record].
+func Start(ctx context.Context, g Group) *Running {
+	callers, requests := errgroup.WithContext(ctx)
+	running, end := context.WithCancel(requests)
+	r := &Running{ctx: running}
+	var due chan time.Time
+	if g.Rate > 0 {
+		due = make(chan time.Time, 1<<16)
+		callers.Go(func() error { r.pace(due, g.Rate); return nil })
+	}
+	for id := range g.Callers {
+		callers.Go(func() error { return r.call(requests, g, id, due) })
+	}
+	r.Stop = sync.OnceValues(func() (Sample, error) {
+		end()
+		took, cpu := time.Since(r.begun), CPU()-r.cpu
+		if err := callers.Wait(); err != nil {
+			return Sample{}, err
+		}
+		return r.sample(took, cpu), ctx.Err()
+	})
+	return r
+}
+
+// Record begins the window.
+func (r *Running) Record() {
+	r.begun, r.cpu = time.Now(), CPU()
+	r.recording.Store(true)
+}
+
+// Wait sleeps for d. It returns false, possibly early, if the callers have stopped or failed.
+func (r *Running) Wait(d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-r.ctx.Done():
 		}
 	}
-	time.Sleep(w.Warm)
-	total, took := r.measure(m, w.Measure)
-	err := running.Wait()
-	samples := make([]Sample, len(groups))
-	for i := range groups {
-		samples[i] = summarize(callers[i], took)
-		samples[i].Total = total
-	}
-	return samples, err
+	return r.ctx.Err() == nil
 }
 
-type run struct {
-	submit Submit
-	phase  atomic.Int32
-	ended  chan struct{} // Closed when the phase is over.
-}
-
-// The phases of a run.
-const (
-	warming = iota
-	measuring
-	over
-)
-
-func (r *run) measure(m *Meter, d time.Duration) (Total, time.Duration) {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	var calls histogram
-	begun, cpu, done := time.Now(), program.CPU(), m.entries.Load()
-	calls.add(&m.times, -1)
-	r.phase.Store(measuring)
-	time.Sleep(d)
-	r.phase.Store(over)
-	close(r.ended)
-	calls.add(&m.times, 1)
-	written, used, took := m.entries.Load()-done, program.CPU()-cpu, time.Since(begun)
-	runtime.ReadMemStats(&after)
-	entries := float64(max(written, 1))
-	return Total{
-		Batch:   float64(written) / float64(calls.total()),
-		CallP50: calls.quantile(0.5),
-		CallP99: calls.quantile(0.99),
-		CPU:     time.Duration(float64(used) / entries),
-		Allocs:  float64(after.Mallocs-before.Mallocs) / entries,
-	}, took
-}
-
-type caller struct {
-	*run
-	Group
-	id       int
-	answered int // Within the window.
-	times    histogram
-	thought  time.Duration
-	thoughts int
-}
-
-// loop submits entries until the run is over. It has a context of its own, as a request to a server
-// has. If all callers waited for the end of the same context, they would wait for its lock, and the
-// figures of carriers that let their callers leave would only show that.
-func (c *caller) loop(ctx context.Context) error {
+// call is the loop of a caller. It has a context of its own, as a request to a server has, so that
+// callers do not contend for the lock of a shared one.
+func (r *Running) call(ctx context.Context, g Group, id int, due <-chan time.Time) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c.pause(c.Think * time.Duration(c.id) / time.Duration(c.Callers)) // So that callers do not pause at the same time.
-	for n := 0; c.phase.Load() != over && ctx.Err() == nil; n++ {
-		input := peer.Entry{Key: c.Key(c.id, n), Caller: c.id, N: n}
-		begun := time.Now()
-		out, err := c.submit(ctx, input)
-		c.note(time.Since(begun))
-		if err == nil && out != input.Answer() {
-			err = fmt.Errorf("entry %d of caller %d for %s: got entry %d of caller %d for %s", n, c.id, input.Key, out.N, out.Caller, out.Key)
+	var latencies []time.Duration
+	answered := 0
+	r.Wait(g.Think * time.Duration(id) / time.Duration(g.Callers)) // So that callers do not pause in step.
+	for n, more := 0, true; more; n++ {
+		began := time.Now()
+		if due != nil {
+			if began, more = <-due; !more {
+				break
+			}
 		}
-		if err != nil {
+		if err := g.Request(ctx, id, n); err != nil {
 			return err
 		}
-		if took := c.pause(c.Think); took > 0 {
-			c.thought += took
-			c.thoughts++
+		if r.recording.Load() {
+			latencies = append(latencies, time.Since(began))
+			if r.ctx.Err() == nil {
+				answered++
+			}
 		}
+		more = due != nil || r.Wait(g.Think)
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.latencies, r.answered = append(r.latencies, latencies...), r.answered+answered
 	return nil
 }
 
-func (c *caller) note(took time.Duration) {
-	switch c.phase.Load() {
-	case measuring:
-		c.answered++
-		c.times.record(took)
-	case over:
-		c.times.record(took)
+// pace sends the scheduled times of requests as they fall due.
+func (r *Running) pace(due chan<- time.Time, rate int) {
+	defer close(due)
+	for at := time.Now(); r.ctx.Err() == nil; at = at.Add(time.Duration(rand.ExpFloat64() * float64(time.Second) / float64(rate))) {
+		for wait := time.Until(at); wait > 0; wait = time.Until(at) {
+			span := unix.NsecToTimeval(wait.Nanoseconds())
+			_, _ = unix.Select(0, nil, nil, nil, &span) // time.Sleep oversleeps by up to 1 ms in an idle process.
+		}
+		select {
+		case due <- at:
+		case <-r.ctx.Done():
+		}
 	}
 }
 
-// pause returns how long it really was, or 0 if the run has ended meanwhile.
-func (c *caller) pause(d time.Duration) time.Duration {
-	if d == 0 {
-		return 0
+func (r *Running) sample(took, cpu time.Duration) Sample {
+	s := Sample{
+		PerSecond: float64(r.answered) / took.Seconds(),
+		Counts:    map[string]float64{"client µs": float64(cpu.Microseconds()) / float64(max(r.answered, 1))},
 	}
-	begun := time.Now()
-	select {
-	case <-time.After(d):
-		return time.Since(begun)
-	case <-c.ended:
-		return 0
+	if n := len(r.latencies); n > 0 {
+		slices.Sort(r.latencies)
+		s.P50, s.P99 = r.latencies[n/2], r.latencies[n*99/100]
 	}
+	return s
 }
 
-func summarize(callers []*caller, took time.Duration) Sample {
-	var (
-		times              histogram
-		answered, thoughts int
-		thought            time.Duration
-	)
-	for _, c := range callers {
-		times.add(&c.times, 1)
-		answered += c.answered
-		thought, thoughts = thought+c.thought, thoughts+c.thoughts
+// CPU returns the CPU time that this process has used.
+func CPU() time.Duration {
+	var t unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t); err != nil {
+		panic(err) // Every system that has the clock lets a process read its own.
 	}
-	return Sample{
-		PerSecond: float64(answered) / took.Seconds(),
-		P50:       times.quantile(0.5),
-		P99:       times.quantile(0.99),
-		Think:     thought / time.Duration(max(thoughts, 1)),
-	}
+	return time.Duration(t.Nano())
 }

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"hash/maphash"
 	"sync/atomic"
 
 	"github.com/goferry/goferry/ferry"
@@ -33,29 +32,4 @@ func newFerry(call Call, inFlight int) Carrier {
 func (f *ferried) Close() {
 	// It cannot fail, because nothing is submitted any more.
 	_ = f.Ferry.Close(context.Background())
-}
-
-// Spread is a number of ferries that share the keys among them, and have no bound and no lock in
-// common. A comparison with one ferry shows what it costs that all keys share a lock.
-var Spread = Peer{"16 goferries", func(call Call, inFlight int) Carrier {
-	s := &spread{seed: maphash.MakeSeed()}
-	for i := range s.all {
-		s.all[i] = newFerry(call, inFlight)
-	}
-	return s
-}}
-
-type spread struct {
-	seed maphash.Seed
-	all  [16]Carrier
-}
-
-func (s *spread) Submit(ctx context.Context, input Entry) (Entry, error) {
-	return s.all[maphash.String(s.seed, input.Key)%uint64(len(s.all))].Submit(ctx, input)
-}
-
-func (s *spread) Close() {
-	for _, c := range s.all {
-		c.Close()
-	}
 }

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
 // The layout of the chart, in pixels.
@@ -30,15 +30,15 @@ type chart struct {
 }
 
 // Chart returns an SVG of the throughput relative to one transaction per request.
-func Chart(tables []Table) []byte {
-	tables = slices.DeleteFunc(slices.Clone(tables), func(t Table) bool { return t.Samples[transaction] == nil })
+func Chart(tables []suite.Result) []byte {
+	tables = slices.DeleteFunc(slices.Clone(tables), func(t suite.Result) bool { return t.Samples[transaction] == nil })
 	c, rows := &chart{least: 0.4, most: 2}, len(tables)
 	for i, t := range tables {
 		if i == 0 || t.Database != tables[i-1].Database {
 			rows++
 		}
 		for _, s := range series {
-			if r := t.ratio(s.name); drawable(r) {
+			if r := ratioOf(t, s.name); drawable(r) {
 				c.least, c.most = min(c.least, r/1.2), max(c.most, r*1.2)
 			}
 		}
@@ -54,6 +54,14 @@ func Chart(tables []Table) []byte {
 		y += rowHeight
 	}
 	return append(c.Bytes(), "</svg>\n"...)
+}
+
+// ratioOf returns 0 for a contender that did not run.
+func ratioOf(t suite.Result, contender string) float64 {
+	if t.Samples[contender] == nil {
+		return 0
+	}
+	return t.Ratio(contender).Median()
 }
 
 func drawable(ratio float64) bool { return ratio > 0 && !math.IsInf(ratio, 0) }
@@ -95,12 +103,12 @@ func (c *chart) frame(bottom int) {
 	c.text(chartWidth-16, plotTop-10, `text-anchor="end"`, "pipeline")
 }
 
-func (c *chart) row(t Table, y int) {
+func (c *chart) row(t suite.Result, y int) {
 	c.text(26, y, "", t.Workload)
-	c.text(plotLeft-12, y, `text-anchor="end" fill="#59636e"`, fmt.Sprintf("%.0f", load.Median(t.Samples[transaction], perSecond)))
+	c.text(plotLeft-12, y, `text-anchor="end" fill="#59636e"`, fmt.Sprintf("%.0f", t.Rate(transaction).Median()))
 	c.add(`<path d="M%d %dH%d" stroke="#eaeef2"/>`, plotLeft, y, plotRight)
 	for _, s := range series {
-		r := t.ratio(s.name)
+		r := ratioOf(t, s.name)
 		if !drawable(r) {
 			continue
 		}

@@ -2,14 +2,16 @@ package postings
 
 import (
 	"context"
+	"os"
 	"runtime"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
 // statements counts what a pool sends.
@@ -36,20 +38,19 @@ func TestCostOfARequest(t *testing.T) {
 	}
 	const accounts, waves = 512, 4
 	ctx := t.Context()
-	r, err := newRun(ctx, func(ctx context.Context, dir string, accounts int) (*server, error) {
-		return startPostgresWith(ctx, dir, accounts, "full_page_writes = off", "autovacuum = off")
-	}, serverDir(t), Config{Accounts: accounts, Callers: 256, Contenders: []string{service, noView, subscribed, withMessages}})
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
 		}
 	}
+	dir, err := suite.Folder("")
+	check(err)
+	defer os.RemoveAll(dir)
+	r := run{accounts: accounts, acked: map[string]*checksum{}}
+	r.server, err = startPostgresWith(ctx, dir, accounts, "full_page_writes = off", "autovacuum = off")
 	check(err)
 	defer r.close()
-	check(r.seed(ctx))
-	named := func(name string) contender {
-		return r.contenders[slices.IndexFunc(r.contenders, func(c contender) bool { return c.name == name })]
-	}
+	check(r.seed(ctx, service, noView, subscribed, withMessages))
 	// wave sends one request for each account. The credits of transfers go to the other half.
 	wave := func(p process, callers, from, to int, transfer bool) {
 		var all errgroup.Group
@@ -82,7 +83,7 @@ func TestCostOfARequest(t *testing.T) {
 		name                     string
 		rows, allocations, bytes int64
 	}{{noView, 2, 65, 650}, {service, 4, 105, 1000}, {subscribed, 8, 350, 2600}, {withMessages, 11, 350, 2900}} {
-		c, rows := named(tt.name), rowsOf(named(tt.name).data)
+		c, rows := r.named(tt.name), rowsOf(r.named(tt.name).data)
 		check(c.with(ctx, uniform, func(_ *client, p []process) error {
 			wave(p[0], 256, 0, accounts/2, tt.name == withMessages) // Fills the caches.
 			var before, after runtime.MemStats
@@ -104,7 +105,7 @@ func TestCostOfARequest(t *testing.T) {
 	var sent statements
 	c := &client{data: "service", conns: 1, tracer: &sent}
 	defer c.close()
-	p, err := named(service).open(ctx, c)
+	p, err := r.named(service).open(ctx, c)
 	check(err)
 	wave(p, 1, 200, 210, false) // Prepares the statements.
 	for _, tt := range []struct {

@@ -1,70 +1,99 @@
 // Package postings compares goferry with hand-written database code on one job: an idempotent
 // posting to an account, with a balance check and a statement row.
 //
-// To add a database, write a start function in a file of its own and list it in [Databases]. The
-// package must also compile against earlier releases: see [Against].
+// To add a database, write a start function in a file of its own and list it in [Sections]. The
+// package must also compile against earlier commits of the library: see [Compared].
 package postings
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// Database is a database to measure.
-type Database struct {
-	Name, title string
-	workloads   []workload
+// database is a database to measure.
+type database struct {
+	name, title string
 	start       starter
+	contenders  []string // For the workloads that name none.
 }
 
 // starter runs a server in dir. The baselines' accounts must exist then, with a balance of 0.
 type starter func(ctx context.Context, dir string, accounts int) (*server, error)
 
-// Databases lists all databases.
-var Databases = []Database{
-	{"postgres", "PostgreSQL", []workload{catchUp, uniform, zipf, hot, single, shared, transfers, uniform.remote(), single.remote(), besideStuck}, startPostgres},
-	{"sqlite", "SQLite", []workload{uniform, zipf, hot, single, shared, besideStuck}, startSQLite},
-	{"mongodb", "MongoDB", []workload{uniform, zipf, hot, single, besideStuck}, startMongoDB},
-	{"mongodb-sharded", "MongoDB on two shards", []workload{uniform, zipf}, startShards},
-}
-
-// Section is a part of the benchmark that is run and published by itself.
-type Section struct {
-	Name             string
-	Databases        []Database
-	Accounts, Rounds int
-	Window           load.Window
-	Summary          func([]Table) string
-}
+var (
+	onPostgres = database{"postgres", "PostgreSQL", startPostgres, []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx}}
+	onSQLite   = database{"sqlite", "SQLite", startSQLite, []string{transaction, groupCommit, pipeline, service}}
+	onMongoDB  = database{"mongodb", "MongoDB", startMongoDB, []string{transaction, pipeline, service, pipelineTx}}
+	onShards   = database{"mongodb-sharded", "MongoDB on two shards", startShards, onMongoDB.contenders}
+)
 
 const warm = 250 * time.Millisecond
 
-// Sections lists all sections.
-var Sections = []Section{
-	{"postings", Databases, 100_000, 3, load.Window{Warm: warm, Measure: time.Second}, Summary},
-	{"features", onPostgres(startPostgres, transfers, deposits, manyViews, subscriptions), 10_000, 7, load.Window{Warm: warm, Measure: 2 * time.Second}, comparisons},
-	{"latency", onPostgres(startPostgres, openLoop(100), openLoop(1000)), 10_000, 3, load.Window{Warm: warm, Measure: 3 * time.Second}, latencies},
-	{"sustained", []Database{
-		{"postgres", "defaults", []workload{sustained}, startScaled(128, 1024)},
-		{"postgres-tuned", "tuned", []workload{sustained}, startScaled(2048, 8192, "checkpoint_timeout = 15min")},
-	}, fullScale / 32, 8, load.Window{}, decay},
-	{"against", []Database{
-		{"postgres", "PostgreSQL", []workload{uniform, zipf, hot, single, shared}, startPostgres},
-		{"sqlite", "SQLite", []workload{uniform, zipf, hot, single, shared}, startSQLite},
-		{"mongodb", "MongoDB", []workload{uniform}, startMongoDB},
-	}, 50_000, 5, load.Window{Warm: warm, Measure: time.Second}, comparisons},
+// Sections lists the sections that do postings. MongoDB has fewer accounts, because seeding more
+// would take longer than the measurement.
+var Sections = []suite.Section{
+	{Name: "postings", Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostings, Suites: []suite.Suite{
+		onPostgres.suite(100_000, catchUp, uniform, zipf, hot, single, shared, transfers, uniform.remote(), single.remote(), besideStuck),
+		onSQLite.suite(100_000, uniform, zipf, hot, single, shared, besideStuck),
+		onMongoDB.suite(10_000, uniform, zipf, hot, single, besideStuck),
+		onShards.suite(10_000, uniform, zipf),
+	}},
+	{Name: "features", Rounds: 7, Window: load.Window{Warm: warm, Measure: 2 * time.Second}, Summary: summarizeFeatures, Suites: []suite.Suite{
+		onPostgres.suite(10_000, deposits, manyViews, subscriptions),
+	}},
+	{Name: "latency", Rounds: 3, Window: load.Window{Warm: warm, Measure: 3 * time.Second}, Summary: summarizeLatency, Suites: []suite.Suite{
+		onPostgres.suite(10_000, openLoop(100), openLoop(1000)),
+	}},
+	{Name: "sustained", Rounds: 8, Summary: summarizeSustained, Suites: []suite.Suite{
+		database{"postgres", "defaults", startScaled(128, 1024), nil}.suite(fullScale/32, sustained),
+		database{"postgres-tuned", "tuned", startScaled(2048, 8192, "checkpoint_timeout = 15min"), nil}.suite(fullScale/32, sustained),
+	}},
 }
 
-func onPostgres(start starter, workloads ...workload) []Database {
-	return []Database{{"postgres", "PostgreSQL", workloads, start}}
+// Compared lists what the worker runs, when builds of two commits are compared.
+var Compared = []suite.Suite{
+	onPostgres.serviceOnly().suite(50_000, uniform, zipf, hot, single, shared),
+	onSQLite.serviceOnly().suite(50_000, uniform, zipf, hot, single, shared),
+	onMongoDB.serviceOnly().suite(5000, uniform),
+}
+
+func (d database) serviceOnly() database {
+	d.contenders = []string{service}
+	return d
+}
+
+func (d database) suite(accounts int, workloads ...workload) suite.Suite {
+	s := suite.Suite{Name: d.name, Title: d.title}
+	for _, w := range workloads {
+		if w.contenders == nil {
+			w.contenders = d.contenders
+		}
+		s.Workloads = append(s.Workloads, suite.Workload{Name: w.name, Contenders: w.contenders})
+	}
+	s.Start = func(ctx context.Context, dir string, c suite.Config) (suite.Session, error) {
+		r := run{accounts: cmp.Or(c.Accounts, accounts), window: c.Window, acked: map[string]*checksum{}}
+		if c.Quick {
+			r.accounts = min(r.accounts, 200)
+		}
+		var err error
+		r.server, err = d.start(ctx, dir, r.accounts)
+		return suite.Session{
+			Round: func(ctx context.Context, selected suite.Workload, contender string) (load.Sample, error) {
+				w := workloads[slices.IndexFunc(workloads, func(w workload) bool { return w.name == selected.Name })]
+				return r.round(ctx, w.of(selected.Contenders...), contender)
+			},
+			Close: func() error { return errors.Join(r.verify(ctx), r.close()) },
+		}, err
+	}
+	return s
 }
 
 // server is a running database.
@@ -74,8 +103,7 @@ type server struct {
 	statement func(ctx context.Context, data string, each func(row)) error
 	// written counts write transactions and bytes of write-ahead log so far. It may be nil.
 	written func(ctx context.Context) (transactions, bytes int64, err error)
-	// rewind empties the view of the pipelines and resets its checkpoints. If it is nil, catching up
-	// is not measured.
+	// rewind empties the view of the pipelines and resets its checkpoints. Only catchUp needs it.
 	rewind func(ctx context.Context) error
 	// audit verifies what is not in a statement. It may be nil.
 	audit func(ctx context.Context, acked map[string]*checksum) error
@@ -83,7 +111,7 @@ type server struct {
 	close func() error
 }
 
-// The names of contenders. Ratios are relative to the first one in reportOrder that ran.
+// The names of contenders.
 const (
 	transaction  = "transaction"
 	oneStatement = "single statement"
@@ -91,7 +119,6 @@ const (
 	pipeline     = "goferry pipeline"
 	pipelineTx   = "goferry pipeline with Tx"
 	service      = "goferry service"
-	earlier      = "earlier commit"
 	withMessages = "goferry service with Messages"
 	tenViews     = "goferry service with ten TxViews"
 	noView       = "goferry service without a view"
@@ -112,43 +139,4 @@ type process struct {
 	sweep func(ctx context.Context, done func(key string))
 	// settle waits until all background work is done and checkpointed. It may be nil.
 	settle func(context.Context) error
-}
-
-// Config is the size of a run.
-type Config struct {
-	Accounts, Callers, Rounds int
-	Window                    load.Window
-	// Workloads and Contenders select by name. Nil selects all.
-	Workloads, Contenders []string
-}
-
-func selects(names []string, name string) bool { return names == nil || slices.Contains(names, name) }
-
-var errNothing = errors.New("no workload or no contender has the selected names")
-
-// Measure runs the contenders in interleaved rounds, prints their tables to show, and verifies what
-// they have stored.
-func (d Database) Measure(ctx context.Context, show io.Writer, dir string, config Config) (tables []Table, err error) {
-	r, err := newRun(ctx, d.start, dir, config)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, r.close()) }()
-	for _, w := range d.workloads {
-		if !selects(config.Workloads, w.name) {
-			continue
-		}
-		samples, err := r.rounds(ctx, w)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", w.name, err)
-		}
-		if len(samples) > 0 {
-			tables = append(tables, Table{d.title, w.name, samples})
-			fmt.Fprintln(show, tables[len(tables)-1])
-		}
-	}
-	if len(tables) == 0 {
-		return nil, errNothing
-	}
-	return tables, r.verify(ctx)
 }

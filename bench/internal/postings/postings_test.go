@@ -5,42 +5,30 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// Measure fails if any contender gives a wrong answer or stores a wrong statement.
+// A run fails if any contender gives a wrong answer or stores a wrong statement.
 func TestContendersDoTheJob(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
-	config := Config{Accounts: 50, Callers: 8, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}, Workloads: []string{catchUp.name, zipf.name}}
-	features := []workload{transfers, deposits, manyViews, subscriptions, openLoop(1000)}
-	for _, w := range features {
-		config.Workloads = append(config.Workloads, w.name)
-	}
-	for _, d := range append(Databases, onPostgres(startPostgres, features[1:]...)...) {
-		tables, err := d.Measure(t.Context(), io.Discard, serverDir(t), config)
-		if err != nil || slices.ContainsFunc(tables, func(table Table) bool { return len(table.Samples) < 2 }) {
-			t.Errorf("%s: got %v, %v, want a comparison in each table", d.Name, tables, err)
+	config := suite.Config{Accounts: 50, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}}
+	for _, s := range []suite.Suite{
+		onPostgres.suite(0, catchUp, zipf, transfers, deposits, manyViews, subscriptions, openLoop(1000)),
+		onSQLite.suite(0, zipf), onMongoDB.suite(0, zipf), onShards.suite(0, zipf),
+	} {
+		if _, err := s.Run(t.Context(), io.Discard, "", config); err != nil {
+			t.Errorf("%s: %v", s.Name, err)
 		}
 	}
-}
-
-func serverDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "postings") // A server may run as another user, who cannot enter t.TempDir.
-	if err = errors.Join(err, os.Chmod(dir, 0o711)); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
 }
 
 func TestVerify(t *testing.T) {
@@ -74,34 +62,23 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-func TestChartShowsGainsAndLosses(t *testing.T) {
+func TestSummaryAndChart(t *testing.T) {
 	t.Parallel()
-	svg := Chart([]Table{{"DB", "load", map[string][]Sample{transaction: {{PerSecond: 4}}, pipeline: {{PerSecond: 12}}, service: {{PerSecond: 1}}}}})
-	var got struct {
-		Texts []string `xml:"text"`
-	}
-	if err := xml.Unmarshal(svg, &got); err != nil || !strings.HasSuffix(strings.Join(got.Texts, " "), "DB load 4 3.0× 0.25×") {
-		t.Errorf("got %q, %v, want the baseline and both ratios", got.Texts, err)
-	}
-}
-
-func TestSummaryShowsRatiosAndErrors(t *testing.T) {
-	t.Parallel()
-	page := Summary([]Table{{"DB", "load", map[string][]Sample{
+	r := suite.Result{Database: "DB", Workload: "load", Contenders: []string{transaction, pipeline, service}, Samples: map[string][]load.Sample{
 		transaction: {{PerSecond: 400, P99: time.Second}},
 		pipeline:    {{PerSecond: 1200, P99: time.Millisecond}},
-		service:     {{PerSecond: 600, P99: 2 * time.Millisecond, Errors: 7}},
-	}}})
-	const want = "| DB, load | 400 (1000) | - | - | 3.00x (1.00) | 1.50x (2.00), 7 errors | - | 0.50 |"
-	if got := strings.Join(strings.Fields(page), " "); !strings.HasSuffix(got, want) {
+		service:     {{PerSecond: 100, P99: 2 * time.Millisecond, Errors: 7}},
+	}}
+	var summary report.Tables
+	summarizePostings(&summary, r)
+	const want = "| DB, load | 400 (1000) | 3.00x (1.00) | 0.25x (2.00), 7 errors |"
+	if got := strings.Join(strings.Fields(summary.String()), " "); !strings.HasSuffix(got, want) {
 		t.Errorf("got %s, want the row %s", got, want)
 	}
-}
-
-func TestSummaryShowsTheRatioBesideStuckKeys(t *testing.T) {
-	t.Parallel()
-	page := Summary([]Table{{"DB", besideStuck.name, map[string][]Sample{service: {{PerSecond: 400}}, serviceStuck: {{PerSecond: 300, Errors: 2}}}}})
-	if want := "keeps 0.75 of its throughput for the others, with 2 errors"; !strings.Contains(page, want) {
-		t.Errorf("got %s, want %q", page, want)
+	var svg struct {
+		Texts []string `xml:"text"`
+	}
+	if err := xml.Unmarshal(Chart([]suite.Result{r}), &svg); err != nil || !strings.HasSuffix(strings.Join(svg.Texts, " "), "DB load 400 3.0× 0.25×") {
+		t.Errorf("got %q, %v, want the baseline and both ratios", svg.Texts, err)
 	}
 }

@@ -10,18 +10,8 @@ import (
 
 	processes "github.com/shirou/gopsutil/v4/process"
 
-	"github.com/goferry/goferry/bench/internal/program"
+	"github.com/goferry/goferry/bench/internal/load"
 )
-
-// Sample is one round of one contender. Costs are per stored entry, and 0 if they are not counted.
-type Sample struct {
-	PerSecond                  float64
-	P50, P99                   time.Duration
-	Trips, Transactions, Bytes float64
-	ClientCPU, ServerCPU       float64 // In microseconds.
-	Heap                       uint64  // Live bytes of the whole client.
-	Errors                     int
-}
 
 // meter is a reading of all counters.
 type meter struct {
@@ -30,13 +20,13 @@ type meter struct {
 	client                              time.Duration
 }
 
-// sample measures what happens while wait runs.
-func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait func()) (Sample, error) {
+// sample measures what happens while wait runs. Its counts are per entry, and 0 if the database has none.
+func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait func()) (load.Sample, error) {
 	read := func() (m meter, err error) {
 		if r.written != nil {
 			m.transactions, m.bytes, err = r.written(ctx)
 		}
-		m.at, m.entries, m.trips, m.client = time.Now(), int64(entries.Load()), c.trips.Load(), program.CPU()
+		m.at, m.entries, m.trips, m.client = time.Now(), int64(entries.Load()), c.trips.Load(), load.CPU()
 		return m, err
 	}
 	serverCPU := watchServers()
@@ -46,11 +36,13 @@ func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait
 	per := func(n int64) float64 { return float64(n) / float64(max(b.entries-a.entries, 1)) }
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(heap)
-	return Sample{
+	return load.Sample{
 		PerSecond: float64(b.entries-a.entries) / b.at.Sub(a.at).Seconds(),
-		Trips:     per(b.trips - a.trips), Transactions: per(b.transactions - a.transactions), Bytes: per(b.bytes - a.bytes),
-		ClientCPU: per((b.client - a.client).Microseconds()), ServerCPU: per(serverCPU().Microseconds()),
-		Heap: heap[0].Value.Uint64(),
+		Counts: map[string]float64{
+			"trips": per(b.trips - a.trips), "transactions": per(b.transactions - a.transactions), "bytes": per(b.bytes - a.bytes),
+			"client µs": per((b.client - a.client).Microseconds()), "server µs": per(serverCPU().Microseconds()),
+			"total heap MB": float64(heap[0].Value.Uint64()) / 1e6,
+		},
 	}, errors.Join(errBefore, errAfter)
 }
 

@@ -2,104 +2,64 @@ package postings
 
 import (
 	"fmt"
-	"strings"
-	"time"
 
-	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// Summary returns a complete run in Markdown: one row per workload, then the rates of catching up
-// and beside stuck keys.
-func Summary(tables []Table) string {
-	var rows [][]string
-	var notes strings.Builder
-	for _, t := range tables {
-		if t.Workload == besideStuck.name {
-			notes.WriteString("\n" + t.isolation())
-			continue
-		}
-		if t.Workload != catchUp.name {
-			rows = append(rows, t.summary())
-			continue
-		}
-		fmt.Fprintf(&notes, "\nOn %s, a backfill delivers %s entries/s to a batched view, and %s with Tx.\n", t.Database,
-			report.Number(load.Median(t.Samples[pipeline], perSecond)), report.Number(load.Median(t.Samples[pipelineTx], perSecond)))
-	}
-	header := []string{"", "transaction, entries/s", "single statement", "group commit", "pipeline", "service", "with Tx", "service / pipeline"}
-	return report.Table(header, rows) + notes.String()
+// headings are short, so that the table of the postings fits on a page.
+var headings = map[string]string{
+	transaction: transaction, oneStatement: oneStatement, groupCommit: "group commit", pipeline: "pipeline", service: "service", pipelineTx: "with Tx",
 }
 
-func (t Table) summary() []string {
-	row := []string{t.Database + ", " + t.Workload}
-	for _, name := range columnOrder {
-		row = append(row, t.cell(name))
+func summarizePostings(t *report.Tables, r suite.Result) {
+	main := t.Row("workload", r.Title()) // Its table comes first, although the backfill runs first.
+	for _, c := range r.Contenders {
+		switch {
+		case r.Workload == catchUp.name:
+			t.Row("backfill, entries/s", r.Database).Set(headings[c], r.Rate(c))
+		case r.Workload != besideStuck.name:
+			main.Set(headings[c], cell(r, c))
+		case c == serviceStuck:
+			row := t.Row("beside 1,000 stuck keys", r.Database)
+			row.Set("throughput, to that without them", r.Ratio(c))
+			row.Set("errors", r.Errors(c))
+		}
 	}
-	if t.Samples[pipeline] == nil {
-		return append(row, "-")
-	}
-	return append(row, report.Number(load.Ratio(t.Samples[service], t.Samples[pipeline], perSecond)))
 }
 
 // cell returns the throughput of a contender, its p99 in milliseconds, and its errors if it had any.
-func (t Table) cell(name string) string {
-	samples := t.Samples[name]
-	if samples == nil {
-		return "-"
+func cell(r suite.Result, contender string) string {
+	text := fmt.Sprintf("%vx (%v)", r.Ratio(contender), r.P99(contender))
+	if contender == r.Contenders[0] {
+		text = fmt.Sprintf("%v (%v)", r.Rate(contender), r.P99(contender))
 	}
-	speed := report.Times(t.ratio(name))
-	if name == t.names()[0] {
-		speed = report.Number(load.Median(samples, perSecond))
-	}
-	text := fmt.Sprintf("%s (%s)", speed, report.Number(load.Median(samples, p99Millis)))
-	if n := errorsOf(samples); n > 0 {
+	if n := r.Errors(contender); n > 0 {
 		text += fmt.Sprintf(", %d errors", n)
 	}
 	return text
 }
 
-// comparisons returns one row for each table, whose last contender is compared with its first.
-func comparisons(tables []Table) string {
-	var rows [][]string
-	for _, t := range tables {
-		names := t.names()
-		rows = append(rows, []string{t.Database + ", " + t.Workload, names[0], t.cell(names[0]), t.cell(names[len(names)-1])})
+func summarizeFeatures(t *report.Tables, r suite.Result) {
+	row := t.Row("workload", r.Workload)
+	row.Set("baseline", r.Contenders[0])
+	for i, c := range r.Contenders {
+		row.Set([]string{"its entries/s", "ratio"}[i], cell(r, c))
 	}
-	return report.Table([]string{"", "baseline", "its entries/s", "ratio"}, rows)
 }
 
-func latencies(tables []Table) string {
-	var rows [][]string
-	for _, t := range tables {
-		for _, name := range t.names() {
-			s := t.Samples[name]
-			rows = append(rows, []string{t.Workload + ", " + name, report.Number(load.Median(s, p50Millis)), report.Number(load.Median(s, p99Millis)), fmt.Sprint(errorsOf(s))})
-		}
+func summarizeLatency(t *report.Tables, r suite.Result) {
+	for _, c := range r.Contenders {
+		row := t.Row("load", r.Workload+", "+c)
+		row.Set("p50 ms", r.P50(c))
+		row.Set("p99 ms", r.P99(c))
+		row.Set("errors", r.Errors(c))
 	}
-	return report.Table([]string{"", "p50 ms", "p99 ms", "errors"}, rows)
 }
 
-// decay returns one row for each round of the service, and two columns for each server.
-func decay(tables []Table) string {
-	header, rows := []string{"entries per account"}, make([][]string, len(tables[0].Samples[service]))
-	for i := range rows {
-		rows[i] = []string{fmt.Sprint((i + 1) * sustained.entries)}
+// summarizeSustained adds a column for each round, because the indexes grow from round to round.
+func summarizeSustained(t *report.Tables, r suite.Result) {
+	for round, bytes := range r.Count(service, "bytes") {
+		t.Row("entries per account", r.Database+": WAL bytes per entry").Set(fmt.Sprint((round+1)*sustained.entries), report.Number(bytes))
 	}
-	for _, t := range tables {
-		header = append(header, t.Database+": WAL bytes per entry", "server CPU µs")
-		for i, s := range t.Samples[service] {
-			rows[i] = append(rows[i], report.Number(s.Bytes), report.Number(s.ServerCPU))
-		}
-	}
-	return report.Table(header, rows)
-}
-
-func p50Millis(s Sample) float64 { return float64(s.P50) / float64(time.Millisecond) }
-func p99Millis(s Sample) float64 { return float64(s.P99) / float64(time.Millisecond) }
-
-func errorsOf(samples []Sample) (n int) {
-	for _, s := range samples {
-		n += s.Errors
-	}
-	return n
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
@@ -15,11 +14,11 @@ import (
 type workload struct {
 	name       string
 	keys       func(r *rand.Rand, accounts int) func() int
-	callers    int // 0 means Config.Callers.
+	callers    int // 0 means defaultCallers.
 	processes  int // 0 means one.
 	delay      time.Duration
 	faults     *faults.Faults // of the service, or nil
-	contenders []string       // Nil means those of the summary's columns.
+	contenders []string       // Nil means those of the database.
 	transfer   bool
 	rate       int  // Requests per second, or 0 if each caller sends as fast as it can.
 	drained    bool // The window ends when the callers have stopped and the processes have settled.
@@ -35,7 +34,7 @@ var (
 	catchUp = workload{name: "catching up", contenders: []string{pipeline, pipelineTx}}
 
 	sustained     = workload{name: "sustained load", keys: uniformKeys, entries: 10}.of(service)
-	transfers     = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, withMessages)
+	transfers     = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, service)
 	deposits      = workload{name: "deposits with Messages set", keys: uniformKeys, drained: true}.of(service, withMessages)
 	manyViews     = workload{name: "ten TxViews", keys: uniformKeys, drained: true}.of(service, tenViews)
 	subscriptions = workload{name: "three Subscriptions", keys: uniformKeys, drained: true}.of(noView, subscribed)
@@ -48,13 +47,6 @@ func openLoop(rate int) workload {
 func (w workload) of(contenders ...string) workload {
 	w.contenders = contenders
 	return w
-}
-
-func (w workload) includes(c contender) bool {
-	if w.contenders == nil {
-		return slices.Contains(columnOrder, c.name)
-	}
-	return slices.Contains(w.contenders, c.name)
 }
 
 // remote returns w with a network between client and server.
@@ -81,17 +73,17 @@ func newID() string {
 // caller sends one request at a time.
 type caller struct {
 	process
-	acked     *checksum
-	last      row
-	errors    int
-	latencies []time.Duration
+	key    func() int
+	acked  *checksum
+	last   row
+	errors int
 }
 
 // next sends a new posting, or with a probability of 1 % each an overdraft or a duplicate.
-func (c *caller) next(ctx context.Context, key func() int, transfer bool) error {
-	want := row{posting: posting{ID: newID(), Account: account(key()), Amount: rand.Int64N(2001) - 1000}}
+func (c *caller) next(ctx context.Context, transfer bool) error {
+	want := row{posting: posting{ID: newID(), Account: account(c.key()), Amount: rand.Int64N(2001) - 1000}}
 	for transfer && (want.To == "" || want.To == want.Account) {
-		want.To, want.Amount = account(key()), -1-rand.Int64N(1000)
+		want.To, want.Amount = account(c.key()), -1-rand.Int64N(1000)
 	}
 	switch n := rand.IntN(100); {
 	case n == 0:

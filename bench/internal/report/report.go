@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"time"
 	"unicode/utf8"
 )
 
@@ -44,7 +43,7 @@ func Table(header []string, rows [][]string) string {
 	return b.String()
 }
 
-// Number returns a figure with three significant digits.
+// Number returns a figure with about three significant digits.
 func Number(f float64) string {
 	switch abs := math.Abs(f); {
 	case math.IsNaN(f) || math.IsInf(f, 0):
@@ -55,23 +54,9 @@ func Number(f float64) string {
 		return fmt.Sprintf("%.0f", f)
 	case abs >= 10:
 		return fmt.Sprintf("%.1f", f)
+	case abs > 0 && abs < 0.1:
+		return fmt.Sprintf("%.2g", f)
 	default:
 		return fmt.Sprintf("%.2f", f)
 	}
-}
-
-// Times returns a ratio as text.
-func Times(f float64) string { return Number(f) + "x" }
-
-// Duration returns a time with three significant digits.
-func Duration(d time.Duration) string {
-	switch {
-	case d >= time.Second:
-		return Number(d.Seconds()) + " s"
-	case d >= time.Millisecond:
-		return Number(float64(d)/1e6) + " ms"
-	case d >= time.Microsecond:
-		return Number(float64(d)/1e3) + " µs"
-	}
-	return fmt.Sprintf("%d ns", d)
 }

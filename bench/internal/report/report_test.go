@@ -6,18 +6,26 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/bench/internal/report"
 )
 
-func ExampleTable() {
-	fmt.Print(report.Table([]string{"", "time"}, [][]string{{"ours", "1.2 µs"}, {"theirs", "12 ns"}}))
+func ExampleTables() {
+	var t report.Tables
+	t.Row("who", "ours").Set("µs", report.Number(12.34))
+	t.Row("who", "theirs").Set("rate", report.Number(1234.5))
+	t.Row("who", "ours").Set("rate", report.Number(math.Inf(1)))
+	t.Row("other", "all").Set("share", report.Number(0.00123))
+	fmt.Print(&t)
 	// Output:
-	// |        |   time |
-	// |--------|-------:|
-	// | ours   | 1.2 µs |
-	// | theirs |  12 ns |
+	// | who    |   µs | rate |
+	// |--------|-----:|-----:|
+	// | ours   | 12.3 |    - |
+	// | theirs |    - | 1234 |
+	//
+	// | other |  share |
+	// |-------|-------:|
+	// | all   | 0.0012 |
 }
 
 // Publish replaces one part of the page and leaves the rest. Without both markers it changes nothing.
@@ -35,26 +43,5 @@ func TestPublish(t *testing.T) {
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != fmt.Sprintf(page, "new a") {
 		t.Errorf("got %v and the page:\n%s", err, got)
-	}
-}
-
-func TestNumbers(t *testing.T) {
-	t.Parallel()
-	tests := []struct{ got, want string }{
-		{report.Number(0), "0.00"},
-		{report.Number(1.234), "1.23"},
-		{report.Number(12.34), "12.3"},
-		{report.Number(1234.5), "1234"},
-		{report.Number(math.Inf(1)), "-"},
-		{report.Times(0.5), "0.50x"},
-		{report.Duration(999), "999 ns"},
-		{report.Duration(1500), "1.50 µs"},
-		{report.Duration(25 * time.Millisecond), "25.0 ms"},
-		{report.Duration(time.Minute), "60.0 s"},
-	}
-	for _, tt := range tests {
-		if tt.got != tt.want {
-			t.Errorf("got %q, want %q", tt.got, tt.want)
-		}
 	}
 }

@@ -1,4 +1,4 @@
-// Worker runs rounds of the postings benchmark for another process: see [postings.Against].
+// Worker runs rounds of the postings benchmark for another process: see [suite.Suite.InBuilds].
 package main
 
 import (
@@ -7,10 +7,11 @@ import (
 	"os"
 
 	"github.com/goferry/goferry/bench/internal/postings"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
 func main() {
-	if err := postings.Work(context.Background(), os.Stdin, os.Stdout); err != nil {
+	if err := suite.Serve(context.Background(), postings.Compared, os.Stdin, os.Stdout); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -1,0 +1,205 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/etcd"
+	"github.com/goferry/goferry/backends/etcd/etcdtest"
+	"github.com/goferry/goferry/backends/mongodb"
+	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/suite"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
+)
+
+// engine is a server with default settings, on which a round can open an empty database.
+type engine struct {
+	name, title string
+	optional    bool
+	start       func(ctx context.Context, dir string, server *closers) (opener, error)
+}
+
+var (
+	onSQLite   = engine{"sqlite", "SQLite", false, startSQLite}
+	onPostgres = engine{"postgres", "PostgreSQL", false, startPostgres}
+	onMongoDB  = engine{"mongodb", "MongoDB", false, startMongoDB}
+	onEtcd     = engine{"etcd", "etcd, 3 nodes", false, startEtcd(3)}
+	// One node is for slow disks, where three would wait for each other's syncs.
+	onOneEtcd = engine{"etcd1", "etcd, 1 node", true, startEtcd(1)}
+)
+
+// opener opens an empty database. maxGroup is Config.MaxGroup on SQLite and PostgreSQL.
+type opener func(name string, maxGroup int) (*database, error)
+
+// database is an open database. What its engine lacks is nil.
+type database struct {
+	goferry.DB
+	closers
+	records durable.Engine
+	bytes   func() (int64, error)
+	// work returns the writes that have reached the engine, their transactions and their statements.
+	work func() [3]uint64
+}
+
+// closers are run once, in reverse order.
+type closers []func() error
+
+func (c *closers) add(f func() error) { *c = append(*c, f) }
+
+func (c *closers) close() (err error) {
+	for _, f := range slices.Backward(*c) {
+		err = errors.Join(err, f())
+	}
+	*c = nil
+	return err
+}
+
+// trial is one round on an engine.
+type trial struct {
+	suite.Config
+	workload, contender string
+	// open opens an empty database, which is closed with the engine at the latest.
+	open func(maxGroup int) (*database, error)
+}
+
+// suite returns workloads on e, whose rounds are measured by round.
+func (e engine) suite(workloads []suite.Workload, round func(context.Context, trial) (load.Sample, error)) suite.Suite {
+	start := func(ctx context.Context, dir string, c suite.Config) (suite.Session, error) {
+		server := new(closers)
+		open, err := e.start(ctx, dir, server)
+		if err != nil {
+			return suite.Session{}, errors.Join(err, server.close())
+		}
+		next := func(maxGroup int) (*database, error) {
+			db, err := open(fmt.Sprint("db", len(*server)), maxGroup)
+			if err == nil {
+				server.add(db.close)
+			}
+			return db, err
+		}
+		return suite.Session{Close: server.close, Round: func(ctx context.Context, w suite.Workload, contender string) (load.Sample, error) {
+			return round(ctx, trial{c, w.Name, contender, next})
+		}}, nil
+	}
+	return suite.Suite{Name: e.name, Title: e.title, Optional: e.optional, Workloads: workloads, Start: start}
+}
+
+func startSQLite(ctx context.Context, dir string, _ *closers) (opener, error) {
+	return func(name string, maxGroup int) (*database, error) {
+		path := filepath.Join(dir, name)
+		db, err := sqlite.Open(ctx, path, sqlite.Config{MaxGroup: maxGroup})
+		if err != nil {
+			return nil, err
+		}
+		return &database{DB: db, closers: closers{db.Close}, records: db.Kind("bench"),
+			work: func() [3]uint64 { s := db.Stats(); return [3]uint64{s.Operations, s.Transactions, s.Statements} },
+			bytes: func() (n int64, err error) {
+				file, err := sql.Open("sqlite", path)
+				if err != nil {
+					return 0, err
+				}
+				err = file.QueryRowContext(ctx, "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size").Scan(&n)
+				return n, errors.Join(err, file.Close())
+			},
+		}, nil
+	}, nil
+}
+
+func startPostgres(ctx context.Context, dir string, server *closers) (opener, error) {
+	private, err := pgserver.StartIn(dir)
+	if err != nil {
+		return nil, err
+	}
+	server.add(private.Close)
+	pool, err := pgxpool.New(ctx, private.ConnString("postgres")+" pool_max_conns=16")
+	if err != nil {
+		return nil, err
+	}
+	server.add(func() error { pool.Close(); return nil })
+	return func(name string, maxGroup int) (*database, error) {
+		config := postgres.Config{Schema: name, MaxGroup: maxGroup}
+		if err := postgres.Migrate(ctx, pool, config); err != nil {
+			return nil, err
+		}
+		db, err := postgres.Open(ctx, pool, config)
+		if err != nil {
+			return nil, err
+		}
+		return &database{DB: db, closers: closers{db.Close}, records: db.Kind("bench"),
+			// The transaction of a record is one statement.
+			work: func() [3]uint64 { s := db.Stats(); return [3]uint64{s.Operations, s.Transactions, s.Transactions} },
+			bytes: func() (n int64, err error) {
+				const tables = " FROM pg_stat_user_tables WHERE schemaname = $1"
+				var vacuum string // Autovacuum would come after a minute.
+				if err = pool.QueryRow(ctx, "SELECT 'VACUUM ' || string_agg(relid::regclass::text, ',')"+tables, name).Scan(&vacuum); err == nil {
+					_, err = pool.Exec(ctx, vacuum)
+				}
+				err = errors.Join(err, pool.QueryRow(ctx, "SELECT sum(pg_total_relation_size(relid))::bigint"+tables, name).Scan(&n))
+				return n, err
+			},
+		}, nil
+	}, nil
+}
+
+func startMongoDB(ctx context.Context, dir string, server *closers) (opener, error) {
+	cluster, err := mongotest.Start(ctx, mongotest.Config{Dir: dir})
+	if err != nil {
+		return nil, err
+	}
+	server.add(cluster.Close)
+	client, err := mongo.Connect(options.Client().ApplyURI(cluster.URI("")))
+	if err != nil {
+		return nil, err
+	}
+	server.add(func() error { return client.Disconnect(ctx) })
+	return func(name string, _ int) (*database, error) {
+		data := client.Database(name)
+		if err := mongodb.Migrate(ctx, data, mongodb.Config{}); err != nil {
+			return nil, err
+		}
+		db, err := mongodb.Open(ctx, data, mongodb.Config{})
+		if err != nil {
+			return nil, err
+		}
+		return &database{DB: db, closers: closers{db.Close}, bytes: func() (int64, error) {
+			stats, err := data.RunCommand(ctx, bson.M{"dbStats": 1}).Raw()
+			n, _ := stats.Lookup("dataSize").AsInt64OK() // Files change only at checkpoints.
+			return n, err
+		}}, nil
+	}, nil
+}
+
+func startEtcd(nodes int) func(context.Context, string, *closers) (opener, error) {
+	return func(ctx context.Context, dir string, server *closers) (opener, error) {
+		cluster, err := etcdtest.Start(dir, etcdtest.Config{Nodes: nodes})
+		if err != nil {
+			return nil, err
+		}
+		server.add(func() error { cluster.Close(); return nil })
+		return func(name string, _ int) (*database, error) {
+			db, err := etcd.Open(ctx, clientv3.Config{Endpoints: cluster.Endpoints(), DialTimeout: 5 * time.Second}, etcd.Config{Prefix: name + "/"})
+			if err != nil {
+				return nil, err
+			}
+			// Writes are counted at the servers, so that hidden retries of the client show.
+			work := func() [3]uint64 { n := uint64(cluster.Writes()); return [3]uint64{n, n, 0} }
+			return &database{closers: closers{db.Close}, records: db.Kind("bench"), work: work}, nil
+		}, nil
+	}
+}
