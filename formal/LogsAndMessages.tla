@@ -48,8 +48,7 @@ Rules == {
     "trim-checkpoint", \* Trim stops at the checkpoint
     "trim-registered", \* and removes nothing while the key has none
     "forget-passed",   \* a message's ID is kept until its checkpoint has passed it
-    "late-check",      \* an old message is applied only if it was not forgotten
-    "late-again",      \* which is checked again when it is resubmitted
+    "late-check",      \* a delivery that has expired applies no message
     "delete-pending",  \* Delete refuses while the key's messages are pending
     "delete-refunds",  \* and while a refund is on its way to the key
     "delete-gap",      \* it notices payments that were trimmed since its read
@@ -82,9 +81,8 @@ Other(k) == IF k = "a" THEN "b" ELSE "a"
 
 NoID == <<"none", 0>>
 
-\* after is the message before this one. A message is known not to be among
-\* the first `absent` entries of its destination.
-Request(key, id, after) == [key |-> key, id |-> id, after |-> after, absent |-> 0]
+\* after is the message before this one.
+Request(key, id, after) == [key |-> key, id |-> id, after |-> after]
 
 Commands ==
     {Request("a", <<"pay", n>>, NoID) : n \in 1..PaysOfA} \cup
@@ -180,7 +178,7 @@ NoRequest == Request("a", NoID, NoID)
 
 NoWrite == [op |-> "none"]
 
-NoDelivery == [sender |-> "none", from |-> 0, length |-> 0, n |-> 0, to |-> 0]
+NoDelivery == [sender |-> "none", from |-> 0, length |-> 0, n |-> 0, to |-> 0, expired |-> FALSE]
 
 Idle == [at |-> "idle", request |-> NoRequest, write |-> NoWrite, delivery |-> NoDelivery]
 
@@ -235,36 +233,27 @@ Submit(p) ==
 Deliver(p, k) ==
     LET from == store[k].mark.at
     IN  /\ proc[p].at = "idle" /\ store[k].mark.behind
-        /\ Become(p, Continue([sender |-> k, from |-> from, length |-> Length(k), n |-> from, to |-> Length(k)]))
+        /\ Become(p, Continue([sender |-> k, from |-> from, length |-> Length(k),
+                               n |-> from, to |-> Length(k), expired |-> FALSE]))
         /\ UNCHANGED <<store, network, asked, resubmits, faults, erased, misled>>
 
 \* ReadFor returns the head and the entries with the IDs of the request and of
 \* its predecessor. A duplicate is answered with its entry.
-\*
-\* A message whose ID is absent is late if the ID may have been forgotten. The
-\* code skips this check for recent messages, which is the second choice.
 Read(p) ==
     LET me == proc[p]
         r == me.request
-        late == /\ "forget" \in Features /\ me.delivery # NoDelivery /\ Has("late-check")
-                /\ store[r.key].trimmed > r.absent
-                /\ r.absent = 0 \/ Has("late-again")
     IN  /\ me.at = "reading"
         /\ IF Known(r.key, r.id) # {} THEN Become(p, Succeeded(me))
            ELSE IF r.after # NoID /\ Known(r.key, r.after) = {} /\ Has("predecessor") THEN Become(p, Failed(me))
-           ELSE \/ late /\ Become(p, [me EXCEPT !.at = "late", !.request.absent = Length(r.key)])
-                \/ /\ ~late \/ Ever(r.key, r.id) = {}
-                   /\ \E w \in Decisions(r) : Become(p, [me EXCEPT !.at = "writing", !.write = w])
+           ELSE IF me.delivery.expired /\ Has("late-check") THEN Become(p, Failed(me))
+           ELSE \E w \in Decisions(r) : Become(p, [me EXCEPT !.at = "writing", !.write = w])
         /\ UNCHANGED <<store, network, asked, resubmits, faults, erased, misled>>
 
-\* Only then is the sender's checkpoint read again. If it has not passed the
-\* message, the ID was not forgotten, and so it really was absent.
-Recheck(p) ==
-    LET me == proc[p]
-    IN  /\ me.at = "late"
-        /\ Become(p, IF store[me.delivery.sender].mark.at >= me.delivery.n THEN Failed(me)
-                     ELSE [me EXCEPT !.at = "reading"])
-        /\ UNCHANGED <<store, network, asked, resubmits, faults, erased, misled>>
+\* A delivery expires some minutes after it has read the checkpoint.
+Expire(p) ==
+    /\ "forget" \in Features /\ proc[p].delivery # NoDelivery
+    /\ Become(p, [proc[p] EXCEPT !.delivery.expired = TRUE])
+    /\ UNCHANGED <<store, network, asked, resubmits, faults, erased, misled>>
 
 \* A cached head has no IDs, so a duplicate is decided again. Only the current
 \* head matters: the fence rejects what was decided on an older one. For a
@@ -273,7 +262,7 @@ UseCache(p) ==
     LET me == proc[p]
         r == me.request
     IN  /\ "cache" \in Features /\ me.at = "reading" /\ r.after = NoID /\ Length(r.key) > 0
-        /\ me.delivery = NoDelivery \/ ~Has("cache-commands")
+        /\ me.delivery = NoDelivery \/ (~Has("cache-commands") /\ ~me.delivery.expired)
         /\ \E w \in Decisions(r) :
             IF ~w.entry.ok /\ me.delivery = NoDelivery /\ ~Has("cache-silent")
             THEN /\ Become(p, Idle)
@@ -328,12 +317,15 @@ Trim(k) ==
            ELSE ~Has("trim-registered")
         /\ Maintain(k, [log EXCEPT !.trimmed = @ + 1])
 
-\* Retention forgets the ID of a trimmed entry.
+\* Retention forgets the ID of a trimmed entry. For that of a message, it waits until
+\* the deliveries from an earlier checkpoint have expired: see Horizon.tla.
 Forget(k) ==
     \E n \in (1..store[k].trimmed) \ store[k].forgotten :
         LET id == store[k].entries[n].id
         IN  /\ "forget" \in Features
-            /\ id[1] \in {"credit", "refund"} => store[Other(k)].mark.at >= id[2] \/ ~Has("forget-passed")
+            /\ id[1] \in {"credit", "refund"} =>
+                /\ store[Other(k)].mark.at >= id[2] \/ ~Has("forget-passed")
+                /\ \A d \in {proc[p].delivery : p \in Processes} : d.sender = Other(k) /\ d.from < id[2] => d.expired
             /\ Maintain(k, [store[k] EXCEPT !.forgotten = @ \cup {n}])
 
 \* Service.Delete reads the key, then looks for refunds that are on their way
@@ -365,10 +357,10 @@ ScanRefunds(p) ==
         /\ Become(p, IF refunds # {} /\ Has("delete-refunds") THEN Idle ELSE [proc[p] EXCEPT !.at = "writing"])
         /\ UNCHANGED <<store, network, asked, resubmits, faults, erased, misled>>
 
-Work(p) == Read(p) \/ Recheck(p) \/ Write(p) \/ ListPayees(p) \/ ScanRefunds(p)
+Work(p) == Read(p) \/ Write(p) \/ ListPayees(p) \/ ScanRefunds(p)
 
 Next ==
-    \/ \E p \in Processes : Submit(p) \/ Work(p) \/ UseCache(p) \/ Fault(p)
+    \/ \E p \in Processes : Submit(p) \/ Work(p) \/ UseCache(p) \/ Expire(p) \/ Fault(p)
     \/ \E p \in Processes, k \in Keys : Deliver(p, k) \/ BeginDelete(p, k)
     \/ \E k \in Keys : Register(k) \/ Trim(k) \/ Forget(k)
     \/ LandLate
