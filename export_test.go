@@ -34,7 +34,7 @@ func StoreOf(db DB, namespace string) envelope.Store { return service.OpenStorag
 // ReadMessage reads the first message of an entry, and returns a function that delivers it.
 func (s *Service[S, C, E]) ReadMessage(ctx context.Context, key string, offset int64) (deliver func() error) {
 	for row, err := range s.untyped().Store.Entries(ctx, key, offset, offset+1) {
-		letter := relay.Letter{Message: row.Entry.Messages[0], ID: envelope.MessageID(key, row, 0), From: key, Offset: offset, Time: row.Entry.Time}
+		letter := relay.Letter{Message: row.Entry.Messages[0], ID: envelope.MessageID(key, row, 0), From: key, Lease: relay.NewLease()}
 		deliver = func() error {
 			if err == nil {
 				_, err = s.untyped().SubmitLetters(ctx, []relay.Letter{letter})

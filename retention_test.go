@@ -152,7 +152,7 @@ func TestRetentionAndFrozenProcesses(t *testing.T) {
 		})
 		_, err = frozen.RejectMessages(t.Context(), "a", 1, "no")
 		wantErr(t, err, goferry.ErrInvalid)
-		wantText(t, deliver(), "already")
+		wantText(t, deliver(), "expired")
 		wantState(t, frozen, "k", 6)
 
 		submit(t, frozen, "a", 2, Transfer{"k", 0}, nil) // A message that is merely late is applied.
@@ -217,7 +217,7 @@ func TestALateMessageOfAPurgedSender(t *testing.T) {
 		wantErr(t, errors.Join(assert.Err(frozen.Trim(t.Context(), "k", goferry.End)), frozen.Purge(t.Context(), "a")), nil)
 		time.Sleep(11 * time.Minute)
 		submit(t, frozen, "a", 0, Transfer{"k", 0}, nil)
-		wantText(t, deliver(), "already")
+		wantText(t, deliver(), "expired")
 		time.Sleep(time.Minute) // Its lanes stop.
 	})
 }

@@ -53,8 +53,7 @@ func (m *Model) outgoing(key string, events []any) ([]envelope.Message, error) {
 func (s *Service) SubmitLetters(ctx context.Context, letters []relay.Letter) (applied int, err error) {
 	requests := make([]request, len(letters))
 	for i, letter := range letters {
-		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After, routed: letter.Service != ""}
-		requests[i].origin = origin{offset: letter.Offset, time: letter.Time}
+		requests[i] = request{Message: letter.Message, id: letter.ID, from: letter.From, after: letter.After, routed: letter.Service != "", lease: letter.Lease}
 	}
 	metadataOf := func(r request) map[string]string { return DecodeMetadata(r.Metadata) }
 	err = Traced(ctx, s.model, envelope.MessagesView, requests, metadataOf, func(ctx context.Context) error {
@@ -63,9 +62,6 @@ func (s *Service) SubmitLetters(ctx context.Context, letters []relay.Letter) (ap
 				letters[applied+i].Rejected = strings.HasSuffix(out.Result.row.ID, envelope.RejectedSuffix)
 			})
 			applied += n
-			if late, ok := errors.AsType[lateError](err); ok {
-				err = s.confirmPending(ctx, requests[applied:], late)
-			}
 			// There may be more of them than the queue holds.
 			if err != nil && (n == 0 || !errors.Is(err, ferry.ErrOverloaded)) {
 				return err

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/service/relay"
 )
 
 // request is the input of a lane: a caller's command, a message, a compensation, or with neither
@@ -22,7 +23,7 @@ type request struct {
 	after string // the ID of a message that must be applied first, if any
 	// routed is set for the command of a route, whose ID gets a suffix if it is rejected.
 	routed bool
-	origin origin // of a message
+	lease  relay.Lease // of a delivery
 
 	link   *link  // nil unless SubmitAll has queued it with others
 	offset *int64 // that its entry must get, if any
@@ -53,8 +54,10 @@ func (r request) refs() (ids []string) {
 	return r.link.refs(ids)
 }
 
-// answers reports whether r is a reply that names the entry that it answers.
-func (r request) answers() bool { return r.Command.Data == "" && r.Cause != envelope.Cause{} }
+// answers reports whether r is the reply to a routed command or a timer.
+func (r request) answers() bool {
+	return r.Command.Data == "" && strings.HasSuffix(r.id, envelope.ReplySuffix)
+}
 
 // find returns the entry with the ID of r or of its predecessor.
 func (r request) find(log envelope.Log, id string) (envelope.Row, bool) {
@@ -93,7 +96,7 @@ func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 		return cur, reply{err: cur.invalid}, false
 	}
 	unmet := r.precondition(cur.Log)
-	if row, ok := r.find(cur.Log, r.id); ok || r.answers() && cur.Len == 0 { // A reply does not recreate a purged key.
+	if row, ok := r.find(cur.Log, r.id); ok || r.answers() && cur.Len == 0 { // A reply does not recreate a removed key.
 		return cur, reply{row: row}, false
 	}
 	if r.after != "" {
@@ -101,8 +104,8 @@ func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 			return cur, reply{err: errOutOfOrder}, false
 		}
 	}
-	if r.isLate(cur.Log) {
-		return cur, reply{err: lateError(cur.Len)}, false
+	if r.lease.Expired() {
+		return cur, reply{err: relay.ErrExpired}, false
 	}
 	if unmet != nil {
 		return cur, reply{err: unmet}, false

@@ -93,7 +93,8 @@ func (c *Courier) View() envelope.View {
 // an undelivered letter. It runs in a sweeper, and lanes never wait for it, so transfers in opposite
 // directions cannot deadlock.
 func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
-	letters, readable, err := c.mail.lettersOf(key, rows)
+	lease, _ := ctx.Value(leaseKey{}).(Lease)
+	letters, readable, err := c.mail.lettersOf(key, rows, lease)
 	start, parcels := rows[0].Pos, parcelsOf(letters, func(string, int64) bool { return true })
 	if len(parcels) > 0 {
 		c.watch(key, start)

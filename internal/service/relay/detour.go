@@ -55,6 +55,7 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 	c.mu.Unlock()
 	reading, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	lease := NewLease()
 	log, err := envelope.ReadMarks(reading, c.store, key)
 	if err != nil {
 		return 0, err
@@ -83,15 +84,16 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 	if !mark.Behind || advanced && !stuck && mark.Stall == "" {
 		return 0, nil
 	}
-	for {
+	for !lease.Expired() {
 		start, next := c.plan(s, mark, log.Len)
 		if start >= log.Len {
 			return next, nil
 		}
-		if err := c.sendPage(ctx, key, s, start, min(start+detourPage, log.Len)); err != nil {
+		if err := c.sendPage(ctx, key, s, lease, start, min(start+detourPage, log.Len)); err != nil {
 			return 0, err
 		}
 	}
+	return minRetry, nil
 }
 
 // matches reports whether d was made from the log that key has now.
@@ -133,7 +135,7 @@ func (c *Courier) plan(s *sender, mark backends.Mark, length int64) (start int64
 }
 
 // sendPage sends what is due of the entries from start to end. It does not wait for slow destinations.
-func (c *Courier) sendPage(ctx context.Context, key string, s *sender, start, end int64) error {
+func (c *Courier) sendPage(ctx context.Context, key string, s *sender, lease Lease, start, end int64) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var rows []envelope.Row
 	var err error
@@ -144,7 +146,7 @@ func (c *Courier) sendPage(ctx context.Context, key string, s *sender, start, en
 		cancel()
 		return cmp.Or(err, errLogChanged)
 	}
-	letters, readable, err := c.mail.lettersOf(key, rows)
+	letters, readable, err := c.mail.lettersOf(key, rows, lease)
 	if readable == 0 {
 		cancel()
 		return err

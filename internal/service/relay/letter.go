@@ -25,8 +25,9 @@ type Letter struct {
 	// Rejected is set by [Submit].
 	Rejected bool
 
-	// Offset and Time are those of the sending entry. The courier sets them.
-	Offset, Time int64
+	// Offset is that of the sending entry. The courier sets it and Lease.
+	Offset int64
+	Lease  Lease
 }
 
 // address is a key of a service.
@@ -69,14 +70,14 @@ func Messages(submit Submit) Mail {
 }
 
 // lettersOf returns the letters of the first n rows. With an error, the next row has failed.
-func (m Mail) lettersOf(key string, rows []envelope.Row) (all []Letter, n int, _ error) {
+func (m Mail) lettersOf(key string, rows []envelope.Row, lease Lease) (all []Letter, n int, _ error) {
 	for n, row := range rows {
 		letters, err := m.Letters(key, row)
 		if err != nil {
 			return all, n, err
 		}
 		for _, letter := range letters {
-			letter.Offset, letter.Time, letter.Metadata = row.Pos, row.Entry.Time, row.Entry.Metadata
+			letter.Offset, letter.Lease, letter.Metadata = row.Pos, lease, row.Entry.Metadata
 			all = append(all, letter)
 		}
 	}
@@ -114,7 +115,8 @@ func (submit Submit) WithReplies(ctx context.Context, letters []Letter) (done in
 			events = l.IfRejected
 		}
 		if len(events) > 0 {
-			reply := Letter{Message: envelope.Message{To: l.From, Compensation: events, Cause: l.Cause, Metadata: l.Metadata}, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after}
+			answer := envelope.Message{To: l.From, Compensation: events, Cause: l.Cause, Metadata: l.Metadata}
+			reply := Letter{Message: answer, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after, Lease: l.Lease}
 			replies, answers, after = append(replies, reply), append(answers, i), reply.ID
 		}
 	}

@@ -66,6 +66,7 @@ type claim struct {
 type record struct {
 	envelope.Log
 	known  backends.Fence // of the claim before the read
+	lease  Lease
 	handed []envelope.Row // the last entries, if they need not be read
 }
 
@@ -126,7 +127,7 @@ func (r *Relay) recall(key string) (stored record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t, c := r.handed.take(key), r.keys[key]
-	if c == nil {
+	if stored.lease = NewLease(); c == nil {
 		return stored
 	}
 	if stored.known = c.fence; c.mine && !c.failed && !t.stale() && t.end() > c.written.Shown {
@@ -218,6 +219,7 @@ func ownerless(mark backends.Mark) bool { return mark.View == envelope.TimersVie
 
 // project is the Project of the view, if this process may deliver the key.
 func (r *Relay) project(store envelope.Store, ctx context.Context, key string, stored record) (projected.Projection[string], error) {
+	ctx = context.WithValue(ctx, leaseKey{}, stored.lease)
 	mark, registered := stored.Mark(r.view.Name)
 	if !registered {
 		return r.view.Project(store, ctx, key, stored.Log)

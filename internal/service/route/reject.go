@@ -80,7 +80,10 @@ func (r *Router) reject(ctx context.Context, senders envelope.Store, l *relay.Le
 	}
 	store, _ := r.Open(l.Service)
 	entry := envelope.Rejected(time.Now().UnixMicro(), l.From, l.Message, reason)
-	ids, err := r.appending(store, envelope.Store.Commit).Call(ctx, l.To, []record{{l.To, l.ID, entry}})
+	ids, err := r.appending(store, envelope.Store.Commit).Call(ctx, l.To, []record{{l.To, l.ID, entry, l.Lease}})
+	if err == nil && ids[0] == "" {
+		return relay.ErrExpired
+	}
 	l.Rejected = err == nil && ids[0] != l.ID
 	return err
 }
@@ -89,15 +92,16 @@ func (r *Router) reject(ctx context.Context, senders envelope.Store, l *relay.Le
 type record struct {
 	key, id string
 	entry   envelope.Entry
+	lease   relay.Lease
 }
 
 type commit = func(store envelope.Store, ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error)
 
 // appending returns the write that appends each record unless its log has either form of its ID.
-// The result is the ID in the log.
+// The result is the ID in the log, or empty if the lease has expired.
 func (r *Router) appending(store envelope.Store, commit commit) fold.Provided[string, record, string] {
 	step := func(log envelope.Log, rec record) (envelope.Log, string, bool) {
-		if row, found := envelope.FindRouted(log, rec.id); found {
+		if row, found := envelope.FindRouted(log, rec.id); found || rec.lease.Expired() {
 			return log, row.ID, false
 		}
 		if rec.entry.Rejection != "" {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -100,12 +101,12 @@ func (r *Router) Collect(ctx context.Context) {
 func (w *wheel) add(ctx context.Context, letters []relay.Letter) (int, error) {
 	records := make([]record, len(letters))
 	for i, l := range letters {
-		records[i] = record{l.To, l.ID, envelope.Entry{Time: time.Now().UnixMicro(), Command: l.Command, Metadata: l.Metadata}}
+		records[i] = record{l.To, l.ID, envelope.Entry{Time: time.Now().UnixMicro(), Command: l.Command, Metadata: l.Metadata}, l.Lease}
 	}
-	_, errs := w.lanes.SubmitAll(ctx, records)
+	ids, errs := w.lanes.SubmitAll(ctx, records)
 	for i, err := range errs {
-		if err != nil {
-			return i, err
+		if err != nil || ids[i] == "" {
+			return i, cmp.Or(err, relay.ErrExpired)
 		}
 	}
 	return len(letters), nil

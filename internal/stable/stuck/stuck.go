@@ -143,14 +143,14 @@ func (e Entry) RejectMessage(ctx context.Context, id string, m envelope.Message,
 }
 
 // readReceiver fails if the receiver may have applied the message and forgotten its ID, which retention
-// does only after the sender's checkpoint has passed it.
+// does only after the sender's checkpoint has passed it. It may then have removed either key.
 func (e Entry) readReceiver(store envelope.Store, ctx context.Context, key string, ids []string) (envelope.Log, error) {
 	receiver, err := store.ReadFor(ctx, key, ids)
-	if err != nil || receiver.First == 0 {
+	if err != nil {
 		return receiver, err
 	}
 	sender, err := store.Read(ctx, e.Key)
-	if mark, _ := sender.Mark(View); err == nil && mark.Shown > e.Offset {
+	if mark, _ := sender.Mark(View); err == nil && (mark.Shown > e.Offset || !mark.Behind) {
 		err = &backends.Error{Op: "read", Key: e.Key, Class: backends.ErrConflict}
 	}
 	return receiver, err
