@@ -13,7 +13,8 @@
 //     another, and a [Route] between services or with a timer.
 //   - Read: [Service.State], [Service.History], [Service.HistoryBefore], [Service.Follow].
 //   - React: [TxView], [AwaitedView], [Subscription], [BatchSubscription].
-//   - Operate: [Service.Live], [Service.Health], [Service.Lag], [Service.Trim], [Service.RejectMessages].
+//   - Remove: [Retention], [Service.Trim], [Service.Delete].
+//   - Operate: [Service.Live], [Service.Health], [Service.Lag], [Service.RejectMessages].
 //   - Test: [Memory], [WithFaults], [Service.WaitIdle].
 //
 // # Idempotency
