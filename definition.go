@@ -31,7 +31,8 @@ type Definition[S, C, E any] struct {
 	// stored with its next entry. Builds with two versions can run side by side. Default 0.
 	Version int
 	// Migrate converts the JSON state of a lower version when the events needed for a rebuild were
-	// trimmed. It must be pure. By default such keys fail with [ErrVersion].
+	// trimmed. It must be pure, and accept every lower version, because an idle key keeps its own.
+	// By default such keys fail with [ErrVersion]. With Retention, Open logs an error if it finds one.
 	Migrate func(version int, state []byte) (S, error)
 	// Retention removes old entries and IDs in the background. By default all are kept.
 	Retention Retention

@@ -17,7 +17,8 @@ func (s *Service[S, C, E]) Live() error {
 
 // Health is a check for alerts. It fails if the database cannot be read or has stopped writing, and with
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
-// The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention].
+// The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention],
+// and a key that this process has found to fail with [ErrVersion].
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
 	return s.core.Health(ctx, maxLag)
 }

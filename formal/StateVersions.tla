@@ -1,8 +1,8 @@
 ---------------------------- MODULE StateVersions ----------------------------
 (***************************************************************************)
 (* One key of a service, used by builds with different Definition.Version: *)
-(* state.go, rebuild.go and trim.go. ProjectedWriter.tla explains the      *)
-(* notation.                                                               *)
+(* versions.go, rebuild.go and trim.go in internal/service.                *)
+(* ProjectedWriter.tla explains the notation.                              *)
 (*                                                                         *)
 (* The head of the log holds the state in the version of the last writer,  *)
 (* and the last state of the version before. A build with another version  *)
@@ -94,6 +94,8 @@ Way(l, version) ==
     ELSE IF l.head.version = version \/ ~Has("compare-version") THEN "decode"
     ELSE IF Base(l, version).offset >= l.first THEN "rebuild"
     ELSE IF HasMigrate /\ (l.head.version < version \/ ~Has("migrate-upwards")) THEN "migrate"
+    ELSE IF HasMigrate /\ l.previous # None /\ l.previous.version < version /\ l.previous.offset >= l.first
+         THEN "migrate-previous"
     ELSE "ErrVersion"
 
 (***************************************************************************)
@@ -129,6 +131,8 @@ Load(p) ==
         /\ Become(p, CASE way = "zero"       -> Holding(Zero(me.version), log.len)
                        [] way = "decode"     -> Holding(log.head.state, log.len)
                        [] way = "migrate"    -> Holding(Migrate(log.head.state, me.version), log.len)
+                       [] way = "migrate-previous" ->
+                              Holding(Migrate(log.previous.state, me.version), log.previous.offset)
                        [] way = "rebuild"    -> Holding(base.state, base.offset)
                        [] way = "ErrVersion" -> Idle(me.version))
         /\ UNCHANGED <<log, since, empty, trimmer, trims, deletes, restarts>>

@@ -36,7 +36,7 @@ func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 		}
 	}
 	lags, err := s.Lag(ctx)
-	errs := []error{s.checkWriting(), s.checkRetention(ctx, maxLag), err}
+	errs := []error{s.checkWriting(), s.checkVersions(ctx), s.checkRetention(ctx, maxLag), err}
 	for _, view := range s.views {
 		known := func(context.Context) (backends.Lag, error) { return lags[view.Name], nil }
 		if err := projected.Health(known, maxLag)(ctx); err != nil {

@@ -13,17 +13,25 @@ import (
 const (
 	// shortRebuild is the number of entries up to which a rebuild is cheap enough to repeat.
 	shortRebuild = 256
-	// maxRebuilds bounds the idle keys whose progress is kept.
-	maxRebuilds = 1024
+	// maxRebuildBytes bounds the progress that is kept for idle keys, except the latest. Each key counts
+	// rebuildOverhead beyond its text.
+	maxRebuildBytes, rebuildOverhead = 32 << 20, 512
 )
 
 var errLogChanged = errors.New("the log changed during a rebuild")
 
 // rebuilds keeps the progress of long rebuilds until a commit stores their result. Without it, a
 // rebuild that outlasts a batch's deadline, or loses its commit to an older build, would never end.
+// Its zero value is empty.
 type rebuilds struct {
-	mu   sync.Mutex
-	keys map[string]chan progress // guarded by mu; a channel is empty while its key is being rebuilt
+	mu    sync.Mutex
+	keys  map[string]*rebuilt // guarded by mu
+	bytes int                 // guarded by mu; the sum of all keys
+}
+
+type rebuilt struct {
+	progress chan progress // empty while the key is being rebuilt
+	bytes    int           // guarded by the mu of its rebuilds
 }
 
 // progress is a rebuilt state, and the last entry in it.
@@ -33,42 +41,69 @@ type progress struct {
 	lastTime int64
 }
 
-func (r *rebuilds) of(key string) chan progress {
+// acquire waits for the running rebuild of key, if there is one, and returns its progress. Call release once.
+func (r *rebuilds) acquire(ctx context.Context, key string) (p progress, release func(progress), err error) {
+	r.mu.Lock()
+	slot, known := r.keys[key]
+	if !known {
+		if r.keys == nil {
+			r.keys = map[string]*rebuilt{}
+		}
+		slot = &rebuilt{progress: make(chan progress, 1)}
+		r.keys[key] = slot
+	}
+	r.mu.Unlock()
+	if known {
+		select {
+		case p = <-slot.progress:
+		case <-ctx.Done():
+			return p, nil, ctx.Err()
+		}
+	}
+	return p, func(p progress) { r.release(key, slot, p) }, nil
+}
+
+// release evicts arbitrary idle keys. By age, keys that take turns could all lose their progress each time.
+func (r *rebuilds) release(key string, slot *rebuilt, p progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.keys[key] != nil {
-		return r.keys[key]
+	if r.keys[key] == slot {
+		size := rebuildOverhead + len(key) + len(p.lastID) + len(p.State)
+		r.bytes, slot.bytes = r.bytes-slot.bytes+size, size
 	}
-	for other, slot := range r.keys {
-		if len(r.keys) < maxRebuilds {
+	for other, idle := range r.keys {
+		if r.bytes <= maxRebuildBytes {
 			break
 		}
-		if len(slot) > 0 {
-			delete(r.keys, other)
+		if len(idle.progress) > 0 {
+			r.remove(other)
 		}
 	}
-	r.keys[key] = make(chan progress, 1)
-	r.keys[key] <- progress{}
-	return r.keys[key]
+	slot.progress <- p
 }
 
 func (r *rebuilds) forget(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.keys, key)
+	r.remove(key)
+}
+
+func (r *rebuilds) remove(key string) {
+	if slot := r.keys[key]; slot != nil {
+		r.bytes -= slot.bytes
+		delete(r.keys, key)
+	}
 }
 
 // rebuild returns the state after length entries, starting from base or from earlier progress.
 func (s *Service) rebuild(ctx context.Context, key string, base envelope.Snapshot, length int64) (_ any, err error) {
 	var p progress
 	if length-base.Offset > shortRebuild {
-		slot := s.rebuilds.of(key)
-		select {
-		case p = <-slot:
-			defer func() { slot <- p }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		var release func(progress)
+		if p, release, err = s.rebuilds.acquire(ctx, key); err != nil {
+			return nil, err
 		}
+		defer func() { release(p) }()
 	}
 	switch valid, err := s.matchesLog(ctx, key, p); {
 	case err != nil:

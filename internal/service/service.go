@@ -51,6 +51,7 @@ type Service struct {
 	heads     *heads.Cache // nil if the engine cannot check a commit without a read
 	bulk      bulkLimit
 	rebuilds  rebuilds
+	unusable  atomic.Pointer[string] // a key that has failed with ErrVersion, if any
 	followers *relay.Followers
 	commits   atomic.Uint64
 	retention *retention.Worker // nil without a policy
@@ -80,10 +81,7 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{
-		Storage: OpenStorage(db, m.Name), model: m, bulk: newBulkLimit(m.Lanes.MaxBatch),
-		rebuilds: rebuilds{keys: map[string]chan progress{}},
-	}
+	s := &Service{Storage: OpenStorage(db, m.Name), model: m, bulk: newBulkLimit(m.Lanes.MaxBatch)}
 	if err := s.openRetention(db); err != nil {
 		return nil, err
 	}
@@ -103,6 +101,7 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 	if err := s.checkRoutes(ctx); err != nil {
 		return nil, err
 	}
+	s.sampleVersions(ctx)
 	s.heads = s.newHeads()
 	w := s.wire()
 	if err := s.registerViews(ctx); err != nil {

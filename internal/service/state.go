@@ -52,28 +52,6 @@ func (s *Service) salvage(ctx context.Context, key string, log envelope.Log, cau
 	return state, nil
 }
 
-// convert returns the state of a log that was last written with another version.
-func (s *Service) convert(ctx context.Context, key string, log envelope.Log) (_ any, err error) {
-	head, version := log.State, s.model.Version
-	base := envelope.Snapshot{Offset: head.Start}
-	if head.Previous.Version == version && head.Previous.Offset > head.Start { // Version 0 also matches no snapshot.
-		base = head.Previous
-	}
-	switch {
-	case base.Offset >= log.First:
-		return s.rebuild(ctx, key, base, log.Len)
-	case head.Version > version:
-		return nil, fmt.Errorf("%w: %d is newer than this build's %d", ErrVersion, head.Version, version)
-	case s.model.Migrate == nil:
-		return nil, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d", ErrVersion, head.Version, version)
-	}
-	state, err := s.model.Migrate(head.Version, []byte(head.State))
-	if err != nil {
-		return nil, fmt.Errorf("migrate the state from version %d: %w", head.Version, err)
-	}
-	return state, nil
-}
-
 // DecodeState returns the zero state if nothing is stored.
 func (m *Model) DecodeState(stored envelope.JSON) (state any, err error) {
 	if stored == "" {
