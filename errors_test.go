@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -189,18 +190,22 @@ func TestEnginesReportTheirTrouble(t *testing.T) {
 	})
 }
 
-// L107: what Trim and Delete have freed is scrubbed. Only Delete promises that.
+// L107: what Trim and Delete have freed is scrubbed. If that fails, they succeed with a warning.
 func TestErasureScrubs(t *testing.T) {
 	bubble(t, func(t *testing.T, _ goferry.DB) {
-		s, e := openUnreliable(t, bank())
+		var log strings.Builder
+		d := bank()
+		d.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		s, e := openUnreliable(t, d)
 		submit(t, s, "a", 1, Deposit{1}, nil)
 		submit(t, s, "a", 2, Deposit{1}, nil)
 		wantErr(t, s.Delete(t.Context(), "unused"), nil)
 		equal(t, e.scrubs.Load(), 0)
 		e.down.Store("scrub")
 		trim(t, s, "a", goferry.End)
-		equal(t, e.scrubs.Load() > 0, true)
-		wantErr(t, s.Delete(t.Context(), "a"), errBroken)
+		wantErr(t, s.Delete(t.Context(), "a"), nil)
+		equal(t, e.scrubs.Load(), 2)
+		equal(t, strings.Count(log.String(), "keeps copies of erased data"), 2)
 	})
 }
 

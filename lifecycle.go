@@ -34,8 +34,11 @@ const ErrDeleted = Rejection(service.Deleted)
 //
 // Delete refuses with backends.ErrHeldUp if, after the retries of [Definition].Retry, a view of key
 // is still behind or one of its messages is undelivered or being compensated. A view therefore cannot
-// delete the key that it is handling. After any error, call Delete again: the erasure is complete
-// only when it returns nil. Releases without Delete cannot read a key that has been deleted.
+// delete the key that it is handling.
+//
+// It returns nil only once every [TxView] and [AwaitedView] has applied the tombstone. After any error,
+// call it again. If a backup keeps the database from removing its own copies of the data, as in SQLite's
+// write-ahead log, Delete succeeds and logs a warning.
 func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	return s.core.Delete(ctx, key)
 }

@@ -115,9 +115,12 @@ func (s *Service[S, C, E]) HistoryBefore(ctx context.Context, key string, before
 // service's commits at once. Those of other processes are polled once per key: every second, and
 // up to five seconds apart while the key is idle.
 //
+// If the key is deleted, the next entry is the tombstone, even if that skips entries which were erased
+// before they were read.
+//
 // It ends after yielding an error: that of ctx, [ferry.ErrClosed], [ErrTrimmed] if it would have to
-// skip entries or the key was purged, or a store error that outlasted the retries. Unlike a [Subscription] it stores no
-// checkpoint.
+// skip other entries or the key was purged, or a store error that outlasted the retries. Unlike a
+// [Subscription] it stores no checkpoint.
 func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) iter.Seq2[Entry[E], error] {
 	return func(yield func(Entry[E], error) bool) {
 		var decodeErr error

@@ -10,10 +10,8 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/schedule"
 )
 
 // L110: while the database is open, no free page, free cell or log frame holds an erased value. With
@@ -21,7 +19,6 @@ import (
 func TestErasedValuesLeaveTheFiles(t *testing.T) {
 	t.Parallel()
 	d := goferry.Define("users", func(_, c string) ([]string, error) { return []string{c}, nil }, func(_, e string) string { return e })
-	d.Retry = schedule.Recurs(2)
 	for keys, after := range map[int]string{2: "SELECT 1", 20: "VACUUM; PRAGMA wal_checkpoint(TRUNCATE)"} {
 		ctx, path := t.Context(), newFile(t)
 		s, err := goferry.Open(ctx, open(t, path, sqlite.Config{Durability: sqlite.Relaxed}), d)
@@ -39,7 +36,7 @@ func TestErasedValuesLeaveTheFiles(t *testing.T) {
 		backup, err := other.Query("SELECT pos FROM entry")
 		assert.Must(t, err)
 		backup.Next()
-		assert.ErrorIs(t, s.Delete(ctx, "0"), backends.ErrRefused)
+		assert.Must(t, s.Delete(ctx, "0")) // The -wal file stays, until the next call.
 		assert.Must(t, backup.Close())
 
 		wantErased := func(key int, err error) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/stable/erase"
 )
@@ -19,18 +20,19 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 		return err
 	}
 	id, err := s.erasable(key).Delete(ctx)
-	if err == nil && id != "" {
-		s.rebuilds.forget(key)
-		s.heads.Forget(key)
-		// As a duplicate, this waits for the awaited views. after keeps it from writing a purged key.
-		_, err = s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id, after: id})
-	}
-	if err == nil && id != "" {
-		err = erase.Scrub(ctx, s.Engine, s.model.Retry)
-	}
 	if err != nil {
 		return fmt.Errorf("goferry: %w", err)
+	} else if id == "" {
+		return nil
 	}
+	s.rebuilds.forget(key)
+	s.heads.Forget(key)
+	// As a duplicate, this waits for the awaited views. after keeps it from writing a purged key.
+	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id, after: id})
+	if err = cmp.Or(err, out.Err); err != nil {
+		return fmt.Errorf("goferry: %s is deleted, but a view may still have its rows: %w", failure.Quote(key), err)
+	}
+	s.scrub(ctx)
 	return nil
 }
 

@@ -31,13 +31,13 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 			if row.Pos < next {
 				continue
 			}
-			if row.Pos != next {
+			if row.Pos != next && !envelope.IsTombstone(row.ID) { // A deletion supersedes the entries that it has erased.
 				return fmt.Errorf("%w: cannot follow from offset %d, because the log starts at %d", ErrTrimmed, next, row.Pos)
 			}
 			if last = row; !yield(row) {
 				return nil
 			}
-			next++
+			next = row.Pos + 1
 		}
 		if len(rows) == followPage {
 			continue

@@ -13,14 +13,18 @@ import (
 
 func (s *Service) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
 	first, removed, err := s.trim(ctx, key, before)
-	if !removed {
-		return first, err
-	}
-	// A backup must not make trims fail or wait.
-	if err := erase.Scrub(ctx, s.Engine, schedule.Once()); err != nil {
-		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of trimmed entries until a later Trim or Delete", "error", err)
+	if removed {
+		s.scrub(ctx)
 	}
 	return first, err
+}
+
+// scrub removes the copies of erased data from the database's files. A backup can prevent that for as long
+// as it runs, and must not make an erasure fail or wait.
+func (s *Service) scrub(ctx context.Context) {
+	if err := erase.Scrub(ctx, s.Engine, schedule.Once()); err != nil {
+		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of erased data until a later Trim or Delete", "error", err)
+	}
 }
 
 // trim is Trim without the cost of a scrub. removed is false if it has certainly removed nothing.

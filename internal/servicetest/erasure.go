@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,8 @@ func init() {
 	cases["delete before the sender's checkpoint"] = func(s scene) { deleteReceiver(s, faults.Clear) }
 	cases["delete before a late delivery"] = func(s scene) { deleteReceiver(s, faults.Commit) }
 	cases["delete before a compensation"] = deleteSender
+	cases["delete with a failing view"] = deleteWithFailingView
+	cases["follow a deletion"] = followDeletion
 	cases["retry, discard and drop"] = redrive
 	cases["trim the previous state"] = trimPrevious
 }
@@ -117,6 +120,53 @@ func deleteSender(s scene) {
 	release()
 	s.settle(service)
 	s.wantErr(service.Delete(ctx, "a"), nil)
+}
+
+// L107: Delete does not succeed before the views that callers wait for have the tombstone.
+func deleteWithFailingView(s scene) {
+	var fixed, erased atomic.Bool
+	errLocked := errors.New("locked")
+	write := func(_ context.Context, entries []entry) error {
+		deleted := entries[len(entries)-1].Deleted
+		if deleted && !fixed.Load() {
+			return errLocked
+		}
+		erased.Store(deleted)
+		return nil
+	}
+	view := goferry.TxView("rows", func(ctx context.Context, _ any, entries []entry) error { return write(ctx, entries) })
+	if s.store.Virtual { // Memory has no transactions.
+		view = goferry.AwaitedView("rows", write)
+	}
+	service := open(s, counter(view))
+	s.submit(service, "a", "1", add{N: 1}, nil)
+	s.settle(service)
+	s.wantErr(service.Delete(s.Context(), "a"), errLocked)
+	s.wantSum(service, "a", 0)
+	fixed.Store(true)
+	s.await("the deletion", func() bool { return service.Delete(s.Context(), "a") == nil })
+	equal(s, erased.Load(), true)
+}
+
+// L107: in any process, and however far behind it is, a follower gets the tombstone and then continues.
+func followDeletion(s scene) {
+	service, other := open(s, counter()), open(s, counter())
+	s.submit(service, "a", "1", add{N: 1}, nil)
+	behind, stop := iter.Pull2(other.Follow(s.Context(), "a", 0))
+	defer stop()
+	behind()
+	s.submit(service, "a", "2", add{N: 1}, nil)
+	s.wantErr(service.Delete(s.Context(), "a"), nil)
+	s.submit(service, "a", "3", add{N: 1}, nil)
+	late, stop := iter.Pull2(service.Follow(s.Context(), "a", 0))
+	defer stop()
+	for _, want := range []string{"goferry:deleted:2", "3"} {
+		for _, next := range []func() (entry, error, bool){behind, late} {
+			e, err, _ := next()
+			s.wantErr(err, nil)
+			equal(s, e.ID, want)
+		}
+	}
 }
 
 func redrive(s scene) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"strconv"
 	"time"
 
@@ -85,7 +86,7 @@ func deleteKey(ctx context.Context, s *session) error {
 		return err
 	}
 	log, err := key.Read(ctx)
-	name, outcome := kind+" "+failure.Quote(key.Name), "is deleted"
+	name, outcome := kind+" "+failure.Quote(key.Name), "is deleted; its views keep their rows until a running service gives them the tombstone"
 	switch {
 	case err != nil:
 	case s.Bool("purge"):
@@ -104,7 +105,15 @@ func deleteKey(ctx context.Context, s *session) error {
 		return err
 	}
 	fmt.Fprintln(s.Root().Writer, name, outcome)
-	return erase.Scrub(ctx, key.Engine, storeRetry)
+	scrub(ctx, key)
+	return nil
+}
+
+// scrub only warns, because the erasure has succeeded, and a backup may be holding the file.
+func scrub(ctx context.Context, key erase.Key) {
+	if err := erase.Scrub(ctx, key.Engine, storeRetry); err != nil {
+		fmt.Fprintln(os.Stderr, "ferryctl: warning: the database keeps copies until a later trim or delete:", escape(err.Error()))
+	}
 }
 
 // checkRoutes fails if a route or a timer of any service may still deliver to key. Timers come last,
@@ -155,7 +164,8 @@ func trimKey(ctx context.Context, s *session) error {
 	if fmt.Fprintln(s.Root().Writer, name, "starts at offset", first); first < before {
 		fmt.Fprintln(s.Root().Writer, "the last entry stays, with its command and events")
 	}
-	return erase.Scrub(ctx, key.Engine, storeRetry)
+	scrub(ctx, key)
+	return nil
 }
 
 func dropView(ctx context.Context, s *session) error {
