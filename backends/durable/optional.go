@@ -241,3 +241,36 @@ type Expirer interface {
 	// and a later entry. Trimmed must be as it was read.
 	ExpireLog(ctx context.Context, key string, entries []StoredEntry) (lacking string, err error)
 }
+
+// SummaryLister is an [Expirer] that can list its logs with the ages of their entries.
+//
+// Without it, every pass of retention makes several calls for each idle key.
+type SummaryLister interface {
+	Expirer
+
+	// ListSummaries is ListLogs with a summary of each log, and with the same cursors. A page has about
+	// 1,000 logs, and its cost does not depend on their lengths.
+	ListSummaries(ctx context.Context, from string) (logs []LogSummary, next string, err error)
+}
+
+// LogSummary describes both ends of a log at one moment.
+type LogSummary struct {
+	Key        string
+	First, Len int64
+	// Oldest is the first entry that Identities returns, if that is trimmed, and otherwise zero.
+	Oldest StoredEntry
+	// FirstBody and LastBody are the bodies at the offsets First and Len-1. They are empty if the log has
+	// only trimmed entries. All three bodies may be cut off after 32 bytes.
+	FirstBody, LastBody []byte
+
+	_ struct{}
+}
+
+// Clock is a [LogEngine] whose database has a clock of its own. Retention removes only what has expired
+// by both that clock and the process's.
+//
+// Without it, retention removes only what had already expired when its previous pass began.
+type Clock interface {
+	// Now returns the time of the database.
+	Now(ctx context.Context) (time.Time, error)
+}

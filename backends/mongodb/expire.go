@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
-var _ durable.Expirer = engine{}
+var _ durable.SummaryLister = engine{}
 
 // forgotten replaces the ID of an entry whose chunk still has others. No service accepts it as an ID.
 const forgotten = "\x00forgotten"

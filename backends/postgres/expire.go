@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -9,7 +10,33 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
-var _ durable.Expirer = engine{}
+var _ durable.SummaryLister = engine{}
+
+const summariesAtOnce = 1000
+
+// summariesSQL takes kind, the first key and the size of the page. Each ORDER BY selects the primary key.
+const summariesSQL = `
+SELECT key, first, len, coalesce(oldest.pos, 0), coalesce(oldest.id, ''), oldest.body, oldest.pos IS NOT NULL,
+	(SELECT substr(body, 1, 32) FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= first ORDER BY pos LIMIT 1),
+	(SELECT substr(body, 1, 32) FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= greatest(first, len - 1) ORDER BY pos LIMIT 1)
+FROM SCHEMA.log LEFT JOIN LATERAL (SELECT * FROM SCHEMA.entry WHERE entry.log = log.id AND pos < first ORDER BY pos LIMIT 1) AS oldest ON true
+WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`
+
+func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
+	logs, err = table(ctx, e, func(l *durable.LogSummary) []any {
+		return []any{&l.Key, &l.First, &l.Len, &l.Oldest.Pos, &l.Oldest.ID, &l.Oldest.Body, &l.Oldest.Trimmed, &l.FirstBody, &l.LastBody}
+	}, e.sql.summaries, from, summariesAtOnce)
+	if len(logs) == summariesAtOnce {
+		next = logs[len(logs)-1].Key + "\x01" // As in keys.
+	}
+	return logs, next, err
+}
+
+// Now implements [durable.Clock].
+func (e engine) Now(ctx context.Context) (now time.Time, err error) {
+	_, err = e.query(ctx, statement{sql: "SELECT clock_timestamp()", each: func(rows pgx.Rows) error { return rows.Scan(&now) }})
+	return now, classed(ctx, err)
+}
 
 // expireSQL takes kind, key, the offset and ID of the last entry, all offsets with their new bodies, and
 // whether the log is locked. It returns no row for a conflict, and otherwise the view that lacks an entry.

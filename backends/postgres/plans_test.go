@@ -42,7 +42,7 @@ func (p plan) cost() (pages, rows float64) {
 // items is how many keys or entries a statement handles in this test, if that is not 1 or 2.
 var items = map[string]float64{
 	"log": 100, "keys": 256, "logKeys": 256, "behind": 256, "behindView": 256, "lag": 400, "lagOf": 400,
-	"makeMarks": 1000, "dropSome": 1000, "progress": 8100,
+	"makeMarks": 1000, "dropSome": 1000, "progress": 8100, "summaries": 1000,
 }
 
 // fill adds records and one-entry logs for the numbers in a range, of which every twentieth is
@@ -170,6 +170,10 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	must(e.ExpireLog(ctx, "hot", must(e.Identities(ctx, "hot", log.First, log.First+1))))
 	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
 	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
+	for _, from := range []string{"5", "hot"} {
+		_, _, err = e.ListSummaries(ctx, from)
+		noError(t, err)
+	}
 	must(e.Left(ctx, "hot", "v"))
 	must(e.Views(ctx))
 	must(e.LagOf(ctx, "v"))

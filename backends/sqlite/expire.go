@@ -7,7 +7,19 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
-var _ durable.Expirer = engine{}
+var _ durable.SummaryLister = engine{}
+
+const summariesAtOnce = 1000
+
+func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
+	logs, err = table(ctx, e, func(l *durable.LogSummary) []any {
+		return append(entryColumns(&l.Oldest), &l.Key, &l.First, &l.Len, &l.FirstBody, &l.LastBody)
+	}, selectSummaries, e.kind, from, summariesAtOnce)
+	if len(logs) == summariesAtOnce {
+		next = logs[len(logs)-1].Key + "\x00" // As in keys.
+	}
+	return logs, next, err
+}
 
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (string, error) {
 	var lacking string

@@ -438,6 +438,8 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{countLeftOut, []any{1, 2}, "SEARCH left_out USING PRIMARY KEY (log=? AND view=?)"},
 		{selectLeftOut, []any{"test", "k", "view"}, "SEARCH left_out USING PRIMARY KEY (log=? AND view=?)"},
 		{selectLogKeys, []any{"test", "", page}, "SEARCH log USING COVERING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
+		{selectSummaries, []any{"test", "", page}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?); SEARCH oldest USING PRIMARY KEY (log=? AND pos=?)"},
+		{selectSummaries, []any{"test", "", page}, "SEARCH entry USING PRIMARY KEY (log=? AND pos<?)"},
 		{removeBodies, []any{1, 2, 3}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{deleteEntries, []any{1, 2, 3}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{deletedLog, []any{"test"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},

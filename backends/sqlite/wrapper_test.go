@@ -53,7 +53,7 @@ func TestWrappersKeepCapabilities(t *testing.T) {
 	t.Parallel()
 	wrap := func(k durable.Kind) durable.Kind { return wrapper{durable.LogsOnly(wrapper{k})} }
 	kind := open(t, newFile(t), sqlite.Config{}).Kind("k")
-	if got, want := enginetest.Lacks(wrap(kind)), []string{"TxChooser", "CongestionReporter", "LagPoller"}; !slices.Equal(got, want) {
+	if got, want := enginetest.Lacks(wrap(kind)), []string{"TxChooser", "CongestionReporter", "LagPoller", "Clock"}; !slices.Equal(got, want) {
 		t.Errorf("a wrapper lacks %v, want %v", got, want)
 	}
 	want := []string{"TxEngine", "KeyRegistrar", "MarkReader", "TurnEngine", "StopReporter", "Scrubber", "CongestionReporter", "SharingReporter", "LagPoller", "Copier", "LogCopier", "Expirer"}

@@ -5,12 +5,13 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 )
 
-var _ durable.Expirer = Engine{}
+var _ durable.SummaryLister = Engine{}
 
 // trimmed has the trimmed entries that are not forgotten, by key and in order. Its lock is held while
 // a log is trimmed or deleted.
@@ -86,3 +87,27 @@ func (e Engine) ExpireLog(ctx context.Context, key string, entries []durable.Sto
 	e.trimmed.of[key] = slices.DeleteFunc(all, func(entry durable.StoredEntry) bool { return !entry.Trimmed })
 	return "", nil
 }
+
+// ListSummaries implements [durable.SummaryLister] with a single page.
+func (e Engine) ListSummaries(ctx context.Context, _ string) (logs []durable.LogSummary, next string, err error) {
+	e.trimmed.Lock()
+	defer e.trimmed.Unlock()
+	keys, err := collect(e.Keys(ctx))
+	for _, key := range keys {
+		log, err := e.Read(ctx, key)
+		first, errFirst := e.Entries(ctx, key, log.First, log.First+1)
+		last, errLast := e.Entries(ctx, key, log.Len-1, log.Len)
+		if err := cmp.Or(err, errFirst, errLast); err != nil {
+			return nil, "", err
+		}
+		summary := durable.LogSummary{Key: key, First: log.First, Len: log.Len, FirstBody: first[0].Body, LastBody: last[0].Body}
+		if trimmed := e.trimmed.of[key]; len(trimmed) > 0 {
+			summary.Oldest = trimmed[0]
+		}
+		logs = append(logs, summary)
+	}
+	return logs, "", err
+}
+
+// Now implements [durable.Clock]. No other process can share the engine.
+func (Engine) Now(context.Context) (time.Time, error) { return time.Now(), nil }

@@ -23,6 +23,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
@@ -65,7 +66,7 @@ func Records[E durable.Engine](t *testing.T, kind func(name string) E, options O
 
 // Logs checks a [durable.LogEngine]: commits, idempotency keys, checkpoints, registration, listings,
 // lag, parking, trimming and deletion, and races between them. It also checks [durable.KeyRegistrar],
-// [durable.Expirer] and [durable.LogCopier] if the engine has them.
+// [durable.Expirer], [durable.SummaryLister], [durable.Clock] and [durable.LogCopier] if the engine has them.
 func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options Options) {
 	t.Helper()
 	open, large := numbered(t, "logs", kind), options.largeValue(t)
@@ -78,6 +79,14 @@ func Logs[E durable.LogEngine](t *testing.T, kind func(name string) E, options O
 	}
 	if expirer, ok := durable.As[durable.Expirer](engine); ok {
 		t.Run("expiry", func(t *testing.T) { storetest.Expires(t, expirer, open()) })
+	}
+	if lister, ok := durable.As[durable.SummaryLister](open()); ok {
+		t.Run("summaries", func(t *testing.T) { storetest.Summarizes(t, lister) })
+	}
+	if clock, ok := durable.As[durable.Clock](engine); ok {
+		if now, err := clock.Now(t.Context()); err != nil || time.Since(now).Abs() > 10*time.Minute {
+			t.Errorf("Now returned %v, %v, want about %v", now, err, time.Now())
+		}
 	}
 	if from, ok := durable.As[durable.LogCopier](open()); ok {
 		to, _ := durable.As[durable.LogCopier](open())

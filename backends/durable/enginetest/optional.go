@@ -26,6 +26,8 @@ var optionals = []struct {
 	{"Copier", is[durable.Engine], has[durable.Copier]},
 	{"LogCopier", is[durable.LogEngine], has[durable.LogCopier]},
 	{"Expirer", is[durable.LogEngine], has[durable.Expirer]},
+	{"SummaryLister", has[durable.Expirer], has[durable.SummaryLister]},
+	{"Clock", has[durable.Expirer], has[durable.Clock]},
 }
 
 func is[T any](engine any) bool {

@@ -3,6 +3,7 @@ package storetest
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -74,5 +75,49 @@ func Expires(t *testing.T, e durable.Expirer, copied durable.LogEngine) {
 		_, err = to.RestoreLog(ctx, "k", fence, durable.StoredLog{First: 600, State: log.State, Found: storedEntries(600, 602)})
 		restored, _ := durable.As[durable.Expirer](copied)
 		want(remaining(restored), "[{2 e2 [] true} {4 e4 [] true} {598 e598 [] true} {600 e600 [] false} {601 e601 [] false}]", err)
+	}
+}
+
+// Summarizes checks an empty [durable.SummaryLister].
+func Summarizes(t *testing.T, e durable.SummaryLister) {
+	ctx, entries, want := t.Context(), storedEntries(0, 300), map[string]string{}
+	for i := range entries {
+		entries[i].Body = fmt.Appendf(nil, "%032d\xff and more", i)
+	}
+	ends := func(first, last int64) string { return fmt.Sprintf("%d %d %032d %032d", first, last+1, first, last) }
+	for key, tt := range map[string]struct {
+		length, first int64
+		expired       []durable.StoredEntry
+		oldest        string
+	}{
+		"one":       {1, 0, nil, "{0   false}"},
+		"whole/é":   {300, 0, nil, "{0   false}"},
+		"trimmed":   {300, 270, nil, "{0 e0  true}"},
+		"stamped":   {4, 3, []durable.StoredEntry{{ID: "e0", Trimmed: true}, {Pos: 1, ID: "e1", Body: []byte("\xffstamp"), Trimmed: true}}, "{1 e1 \xffstamp true}"},
+		"forgotten": {3, 1, []durable.StoredEntry{{ID: "e0", Trimmed: true}}, "{0   false}"},
+	} {
+		_, _, err := e.CommitLog(ctx, key, 0, []byte("state"), entries[:tt.length])
+		if err == nil {
+			_, _, err = e.TrimLog(ctx, key, tt.first)
+		}
+		if err == nil && tt.expired != nil {
+			_, err = e.ExpireLog(ctx, key, tt.expired)
+		}
+		if want[key] = ends(tt.first, tt.length-1) + tt.oldest; err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := map[string]string{}
+	for cursor, more := "", true; more; more = cursor != "" {
+		logs, next, err := e.ListSummaries(ctx, cursor)
+		if cursor = next; err != nil {
+			t.Fatal(err)
+		}
+		for _, l := range logs {
+			got[l.Key] += fmt.Sprintf("%d %d %.32s %.32s{%d %s %s %t}", l.First, l.Len, l.FirstBody, l.LastBody, l.Oldest.Pos, l.Oldest.ID, l.Oldest.Body, l.Oldest.Trimmed)
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("got summaries %q, want %q", got, want)
 	}
 }

@@ -123,6 +123,7 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			_, err := e.(durable.Expirer).ExpireLog(ctx, "l", []durable.StoredEntry{{Pos: 5, ID: "5"}, {Pos: 6, ID: "6", Body: []byte("1")}})
 			return err
 		}},
+		{"ListSummaries", func() error { _, _, err := e.(durable.SummaryLister).ListSummaries(ctx, ""); return err }},
 		{"RestoreLog", func() error {
 			_, err := e.RestoreLog(ctx, "m", 0, durable.StoredLog{First: 1, Len: end, State: []byte("1"), Marks: []backends.Mark{{View: "v"}}, Found: entries})
 			return err

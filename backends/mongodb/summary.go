@@ -1,0 +1,111 @@
+package mongodb
+
+import (
+	"context"
+	"encoding/hex"
+	"time"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+
+	"github.com/goferry/goferry/backends/durable"
+)
+
+const summariesAtOnce = 1000
+
+// probe is a head with the first entry that remains from the offset From on.
+type probe struct {
+	Head  headDoc `bson:",inline"`
+	From  int64   `bson:"from"`
+	Found []struct {
+		Pos  int64  `bson:"pos"`
+		ID   []byte `bson:"id"`
+		Body string `bson:"body"` // The first 32 bytes in hex, because the server can cut only strings.
+	} `bson:"found"`
+}
+
+// probeStages turn each head into a probe for each of its offsets 0, first and last.
+func (d *DB) probeStages() []bson.M {
+	start := bson.A{"$k", "/log/entries/"} // It is partition.chunks().at(from).
+	for shift := 60; shift >= 0; shift -= 4 {
+		digit := bson.M{"$mod": bson.A{bson.M{"$trunc": bson.M{"$divide": bson.A{"$from", int64(1) << shift}}}, 16}}
+		start = append(start, bson.M{"$substrBytes": bson.A{"0123456789abcdef", digit, 1}})
+	}
+	last := bson.M{"$max": bson.A{"$first", bson.M{"$subtract": bson.A{"$len", 1}}}}
+	remains := bson.M{"$and": bson.A{
+		bson.M{"$gte": bson.A{bson.M{"$add": bson.A{"$first", "$$this"}}, "$$from"}},
+		bson.M{"$ne": bson.A{bson.M{"$getField": bson.M{"field": "id", "input": bson.M{"$arrayElemAt": bson.A{"$entries", "$$this"}}}}, []byte(forgotten)}},
+	}}
+	return []bson.M{
+		{"$project": bson.M{"k": 1, "first": 1, "len": 1, "from": bson.M{"$setUnion": bson.A{bson.A{0, "$first", last}}}}},
+		{"$unwind": "$from"},
+		{"$lookup": bson.M{
+			"from": d.docs.Name(), "localField": "k", "foreignField": "k", "as": "found",
+			"let": bson.M{"from": "$from", "start": bson.M{"$concat": start}, "end": bson.M{"$concat": bson.A{"$k", "/log/entries0"}}},
+			"pipeline": []bson.M{
+				{"$match": bson.M{"$expr": bson.M{"$and": bson.A{bson.M{"$gte": bson.A{"$_id", "$$start"}}, bson.M{"$lt": bson.A{"$_id", "$$end"}}}}}},
+				{"$sort": bson.M{"_id": 1}},
+				{"$limit": 1},
+				{"$set": bson.M{"i": bson.M{"$first": bson.M{"$filter": bson.M{"input": bson.M{"$range": bson.A{0, bson.M{"$size": "$entries"}}}, "cond": remains, "limit": 1}}}}},
+				{"$project": bson.M{"pos": bson.M{"$add": bson.A{"$first", "$i"}}, "entry": bson.M{"$arrayElemAt": bson.A{"$entries", "$i"}}}},
+				{"$project": bson.M{"_id": 0, "pos": 1, "id": "$entry.id", "body": bson.M{"$substrBytes": bson.A{
+					bson.M{"$convert": bson.M{"input": "$entry.body", "to": "string", "format": "hex"}}, 0, 64,
+				}}}},
+			},
+		}},
+	}
+}
+
+// ListSummaries joins on the server, because no other query can limit each of many ranges to one document.
+func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
+	var probes []probe
+	q := e.allLogs().where("_id", "$gt", from)
+	stages := append([]bson.M{{"$match": q.filter}, {"$sort": bson.M{"_id": 1}}, {"$limit": summariesAtOnce}}, e.probeStages()...)
+	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
+		cursor, err := e.docs.Aggregate(ctx, stages, options.Aggregate().SetHint(q.index).SetBatchSize(4*summariesAtOnce))
+		if err != nil {
+			return err
+		}
+		return cursor.All(ctx, &probes)
+	})
+	for i := 0; i < len(probes) && err == nil; i++ {
+		head := probes[i].Head
+		if head.Doc.Ref.ID != next {
+			logs, next = append(logs, durable.LogSummary{First: head.First, Len: head.Len}), head.Doc.Ref.ID
+		}
+		err = probes[i].addTo(&logs[len(logs)-1])
+	}
+	if len(logs) < summariesAtOnce {
+		next = ""
+	}
+	return logs, next, err
+}
+
+func (p probe) addTo(log *durable.LogSummary) (err error) {
+	if log.Key, err = p.Head.Doc.Ref.Partition.key(); err != nil || len(p.Found) == 0 {
+		return err
+	}
+	found := p.Found[0]
+	body, err := hex.DecodeString(found.Body)
+	if found.Pos < log.First && p.From == 0 {
+		log.Oldest = durable.StoredEntry{Pos: found.Pos, ID: string(found.ID), Body: body, Trimmed: true}
+	}
+	if found.Pos == log.First {
+		log.FirstBody = body
+	}
+	if found.Pos == max(log.First, log.Len-1) {
+		log.LastBody = body
+	}
+	return err
+}
+
+// Now implements [durable.Clock]. In a sharded cluster it is the time of a router.
+func (e engine) Now(ctx context.Context) (time.Time, error) {
+	var hello struct {
+		Now time.Time `bson:"localTime"`
+	}
+	err := e.recent(ctx, e.timeout, func(ctx context.Context) error {
+		return e.database.RunCommand(withoutSession(ctx), bson.M{"hello": 1}).Decode(&hello)
+	})
+	return hello.Now, err
+}
