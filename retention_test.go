@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -219,5 +220,172 @@ func TestALateMessageOfAPurgedSender(t *testing.T) {
 		submit(t, frozen, "a", 0, Transfer{"k", 0}, nil)
 		wantText(t, deliver(), "expired")
 		time.Sleep(time.Minute) // Its lanes stop.
+	})
+}
+
+// adjustable has a clock that is off by so much, and lists ten keys at a time unless the listing is broken.
+type adjustable struct {
+	troubled
+	off, listings *atomic.Int64
+	broken        *atomic.Bool
+}
+
+func newAdjustable() (kinds, adjustable) {
+	db, e := newKinds(), adjustable{troubled{memengine.New(), &atomic.Int64{}}, &atomic.Int64{}, &atomic.Int64{}, &atomic.Bool{}}
+	db["bank"] = e
+	return db, e
+}
+
+func (e adjustable) Now(context.Context) (time.Time, error) {
+	return time.Now().Add(time.Duration(e.off.Load())), nil
+}
+
+func (e adjustable) ListSummaries(ctx context.Context, from string) ([]durable.LogSummary, string, error) {
+	logs, _, err := e.Engine.ListSummaries(ctx, "")
+	logs = slices.DeleteFunc(logs, func(l durable.LogSummary) bool { return l.Key < from })
+	slices.SortFunc(logs, func(a, b durable.LogSummary) int { return strings.Compare(a.Key, b.Key) })
+	if e.listings.Add(1); e.broken.Load() {
+		return nil, "", errBroken
+	} else if len(logs) > 10 {
+		return logs[:10], logs[10].Key, err
+	}
+	return logs, "", err
+}
+
+// depositTwice gives each of n keys an entry that can be trimmed, in a process that then ends.
+func depositTwice(t *testing.T, db goferry.DB, d goferry.Definition[int, Command, Event], prefix string, n int) {
+	s := open(t, db, d)
+	for i := range 2 * n {
+		submit(t, s, fmt.Sprint(prefix, i/2), i%2, Deposit{1}, nil)
+	}
+	wantErr(t, s.Close(t.Context()), nil)
+}
+
+// L126: for five seconds one clock is a day ahead.
+func TestRetentionTrustsNoSingleClock(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, tt := range map[string]struct {
+		process, database time.Duration
+		during, after     string
+	}{
+		"process":  {day, 0, "differs from that of the database by 24h", "<nil>"},
+		"database": {0, day, "differs from that of the database by -24h", "in the future"},
+		"only":     {day, 0, "<nil>", "<nil>"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, _ goferry.DB) {
+				db, e := newAdjustable()
+				if name == "only" {
+					db["bank"] = struct{ durable.Expirer }{e} // It has no summaries either.
+				}
+				depositTwice(t, db, retaining(bank()), "k", 1)
+				time.Sleep(tt.process)
+				e.off.Store(int64(tt.database - tt.process))
+				s := open(t, db, retaining(bank()))
+				time.Sleep(5 * time.Second)
+				equal(t, submit(t, s, "k0", 0, Deposit{1}, nil).Offset, 0)
+				wantText(t, fmt.Errorf("%v", s.Health(t.Context(), day)), tt.during)
+				e.off.Store(0)
+				wantText(t, fmt.Errorf("%v", s.Health(t.Context(), day)), tt.after)
+				time.Sleep(25 * time.Minute)
+				equal(t, db.rows(t, "bank", "k0"), 1)
+				wantErr(t, s.Health(t.Context(), 0), nil)
+			})
+		})
+	}
+}
+
+type readOnly struct{ memengine.Engine }
+
+func (readOnly) CommitLog(context.Context, string, backends.Fence, []byte, []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
+	return 0, nil, errBroken
+}
+
+// L113: each cause keeps entries for longer than the policy allows.
+func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
+	for want, cause := range map[string]func(*testing.T, kinds, adjustable, *goferry.Retention){
+		"Rate too low": func(_ *testing.T, _ kinds, _ adjustable, r *goferry.Retention) { r.Rate = 1 },
+		"behind: ":     func(_ *testing.T, _ kinds, e adjustable, _ *goferry.Retention) { e.broken.Store(true) },
+		"no pass has ever begun": func(_ *testing.T, db kinds, _ adjustable, _ *goferry.Retention) {
+			db["goferry.retention"] = readOnly{memengine.New()}
+		},
+		"dated in the future": func(t *testing.T, db kinds, _ adjustable, _ *goferry.Retention) {
+			entry, head := &envelope.Entry{Time: time.Now().AddDate(1, 0, 0).UnixMicro()}, envelope.Head{State: "0"}
+			wantErr(t, assert.Err(open(t, db, bank()).Store().Commit(t.Context(), "a", envelope.Log{}, envelope.Log{}.Append("0", entry, head).Append("1", entry, head))), nil)
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			bubble(t, func(t *testing.T, _ goferry.DB) {
+				db, e := newAdjustable()
+				d := retaining(bank())
+				depositTwice(t, db, bank(), "k", 30)
+				time.Sleep(time.Hour)
+				cause(t, db, e, &d.Retention)
+				s := open(t, db, d)
+				time.Sleep(12 * time.Minute)
+				wantText(t, s.Health(t.Context(), time.Minute), want)
+			})
+		})
+	}
+}
+
+// L113: each program closes at once. It continues the pass without waiting for the lease, and without
+// listing again what is done. A key that hangs is not passed over unreported.
+func TestRetentionInShortLivedPrograms(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		db, e := newAdjustable()
+		depositTwice(t, db, bank(), "a", 200)
+		depositTwice(t, db, bank(), "hangs", 1)
+		depositTwice(t, db, bank(), "k", 20)
+		time.Sleep(time.Hour)
+		d := retaining(bank())
+		d.Retention.Rate = 500
+		for range 6 {
+			wantErr(t, open(t, db, d).Close(t.Context()), nil)
+		}
+		equal(t, e.calls.Load(), 220)
+		equal(t, e.listings.Load() < 45, true) // There are 23 pages.
+		s := open(t, db, d)
+		time.Sleep(40 * time.Second)
+		wantText(t, s.Health(t.Context(), time.Hour), `skipped 1 keys, such as "hangs0"`)
+	})
+}
+
+// The last entry expires after the others have been trimmed.
+func TestRetentionRemovesThePreviousStateOfIdleKeys(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		fill(t, open(t, db, version0(nothing)).Store(), 5, 1)
+		time.Sleep(5 * time.Minute)
+		d := version1(nothing)
+		d.Retention.Entries = 10 * time.Minute
+		s := open(t, db, d)
+		submit(t, s, "k", "new", 1, nil)
+		for _, kept := range []bool{true, false} {
+			time.Sleep(8 * time.Minute)
+			log, _ := s.Store().Read(t.Context(), "k")
+			equal(t, log.State.Previous.State != "", kept)
+		}
+	})
+}
+
+// L111: the advice for Rate holds in the worst case, where no key has two commands in one pass.
+func TestRetentionAtTheAdvisedRate(t *testing.T) {
+	bubble(t, func(t *testing.T, _ goferry.DB) {
+		const keys, window = 20, 60
+		db, d := newKinds(), bank()
+		d.Retention = goferry.Retention{Entries: window * time.Second, IDs: 2 * window * time.Second, Rate: 100}
+		s := open(t, db, d)
+		for i := range 20 * window {
+			submit(t, s, fmt.Sprint(i%keys), i, Deposit{1}, nil)
+			time.Sleep(time.Second)
+			wantErr(t, s.Health(t.Context(), time.Second), nil)
+		}
+		rows := 0
+		for key := range keys {
+			rows += db.rows(t, "bank", fmt.Sprint(key))
+		}
+		if most := 2*window + 2*window/3; rows > most { // Passes begin every third of this window.
+			t.Errorf("%d entries and IDs remain, want at most %d", rows, most)
+		}
 	})
 }

@@ -50,6 +50,7 @@ func (s *Service) openRetention(db DB) error {
 			return err
 		},
 	}
+	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
 	return nil
 }
 

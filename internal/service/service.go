@@ -252,7 +252,7 @@ func (s *Service) drain(ctx context.Context) {
 	}
 	for s.life.Err() == nil {
 		before := s.commits.Load() // A commit may give work to a relay that was already checked.
-		busy := s.couriers.Busy()
+		busy := s.couriers.Busy() || s.retention != nil && s.retention.Busy()
 		for _, r := range s.relays {
 			busy = r.Busy() || busy
 		}

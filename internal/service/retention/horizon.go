@@ -25,11 +25,11 @@ type horizon struct {
 	Measured time.Time `json:"measured"`
 }
 
-func (w *Worker) advanceHorizon(ctx context.Context, h horizon) horizon {
-	if w.IDs == 0 || time.Since(h.Measured).Abs() < Late {
+func (w *Worker) advanceHorizon(ctx context.Context, h horizon, now, safe time.Time) horizon {
+	if w.IDs == 0 || now.Sub(h.Measured).Abs() < Late {
 		return h
 	}
-	oldest := time.Now().UnixMicro()
+	oldest := safe.UnixMicro()
 	keys, err := call(ctx, w, func(ctx context.Context) (keys []string, _ error) {
 		for key, err := range w.Data.Store.Behind(ctx, envelope.MessagesView) {
 			if err != nil {
@@ -47,7 +47,7 @@ func (w *Worker) advanceHorizon(ctx context.Context, h horizon) horizon {
 	if w.note(key, err); err != nil {
 		return h
 	}
-	return horizon{Safe: h.Next, Next: oldest - skew.Microseconds(), Measured: time.Now()}
+	return horizon{Safe: h.Next, Next: oldest - skew.Microseconds(), Measured: now}
 }
 
 // pendingSince returns the time of the entry at the checkpoint of key, if that is before oldest.

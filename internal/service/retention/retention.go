@@ -6,15 +6,17 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/schedule"
 )
@@ -22,8 +24,12 @@ import (
 // Namespace has one log for each service with a policy. Its state is a progress.
 const Namespace = "goferry.retention"
 
-// lease is how long a pass belongs to a process that has stopped renewing it.
-const lease = 15 * time.Second
+const (
+	// lease is how long a pass belongs to a process that has stopped renewing it.
+	lease = 15 * time.Second
+	// releaseTime is how long a worker that is stopped may take to store its progress.
+	releaseTime = 2 * time.Second
+)
 
 // Logs are the logs of one namespace, as bytes and decoded.
 type Logs struct {
@@ -38,6 +44,7 @@ type Worker struct {
 	Pace         *pace.Pace
 	// Data has the logs of the service, and Control those of [Namespace].
 	Data, Control Logs
+	Clock         durable.Clock // nil if the database has none
 	// Secure fails unless the state of key can be read without the entries of log.
 	Secure func(ctx context.Context, key string, log envelope.Log) error
 	// DropPrevious removes the state of the previous version if an entry below before has outdated it.
@@ -45,18 +52,26 @@ type Worker struct {
 	Retry        schedule.Schedule
 	Logger       *slog.Logger
 
-	mu       sync.Mutex
-	progress progress // guarded by mu during a pass
+	idle atomic.Bool
+
+	mu          sync.Mutex
+	progress    progress // guarded by mu during a pass
+	interrupted error    // of the last attempt; guarded by mu
 }
 
-// progress is what the processes of a service share.
+// progress is what the processes of a service share. Its times are those of a [clock]. A build that does
+// not know a field removes it, so each may be zero.
 type progress struct {
-	Began   time.Time `json:"began"`           // of the latest pass
-	Renewed time.Time `json:"renewed"`         // zero once that has ended
-	Cursor  string    `json:"cursor"`          // of its listing
-	Failing failures  `json:"failing"`         // in that pass
-	Failed  failures  `json:"failed,omitzero"` // in the last that has ended
-	Horizon horizon   `json:"horizon"`
+	Began    time.Time `json:"began"`             // of the latest pass
+	Previous time.Time `json:"previous,omitzero"` // when the pass before it began
+	Renewed  time.Time `json:"renewed"`           // zero once the latest pass has ended
+	Cursor   string    `json:"cursor"`            // of its listing
+	Cutoffs  cutoffs   `json:"-"`                 // of this process in that pass
+	Earliest cutoffs   `json:"earliest,omitzero"` // of all processes in that pass
+	Examined cutoffs   `json:"examined,omitzero"` // Earliest of the last pass that has ended without a failure
+	Failing  failures  `json:"failing"`           // in the latest pass
+	Failed   failures  `json:"failed,omitzero"`   // in the last that has ended
+	Horizon  horizon   `json:"horizon"`
 }
 
 type failures struct {
@@ -64,45 +79,74 @@ type failures struct {
 	First string `json:"first"`
 }
 
-// Run works until ctx ends.
+// Run works until ctx ends. If that interrupts a pass, it stores the progress and releases the lease.
 func (w *Worker) Run(ctx context.Context) {
 	for wait := time.Duration(0); schedule.Sleep(ctx, wait) == nil; {
 		var err error
 		if wait, err = w.passIfDue(ctx); err != nil {
 			wait = min(w.interval(), time.Minute)
 		}
-		if err != nil && ctx.Err() == nil && !failure.IsConflict(err) { // Otherwise another process has the lease.
+		if ctx.Err() != nil || failure.IsConflict(err) { // Another process has the lease.
+			err = nil
+		} else if err != nil {
 			w.Logger.WarnContext(ctx, "goferry: retention is interrupted", "error", err)
 		}
+		w.mu.Lock()
+		w.interrupted = err
+		w.mu.Unlock()
+		w.idle.Store(true)
 	}
 }
 
-// Health reports the failures of the last pass of any process, and a pass that takes too long.
+// Busy reports whether Run is in a pass, or has yet to find out whether one is due.
+func (w *Worker) Busy() bool { return !w.idle.Load() }
+
+// Health reports a wrong clock, the keys that the last pass of any process has skipped, and that no pass
+// has ended in time, whatever the cause.
 func (w *Worker) Health(ctx context.Context, maxLag time.Duration) error {
-	_, p, err := w.load(ctx)
-	if running := time.Since(p.Began); err == nil && !p.Renewed.IsZero() && running > max(w.Entries, maxLag) {
-		return fmt.Errorf("a pass has been running for %v: is Retention.Rate too low?", running.Round(time.Second))
-	} else if err == nil && p.Failed.Keys > 0 {
-		return fmt.Errorf("the last pass has skipped %d keys, such as %s", p.Failed.Keys, p.Failed.First)
+	_, c, p, err := w.load(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	errs := []error{c.check(p)}
+	if p.Failed.Keys > 0 {
+		errs = append(errs, fmt.Errorf("the last pass has skipped %d keys, such as %s", p.Failed.Keys, p.Failed.First))
+	}
+	done, why := p.Began, "none is running"
+	if !p.Renewed.IsZero() {
+		done, why = cmp.Or(p.Previous, p.Began), "is Retention.Rate too low, or is the pass often interrupted?"
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.interrupted != nil {
+		why = w.interrupted.Error()
+	}
+	if behind := c.now().Sub(done); !done.IsZero() && behind-w.interval() > max(w.Entries, maxLag) {
+		errs = append(errs, fmt.Errorf("passes are %v behind: %s", behind.Round(time.Second), why))
+	} else if done.IsZero() && w.interrupted != nil {
+		errs = append(errs, fmt.Errorf("no pass has ever begun: %s", why))
+	}
+	return errors.Join(errs...)
 }
 
-func (w *Worker) load(ctx context.Context) (log envelope.Log, p progress, err error) {
+func (w *Worker) load(ctx context.Context) (log envelope.Log, c clock, p progress, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if log, err = w.Control.Store.Read(ctx, w.Name); err == nil && log.Len > 0 {
 		err = json.Unmarshal([]byte(log.State.State), &p)
 	}
-	return log, p, err
+	if err == nil {
+		c, err = w.readClock(ctx)
+	}
+	return log, c, p, err
 }
 
-// renew extends the lease, and stores the progress.
-func (w *Worker) renew(ctx context.Context, log envelope.Log) (envelope.Log, error) {
+// renew stores the progress, with a lease that begins at the given time.
+func (w *Worker) renew(ctx context.Context, log envelope.Log, at time.Time) (envelope.Log, error) {
 	w.mu.Lock()
 	p := w.progress
 	w.mu.Unlock()
-	p.Renewed = time.Now()
+	p.Renewed = at
 	return w.save(ctx, log, p)
 }
 
@@ -118,106 +162,87 @@ func (w *Worker) save(ctx context.Context, log envelope.Log, p progress) (envelo
 	return w.Control.Store.Commit(ctx, w.Name, log, next)
 }
 
-// interval is the time between the starts of two passes. Each costs some calls per key however little
-// has expired, so a window of minutes gets fewer.
+// interval is the time between the starts of two passes. Each costs some calls for a busy key however
+// little has expired, so a window of minutes gets fewer.
 func (w *Worker) interval() time.Duration {
 	return min(max(w.Entries/8, min(w.Entries/3, time.Minute)), 24*time.Hour)
 }
 
 // untilDue ignores a time far in the future, so that one wrong clock cannot stop retention.
-func (w *Worker) untilDue(p progress) time.Duration {
+func (w *Worker) untilDue(now time.Time, p progress) time.Duration {
 	switch {
 	case !p.Renewed.IsZero():
-		return min(w.interval(), lease-time.Since(p.Renewed).Abs())
+		return min(w.interval(), lease-now.Sub(p.Renewed).Abs())
 	case p.Failed.Keys > 0:
-		return min(w.interval(), time.Hour) - time.Since(p.Began).Abs()
+		return min(w.interval(), time.Hour) - now.Sub(p.Began).Abs()
 	}
-	return w.interval() - time.Since(p.Began).Abs()
+	return w.interval() - now.Sub(p.Began).Abs()
 }
 
 // passIfDue starts or resumes a pass under a lease, or returns how long to wait.
 func (w *Worker) passIfDue(ctx context.Context) (time.Duration, error) {
-	log, p, err := w.load(ctx)
-	if wait := w.untilDue(p); err != nil || wait > 0 {
+	log, c, p, err := w.load(ctx)
+	if wait := w.untilDue(c.now(), p); err != nil || wait > 0 {
 		return wait, err
 	}
-	if p.Renewed.IsZero() {
-		p.Began = time.Now()
+	w.idle.Store(false)
+	if err := c.check(p); err != nil {
+		w.Logger.WarnContext(ctx, "goferry: retention has found a wrong clock", "error", err)
 	}
+	if p.Renewed.IsZero() {
+		p.Began, p.Previous = c.now(), p.Began
+	}
+	if p.Cutoffs = w.cutoffsAt(c.safe(p)); p.Renewed.IsZero() {
+		p.Earliest = p.Cutoffs
+	}
+	p.Earliest = p.Earliest.earlier(p.Cutoffs)
 	w.progress = p
-	if log, err = w.renew(ctx, log); err != nil {
-		return 0, err
+	return 0, w.passUnderLease(ctx, log, c, p)
+}
+
+func (w *Worker) passUnderLease(ctx context.Context, log envelope.Log, c clock, p progress) error {
+	// A renewal that was cancelled could still be stored, and the release would then be a conflict.
+	saving, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(releaseTime, cancel) })()
+	log, err := w.renew(saving, log, c.now())
+	if err != nil {
+		return err
 	}
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- cmp.Or(w.pass(working), working.Err()) }()
+	go func() { ended <- cmp.Or(w.pass(working, c, p), working.Err()) }()
 	for {
 		select {
 		case <-time.After(lease / 3):
-			if log, err = w.renew(ctx, log); err != nil {
+			if log, err = w.renew(saving, log, c.now()); err != nil {
 				stop()
 				<-ended
-				return 0, err
+				return err
 			}
 		case err := <-ended:
 			if err != nil {
-				return 0, err
-			}
-			return 0, w.finish(ctx, log)
-		}
-	}
-}
-
-// pass visits the keys from the cursor on. Those that hang soon stop counting against the others.
-func (w *Worker) pass(ctx context.Context) error {
-	horizon := w.advanceHorizon(ctx, w.progress.Horizon)
-	slots := fair.NewPool(4, 64, time.Second)
-	var visits sync.WaitGroup
-	defer visits.Wait()
-	for cursor, next := w.progress.Cursor, ""; ; cursor = next {
-		keys, err := call(ctx, w, func(ctx context.Context) (keys []string, err error) {
-			keys, next, err = w.Data.Engine.ListLogs(ctx, cursor)
-			return keys, err
-		})
-		w.mu.Lock()
-		w.progress.Cursor, w.progress.Horizon = cursor, horizon
-		w.mu.Unlock()
-		for _, key := range keys {
-			slot, err := slots.Acquire(ctx)
-			if err != nil {
+				_, _ = w.renew(saving, log, time.Unix(0, 0)) // If this fails, the lease runs out.
 				return err
 			}
-			visits.Go(func() {
-				err := w.newVisit(key, horizon.Safe).run(ctx)
-				slots.Release(slot, err == nil)
-				w.note(key, err)
-			})
-		}
-		if err != nil || next == "" {
-			return err
+			if err := w.finish(saving, log); err != nil {
+				return err
+			}
+			// The renewals have left entries.
+			return (&visit{Worker: w, Logs: w.Control, key: w.Name, entries: math.MaxInt64, ids: math.MaxInt64, secured: true}).run(ctx)
 		}
 	}
 }
 
-func (w *Worker) note(key string, err error) {
-	if err != nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		f := &w.progress.Failing
-		f.Keys, f.First = f.Keys+1, cmp.Or(f.First, fmt.Sprintf("%s: %.500v", failure.Quote(key), err))
-	}
-}
-
-// finish ends a pass, and removes the entries that its renewals have left.
+// finish stores the end of a pass.
 func (w *Worker) finish(ctx context.Context, log envelope.Log) error {
 	p := w.progress
 	if p.Failing.Keys > 0 {
 		w.Logger.WarnContext(ctx, "goferry: retention has skipped keys", "keys", p.Failing.Keys, "first", p.Failing.First)
+	} else {
+		p.Examined = p.Earliest
 	}
-	if _, err := w.save(ctx, log, progress{Began: p.Began, Failed: p.Failing, Horizon: p.Horizon}); err != nil {
-		return err
-	}
-	now := time.Now().UnixMicro()
-	return (&visit{Worker: w, Logs: w.Control, key: w.Name, entries: now, ids: now, secured: true}).run(ctx)
+	_, err := w.save(ctx, log, progress{Began: p.Began, Previous: p.Previous, Examined: p.Examined, Failed: p.Failing, Horizon: p.Horizon})
+	return err
 }

@@ -42,12 +42,8 @@ type visit struct {
 	secured                bool
 }
 
-func (w *Worker) newVisit(key string, horizon int64) *visit {
-	v := &visit{Worker: w, Logs: w.Data, key: key, entries: time.Now().Add(-w.Entries).UnixMicro(), ids: math.MinInt64, messages: horizon}
-	if w.IDs > 0 {
-		v.ids = time.Now().Add(-w.IDs).UnixMicro()
-	}
-	return v
+func (w *Worker) newVisit(key string, p progress) *visit {
+	return &visit{Worker: w, Logs: w.Data, key: key, entries: p.Cutoffs.Entries, ids: p.Cutoffs.IDs, messages: p.Horizon.Safe}
 }
 
 // forgets reports whether an ID that was stored at this time has expired. Of those that goferry
