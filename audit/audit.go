@@ -87,9 +87,8 @@ type View[K, ID comparable] struct {
 	// OnFinding, if not nil, is called for each finding. It is called concurrently.
 	OnFinding func(Finding[K, ID])
 
-	// checkIDs fails with errForgotten unless the log of key, which is trimmed before first, has all the
-	// IDs that it ever had. Only [Service] sets it.
-	checkIDs func(ctx context.Context, key K, first int64) error
+	// ofService is set by [Service], and forgets if the definition lets retention remove IDs and whole keys.
+	ofService, forgets bool
 }
 
 // Verify compares the views of keys with their sources, and writes nothing. It blocks until it has

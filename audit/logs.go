@@ -2,7 +2,6 @@ package audit
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"slices"
 
@@ -135,6 +134,8 @@ func (l entries[R, K, S, ID, T]) page(ctx context.Context, key K, from, to int64
 	return part, err
 }
 
+var errForgotten = failure.New("audit: retention may have removed the entry, so its row is kept")
+
 // Orphans extends view, made by [Entries], to also find rows that have no log entry. rows yields
 // the IDs of a key's rows, in any order. remove removes rows, and may be nil. If an entry is
 // committed while its old row is removed, the row is written again.
@@ -142,9 +143,8 @@ func (l entries[R, K, S, ID, T]) page(ctx context.Context, key K, from, to int64
 // Do not look for orphans while logs are being deleted: the log decides which rows belong.
 //
 // Retention removes the IDs of a service, so a row without one may be correct, and the only copy.
-// Orphans therefore skips the keys that have forgotten an ID, and all keys of a definition with
-// [goferry.Retention].IDs. It reports the rows of a service's key that has no log, but never removes
-// them. Make the view of a service with [Service]: with any other, every trimmed key is skipped.
+// Orphans therefore skips the trimmed keys of a service, and all keys if view was made by [Service] from
+// a definition with [goferry.Retention].IDs. It never removes the rows of such a view's key that has no log.
 func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	store R, view View[K, ID],
 	rows func(env R, ctx context.Context, key K) iter.Seq2[ID, error],
@@ -153,31 +153,21 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 	if rows == nil {
 		panic("audit: Orphans: rows is nil")
 	}
-	// split returns those of ids that the log has, and those that it has not.
-	split := func(ctx context.Context, key K, ids []ID) (log backends.Log[S, ID, T], held, orphaned []ID, err error) {
-		if log, err = store.ReadFor(ctx, key, ids); err != nil {
-			return log, nil, nil, err
+	// split returns those of ids that the log has, and those that it has never had.
+	split := func(ctx context.Context, key K, ids []ID) (held, orphaned []ID, length int64, err error) {
+		log, err := store.ReadFor(ctx, key, ids)
+		if err != nil {
+			return nil, nil, 0, err
 		}
+		_, ofService := log.Mark(envelope.MessagesView)
 		for _, id := range ids {
 			if _, ok := log.Find(id); ok {
 				held = append(held, id)
-			} else {
+			} else if !view.forgets && (!ofService || log.First == 0) {
 				orphaned = append(orphaned, id)
 			}
 		}
-		return log, held, orphaned, nil
-	}
-	// orphans returns those of ids that the log has never had.
-	orphans := func(ctx context.Context, key K, ids []ID) (log backends.Log[S, ID, T], orphaned []ID, err error) {
-		log, _, orphaned, err = split(ctx, key, ids)
-		switch _, ofService := log.Mark(envelope.MessagesView); {
-		case len(orphaned) == 0:
-		case view.checkIDs != nil: // After the read, so that it sees whatever was forgotten before that.
-			err = view.checkIDs(ctx, key, log.First)
-		case ofService && log.First > 0:
-			err = errForgotten
-		}
-		return log, orphaned, err
+		return held, orphaned, log.Len, nil
 	}
 	entries := view.Compare
 	view.Compare = func(ctx context.Context, key K) iter.Seq2[backends.Comparison[ID], error] {
@@ -190,9 +180,9 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 			for page, err := range pages(rows(store, ctx, key)) {
 				var found backends.Comparison[ID]
 				if err == nil { // The log is read after the rows: an entry is there before its row.
-					_, found.Orphaned, err = orphans(ctx, key, page)
+					_, found.Orphaned, _, err = split(ctx, key, page)
 				}
-				if errors.Is(err, errForgotten) || !yield(found, err) || err != nil {
+				if !yield(found, err) || err != nil {
 					return
 				}
 			}
@@ -202,8 +192,8 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 		return view
 	}
 	view.Remove = func(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
-		log, orphaned, err := orphans(ctx, key, ids)
-		if err == nil && log.Len == 0 && view.checkIDs != nil { // An earlier policy may have removed the key.
+		held, orphaned, length, err := split(ctx, key, ids)
+		if err == nil && (length == 0 && view.ofService || len(held)+len(orphaned) < len(ids)) {
 			err = errForgotten
 		}
 		if err == nil && len(orphaned) > 0 {
@@ -213,7 +203,7 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 			return nil, err
 		}
 		// A projection may have found the row of an entry that has come meanwhile, before it was removed.
-		_, held, _, err := split(ctx, key, ids)
+		held, _, _, err = split(ctx, key, ids)
 		if err != nil || len(held) == 0 {
 			return nil, err
 		}

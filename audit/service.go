@@ -1,13 +1,11 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"iter"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
@@ -17,7 +15,8 @@ import (
 //
 // find reports, by ID, whether the view's rows for an entry are correct, and omits entries whose
 // rows are missing. It must report true for an entry that needs no row, such as a rejection
-// or one from before [goferry.View.Since].
+// or one from before [goferry.View.Since]. Rebuild does not know the stored start, and writes no entry
+// from before the one in definition, so give that a fixed time.
 //
 // Service panics if find is nil, or if the definition is invalid or has no such view.
 func Service[S, C, E any](
@@ -37,28 +36,6 @@ func Service[S, C, E any](
 		}
 		return find(ctx, decoded)
 	})
-	entries.checkIDs = func(ctx context.Context, key string, first int64) error {
-		if definition.Retention.IDs > 0 { // A key that was removed and is in use again has no gap.
-			return errForgotten
-		}
-		return checkGaps(ctx, engine, key, first)
-	}
+	entries.ofService, entries.forgets = true, definition.Retention.IDs > 0
 	return entries, store.Keys
-}
-
-var errForgotten = failure.New("audit: retention may have removed the entry, so its row is kept")
-
-// checkGaps fails with errForgotten if an offset before first has no ID.
-func checkGaps(ctx context.Context, engine durable.LogEngine, key string, first int64) error {
-	expirer, expires := durable.As[durable.Expirer](engine)
-	for next := int64(0); next < first; {
-		if !expires { // A wrapper may hide it.
-			return errForgotten
-		}
-		page, err := expirer.Identities(ctx, key, next, first)
-		if next += int64(len(page)); err != nil || len(page) == 0 || page[len(page)-1].Pos != next-1 {
-			return cmp.Or(err, errForgotten)
-		}
-	}
-	return nil
 }
