@@ -36,7 +36,6 @@ func TestOpenReportsMistakes(t *testing.T) {
 		"no transactions":               func(d *definition) { *d = bank(inTx) },
 		"not a subscription":            func(d *definition) { *d = bank(inTx.Since(time.Unix(0, 0))) },
 		"the zero time":                 func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Time{})) },
-		"the current time":              func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Now())) },
 		`view "t" is nil`:               func(d *definition) { *d = bank(goferry.TxView[int, Event]("t", nil)) },
 		`view "s" is nil`:               func(d *definition) { *d = bank(goferry.Subscription[Event]("s", nil)) },
 		`view "b" is nil`:               func(d *definition) { *d = bank(goferry.BatchSubscription[Event]("b", nil)) },

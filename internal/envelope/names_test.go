@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/internal/service/retention"
+	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 // A build that generates another ID applies a redelivered command twice, and one that uses another
@@ -36,6 +37,7 @@ func TestGeneratedNames(t *testing.T) {
 		"key of a slot":             envelope.Slot{Opens: at, Level: 1}.Key(),
 		"namespace of timers":       envelope.TimersOf("orders"),
 		"the same, for a long name": envelope.TimersOf(strings.Repeat("abcdefgh", 8)),
+		"namespace of starts":       erase.StartsOf("orders"),
 		"namespace of retention":    retention.Namespace,
 		"request to retry":          operator.WithRetry("cause"),
 		"request to reject all":     operator.RejectAll("reason"),

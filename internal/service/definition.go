@@ -70,6 +70,7 @@ type Model struct {
 	preserved func(state any) bool // reports whether states would decode the value unchanged
 	flat      bool                 // Copies of a state share no mutable memory.
 	tracer    Tracer
+	starts    starts // Open replaces those of the definition with the stored ones.
 }
 
 // NewModel validates d. It panics where the lower packages do: on an invalid name, and on types that lose data.
@@ -92,7 +93,7 @@ func NewModel(d Definition) (*Model, error) {
 	}
 	zero := reflect.Zero(d.StateType).Interface()
 	return &Model{
-		Definition: d.withDefaults(), Commands: commands, Events: events,
+		Definition: d.withDefaults(), Commands: commands, Events: events, starts: startsOf(d.Views),
 		zero: zero, states: codec.JSONVariant(zero), preserved: jsonvalue.Preserved(d.StateType), flat: deepcopy.IsFlat(d.StateType),
 	}, nil
 }

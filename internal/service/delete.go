@@ -37,7 +37,7 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 }
 
 func (s *Service) erasable(key string) erase.Key {
-	return erase.Key{Name: key, Engine: s.Engine, Store: announcing{s.Store, s.router, s.committed}, Retry: s.model.Retry}
+	return erase.Key{Name: key, Engine: s.Engine, Store: announcing{s.Store, s.router, s.model.starts, s.committed}, Retry: s.model.Retry}
 }
 
 // delivered reports whether r brings a command or events from the service itself, not from a caller.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
@@ -28,7 +29,8 @@ func (s Storage) newHeads() *heads.Cache {
 // guess is the Guess of the fold. Generated requests always read: whether they are duplicates depends
 // on more than the ID that the commit checks, and trimming changes no fence.
 func (s *Service) guess(_ envelope.Store, key string, requests []request) (guessed stream, ok bool) {
-	if s.heads == nil || len(requests) > maxGuessed {
+	floor, final := s.model.starts.floorAt(time.Now().UnixMicro())
+	if s.heads == nil || len(requests) > maxGuessed || !final {
 		return guessed, false
 	}
 	ids := make([]string, 0, maxGuessed)
@@ -43,7 +45,7 @@ func (s *Service) guess(_ envelope.Store, key string, requests []request) (guess
 	}
 	var err error
 	guessed.state, err = s.model.DecodeState(guessed.State.State)
-	guessed.unread = true
+	guessed.unread, guessed.floor = true, floor
 	return guessed, err == nil
 }
 

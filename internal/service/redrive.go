@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 func (s *Service) Retry(ctx context.Context, key, view string) error {
@@ -35,6 +36,9 @@ func (s *Service) DropView(ctx context.Context, view string) error {
 	}
 	if s.checkView(view) == nil {
 		return fmt.Errorf("%w: the view %q is in use: remove it from Definition.Views first", ErrInvalid, view)
+	}
+	if err := erase.DropStart(ctx, OpenStorage(s.router.DB.(DB), erase.StartsOf(s.model.Name)).Engine, view); err != nil {
+		return operatorError(err)
 	}
 	return operatorError(s.Logs.Drop(ctx, view))
 }

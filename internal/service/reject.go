@@ -15,7 +15,7 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
-	entry := stuck.Entry{Store: announcing{s.Store, s.router, s.committed}, Key: key, Offset: offset}
+	entry := stuck.Entry{Store: announcing{s.Store, s.router, s.model.starts, s.committed}, Key: key, Offset: offset}
 	messages, err := entry.Reject(ctx, reason, s.model.Retry)
 	if errors.Is(err, backends.ErrInvalid) {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -35,11 +35,17 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 type announcing struct {
 	envelope.Store
 	router    *route.Router
+	starts    starts
 	committed func(key string, before int64, stored envelope.Log)
 }
 
 func (a announcing) Commit(ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
+	floor, err := a.starts.floor(ctx, a.Store, key, read)
+	if err != nil {
+		return envelope.Log{}, err
+	}
 	for _, row := range next.Added() {
+		row.Entry.Time = max(row.Entry.Time, floor)
 		_ = a.router.Stamp(key, row) // A broken rule must not prevent an erasure. Its delivery reports it.
 	}
 	stored, err := a.Store.Commit(ctx, key, read, next)

@@ -25,11 +25,12 @@ type Send struct {
 
 // Route is goferry.Route. commands is the type of what rule sends.
 func Route(name, service string, commands reflect.Type, rule func(m *Model, key string, row envelope.Row) ([]Send, error)) View {
-	return View{Name: name, Kind: Routed, route: func(m *Model, since *time.Time) route.Route {
+	return View{Name: name, Kind: Routed, route: func(m *Model) route.Route {
 		durable.CheckKind(service)
+		view := envelope.RoutePrefix + name
 		encoded := func(key string, row envelope.Row) (_ []route.Send, err error) {
 			defer failure.Recover(&err)
-			if since != nil && row.Entry.Time < since.UnixMicro() {
+			if !m.starts.due(view, row) {
 				return nil, nil
 			}
 			sends, err := rule(m, key, row)
@@ -57,7 +58,7 @@ func (s Send) encode(events Variants) (route.Send, error) {
 func (m *Model) Routes() (routes []route.Route) {
 	for _, view := range m.Views {
 		if view.Kind == Routed {
-			routes = append(routes, view.route(m, view.Since))
+			routes = append(routes, view.route(m))
 		}
 	}
 	return routes

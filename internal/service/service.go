@@ -107,6 +107,9 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 	if err := s.registerViews(ctx); err != nil {
 		return nil, err
 	}
+	if err := s.openStarts(ctx, db); err != nil { // A definition that is refused leaves no start.
+		return nil, err
+	}
 	return s, s.openLanes(w)
 }
 

@@ -29,6 +29,9 @@ func (s *Service) load(store envelope.Store, ctx context.Context, key string, id
 	default:
 		loaded.state, err = s.convert(ctx, key, loaded.Log)
 	}
+	if err == nil && len(ids) > 0 { // It is read for a commit.
+		loaded.floor, err = s.model.starts.floor(ctx, store, key, loaded.Log)
+	}
 	return loaded, err
 }
 

@@ -80,6 +80,7 @@ type stream struct {
 	encoded envelope.JSON // what state was decoded from, if the last step had to encode it
 	invalid error         // why the last step's state cannot be stored; the commit then splits the batch
 	unread  bool          // The log came from the cache of heads.
+	floor   int64         // the earliest time for the next entry: see [starts]
 }
 
 var (
@@ -121,7 +122,7 @@ func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 		r.staged.Store(true)
 	}
 	cur.State.Deleted = cur.State.Deleted && len(events) == 0
-	cur.Log = cur.Append(row.ID, row.Entry, cur.State)
+	cur.Log, cur.floor = cur.Append(row.ID, row.Entry, cur.State), row.Entry.Time
 	cur.state, cur.encoded, cur.invalid = s.model.apply(cur.state, events)
 	return cur, reply{row: row}, true
 }
@@ -139,6 +140,7 @@ func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 	if r.routed && entry.Rejection != "" {
 		r.id += envelope.RejectedSuffix
 	}
+	entry.Time = max(entry.Time, cur.floor)
 	row := envelope.Row{Pos: cur.Len, ID: r.id, Entry: &entry}
 	return row, events, s.router.Stamp(r.To, row)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/failure"
@@ -26,7 +27,7 @@ type View struct {
 	// One of these is set, according to Kind. Each service calls it once.
 	InTx    func(m *Model) envelope.View
 	deliver func(m *Model) deliverFunc
-	route   func(m *Model, since *time.Time) route.Route
+	route   func(m *Model) route.Route
 }
 
 // Part is some rows of one key, in order.
@@ -105,46 +106,43 @@ func (v View) checkSince() error {
 		return fmt.Errorf("the view %q is not a subscription or a route, so it cannot have Since", v.Name)
 	case v.Since.IsZero():
 		return fmt.Errorf("the view %q has Since with the zero time: use time.Unix(0, 0) for the whole history", v.Name)
-	case *v.Since != v.Since.Round(0): // It has a reading of the monotonic clock.
-		return fmt.Errorf("the view %q has Since with the current time, so a restart would skip pending entries: use a fixed time", v.Name)
 	}
 	return nil
 }
 
 func (v View) build(m *Model) envelope.View {
-	switch {
-	case v.Kind == Transactional:
+	if v.Kind == Transactional {
 		return v.InTx(m)
-	case v.Since != nil:
-		return orderedView(v.Name, v.deliver(m).since(v.Since.UnixMicro()))
 	}
-	return orderedView(v.Name, v.deliver(m))
-}
-
-// since skips the rows from before start without decoding them. They need not be a prefix, because
-// the clocks of processes differ.
-func (deliver deliverFunc) since(start int64) deliverFunc {
-	return func(ctx context.Context, key string, rows []envelope.Row) (int, error) {
-		kept := slices.DeleteFunc(slices.Clone(rows), func(row envelope.Row) bool { return row.Entry != nil && row.Entry.Time < start })
-		if len(kept) == 0 {
-			return len(rows), nil
+	deliver := v.deliver(m)
+	return projected.Tail(v.Name, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
+		errs := make([]error, len(rows))
+		if first := slices.IndexFunc(rows, func(row envelope.Row) bool { return m.starts.due(v.Name, row) }); first >= 0 {
+			done, err := deliver(ctx, key, rows[first:])
+			for i := first + done; i < len(errs); i++ {
+				errs[i] = err
+			}
 		}
-		done, err := deliver(ctx, key, kept)
-		if err == nil || done == len(kept) {
-			return len(rows), err
-		}
-		return slices.IndexFunc(rows, func(row envelope.Row) bool { return row.Pos == kept[done].Pos }), err
-	}
-}
-
-// orderedView returns a strict view.
-func orderedView(name string, deliver deliverFunc) envelope.View {
-	return projected.Tail(name, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
-		done, err := deliver(ctx, key, rows)
-		errs := slices.Repeat([]error{err}, len(rows))
-		clear(errs[:done])
 		return errs
 	}).Strict()
+}
+
+// warnOfTrimmed returns view with a warning for the first key whose beginning it can never get. It is no
+// error, because a view may need only the latest entries. A log that begins with a tombstone lacks nothing.
+func (m *Model) warnOfTrimmed(view envelope.View) envelope.View {
+	project, warned := view.Project, new(atomic.Bool)
+	view.Project = func(store envelope.Store, ctx context.Context, key string, log envelope.Log) (projected.Projection[string], error) {
+		if mark, _ := log.Mark(view.Name); mark.First > 0 && mark.Shown == mark.First && !warned.Load() {
+			for row, err := range store.Entries(ctx, key, mark.First, mark.First+1) {
+				if err == nil && !envelope.IsTombstone(row.ID) && !warned.Swap(true) {
+					m.Logger.WarnContext(ctx, "goferry: the view was added after a trim, and gets only part of the history: build it from the states, or set Since",
+						"view", view.Name, "key", key, "trimmed", mark.First)
+				}
+			}
+		}
+		return project(store, ctx, key, log)
+	}
+	return view
 }
 
 func checkViews(views []View) error {
@@ -166,7 +164,9 @@ func checkViews(views []View) error {
 
 func (m *Model) viewsOf(kind ViewKind) (views []envelope.View) {
 	for _, view := range m.Views {
-		if view.Kind == kind {
+		if view.Kind == kind && view.Since == nil {
+			views = append(views, m.warnOfTrimmed(view.build(m)))
+		} else if view.Kind == kind {
 			views = append(views, view.build(m))
 		}
 	}

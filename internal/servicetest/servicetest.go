@@ -4,6 +4,7 @@
 package servicetest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -50,7 +51,7 @@ func Run(t *testing.T, store Store) {
 // open returns a service on s.db, which is closed when the case ends.
 func open[S, C, E any](s scene, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
 	s.Helper()
-	d.Logger = slog.New(slog.DiscardHandler)
+	d.Logger = cmp.Or(d.Logger, slog.New(slog.DiscardHandler))
 	service, err := goferry.Open(s.Context(), s.db, d)
 	if err != nil {
 		s.Fatal(err)

@@ -1,39 +1,153 @@
 package servicetest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service"
 )
 
 func init() {
-	cases["since"] = since
+	cases["stored start"], cases["start and slow clocks"], cases["view after a trim"] = storedStart, slowClocks, viewAfterTrim
 	cases["batches of one key"], cases["batches of many keys"], cases["stuck batches"] = batches(1), batches(1000), stuckBatches
 }
 
-// L102: a subscription gets the entries from its start time on, including those from before it was added.
-func since(s scene) {
-	old := open(s, counter())
-	s.submit(old, "k", "before", add{N: 1}, nil)
-	time.Sleep(time.Millisecond)
-	start := s.submit(old, "k", "at", add{N: 1}, nil).Time
-	s.wantErr(old.Close(s.Context()), nil)
+// mailing returns a counter with a subscription and a route that begin at start. Each counts the
+// entries of the key "k", in the key of its name.
+func mailing(start time.Time) goferry.Definition[int, add, add] {
+	return counter(goferry.Subscription("mail", func(ctx context.Context, e entry) (err error) {
+		if e.Key == "k" {
+			_, err = goferry.ServiceOf[int, add, add](ctx).Submit(ctx, "mail", e.UID(), add{N: 1})
+		}
+		return err
+	}).Since(start), goferry.Route("route", "counter", func(e entry) (sends []goferry.Send[add, add]) {
+		if e.Key == "k" {
+			sends = append(sends, goferry.Send[add, add]{To: "route", Command: add{N: 1}})
+		}
+		return sends
+	}).Since(start))
+}
 
-	got := make(chan string, 10)
-	service := open(s, counter(goferry.Subscription("mail", func(_ context.Context, e entry) error {
-		got <- e.ID
-		return nil
-	}).Since(start)))
-	s.submit(service, "k", "after", add{N: 1}, nil)
+// wantMails closes a service of [mailing] once it has caught up.
+func (s scene) wantMails(service *counters, want int) {
+	s.Helper()
 	s.settle(service)
-	s.wantSum(service, "k", 3)
-	equal(s, []string{<-got, <-got}, []string{"at", "after"})
+	s.wantSum(service, "mail", want)
+	s.wantSum(service, "route", want)
+	s.wantErr(service.Close(s.Context()), nil)
+}
+
+// L102: views get the entries from their first start on, including those from before they were added.
+func storedStart(s scene) {
+	commit := func(id string) time.Time { // The entry is pending for the next process with the views.
+		plain := open(s, counter())
+		at := s.submit(plain, "k", id, add{N: 1}, nil).Time
+		s.wantErr(plain.Close(s.Context()), nil)
+		time.Sleep(time.Millisecond)
+		return at
+	}
+	commit("history")
+	s.wantMails(open(s, mailing(time.Now().Add(time.Hour))), 0)
+	commit("before")
+	s.wantMails(open(s, mailing(commit("at"))), 1) // A start in the future can be changed.
+	commit("pending")
+	s.wantMails(open(s, mailing(time.Now())), 2)
+
+	commit("dropped")
+	plain := open(s, counter())
+	s.wantErr(errors.Join(plain.DropView(s.Context(), "mail"), plain.DropView(s.Context(), "goferry:route:route"), plain.Close(s.Context())), nil)
+	var both [2]*counters
+	var opening sync.WaitGroup
+	for i := range both {
+		opening.Go(func() { both[i] = open(s, mailing(time.Now())) })
+	}
+	opening.Wait()
+	s.submit(both[0], "k", "new", add{N: 1}, nil)
+	s.wantMails(both[0], 3)
+}
+
+// L102: after one entry from a clock that has reached the start, the views get those of slower clocks.
+func slowClocks(s scene) {
+	ctx, start, store := s.Context(), time.Now().Add(time.Hour), service.OpenStorage(s.db, "counter").Store
+	slow := open(s, mailing(start))
+	s.submit(slow, "k", "before", add{N: 1}, nil)
+	log, err := store.ReadFor(ctx, "k", []string{"fast"})
+	s.wantErr(err, nil)
+	_, err = store.Commit(ctx, "k", log, log.Append("fast", &envelope.Entry{Time: start.UnixMicro()}, log.State))
+	s.wantErr(err, nil)
+	s.submit(slow, "k", "slow", add{N: 1}, nil)
+	s.submit(slow, "k", "cached", add{N: 1}, nil)
+	s.settle(slow)
+	_, err = slow.Trim(ctx, "k", goferry.End)
+	s.wantErr(err, nil)
+	s.wantMails(slow, 3)
+
+	slow = open(s, mailing(start))
+	s.submit(slow, "k", "restarted", add{N: 1}, nil)
+	s.settle(slow)
+	s.wantErr(slow.Delete(ctx, "k"), nil)
+	s.wantMails(slow, 5)
+}
+
+// warnings counts the lines of a logger.
+type warnings struct{ atomic.Int64 }
+
+func (w *warnings) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("added after a trim")) {
+		w.Add(1)
+	}
+	return len(line), nil
+}
+
+// L129: a view that lacks trimmed entries is reported, and one that is built from the states is complete.
+func viewAfterTrim(s scene) {
+	warningsOf := func(view goferry.View[add]) int64 {
+		d, w := counter(view), &warnings{}
+		d.Logger = slog.New(slog.NewTextHandler(w, nil))
+		added := open(s, d)
+		s.settle(added)
+		s.wantErr(added.Close(s.Context()), nil)
+		return w.Load()
+	}
+	ignore := func(context.Context, []entry) error { return nil }
+	old := open(s, counter())
+	for i := range 9 {
+		s.submit(old, []string{"a", "b", "deleted"}[i%3], fmt.Sprint(i), add{N: 1}, nil)
+	}
+	s.wantErr(old.Delete(s.Context(), "deleted"), nil)
+	equal(s, warningsOf(goferry.AwaitedView("complete", ignore)), 0)
+	for _, key := range []string{"a", "b"} {
+		_, err := old.Trim(s.Context(), key, goferry.End)
+		s.wantErr(err, nil)
+	}
+	equal(s, warningsOf(goferry.AwaitedView("awaited", ignore)), 1)
+	equal(s, warningsOf(goferry.BatchSubscription("batch", ignore)), 1)
+
+	var total atomic.Int64
+	var rows sync.Map
+	save := func(_ context.Context, key string, balance int, next int64) error {
+		if _, repeated := rows.Swap(key, next); !repeated {
+			total.Add(int64(balance))
+		}
+		return nil
+	}
+	balances := goferry.Subscription("balances", func(ctx context.Context, e goferry.Entry[add]) error {
+		balance, next, err := goferry.ServiceOf[int, add, add](ctx).State(ctx, e.Key)
+		if err != nil {
+			return err
+		}
+		return save(ctx, e.Key, balance, next) // An upsert that keeps a row with a higher next.
+	}).Since(time.Unix(0, 0))
+	equal(s, []int64{warningsOf(balances), total.Load()}, []int64{0, 6})
 }
 
 // broker is the destination of a batch subscription.

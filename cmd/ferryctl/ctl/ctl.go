@@ -30,6 +30,7 @@ import (
 
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
@@ -138,12 +139,14 @@ func (s *session) chosen(ctx context.Context) ([]string, error) {
 	return kinds, nil
 }
 
-// withTimers adds to kinds the namespaces of their timers that exist.
+// withTimers adds to kinds the namespaces of their timers and starts that exist.
 func withTimers(kinds, existing []string) []string {
 	all := slices.Clone(kinds)
 	for _, kind := range kinds {
-		if timers := stuck.TimersOf(kind); slices.Contains(existing, timers) && !slices.Contains(all, timers) {
-			all = append(all, timers)
+		for _, own := range []string{stuck.TimersOf(kind), erase.StartsOf(kind)} {
+			if slices.Contains(existing, own) && !slices.Contains(all, own) {
+				all = append(all, own)
+			}
 		}
 	}
 	return all

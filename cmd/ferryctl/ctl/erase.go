@@ -180,6 +180,11 @@ func dropView(ctx context.Context, s *session) error {
 	if err = cmp.Or(err, s.confirm("delete the checkpoints of %s %s, which has %d pending keys", v.Kind, v.View, lag.Pending)); err != nil {
 		return err
 	}
+	if starts, ok := s.Store.Kind(erase.StartsOf(v.Kind)).(durable.LogEngine); ok { // First, because a dropped view cannot be named again.
+		if err := erase.DropStart(ctx, starts, v.View); err != nil {
+			return err
+		}
+	}
 	if err = v.untypedLogs().Drop(ctx, v.View); err == nil {
 		fmt.Fprintln(s.Root().Writer, v.Kind, v.View, "is dropped")
 	}
