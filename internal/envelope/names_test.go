@@ -37,6 +37,7 @@ func TestGeneratedNames(t *testing.T) {
 		"key of a slot":             envelope.Slot{Opens: at, Level: 1}.Key(),
 		"namespace of timers":       envelope.TimersOf("orders"),
 		"the same, for a long name": envelope.TimersOf(strings.Repeat("abcdefgh", 8)),
+		"key of a start":            erase.StartPrefix + "mail",
 		"namespace of starts":       erase.StartsOf("orders"),
 		"namespace of retention":    retention.Namespace,
 		"request to retry":          operator.WithRetry("cause"),

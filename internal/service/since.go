@@ -40,9 +40,9 @@ func (s starts) due(view string, row envelope.Row) bool {
 // changes one only while it is in the future, because until then no entry has been due.
 func (s *Service) openStarts(ctx context.Context, db DB) (err error) {
 	for view, given := range s.model.starts {
-		store := OpenStorage(db, erase.StartsOf(s.model.Name)).Store
+		store, key := OpenStorage(db, erase.StartsOf(s.model.Name)).Store, erase.StartPrefix+view
 		s.model.starts[view], err = schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (stored int64, _ error) {
-			log, err := store.Read(ctx, view)
+			log, err := store.Read(ctx, key)
 			if err == nil && log.Len > 0 {
 				err = json.Unmarshal([]byte(log.State.State), &stored)
 			}
@@ -50,7 +50,7 @@ func (s *Service) openStarts(ctx context.Context, db DB) (err error) {
 			if err != nil || log.Len > 0 && (stored <= now || stored == given) {
 				return stored, err
 			}
-			_, err = store.Commit(ctx, view, log, log.Append(fmt.Sprint(log.Len), &envelope.Entry{Time: now}, envelope.Head{State: envelope.JSON(fmt.Sprint(given))}))
+			_, err = store.Commit(ctx, key, log, log.Append(fmt.Sprint(log.Len), &envelope.Entry{Time: now}, envelope.Head{State: envelope.JSON(fmt.Sprint(given))}))
 			return given, err
 		})
 		if err != nil {

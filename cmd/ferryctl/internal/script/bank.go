@@ -77,7 +77,7 @@ func stickRoute(ctx context.Context, s *stores.Store) error {
 			return nil
 		}
 		return []goferry.Send[string, string]{{To: "bob", Command: Secret}, {To: "carol", Command: "later", At: e.Time.Add(time.Hour)}}
-	}))
+	}).Since(time.Unix(1, 0)))
 	service, err := goferry.Open(ctx, database{s}, d)
 	if err != nil {
 		return err
