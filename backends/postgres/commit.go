@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -61,9 +62,9 @@ func (op *logOp) size() int {
 	return size
 }
 
-func (d *DB) commitLogs(ctx context.Context, batch []*logOp) []error {
+func (d *DB) commitLogs(ctx context.Context, lock time.Duration, batch []*logOp) []error {
 	return together(ctx, d, batch, func(ctx context.Context, ops []*logOp, errs []error) error {
-		return committed(d.transact(ctx, d.storeLogs(ops, errs)...))
+		return committed(d.transactOnce(ctx, lock, d.storeLogs(ops, errs)...))
 	})
 }
 

@@ -69,7 +69,7 @@ func (d *DB) Gather() {
 
 func gather[T rowWrite](w *writes[T]) {
 	w.Close()
-	w.Group = storetest.Gathered(w.run)
+	w.Group = storetest.Gathered(func(ctx context.Context, batch []T) []error { return w.run(ctx, asSession, batch) })
 }
 
 // AppendIn commits one more entry to the log of key, of which there are so many, in a transaction
@@ -93,7 +93,7 @@ func (d *DB) AppendTogether(ctx context.Context, all []Append) (marks [][]backen
 		added := []durable.StoredEntry{{Pos: 1, ID: "second", Body: []byte("0")}}
 		ops = append(ops, &logOp{place: place{a.Kind, a.Key}, read: a.Fence, state: []byte("0"), added: added, hints: hint.Commit{Idle: a.Idle}})
 	}
-	errs := d.commitLogs(withLockTimeout(ctx, briefLock), ops)
+	errs := d.commitLogs(ctx, briefLock, ops)
 	for _, op := range ops {
 		marks = append(marks, op.marks)
 	}
@@ -153,7 +153,7 @@ func (d *DB) SettleTogether(ctx context.Context, keys []string, fence backends.F
 	for _, key := range keys {
 		ops = append(ops, &settleOp{place: place{"test", key}, fence: int64(fence)})
 	}
-	return d.settle(ctx, ops)
+	return d.settle(ctx, asSession, ops)
 }
 
 // ShareCommits makes the next n commits with the view "kit" share a transaction.

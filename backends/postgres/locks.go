@@ -104,19 +104,11 @@ func (d *DB) findLocked(ctx context.Context, all []row) []error {
 	return errs
 }
 
-// asSession leaves the lock timeout of a write to the session. Zero leaves it to transact.
+// asSession leaves the lock timeout of a write to the session.
 const asSession = -1
 
-type lockTimeoutKey struct{}
-
-func lockTimeoutOf(ctx context.Context) time.Duration {
-	timeout, _ := ctx.Value(lockTimeoutKey{}).(time.Duration)
-	return timeout
-}
-
-func withLockTimeout(ctx context.Context, timeout time.Duration) context.Context {
-	return context.WithValue(ctx, lockTimeoutKey{}, timeout)
-}
+// writeFunc runs a batch of writes, which wait for a lock for at most the given time.
+type writeFunc[T any] = func(ctx context.Context, lock time.Duration, batch []T) []error
 
 // pinWithin is pin with a lock timeout.
 func pinWithin(lock time.Duration) statement {
@@ -133,9 +125,9 @@ func isBlocked(err error) bool {
 
 // aroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if the server names
 // its row, and errLockWait if it has timed out by itself.
-func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run func(context.Context, []T) []error) []error {
+func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run writeFunc[T]) []error {
 	within := func(timeout time.Duration, some []T) []error {
-		errs := run(withLockTimeout(ctx, timeout), some)
+		errs := run(ctx, timeout, some)
 		for i, err := range errs {
 			if isBlocked(err) {
 				errs[i] = fmt.Errorf("%w: %w", errLockWait, err)
@@ -165,16 +157,16 @@ func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run func(con
 // writes is the group of one type of write.
 type writes[T rowWrite] struct {
 	*share.Group[T]
-	run func(context.Context, []T) []error
+	run writeFunc[T]
 	// retries has the writes that wait for a lock that findLocked does not see. They would block Group again.
 	retries *share.Group[T]
 }
 
-func newWrites[T rowWrite](d *DB, run func(context.Context, []T) []error) *writes[T] {
+func newWrites[T rowWrite](d *DB, run writeFunc[T]) *writes[T] {
 	config := groupConfig(d, func(ctx context.Context, batch []T) []error {
 		if len(batch) == 1 && d.locks.waiter.TryLock() {
 			defer d.locks.waiter.Unlock()
-			return run(withLockTimeout(ctx, asSession), batch)
+			return run(ctx, asSession, batch)
 		}
 		return aroundLocks(ctx, d, batch, run)
 	})
@@ -198,7 +190,7 @@ func (w *writes[T]) do(ctx context.Context, d *DB, op T) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.config.Timeout)
 	defer cancel()
-	err := d.despiteLocks(ctx, func(ctx context.Context) error { return w.run(ctx, []T{op})[0] }, func() error {
+	err := d.despiteLocks(ctx, func() error { return w.run(ctx, asSession, []T{op})[0] }, func() error {
 		if err := d.locks.polls.Do(ctx, op.row()); err != nil {
 			return err
 		}
@@ -215,13 +207,13 @@ func (w *writes[T]) do(ctx context.Context, d *DB, op T) error {
 	return err
 }
 
-// despiteLocks repeats a write until no lock is in its way. One write at a time waits in the server, and the
-// others try briefly. That ends after half of Config.Timeout with a definite failure.
-func (d *DB) despiteLocks(ctx context.Context, wait func(context.Context) error, try func() error) error {
+// despiteLocks repeats a write until no lock is in its way. One write at a time calls wait, which waits in
+// the server, and the others call try. That ends after half of Config.Timeout with a definite failure.
+func (d *DB) despiteLocks(ctx context.Context, wait, try func() error) error {
 	return poll(ctx, d.config.Timeout/2, func() (blocked bool, err error) {
 		if d.locks.waiter.TryLock() {
 			defer d.locks.waiter.Unlock()
-			return false, wait(withLockTimeout(ctx, asSession))
+			return false, wait()
 		}
 		err = try()
 		return isBlocked(err), err

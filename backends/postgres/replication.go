@@ -19,7 +19,7 @@ const barrier = `SELECT pg_logical_emit_message(true, 'goferry', ''::text)`
 func (d *DB) confirm(ctx context.Context) error { return d.barriers.Do(ctx, struct{}{}) }
 
 func (d *DB) commitBarrier(ctx context.Context, batch []struct{}) []error {
-	return slices.Repeat([]error{d.transact(withLockTimeout(ctx, asSession), statement{sql: barrier})}, len(batch))
+	return slices.Repeat([]error{d.transactOnce(ctx, asSession, statement{sql: barrier})}, len(batch))
 }
 
 // unconfirmed counts the commits of records whose outcome was unknown, by a hash of the key. The

@@ -63,7 +63,7 @@ func sizeOf(rows []durable.StoredRow) (sum int) {
 	return sum
 }
 
-func (d *DB) create(ctx context.Context, batch []*commitOp) []error {
+func (d *DB) create(ctx context.Context, lock time.Duration, batch []*commitOp) []error {
 	return together(ctx, d, batch, func(ctx context.Context, ops []*commitOp, errs []error) error {
 		first := map[place]int{} // The first operation for each place. Only that one can create the record.
 		var kinds, keys []string
@@ -76,7 +76,7 @@ func (d *DB) create(ctx context.Context, batch []*commitOp) []error {
 			kinds, keys = append(kinds, op.kind), append(keys, op.key)
 			behind, bodies = append(behind, op.record.Behind), append(bodies, op.record.Body)
 		}
-		return d.transact(ctx, statement{d.sql.create, []any{kinds, keys, behind, bodies}, func(rows pgx.Rows) error {
+		return d.transactOnce(ctx, lock, statement{d.sql.create, []any{kinds, keys, behind, bodies}, func(rows pgx.Rows) error {
 			var at place
 			var fence int64
 			var behind bool
@@ -90,7 +90,7 @@ func (d *DB) create(ctx context.Context, batch []*commitOp) []error {
 	})
 }
 
-func (d *DB) update(ctx context.Context, batch []*commitOp) []error {
+func (d *DB) update(ctx context.Context, lock time.Duration, batch []*commitOp) []error {
 	return together(ctx, d, batch, func(ctx context.Context, ops []*commitOp, errs []error) error {
 		var kinds, keys []string
 		var fences []int64
@@ -104,7 +104,7 @@ func (d *DB) update(ctx context.Context, batch []*commitOp) []error {
 		if len(ops) == 1 {
 			sql, args = d.sql.updateOne, []any{kinds[0], keys[0], fences[0], behind[0], bodies[0]}
 		}
-		return d.transact(ctx, statement{sql, args, func(rows pgx.Rows) error {
+		return d.transactOnce(ctx, lock, statement{sql, args, func(rows pgx.Rows) error {
 			var n, fence int64
 			var behind bool
 			if err := rows.Scan(&n, &fence, &behind); err != nil {
@@ -116,7 +116,7 @@ func (d *DB) update(ctx context.Context, batch []*commitOp) []error {
 	})
 }
 
-func (d *DB) settle(ctx context.Context, batch []*settleOp) []error {
+func (d *DB) settle(ctx context.Context, lock time.Duration, batch []*settleOp) []error {
 	return together(ctx, d, batch, func(ctx context.Context, ops []*settleOp, errs []error) error {
 		var kinds, keys []string
 		var fences []int64
@@ -136,7 +136,7 @@ func (d *DB) settle(ctx context.Context, batch []*settleOp) []error {
 		if len(ops) == 1 {
 			sql, args = d.sql.settleOne, []any{kinds[0], keys[0], fences[0], shows[0], views[0], ids, bodies}
 		}
-		return d.transact(ctx, statement{sql, args, func(rows pgx.Rows) error {
+		return d.transactOnce(ctx, lock, statement{sql, args, func(rows pgx.Rows) error {
 			var n int64
 			if err := rows.Scan(&n); err != nil {
 				return err
@@ -147,7 +147,7 @@ func (d *DB) settle(ctx context.Context, batch []*settleOp) []error {
 	})
 }
 
-func (d *DB) put(ctx context.Context, batch []*putOp) []error {
+func (d *DB) put(ctx context.Context, lock time.Duration, batch []*putOp) []error {
 	return together(ctx, d, batch, func(ctx context.Context, ops []*putOp, errs []error) error {
 		var kinds, keys, ids []string
 		var bodies [][]byte
@@ -158,7 +158,7 @@ func (d *DB) put(ctx context.Context, batch []*putOp) []error {
 			}
 		}
 		clear(errs) // All succeed, also for rows that the view has already.
-		return d.transact(ctx, statement{d.sql.put, []any{kinds, keys, ids, bodies}, nil})
+		return d.transactOnce(ctx, lock, statement{d.sql.put, []any{kinds, keys, ids, bodies}, nil})
 	})
 }
 
@@ -215,18 +215,17 @@ type statement struct {
 
 const begin, commit = "BEGIN ISOLATION LEVEL READ COMMITTED", "COMMIT"
 
-// transact runs statements in a transaction, in one round trip. It sets the isolation level,
-// because with a stricter default a conflict of one write would fail the whole statement.
+// transactOnce runs statements in a transaction, in one round trip, with this lock timeout. It sets the
+// isolation level, because with a stricter default a conflict of one write would fail the whole statement.
+func (d *DB) transactOnce(ctx context.Context, lock time.Duration, statements ...statement) error {
+	all := slices.Concat([]statement{{sql: begin}, pinWithin(lock)}, statements, []statement{{sql: commit}})
+	return d.connected(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
+}
+
+// transact is transactOnce for a write without a group. It is repeated while a lock is in its way.
 func (d *DB) transact(ctx context.Context, statements ...statement) error {
-	once := func(ctx context.Context) error {
-		all := slices.Concat([]statement{{sql: begin}, pinWithin(lockTimeoutOf(ctx))}, statements, []statement{{sql: commit}})
-		return d.connected(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
-	}
-	if lockTimeoutOf(ctx) != 0 {
-		return once(ctx)
-	}
-	briefly, first := func() error { return once(withLockTimeout(ctx, briefLock)) }, true
-	return d.despiteLocks(ctx, once, func() error {
+	briefly, first := func() error { return d.transactOnce(ctx, briefLock, statements...) }, true
+	return d.despiteLocks(ctx, func() error { return d.transactOnce(ctx, asSession, statements...) }, func() error {
 		if first {
 			first = false
 			return briefly()
