@@ -17,14 +17,8 @@ type logCommit struct {
 	state     []byte
 	added     []durable.StoredEntry
 	hints     hint.Commit
-	views     []commitView
+	views     []guardedView                 // Each runs if its mark is at the end of the log.
 	restore   func(tx *tx, log int64) error // Optional. It may change the marks.
-}
-
-// commitView is a view that runs in the transaction of a commit, if its mark is at the end of the log.
-type commitView struct {
-	name string
-	run  func(*tx) error
 }
 
 // markRow is a mark as the driver returns it. Other types than these are converted through text.
@@ -64,9 +58,7 @@ func (e engine) CommitLogWith(
 ) (backends.Fence, []backends.Mark, error) {
 	c := &logCommit{kind: e.kind, key: key, fence: fence, state: state, added: added, hints: hint.Of(ctx)}
 	for i, name := range append([]string{view}, c.hints.Views...) {
-		var run func(*tx) error
-		ctx, run = e.guard(ctx, key, name, func(ctx context.Context, tx any) error { return c.hints.Run(ctx, i, write, tx) })
-		c.views = append(c.views, commitView{name, run})
+		c.views = append(c.views, e.guard(ctx, key, name, func(ctx context.Context, tx any) error { return c.hints.Run(ctx, i, write, tx) }))
 	}
 	return e.commitLog(ctx, c)
 }
@@ -85,7 +77,7 @@ func (e engine) commitLog(ctx context.Context, c *logCommit) (backends.Fence, []
 			err = c.updateMarks(tx, stored)
 		}
 		return err
-	})
+	}, c.views...)
 	if err != nil {
 		return 0, nil, err // A write whose caller left may still be under way, and set stored.
 	}
@@ -193,5 +185,5 @@ func (c *logCommit) updateMarks(t *tx, h head) error {
 }
 
 func (c *logCommit) advances(view string) bool {
-	return slices.Contains(c.hints.Idle, view) || slices.ContainsFunc(c.views, func(v commitView) bool { return v.name == view })
+	return slices.Contains(c.hints.Idle, view) || slices.ContainsFunc(c.views, func(v guardedView) bool { return v.name == view })
 }

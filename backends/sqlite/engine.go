@@ -100,20 +100,23 @@ func largest(rows []durable.StoredRow) int {
 // do hands a write to the writing goroutine and waits for its transaction. A context that ends
 // interrupts the wait, never the transaction: it has neighbours. They are also why a write is
 // refused here if the largest that it stores beside the key is too large: each write that fails in
-// a transaction makes the others run again.
-func (e engine) do(ctx context.Context, key string, largest int, w write) error {
+// a transaction makes the others run again. views are those that w runs.
+func (e engine) do(ctx context.Context, key string, largest int, w write, views ...guardedView) error {
 	if len(e.kind)+len(key)+largest > e.maxRow-overhead {
 		return &backends.Error{Class: backends.ErrRefused, Err: backends.ErrTooLarge}
 	}
-	if err, paused := ctx.Value(apartKey{}).(error); paused {
-		return err
+	group := e.group
+	for _, view := range views {
+		if view.paused != nil {
+			return view.paused
+		}
+		if view.apart {
+			group = e.alone
+		}
 	}
 	e.stuck.pending.Add(1)
 	defer e.stuck.pending.Add(-1)
-	if ctx.Value(apartKey{}) != nil {
-		return classify(e.alone.Do(ctx, w))
-	}
-	return classify(e.group.Do(ctx, w))
+	return classify(group.Do(ctx, w))
 }
 
 func (e engine) View(ctx context.Context, key string) ([]byte, error) {

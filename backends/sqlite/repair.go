@@ -14,8 +14,8 @@ const renewMark = `UPDATE mark SET fence = fence + 1
 // RepairView runs write while it holds the write lock. It compares the checkpoint's fence with the
 // one that readers see: an earlier write of the same group may have added rows that they cannot.
 func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error {
-	op, run := e.guard(ctx, key, view, write)
-	return e.do(op, key, len(view), func(tx *tx) error {
+	guarded := e.guard(ctx, key, view, write)
+	return e.do(ctx, key, len(view), func(tx *tx) error {
 		visible, err := e.ReadLog(ctx, key, nil)
 		if err != nil {
 			return &backends.Error{Class: backends.ErrRefused, Err: err}
@@ -31,6 +31,6 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 		if n, _ := result.RowsAffected(); n == 0 { // The driver always knows the count.
 			return errConflict
 		}
-		return run(tx)
-	})
+		return guarded.run(tx)
+	}, guarded)
 }

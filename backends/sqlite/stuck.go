@@ -56,24 +56,24 @@ func (s *stuckViews) charge(debtor share.Key, took time.Duration) {
 	s.paidOff[debtor] = time.Now().Add(max(0, time.Until(s.paidOff[debtor])) + payback*took)
 }
 
-// apartKey marks the context of a write that must stay out of shared transactions. Its value is errViewPaused
-// with its class if the write must not run at all, because it would only roll back the others.
-type apartKey struct{}
+// guardedView is the function of a view, with a time limit, as part of a write.
+type guardedView struct {
+	name string
+	run  func(*tx) error
+	// apart keeps the write out of shared transactions, so that no other write has to run again if the view fails.
+	apart bool
+	// paused is the error of the write if it must not run at all, because it would only roll back the others.
+	paused error
+}
 
-// guard returns write with a time limit, and the context for its operation. The view of a suspect gets
-// a transaction of its own, so that no other write has to run again if it fails.
-func (e engine) guard(ctx context.Context, key, view string, write viewFunc) (context.Context, func(*tx) error) {
+// guard returns write as the guardedView of key.
+func (e engine) guard(ctx context.Context, key, view string, write viewFunc) guardedView {
 	id := share.Key{Kind: e.kind, View: view, Key: key}
 	run := func(t *tx) error {
 		return e.stuck.run(hint.WithViewTimeout(ctx, e.stuck.timeout), id, func(ctx context.Context) error { return t.run(ctx, write) })
 	}
-	if _, _, err := e.stuck.terms(id); err != nil {
-		return context.WithValue(ctx, apartKey{}, err), run
-	}
-	if e.stuck.suspects.Suspects(id) && ctx.Value(apartKey{}) == nil {
-		return context.WithValue(ctx, apartKey{}, true), run
-	}
-	return ctx, run
+	_, _, paused := e.stuck.terms(id)
+	return guardedView{view, run, e.stuck.suspects.Suspects(id), paused}
 }
 
 // run calls view unless it is paused. A failure sets key apart, and a success ends that.
