@@ -55,7 +55,6 @@ func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, erro
 	if !opts.valid() {
 		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
 	}
-	ctx, _ = noting(ctx)
 	c := &cleaning{queue: q, opts: opts, redacted: map[string]bool{}}
 	for more := true; more; {
 		var err error
@@ -74,6 +73,7 @@ type cleaning struct {
 	queue    *Queue
 	opts     CleanupOptions
 	total    Cleaned
+	wrote    bool
 	redacted map[string]bool // by task ID
 }
 
@@ -86,7 +86,7 @@ func (c *cleaning) round(ctx context.Context) (more bool, err error) {
 		return false, errorOf(err)
 	}
 	layout, moved := q.layoutOf(read), false
-	err = q.turn(ctx, func(ctx context.Context) error {
+	err = q.turnOf(ctx, &c.wrote, func(ctx context.Context) error {
 		st, err := q.read(ctx)
 		if moved = err == nil && q.layoutOf(st) != layout; moved || err != nil {
 			return err

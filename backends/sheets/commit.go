@@ -25,7 +25,7 @@ type draft struct {
 
 // commit writes ch in one batch, which the service applies only if st is still the newest state. It
 // returns the state after it, or nil if ch.layout is set: then the next read is cold. Its error is
-// an *Error.
+// an *Error. The caller has the turn.
 func (q *Queue) commit(ctx context.Context, st *state, ch change) (*state, error) {
 	st, err := q.makeRoom(ctx, st)
 	if err != nil {
@@ -37,8 +37,7 @@ func (q *Queue) commit(ctx context.Context, st *state, ch change) (*state, error
 	if err != nil {
 		return nil, err
 	}
-	_, wrote := noting(ctx)
-	*wrote = true
+	q.wrote = true
 	return q.settle(d, view), nil
 }
 

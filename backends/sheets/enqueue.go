@@ -47,9 +47,8 @@ func (q *Queue) EnqueueTasks(ctx context.Context, txs []Transaction, opts Enqueu
 	if !opts.Process {
 		return receipts, nil
 	}
-	ctx, wrote := noting(ctx)
-	*wrote = true // Whatever happens now, the transactions are in the queue.
-	_, err = q.ProcessTaskQueueBulk(ctx, ProcessOptions{})
+	wrote := true // Whatever happens now, the transactions are in the queue.
+	_, err = q.process(ctx, ProcessOptions{}, unbounded, &wrote)
 	for i := range receipts {
 		receipts[i].Verdict = q.known(receipts[i].TransactionID)
 	}

@@ -34,9 +34,10 @@ func (p *passing) expired() bool { return !p.until.IsZero() && !time.Now().Befor
 
 // pass prepares and runs transactions until none is left that can run now. Each step is a turn of
 // its own, and at most one commit: so other operations come in between. Its error is an *Error.
-func (p *passing) pass(ctx context.Context) error {
+// wrote is as for [Queue.turnOf].
+func (p *passing) pass(ctx context.Context, wrote *bool) error {
 	for more := true; more; {
-		err := p.turn(ctx, func(ctx context.Context) (err error) {
+		err := p.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
 			_, more, err = p.next(ctx)
 			more = more && !p.emptied()
 			return err

@@ -40,17 +40,16 @@ type Progress struct {
 // error, call it again from any process: everything that it did is complete and counted in the
 // returned Progress.
 func (q *Queue) ProcessTaskQueue(ctx context.Context, opts ProcessOptions) (Progress, error) {
-	return q.process(ctx, opts, 1)
+	return q.process(ctx, opts, 1, new(bool))
 }
 
 // ProcessTaskQueueBulk is [Queue.ProcessTaskQueue] with as many transactions in each batch as one
 // request holds, which is faster.
 func (q *Queue) ProcessTaskQueueBulk(ctx context.Context, opts ProcessOptions) (Progress, error) {
-	return q.process(ctx, opts, unbounded)
+	return q.process(ctx, opts, unbounded, new(bool))
 }
 
-func (q *Queue) process(ctx context.Context, opts ProcessOptions, batch int) (Progress, error) {
-	ctx, _ = noting(ctx)
+func (q *Queue) process(ctx context.Context, opts ProcessOptions, batch int, wrote *bool) (Progress, error) {
 	p := q.newPass(opts, batch)
 	if !p.until.IsZero() {
 		late, cancel := context.WithDeadline(ctx, p.until.Add(grace))
@@ -58,7 +57,7 @@ func (q *Queue) process(ctx context.Context, opts ProcessOptions, batch int) (Pr
 		ctx = late
 	}
 	p.asked = q.clock.Add(1)
-	err := p.pass(ctx)
+	err := p.pass(ctx, wrote)
 	return p.progress, err
 }
 

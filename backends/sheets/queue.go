@@ -96,6 +96,7 @@ type Queue struct {
 	clock   atomic.Int64        // counts what happens, to say what came first
 	size    gauge
 	located map[string]located // guarded by turns: the row positions of visible sheets, by table
+	wrote   bool               // guarded by turns: the call that has the turn has committed something
 
 	mu         sync.Mutex
 	last       *state        // guarded by mu: the newest that is known, nil if the next read must be cold

@@ -61,13 +61,19 @@ func patiently[T any](ctx context.Context, read func(context.Context) (T, error)
 // An operation of many commits takes a turn for each step, so that it keeps nobody waiting. The
 // error is an *Error.
 func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error {
-	ctx, wrote := noting(ctx)
+	return q.turnOf(ctx, nil, op)
+}
+
+// turnOf is turn for a call of several turns. wrote, unless it is nil, records whether one of them has
+// committed, so that the error of a later one does not say that nothing was written.
+func (q *Queue) turnOf(ctx context.Context, wrote *bool, op func(context.Context) error) error {
 	ctx, cancel := patient(ctx)
 	defer cancel()
 	if err := q.take(ctx); err != nil {
 		return err
 	}
 	defer q.turns.Release(1)
+	q.wrote = wrote != nil && *wrote
 	tries := 0
 	_, err := schedule.Retry(ctx, contested, func(ctx context.Context) (_ struct{}, err error) {
 		defer failure.Recover(&err) // In the user's HTTP client.
@@ -83,9 +89,12 @@ func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error 
 		}
 		return struct{}{}, nil
 	})
+	if wrote != nil {
+		*wrote = q.wrote
+	}
 	if err != nil {
 		final := *errorOf(err)
-		final.wrote = *wrote
+		final.wrote = q.wrote
 		return &final
 	}
 	return nil
@@ -96,22 +105,10 @@ func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error 
 func (q *Queue) announce(ctx context.Context) error {
 	st, err := q.read(ctx)
 	if err == nil {
-		_, err = q.commit(context.WithValue(ctx, wroteKey{}, new(bool)), st, change{}) // It is no write of the caller's.
+		defer func(before bool) { q.wrote = before }(q.wrote) // It is no write of the caller's.
+		_, err = q.commit(ctx, st, change{})
 	}
 	return err
-}
-
-// wroteKey is the key under which a context has the note of [noting].
-type wroteKey struct{}
-
-// noting returns a context in which each commit notes that the call has written something. A call of
-// several turns has one note.
-func noting(ctx context.Context) (context.Context, *bool) {
-	if wrote, ok := ctx.Value(wroteKey{}).(*bool); ok {
-		return ctx, wrote
-	}
-	wrote := new(bool)
-	return context.WithValue(ctx, wroteKey{}, wrote), wrote
 }
 
 // take blocks until it is the caller's turn. The caller has to release q.turns.

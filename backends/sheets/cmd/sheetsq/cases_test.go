@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,8 +38,7 @@ func inShop(t *testing.T, test func(s shop)) {
 func (s shop) want(status int, text string, args ...string) {
 	s.t.Helper()
 	var out bytes.Buffer
-	ctx := context.WithValue(s.t.Context(), clientKey{}, s.Client())
-	got := run(ctx, slices.Concat([]string{"sheetsq", "-spreadsheet=" + s.id}, args), &out, &out)
+	got := run(s.t.Context(), connectTo(s.Server), slices.Concat([]string{"sheetsq", "-spreadsheet=" + s.id}, args), &out, &out)
 	if got != status || !strings.Contains(out.String(), text) {
 		s.t.Errorf("%s: got status %d and %q, want %d and %q", args[0], got, out.String(), status, text)
 	}

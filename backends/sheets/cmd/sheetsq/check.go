@@ -11,20 +11,20 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-func checkCommands() []*cli.Command {
+func checkCommands(connect connector) []*cli.Command {
 	return []*cli.Command{{
 		Name: "doctor", Usage: "check the spreadsheet for damage and suggest fixes",
-		Action: on(doctor),
+		Action: on(connect, doctor),
 	}, {
 		Name: "repair", Usage: "replace a deleted, edited or rewound fence",
 		Description: "Stop everything else that writes to the queue first. Pending transactions are kept, and sequences\ncontinue. doctor says when this is needed. Then run init, which protects the new sheet.",
-		Action:      on(func(ctx context.Context, s *session) error { return s.queue.RepairFence(ctx) }),
+		Action:      on(connect, func(ctx context.Context, s *session) error { return s.queue.RepairFence(ctx) }),
 	}, {
 		Name: "probe", Usage: "test the undocumented behaviour of the service",
 		Description: "It prints a report for an issue. With -spreadsheet it adds scratch sheets there and removes them.\n" +
 			"Otherwise it creates a spreadsheet, which a service account cannot. It uses the write quota for about three minutes.",
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "throttle", Usage: "also use up the quota of a minute"}},
-		Action: probe,
+		Action: func(ctx context.Context, cmd *cli.Command) error { return probe(ctx, connect, cmd) },
 	}}
 }
 

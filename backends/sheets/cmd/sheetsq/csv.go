@@ -21,7 +21,7 @@ import (
 
 const versionHeader = "_version"
 
-func csvCommands() []*cli.Command {
+func csvCommands(connect connector) []*cli.Command {
 	table := func() cli.Flag {
 		return &cli.StringFlag{Name: "table", Usage: "the `NAME` of the table", Required: true}
 	}
@@ -42,7 +42,7 @@ func csvCommands() []*cli.Command {
 			&cli.BoolFlag{Name: "skip-unknown", Usage: "ignore columns that the table lacks"},
 			&cli.StringFlag{Name: "encoding", Usage: "the `NAME` of an encoding other than UTF-8, UTF-16 and Windows-1252"},
 		},
-		Action: on(importCSV),
+		Action: on(connect, importCSV),
 	}, {
 		Name: "export", Usage: "write a table as CSV",
 		Flags: []cli.Flag{
@@ -50,7 +50,7 @@ func csvCommands() []*cli.Command {
 			&cli.StringFlag{Name: "o", Usage: "write to `FILE`, not to the standard output"},
 			&cli.BoolFlag{Name: "bom", Usage: "for Excel: add a byte order mark, and a ' before text that looks like a formula or a number"},
 		},
-		Action: on(exportCSV),
+		Action: on(connect, exportCSV),
 	}}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 )
 
-func failedCommands() []*cli.Command {
+func failedCommands(connect connector) []*cli.Command {
 	flags := func() []cli.Flag {
 		return []cli.Flag{
 			&cli.StringFlag{Name: "code", Usage: "all that failed with this `CODE`"},
@@ -20,10 +20,10 @@ func failedCommands() []*cli.Command {
 	}
 	return []*cli.Command{{
 		Name: "retry", Usage: "put failed transactions back into the queue; process runs them", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
-		Action: on(func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "reset", s.queue.Reset) }),
+		Action: on(connect, func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "reset", s.queue.Reset) }),
 	}, {
 		Name: "discard", Usage: "abandon failed transactions permanently", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
-		Action: on(func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "discarded", s.queue.Discard) }),
+		Action: on(connect, func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "discarded", s.queue.Discard) }),
 	}}
 }
 

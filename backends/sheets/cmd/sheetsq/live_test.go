@@ -23,7 +23,7 @@ import (
 // fake. It has never run against the live service.
 func TestLive(t *testing.T) {
 	t.Parallel()
-	ctx, id, quota := context.Background(), os.Getenv("SHEETSQ_LIVE_SPREADSHEET"), 0
+	ctx, connect, id, quota := context.Background(), connectByFlags, os.Getenv("SHEETSQ_LIVE_SPREADSHEET"), 0
 	live := id != ""
 	if !live {
 		if testing.Short() {
@@ -36,10 +36,10 @@ func TestLive(t *testing.T) {
 			}
 			return f
 		}})
-		ctx, id, quota = context.WithValue(ctx, clientKey{}, server.Client()), server.Create("Spare"), -1
+		connect, id, quota = connectTo(server), server.Create("Spare"), -1
 	}
 	probe := func(t *testing.T) {
-		assert.Equal(t, run(ctx, []string{"sheetsq", "-spreadsheet", id, "probe"}, t.Output(), t.Output()), 0)
+		assert.Equal(t, run(ctx, connect, []string{"sheetsq", "-spreadsheet", id, "probe"}, t.Output(), t.Output()), 0)
 	}
 	if live {
 		probe(t)
@@ -49,7 +49,7 @@ func TestLive(t *testing.T) {
 
 	var kind string
 	open := func(t *testing.T, _ *storetest.NameViews) *storetest.NameViews {
-		service, err := connect(ctx, app())
+		service, err := connect(ctx, app(connect))
 		assert.Must(t, err)
 		queue := sheets.Open(service, id, sheets.Config{Tables: sheetstore.Tables(kind), Quota: quota})
 		db := sheetstore.New(queue)

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -28,14 +27,14 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // A second signal does not wait for cleanup.
-	status := run(ctx, os.Args, output(os.Stdout), output(os.Stderr))
+	status := run(ctx, connectByFlags, os.Args, output(os.Stdout), output(os.Stderr))
 	stop()
 	os.Exit(status)
 }
 
 // run runs a command line, and returns the exit status.
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	root := app()
+func run(ctx context.Context, connect connector, args []string, stdout, stderr io.Writer) int {
+	root := app(connect)
 	root.Writer, root.ErrWriter = stdout, stderr
 	err := root.Run(ctx, args)
 	switch usage := (*usageError)(nil); {
@@ -54,7 +53,7 @@ type usageError struct{ error }
 
 func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(format, args...)} }
 
-func app() *cli.Command {
+func app(connect connector) *cli.Command {
 	root := &cli.Command{
 		Name:  "sheetsq",
 		Usage: "inspect, run and repair a write queue in a Google spreadsheet",
@@ -66,7 +65,8 @@ func app() *cli.Command {
 			&cli.StringFlag{Name: "endpoint", Usage: "the `URL` of another service, such as that of the command fake", Sources: cli.EnvVars("SHEETSQ_ENDPOINT")},
 			&cli.DurationFlag{Name: "timeout", Usage: "the time limit of the command", Value: 10 * time.Minute},
 		},
-		Commands: slices.Concat(statusCommands(), runCommands(), failedCommands(), csvCommands(), checkCommands(), []*cli.Command{fakeCommand()}),
+		Commands: slices.Concat(statusCommands(connect), runCommands(connect), failedCommands(connect), csvCommands(connect),
+			checkCommands(connect), []*cli.Command{fakeCommand()}),
 	}
 	for _, cmd := range append(root.Commands, root) {
 		cmd.OnUsageError = func(_ context.Context, _ *cli.Command, err error, _ bool) error { return &usageError{err} }
@@ -93,7 +93,7 @@ func (s *session) printf(format string, args ...any) { fmt.Fprintf(s.Root().Writ
 
 // on makes an action of a function that needs a spreadsheet. The configuration may use the flags of
 // the command.
-func on(do func(context.Context, *session) error) cli.ActionFunc {
+func on(connect connector, do func(context.Context, *session) error) cli.ActionFunc {
 	return func(ctx context.Context, cmd *cli.Command) error {
 		s := &session{Command: cmd, id: cmd.String("spreadsheet")}
 		if s.id == "" {
@@ -123,15 +123,12 @@ func quota(cmd *cli.Command) int {
 	return 0
 }
 
-// clientKey is the key under which a context may have the HTTP client to use. Tests have one that
-// needs no socket, because only then can their time be virtual.
-type clientKey struct{}
+// connector returns the client of the service for a command. Tests have one that needs no socket,
+// because only then can their time be virtual.
+type connector func(context.Context, *cli.Command) (*sheetsv4.Service, error)
 
-// connect returns the client of the service that the flags name.
-func connect(ctx context.Context, cmd *cli.Command) (*sheetsv4.Service, error) {
-	if client, ok := ctx.Value(clientKey{}).(*http.Client); ok {
-		return sheetsv4.NewService(ctx, option.WithHTTPClient(client))
-	}
+// connectByFlags returns the client of the service that the flags name.
+func connectByFlags(ctx context.Context, cmd *cli.Command) (*sheetsv4.Service, error) {
 	options := []option.ClientOption{option.WithScopes(sheetsv4.SpreadsheetsScope)}
 	endpoint, file := cmd.String("endpoint"), cmd.String("credentials")
 	if endpoint != "" {

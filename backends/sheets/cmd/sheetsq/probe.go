@@ -11,7 +11,7 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 )
 
-func probe(ctx context.Context, cmd *cli.Command) error {
+func probe(ctx context.Context, connect connector, cmd *cli.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, cmd.Duration("timeout"))
 	defer cancel()
 	service, err := connect(ctx, cmd)

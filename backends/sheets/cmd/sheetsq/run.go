@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 )
 
-func runCommands() []*cli.Command {
+func runCommands(connect connector) []*cli.Command {
 	return []*cli.Command{{
 		Name: "init", Usage: "set up the queue, and a table in it",
 		Description: "An existing sheet with the name of the table is imported, once. It is safe to run again.",
@@ -24,14 +24,14 @@ func runCommands() []*cli.Command {
 			&cli.StringSliceFlag{Name: "editor", Usage: "the `ADDRESS` of an account that may edit the internal sheets, besides the owner"},
 			&cli.BoolFlag{Name: "warn-only", Usage: "protect internal sheets with a warning only, so that several accounts can write"},
 		},
-		Action: on(initialize),
+		Action: on(connect, initialize),
 	}, {
 		Name: "process", Usage: "apply what is pending",
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "max", Usage: "stop after `N` transactions", Value: 10_000},
 			&cli.DurationFlag{Name: "for", Usage: "start no transaction after this time", Value: 5 * time.Minute},
 		},
-		Action: on(func(ctx context.Context, s *session) error {
+		Action: on(connect, func(ctx context.Context, s *session) error {
 			_, err := s.process(ctx, s.Int("max"), s.Duration("for"))
 			return err
 		}),
@@ -41,11 +41,11 @@ func runCommands() []*cli.Command {
 			&cli.BoolFlag{Name: "force", Usage: "overwrite edits of the visible sheet, even if no transaction has changed the table"},
 			&cli.BoolFlag{Name: "import-edits", Usage: "save the edits of tables that import them, without your program's CheckEdit"},
 		},
-		Action: on(sync),
+		Action: on(connect, sync),
 	}, {
 		Name: "cleanup", Usage: "remove the rows of old transactions",
 		Flags:  []cli.Flag{&cli.DurationFlag{Name: "retention", Usage: "how long to keep a transaction after it ends", Value: 7 * 24 * time.Hour}},
-		Action: on(cleanup),
+		Action: on(connect, cleanup),
 	}}
 }
 

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/urfave/cli/v3"
+	"google.golang.org/api/option"
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
@@ -113,10 +115,15 @@ type fake struct {
 	id string
 }
 
+func connectTo(server *sheetstest.Server) connector {
+	return func(ctx context.Context, _ *cli.Command) (*sheetsv4.Service, error) {
+		return sheetsv4.NewService(ctx, option.WithHTTPClient(server.Client()))
+	}
+}
+
 func (f *fake) run(ts *testscript.TestScript, neg bool, args []string) {
 	time.Sleep(5 * time.Second)
-	ctx := context.WithValue(context.Background(), clientKey{}, f.Client())
-	status := run(ctx, slices.Concat([]string{"sheetsq", "-spreadsheet", f.id}, args), ts.Stdout(), ts.Stderr())
+	status := run(context.Background(), connectTo(f.Server), slices.Concat([]string{"sheetsq", "-spreadsheet", f.id}, args), ts.Stdout(), ts.Stderr())
 	if (status != 0) != neg {
 		ts.Fatalf("the exit status is %d", status)
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 )
 
-func statusCommands() []*cli.Command {
+func statusCommands(connect connector) []*cli.Command {
 	return []*cli.Command{{
 		Name: "status", Usage: "count what is in the queue",
 		Flags:  []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print it as JSON"}},
-		Action: on(status),
+		Action: on(connect, status),
 	}, {
 		Name: "show", Usage: "print the tasks of transactions, without payloads", ArgsUsage: "TRANSACTION...",
-		Action: on(show),
+		Action: on(connect, show),
 	}}
 }
 
