@@ -132,6 +132,10 @@ type callersKey struct{}
 // few keys of this module. For a ferry as the key, the value is not nil if
 // the context is inside a call of that ferry.
 func (c *callContext[K, I, O]) Value(key any) any {
+	switch key.(type) { // Every call asks for these, and they need no lock.
+	case schedule.SlotKey, callctx.TellerKey:
+		return c
+	}
 	c.mu.Lock()
 	standard, returned := c.standard, c.returned
 	c.mu.Unlock()
@@ -143,8 +147,6 @@ func (c *callContext[K, I, O]) Value(key any) any {
 		return c.anyCaller(key)
 	case callersKey:
 		return c.callers
-	case schedule.SlotKey, callctx.TellerKey:
-		return c
 	case lazy.PatientKey:
 		if standard != nil {
 			return nil
