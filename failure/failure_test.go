@@ -3,7 +3,6 @@ package failure_test
 import (
 	"errors"
 	"fmt"
-	"go/build"
 	"strings"
 	"testing"
 	"time"
@@ -210,17 +209,6 @@ func TestRecover(t *testing.T) {
 		}
 		if errors.Is(p, errMute) {
 			t.Error("what it panicked with is unwrapped")
-		}
-	}
-}
-
-func TestImportsStandardLibraryOnly(t *testing.T) {
-	t.Parallel()
-	pkg, err := build.ImportDir(".", 0)
-	assert.Must(t, err)
-	for _, path := range pkg.Imports {
-		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") {
-			t.Errorf("got import of %s, want the standard library only", path)
 		}
 	}
 }

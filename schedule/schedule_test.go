@@ -3,7 +3,6 @@ package schedule_test
 import (
 	"errors"
 	"fmt"
-	"go/build"
 	"math"
 	"strings"
 	"testing"
@@ -289,15 +288,4 @@ func panicked(f func()) (message string) {
 	}()
 	f()
 	return ""
-}
-
-func TestImportsNextToNothing(t *testing.T) {
-	t.Parallel()
-	pkg, err := build.ImportDir(".", 0)
-	assert.Must(t, err)
-	for _, path := range pkg.Imports {
-		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") && !strings.HasSuffix(path, "/failure") && !strings.HasSuffix(path, "/callctx") {
-			t.Errorf("got import of %s, want the standard library, failure and callctx only", path)
-		}
-	}
 }

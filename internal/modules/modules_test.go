@@ -2,12 +2,12 @@
 package modules_test
 
 import (
+	"cmp"
 	"go/parser"
 	"go/token"
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/internal/modules"
 )
 
-const repository = "github.com/goferry/goferry"
+const repository, root = "github.com/goferry/goferry", "../.."
 
 // TestInternalsStayInTheirModule checks that no module imports an internal package of another. A
 // user may have two modules of different versions, and internal packages change without notice, so
@@ -24,24 +24,18 @@ const repository = "github.com/goferry/goferry"
 // tests. The packages in internal/stable are exempt, because make api checks them like public ones.
 func TestInternalsStayInTheirModule(t *testing.T) {
 	t.Parallel()
-	all, imports := scan(t, "../..")
-	moduleOf := func(pkg string) string {
-		for !all[pkg] {
-			pkg = path.Dir(pkg)
-		}
-		return pkg
-	}
+	all, imports := scan(t)
 	if len(all) < 2 || !all[repository] {
 		t.Fatalf("got modules %v, want all of the repository", all)
 	}
 	for pkg, imported := range imports {
-		module := moduleOf(pkg)
+		module := moduleOf(all, pkg)
 		if !modules.Published(module) {
 			continue
 		}
 		for _, other := range imported {
 			ours := strings.HasPrefix(other, repository+"/")
-			if ours && strings.Contains(other+"/", "/internal/") && moduleOf(other) != module && !modules.Stable(other) {
+			if ours && strings.Contains(other+"/", "/internal/") && moduleOf(all, other) != module && !modules.Stable(other) {
 				t.Errorf("%s imports %s, of another module", pkg, other)
 			}
 		}
@@ -52,11 +46,11 @@ func TestInternalsStayInTheirModule(t *testing.T) {
 // version, everything that imports the dependency is compiled twice.
 func TestOneVersion(t *testing.T) {
 	t.Parallel()
-	all, _ := scan(t, "../..")
+	all, _ := scan(t)
 	requirement := regexp.MustCompile(`(?m)^(?:require |\t)(\S+) (v\S+)`)
 	versions := map[string]string{}
 	for module := range all {
-		text, err := os.ReadFile(path.Join("../..", strings.TrimPrefix(module, repository), "go.mod"))
+		text, err := os.ReadFile(path.Join(root, dirOf(module), "go.mod"))
 		assert.Must(t, err)
 		for _, match := range requirement.FindAllStringSubmatch(string(text), -1) {
 			dependency, version := match[1], match[2]
@@ -71,26 +65,46 @@ func TestOneVersion(t *testing.T) {
 	}
 }
 
-// scan returns the paths of all modules under root, and what each package imports on any platform,
-// without the imports of its tests.
-func scan(t *testing.T, root string) (modules map[string]bool, imports map[string][]string) {
+// dirOf returns the directory of a package of this repository.
+func dirOf(pkg string) string {
+	return cmp.Or(strings.TrimPrefix(strings.TrimPrefix(pkg, repository), "/"), ".")
+}
+
+func moduleOf(modules map[string]bool, pkg string) string {
+	for !modules[pkg] {
+		pkg = path.Dir(pkg)
+	}
+	return pkg
+}
+
+// sourceFiles returns the go.mod files, and the Go files for any platform without the tests.
+func sourceFiles(t *testing.T) (names []string) {
 	t.Helper()
-	modules, imports = map[string]bool{}, map[string][]string{}
-	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
-		pkg := path.Join(repository, path.Dir(name))
+	assert.Must(t, fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case entry.IsDir() && name != "." && entry.Name()[0] == '.':
 			return fs.SkipDir // Such as .git.
-		case entry.Name() == "go.mod":
-			modules[pkg] = true
-		case strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
-			imports[pkg] = append(imports[pkg], importsOf(t, filepath.Join(root, name))...)
+		case entry.Name() == "go.mod", strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
+			names = append(names, name)
 		}
 		return nil
-	})
-	assert.Must(t, err)
+	}))
+	return names
+}
+
+// scan returns the paths of all modules, and what each package imports.
+func scan(t *testing.T) (modules map[string]bool, imports map[string][]string) {
+	t.Helper()
+	modules, imports = map[string]bool{}, map[string][]string{}
+	for _, name := range sourceFiles(t) {
+		if pkg := path.Join(repository, path.Dir(name)); path.Base(name) == "go.mod" {
+			modules[pkg] = true
+		} else {
+			imports[pkg] = append(imports[pkg], importsOf(t, path.Join(root, name))...)
+		}
+	}
 	return modules, imports
 }
 

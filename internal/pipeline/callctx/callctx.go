@@ -1,13 +1,6 @@
 // Package callctx holds the context values that one package of goferry passes to another. They
 // travel in the context because the user's functions and store wrappers lie between the layers.
-//
-//	ferry           -> projected   [Teller], also to fold
-//	goferry         -> ferry       [WithSpare]
-//	fold            -> durable     [Writer]
-//	projected.InTx  -> durable     [WithTx]
-//	audit           -> durable     [WithRepair]
-//	envelope        -> durable     [NoStateKey]
-//	durable         -> projected   [WithDecoder]
+// docs/context.md lists them all.
 //
 // Package fold imports this package, so it may use only the standard library.
 package callctx

@@ -1,0 +1,81 @@
+package modules_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A layer may import the standard library, its own packages, and those of the layers that it uses.
+type layer struct {
+	name string
+	// packages are directories. One that ends in a slash includes those below it, unless they are listed too.
+	packages string
+	// uses are names of layers. "modules" allows other projects' modules, and "all" allows everything.
+	uses string
+}
+
+// layers are those of docs/architecture.md, from the top down.
+var layers = []layer{
+	{"tools", "audit cmd/ observe/ backends/sheets/ sim/ bench/ examples/ internal/tools/", "all"},
+	{"suites", "backends/durable/enginetest backends/internal/storetest/ backends/etcd/etcdtest backends/mongodb/mongotest " +
+		"backends/postgres/testdata/ internal/servicetest/", "all"},
+	{"testing", "internal/assert internal/isolation internal/modules internal/testenv/", "service faults projected stores retries"},
+
+	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/erase internal/stable/stuck",
+		"faults projected ferry fold stores contract helpers retries errors"},
+	{"faults", "backends/faults", "projected contract retries"},
+	{"projected", "projected", "fold contract helpers retries errors"},
+	{"ferry", "ferry", "helpers retries errors"},
+	{"fold", "fold", "retries errors"},
+
+	{"databases", "backends/sqlite backends/postgres backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
+	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share", "contract helpers retries errors"},
+	{"contract", "backends internal/pipeline/undecoded", "errors"},
+
+	{"helpers", "internal/pipeline/ internal/stable/hint internal/stable/lazy", "retries"},
+	{"retries", "schedule internal/pipeline/callctx", "errors"},
+	{"errors", "failure", ""},
+}
+
+// layerOf returns the layer with the closest match for a package of this repository, or the zero layer.
+func layerOf(pkg string) (found layer) {
+	dir, longest := dirOf(pkg), 0
+	for _, l := range layers {
+		for pattern := range strings.FieldsSeq(l.packages) {
+			matches := pattern == dir || strings.HasSuffix(pattern, "/") && strings.HasPrefix(dir+"/", pattern)
+			if matches && len(pattern) > longest {
+				found, longest = l, len(pattern)
+			}
+		}
+	}
+	return found
+}
+
+// TestLayers checks that every package is in a layer, and imports only what that allows.
+func TestLayers(t *testing.T) {
+	t.Parallel()
+	_, imports := scan(t)
+	if len(imports[repository+"/fold"]) == 0 {
+		t.Fatal("found no imports of package fold")
+	}
+	for pkg, imported := range imports {
+		from := layerOf(pkg)
+		if from.name == "" {
+			t.Errorf("%s is in no layer", pkg)
+			continue
+		}
+		allowed := append(strings.Fields(from.uses), from.name)
+		for _, other := range imported {
+			to := "modules"
+			if strings.HasPrefix(other+"/", repository+"/") {
+				to = layerOf(other).name
+			} else if host, _, _ := strings.Cut(other, "/"); !strings.Contains(host, ".") {
+				continue
+			}
+			if from.uses != "all" && !slices.Contains(allowed, to) {
+				t.Errorf("%s imports %s, but the layer %q does not use %q", pkg, other, from.name, to)
+			}
+		}
+	}
+}
