@@ -31,19 +31,29 @@ const (
 	maxDetached   = 2048 // With so many, all calls skip their follow-ups.
 )
 
-// followUp is guarded by Ferry.mu, until released is closed.
+// followUp is one run of the work after a commit. It is in the callContext of its call while the call
+// waits for it, and then in Ferry.detached until it returns or is replaced. A key has at most one in these
+// places, and a replacement begins its work only after the old one has returned, so they never overlap.
+// Ferry.mu guards stage and returned. The other fields do not change once it has started.
 type followUp struct {
-	began     time.Duration
-	turn      time.Duration // It is not detached earlier.
-	probe     bool
-	detached  bool
-	overtaken bool // The key has committed since it was detached.
-	lost      bool // It has failed since then, without hanging.
-	cancel    context.CancelFunc
-	released  chan struct{} // closed when it has returned or is detached
-	previous  *followUp     // a lost one that it replaces, until that has returned
-	returned  chan struct{} // made by the one that replaces it
+	stage    followUpStage
+	began    time.Duration
+	turn     time.Duration // It is not detached earlier.
+	probe    bool
+	cancel   context.CancelFunc
+	released chan callctx.Progress // gets one message, when it has returned or is detached
+	returned chan struct{}         // made by the one that replaces it
 }
+
+// followUpStage only advances, one step at a time.
+type followUpStage int
+
+const (
+	awaited   followUpStage = iota // Its call waits for it.
+	detached                       // Its call has gone on without it.
+	overtaken                      // The key has committed since then.
+	lost                           // It has failed since then, without hanging. The key's next call replaces it.
+)
 
 // CanDetach implements [callctx.Teller].
 func (c *callContext[K, I, O]) CanDetach() bool { return c.ferry.cfg.StallAfter > 0 }
@@ -56,8 +66,8 @@ func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) 
 		return callctx.Finished
 	}
 	own, cancel := outlasting(ctx)
-	u := &followUp{began: f.clock.now(), cancel: cancel, released: make(chan struct{})}
-	key, started, skip := f.startFollowUp(c, u)
+	u := &followUp{began: f.clock.now(), cancel: cancel, released: make(chan callctx.Progress, 1)}
+	key, replaced, started, skip := f.startFollowUp(c, u)
 	if !started {
 		cancel()
 		if skip {
@@ -76,17 +86,12 @@ func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) 
 				f.cfg.Observer.projectionFailed(key, err)
 			}
 		}()
-		if u.previous != nil {
-			<-u.previous.returned
-			u.previous = nil
+		if replaced != nil {
+			<-replaced
 		}
 		err = work(own, func(conflict bool) { f.attemptFailed(key, u, conflict) })
 	}()
-	f.awaitFollowUp(ctx, c, u)
-	if u.detached {
-		return callctx.Detached
-	}
-	return callctx.Finished
+	return f.awaitFollowUp(ctx, c, u)
 }
 
 // outlasting returns a context with the values and the deadline of ctx that does not end with the
@@ -100,25 +105,26 @@ func outlasting(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // startFollowUp makes u the follow-up of c. It does not if the work is to be skipped, or if c has
-// returned or is running another follow-up.
-func (f *Ferry[K, I, O]) startFollowUp(c *callContext[K, I, O], u *followUp) (key K, started, skip bool) {
+// returned or is running another follow-up. If u replaces a lost one, replaced is closed when that has returned.
+func (f *Ferry[K, I, O]) startFollowUp(c *callContext[K, I, O], u *followUp) (key K, replaced chan struct{}, started, skip bool) {
 	f.mu.Lock()
 	defer f.unlock()
 	if c.lane.batch == nil || c.lane.batch.context != c || c.followUp != nil {
-		return key, false, false
+		return key, nil, false, false
 	}
 	key = c.lane.key
 	s := f.setbacks.of(key)
 	switch previous := f.detached[key]; {
-	case previous != nil && !previous.lost:
-		previous.overtaken = true
-		return key, false, true
+	case previous != nil && previous.stage != lost:
+		previous.stage = overtaken
+		return key, nil, false, true
 	case previous != nil:
-		u.previous, previous.returned = previous, make(chan struct{})
+		replaced = make(chan struct{})
+		previous.returned = replaced
 		previous.cancel()
 		delete(f.detached, key)
 	case len(f.detached) >= maxDetached:
-		return key, false, true
+		return key, nil, false, true
 	}
 	c.followUp, u.turn, u.probe = u, s.turn, s.turn == 0 && (f.hangs >= hangStreak || u.began < s.hungUntil)
 	if s.turn > 0 {
@@ -129,19 +135,19 @@ func (f *Ferry[K, I, O]) startFollowUp(c *callContext[K, I, O], u *followUp) (ke
 	}
 	f.watch(c, u.began)
 	f.workers.alive.Add(1)
-	return key, true, false
+	return key, replaced, true, false
 }
 
 // awaitFollowUp blocks until u has returned or is detached. Meanwhile it passes on a cancellation.
-func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I, O], u *followUp) {
+func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I, O], u *followUp) callctx.Progress {
 	var impatient <-chan time.Time
 	if u.probe {
 		impatient = time.After(probePatience)
 	}
 	for ended := ctx.Done(); ; {
 		select {
-		case <-u.released:
-			return
+		case progress := <-u.released:
+			return progress
 		case <-ended:
 			if ended = nil; !isTimeout(ctx.Err()) {
 				u.cancel()
@@ -167,11 +173,11 @@ func (f *Ferry[K, I, O]) hurry(c *callContext[K, I, O]) {
 // detach lets c return without its follow-up.
 func (f *Ferry[K, I, O]) detach(c *callContext[K, I, O]) {
 	u := c.followUp
-	c.followUp, u.detached, f.detached[c.lane.key] = nil, true, u
+	c.followUp, u.stage, f.detached[c.lane.key] = nil, detached, u
 	if f.clock.now()-u.began >= hangAfter {
 		f.hangs++
 	}
-	close(u.released)
+	u.released <- callctx.Detached
 }
 
 // attemptFailed notes that u, which projects a record, has tried and failed. If commits of the key have
@@ -182,14 +188,14 @@ func (f *Ferry[K, I, O]) attemptFailed(key K, u *followUp, conflict bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	took := f.clock.now() - u.began
-	if !u.overtaken || u.lost || !conflict && took >= hangAfter {
+	if u.stage != overtaken || !conflict && took >= hangAfter {
 		return
 	}
 	s := setback{limit: f.setbacks.of(key).limit, turn: f.cfg.StallAfter}
 	if conflict {
 		s.turn = max(s.turn, 2*took)
 	}
-	u.lost = true
+	u.stage = lost
 	f.setbacks.set(key, s)
 }
 
@@ -208,20 +214,20 @@ func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp
 		if s.hungUntil > 0 || s.turn > 0 {
 			f.setbacks.set(key, setback{limit: s.limit})
 		}
-	case u.lost:
+	case u.stage == lost:
 	case took >= hangAfter || expired && took >= f.cfg.StallAfter || u.began < s.hungUntil:
 		f.setbacks.set(key, setback{limit: s.limit, hungUntil: u.began + took + hangMemory})
 		if !u.probe {
 			f.hangs++
 		}
 	}
-	if u.detached {
+	if u.stage != awaited {
 		delete(f.detached, key)
 		f.checkDrained()
 		return true
 	}
 	c.followUp = nil
-	close(u.released)
+	u.released <- callctx.Finished
 	return c.batch == nil || !c.batch.hasCallers()
 }
 
