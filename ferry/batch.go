@@ -8,9 +8,10 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// batch is one call: the inputs that it carries, and its outcome. The struct is used again for a
-// later call. The user's function may keep the slice of inputs and the context, so these two are
-// not.
+// batch is one call: the inputs that it carries, and its outcome. The n-th waiter belongs to the n-th
+// input. The waiters leave the batch once and all together, through takeWaiters, so a call that returns
+// after abandon finds none to answer. The struct is reused for a later call. The slice of inputs and the
+// context are not, because the user's function may keep them.
 type batch[K comparable, I, O any] struct {
 	ferry     *Ferry[K, I, O]
 	context   *callContext[K, I, O]

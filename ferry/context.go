@@ -13,9 +13,13 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// callContext is the context of one call. A context of the standard library with a deadline takes
-// longer to make than a call to a quick store takes, so one is made only when somebody asks for
-// Done.
+// callContext is the context of one call, and the way in which the layers inside the call reach the
+// ferry: it is their [schedule.Slot] and their [callctx.Teller]. It has the values of a caller but never
+// a caller's cancellation, because the call works for the whole batch. Once Err has returned an error, it
+// always returns that error. It is never reused, so it stays valid after its batch and lane are recycled.
+//
+// A context of the standard library with a deadline takes longer to make than a call to a quick store
+// takes, so one is made only by the first call of Done.
 type callContext[K comparable, I, O any] struct {
 	ferry  *Ferry[K, I, O]
 	first  context.Context // that of the first caller
@@ -128,9 +132,9 @@ func (c *callContext[K, I, O]) chooseValues() (err error) {
 // callers.
 type callersKey struct{}
 
-// Value implements [context.Context]. The values are those that Config.Values has chosen, but for a
-// few keys of this module. For a ferry as the key, the value is not nil if
-// the context is inside a call of that ferry.
+// Value implements [context.Context]. The values are those that Config.Values has chosen, except for a
+// few keys of this module. For a ferry as the key, the value is not nil if the context is inside a call
+// of that ferry.
 func (c *callContext[K, I, O]) Value(key any) any {
 	switch key.(type) { // Every call asks for these, and they need no lock.
 	case schedule.SlotKey, callctx.TellerKey:

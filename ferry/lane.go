@@ -49,8 +49,11 @@ import "maps"
 //
 // Ferry.mu guards all of this: stages, lists and counts.
 
-// lane is the queue of one key. It exists while any input of the key is waiting, queued or in
-// flight.
+// lane serializes the calls of one key. It is in Ferry.lanes exactly while an input of the key is
+// waiting, queued or in flight, and is reused for another key afterwards. Its queue is in acceptance
+// order, and batches are taken from the front. It has a batch exactly while it is busy, and it stays
+// busy until the call has returned, even if the callers were answered earlier. So two calls of a key
+// never overlap. Ferry.mu guards all fields.
 type lane[K comparable, I, O any] struct {
 	node            node[*lane[K, I, O]] // in Ferry.linger, or in Ferry.slotQueue, where since is that of its last input when it joined
 	single          node[*lane[K, I, O]] // in slotQueue.single, or without a value

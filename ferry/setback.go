@@ -19,7 +19,8 @@ const (
 	setbackLife = 5 * time.Minute // since its last change
 )
 
-// setbacks is guarded by Ferry.mu.
+// setbacks holds the setbacks of at most maxSetbacks keys. Each is in both byKey and expiry, and none is
+// zero. Forgetting one only restores the defaults of its key. Ferry.mu guards it.
 type setbacks[K comparable] struct {
 	byKey  map[K]*keptSetback[K]
 	expiry timeline[K]

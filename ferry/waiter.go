@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// waiter is one submitted input and the caller who waits for its answer. It is used again for a
-// later input.
+// waiter is one submitted input and the caller who waits for its answer. It is in at most one list,
+// which its state names, and it is answered at most once. Only the caller's goroutine recycles it. A waiter
+// that is gone is never recycled, because its batch may still refer to it.
 type waiter[K comparable, I, O any] struct {
 	node     node[*waiter[K, I, O]]  // in waitsIn, the queue of its lane, or its batch; since is when it was submitted
 	lane     *lane[K, I, O]          // until settled: lanes are used again
@@ -119,8 +120,7 @@ func (f *Ferry[K, I, O]) collect(w *waiter[K, I, O]) (O, error) {
 	return out, err
 }
 
-// recycleWaiter keeps w for a later input. Nobody else may refer to it any more. That is why a
-// waiter whose caller left while it was in flight is never recycled: its batch still has it.
+// recycleWaiter keeps w for a later input. Nothing else may refer to it any more.
 func (f *Ferry[K, I, O]) recycleWaiter(w *waiter[K, I, O]) {
 	*w = waiter[K, I, O]{answered: w.answered}
 	w.node.value = w

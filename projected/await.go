@@ -82,8 +82,8 @@ func (b *bound[R, E, K, I, ID, S, O]) find(ctx context.Context, key K, id ID) (s
 	return b.w.Find(b.env, ctx, key, record, id)
 }
 
-// watch tells those who wait for the view of a key that this process has projected it. The nil watch
-// knows nobody.
+// watch wakes the callers that wait for the view of a key when this process has projected it. A signal only
+// means "read the store again", so it may be spurious, and sending it never blocks. A nil watch does nothing.
 type watch[K comparable] struct {
 	count   atomic.Int64 // of those who wait, so that others need no lock
 	mu      sync.Mutex

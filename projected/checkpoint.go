@@ -15,7 +15,9 @@ import (
 // saveTime is how long saving a checkpoint may take after the deadline of its projection.
 const saveTime = time.Second
 
-// position is how far a projection has come.
+// position is how far one projection of a log has come. Its Mark changes only to one that the store has
+// returned, from a read or from a successful move, and it fences the next move. So a projection that another
+// has overtaken gets a conflict instead of moving the checkpoint back.
 type position struct {
 	backends.Mark
 	left map[int64]error // why entries before Shown are not in the view, by their places: those of the call at least

@@ -42,7 +42,12 @@ func (s *Sweeper[K, ID]) Run(ctx context.Context) error {
 	return err
 }
 
-// sweep is the state of one Run.
+// sweep is the state of one Run: which keys are pending, which wait for a visit, and which back off. All of
+// it can be rebuilt from a listing, so dropping an entry costs at most an extra or a later visit.
+//
+// A key is in running exactly while its entry has a slot, and only a key without one is started, so a sweep
+// never visits a key twice at once. The entry of a running key stays in keys until the visit ends. No visit
+// starts once ctx has ended, which lets Run wait for all of them.
 type sweep[K, ID comparable] struct {
 	Sweeper[K, ID] // A copy, with the defaults filled in.
 	ctx            context.Context
@@ -69,7 +74,8 @@ type sweep[K, ID comparable] struct {
 	failedRetries int // guarded by mu; since the last retry that succeeded
 }
 
-// entry is what a sweep remembers of a key.
+// entry is what a sweep remembers of a key. The key is idle, waits in a share (active, without a slot), or is
+// running (active, with a slot). The sweep's lock guards all fields.
 type entry struct {
 	active  bool          // it waits in a share, or is running
 	woken   bool          // Wake has asked for a visit that has not begun yet

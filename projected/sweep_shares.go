@@ -18,7 +18,8 @@ const (
 	holdPerKey, maxHold = 200 * time.Millisecond, 10 * time.Minute
 )
 
-// share is a queue of keys with slots of its own. The sweep's lock guards it.
+// share is a queue of keys with slots of its own, so that the keys of one share cannot delay those of another.
+// The entries of the sweep say which keys wait in it; the queues only give their order. The sweep's lock guards it.
 type share[K comparable] struct {
 	fair.Slots
 	first []K // visited before due, the last one first

@@ -17,7 +17,8 @@ type tickets[K comparable] struct {
 	queues map[place[K]][]*ticket // guarded by mu; in order of arrival
 }
 
-// ticket is a call or a visit in progress.
+// ticket is a call or a visit in progress. It waits only for tickets that were taken before it, and only
+// until they expire, so tickets cannot deadlock.
 type ticket struct {
 	done    chan struct{} // made by the first that has to wait
 	expires time.Time     // Others stop waiting then, so a function that hangs does not block the key.

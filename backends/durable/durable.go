@@ -140,7 +140,9 @@ func CheckKind(name string) {
 
 var kindName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-// table has the records of a store, and the methods that need no view.
+// table has the records of a store, and the methods that need no view. It translates between the caller's
+// types and the engine's text and bytes. It is immutable and caches nothing, so the engine holds all state
+// and is the only judge of a fence.
 type table[K comparable, B any] struct {
 	engine Engine
 	keys   codec.Codec[K, string]

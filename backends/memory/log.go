@@ -25,7 +25,8 @@ type LogStore[K comparable, S any, ID comparable, T any] struct {
 	registering map[string]time.Time // guarded by mu; views that some logs have no mark of yet, and since when
 }
 
-// log is what there is of a key.
+// log is what the store holds for a key. The entry at offset n is entries[n-first], so a trim changes no
+// offset. An ID stays in places when its entry is trimmed, until it is forgotten. LogStore.mu guards it.
 type log[S any, ID comparable, T any] struct {
 	state   S
 	fence   backends.Fence

@@ -14,7 +14,9 @@ import (
 
 var errUnfindable = fmt.Errorf("%w: the key is not equal to itself, so no read could find it", backends.ErrInvalid)
 
-// table has the records of a store, and the methods that need no view.
+// table has the records of a store, and the methods that need no view. Every stored record gets a fence that
+// no key has had, so an old read cannot match a key that was deleted and created again. The key of a pending
+// record is in either behind or parked, and other keys are in neither.
 type table[K comparable, B any] struct {
 	mu      sync.Mutex
 	records map[K]backends.Record[B] // guarded by mu

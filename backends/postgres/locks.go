@@ -154,7 +154,8 @@ func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run writeFun
 	})
 }
 
-// writes is the group of one type of write.
+// writes is the group of one type of write. Only the holder of locks.waiter waits for a lock as long as its
+// session allows. Any other write gives up soon, with nothing applied, and do repeats it.
 type writes[T rowWrite] struct {
 	*share.Group[T]
 	run writeFunc[T]

@@ -33,7 +33,8 @@ func (tx sharedTx) slices(byWrite [][]statement) [][]statement {
 // sharedWrite begins a transaction and clears the errors of the operations that it has written.
 type sharedWrite[T any] = func(ctx context.Context, tx sharedTx, ops []T, batches [][]Batch, errs []error) error
 
-// sharing runs the batches of one group of a view.
+// sharing runs the batches of one group of a view. It runs a write again only if the transaction failed before
+// the COMMIT was sent, so it never applies one twice. A failure of the COMMIT itself goes to all callers.
 type sharing[T rowWrite] struct {
 	*sharedView
 	class   share.Class

@@ -163,7 +163,8 @@ func (q *Queue) others() time.Duration {
 }
 
 // caller is the queue as the environment of one call of a fold: the call has its turn from its read
-// to its commit. Its projection may run beside the call, and continue after it.
+// to its commit. Its projection may run beside the call, and continue after it. It holds Queue.turns exactly
+// while its phase is inTurn, and the phase only advances, so the turn is taken and released at most once.
 type caller struct {
 	*Queue
 	phase atomic.Int32

@@ -54,6 +54,7 @@ func (s *snapshot) version(key string) float64 {
 
 // cache keeps the recent reads of one table, and merges concurrent reads into one request. A caller
 // makes that request, not a ferry, because a DB has no Close that could stop a ferry's goroutines.
+// At most one request runs at a time, and a read that began before the last forget is never kept.
 type cache struct {
 	fetch     func(ctx context.Context, keys []string) (sheets.Snapshot, error)
 	keyHeader string

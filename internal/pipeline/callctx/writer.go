@@ -16,7 +16,8 @@ const (
 
 // Writer is the context of the reads of one fold. It connects the fold, which knows when a
 // read-modify-write begins and ends, with a store that can queue the writers of a key. It holds at
-// most one turn.
+// most one turn. If End is not called, a timer releases that turnLimit after the last Take, so a fold
+// that hangs does not block the key. A turn only avoids conflicts: the fence decides every commit.
 type Writer struct {
 	context.Context
 

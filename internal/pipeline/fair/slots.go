@@ -25,7 +25,8 @@ type Slots struct {
 	typical time.Duration // a moving average of the successful operations
 }
 
-// Slot is an admitted operation.
+// Slot is an admitted operation. Until it is released it is counted, slow or finished, and it never
+// becomes counted again.
 type Slot struct {
 	began    time.Time
 	counted  *list.Element // nil once it is slow or finished

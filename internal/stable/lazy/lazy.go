@@ -10,7 +10,9 @@ import (
 	"time"
 )
 
-// Context is a context with a deadline. Make one with [WithDeadline].
+// Context is a context with a deadline. Make one with [WithDeadline]. Until Done is called it has no timer
+// and is not registered with its parent; from then on it delegates to a context of the standard library.
+// Once Err has returned an error, it always returns that error.
 type Context struct {
 	parent   context.Context
 	deadline time.Time

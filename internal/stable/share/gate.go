@@ -38,6 +38,11 @@ const (
 
 // Gate admits calls to a fixed number of slots, in order of arrival, and never interrupts one. It also
 // remembers the suspects: the keys that are set apart. Make one with [NewGate]. It is safe for concurrent use.
+//
+// A running call holds a slot of its own class and one of each class before it. All calls take them from
+// the narrowest class to the widest, so waiting calls cannot deadlock, and a call that waits for a narrow
+// slot holds none of the wider ones. The suspects are bounded in number and forgotten when idle, so they
+// may decide only where and when a call runs, never whether its result is correct.
 type Gate struct {
 	slots [Apart + 1]chan struct{}
 	known atomic.Int64 // len(suspects)

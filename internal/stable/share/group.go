@@ -62,6 +62,10 @@ type Config[T any] struct {
 
 // Group runs operations in batches, in order of arrival and without a timer: those that arrive
 // while all workers are busy become the next batch. Make one with [New]. It is safe for concurrent use.
+//
+// An operation leaves the queue once, so it is in at most one call. At most Workers calls count as running,
+// and at most twice as many more as slow. Calls overlap and may end in any order, so the group does not
+// order the operations of a key: the stores' fences do.
 type Group[T any] struct {
 	config Config[T]
 	done   sync.WaitGroup
@@ -78,6 +82,8 @@ type Group[T any] struct {
 	closed  bool          // guarded by mu
 }
 
+// member is an operation and its caller. It gets at most one answer, for which the channel has room, so a
+// worker never waits for a caller that has left. It is reused only after its caller has read the answer.
 type member[T any] struct {
 	ctx    context.Context
 	op     T
@@ -85,7 +91,8 @@ type member[T any] struct {
 	call   *call // guarded by Group.mu; nil while queued
 }
 
-// call is a running batch. Its fields are guarded by Group.mu.
+// call is a running batch. It counts the callers that still wait, and is cancelled when the last one leaves.
+// Until it has ended it counts in Group.running or, once it is replaced, in Group.slow. Group.mu guards it.
 type call struct {
 	callers         int
 	cancel          context.CancelFunc
