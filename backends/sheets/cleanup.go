@@ -46,12 +46,8 @@ const maxDeletes = 5_000
 // It may take several commits; after an error it returns the counts so far. The error has
 // [CodeConfiguration] if MinRetention is below 24 hours or RedactFailedAfter is negative.
 func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, error) {
-	if opts.MinRetention == 0 {
-		opts.MinRetention = defaultRetention
-	}
-	if opts.RedactFailedAfter == 0 {
-		opts.RedactFailedAfter = opts.MinRetention
-	}
+	opts.MinRetention = cmp.Or(opts.MinRetention, defaultRetention)
+	opts.RedactFailedAfter = cmp.Or(opts.RedactFailedAfter, opts.MinRetention)
 	if !opts.valid() {
 		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
 	}

@@ -44,11 +44,7 @@ func groupRows(rows []queueRow) (groups []*group, unreadable []int) {
 // sequence returns the smallest sequence of the rows. It is 0 if one cannot be read: such a group
 // comes first, and fails at once.
 func (g *group) sequence() int64 {
-	first := g.rows[0].sequence
-	for _, r := range g.rows {
-		first = min(first, r.sequence)
-	}
-	return first
+	return slices.MinFunc(g.rows, func(a, b queueRow) int { return cmp.Compare(a.sequence, b.sequence) }).sequence
 }
 
 // attempts returns how many attempts the transaction has used up. A stamp counted one in advance.
@@ -65,11 +61,7 @@ func (g *group) attempts() int {
 
 // firstRow returns the number of the topmost row.
 func (g *group) firstRow() int {
-	first := g.rows[0].at
-	for _, r := range g.rows {
-		first = min(first, r.at)
-	}
-	return first
+	return slices.MinFunc(g.rows, func(a, b queueRow) int { return cmp.Compare(a.at, b.at) }).at
 }
 
 // open reports whether a row is not terminal.

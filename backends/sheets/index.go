@@ -120,10 +120,7 @@ func (x *index) transaction(id string) []taskFact {
 // each calls visit for every transaction.
 func (x *index) each(visit func(id string, facts []taskFact)) {
 	x.mu.RLock()
-	ids := make([]string, 0, len(x.transactions))
-	for id := range x.transactions {
-		ids = append(ids, id)
-	}
+	ids := slices.AppendSeq(make([]string, 0, len(x.transactions)), maps.Keys(x.transactions))
 	x.mu.RUnlock()
 	for _, id := range ids {
 		if facts := x.transaction(id); len(facts) > 0 {

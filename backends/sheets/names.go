@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -38,9 +39,7 @@ func canonicalTitle(logical string, n int) string {
 	}
 	slug := strings.Trim(unsluggable.ReplaceAllString(logical, "_"), "_")
 	slug = strings.Trim(unsluggable.ReplaceAllString(slug, "_"), "_")
-	if slug == "" {
-		slug = "sheet"
-	}
+	slug = cmp.Or(slug, "sheet")
 	slug = slug[:min(len(slug), maxTitle-len(dataPrefix)-len(ending))]
 	return dataPrefix + slug + ending
 }

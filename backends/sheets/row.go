@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -156,9 +157,7 @@ type rowDecoder struct {
 }
 
 func (d *rowDecoder) fail(column int) {
-	if d.problem == "" {
-		d.problem = queueHeader[column] + " is malformed"
-	}
+	d.problem = cmp.Or(d.problem, queueHeader[column]+" is malformed")
 }
 
 func (d *rowDecoder) text(column int) string {
@@ -232,10 +231,7 @@ func (r queueRow) findProblem() string {
 	if err != nil {
 		return "payload does not fit the operation"
 	}
-	if problem := r.task.checkStored(p); problem != "" {
-		return problem
-	}
-	return ""
+	return r.task.checkStored(p)
 }
 
 // checkStored is the part of [Task.checkPayload] that also holds for the rows of other kinds of

@@ -65,10 +65,9 @@ func (s *state) regroup() {
 	var own []queueRow
 	for _, r := range s.rows {
 		fact, known := s.index.task(r.task.ID)
-		switch twin := known && fact.at != r.at; {
-		case twin && !r.status.terminal() && fact.status == StatusDone:
+		if twin := known && fact.at != r.at; twin && !r.status.terminal() && fact.status == StatusDone {
 			s.twins = append(s.twins, r)
-		default:
+		} else {
 			own = append(own, r)
 		}
 	}

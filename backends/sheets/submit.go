@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -62,12 +63,8 @@ var write = projected.New(
 // order of commits.
 func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 	config := q.config.Ferry
-	if config.MaxWeight == 0 {
-		config.MaxWeight = maxRequest - overhead
-	}
-	if config.BatchTimeout == 0 {
-		config.BatchTimeout = patience + applying
-	}
+	config.MaxWeight = cmp.Or(config.MaxWeight, maxRequest-overhead)
+	config.BatchTimeout = cmp.Or(config.BatchTimeout, patience+applying)
 	return ferry.PerKeyWeighed(config, func(Transaction) string { return q.id }, Transaction.weight,
 		func(ctx context.Context, id string, txs []Transaction) ([]submitted, error) {
 			c := &caller{Queue: q}

@@ -54,10 +54,9 @@ func (q *Queue) needTables(ctx context.Context, st *state, refs []tableRef) (*st
 	for range 5 {
 		var missing []tableRef
 		for _, ref := range refs {
-			switch t := st.tables[ref.name]; {
-			case t != nil && t.shows(ref):
+			if t := st.tables[ref.name]; t != nil && t.shows(ref) {
 				tables[ref.name] = t.clone() // Applying groups changes it, and others have st too.
-			default:
+			} else {
 				missing = append(missing, ref)
 			}
 		}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"io"
 	"math"
 	"strings"
 	"time"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
@@ -156,11 +156,7 @@ var fieldsKey = map[Operation]string{OpInsert: "row", OpUpdate: "rowToWrite", Op
 func decodePayload(op Operation, text string) (payload, error) {
 	var raw, fields map[string]json.RawMessage
 	var expected *float64
-	dec := json.NewDecoder(strings.NewReader(text))
-	if err := dec.Decode(&raw); err != nil {
-		return payload{}, errPayload
-	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
+	if json.Unmarshal([]byte(text), &raw) != nil {
 		return payload{}, errPayload
 	}
 	version, versioned := raw["expectedVersion"]
@@ -309,10 +305,7 @@ func nameProblem(text string) string {
 func length(text string) int {
 	n := 0
 	for _, r := range text {
-		n++
-		if r > 0xFFFF {
-			n++
-		}
+		n += utf16.RuneLen(r)
 	}
 	return n
 }

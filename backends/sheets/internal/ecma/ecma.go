@@ -25,10 +25,7 @@ func Number(f float64) string {
 	case f == 0:
 		return "0" // Negative zero, too.
 	}
-	text, err := json.Marshal(f) // Documented to follow ECMAScript's conversion.
-	if err != nil {
-		return strconv.FormatFloat(f, 'g', -1, 64) // Not reached: every finite number has a JSON form.
-	}
+	text, _ := json.Marshal(f) // It follows ECMAScript's conversion, and cannot fail for a finite number.
 	return string(text)
 }
 

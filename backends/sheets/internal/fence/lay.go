@@ -65,14 +65,11 @@ func (f *Fence) Marks(ctx context.Context) (int64, error) {
 // batch with requests. If two processes lay a fence at once, one gets [ErrConflict], because both
 // need the same ids.
 func (f *Fence) Lay(ctx context.Context, s State, old []int64, requests []*sheetsv4.Request) error {
-	batch := []*sheetsv4.Request{f.sheet(s), newMark(s.BlockStart, s, s.Token), f.row(s)}
-	if len(old) > 0 {
-		var drop []*sheetsv4.Request
-		for _, id := range old {
-			drop = append(drop, grid.DeleteTab(id))
-		}
-		batch = append(drop, batch...)
+	var batch []*sheetsv4.Request
+	for _, id := range old {
+		batch = append(batch, grid.DeleteTab(id))
 	}
+	batch = append(batch, f.sheet(s), newMark(s.BlockStart, s, s.Token), f.row(s))
 	batch = append(batch, requests...)
 	waits := grid.Backoff().Start()
 	for unsure := false; ; unsure = true {

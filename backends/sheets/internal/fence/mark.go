@@ -2,6 +2,7 @@ package fence
 
 import (
 	"context"
+	"slices"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -62,14 +63,8 @@ func (f *Fence) freeBlock(ctx context.Context, start int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	for taken := true; taken; {
-		taken = false
-		for _, m := range marks {
-			if m.ID >= start && m.ID < start+blockSize {
-				taken, start = true, start+blockSize
-				break
-			}
-		}
+	for slices.ContainsFunc(marks, func(m grid.Mark) bool { return m.ID >= start && m.ID < start+blockSize }) {
+		start += blockSize
 	}
 	return start, nil
 }

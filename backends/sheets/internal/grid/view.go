@@ -2,6 +2,7 @@ package grid
 
 import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
+	"slices"
 )
 
 // View is what one response showed of a spreadsheet. The queue relies on that being one moment.
@@ -101,12 +102,7 @@ func (t *Tab) Width(row int) int {
 }
 
 func blank(cells []any) bool {
-	for _, v := range cells {
-		if v != nil {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(cells, func(v any) bool { return v != nil })
 }
 
 // ErrorValue is the value of a cell whose formula fails.
