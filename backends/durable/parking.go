@@ -137,9 +137,7 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 // skipped them. It decodes neither the state nor the entries. If none is parked, it does nothing
 // and returns nil.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
-	return s.redrive(ctx, "unpark", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
-		return redrive.Unpark(mark, left, length), nil
-	})
+	return s.redrive(ctx, "unpark", key, view, redrive.Unpark)
 }
 
 // Retry asks the sweepers of all processes to retry the entries of key that have failed in view, and
@@ -147,9 +145,7 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 // and parked entries are retried on the key's next visit, with a new budget. If no entry has failed,
 // Retry does nothing.
 func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) error {
-	return s.redrive(ctx, "retry", key, view, func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
-		return redrive.Retry(mark, left, length), nil
-	})
+	return s.redrive(ctx, "retry", key, view, redrive.Retry)
 }
 
 // Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
@@ -163,11 +159,8 @@ func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string,
 	})
 }
 
-// redrivePlan returns the move that an operator has asked for, nil if there is nothing to do.
-type redrivePlan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
-
 // redrive applies plan to the checkpoint of view, without decoding the state or any entry.
-func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrivePlan) error {
+func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrive.Plan) error {
 	return retryConflicts(ctx, func() error {
 		text, err := begin(ctx, op, s.keys, key)
 		if err != nil {
@@ -177,7 +170,7 @@ func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, v
 	})
 }
 
-func (s *LogStore[K, S, ID, T]) redriveOnce(ctx context.Context, key, view string, plan redrivePlan) error {
+func (s *LogStore[K, S, ID, T]) redriveOnce(ctx context.Context, key, view string, plan redrive.Plan) error {
 	log, err := s.engine.ReadLog(ctx, key, nil)
 	if err != nil {
 		return err

@@ -107,7 +107,7 @@ func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Se
 // Unpark makes sweepers retry the parked entries of key with a new budget, as if view had just
 // skipped them. If none is parked, it does nothing and returns nil.
 func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) error {
-	return s.redrive(ctx, "unpark", key, view, infallible(redrive.Unpark))
+	return s.redrive(ctx, "unpark", key, view, redrive.Unpark)
 }
 
 // Retry asks the sweepers of all processes to retry the entries of key that have failed in view, and
@@ -115,7 +115,7 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 // and parked entries are retried on the key's next visit, with a new budget. If no entry has failed,
 // Retry does nothing.
 func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) error {
-	return s.redrive(ctx, "retry", key, view, infallible(redrive.Retry))
+	return s.redrive(ctx, "retry", key, view, redrive.Retry)
 }
 
 // Discard stops the delivery of the entry at pos to view, which from then on counts it as projected.
@@ -129,17 +129,8 @@ func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string,
 	})
 }
 
-// redrivePlan returns the move that an operator has asked for, nil if there is nothing to do.
-type redrivePlan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
-
-func infallible(plan func(backends.Mark, []backends.Left, int64) *backends.Move) redrivePlan {
-	return func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
-		return plan(mark, left, length), nil
-	}
-}
-
 // redrive applies plan to the checkpoint of view, which is empty if the key or the view is unknown.
-func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrivePlan) error {
+func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrive.Plan) error {
 	if err := backends.Ended(ctx, op, key); err != nil {
 		return err
 	}

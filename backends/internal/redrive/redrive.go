@@ -11,28 +11,31 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/undecoded"
 )
 
+// Plan returns the move that an operator has asked for, or nil if there is nothing to do.
+type Plan func(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error)
+
 // Unpark returns the move that reopens the parked entries among left, in a log of this length. It
 // returns nil if there are none.
-func Unpark(mark backends.Mark, left []backends.Left, length int64) *backends.Move {
+func Unpark(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
 	move := &backends.Move{Shown: mark.Shown, Left: backends.Reopen(left)}
 	if len(move.Left) == 0 {
-		return nil
+		return nil, nil
 	}
 	if mark.Shown < length { // Newer entries are waiting already.
 		move.Age = backends.KeepAge
 	}
-	return move
+	return move, nil
 }
 
 // Retry returns the move that restarts the attempts of all entries in left, and requests a retry of
 // the blocking entry. It returns nil if no entry has failed, or only that is left and already requested.
-func Retry(mark backends.Mark, left []backends.Left, length int64) *backends.Move {
+func Retry(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
 	move := &backends.Move{Shown: mark.Shown}
 	// Every write of a checkpoint looks like another process at work, so repeating a request would delay it.
 	if mark.Stall != "" && mark.Stall != undecoded.Stall && !operator.HasRetry(mark.Stall) {
 		move.Stall = operator.WithRetry(mark.Stall)
 	} else if len(left) == 0 {
-		return nil
+		return nil, nil
 	}
 	waiting := mark.Shown < length
 	for _, l := range left {
@@ -42,7 +45,7 @@ func Retry(mark backends.Mark, left []backends.Left, length int64) *backends.Mov
 	if waiting {
 		move.Age = backends.KeepAge
 	}
-	return move
+	return move, nil
 }
 
 // Discard returns the move that drops the entry at pos from a view. The entry must have failed, so
