@@ -15,7 +15,9 @@ import (
 )
 
 // request is the input of a lane: a caller's command, a message, a compensation, or with neither
-// command nor events, a request to store the state.
+// command nor events, a request to store the state. The fold may step it several times, once per attempt, and
+// its ID makes sure that it is appended at most once. It is passed by value, so what must survive from one
+// attempt to the next, or reach the caller, is behind a pointer.
 type request struct {
 	envelope.Message
 	id    string

@@ -41,7 +41,8 @@ type Batcher struct {
 	limits map[string]int      // guarded by mu; of the keys whose last call timed out
 }
 
-// Part is what one key contributes to a call.
+// Part is what one key contributes to a call. It gets exactly one answer: from Deliver if it leaves while it
+// is still waiting, and otherwise from the goroutine of its call.
 type Part struct {
 	Key  string
 	Rows []envelope.Row

@@ -12,7 +12,8 @@ import (
 )
 
 // delivery is the store as one projection of a relay sees it. It tracks the checkpoint, whose fence
-// the heartbeat changes without the projection's knowledge.
+// the heartbeat changes without the projection's knowledge. Both write under lock, with the fence of the
+// previous write, so they do not conflict with each other. The heartbeat has ended when run returns.
 type delivery struct {
 	envelope.Store
 	relay *Relay

@@ -24,6 +24,8 @@ type Followers struct {
 	keys map[string]*followed // guarded by mu
 }
 
+// followed is a key that has readers. It has one polling goroutine, which the last reader stops and waits for.
+// Followers.mu guards it.
 type followed struct {
 	readers map[chan struct{}]bool
 	length  int64     // that the readers were last told of; negative if unknown

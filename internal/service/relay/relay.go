@@ -46,7 +46,10 @@ type Relay struct {
 	handed handover          // guarded by mu; only of keys that are mine
 }
 
-// claim is what this process knows of the checkpoint of a pending key.
+// claim is what this process knows of the checkpoint of a pending key. It is a belief and not a lock: two
+// processes may both have a claim that is mine, and then the first to write the checkpoint makes the other's
+// write conflict. So a claim that is lost or wrong may delay or repeat a delivery, but never skips an entry.
+// Relay.mu guards it.
 type claim struct {
 	fence   backends.Fence
 	since   time.Time      // when this process first saw fence

@@ -14,7 +14,9 @@ const (
 	idleAfter = 15 * time.Minute
 )
 
-// sender is a key with messages that this process has committed or is delivering. Courier.mu guards it.
+// sender is a key with messages that this process has committed or is delivering. It runs at most one detour
+// at a time. Forgetting it loses no message, because the stored checkpoint is still before every undelivered
+// one. Courier.mu guards it.
 type sender struct {
 	checkpoint int64     // the highest that this process knows
 	blocking   string    // the queue at which the checkpoint has stopped, if this process retries it

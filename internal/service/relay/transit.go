@@ -16,7 +16,9 @@ const (
 	shareOfKey = 256
 )
 
-// transit applies backpressure to the commands that send messages.
+// transit applies backpressure to the commands that send messages. Its total is the sum of the senders' sent
+// messages, with at most shareOfKey for each. A command is checked before its commit and counted after it,
+// so concurrent commands may exceed the bounds. Courier.mu guards it.
 type transit struct {
 	total int
 	room  chan struct{} // closed when there may be room again; nil unless a caller waits
