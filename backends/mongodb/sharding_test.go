@@ -12,6 +12,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/event"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 )
 
@@ -153,6 +154,13 @@ func TestCallsCostTheirBatch(t *testing.T) {
 	})
 	if examined[0] == 0 || examined[0] > 80 {
 		t.Errorf("examined %d index keys and documents for 10 of 5,000 entries, want at most 80", examined[0])
+	}
+	examined = profile(t, h, replicaSet, 1, func() {
+		_, _, err := h.logs.(durable.SummaryLister).ListSummaries(t.Context(), "")
+		check(t, err)
+	})
+	if examined[0] == 0 || examined[0] > 20 {
+		t.Errorf("examined %d index keys and documents for a summary, want at most 20", examined[0])
 	}
 }
 

@@ -3,6 +3,8 @@ package mongodb
 import (
 	"context"
 	"encoding/hex"
+	"slices"
+	"strings"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -24,8 +26,8 @@ type probe struct {
 	} `bson:"found"`
 }
 
-// probeStages turn each head into a probe for each of its offsets 0, first and last.
-func (d *DB) probeStages() []bson.M {
+// probesOf is a pipeline that turns each of heads into a probe for each of its offsets 0, first and last.
+func (d *DB) probesOf(heads query) []bson.M {
 	start := bson.A{"$k", "/log/entries/"} // It is partition.chunks().at(from).
 	for shift := 60; shift >= 0; shift -= 4 {
 		digit := bson.M{"$mod": bson.A{bson.M{"$trunc": bson.M{"$divide": bson.A{"$from", int64(1) << shift}}}, 16}}
@@ -37,6 +39,7 @@ func (d *DB) probeStages() []bson.M {
 		bson.M{"$ne": bson.A{bson.M{"$getField": bson.M{"field": "id", "input": bson.M{"$arrayElemAt": bson.A{"$entries", "$$this"}}}}, []byte(forgotten)}},
 	}}
 	return []bson.M{
+		{"$match": heads.filter},
 		{"$project": bson.M{"k": 1, "first": 1, "len": 1, "from": bson.M{"$setUnion": bson.A{bson.A{0, "$first", last}}}}},
 		{"$unwind": "$from"},
 		{"$lookup": bson.M{
@@ -57,17 +60,23 @@ func (d *DB) probeStages() []bson.M {
 }
 
 // ListSummaries joins on the server, because no other query can limit each of many ranges to one document.
+// It finds the end of the page first: after a $limit, one shard would make all joins over the network.
 func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
 	var probes []probe
-	q := e.allLogs().where("_id", "$gt", from)
-	stages := append([]bson.M{{"$match": q.filter}, {"$sort": bson.M{"_id": 1}}, {"$limit": summariesAtOnce}}, e.probeStages()...)
 	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
-		cursor, err := e.docs.Aggregate(ctx, stages, options.Aggregate().SetHint(q.index).SetBatchSize(4*summariesAtOnce))
+		q := e.allLogs().where("_id", "$gt", from)
+		heads, err := find[ref](ctx, e.DB, q.only().first(summariesAtOnce))
+		if len(heads) == 0 || err != nil {
+			return err
+		}
+		q.filter["_id"] = bson.M{"$gt": from, "$lte": heads[len(heads)-1].ID}
+		cursor, err := e.docs.Aggregate(ctx, e.probesOf(q), options.Aggregate().SetHint(q.index).SetBatchSize(4*summariesAtOnce))
 		if err != nil {
 			return err
 		}
 		return cursor.All(ctx, &probes)
 	})
+	slices.SortFunc(probes, func(a, b probe) int { return strings.Compare(a.Head.Doc.Ref.ID, b.Head.Doc.Ref.ID) })
 	for i := 0; i < len(probes) && err == nil; i++ {
 		head := probes[i].Head
 		if head.Doc.Ref.ID != next {
