@@ -223,15 +223,15 @@ func TestALateMessageOfAPurgedSender(t *testing.T) {
 	})
 }
 
-// adjustable has a clock that is off by so much, and lists ten keys at a time unless the listing is broken.
+// adjustable has a clock that is off by so much, and lists 150 keys at a time unless the listing is broken.
 type adjustable struct {
 	troubled
-	off, listings *atomic.Int64
-	broken        *atomic.Bool
+	off    *atomic.Int64
+	broken *atomic.Bool
 }
 
 func newAdjustable() (kinds, adjustable) {
-	db, e := newKinds(), adjustable{troubled{memengine.New(), &atomic.Int64{}}, &atomic.Int64{}, &atomic.Int64{}, &atomic.Bool{}}
+	db, e := newKinds(), adjustable{troubled{memengine.New(), &atomic.Int64{}}, &atomic.Int64{}, &atomic.Bool{}}
 	db["bank"] = e
 	return db, e
 }
@@ -243,11 +243,10 @@ func (e adjustable) Now(context.Context) (time.Time, error) {
 func (e adjustable) ListSummaries(ctx context.Context, from string) ([]durable.LogSummary, string, error) {
 	logs, _, err := e.Engine.ListSummaries(ctx, "")
 	logs = slices.DeleteFunc(logs, func(l durable.LogSummary) bool { return l.Key < from })
-	slices.SortFunc(logs, func(a, b durable.LogSummary) int { return strings.Compare(a.Key, b.Key) })
-	if e.listings.Add(1); e.broken.Load() {
+	if e.broken.Load() {
 		return nil, "", errBroken
-	} else if len(logs) > 10 {
-		return logs[:10], logs[10].Key, err
+	} else if len(logs) > 150 {
+		return logs[:150], logs[150].Key, err
 	}
 	return logs, "", err
 }
@@ -279,7 +278,7 @@ func TestRetentionTrustsNoSingleClock(t *testing.T) {
 					db["bank"] = struct{ durable.Expirer }{e} // It has no summaries either.
 				}
 				depositTwice(t, db, retaining(bank()), "k", 1)
-				time.Sleep(tt.process)
+				time.Sleep(tt.process + 2*time.Minute) // A pass is due by either clock.
 				e.off.Store(int64(tt.database - tt.process))
 				s := open(t, db, retaining(bank()))
 				time.Sleep(5 * time.Second)
@@ -329,8 +328,8 @@ func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
 	}
 }
 
-// L113: each program closes at once. It continues the pass without waiting for the lease, and without
-// listing again what is done. A key that hangs is not passed over unreported.
+// L113: each program closes at once. It has time for a part of a page, and continues without waiting for
+// the lease or repeating a visit. A key that hangs is not passed over unreported.
 func TestRetentionInShortLivedPrograms(t *testing.T) {
 	bubble(t, func(t *testing.T, _ goferry.DB) {
 		db, e := newAdjustable()
@@ -344,7 +343,6 @@ func TestRetentionInShortLivedPrograms(t *testing.T) {
 			wantErr(t, open(t, db, d).Close(t.Context()), nil)
 		}
 		equal(t, e.calls.Load(), 220)
-		equal(t, e.listings.Load() < 45, true) // There are 23 pages.
 		s := open(t, db, d)
 		time.Sleep(40 * time.Second)
 		wantText(t, s.Health(t.Context(), time.Hour), `skipped 1 keys, such as "hangs0"`)

@@ -248,8 +248,8 @@ type Expirer interface {
 type SummaryLister interface {
 	Expirer
 
-	// ListSummaries is ListLogs with a summary of each log, and with the same cursors. A page has about
-	// 1,000 logs, and its cost does not depend on their lengths.
+	// ListSummaries is ListLogs with a summary of each log, and with the same cursors. Logs keep their
+	// order from call to call. A page has about 1,000, and its cost does not depend on their lengths.
 	ListSummaries(ctx context.Context, from string) (logs []LogSummary, next string, err error)
 }
 

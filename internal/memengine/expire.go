@@ -93,6 +93,7 @@ func (e Engine) ListSummaries(ctx context.Context, _ string) (logs []durable.Log
 	e.trimmed.Lock()
 	defer e.trimmed.Unlock()
 	keys, err := collect(e.Keys(ctx))
+	slices.Sort(keys)
 	for _, key := range keys {
 		log, err := e.Read(ctx, key)
 		first, errFirst := e.Entries(ctx, key, log.First, log.First+1)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,59 +14,81 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
-// pass visits the keys that are due, from the cursor of p on. Those that hang soon stop counting
-// against the others. The stored cursor passes a page only when all of its visits have ended.
+// position is how far a pass has come: to the page at Cursor, and in that through the key After.
+type position struct {
+	Cursor string `json:"cursor"`
+	After  string `json:"after,omitempty"`
+}
+
+// step is a position that is reached when a visit ends.
+type step struct {
+	position
+	ended chan error // nil at the start of a page
+}
+
+// pass visits the keys that are due, from the position of p on. Those that hang soon stop counting
+// against the others.
 func (w *Worker) pass(ctx context.Context, c clock, p progress) error {
 	p.Horizon = w.advanceHorizon(ctx, p.Horizon, c.now(), c.safe(p))
 	w.update(func(stored *progress) { stored.Horizon = p.Horizon })
 	slots := fair.NewPool(4, 64, time.Second)
-	wait := func() {} // for the pages so far
-	defer func() { wait() }()
-	for cursor := p.Cursor; ; {
-		keys, next, err := w.listDue(ctx, c, p, cursor)
+	steps := make(chan step, 10_000) // So many visits can overtake one that hangs.
+	var following sync.WaitGroup
+	following.Go(func() { w.follow(ctx, steps) })
+	defer following.Wait()
+	defer close(steps)
+	for at := p.position; ; steps <- (step{position: at}) {
+		keys, next, err := w.listDue(ctx, c, p, at)
 		if err != nil {
 			return err
 		}
-		var visits, page sync.WaitGroup
-		errs := make([]error, len(keys))
-		for i, key := range keys {
+		for _, key := range keys {
 			slot, err := slots.Acquire(ctx)
 			if err != nil {
-				break
+				return err
 			}
-			visits.Go(func() {
-				errs[i] = w.newVisit(key, p).run(ctx)
-				slots.Release(slot, errs[i] == nil)
-			})
+			ended := make(chan error, 1)
+			go func() {
+				err := w.newVisit(key, p).run(ctx)
+				slots.Release(slot, err == nil)
+				ended <- err
+			}()
+			steps <- step{position{at.Cursor, key}, ended}
 		}
-		waitForEarlier := wait
-		page.Go(func() {
-			visits.Wait()
-			if waitForEarlier(); ctx.Err() == nil {
-				for i, key := range keys {
-					w.note(key, errs[i])
-				}
-				w.update(func(stored *progress) { stored.Cursor = next })
-			}
-		})
-		if wait, cursor = page.Wait, next; next == "" || ctx.Err() != nil {
+		if at = (position{Cursor: next}); next == "" {
 			return nil
 		}
 	}
 }
 
+// follow waits for the visits in order, so that the stored position never passes one that is running or
+// was interrupted.
+func (w *Worker) follow(ctx context.Context, steps <-chan step) {
+	for s := range steps {
+		var err error
+		if s.ended != nil {
+			err = <-s.ended
+		}
+		if ctx.Err() == nil {
+			w.note(s.After, err)
+			w.update(func(p *progress) { p.position = s.position })
+		}
+	}
+}
+
 // listDue returns the keys of one page that need a visit. Without summaries that is all of them.
-func (w *Worker) listDue(ctx context.Context, c clock, p progress, cursor string) (keys []string, next string, err error) {
+func (w *Worker) listDue(ctx context.Context, c clock, p progress, at position) (keys []string, next string, err error) {
 	logs, err := call(ctx, w, func(ctx context.Context) (logs []durable.LogSummary, err error) {
 		if lister, ok := durable.As[durable.SummaryLister](w.Data.Engine); ok {
-			logs, next, err = lister.ListSummaries(ctx, cursor)
+			logs, next, err = lister.ListSummaries(ctx, at.Cursor)
 		} else {
-			keys, next, err = w.Data.Engine.ListLogs(ctx, cursor)
+			keys, next, err = w.Data.Engine.ListLogs(ctx, at.Cursor)
 		}
 		return logs, err
 	})
 	future := c.now().Add(max(w.Entries, tolerance)).UnixMicro()
-	for _, log := range logs {
+	done := slices.IndexFunc(logs, func(log durable.LogSummary) bool { return at.After != "" && log.Key == at.After })
+	for _, log := range logs[done+1:] {
 		if p.due(log) {
 			keys = append(keys, log.Key)
 		} else if at, _ := envelope.TimeOf(log.FirstBody); at > future && log.First < log.Len-1 {

@@ -62,10 +62,11 @@ type Worker struct {
 // progress is what the processes of a service share. Its times are those of a [clock]. A build that does
 // not know a field removes it, so each may be zero.
 type progress struct {
+	position // of the latest pass
+
 	Began    time.Time `json:"began"`             // of the latest pass
 	Previous time.Time `json:"previous,omitzero"` // when the pass before it began
 	Renewed  time.Time `json:"renewed"`           // zero once the latest pass has ended
-	Cursor   string    `json:"cursor"`            // of its listing
 	Cutoffs  cutoffs   `json:"-"`                 // of this process in that pass
 	Earliest cutoffs   `json:"earliest,omitzero"` // of all processes in that pass
 	Examined cutoffs   `json:"examined,omitzero"` // Earliest of the last pass that has ended without a failure
