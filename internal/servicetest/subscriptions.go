@@ -84,18 +84,19 @@ func slowClocks(s scene) {
 	s.wantErr(err, nil)
 	_, err = store.Commit(ctx, "k", log, log.Append("fast", &envelope.Entry{Time: start.UnixMicro()}, log.State))
 	s.wantErr(err, nil)
-	s.submit(slow, "k", "slow", add{N: 1}, nil)
-	s.submit(slow, "k", "cached", add{N: 1}, nil)
+	for i := range 3 { // The last could use a cached head.
+		s.submit(slow, "k", fmt.Sprint(i), add{N: 1}, nil)
+	}
 	s.settle(slow)
 	_, err = slow.Trim(ctx, "k", goferry.End)
 	s.wantErr(err, nil)
-	s.wantMails(slow, 3)
+	s.wantMails(slow, 4)
 
 	slow = open(s, mailing(start))
 	s.submit(slow, "k", "restarted", add{N: 1}, nil)
 	s.settle(slow)
 	s.wantErr(slow.Delete(ctx, "k"), nil)
-	s.wantMails(slow, 5)
+	s.wantMails(slow, 6)
 }
 
 // warnings counts the lines of a logger.
