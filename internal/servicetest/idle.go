@@ -19,11 +19,11 @@ func init() { cases["retention of idle keys"] = idleKeys }
 func idleKeys(s scene) {
 	const keys = 1050
 	if s.store.Virtual { // Memory has no Kind.
-		s.db = kinds{"counter": durable.LogsOnly(memengine.New()), "goferry.retention": durable.LogsOnly(memengine.New())}
+		s.db = namespaces{"counter": durable.LogsOnly(memengine.New()), "goferry.retention": durable.LogsOnly(memengine.New())}
 	}
 	lister, _ := durable.As[durable.SummaryLister](s.db.Kind("counter"))
 	counted := &countedPasses{SummaryLister: lister}
-	s.db = kinds{"counter": durable.LogsOnly(counted), "goferry.retention": s.db.Kind("goferry.retention")}
+	s.db = namespaces{"counter": durable.LogsOnly(counted), "goferry.retention": s.db.Kind("goferry.retention")}
 	d := counter()
 	var callers sync.WaitGroup
 	writer := open(s, d)
@@ -54,9 +54,9 @@ func idleKeys(s scene) {
 	}
 }
 
-type kinds map[string]durable.Kind
+type namespaces map[string]durable.Kind
 
-func (k kinds) Kind(name string) durable.Kind { return k[name] }
+func (k namespaces) Kind(name string) durable.Kind { return k[name] }
 
 // countedPasses counts the listings of a pass and its reads of keys. last has the previous pass's sum.
 type countedPasses struct {
