@@ -36,6 +36,14 @@ type Definition[S, C, E any] struct {
 	Migrate func(version int, state []byte) (S, error)
 	// Retention removes old entries and IDs in the background. By default all are kept.
 	Retention Retention
+	// Finished reports whether a key with this state is no longer needed. If it is set, retention removes
+	// the keys that are finished, deleted or in the zero state, once their last entry is older than
+	// [Retention].IDs, which is then required. Views keep their rows. Any later command, including a retry
+	// or a timer, is decided against the zero state, and offsets start again at 0.
+	//
+	// It must be pure. A state is examined only once, so raise Version if the result changes. By default
+	// all keys stay.
+	Finished func(state S) bool
 
 	// MaxCommandBytes limits the JSON of a command, including that of a [Message]. A larger one fails
 	// with [ErrTooLarge] before decide runs, and is not stored. The default and maximum is 1 GiB,
@@ -106,6 +114,9 @@ func (d Definition[S, C, E]) untyped() service.Definition {
 	}
 	if d.Migrate != nil {
 		u.Migrate = func(version int, state []byte) (any, error) { return d.Migrate(version, state) }
+	}
+	if d.Finished != nil {
+		u.Finished = func(state any) bool { return d.Finished(state.(S)) }
 	}
 	for _, view := range d.Views {
 		u.Views = append(u.Views, view.untyped)

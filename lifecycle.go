@@ -30,7 +30,8 @@ const ErrDeleted = Rejection(service.Deleted)
 //
 // The key's name and IDs stay, and its offsets continue, so no request or message is ever applied
 // twice. A message or timer that arrives later is rejected with [ErrDeleted], until a command from
-// [Service.Submit] has events and so starts the key again from the zero state.
+// [Service.Submit] has events and so starts the key again from the zero state. With [Definition].Finished,
+// all this lasts only until retention removes the key.
 //
 // Delete refuses with backends.ErrHeldUp if, after the retries of [Definition].Retry, a view of key
 // is still behind or one of its messages is undelivered or being compensated. A view therefore cannot
@@ -45,8 +46,8 @@ func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 
 // Retention removes old entries and IDs in the background. The zero value keeps everything.
 //
-// It keeps the state and the last entry of every key, entries that a view or a message still needs,
-// the ID of a message that can be redelivered, and all IDs of routed commands and timers.
+// It keeps the entries that a view or a message still needs, and the ID of a message, a routed command or a
+// timer that can be redelivered. The state and the last entry of a key stay, unless [Definition].Finished is set.
 // [Service.Health] reports its failures. A trimmed key cannot be rebuilt: see [Service.Trim].
 type Retention struct {
 	// Entries is the age at which an entry is trimmed, at least one second. A retry of its request

@@ -115,22 +115,6 @@ func TestRetentionKeepsIDsOfStuckSenders(t *testing.T) {
 	})
 }
 
-// L112: the sender of a routed command may be in another database.
-func TestRetentionKeepsIDsOfRoutes(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
-		db, log := newKinds(), envelope.Log{}
-		s := open(t, db, retaining(bank()))
-		for _, id := range []string{"goferry:route:a:1", "goferry:timer:a:1:reply", "caller", envelope.StateID(0, 3), "last"} {
-			log = log.Append(id, &envelope.Entry{}, envelope.Head{State: "0"})
-		}
-		_, err := s.Store().Commit(t.Context(), "k", envelope.Log{}, log)
-		wantErr(t, err, nil)
-		settle(t, s)
-		time.Sleep(15 * time.Minute)
-		equal(t, db.rows(t, "bank", "k"), 3)
-	})
-}
-
 // L112: a delivery and a rejection have both seen a message as pending. They freeze, while another
 // process applies it and forgets its ID.
 func TestRetentionAndFrozenProcesses(t *testing.T) {

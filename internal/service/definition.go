@@ -35,6 +35,7 @@ type Definition struct {
 	Version                        int
 	Migrate                        func(version int, state []byte) (any, error)
 	Retention                      Retention
+	Finished                       func(state any) bool
 	MaxCommandBytes, MaxStateBytes int
 	Lanes                          ferry.Config
 	Retry                          schedule.Schedule

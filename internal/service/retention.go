@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/internal/service/retention"
 )
@@ -30,8 +31,11 @@ func (r Retention) check() error {
 }
 
 // openRetention sets s.retention, if the definition has a policy.
-func (s *Service) openRetention(db DB) error {
+func (s *Service) openRetention(ctx context.Context, db DB) error {
 	policy := s.model.Retention
+	if s.model.Finished != nil && policy.IDs == 0 {
+		return errors.New("Definition.Finished needs Retention.IDs, the age at which a finished key is removed")
+	}
 	if err := policy.check(); err != nil || policy.Entries == 0 {
 		return err
 	}
@@ -49,9 +53,34 @@ func (s *Service) openRetention(db DB) error {
 			_, _, err := s.trim(ctx, key, before)
 			return err
 		},
+		Open: func(namespace string) envelope.Store { return OpenStorage(db, namespace).Store },
+		AnyLog: func(ctx context.Context, namespace string) (envelope.Log, error) {
+			return OpenStorage(db, namespace).anyLog(ctx)
+		},
 	}
+	if s.model.Finished != nil {
+		s.retention.Remove, s.retention.Version = s.removeIfFinished, s.model.Version
+	}
+	s.retention.Hurry, _ = ctx.Value(retention.HurryKey{}).(int)
 	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
 	return nil
+}
+
+// removeIfFinished removes the log of key, unless that has changed since it was read. A key with the
+// zero state counts as finished: it is deleted, or has only rejected what arrived after its removal.
+func (s *Service) removeIfFinished(ctx context.Context, key string, read envelope.Log) error {
+	cur, err := s.load(s.Store, ctx, key, nil)
+	if err != nil || cur.Fence != read.Fence {
+		return err
+	}
+	zero, _ := s.model.encodeState(s.model.zero)
+	state, err := s.model.encodeState(cur.state)
+	if isZero := cur.State.Deleted || err == nil && state == zero; !isZero && !s.model.Finished(cur.state) {
+		return nil
+	}
+	cur.State.Deleted = true
+	s.heads.Forget(key)
+	return s.erasable(key).Purge(ctx, cur.Log) // After a conflict, the retry finds another fence.
 }
 
 func (s *Service) checkRetention(ctx context.Context, maxLag time.Duration) error {

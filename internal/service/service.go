@@ -82,7 +82,7 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 		return nil, err
 	}
 	s := &Service{Storage: OpenStorage(db, m.Name), model: m, bulk: newBulkLimit(m.Lanes.MaxBatch)}
-	if err := s.openRetention(db); err != nil {
+	if err := s.openRetention(ctx, db); err != nil {
 		return nil, err
 	}
 	for _, view := range m.Views {

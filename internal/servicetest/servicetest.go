@@ -51,8 +51,13 @@ func Run(t *testing.T, store Store) {
 // open returns a service on s.db, which is closed when the case ends.
 func open[S, C, E any](s scene, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
 	s.Helper()
+	return openIn(s.Context(), s, d)
+}
+
+func openIn[S, C, E any](ctx context.Context, s scene, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
+	s.Helper()
 	d.Logger = cmp.Or(d.Logger, slog.New(slog.DiscardHandler))
-	service, err := goferry.Open(s.Context(), s.db, d)
+	service, err := goferry.Open(ctx, s.db, d)
 	if err != nil {
 		s.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"encoding/binary"
 	"math"
 	"time"
 
@@ -13,6 +12,10 @@ import (
 type cutoffs struct {
 	Entries int64 `json:"entries"`
 	IDs     int64 `json:"ids"` // math.MinInt64 if they are kept
+	// Keys is the time before which a last entry lets its key be removed, if the state of this Version is
+	// finished. It is zero if keys are kept.
+	Keys    int64 `json:"keys,omitempty"`
+	Version int   `json:"version,omitempty"`
 }
 
 func (w *Worker) cutoffsAt(safe time.Time) cutoffs {
@@ -20,22 +23,35 @@ func (w *Worker) cutoffsAt(safe time.Time) cutoffs {
 	if w.IDs > 0 {
 		c.IDs = safe.Add(-w.IDs).UnixMicro()
 	}
+	if w.Remove != nil {
+		c.Keys, c.Version = c.IDs, w.Version
+	}
 	return c
 }
 
 func (c cutoffs) earlier(other cutoffs) cutoffs {
-	return cutoffs{Entries: min(c.Entries, other.Entries), IDs: min(c.IDs, other.IDs)}
+	if c.Version != other.Version {
+		c.Keys = 0
+	}
+	return cutoffs{min(c.Entries, other.Entries), min(c.IDs, other.IDs), min(c.Keys, other.Keys), c.Version}
 }
 
 // due reports whether a visit may find work in log, or an error to report.
-func (p progress) due(log durable.LogSummary) bool {
+func (w *Worker) due(p *progress, log durable.LogSummary) bool {
 	first, err := envelope.TimeOf(log.FirstBody)
-	switch stamp := log.Oldest.Body; {
+	last, _ := envelope.TimeOf(log.LastBody)
+	oldest, stamped := stampOf(log.Oldest)
+	switch {
+	case last < p.Cutoffs.Keys && last >= p.Cutoffs.earlier(p.Examined).Keys: // A state is examined once.
+		return true
 	case log.Len < 2:
 		return false
 	case err != nil:
 		return true
-	case log.Oldest.Trimmed && p.Cutoffs.IDs > math.MinInt64 && (len(stamp) != 8 || int64(binary.BigEndian.Uint64(stamp)) < p.Cutoffs.IDs):
+	case !log.Oldest.Trimmed || p.Cutoffs.IDs == math.MinInt64:
+	case !stamped || w.forgets(p, log.Oldest.ID, oldest):
+		return true
+	case oldest < p.Cutoffs.IDs && last >= p.Examined.IDs: // A horizon keeps that ID, but later ones may have expired.
 		return true
 	}
 	// The last entry stays, but when it expires one visit removes the state of the previous version.

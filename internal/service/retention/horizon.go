@@ -1,37 +1,120 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/relay"
 )
 
 const (
-	// Late is the age from which a message may have been applied and forgotten, with a margin for clocks.
-	// It also outlasts a delivery by a release that does not check for that.
-	Late = 10 * time.Minute
-	// skew allows for the clocks of a sender and a receiver. It is the least age of a forgotten message.
+	// skew allows for the clocks of a sender and a destination. It is the least age of a forgotten delivery.
 	skew = time.Hour
+	// pause separates two measurements. It outlasts the leases of the deliveries that were running.
+	pause = 2 * relay.LeaseTime
 )
 
-// horizon says which messages their senders' checkpoints have passed: those that were applied before
-// a time, in Unix microseconds. Next becomes Safe once it has been true for [Late].
+// HurryKey is the context key with which a test or a benchmark on a real clock passes [Worker].Hurry to Open.
+type HurryKey struct{}
+
+// horizon says which deliveries of one sender can no longer be repeated: those that were applied
+// before all of Bounds, in Unix microseconds. See formal/Horizon.tla for why it takes three.
 type horizon struct {
-	Safe     int64     `json:"safe"`
-	Next     int64     `json:"next"`
+	Bounds   [3]int64  `json:"bounds"` // of the last measurements
 	Measured time.Time `json:"measured"`
+	Stuck    string    `json:"stuck,omitempty"` // the delivery that holds expired IDs, if any
 }
 
-func (w *Worker) advanceHorizon(ctx context.Context, h horizon, now, safe time.Time) horizon {
-	if w.IDs == 0 || now.Sub(h.Measured).Abs() < Late {
-		return h
+func (h horizon) safe() int64 { return slices.Min(h.Bounds[:]) }
+
+// horizons has a horizon for each [envelope.SenderOf] that a pass has met. It is replaced, never modified.
+type horizons map[string]horizon
+
+func (all horizons) with(sender string, h horizon) horizons {
+	next := horizons{}
+	maps.Copy(next, all)
+	next[sender] = h
+	return next
+}
+
+// forgets reports whether an ID that was stored at this time has expired. Of those that goferry
+// generates, it keeps every kind that it does not know to be safe.
+func (w *Worker) forgets(p *progress, id string, at int64) bool {
+	if sender, delivered := envelope.SenderOf(id); delivered {
+		h, known := p.Horizons[sender]
+		if !known && w.IDs > 0 {
+			w.update(func(stored *progress) { stored.Horizons = stored.Horizons.with(sender, horizon{}) })
+		}
+		return at < min(p.Cutoffs.IDs, h.safe())
 	}
-	oldest := safe.UnixMicro()
+	kind, generated := strings.CutPrefix(id, "goferry:")
+	return at < p.Cutoffs.IDs && (!generated || strings.HasPrefix(kind, "state:") || strings.HasPrefix(kind, "deleted:"))
+}
+
+// advanceHorizons measures those that are due. No key is removed beyond any of them.
+func (w *Worker) advanceHorizons(ctx context.Context, c clock, p *progress) {
+	hurry := time.Duration(max(1, w.Hurry))
+	for sender, h := range p.Horizons {
+		if w.IDs > 0 && c.now().Sub(h.Measured).Abs() >= pause/hurry {
+			first := pending{since: c.safe(*p).UnixMicro()}
+			err := w.measure(ctx, sender, &first)
+			if w.note(cmp.Or(sender, w.Name), err); err == nil {
+				h = horizon{Bounds: [3]int64{h.Bounds[1], h.Bounds[2], first.since - (skew / hurry).Microseconds()}, Measured: c.now()}
+			}
+			if err == nil && first.since < min(p.Cutoffs.IDs, c.now().Add(-skew).UnixMicro()) {
+				h.Stuck = fmt.Sprintf("expired IDs are kept, because %q has not delivered an entry of %s", first.view, failure.Quote(first.key))
+			}
+			p.Horizons = p.Horizons.with(sender, h)
+		}
+		if p.Cutoffs.Keys = min(p.Cutoffs.Keys, h.safe()); h.Stuck != "" && w.IDs > 0 {
+			w.note(cmp.Or(sender, w.Name), errors.New(h.Stuck))
+		}
+	}
+	w.update(func(stored *progress) {
+		stored.Horizons, stored.Earliest = p.Horizons, stored.Earliest.earlier(p.Cutoffs)
+	})
+}
+
+// pending is the oldest entry at any checkpoint of a sender.
+type pending struct {
+	since     int64
+	view, key string
+}
+
+// measure lowers first to the pending deliveries of sender. It needs only the database, so the sender
+// may run elsewhere, or not at all. Slots come last, because timers move from the routes to them.
+func (w *Worker) measure(ctx context.Context, sender string, first *pending) error {
+	if sender == "" {
+		return w.scan(ctx, w.Name, envelope.MessagesView, first)
+	}
+	// A route delivers nothing until it has a checkpoint in every log, so any log names them all.
+	log, err := call(ctx, w, func(ctx context.Context) (envelope.Log, error) { return w.AnyLog(ctx, sender) })
+	for _, mark := range log.Marks {
+		if err == nil && strings.HasPrefix(mark.View, envelope.RoutePrefix) {
+			err = w.scan(ctx, sender, mark.View, first)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return w.scan(ctx, envelope.TimersOf(sender), envelope.TimersView, first)
+}
+
+func (w *Worker) scan(ctx context.Context, namespace, view string, first *pending) error {
+	var store envelope.Store
 	keys, err := call(ctx, w, func(ctx context.Context) (keys []string, _ error) {
-		for key, err := range w.Data.Store.Behind(ctx, envelope.MessagesView) {
+		store = w.Open(namespace)
+		for key, err := range store.Behind(ctx, view) {
 			if err != nil {
 				return nil, err
 			}
@@ -39,29 +122,30 @@ func (w *Worker) advanceHorizon(ctx context.Context, h horizon, now, safe time.T
 		}
 		return keys, nil
 	})
-	key := envelope.MessagesView
 	for i := 0; i < len(keys) && err == nil; i++ {
-		key = keys[i]
-		oldest, err = call(ctx, w, func(ctx context.Context) (int64, error) { return w.pendingSince(ctx, key, oldest) })
+		since := envelope.SlotOf(keys[i]).Opens.UnixMicro() // No timer fires before its slot opens.
+		if view != envelope.TimersView {
+			since, err = call(ctx, w, func(ctx context.Context) (int64, error) { return pendingSince(ctx, store, view, keys[i]) })
+		}
+		if since < first.since {
+			*first = pending{since, view, keys[i]}
+		}
 	}
-	if w.note(key, err); err != nil {
-		return h
-	}
-	return horizon{Safe: h.Next, Next: oldest - skew.Microseconds(), Measured: now}
+	return err
 }
 
-// pendingSince returns the time of the entry at the checkpoint of key, if that is before oldest.
-func (w *Worker) pendingSince(ctx context.Context, key string, oldest int64) (int64, error) {
-	log, err := w.Data.Store.Read(ctx, key)
-	mark, _ := log.Mark(envelope.MessagesView)
+// pendingSince returns the time of the entry at a checkpoint, or the end of time if there is none.
+func pendingSince(ctx context.Context, store envelope.Store, view, key string) (int64, error) {
+	log, err := envelope.ReadMarks(ctx, store, key)
+	mark, _ := log.Mark(view)
 	if err != nil || mark.Shown >= log.Len {
-		return oldest, err
+		return math.MaxInt64, err
 	}
-	for row, err := range w.Data.Store.Entries(ctx, key, mark.Shown, mark.Shown+1) {
+	for row, err := range store.Entries(ctx, key, mark.Shown, mark.Shown+1) {
 		if err != nil {
 			return 0, err
 		}
-		return min(oldest, row.Entry.Time), nil
+		return row.Entry.Time, nil
 	}
 	return 0, &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict, Err: errors.New("the log was trimmed meanwhile")}
 }

@@ -29,8 +29,7 @@ type step struct {
 // pass visits the keys that are due, from the position of p on. Those that hang soon stop counting
 // against the others.
 func (w *Worker) pass(ctx context.Context, c clock, p progress) error {
-	p.Horizon = w.advanceHorizon(ctx, p.Horizon, c.now(), c.safe(p))
-	w.update(func(stored *progress) { stored.Horizon = p.Horizon })
+	w.advanceHorizons(ctx, c, &p)
 	slots := fair.NewPool(4, 64, time.Second)
 	steps := make(chan step, 10_000) // So many visits can overtake one that hangs.
 	var following sync.WaitGroup
@@ -49,7 +48,7 @@ func (w *Worker) pass(ctx context.Context, c clock, p progress) error {
 			}
 			ended := make(chan error, 1)
 			go func() {
-				err := w.newVisit(key, p).run(ctx)
+				err := (&visit{Worker: w, Logs: w.Data, key: key, pass: &p}).run(ctx)
 				slots.Release(slot, err == nil)
 				ended <- err
 			}()
@@ -89,7 +88,7 @@ func (w *Worker) listDue(ctx context.Context, c clock, p progress, at position) 
 	future := c.now().Add(max(w.Entries, tolerance)).UnixMicro()
 	done := slices.IndexFunc(logs, func(log durable.LogSummary) bool { return at.After != "" && log.Key == at.After })
 	for _, log := range logs[done+1:] {
-		if p.due(log) {
+		if w.due(&p, log) {
 			keys = append(keys, log.Key)
 		} else if at, _ := envelope.TimeOf(log.FirstBody); at > future && log.First < log.Len-1 {
 			w.note(log.Key, fmt.Errorf("its entry at offset %d is dated in the future, and holds up the later ones", log.First))

@@ -49,8 +49,17 @@ type Worker struct {
 	Secure func(ctx context.Context, key string, log envelope.Log) error
 	// DropPrevious removes the state of the previous version if an entry below before has outdated it.
 	DropPrevious func(ctx context.Context, key string, before int64) error
-	Retry        schedule.Schedule
-	Logger       *slog.Logger
+	// Remove removes the log of key if it is finished, and is still log. It is nil if all keys stay.
+	Remove func(ctx context.Context, key string, log envelope.Log) error
+	// Version is that of the states that Remove examines.
+	Version int
+	// Open returns the logs of a namespace of the database, and AnyLog the checkpoints of one of them.
+	Open   func(namespace string) envelope.Store
+	AnyLog func(ctx context.Context, namespace string) (envelope.Log, error)
+	// Hurry, unless it is zero, divides the margins of the horizon. A slow delivery may then be applied twice.
+	Hurry  int
+	Retry  schedule.Schedule
+	Logger *slog.Logger
 
 	idle atomic.Bool
 
@@ -64,15 +73,15 @@ type Worker struct {
 type progress struct {
 	position // of the latest pass
 
-	Began    time.Time `json:"began"`             // of the latest pass
-	Previous time.Time `json:"previous,omitzero"` // when the pass before it began
-	Renewed  time.Time `json:"renewed"`           // zero once the latest pass has ended
-	Cutoffs  cutoffs   `json:"-"`                 // of this process in that pass
-	Earliest cutoffs   `json:"earliest,omitzero"` // of all processes in that pass
-	Examined cutoffs   `json:"examined,omitzero"` // Earliest of the last pass that has ended without a failure
-	Failing  failures  `json:"failing"`           // in the latest pass
-	Failed   failures  `json:"failed,omitzero"`   // in the last that has ended
-	Horizon  horizon   `json:"horizon"`
+	Began    time.Time `json:"began"`              // of the latest pass
+	Previous time.Time `json:"previous,omitzero"`  // when the pass before it began
+	Renewed  time.Time `json:"renewed"`            // zero once the latest pass has ended
+	Cutoffs  cutoffs   `json:"-"`                  // of this process in that pass
+	Earliest cutoffs   `json:"earliest,omitzero"`  // of all processes in that pass
+	Examined cutoffs   `json:"examined,omitzero"`  // Earliest of the last pass that has ended without a failure
+	Failing  failures  `json:"failing"`            // in the latest pass
+	Failed   failures  `json:"failed,omitzero"`    // in the last that has ended
+	Horizons horizons  `json:"horizons,omitempty"` // Release c356395 has "horizon", which covers only messages.
 }
 
 type failures struct {
@@ -231,7 +240,8 @@ func (w *Worker) passUnderLease(ctx context.Context, log envelope.Log, c clock, 
 				return err
 			}
 			// The renewals have left entries.
-			return (&visit{Worker: w, Logs: w.Control, key: w.Name, entries: math.MaxInt64, ids: math.MaxInt64, secured: true}).run(ctx)
+			all := &progress{Cutoffs: cutoffs{Entries: math.MaxInt64, IDs: math.MaxInt64}}
+			return (&visit{Worker: w, Logs: w.Control, key: w.Name, pass: all, secured: true}).run(ctx)
 		}
 	}
 }
@@ -244,6 +254,6 @@ func (w *Worker) finish(ctx context.Context, log envelope.Log) error {
 	} else {
 		p.Examined = p.Earliest
 	}
-	_, err := w.save(ctx, log, progress{Began: p.Began, Previous: p.Previous, Examined: p.Examined, Failed: p.Failing, Horizon: p.Horizon})
+	_, err := w.save(ctx, log, progress{Began: p.Began, Previous: p.Previous, Examined: p.Examined, Failed: p.Failing, Horizons: p.Horizons})
 	return err
 }

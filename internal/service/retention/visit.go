@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -37,44 +36,48 @@ func call[T any](ctx context.Context, w *Worker, do func(context.Context) (T, er
 type visit struct {
 	*Worker
 	Logs
-	key                    string
-	entries, ids, messages int64 // the times before which each expires, in Unix microseconds
-	secured                bool
-}
-
-func (w *Worker) newVisit(key string, p progress) *visit {
-	return &visit{Worker: w, Logs: w.Data, key: key, entries: p.Cutoffs.Entries, ids: p.Cutoffs.IDs, messages: p.Horizon.Safe}
-}
-
-// forgets reports whether an ID that was stored at this time has expired. Of those that goferry
-// generates, it keeps every kind that it does not know to be safe.
-func (v *visit) forgets(id string, at int64) bool {
-	switch kind, generated := strings.CutPrefix(id, "goferry:"); {
-	case at >= v.ids:
-		return false
-	case envelope.IsMessageID(id):
-		return at < v.messages
-	default:
-		return !generated || strings.HasPrefix(kind, "state:") || strings.HasPrefix(kind, "deleted:")
-	}
+	key     string
+	pass    *progress
+	secured bool
+	last    int64 // the time of the last expired entry that trim has read
 }
 
 func (v *visit) run(ctx context.Context) error {
 	log, err := call(ctx, v.Worker, func(ctx context.Context) (envelope.Log, error) { return v.Store.Read(ctx, v.key) })
-	if err != nil || log.Len < 2 {
+	cutoffs := v.pass.Cutoffs
+	if err != nil || log.Len == 0 || log.Len == 1 && cutoffs.Keys == 0 {
 		return err
 	}
 	_, times, err := v.read(ctx, log.First, log.First+1)
-	if err == nil && len(times) > 0 && log.First > 0 && v.ids > math.MinInt64 {
+	if err == nil && len(times) > 0 && log.First > 0 && cutoffs.IDs > math.MinInt64 {
 		err = v.forget(ctx, log.First, times[0])
 	}
-	if err != nil || len(times) == 0 || times[0] >= v.entries {
+	if err != nil || len(times) == 0 || times[0] >= cutoffs.Entries {
 		return err
 	}
 	expired, err := v.trim(ctx, log)
 	if previous := log.State.Previous; err == nil && previous.State != "" && previous.Offset < expired {
 		_, err = call(ctx, v.Worker, func(ctx context.Context) (bool, error) { return true, v.DropPrevious(ctx, v.key, expired) })
 	}
+	if err == nil && expired == log.Len && v.last < cutoffs.Keys {
+		return v.remove(ctx, log)
+	}
+	return err
+}
+
+// remove removes the key if it is finished, and the only ID that it has left may be forgotten.
+func (v *visit) remove(ctx context.Context, log envelope.Log) error {
+	rows, err := call(ctx, v.Worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
+		return v.Engine.Identities(ctx, v.key, 0, log.Len)
+	})
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	if rows[0].Pos < log.Len-1 || !v.forgets(v.pass, rows[0].ID, v.last) { // The next pass examines it again.
+		v.update(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, v.last) })
+		return nil
+	}
+	_, err = call(ctx, v.Worker, func(ctx context.Context) (bool, error) { return true, v.Remove(ctx, v.key, log) })
 	return err
 }
 
@@ -93,7 +96,8 @@ func (v *visit) read(ctx context.Context, from, to int64) ([]durable.StoredEntry
 	return rows, times, err
 }
 
-// forget removes the expired IDs before first. One without a time gets that of the entry at first.
+// forget removes the expired IDs before first. One without a time gets that of the entry at first. It stops
+// at a page of IDs that a horizon keeps, so that a pass does not read them all again.
 func (v *visit) forget(ctx context.Context, first, timeOfFirst int64) error {
 	for next := int64(0); next < first; {
 		rows, err := call(ctx, v.Worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
@@ -104,28 +108,36 @@ func (v *visit) forget(ctx context.Context, first, timeOfFirst int64) error {
 		}
 		var changed []durable.StoredEntry
 		for _, row := range rows {
-			at, stamped := timeOfFirst, len(row.Body) == 8
-			if stamped {
-				at = int64(binary.BigEndian.Uint64(row.Body))
+			at, stamped := stampOf(row)
+			if !stamped {
+				at = timeOfFirst
 			}
 			if row.Body = v.remains(row.ID, at, at); row.Body == nil || !stamped {
 				changed = append(changed, row)
 			}
-			if next = row.Pos + 1; stamped && at >= v.ids {
+			if next = row.Pos + 1; stamped && at >= v.pass.Cutoffs.IDs {
 				next = first
 				break
 			}
 		}
-		if done, err := v.expire(ctx, changed, len(rows)); !done {
+		if done, err := v.expire(ctx, changed, len(rows)); !done || len(changed) == 0 {
 			return err
 		}
 	}
 	return nil
 }
 
+// stampOf returns the time in the body of a trimmed entry, if there is one.
+func stampOf(row durable.StoredEntry) (at int64, stamped bool) {
+	if len(row.Body) != 8 {
+		return 0, false
+	}
+	return int64(binary.BigEndian.Uint64(row.Body)), true
+}
+
 // remains returns the body of a trimmed entry: nil to forget it, or else stamp, which is not before at.
 func (v *visit) remains(id string, at, stamp int64) []byte {
-	if v.forgets(id, at) {
+	if v.forgets(v.pass, id, at) {
 		return nil
 	}
 	return binary.BigEndian.AppendUint64(nil, uint64(stamp))
@@ -142,13 +154,14 @@ func (v *visit) trim(ctx context.Context, log envelope.Log) (expired int64, err 
 	}
 	for expired = log.First; expired <= limit; {
 		rows, times, err := v.read(ctx, expired, min(expired+page, limit+1))
-		young := slices.IndexFunc(times, func(at int64) bool { return at >= v.entries })
+		young := slices.IndexFunc(times, func(at int64) bool { return at >= v.pass.Cutoffs.Entries })
 		if young >= 0 {
 			rows, times = rows[:young], times[:young]
 		}
 		if err != nil || len(rows) == 0 {
 			return expired, err
 		}
+		v.last = times[len(times)-1]
 		rows, latest := rows[:min(int64(len(rows)), limit-expired)], slices.Max(times)
 		for i, row := range rows {
 			rows[i].Body = v.remains(row.ID, times[i], latest) // Engines write equal bodies together.
