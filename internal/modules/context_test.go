@@ -66,9 +66,9 @@ func contextKeys(file *ast.File) (keys []string) {
 			}
 			switch callee := types.ExprString(call.Fun); {
 			case callee == "context.WithValue":
-				keys = append(keys, keyName(file.Name.Name, call.Args[1], params))
+				keys = append(keys, keyName(file, call.Args[1], params))
 			case strings.HasSuffix(callee, ".Value") && len(call.Args) == 1:
-				keys = append(keys, keyName(file.Name.Name, call.Args[0], params))
+				keys = append(keys, keyName(file, call.Args[0], params))
 			}
 		}
 	}
@@ -76,7 +76,7 @@ func contextKeys(file *ast.File) (keys []string) {
 }
 
 // keyName returns the qualified type of a key that is a literal or a parameter, and otherwise its source text.
-func keyName(pkg string, key ast.Expr, params []*ast.Field) string {
+func keyName(file *ast.File, key ast.Expr, params []*ast.Field) string {
 	if literal, ok := key.(*ast.CompositeLit); ok {
 		key = literal.Type
 	}
@@ -87,8 +87,14 @@ func keyName(pkg string, key ast.Expr, params []*ast.Field) string {
 		}
 	}
 	name, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(key), "*"), "[")
-	if strings.Contains(name, ".") {
-		return name
+	pkg, local, qualified := strings.Cut(name, ".")
+	if !qualified {
+		return file.Name.Name + "." + name
 	}
-	return pkg + "." + name
+	for _, imported := range file.Imports {
+		if imported.Name != nil && imported.Name.Name == pkg {
+			pkg = path.Base(strings.Trim(imported.Path.Value, `"`))
+		}
+	}
+	return pkg + "." + local
 }
