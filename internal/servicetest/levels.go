@@ -21,7 +21,7 @@ func shopLevelsOff(s scene) {
 	const perPeriod, shipped = 6, 1 + 10 + 100
 	period, names := time.Second, []string{"orders", "stock", envelope.TimersOf("orders"), horizon.Namespace}
 	if s.store.Virtual { // Memory has no Kind.
-		db := kinds{}
+		db := namespaces{}
 		for _, name := range names {
 			db[name] = durable.LogsOnly(memengine.New())
 		}
