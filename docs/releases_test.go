@@ -1,0 +1,69 @@
+package docs_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+)
+
+var (
+	hexWord      = regexp.MustCompile(`\b[0-9a-f]{7,40}\b`)
+	otherRelease = regexp.MustCompile(`(?i)\b(earlier|older|previous)\s+releases?\b|\breleases\s+(without|before)\b`)
+)
+
+// mentionsOfReleases returns the commit hashes in text, and the phrases that refer to earlier releases.
+func mentionsOfReleases(text string) []string {
+	found := otherRelease.FindAllString(text, -1)
+	for _, word := range hexWord.FindAllString(text, -1) {
+		isHash := strings.ContainsAny(word, "abcdef") && strings.ContainsAny(word, "0123456789")
+		if isHash {
+			found = append(found, word)
+		}
+	}
+	return found
+}
+
+// The manual and the godoc describe the current release. What differs in others is in upgrading.md.
+func TestOnlyUpgradingNamesReleases(t *testing.T) {
+	t.Parallel()
+	assert.EqualSlices(t, mentionsOfReleases("An older\nrelease, `c356395`, defaced 1000000 rows."), []string{"older\nrelease", "c356395"})
+	texts := map[string]string{}
+	for _, page := range append(pages(t), "../CONTRIBUTING.md", "../examples/README.md") {
+		if page != "upgrading.md" && filepath.Dir(page) != "adr" {
+			texts[page] = read(t, page)
+		}
+	}
+	for _, file := range files(t, ".go") {
+		if !strings.HasSuffix(file, "_test.go") && !strings.Contains(filepath.ToSlash(file), "/internal/") {
+			texts[file] = godoc(t, file)
+		}
+	}
+	for file, text := range texts {
+		if found := mentionsOfReleases(text); len(found) > 0 {
+			t.Errorf("%s mentions %q: move that to docs/upgrading.md, and link there", file, found)
+		}
+	}
+}
+
+// godoc returns the package comment of a Go file, and the comments of its exported names.
+func godoc(t *testing.T, path string) string {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
+	assert.Must(t, err)
+	ast.FileExports(file)
+	var text strings.Builder
+	ast.Inspect(file, func(node ast.Node) bool {
+		if comment, ok := node.(*ast.CommentGroup); ok {
+			text.WriteString(comment.Text())
+		}
+		_, isBody := node.(*ast.BlockStmt)
+		return !isBody
+	})
+	return text.String()
+}
