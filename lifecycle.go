@@ -57,7 +57,7 @@ type Retention struct {
 	// request then runs again, as a new command. By default IDs are kept.
 	IDs time.Duration
 	// Rate limits the entries and IDs that all processes together handle per second. A call to the
-	// database counts as 10. Default 10,000.
+	// database counts as 10, so allow up to 200 for each entry that is written. Default 10,000.
 	Rate int
 
 	_ struct{}

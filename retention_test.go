@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -350,24 +351,27 @@ func TestRetentionRemovesThePreviousStateOfIdleKeys(t *testing.T) {
 	})
 }
 
-// L111: the advice for Rate holds in the worst case, where no key has two commands in one pass.
+// L111: the advice for Rate holds if each pass finds one entry of every key, and in the worst case, where
+// each entry causes visits of its own as it passes both windows.
 func TestRetentionAtTheAdvisedRate(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
-		const keys, window = 20, 60
-		db, d := newKinds(), bank()
-		d.Retention = goferry.Retention{Entries: window * time.Second, IDs: 2 * window * time.Second, Rate: 100}
-		s := open(t, db, d)
-		for i := range 20 * window {
-			submit(t, s, fmt.Sprint(i%keys), i, Deposit{1}, nil)
-			time.Sleep(time.Second)
+	const window = 60
+	for _, keys := range []int{window / 3, 3 * window} {
+		synctest.Test(t, func(t *testing.T) {
+			db, d, rows := newKinds(), bank(), 0
+			d.Retention = goferry.Retention{Entries: window * time.Second, IDs: 2 * window * time.Second, Rate: 200}
+			d.Finished = func(int) bool { return false }
+			s := open(t, db, d)
+			for i := range 12 * window {
+				submit(t, s, fmt.Sprint(i%keys), i, Deposit{1}, nil)
+				time.Sleep(time.Second)
+			}
+			for key := range keys {
+				rows += db.rows(t, "bank", fmt.Sprint(key))
+			}
+			if most := max(keys, 2*window) + 2*window/3; rows > most { // Passes begin every third of this window.
+				t.Errorf("%d entries and IDs of %d keys remain, want at most %d", rows, keys, most)
+			}
 			wantErr(t, s.Health(t.Context(), time.Second), nil)
-		}
-		rows := 0
-		for key := range keys {
-			rows += db.rows(t, "bank", fmt.Sprint(key))
-		}
-		if most := 2*window + 2*window/3; rows > most { // Passes begin every third of this window.
-			t.Errorf("%d entries and IDs remain, want at most %d", rows, most)
-		}
-	})
+		})
+	}
 }
