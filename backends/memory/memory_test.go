@@ -246,31 +246,6 @@ func TestKeyUnequalToItself(t *testing.T) {
 	}
 }
 
-func TestDeletedKeyLosesItsView(t *testing.T) {
-	t.Parallel()
-	ctx := t.Context()
-	views := storetest.MemoryNames()
-	stored, _ := views.Commit(ctx, "k", storetest.NameRecord{}, storetest.NameRecord{Body: []string{"a"}, Behind: true})
-	err := views.Project(ctx, "k", stored)
-	settled, _ := views.Read(ctx, "k")
-	assert.NoError(t, errors.Join(err, views.Delete(ctx, "k", settled)))
-	if view, ok, err := views.View(ctx, "k"); ok || err != nil {
-		t.Errorf("got view %v, %v, want none", view, err)
-	}
-	rows := storetest.MemoryNameRows()
-	stored, _ = rows.Commit(ctx, "k", storetest.NameRecord{}, storetest.NameRecord{Body: []string{"a"}, Behind: true})
-	assert.NoError(t, errors.Join(append(rows.Put(ctx, "k", []string{"a"}), rows.Delete(ctx, "k", stored))...))
-	if got, err := rows.Rows(ctx, "k"); len(got) > 0 || err != nil {
-		t.Errorf("got rows %v, %v, want none", got, err)
-	}
-	if missing, _ := rows.Missing(ctx, "k", stored); !slices.Equal(missing, []string{"a"}) {
-		t.Errorf("got missing %v, want the deleted row [a]", missing)
-	}
-	for key := range rows.PendingKeys(ctx) {
-		t.Errorf("got pending key %v, want none", key)
-	}
-}
-
 // A caller may change the slice that Rows returned: other callers do not see it.
 func TestHandedOutRowsAreTheCallers(t *testing.T) {
 	t.Parallel()

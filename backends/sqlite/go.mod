@@ -8,10 +8,7 @@ require (
 )
 
 // Test dependencies.
-require (
-	go.uber.org/goleak v1.3.0
-	pgregory.net/rapid v1.3.0
-)
+require go.uber.org/goleak v1.3.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
@@ -26,6 +23,7 @@ require (
 	modernc.org/libc v1.80.1 // indirect
 	modernc.org/mathutil v1.7.1 // indirect
 	modernc.org/memory v1.12.1 // indirect
+	pgregory.net/rapid v1.3.0 // indirect
 )
 
 replace github.com/goferry/goferry => ../..

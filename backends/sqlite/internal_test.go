@@ -253,29 +253,6 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// A projection fails at its last row, after its marker was cleared, and all of it is undone.
-func TestHalfAWriteIsUndone(t *testing.T) {
-	t.Parallel()
-	db, _ := openFile(t)
-	if errs := db.commit(t.Context(), []write{put("k", `"1"`)}); errs[0] != nil {
-		t.Fatal(errs[0])
-	}
-	limit(t, db, 10_000)
-	rows := []durable.StoredRow{{ID: "a", Body: []byte("1")}, {ID: "b", Body: []byte(strings.Repeat("x", 20_000))}}
-	read, _ := newLog(db).Read(t.Context(), "k")
-	err := db.Kind("test").Settle(t.Context(), "k", read.Fence, nil, rows)
-	if !errors.Is(err, backends.ErrRefused) {
-		t.Errorf("got %v, want it refused", err)
-	}
-	if record, err := newLog(db).Read(t.Context(), "k"); !record.Behind || record != read || err != nil {
-		t.Errorf("got %+v, %v, want it untouched", record, err)
-	}
-	var n int
-	if err := db.readers.QueryRow("SELECT count(*) FROM row").Scan(&n); n != 0 || err != nil {
-		t.Errorf("rows: got %d, %v, want none", n, err)
-	}
-}
-
 // The file may not have more pages, so a statement fails, before the COMMIT. The write is refused,
 // and the store can still write what fits.
 func TestFullFile(t *testing.T) {

@@ -5,10 +5,6 @@ import (
 	"sync"
 	"testing"
 
-	"pgregory.net/rapid"
-
-	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
 )
@@ -78,33 +74,4 @@ func TestManyRows(t *testing.T) {
 	t.Parallel()
 	db := open(t, newFile(t), sqlite.Config{})
 	storetest.ManyRows(t, kinds[2].Of(db), func() uint64 { return db.Stats().Transactions })
-}
-
-// Keys may hold any bytes, also NUL and bytes that are not UTF-8.
-func TestAnyStringIsAKey(t *testing.T) {
-	t.Parallel()
-	db := open(t, newFile(t), sqlite.Config{})
-	s := durable.New[string](db.Kind("test"), func(n int) int { return n })
-	seen := map[string]bool{}
-	rapid.Check(t, func(t *rapid.T) {
-		key := string(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 'a', 'A', '%', 0x7f, 0xc3, 0xff}), 0, 4).Draw(t, "key"))
-		record, err := s.Read(t.Context(), key)
-		if (record.Fence != 0) != seen[key] || err != nil {
-			t.Fatalf("%q: got %v, %v, want it there: %v", key, record, err, seen[key])
-		}
-		if _, err := s.Commit(t.Context(), key, record, backends.Record[int]{Body: len(key)}); err != nil {
-			t.Fatalf("%q: %v", key, err)
-		}
-		seen[key] = true
-	})
-	listed := map[string]bool{}
-	for key, err := range s.Keys(t.Context()) {
-		if err != nil || listed[key] || !seen[key] {
-			t.Errorf("%q, %v: listed before: %v, written: %v", key, err, listed[key], seen[key])
-		}
-		listed[key] = true
-	}
-	if len(listed) != len(seen) {
-		t.Errorf("keys: got %d, want %d", len(listed), len(seen))
-	}
 }

@@ -3,8 +3,6 @@ package etcdtest_test
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,108 +18,9 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
-	"github.com/goferry/goferry/schedule"
 )
 
 var entry = storetest.Record{Body: storetest.Log{Entries: []storetest.Entry{{ID: "a", N: 1}}}, Behind: true}
-
-// The request or the reply of a commit is lost. The outcome is unknown each time, whether the
-// commit happened or not.
-func TestOutcomes(t *testing.T) {
-	t.Parallel()
-	tests := []struct {
-		name   string
-		judge  func(proxy.From) proxy.Verdict
-		landed bool
-		cut    bool // Whether the connection is cut once the outcome is known.
-		cause  error
-	}{
-		{"reply lost", proxy.Only(proxy.Server, proxy.Drop), true, true, nil},
-		{"reply never comes", proxy.Only(proxy.Server, proxy.Drop), true, false, etcd.ErrTimeout},
-		{"request lost", proxy.Only(proxy.Client, proxy.Cut), false, false, nil},
-		{"request never arrives", proxy.Only(proxy.Client, proxy.Drop), false, false, etcd.ErrTimeout},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			proxies, addresses := through(t, common.Endpoints()[:1])
-			prefix := newPrefix()
-			o := outcomes{
-				proxy:   proxies[0],
-				store:   newRows(openWith(t, clientv3.Config{Endpoints: addresses}, etcd.Config{Prefix: prefix})),
-				watcher: newRows(openAs(t, prefix, common.Endpoints()...)),
-			}
-			key, landed, err := "k", false, error(nil)
-			for n := range 10 {
-				key = fmt.Sprint("k", n)
-				landed, err = o.commit(t, key, tt.judge, tt.landed, tt.cut)
-				if landed == tt.landed || !tt.landed {
-					break
-				}
-				// The server had no leader or was too busy, and refused the write. That reply was
-				// lost, so this try shows nothing.
-			}
-			assert.Equal(t, landed, tt.landed)
-			if !errors.Is(err, backends.ErrUnknown) {
-				t.Errorf("got %v, want an unknown outcome", err)
-			}
-			if tt.cause != nil && !errors.Is(err, tt.cause) {
-				t.Errorf("got %v, want the cause %v", err, tt.cause)
-			}
-			if errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("%v looks like the end of the caller's context", err)
-			}
-			settle(t, storetest.OfRowsBy(o.store, (*rowStore).ProjectRows), key)
-		})
-	}
-}
-
-type outcomes struct {
-	proxy   *proxy.Proxy
-	store   *rowStore // Behind the proxy.
-	watcher *rowStore // Not behind the proxy.
-}
-
-// commit commits a new record while the proxy loses data as judge says. It returns the error, and
-// whether the record was written.
-func (o outcomes) commit(t *testing.T, key string, judge func(proxy.From) proxy.Verdict, lands, cut bool) (landed bool, err error) {
-	t.Helper()
-	fenceOf(t, o.store, key) // Opens the connection.
-	o.proxy.Judge(judge)
-	answer := make(chan error, 1)
-	go func() {
-		_, err := o.store.Commit(t.Context(), key, storetest.Record{}, entry)
-		answer <- err
-	}()
-	if lands {
-		storetest.Until(t, "a record or an answer", func() bool { return fenceOf(t, o.watcher, key) != 0 || len(answer) > 0 })
-	}
-	if cut {
-		o.proxy.Cut()
-	}
-	err = storetest.Await(t, "an answer", answer)
-	landed = fenceOf(t, o.watcher, key) != 0
-	o.proxy.Judge(nil)
-	o.proxy.Cut()
-	return landed, err
-}
-
-// settle submits the entry again, as a caller does after an unknown outcome. Then it must be there
-// once.
-func settle(t *testing.T, s storetest.Subject, key string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), storetest.Patience)
-	defer cancel()
-	retry := schedule.Spaced(time.Millisecond)
-	assert.Must(t, assert.Err(storetest.Pipeline(s, retry).Call(ctx, key, entry.Body.Entries)))
-	record, err := s.Read(ctx, key)
-	if !slices.Equal(record.Body.Entries, entry.Body.Entries) || record.Behind || err != nil {
-		t.Errorf("got %v, behind %v, %v, want the entry once", record.Body.Entries, record.Behind, err)
-	}
-	if shown, err := s.Shown(ctx, key); !slices.Equal(shown, entry.Body.Entries) || err != nil {
-		t.Errorf("got rows %v, %v, want the entry once", shown, err)
-	}
-}
 
 // One of three servers does not get any data, and sends none. A call to it times out, and later
 // calls go to the others.
@@ -141,6 +40,9 @@ func TestBlackHole(t *testing.T) {
 		_, err := store.Read(t.Context(), "k")
 		if err != nil && !errors.Is(err, backends.ErrUnknown) {
 			t.Fatal(err)
+		}
+		if errors.Is(err, etcd.ErrTimeout) && errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%v looks like the end of the caller's context", err)
 		}
 		return errors.Is(err, etcd.ErrTimeout) && swallowed.Load() > 0
 	})

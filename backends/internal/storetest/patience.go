@@ -14,17 +14,6 @@ import (
 // and the others still run.
 const Patience = 2 * time.Minute
 
-// Await returns the next value from c. The test fails if there is none within [Patience].
-func Await[T any](t testing.TB, what string, c <-chan T) (v T) {
-	t.Helper()
-	select {
-	case v = <-c:
-	case <-time.After(Patience):
-		t.Fatalf("%s: got nothing within %v", what, Patience)
-	}
-	return v
-}
-
 // Until calls ok until it returns true. The test fails if it does not within [Patience].
 func Until(t testing.TB, what string, ok func() bool) {
 	t.Helper()
