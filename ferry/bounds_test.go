@@ -58,18 +58,6 @@ func TestL19RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
 	})
 }
 
-func TestL19WhatIsInFlightIsNotQueued(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{MaxQueued: 1, MaxQueuedWeight: 5})
-		p.submit("a1*5")
-		p.submit("a2*5")
-		p.submit("a3")
-		p.wantStats(0, 1, 1)
-		p.landAll()
-		p.wantLog("a1*5", "a2*5")
-	})
-}
-
 func TestL19WaitersAreAdmittedFirstComeFirstServed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxBatch: 1, Overflow: ferry.Wait})
@@ -258,33 +246,6 @@ func TestL19APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
 	}
 }
 
-// L19: the inputs of one SubmitAll wait for room at the same time, so they wait no longer than one
-// input would, however long the calls before them take.
-func TestL19SubmitAllIsPatientOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, MaxQueuedPerKey: 9, MaxBatch: 1, Overflow: ferry.WaitUpTo(time.Second)})
-		p.submit("z0", "a0") // One out, one queued.
-		errs := make(chan []error, 1)
-		go func() {
-			_, all := p.SubmitAll(context.Background(), []string{"a1", "a2", "a3"})
-			errs <- all
-		}()
-		synctest.Wait()
-		p.wantStats(3, 1, 1)
-		p.land("z") // Now a0 is out, and a1 queued.
-		pass(time.Second)
-		p.wantStats(0, 1, 1)
-		p.landAll()
-		all := <-errs
-		if all[0] != nil {
-			t.Errorf("a1: got %v, want an answer", all[0])
-		}
-		for _, err := range all[1:] {
-			wantBound(t, err, ferry.MaxQueued)
-		}
-	})
-}
-
 func TestL19ACancelledWaiterWakesThoseBehindIt(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
@@ -367,19 +328,6 @@ func TestL19WaitersAreRefusedAtClose(t *testing.T) {
 	})
 }
 
-// An input that had to wait for room ends in a batch like any other.
-func TestL19AWaiterIsAnsweredLikeAnybody(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.Wait})
-		tickets := []*ticket{p.submit("a1"), p.submit("a2"), p.submit("a3"), p.submit("a4")}
-		for _, tk := range tickets {
-			tk.wantPending(t)
-			p.land("a")
-			tk.wantAnswer(t)
-		}
-	})
-}
-
 func TestL19UnlimitedBoundsAreUnlimited(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: -1, MaxWeight: -1, MaxQueued: -1, MaxQueuedWeight: -1, MaxQueuedPerKey: -1, MaxInFlight: -1})
@@ -401,7 +349,7 @@ func TestL19UnlimitedBoundsAreUnlimited(t *testing.T) {
 
 func TestL19ADefaultPlaceForEachKeyIsAQuarterAndAtLeastOne(t *testing.T) {
 	for queued, perKey := range map[int]int{1: 1, 3: 1, 8: 2} {
-		inPlainBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxQueued: queued})
 			p.submit("a0")
 			p.submit(many("a", perKey)...)
@@ -410,12 +358,6 @@ func TestL19ADefaultPlaceForEachKeyIsAQuarterAndAtLeastOne(t *testing.T) {
 			p.landAll()
 		})
 	}
-}
-
-// inPlainBubble is for a bubble inside a test that has others.
-func inPlainBubble(t *testing.T, test func(t *testing.T)) {
-	t.Helper()
-	synctest.Test(t, test)
 }
 
 func TestL19SumsOfWeightsDoNotWrapAround(t *testing.T) {

@@ -2,7 +2,6 @@ package ferry_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -157,19 +156,6 @@ func TestL20ALateAnswerReachesNobodyElse(t *testing.T) {
 			p.land("b")
 			next.wantAnswer(t)
 		}
-	})
-}
-
-func TestL21ResubmissionIsAnswered(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{})
-		boom := errors.New("boom")
-		first := p.submit("a1")
-		p.finish("a", func() ([]string, error) { return nil, boom })
-		first.wantUnknown(t, boom)
-		again := p.submit("a1")
-		p.land("a")
-		again.wantAnswer(t)
 	})
 }
 

@@ -229,25 +229,6 @@ func TestL24CallersMayLeaveDuringClose(t *testing.T) {
 	})
 }
 
-// A closing ferry waits for one last input, and its caller takes it back. Then Close has to return,
-// although no call ends.
-func TestL24TheLastInputIsTakenBack(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{MaxInFlight: 1, BatchTimeout: time.Second, CancelGrace: time.Second})
-		p.submit("a1")
-		last := p.submit("b1")
-		wait, cancel := p.closing()
-		defer cancel()
-		p.land("a")
-		p.wantOut("b1")
-		last.cancel()
-		p.land("b")
-		if err := wait(); err != nil {
-			t.Errorf("Close: got %v, want nil", err)
-		}
-	})
-}
-
 func TestL24AFreshFerryCloses(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})

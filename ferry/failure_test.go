@@ -346,17 +346,7 @@ func TestL31FlushKeyOfAKeyThatCannotBeUsed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := quick(t, func(input any) any { return input }, func(any) int { return 0 })
 		for _, key := range []any{math.NaN(), []int{1}, [1]any{func() {}}} {
-			err := func() (err error) {
-				defer func() {
-					if v := recover(); v != nil {
-						t.Errorf("key %v: got panic %v, want an error", key, v)
-					}
-				}()
-				return f.FlushKey(t.Context(), key)
-			}()
-			if !errors.Is(err, ferry.ErrKey) {
-				t.Errorf("key %v: got %v, want ErrKey", key, err)
-			}
+			assert.ErrorIs(t, f.FlushKey(t.Context(), key), ferry.ErrKey)
 		}
 		if _, err := f.Submit(t.Context(), "k"); err != nil {
 			t.Errorf("afterwards: got %v, want nil", err)
@@ -410,23 +400,8 @@ func TestPanicsAtConstructionNameTheField(t *testing.T) {
 		{"WaitUpTo(-1ns)", func() { ferry.WaitUpTo(-1) }},
 	}
 	for _, tt := range tests {
-		if got := panicText(tt.make); !strings.Contains(got, tt.want) {
-			t.Errorf("got panic %q, want %q named", got, tt.want)
-		}
+		assert.Panics(t, tt.want, tt.make)
 	}
-}
-
-func panicText(f func()) (text string) {
-	defer func() {
-		switch v := recover().(type) {
-		case error:
-			text = v.Error()
-		case string:
-			text = v
-		}
-	}()
-	f()
-	return "none"
 }
 
 func TestDefaults(t *testing.T) {

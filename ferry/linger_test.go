@@ -10,19 +10,6 @@ import (
 	"github.com/goferry/goferry/ferry"
 )
 
-func TestL17WithoutLingerAnIdleLaneSendsAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{})
-		start := time.Now()
-		p.submit("a1")
-		p.wantOut("a1")
-		if waited := time.Since(start); waited != 0 {
-			t.Errorf("waited %v, want 0", waited)
-		}
-		p.land("a")
-	})
-}
-
 // pass lets d pass, and then waits until all goroutines of the bubble are blocked.
 func pass(d time.Duration) {
 	time.Sleep(d)

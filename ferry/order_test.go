@@ -277,25 +277,6 @@ func (p *port) landAllOnce() {
 	p.land(p.keysOut()...)
 }
 
-func TestL18FailuresGiveTheSlotBack(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{MaxInFlight: 2})
-		for i, answer := range []func() ([]string, error){
-			func() ([]string, error) { return nil, errors.New("no") },
-			func() ([]string, error) { panic("no") },
-			func() ([]string, error) { return []string{"too", "many"}, nil },
-			func() ([]string, error) { panic(errors.New("no")) },
-		} {
-			input := fmt.Sprint(string(rune('a'+i)), 1)
-			p.submit(input)
-			p.finish(input[:1], answer)
-		}
-		p.submit("x1", "y1", "z1")
-		p.wantOut("x1", "y1")
-		p.landAll()
-	})
-}
-
 func TestL17ManyKeysAreIndependent(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})

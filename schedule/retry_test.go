@@ -374,7 +374,7 @@ func TestInterruptedMessage(t *testing.T) {
 func TestPanicsPass(t *testing.T) {
 	t.Parallel()
 	for name, follow := range followers {
-		got := panicked(func() {
+		got := assert.Recovered(func() {
 			_, _ = follow(t.Context(), schedule.Forever(), func(context.Context) (int, error) { panic("defect") })
 		})
 		if got != "defect" {

@@ -274,18 +274,8 @@ func TestBadArgumentsPanic(t *testing.T) {
 		{"JitteredBetween: low must not be above high, got 1.5 and 0.5", func() { s.JitteredBetween(1.5, 0.5) }},
 	}
 	for i, tt := range tests {
-		if got, want := panicked(tt.make), "schedule: "+tt.want+" "; !strings.HasPrefix(got+" ", want) {
+		if got, want := fmt.Sprint(assert.Recovered(tt.make)), "schedule: "+tt.want+" "; !strings.HasPrefix(got+" ", want) {
 			t.Errorf("%d: got panic %q, want one that begins %q", i, got, want)
 		}
 	}
-}
-
-func panicked(f func()) (message string) {
-	defer func() {
-		if p := recover(); p != nil {
-			message = fmt.Sprint(p)
-		}
-	}()
-	f()
-	return ""
 }

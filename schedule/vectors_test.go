@@ -108,14 +108,12 @@ var vectors = map[string]vector{
 	},
 	"die.retry(recurs(3)): runs 1 (a defect is not retried)": func(t *testing.T, _ string) error {
 		runs := 0
-		defect := func() (p any) {
-			defer func() { p = recover() }()
+		defect := assert.Recovered(func() {
 			_, _ = schedule.Retry(t.Context(), schedule.Recurs(3), func(context.Context) (int, error) {
 				runs++
 				panic("defect")
 			})
-			return nil
-		}()
+		})
 		return errors.Join(equal(runs, 1), equal(defect, any("defect")))
 	},
 	"one recurs(2) value used by two retries at once: 6 runs in all (independent)": func(t *testing.T, _ string) error {
