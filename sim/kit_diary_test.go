@@ -51,6 +51,7 @@ type Blot struct {
 }
 
 func (b Blot) NotWritten() bool { return !b.unsure }
+func (b Blot) Unwrap() error    { return b.error }
 
 var errRival = errors.New("somebody else has written here")
 

@@ -18,25 +18,6 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-// Box is the record of a mailbox, with its view.
-type Box struct {
-	Version         int
-	Behind          bool
-	Letters, Listed []string
-}
-
-func (b Box) Pending() bool { return b.Behind }
-func (b Box) Log() []string { return b.Letters }
-
-// Returned is an error of a post office. Nothing was written, unless unsure is set.
-type Returned struct {
-	error
-	unsure bool
-}
-
-func (r Returned) NotWritten() bool { return !r.unsure }
-func (r Returned) Unwrap() error    { return r.error }
-
 var (
 	errMoved   = errors.New("the box was changed")
 	errTooLong = errors.New("longer than any letter may be")
@@ -44,33 +25,34 @@ var (
 
 const longest = 1000
 
-// Counter is the server. It keeps its data when connections end.
+// Counter is the server. It keeps its data when connections end. Its boxes and errors have the types
+// of a Diary.
 type Counter struct {
 	mu    sync.Mutex
-	boxes map[string]Box // guarded by mu
+	boxes map[string]Day // guarded by mu
 }
 
 // Change is a request to replace a box.
 type Change struct {
 	Name       string
-	Read, Next Box
+	Read, Next Day
 }
 
-func (c *Counter) Read(name string, box *Box) error {
+func (c *Counter) Read(name string, box *Day) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*box = c.boxes[name]
 	return nil
 }
 
-func (c *Counter) Replace(change Change, box *Box) error {
+func (c *Counter) Replace(change Change, box *Day) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	held := c.boxes[change.Name]
 	switch {
 	case held.Version != change.Read.Version:
 		return errMoved
-	case slices.ContainsFunc(change.Next.Letters, func(letter string) bool { return len(letter) > longest }):
+	case slices.ContainsFunc(change.Next.Lines, func(letter string) bool { return len(letter) > longest }):
 		return errTooLong
 	}
 	change.Next.Version++
@@ -109,7 +91,7 @@ type Office struct {
 }
 
 func newOffice(t *testing.T) *Office {
-	o := &Office{counter: &Counter{boxes: map[string]Box{}}, address: "127.0.0.1:0"}
+	o := &Office{counter: &Counter{boxes: map[string]Day{}}, address: "127.0.0.1:0"}
 	must(t, o.open())
 	t.Cleanup(o.close)
 	return o
@@ -191,18 +173,18 @@ func (p *Post) hangUp(client *rpc.Client) {
 // call sends a request and waits for the reply. If there is none, the outcome is unknown.
 func (p *Post) call(ctx context.Context, method string, args, reply any) error {
 	if ctx.Err() != nil {
-		return Returned{ctx.Err(), true}
+		return Blot{ctx.Err(), true}
 	}
 	client, err := p.dial()
 	if err != nil {
-		return Returned{err, false}
+		return Blot{err, false}
 	}
 	sent := client.Go("Counter."+method, args, reply, make(chan *rpc.Call, 1))
 	select {
 	case <-sent.Done:
 		err = sent.Error
 	case <-ctx.Done():
-		return Returned{ctx.Err(), p.spoiled != "is sure"}
+		return Blot{ctx.Err(), p.spoiled != "is sure"}
 	}
 	_, said := errors.AsType[rpc.ServerError](err)
 	switch {
@@ -217,11 +199,11 @@ func (p *Post) call(ctx context.Context, method string, args, reply any) error {
 		return p.call(ctx, method, args, reply)
 	case !said:
 		p.hangUp(client)
-		return Returned{err, p.spoiled != "is sure"}
+		return Blot{err, p.spoiled != "is sure"}
 	case strings.Contains(err.Error(), errTooLong.Error()) && p.spoiled != "says little":
 		err = errTooLong
 	}
-	return Returned{err, false}
+	return Blot{err, false}
 }
 
 // ask returns the reply to a request. If the call fails, the rpc package may still write to reply,
@@ -234,25 +216,25 @@ func ask[T any](p *Post, ctx context.Context, method string, args any) (answer T
 	return *reply, nil
 }
 
-func (p *Post) Read(ctx context.Context, name string) (Box, error) {
-	return ask[Box](p, ctx, "Read", name)
+func (p *Post) Read(ctx context.Context, name string) (Day, error) {
+	return ask[Day](p, ctx, "Read", name)
 }
 
-func (p *Post) Commit(ctx context.Context, name string, read, next Box) (Box, error) {
+func (p *Post) Commit(ctx context.Context, name string, read, next Day) (Day, error) {
 	next.Behind = true
-	return ask[Box](p, ctx, "Replace", Change{name, read, next})
+	return ask[Day](p, ctx, "Replace", Change{name, read, next})
 }
 
-func (p *Post) Project(ctx context.Context, name string, read Box) error {
+func (p *Post) Project(ctx context.Context, name string, read Day) error {
 	next := read
-	next.Behind, next.Listed = false, read.Letters
-	_, err := ask[Box](p, ctx, "Replace", Change{name, read, next})
+	next.Behind, next.Shown = false, read.Lines
+	_, err := ask[Day](p, ctx, "Replace", Change{name, read, next})
 	return err
 }
 
 func (p *Post) Listed(ctx context.Context, name string) ([]string, error) {
 	box, err := p.Read(ctx, name)
-	return box.Listed, err
+	return box.Shown, err
 }
 
 func (p *Post) Waiting(ctx context.Context) iter.Seq2[string, error] {
@@ -267,14 +249,6 @@ func (p *Post) Waiting(ctx context.Context) iter.Seq2[string, error] {
 			}
 		}
 	}
-}
-
-func drop(b Box, letter string) (Box, int, bool) {
-	if at := slices.Index(b.Letters, letter); at >= 0 {
-		return b, at, false
-	}
-	b.Letters = append(slices.Clip(b.Letters), letter)
-	return b, len(b.Letters) - 1, true
 }
 
 // spoiledPost is the environment variable that names the fault of the clients of TestPost.
@@ -299,13 +273,13 @@ func TestPost(t *testing.T) {
 		return func(string) []string { return []string{strings.Repeat("x", length)} }
 	}
 	kit := sim.ForProjected(projected.WholeRecord(
-		fold.New[Returned](func(letter string) string { return letter }, (*Post).Read, drop, (*Post).Commit, schedule.Stop()),
-		Box.Pending, (*Post).Project))
+		fold.New[Blot](func(letter string) string { return letter }, (*Post).Read, jot, (*Post).Commit, schedule.Stop()),
+		Day.Pending, (*Post).Project))
 	kit.Open = func(t *testing.T) *Post { return newPost(t, office.address) }
-	kit.Failure = func() Returned { return Returned{errMoved, false} }
+	kit.Failure = func() Blot { return Blot{errMoved, false} }
 	kit.Key = sim.AnyText
 	kit.Input = func(_ string, n int) string { return sim.AnyText(n) }
-	kit.Log, kit.View, kit.PendingKeys = Box.Log, (*Post).Listed, (*Post).Waiting
+	kit.Log, kit.View, kit.PendingKeys = Day.Log, (*Post).Listed, (*Post).Waiting
 	kit.SecondHandle = func(t *testing.T, _ *Post) *Post { return newPost(t, office.address) }
 	kit.Limit(errTooLong, letter(longest), letter(longest+1))
 	kit.Server.Address = func(*testing.T) string { return office.address }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 
@@ -115,14 +116,9 @@ func TestFieldsAreNamed(t *testing.T) {
 		{"a brace", func() { callsOf("a{") }, "sim: Scenario.Writers has '{', but only letters from a to z are allowed"},
 	}
 	for _, test := range tests {
-		func() {
-			defer func() {
-				if got := fmt.Sprint(recover()); got != test.want {
-					t.Errorf("%s: got panic %q, want %q", test.name, got, test.want)
-				}
-			}()
-			test.make()
-		}()
+		if got := fmt.Sprint(assert.Recovered(test.make)); got != test.want {
+			t.Errorf("%s: got panic %q, want %q", test.name, got, test.want)
+		}
 	}
 }
 

@@ -73,17 +73,3 @@ func Explored[Trace any](t *testing.T, c explore.Count, failure *Trace) {
 		t.Fatal("the exploration is incomplete")
 	}
 }
-
-// SameCount fails t unless an exploration finds as many interleavings with the table of states as
-// without, and in fewer runs: the table must tell every two states apart that differ in what can
-// follow.
-func SameCount(t *testing.T, explored func(explore.Search) explore.Count) {
-	t.Helper()
-	all, cut := explored(explore.Search{NoTable: true}), explored(explore.Search{})
-	if !all.Complete || float64(all.Runs) != all.Interleavings {
-		t.Errorf("without the table: got %v, want a history for each interleaving", all)
-	}
-	if all.Interleavings != cut.Interleavings || cut.Runs >= all.Runs {
-		t.Errorf("got %v, want as many interleavings and fewer runs than %v", cut, all)
-	}
-}

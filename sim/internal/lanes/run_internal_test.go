@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim/internal/explore"
 )
 
@@ -90,26 +91,18 @@ func TestEnds(t *testing.T) {
 	}
 }
 
-// mustPanic returns the text with which run panics.
-func mustPanic(t *testing.T, run func()) (text string) {
-	t.Helper()
-	defer func() { text = fmt.Sprint(recover()) }()
-	run()
-	return ""
-}
-
 // A world that cannot be made again, or leaves something behind, is a defect, and panics.
 func TestDefectsOfTheWorld(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(Scenario{Callers: Callers("p k a")}.withDefaults(), explore.Coverage{})
 		w.broke(Grows, "first")
-		if got, want := mustPanic(t, func() { again(w) }), "lanes: nondeterministic: the history ended with sim: law \"grows\" broken: first, and on replay with <nil>"; got != want {
+		if got, want := assert.Recovered(func() { again(w) }), "lanes: nondeterministic: the history ended with sim: law \"grows\" broken: first, and on replay with <nil>"; got != want {
 			t.Errorf("got panic %q, want %q", got, want)
 		}
 		w = newWorld(w.s, explore.Coverage{})
 		w.out = 1 // A call that does not end.
-		if got, want := mustPanic(t, func() { w.run(explore.Replay(nil)) }), "lanes: goroutines are left behind: sim: law \"ends\" broken: goroutines are left behind"; got != want {
+		if got, want := assert.Recovered(func() { w.run(explore.Replay(nil)) }), "lanes: goroutines are left behind: sim: law \"ends\" broken: goroutines are left behind"; got != want {
 			t.Errorf("got panic %q, want %q", got, want)
 		}
 	})

@@ -32,6 +32,7 @@ func TestExplore(t *testing.T) {
 		{logs.Scenario{Name: "a fault and a refused row", Refused: "a", Parks: true, Faults: 1, Preemptions: 1, Processes: []logs.Process{writer, sweeper}}, []string{"parked"}},
 		{logs.Scenario{Name: "a crash and a late view", Refused: "a", Parks: true, Crashes: 1, Preemptions: 1, Processes: []logs.Process{writer, late}}, []string{"parked"}},
 		{logs.Scenario{Name: "a trim between calls", Faults: 1, Preemptions: 1, Processes: []logs.Process{{Name: "w", Calls: []string{"a", "b"}}, trimmer}}, []string{"trimmed"}},
+		{logs.Scenario{Name: "two writers and a fault", Retries: 1, Faults: 1, Preemptions: 1, Processes: []logs.Process{writer, {Name: "w2", Calls: []string{"b"}}}}, []string{"commit conflict", "late write"}},
 	}
 	var summaries []string
 	for _, test := range tests {

@@ -28,6 +28,11 @@ func TestExplore(t *testing.T) {
 		{Name: "a broken row", Layout: world.Rows, Broken: []world.Broken{{Op: store.Put, Row: 1}}, Processes: []world.Process{one, sweeper}, Limits: world.Limits{Preemptions: 0}},
 		{Name: "outages", Layout: world.Rows, Processes: []world.Process{one, sweeper}, Limits: world.Limits{Faults: 2, Kinds: world.Outage | world.Delay, Preemptions: 0}},
 	}
+	for _, layout := range []world.Layout{world.LogOnly, world.WholeRecord, world.Rows} {
+		tests = append(tests, world.Scenario{Name: "two writers and a delay: " + layout.String(), Layout: layout, Retries: 1,
+			Processes: []world.Process{{Name: "w1", Calls: []world.Call{world.Submit("k", "a")}}, {Name: "w2", Calls: []world.Call{world.Submit("k", "b")}}},
+			Limits:    world.Limits{Faults: 1, Kinds: world.Delay, Preemptions: 2}})
+	}
 	var summaries []string
 	for _, s := range tests {
 		summaries = append(summaries, harness.BothWays(t, s.Name, func(search explore.Search) (explore.Count, explore.Coverage) {

@@ -4,11 +4,11 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim/internal/explore"
 	"github.com/goferry/goferry/sim/internal/gallery"
 	"github.com/goferry/goferry/sim/internal/harness"
@@ -32,21 +32,6 @@ func TestReplayMakesTheSameTrace(t *testing.T) {
 	})
 }
 
-// TestTheTableLosesNothing runs every history to its end, and counts as many.
-func TestTheTableLosesNothing(t *testing.T) {
-	t.Parallel()
-	for _, layout := range []world.Layout{world.LogOnly, world.WholeRecord, world.Rows} {
-		t.Run(layout.String(), func(t *testing.T) {
-			t.Parallel()
-			s := flags(layout)
-			s.Retries = 1
-			s.Processes = []world.Process{writer("w1", "a"), writer("w2", "b")}
-			s.Limits = world.Limits{Faults: 1, Kinds: world.Delay, Preemptions: 2}
-			harness.SameCount(t, func(search explore.Search) explore.Count { return world.Explore(s, search).Count })
-		})
-	}
-}
-
 // TestChooserMayPanic abandons a run, as rapid does, and uses the world again.
 func TestChooserMayPanic(t *testing.T) {
 	t.Parallel()
@@ -56,19 +41,14 @@ func TestChooserMayPanic(t *testing.T) {
 	c := world.NewChecker(s)
 	defer c.Close()
 	for after := range 4 {
-		func() {
-			defer func() {
-				if recover() == nil {
-					t.Errorf("the panic after %d choices did not come through", after)
-				}
-			}()
+		assert.Panics(t, "enough", func() {
 			c.Check(explore.Func(func(n int) int {
 				if after--; after < 0 {
 					panic("enough")
 				}
 				return n - 1
 			}))
-		}()
+		})
 	}
 	if v := c.Check(explore.Replay(nil)); v != nil {
 		t.Errorf("got %v, want no law broken", v)
@@ -86,13 +66,7 @@ func TestScenarioMustMakeSense(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			defer func() {
-				if v, ok := recover().(string); !ok || !strings.HasPrefix(v, "world: Scenario.Processes") {
-					t.Errorf("got panic %q, want one that names the field", v)
-				}
-			}()
-			world.NewChecker(test.s)
+			assert.Panics(t, "world: Scenario.Processes", func() { world.NewChecker(test.s) })
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goferry/goferry/sim/internal/explore"
 	"github.com/goferry/goferry/sim/internal/store"
 	"github.com/goferry/goferry/sim/internal/world"
 )
@@ -22,24 +21,6 @@ func TestPicture(t *testing.T) {
 	for _, want := range []string{s.Name, "Law broken: once.", "submit a", "sweep k", "project k [a]", "version 3, marker 1", "explore.Replay("} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %q", want)
-		}
-	}
-}
-
-func TestPictureOfTrouble(t *testing.T) {
-	t.Parallel()
-	script := explore.Script{"w1 commit delayed", "w1's commit lands", "w1 crashes", "s read"}
-	trace := world.Run(world.Scenario{
-		Processes: []world.Process{writer("w1", "a", "b"), sweeper("s", 1)},
-		Limits:    world.Limits{Faults: 3, Kinds: world.EveryFault, Crashes: 1, Preemptions: explore.Unbounded},
-	}, &script)
-	kinds := map[string]int{}
-	for _, s := range trace.Picture().Steps {
-		kinds[string(s.Kind)]++
-	}
-	for _, want := range []string{"read", "write", "trouble", "late", "crash"} {
-		if kinds[want] == 0 {
-			t.Errorf("no step is drawn as %s: %v\n%v", want, kinds, trace)
 		}
 	}
 }

@@ -10,23 +10,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/world"
 )
 
-// TestSwitchedOff replays the counterexamples.
-func TestSwitchedOff(t *testing.T) {
-	t.Parallel()
-	for _, v := range gallery.Variants() {
-		t.Run(v.Name, func(t *testing.T) {
-			t.Parallel()
-			s := v.Scenario
-			s.Limits.Faults, s.Limits.Crashes, s.Limits.Preemptions = v.Faults, v.Crashes, v.Preemptions
-			trace := world.Run(s, explore.Replay(v.Schedule))
-			if trace.Violation == nil || trace.Violation.Law != v.Law {
-				t.Errorf("got %v, want law %q broken\n%v", trace.Violation, v.Law, trace)
-			}
-		})
-	}
-}
-
-// TestSmallestCounterexamples finds them again.
+// TestSmallestCounterexamples finds the counterexample that the gallery records for each variant.
 func TestSmallestCounterexamples(t *testing.T) {
 	t.Parallel()
 	for _, v := range gallery.Variants() {

@@ -114,6 +114,12 @@ func TestTheTableLosesNothing(t *testing.T) {
 	s := lanes.Scenario{LogOnly: true, Retries: 1, Callers: lanes.Callers("p k a", "p k b", "q k c"),
 		Limits: lanes.Limits{Cancels: 1, Preemptions: 1}}
 	synctest.Test(t, func(t *testing.T) {
-		harness.SameCount(t, func(search explore.Search) explore.Count { return lanes.Explore(s, search).Count })
+		all, cut := lanes.Explore(s, explore.Search{NoTable: true}).Count, lanes.Explore(s, explore.Search{}).Count
+		if !all.Complete || float64(all.Runs) != all.Interleavings {
+			t.Errorf("without the table: got %v, want a history for each interleaving", all)
+		}
+		if all.Interleavings != cut.Interleavings || cut.Runs >= all.Runs {
+			t.Errorf("got %v, want as many interleavings and fewer runs than %v", cut, all)
+		}
 	})
 }

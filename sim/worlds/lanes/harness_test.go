@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim/internal/explore"
 	"github.com/goferry/goferry/sim/internal/harness"
 	"github.com/goferry/goferry/sim/internal/lanes"
@@ -44,12 +45,7 @@ func TestChooserMayPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, choose := range []explore.Func{last, second} {
 			for after := range 3 {
-				func() {
-					defer func() {
-						if got := recover(); got != "enough" {
-							t.Errorf("after %d choices: got panic %v, want that of the chooser", after, got)
-						}
-					}()
+				assert.Panics(t, "enough", func() {
 					left := after
 					lanes.Run(s, explore.Func(func(n int) int {
 						if left--; left < 0 {
@@ -57,7 +53,7 @@ func TestChooserMayPanic(t *testing.T) {
 						}
 						return choose(n)
 					}), nil)
-				}()
+				})
 			}
 		}
 	})
@@ -74,15 +70,7 @@ func TestScenarioMustMakeSense(t *testing.T) {
 		{"a caller with a capital", "Callers", func() { lanes.Callers("p k A") }},
 	}
 	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			defer func() {
-				if v, ok := recover().(string); !ok || !strings.HasPrefix(v, "lanes: "+test.field) {
-					t.Errorf("got panic %q, want one that names %s", v, test.field)
-				}
-			}()
-			test.make()
-		})
+		t.Run(test.name, func(t *testing.T) { assert.Panics(t, "lanes: "+test.field, test.make) })
 	}
 }
 

@@ -98,14 +98,3 @@ func TestExplore(t *testing.T) {
 		t.Errorf("never seen: %q", unseen)
 	}
 }
-
-// TestTheTableLosesNothing runs every history to its end, and counts as many.
-func TestTheTableLosesNothing(t *testing.T) {
-	t.Parallel()
-	s := logs.Scenario{Retries: 1, Faults: 1, Preemptions: 1,
-		Processes: []logs.Process{process("w1", "a"), process("w2", "b")}}
-	harness.SameCount(t, func(search explore.Search) explore.Count {
-		count, _ := logs.Explore(s, search, explore.Coverage{})
-		return count
-	})
-}
