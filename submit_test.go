@@ -194,16 +194,6 @@ func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
 	})
 }
 
-func BenchmarkSubmit(b *testing.B) {
-	d := bank()
-	d.Messages = nil
-	s := open(b, goferry.Memory(), d)
-	b.ReportAllocs()
-	for i := 0; b.Loop(); i++ {
-		submit(b, s, "alice", i, Deposit{0}, nil)
-	}
-}
-
 // L79.
 func TestDecideCannotChangeABigInt(t *testing.T) {
 	type account struct{ Cents *big.Int }
