@@ -12,17 +12,23 @@ import (
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
+	horizon "github.com/goferry/goferry/internal/service/retention"
 )
 
 // retentionLoad is a load whose database should stop growing.
 type retentionLoad struct {
-	name string
+	name   string
+	period time.Duration
 	// open opens services on db with [serve], and returns what their callers do.
 	open func(ctx context.Context, db *database, policy goferry.Retention, c suite.Config) (load.Request, error)
 }
 
 var retentionLoads = []retentionLoad{
-	{"busy keys", busyKeys},
+	{"busy keys", 2 * time.Second, busyKeys},
+	{"fixed keys with messages and a subscription", 5 * time.Second, paced(withMessages, false, false)},
+	{"fixed keys with a route", 5 * time.Second, paced(withRoute, false, false)},
+	{"short-lived keys", 5 * time.Second, paced(finishedAt(2), true, false)},
+	{"short-lived keys that are deleted", 5 * time.Second, paced(finishedAt(-1), true, true)},
 }
 
 func busyKeys(ctx context.Context, db *database, policy goferry.Retention, c suite.Config) (load.Request, error) {
@@ -33,7 +39,52 @@ func busyKeys(ctx context.Context, db *database, policy goferry.Retention, c sui
 	}, err
 }
 
-func sums(policy goferry.Retention) goferry.Definition[int, int, int] {
+type sumsDefinition = goferry.Definition[int, int, int]
+
+func withMessages(d *sumsDefinition) {
+	d.Views = append(d.Views, goferry.Subscription("nothing", func(context.Context, goferry.Entry[int]) error { return nil }))
+	d.Messages = func(key string, n int) []goferry.Message[int, int] {
+		return slices.Repeat([]goferry.Message[int, int]{{To: "to " + key}}, n)
+	}
+}
+
+func withRoute(d *sumsDefinition) {
+	d.Views = append(d.Views, goferry.Route("copy", "sums", func(e goferry.Entry[int]) []goferry.Send[int, int] {
+		return slices.Repeat([]goferry.Send[int, int]{{To: "to " + e.Key, IfAccepted: []int{0}}}, e.Events[0])
+	}))
+}
+
+func finishedAt(sum int) func(*sumsDefinition) {
+	return func(d *sumsDefinition) { d.Finished = func(n int) bool { return n == sum } }
+}
+
+// paced is a load in which each caller submits two commands to a key every second, so that its rate does
+// not depend on the machine. The margins of the horizon are shortened as if the period were 5.5 hours.
+func paced(change func(*sumsDefinition), shortLived, deleted bool) func(context.Context, *database, goferry.Retention, suite.Config) (load.Request, error) {
+	return func(ctx context.Context, db *database, policy goferry.Retention, c suite.Config) (load.Request, error) {
+		d := sums(policy)
+		change(&d)
+		s, err := serve(context.WithValue(ctx, horizon.HurryKey{}, 4000), db, d)
+		return func(ctx context.Context, caller, n int) (err error) {
+			next, key := time.After(time.Second), fmt.Sprint(caller, "-", n)
+			if !shortLived {
+				key = fmt.Sprint(caller, "-", n%8)
+			}
+			for i := 0; i < 2 && err == nil; i++ {
+				_, err = s.Submit(ctx, key, rand.Text(), 1)
+			}
+			if deleted && err == nil {
+				err = s.Delete(ctx, key)
+			}
+			if !c.Quick {
+				<-next
+			}
+			return err
+		}, err
+	}
+}
+
+func sums(policy goferry.Retention) sumsDefinition {
 	d := goferry.Define("sums", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
 	d.Retention = policy
 	return d
@@ -94,8 +145,8 @@ func measureRetention(ctx context.Context, t trial) (_ load.Sample, err error) {
 	defer func() { err = errors.Join(err, db.close()) }()
 	open, period := busyKeys, t.Period
 	if t.workload != retentionCost {
-		open = retentionLoads[slices.IndexFunc(retentionLoads, func(l retentionLoad) bool { return l.name == t.workload })].open
-		period = 2 * time.Second
+		l := retentionLoads[slices.IndexFunc(retentionLoads, func(l retentionLoad) bool { return l.name == t.workload })]
+		open, period = l.open, l.period
 	}
 	policy := policyOf(t.contender, period)
 	if t.Quick { // The policy is too long to expire much.
