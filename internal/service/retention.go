@@ -46,7 +46,7 @@ func (s *Service) openRetention(ctx context.Context, db DB) error {
 		return fmt.Errorf("Definition.Retention needs a durable.Expirer, which %T neither is nor wraps: %w", s.Engine, errors.ErrUnsupported)
 	}
 	s.retention = &retention.Worker{
-		Name: s.model.Name, Entries: policy.Entries, IDs: policy.IDs, Pace: pace.New(policy.Rate),
+		Name: s.model.Name, Entries: policy.Entries, IDs: policy.IDs, Pace: pace.New(policy.Rate), Rate: policy.Rate,
 		Data: retention.Logs{Engine: data, Store: s.Store}, Control: retention.Logs{Engine: own, Store: control.Store},
 		Retry: s.model.Retry, Logger: s.model.Logger, Secure: s.secureState,
 		DropPrevious: func(ctx context.Context, key string, before int64) error {

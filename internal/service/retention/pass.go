@@ -30,7 +30,8 @@ type step struct {
 // against the others.
 func (w *Worker) pass(ctx context.Context, c clock, p progress) error {
 	w.advanceHorizons(ctx, c, &p)
-	slots := fair.NewPool(4, 64, time.Second)
+	// A visit makes one call at a time, so a high rate needs many. Few leave the connections to commands.
+	slots := fair.NewPool(min(max(w.Rate/2500, 4), 32), 64, time.Second)
 	steps := make(chan step, 10_000) // So many visits can overtake one that hangs.
 	var following sync.WaitGroup
 	following.Go(func() { w.follow(ctx, steps) })

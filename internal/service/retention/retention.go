@@ -42,6 +42,7 @@ type Worker struct {
 	Name         string
 	Entries, IDs time.Duration
 	Pace         *pace.Pace
+	Rate         int // of Pace, or zero for its default
 	// Data has the logs of the service, and Control those of [Namespace].
 	Data, Control Logs
 	Clock         durable.Clock // nil if the database has none
