@@ -315,7 +315,9 @@ func (c *caller) mayBeUnknown() bool {
 		return c.cancelled
 	case errors.Is(c.err, ferry.ErrStillOut):
 		seen["still out"]++
-		return t.isStillOut() && !t.committed()
+		// Inputs that share an ID may have different results, so neither is answered early.
+		shared := slices.ContainsFunc(t.inputs, func(other *caller) bool { return other != c && other.ID == c.ID })
+		return t.isStillOut() && (shared || !t.committed())
 	}
 	return false
 }
