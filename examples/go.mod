@@ -5,9 +5,9 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261226163113-27bc331373f3
+	github.com/goferry/goferry v0.0.0-20261226183514-81b87e11fa15
 	github.com/goferry/goferry/backends/sheets v0.0.0
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15
 	github.com/sourcegraph/conc v0.3.0
 	google.golang.org/api v0.315.0
 )

@@ -4,8 +4,8 @@ module github.com/goferry/goferry/examples/fleet
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226163113-27bc331373f3
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 )

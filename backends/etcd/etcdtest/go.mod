@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261226163113-27bc331373f3
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261226152440-2e2cf80da6a9
+	github.com/goferry/goferry v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
