@@ -239,7 +239,7 @@ func TestMistakesAreNamed(t *testing.T) {
 		}
 	}
 	t.Run("decide always fails", func(t *testing.T) {
-		setFlag(t, "rapid.checks", "5")
+		setFlag(t, "rapid.checks", "100") // -short runs a fifth, and a history may crash before it decides anything.
 		wantText(t, reportOf(t, mistake("decide always fails").build(0)), `"s" never accepted`, `accepted 0, rejected 0, errors of decide [1-9]`)
 	})
 }
