@@ -159,7 +159,8 @@ func Orphans[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 		if err != nil {
 			return nil, nil, 0, err
 		}
-		_, ofService := log.Mark(envelope.MessagesView)
+		_, sends := log.Mark(envelope.MessagesView)
+		ofService := view.ofService || sends
 		for _, id := range ids {
 			if _, ok := log.Find(id); ok {
 				held = append(held, id)

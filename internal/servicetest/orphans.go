@@ -19,6 +19,7 @@ func init() { cases["orphans"] = orphans }
 func orphans(s scene) {
 	ctx, engine := s.Context(), service.OpenStorage(s.db, "counter").Engine
 	d := counter(goferry.Subscription("rows", func(context.Context, entry) error { return nil }))
+	d.Messages = nil // Its logs then lack the checkpoint by which other audits recognize a service.
 	counters := open(s, d)
 	for i := range 6 {
 		s.submit(counters, []string{"whole", "expired"}[i%2], "abc"[i/2:i/2+1], add{N: 1}, nil)
