@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry v0.0.0-20261226200340-6da118cca5b2
 	modernc.org/sqlite v1.62.0
 )
 
