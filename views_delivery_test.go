@@ -269,7 +269,7 @@ func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
 	}{
 		"small and recent": {0, time.Millisecond, 0},
 		"too large":        {1 << 20, time.Millisecond, 4},
-		"too old":          {0, 1200 * time.Millisecond, 2},
+		"small and old":    {0, time.Minute / 3, 0},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -297,6 +297,37 @@ func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+// L100. Each call of the store takes 50 ms, and 600 new keys arrive each second. For a while the handler
+// is too slow for that.
+func TestSubscriptionCatchesUpUnderLoad(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		const perSecond, latency = 600, 50 * time.Millisecond
+		var behind, takes atomic.Int64
+		f := faults.New(faults.Plan{Hook: func(faults.Event) { time.Sleep(latency) }})
+		s := open(t, goferry.WithFaults(db, f), bank(goferry.Subscription("mail", func(context.Context, Entry) error {
+			time.Sleep(time.Duration(takes.Load()))
+			behind.Add(-1)
+			return nil
+		})))
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		load := func(prefix string, seconds int) {
+			for i := range seconds * perSecond {
+				behind.Add(1)
+				callers.Go(func() { submit(t, s, fmt.Sprint(prefix, i), 1, Deposit{1}, nil) })
+				time.Sleep(time.Second / perSecond)
+			}
+		}
+		takes.Store(int64(400 * time.Millisecond))
+		load("during", 4)
+		if takes.Store(0); behind.Load() < 2*perSecond {
+			t.Fatalf("a backlog of %d entries is too small for this test", behind.Load())
+		}
+		load("after", 6)
+		atMost(t, "entries behind", behind.Load(), perSecond/4)
+	})
 }
 
 // L100. The key is removed and used again while its first entry waits for a busy subscription.

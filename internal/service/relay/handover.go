@@ -1,10 +1,6 @@
 package relay
 
-import (
-	"time"
-
-	"github.com/goferry/goferry/internal/envelope"
-)
+import "github.com/goferry/goferry/internal/envelope"
 
 // A relay keeps so many bytes of committed entries at most, and a sixteenth of that for one key.
 const maxHanded, maxHandedOfKey = 16 << 20, 1 << 20
@@ -22,18 +18,18 @@ type tail struct {
 	bytes int
 }
 
-// stale reports whether t is empty, or so old that another process may soon take its key over. The
-// age counts from before the commit, whose reply may have been late.
-func (t tail) stale() bool {
-	return len(t.rows) == 0 || time.Since(time.UnixMicro(t.rows[0].Entry.Time)) >= heartbeat
+// end returns the offset after t, or 0 if t is empty.
+func (t tail) end() int64 {
+	if len(t.rows) == 0 {
+		return 0
+	}
+	return t.rows[len(t.rows)-1].Pos + 1
 }
-
-func (t tail) end() int64 { return t.rows[len(t.rows)-1].Pos + 1 }
 
 // add extends the tail of key with rows, which are not empty, or replaces it after a gap.
 func (h *handover) add(key string, rows []envelope.Row) {
 	t := h.take(key)
-	if t.stale() || t.end() != rows[0].Pos {
+	if t.end() != rows[0].Pos {
 		t = tail{}
 	}
 	for _, row := range rows {
@@ -53,10 +49,11 @@ func (h *handover) take(key string) tail {
 	return t
 }
 
-// expire frees the tails of keys whose deliveries hang or fail.
-func (h *handover) expire() {
-	for key, t := range h.tails {
-		if t.stale() {
+// prune frees the tails that no delivery will use. Age is no reason: if waiting made deliveries more
+// expensive, a backlog could sustain itself.
+func (h *handover) prune(claims map[string]*claim) {
+	for key := range h.tails {
+		if c := claims[key]; c == nil || !c.mine || c.failed {
 			h.take(key)
 		}
 	}

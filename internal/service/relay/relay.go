@@ -73,6 +73,13 @@ type record struct {
 	handed []envelope.Row // the last entries, if they need not be read
 }
 
+// stale reports whether the record was not read, and is so old that another process may have taken its
+// key over. A write of the checkpoint then stands in for the read, also for the lease. The age counts from
+// before the commit, whose reply may have been late.
+func (r record) stale() bool {
+	return len(r.handed) > 0 && time.Since(time.UnixMicro(r.handed[0].Entry.Time)) >= heartbeat
+}
+
 // New returns the relay of view.
 func New(store envelope.Store, view envelope.View) *Relay {
 	r := &Relay{store: store, view: view, keys: map[string]*claim{}, handed: handover{tails: map[string]tail{}}}
@@ -133,7 +140,7 @@ func (r *Relay) recall(key string) (stored record) {
 	if stored.lease = NewLease(); c == nil {
 		return stored
 	}
-	if stored.known = c.fence; c.mine && !c.failed && !t.stale() && t.end() > c.written.Shown {
+	if stored.known = c.fence; c.mine && !c.failed && t.end() > c.written.Shown {
 		stored.Log, stored.handed = envelope.Log{Len: t.end(), Marks: []backends.Mark{c.written}}, t.rows
 	}
 	return stored
@@ -238,7 +245,7 @@ func (r *Relay) project(store envelope.Store, ctx context.Context, key string, s
 	// their IDs remove duplicates.
 	contested := (!c.mine || time.Since(c.since) >= heartbeat) && !envelope.Sends(r.view.Name)
 	d := &delivery{Store: store, relay: r, key: key, read: stored, lock: make(chan struct{}, 1), mark: mark}
-	err := d.run(ctx, contested)
+	err := d.run(ctx, contested || stored.stale())
 	switch {
 	case err != nil && !errors.Is(err, projected.ErrBehind):
 		r.update(key, func(c *claim) { c.failed = true })
@@ -255,7 +262,7 @@ func (r *Relay) project(store envelope.Store, ctx context.Context, key string, s
 func (r *Relay) pendingKeys(store envelope.Store, ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		r.mu.Lock()
-		r.handed.expire()
+		r.handed.prune(r.keys)
 		r.mu.Unlock()
 		began, listed := time.Now(), map[string]bool{}
 		for key, err := range r.view.PendingKeys(store, ctx) {
