@@ -55,7 +55,7 @@ func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, erro
 	for more := true; more; {
 		var err error
 		if more, err = schedule.Retry(ctx, rescans, c.round); err != nil {
-			return c.total, errorOf(err)
+			return c.total, errorAfter(err, c.wrote)
 		}
 	}
 	return c.total, nil

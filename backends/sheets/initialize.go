@@ -31,14 +31,15 @@ func (q *Queue) Initialize(ctx context.Context) error {
 			return err
 		}
 	}
+	wrote := new(bool)
 	for _, step := range []func(context.Context) error{q.layFirstFence, q.tidyRows} {
-		if err := q.turn(ctx, step); err != nil {
+		if err := q.turnOf(ctx, wrote, step); err != nil {
 			return err
 		}
 	}
 	for _, t := range q.config.Tables {
 		for done := false; !done; {
-			err := q.turn(ctx, func(ctx context.Context) (err error) {
+			err := q.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
 				done, err = q.setUp(ctx, t)
 				return err
 			})
@@ -48,7 +49,7 @@ func (q *Queue) Initialize(ctx context.Context) error {
 		}
 	}
 	var st *state
-	err := q.turn(ctx, func(ctx context.Context) (err error) {
+	err := q.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
 		st, err = q.storeSettings(ctx)
 		return err
 	})
@@ -56,7 +57,7 @@ func (q *Queue) Initialize(ctx context.Context) error {
 		return err
 	}
 	protector{queue: q, st: st}.run(ctx)
-	return cmp.Or(q.turn(ctx, q.testFence), ctx.Err())
+	return cmp.Or(q.turnOf(ctx, new(true), q.testFence), ctx.Err()) // The protector may have written.
 }
 
 // testFence checks that the service refuses a metadata ID in use, and records that. A test that is

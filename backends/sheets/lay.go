@@ -39,7 +39,10 @@ func (q *Queue) layFirstFence(ctx context.Context) error {
 		return err
 	}
 	remains.RemovedSequence = remains.Counter // Gaps below it are older than the fence, and no holes.
-	return q.lay(ctx, s, remains, meta, nil, requests)
+	if err = q.lay(ctx, s, remains, meta, nil, requests); err == nil {
+		q.wrote = true
+	}
+	return err
 }
 
 // RepairFence replaces a fence that was deleted, edited, rewound, or copied from another

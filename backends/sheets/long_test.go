@@ -124,17 +124,22 @@ func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 				e.Tab(queueTitle).Set(1+i, colUpdated, recent)
 			}
 		})
-		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+		deny, wrote := true, false // The first call fails when it reads the queue for its second commit.
+		w.failIf(sheetstest.Unauthenticated, func(c sheetstest.Call) bool {
 			if len(c.Body) > 1_800_000 {
 				t.Errorf("a request of %d bytes", len(c.Body))
 			}
-			return sheetstest.Fault{}
+			wrote = wrote || c.Write
+			return deny && wrote && !c.Write
 		})
 		w.server.ResetStats()
-		cleaned, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
+		first, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
+		assert.Equal(t, w.wantCode(err, sheets.CodeConfiguration).NotWritten(), false)
+		deny = false
+		rest, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
 		w.must(err)
-		if commits := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; cleaned.Removed != n/2 || commits != 2 {
-			t.Errorf("got %+v in %d commits, want %d removed in 2", cleaned, commits, n/2)
+		if commits := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; first.Removed+rest.Removed != n/2 || commits != 2 {
+			t.Errorf("got %+v and %+v in %d commits, want %d removed in 2", first, rest, commits, n/2)
 		}
 		assert.Equal(t, len(w.queueRows(0)), n/2)
 		status := w.status(q)

@@ -92,7 +92,7 @@ func (c *caller) appendToApply(ctx context.Context, _ string, read, next *state)
 func (c *caller) project(ctx context.Context, _ string, _ *state) (projected.Projection[string], error) {
 	c.leave()
 	p := c.newPass(ProcessOptions{}, unbounded)
-	if err := p.pass(ctx, nil); err != nil {
+	if err := p.pass(ctx, new(bool)); err != nil {
 		return nil, err
 	}
 	return p.progress.Waiting, nil

@@ -1,9 +1,12 @@
 package sheets_test
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -218,4 +221,64 @@ func TestL41RowsWrittenAboveANoteAreFound(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Whichever request of Initialize or Cleanup is denied first, the error says whether an earlier one wrote.
+func TestNotWrittenAfterAnEarlierCommit(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(world) func() error{
+		"Initialize": func(w world) func() error {
+			return func() error { return w.process().Initialize(w.Context()) }
+		},
+		"Cleanup": func(w world) func() error {
+			q := w.start()
+			w.enqueue(q, update("t1", "u1", "x", 1), insert("t2", "u2", "x"))
+			w.processAll(q)
+			time.Sleep(8 * 24 * time.Hour)
+			return func() error { _, err := q.Cleanup(w.Context(), sheets.CleanupOptions{}); return err }
+		},
+	} {
+		for allowed, denied := 0, true; denied; allowed++ {
+			one(t, func(w world) {
+				call, requests, wrote := prepare(w), 0, false
+				w.failIf(sheetstest.Unauthenticated, func(c sheetstest.Call) bool {
+					requests++
+					denied = requests > allowed
+					wrote = wrote || c.Write && !denied
+					return denied
+				})
+				if err := call(); err != nil && failure.IsNotWritten(err) == wrote {
+					t.Errorf("%s after %d requests: got %v, not written %v", name, allowed, err, wrote)
+				}
+			})
+		}
+	}
+}
+
+// The call has enqueued its transaction when it fails to get its next turn.
+func TestNotWrittenWithoutATurn(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		ctx, cancel := context.WithCancel(w.Context())
+		defer cancel()
+		var other sync.WaitGroup
+		defer other.Wait()
+		calls := 0
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			if c.Write && calls == 0 {
+				calls++
+				other.Go(func() { w.must(q.Initialize(w.Context())) }) // It takes the turn after the commit.
+				return sheetstest.Fault{Delay: time.Second}
+			} else if calls == 1 {
+				cancel()
+				return sheetstest.Fault{Delay: time.Second}
+			}
+			return sheetstest.Fault{}
+		})
+		receipts, err := q.EnqueueTasks(ctx, []sheets.Transaction{insert("t1", "u1", "x")}, sheets.EnqueueOptions{Process: true})
+		if e := w.wantCode(err, sheets.CodeConflict); len(receipts) != 1 || e.NotWritten() {
+			t.Errorf("got %d receipts and not written %v, want 1 and false", len(receipts), e.NotWritten())
+		}
+	})
 }

@@ -61,19 +61,19 @@ func patiently[T any](ctx context.Context, read func(context.Context) (T, error)
 // An operation of many commits takes a turn for each step, so that it keeps nobody waiting. The
 // error is an *Error.
 func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error {
-	return q.turnOf(ctx, nil, op)
+	return q.turnOf(ctx, new(bool), op)
 }
 
-// turnOf is turn for a call of several turns. wrote, unless it is nil, records whether one of them has
-// committed, so that the error of a later one does not say that nothing was written.
+// turnOf is turn for a call of several turns. wrote records whether one of them has committed, so
+// that the error of a later one does not say that nothing was written.
 func (q *Queue) turnOf(ctx context.Context, wrote *bool, op func(context.Context) error) error {
 	ctx, cancel := patient(ctx)
 	defer cancel()
 	if err := q.take(ctx); err != nil {
-		return err
+		return errorAfter(err, *wrote)
 	}
 	defer q.turns.Release(1)
-	q.wrote = wrote != nil && *wrote
+	q.wrote = *wrote
 	tries := 0
 	_, err := schedule.Retry(ctx, contested, func(ctx context.Context) (_ struct{}, err error) {
 		defer failure.Recover(&err) // In the user's HTTP client.
@@ -89,15 +89,17 @@ func (q *Queue) turnOf(ctx context.Context, wrote *bool, op func(context.Context
 		}
 		return struct{}{}, nil
 	})
-	if wrote != nil {
-		*wrote = q.wrote
-	}
-	if err != nil {
-		final := *errorOf(err)
-		final.wrote = q.wrote
-		return &final
+	if *wrote = q.wrote; err != nil {
+		return errorAfter(err, *wrote)
 	}
 	return nil
+}
+
+// errorAfter is errorOf for a call that may have committed something before err.
+func errorAfter(err error, wrote bool) *Error {
+	e := *errorOf(err)
+	e.wrote = wrote
+	return &e
 }
 
 // announce makes an empty commit, which is how other processes learn that this one needs a slot. It
