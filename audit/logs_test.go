@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -125,6 +126,21 @@ func TestLateIsNotWrong(t *testing.T) {
 		read, err := held.Read(t.Context(), "k")
 		must(errors.Join(err, held.Delete(t.Context(), "k", read)))
 		one(t, view.Verify, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 0 orphaned")
+	})
+}
+
+// L65: a view that Service has not made recognizes the log of a service by the checkpoint of its messages.
+func TestTrimmedKeysOfAServiceHaveNoOrphans(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store, held := newLogs(t, 2)
+		store.rows["k"]["forgotten"] = 1
+		_, err := held.Trim(t.Context(), "k", 1)
+		must(err)
+		view := audit.Orphans(store, audit.Entries(store, statement, logs.find), logs.list, logs.remove)
+		one(t, view.Verify, "1 keys with 1 entries: 0 late, 0 missing, 0 different, 1 orphaned; 1 trimmed entries not checked")
+		must(held.Register(t.Context(), envelope.MessagesView))
+		one(t, view.Verify, "1 keys with 1 entries: 0 late, 0 missing, 0 different, 0 orphaned; 1 trimmed entries not checked")
 	})
 }
 
