@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226200340-6da118cca5b2
+	github.com/goferry/goferry v0.0.0-20261226211554-80d768b3fe7d
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

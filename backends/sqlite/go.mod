@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226200340-6da118cca5b2
+	github.com/goferry/goferry v0.0.0-20261226211554-80d768b3fe7d
 	modernc.org/sqlite v1.62.0
 )
 
