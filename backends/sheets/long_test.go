@@ -117,35 +117,53 @@ func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 	one(t, func(w world) {
 		q := w.start()
 		const n = 12_000
-		w.history(n)
-		recent := time.Now().UTC().Format(time.RFC3339)
-		w.edit(func(e *sheetstest.Editor) {
-			for i := 0; i < n; i += 2 {
-				e.Tab(queueTitle).Set(1+i, colUpdated, recent)
-			}
-		})
-		deny, wrote := true, false // The first call fails when it reads the queue for its second commit.
-		w.failIf(sheetstest.Unauthenticated, func(c sheetstest.Call) bool {
+		w.halfExpiredHistory(n)
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
 			if len(c.Body) > 1_800_000 {
 				t.Errorf("a request of %d bytes", len(c.Body))
 			}
-			wrote = wrote || c.Write
-			return deny && wrote && !c.Write
+			return sheetstest.Fault{}
 		})
 		w.server.ResetStats()
-		first, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
-		assert.Equal(t, w.wantCode(err, sheets.CodeConfiguration).NotWritten(), false)
-		deny = false
-		rest, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
+		cleaned, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
 		w.must(err)
-		if commits := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; first.Removed+rest.Removed != n/2 || commits != 2 {
-			t.Errorf("got %+v and %+v in %d commits, want %d removed in 2", first, rest, commits, n/2)
+		if commits := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; cleaned.Removed != n/2 || commits != 2 {
+			t.Errorf("got %+v in %d commits, want %d removed in 2", cleaned, commits, n/2)
 		}
 		assert.Equal(t, len(w.queueRows(0)), n/2)
 		status := w.status(q)
 		if status.Holes != 0 || status.Done != n/2 {
 			t.Errorf("status: got %+v, want %d done and no holes", status, n/2)
 		}
+	})
+}
+
+// halfExpiredHistory is history with every second transaction recent, so that each expired row needs a
+// deletion of its own.
+func (w world) halfExpiredHistory(n int) {
+	w.history(n)
+	recent := time.Now().UTC().Format(time.RFC3339)
+	w.edit(func(e *sheetstest.Editor) {
+		for i := 0; i < n; i += 2 {
+			e.Tab(queueTitle).Set(1+i, colUpdated, recent)
+		}
+	})
+}
+
+// The cleanup fails when it reads the queue for its second commit.
+func TestAnInterruptedCleanupHasWritten(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	one(t, func(w world) {
+		q, wrote := w.start(), false
+		w.halfExpiredHistory(12_000)
+		w.failIf(sheetstest.Unauthenticated, func(c sheetstest.Call) bool {
+			wrote = wrote || c.Write
+			return wrote && !c.Write
+		})
+		cleaned, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
+		assert.Equal(t, w.wantCode(err, sheets.CodeConfiguration).NotWritten(), false)
+		assert.Equal(t, len(w.queueRows(0)), 12_000-cleaned.Removed)
 	})
 }
 
