@@ -36,7 +36,9 @@ func TestCostOfARequest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
-	const accounts, waves = 512, 4
+	// The warm-up fills the caches and spreads the seeded rows, whose full pages prevent HOT updates. The
+	// window is long enough to average out the splits of index pages, which depend on the random IDs.
+	const accounts, warmUp, waves = 512, 8, 16
 	ctx := t.Context()
 	check := func(err error) {
 		if t.Helper(); err != nil {
@@ -85,7 +87,9 @@ func TestCostOfARequest(t *testing.T) {
 	}{{noView, 2, 65, 650}, {service, 4, 105, 1000}, {subscribed, 8, 350, 2600}, {withMessages, 11, 350, 2900}} {
 		c, rows := r.named(tt.name), rowsOf(r.named(tt.name).data)
 		check(c.with(ctx, uniform, func(_ *client, p []process) error {
-			wave(p[0], 256, 0, accounts/2, tt.name == withMessages) // Fills the caches.
+			for range warmUp {
+				wave(p[0], 256, 0, accounts/2, tt.name == withMessages)
+			}
 			var before, after runtime.MemStats
 			_, from, err := r.written(ctx)
 			check(err)
@@ -99,7 +103,7 @@ func TestCostOfARequest(t *testing.T) {
 			within(tt.name, "WAL bytes", to-from, waves*accounts/2, tt.bytes)
 			return err
 		}))
-		within(tt.name, "rows", rowsOf(c.data)-rows, (waves+1)*accounts/2, tt.rows)
+		within(tt.name, "rows", rowsOf(c.data)-rows, (warmUp+waves)*accounts/2, tt.rows)
 	}
 
 	var sent statements
