@@ -318,8 +318,9 @@ func TestRoutedServicesCloseInEitherOrder(t *testing.T) {
 		s = open(t, db, dispatcher())
 		wantErr(t, w.Close(t.Context()), nil)
 		assign(t, s, "a", 3, 0, "w")
+		time.Sleep(100 * time.Millisecond)    // The delivery is postponed, because the destination may be about to open.
 		wantErr(t, s.Close(t.Context()), nil) // It waits for neither the timer nor the closed service.
-		equal(t, time.Since(start) < time.Second, true)
+		atMost(t, "virtual ms", time.Since(start).Milliseconds(), 500)
 		s, w = open(t, db, dispatcher()), open(t, db, workers(nil))
 		settle(t, s)
 		equal(t, results(t, w, "w"), "2 3")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -178,6 +179,17 @@ func TestShortRunsFinishWhatACrashLeft(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCloseFinishesALongBacklogOnASlowStore(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		var seen recorder
+		d := bank(goferry.Subscription("mail", seen.handle))
+		crashed(t, db, d, "a", slices.Repeat([]Command{Deposit{1}}, 100)...)
+		slowly := faults.Mix{Latency: faults.Latency{Min: 250 * time.Millisecond, Max: 250 * time.Millisecond}}
+		wantErr(t, open(t, goferry.WithFaults(db, faults.New(faults.Plan{Read: slowly})), d).Close(t.Context()), nil)
+		seen.want(t, "a", 100)
+	})
 }
 
 func TestCloseWaitsNeitherForOtherProcessesNorForBlockedKeys(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 const (
 	// maxAdopted bounds the pending keys that a closing process examines.
 	maxAdopted = 1024
-	// adoptedPoll is how often it reads one that it may not deliver yet.
+	// adoptedPoll is how often it visits one whose delivery is postponed.
 	adoptedPoll = 200 * time.Millisecond
 )
 
@@ -30,18 +30,16 @@ func (r *Relay) Adopt(ctx context.Context) {
 }
 
 // Busy reports whether this process has deliveries left that are not failing. It wakes the adopted
-// keys among them, so call it repeatedly.
+// keys among them that would otherwise wait for the next listing, so call it repeatedly.
 func (r *Relay) Busy() (busy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for key, c := range r.keys {
 		switch {
 		case c.failed:
-		case c.mine:
-			busy = true
-		case c.adopted && (!c.taken || time.Since(c.since) >= takeover):
-			if busy = true; time.Since(c.nudged) >= adoptedPoll {
-				c.nudged, c.urgent = time.Now(), true
+		case c.mine || c.adopted && (!c.taken || time.Since(c.since) >= takeover):
+			if busy = true; c.adopted && !c.resumed && time.Since(c.nudged) >= adoptedPoll {
+				c.nudged, c.urgent, c.resumed = time.Now(), true, true
 				r.Sweeper.Wake(key)
 			}
 		}

@@ -63,6 +63,7 @@ type claim struct {
 	urgent  bool      // The next visit may have been woken by that.
 	failed  bool      // The last delivery failed, so Close does not wait for the key.
 	adopted bool      // Close waits until the key is delivered or taken.
+	resumed bool      // Close has woken the key, and no visit has postponed it since.
 }
 
 // record is a log as a visit has read it.
@@ -235,7 +236,9 @@ func (r *Relay) project(store envelope.Store, ctx context.Context, key string, s
 		return r.view.Project(store, ctx, key, stored.Log)
 	}
 	c := r.observe(key, stored, mark)
+	postpone := func(c *claim) { c.resumed = false }
 	if !r.mayDeliver(ctx, key, mark, c) {
+		r.update(key, postpone)
 		return nil, projected.ErrBehind
 	}
 	if r.update(key, func(c *claim) { c.urgent = false }); c.urgent && !c.failed && c.backlog-mark.Shown > shortBacklog {
@@ -250,6 +253,7 @@ func (r *Relay) project(store envelope.Store, ctx context.Context, key string, s
 	case err != nil && !errors.Is(err, projected.ErrBehind):
 		r.update(key, func(c *claim) { c.failed = true })
 	case !d.mark.Behind || d.mark.Shown == mark.Shown:
+		r.update(key, postpone)
 	case d.mark.Shown < c.backlog || c.failed:
 		return nil, errMore
 	default:
