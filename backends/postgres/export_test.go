@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -173,6 +174,15 @@ func (d *DB) ShareMoves(n int) {
 	v.movingApart.Close()
 	v.moving = gatherOnce(n, (&sharing[*moveOp]{sharedView: v, class: share.Apart, write: v.moveAll}).run)
 	v.movingApart = v.moving
+}
+
+// BesideStuckKeys calls f while it holds what stuck keys of the view "kit" do: the turn of the view, and a slot
+// for keys that are set apart.
+func (d *DB) BesideStuckKeys(ctx context.Context, f func() error) error {
+	v, _ := d.sharedView(viewName{"test", "kit"})
+	v.lastLockFailure.Store(time.Now().Unix())
+	defer engine{DB: d, kind: "test view"}.TakeTurn(ctx, "kit", storetest.Patience, storetest.Patience)()
+	return d.slots.Run(ctx, share.Apart, 0, f)
 }
 
 // gatherOnce returns a group that runs its first n operations together, and later ones singly.

@@ -100,7 +100,8 @@ func (s *sharing[T]) runAll(ctx context.Context, batch []sharedOp[T], retry bool
 		culprit = 0
 	}
 	if culprit >= 0 {
-		if errs[culprit] = errRunAlone; !errors.Is(cause, errRunAlone) {
+		// A lock timeout outside the view may be the wait for its turn, which says nothing about this key.
+		if errs[culprit] = errRunAlone; !rowLock && !errors.Is(cause, errRunAlone) {
 			s.slots.Suspect(batch[culprit].row().in(s.name.view), 0)
 		}
 	}

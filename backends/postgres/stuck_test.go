@@ -169,6 +169,19 @@ func TestL84StuckKeys(t *testing.T) {
 	}
 }
 
+// L84: a commit times out while it waits for the turn of its view. It does not queue with the stuck keys for that.
+func TestL84WaitingForTheTurnSetsNoKeyApart(t *testing.T) {
+	t.Parallel()
+	s := newShownLogs(newDB(t, smallestDefault))
+	submit(t, s.pipelineOf(inBatch), 1, "first")
+	read := must(s.Read(t.Context(), "0"))
+	noError(t, s.db.BesideStuckKeys(t.Context(), func() error {
+		_, err := inBatch.Commit(s, t.Context(), "0", read, appended(read))
+		return err
+	}))
+	s.wantRows(t, 2)
+}
+
 // L84: a tenth of 1,000 rows are locked. One timeout and one query find them all.
 func TestLockedRowsLeaveTheirStatement(t *testing.T) {
 	t.Parallel()
