@@ -24,7 +24,7 @@ require (
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15 // indirect
 	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226183514-81b87e11fa15
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261226183514-81b87e11fa15 // indirect
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261227051056-591f25b76511 // indirect
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15 // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
