@@ -109,6 +109,10 @@ type engine struct {
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
 	e.run.mu.Lock()
 	defer e.run.mu.Unlock()
+	// Retention is not safe against a write that recreates a removed log after a long delay (L112).
+	if e.beforePause.Load() && fence == 0 && len(e.run.tape[address{e.service, key}]) > 0 {
+		return 0, nil, &backends.Error{Op: "commit", Key: key, Class: backends.ErrConflict}
+	}
 	fence, marks, err := e.Engine.CommitLog(ctx, key, fence, state, added)
 	by := e.run.build(e.service, e.setup)
 	for i := 0; err == nil && i < len(added); i++ {

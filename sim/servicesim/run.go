@@ -142,6 +142,8 @@ type process struct {
 	db       goferry.DB
 	services map[string]instance
 	killed   atomic.Bool
+
+	beforePause atomic.Bool // It was killed before a long pause, so its late writes are hours old.
 }
 
 // play runs a scenario and checks every law.
@@ -188,6 +190,9 @@ func (r *run) playUntilShift(s scenario) *scenario {
 			r.note(running[0].name, picture.Crash, "", "both processes restart "+how, by.Abs())
 			r.count(faultsRow, what)
 			r.stop(running...)
+			for _, p := range r.started {
+				p.beforePause.CompareAndSwap(false, by > 0)
+			}
 			r.now, r.behind, r.skew = r.now.Add(max(by, 0)), max(-by, 0), max(r.skew, -by)
 			return &scenario{[2]setup{running[0].setup, running[1].setup}, s.steps[i+1:]}
 		}
