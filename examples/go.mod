@@ -5,7 +5,7 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261226235716-85544fdec69a
+	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
 	github.com/goferry/goferry/backends/sheets v0.0.0
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15
 	github.com/sourcegraph/conc v0.3.0

@@ -4,7 +4,7 @@ module github.com/goferry/goferry/examples/service
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261226235716-85544fdec69a
+	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261227051056-591f25b76511
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15
 	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226183514-81b87e11fa15

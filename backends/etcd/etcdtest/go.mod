@@ -13,7 +13,7 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261226235716-85544fdec69a
+	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0

@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261226235716-85544fdec69a
+	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
