@@ -71,9 +71,9 @@ func TestACorrectServicePasses(t *testing.T) {
 	Check(t, mistake("").build(0), mistake("").build(1))
 }
 
-// In this history, the write that creates a slot of timers arrives a day after the slot was removed.
+// In the first history, the write that creates a slot of timers arrives a day after the slot was removed.
 func TestHistoriesRespectTheLimitOfRetention(t *testing.T) {
-	setFlag(t, "rapid.checks", "1")
+	setFlag(t, "rapid.checks", "5") // With -short, rapid runs a fifth of them.
 	setFlag(t, "rapid.seed", "10060909721025595065")
 	Check(t, mistake("").build(0), mistake("").build(1))
 }
