@@ -34,7 +34,7 @@ func (d Definition[S, C, E]) introspect() (any, error) {
 		return nil, err
 	}
 	return introspect.Definition[Definition[S, C, E], Entry[E], S, C, E]{
-		Name: d.name, Routes: m.Routes(), Decide: d.decide, Evolve: d.evolve,
+		Name: d.name, Routes: m.Routes(), Views: m.Checkpoints(), Decide: d.decide, Evolve: d.evolve,
 		EncodeCommand: func(command C) (envelope.Value, error) { return m.Commands.Encode(command) },
 		EncodeEvent:   func(event E) (envelope.Value, error) { return m.Events.Encode(event) },
 		DecodeCommand: func(stored envelope.Value) (C, error) { return typed[C](m.Commands.Decode(stored)) },

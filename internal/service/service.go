@@ -214,6 +214,9 @@ func OwnerOf(ctx context.Context) any {
 	return w.owner
 }
 
+// WithOwner returns a context for which [OwnerOf] returns owner, so that a test can call a view's function itself.
+func WithOwner(ctx context.Context, owner any) context.Context { return worker{owner: owner}.in(ctx) }
+
 // callingView returns the kind of the view of s that has ctx, or zero.
 func (s *Service) callingView(ctx context.Context) ViewKind {
 	if w, _ := ctx.Value(workerKey{}).(worker); w.service == s {

@@ -184,6 +184,22 @@ func joinViews(views []envelope.View) envelope.View {
 	return projected.Views(views...)
 }
 
+// checkpoint returns the name under which the progress of v is stored.
+func (v View) checkpoint() string {
+	if v.Kind == Routed {
+		return envelope.RoutePrefix + v.Name
+	}
+	return v.Name
+}
+
+// Checkpoints returns the names under which the progress of the views is stored.
+func (m *Model) Checkpoints() (names []string) {
+	for _, view := range m.Views {
+		names = append(names, view.checkpoint())
+	}
+	return names
+}
+
 // ViewOf returns the named view for package audit, which cannot check routes.
 func (m *Model) ViewOf(name string) (envelope.View, error) {
 	for _, view := range m.Views {

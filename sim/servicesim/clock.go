@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// origin is when every history begins. A bubble starts an hour earlier, which leaves room for slow clocks.
-var origin = time.Date(2000, 1, 1, 1, 0, 0, 0, time.UTC)
+// origin is when every history begins. It is after any real date that a definition may pass to Since.
+var origin = time.Date(2100, 1, 1, 1, 0, 0, 0, time.UTC)
 
 // shifts are pauses and, if negative, how far the clocks are behind. Retention allows for half an hour.
 var shifts = []time.Duration{25 * time.Hour, -2 * time.Second, -20 * time.Minute, 90 * time.Minute, -2 * time.Second, 32 * 24 * time.Hour}

@@ -18,38 +18,6 @@ import (
 	"github.com/goferry/goferry/sim/internal/picture"
 )
 
-type address struct{ service, key string }
-
-func (a address) String() string { return a.service + "/" + a.key }
-
-// record is an entry as it was committed, and a line of a recording.
-type record struct {
-	Key, ID string
-	Offset  int64
-	Entry   *envelope.Entry
-	Head    *envelope.Head `json:",omitempty"` // of the last entry of a commit
-
-	by Service // the build that committed it
-}
-
-func (r record) row() envelope.Row { return envelope.Row{Pos: r.Offset, ID: r.ID, Entry: r.Entry} }
-func (r record) result() string    { return show(r.Entry.Events...) + r.Entry.Rejection }
-
-func (r record) String() string {
-	if r.Entry.From != "" {
-		r.ID = "from " + r.Entry.From
-	}
-	return fmt.Sprintf("%s #%d %s %s -> %s", r.Key, r.Offset, r.ID, show(r.Entry.Command), r.result())
-}
-
-func show(values ...envelope.Value) string {
-	var texts []string
-	for _, v := range values {
-		texts = append(texts, v.Type+string(v.Data))
-	}
-	return strings.Join(texts, ", ")
-}
-
 // build returns the build of a service that a process with this setup runs, or nil.
 func (r *run) build(service string, s setup) Service {
 	for _, builds := range r.services {
@@ -60,32 +28,11 @@ func (r *run) build(service string, s setup) Service {
 	return nil
 }
 
-func (r *run) log(a address) []record {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.tape[a]
-}
-
-// logs returns those of a service in the order of their keys.
-func (r *run) logs(service string) (logs [][]record) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for a, log := range r.tape {
-		if a.service == service {
-			logs = append(logs, log)
-		}
-	}
-	slices.SortFunc(logs, func(a, b []record) int { return strings.Compare(a[0].Key, b[0].Key) })
-	return logs
-}
-
-// advance notes that a probe has the entries of a before next, and returns the previous such offset.
-func (r *run) advance(probe string, a address, next int64) int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	previous := r.probed[probe+a.String()]
-	r.probed[probe+a.String()] = max(previous, next)
-	return previous
+// marks returns the checkpoints of a, as an operator would look them up.
+func (r *run) marks(a address) []backends.Mark {
+	shared, _ := r.engines.LoadOrStore(a.service, memengine.New())
+	log, _ := shared.(memengine.Engine).ReadMarks(context.Background(), a.key)
+	return log.Marks
 }
 
 // database is the store of a run as one process sees it.
@@ -113,10 +60,12 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 	if e.beforePause.Load() && fence == 0 && len(e.run.tape[address{e.service, key}]) > 0 {
 		return 0, nil, &backends.Error{Op: "commit", Key: key, Class: backends.ErrConflict}
 	}
+	added = e.asOldTimers(added)
 	fence, marks, err := e.Engine.CommitLog(ctx, key, fence, state, added)
 	by := e.run.build(e.service, e.setup)
 	for i := 0; err == nil && i < len(added); i++ {
 		a, r := address{e.service, key}, record{Key: key, ID: added[i].ID, Offset: added[i].Pos, Entry: parse[envelope.Entry](added[i].Body), by: by}
+		r.index, r.committed = int64(len(e.run.tape[a])), time.Now()
 		step := picture.Step{Lane: e.name, Kind: picture.Write, Does: fmt.Sprintf("commit %s/%v", e.service, r)}
 		if i == len(added)-1 {
 			r.Head = parse[envelope.Head](state)
@@ -130,6 +79,32 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 		}
 	}
 	return fence, marks, err
+}
+
+// asOldTimers returns the entries of a slot as release c356395 stores them, without the sending entry,
+// if the process imitates that release. e.run.mu is held.
+func (e engine) asOldTimers(added []durable.StoredEntry) []durable.StoredEntry {
+	if !e.run.hostile || !e.oldTimers || !strings.HasPrefix(added[0].ID, envelope.TimerPrefix) || e.run.build(e.service, e.setup) != nil {
+		return added
+	}
+
+	added = slices.Clone(added)
+	for i, stored := range added {
+		entry := parse[envelope.Entry](stored.Body)
+		timer := parse[envelope.Timer]([]byte(entry.Command.Data))
+		timer.Cause = envelope.Cause{}
+		entry.Command.Data = encode(timer)
+		added[i].Body = []byte(encode(entry))
+		e.run.causeless[timer.ID] = true
+	}
+	return added
+}
+
+// lacksCause reports whether id is that of the reply to a timer from asOldTimers.
+func (r *run) lacksCause(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.causeless[strings.TrimSuffix(id, envelope.ReplySuffix)]
 }
 
 func (e engine) TrimLog(ctx context.Context, key string, before int64) (int64, string, error) {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -14,8 +15,6 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service/introspect"
 	"github.com/goferry/goferry/internal/service/route"
-	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/sim/internal/picture"
 )
 
 // Kit is a definition under test, with state S, commands C and events E. Create one with [For].
@@ -51,16 +50,21 @@ func For[S, C, E any](definition goferry.Definition[S, C, E], commands *rapid.Ge
 // Outcome is what a history has committed. Read it with [Kit.States] and [Kit.Entries].
 type Outcome struct{ run *run }
 
-// States returns the final state of each key that has entries. It panics if the kit cannot read them.
+// States returns the final state of each key that has had entries. For a key that retention has removed,
+// it is the last state before that. It panics if the kit cannot read the entries.
 func (k *Kit[S, C, E]) States(o Outcome) map[string]S {
 	states := map[string]S{}
 	for _, r := range slices.Concat(o.run.logs(k.name())...) {
+		if r.Offset == 0 {
+			delete(states, r.Key)
+		}
 		states[r.Key] = must(k.apply(states[r.Key], r))
 	}
 	return states
 }
 
-// Entries returns all entries, including trimmed ones, by key and offset. It panics like [Kit.States].
+// Entries returns all entries, including trimmed ones, by key and in the order of their commits. Offsets
+// start again at 0 if a key was removed and used again. It panics like [Kit.States].
 func (k *Kit[S, C, E]) Entries(o Outcome) (entries []goferry.Entry[E]) {
 	for _, r := range slices.Concat(o.run.logs(k.name())...) {
 		entries = append(entries, must(k.inside.DecodeEntry(r.Key, r.row())))
@@ -74,6 +78,9 @@ type Service interface {
 	version() int
 	migrates() bool
 	routes() []route.Route
+	views() []string
+	retention() goferry.Retention
+	finishes(life []record) bool
 	nextVersion() Service
 	requests() *rapid.Generator[request]
 	addModel(*run)
@@ -86,6 +93,9 @@ func (k *Kit[S, C, E]) name() string          { return k.inside.Name }
 func (k *Kit[S, C, E]) version() int          { return k.definition.Version }
 func (k *Kit[S, C, E]) routes() []route.Route { return k.inside.Routes }
 func (k *Kit[S, C, E]) migrates() bool        { return k.definition.Migrate != nil }
+func (k *Kit[S, C, E]) views() []string       { return k.inside.Views }
+
+func (k *Kit[S, C, E]) retention() goferry.Retention { return k.definition.Retention }
 
 func (k *Kit[S, C, E]) nextVersion() Service {
 	next := *k
@@ -107,9 +117,14 @@ func (k *Kit[S, C, E]) requests() *rapid.Generator[request] {
 
 // instance is a kit in one process. submit and read return an error if they got no answer.
 type instance interface {
-	submit(context.Context, request) error
+	submit(context.Context, request, method) error
 	read(context.Context, address) error
 	shorten(ctx context.Context, a address, erase bool)
+	inspect(ctx context.Context, a address, n int)
+	operate(context.Context, address)
+	health(ctx context.Context, maxLag time.Duration) error
+	dropUnused(ctx context.Context, builds []Service) error
+	shutDown()
 	WaitIdle(context.Context) error
 	Close(context.Context) error
 }
@@ -127,7 +142,7 @@ const awaitedProbe, backgroundProbe = "probe-awaited", "probe-background"
 func (k *Kit[S, C, E]) open(r *run, p *process) (_ instance, err error) {
 	o := &opened[S, C, E]{Kit: k, run: r, who: p.name}
 	d := k.inside.WithDecide(o.decide)
-	d.Version, d.Migrate, d.Logger = k.version(), k.definition.Migrate, slog.New(slog.DiscardHandler)
+	d.Version, d.Migrate, d.Logger = k.version(), k.definition.Migrate, slog.New(backgroundErrors{r})
 	d.Views = append(slices.Clip(d.Views),
 		goferry.AwaitedView(awaitedProbe, func(_ context.Context, entries []goferry.Entry[E]) error { return o.probe(awaitedProbe, entries...) }),
 		goferry.Subscription(backgroundProbe, func(_ context.Context, entry goferry.Entry[E]) error { return o.probe(backgroundProbe, entry) }))
@@ -171,69 +186,63 @@ func (k *Kit[S, C, E]) showResult(events []E, err error) string {
 	return show(values...)
 }
 
-// committed reports whether entry is what the tape has at its offset.
-func (o *opened[S, C, E]) committed(entry goferry.Entry[E]) bool {
-	log := o.run.log(address{o.name(), entry.Key})
-	if entry.Offset >= int64(len(log)) {
-		return false
+// indexOf returns the index of entry in the tape of its key, if it was committed.
+func (o *opened[S, C, E]) indexOf(entry goferry.Entry[E]) (index int64, committed bool) {
+	for _, rec := range o.run.log(address{o.name(), entry.Key}) {
+		if rec.Offset != entry.Offset {
+			continue
+		}
+		if want, err := o.inside.DecodeEntry(entry.Key, rec.row()); err == nil && reflect.DeepEqual(entry, want) {
+			return rec.index, true
+		}
 	}
-	want, err := o.inside.DecodeEntry(entry.Key, log[entry.Offset].row())
-	return err == nil && reflect.DeepEqual(entry, want)
+	return 0, false
 }
 
 func (o *opened[S, C, E]) probe(view string, entries ...goferry.Entry[E]) error {
 	stagger(view)
 	for _, e := range entries {
-		if next := o.run.advance(view, address{o.name(), e.Key}, e.Offset+1); e.Offset > next || !o.committed(e) {
-			o.run.fail(delivered, "%s expected at most offset %d, and got %+v", view, next, e)
+		index, committed := o.indexOf(e)
+		next := o.run.advance(view, address{o.name(), e.Key}, index+1)
+		if index > next || !committed {
+			o.run.fail(delivered, "%s has got %d entries of the key, and then %+v", view, next, e)
 		}
 	}
 	return nil
 }
 
-func (o *opened[S, C, E]) submit(ctx context.Context, r request) error {
-	command, err := o.inside.DecodeCommand(r.command)
-	if err != nil {
-		return nil // Only another build has this command.
-	}
-	result, err := o.Submit(ctx, r.key, r.id, command)
-	_, rejected := errors.AsType[goferry.Rejection](err)
-	switch _, own := errors.AsType[decideError](err); {
-	case own && !rejected:
-		o.run.count(o.name(), "errors of decide")
-	case errors.Is(err, goferry.ErrTrimmed):
-	case err != nil && !rejected:
-		o.run.note(o.who, picture.Trouble, err.Error(), "%v %s fails", r.address, r.id)
-		return err
-	case result.ID != r.id || !o.committed(result.Entry):
-		o.run.fail(oneAnswer, "%s was answered with %+v, which is not its entry in the log", r.id, result.Entry)
-	case result.Status == projected.Projected && o.run.advance(awaitedProbe, r.address, 0) <= result.Offset:
-		o.run.fail(delivered, "%s was reported as projected before the awaited view had it", r.id)
-	}
-	return nil
-}
-
-// shorten trims or deletes a key. A view or a fault may prevent that.
-func (o *opened[S, C, E]) shorten(ctx context.Context, a address, erase bool) {
-	if erase && o.Kit.Delete {
-		_ = o.Service.Delete(ctx, a.key)
-	} else if first, _ := o.Trim(ctx, a.key, goferry.End); first > 0 {
-		o.run.note(o.who, picture.Write, "", "trim %v before #%d", a, first)
-		o.run.count(o.name(), "trims")
-	}
-}
-
+// read checks that State returns what the key held at some time during the call.
 func (o *opened[S, C, E]) read(ctx context.Context, a address) error {
-	before := len(o.run.log(a))
+	o.called("State")
+	before := int64(len(o.run.log(a)))
 	state, next, err := o.State(ctx, a.key)
 	if err != nil {
 		return err
 	}
-	log, got := o.run.log(a), fmt.Sprintf("%s read %v as %s after %d entries", o.who, a, encode(state), next)
-	if next < int64(before) || next > int64(len(log)) {
-		o.run.fail(fresh, "%s, but it had %d", got, before)
-	} else if states, err := o.states(log[:next]); err == nil && states[next] != encode(state) {
-		o.run.fail(folded, "%s, but their events give %s", got, states[next])
+
+	log := o.run.log(a)
+	got := fmt.Sprintf("%s read %v as %s after %d entries", o.who, a, encode(state), next)
+	var want envelope.JSON
+	for length := before; length <= int64(len(log)); length++ {
+		var life []record
+		if next > 0 && length > 0 {
+			life = lifeUpTo(log, length-1)
+		}
+		if int64(len(life)) != next || next == 0 && !o.run.absentAt(a, length) {
+			continue
+		}
+
+		states, err := o.states(life)
+		if err != nil || states[next] == encode(state) {
+			return nil
+		}
+		want = states[next]
+	}
+
+	if want == "" {
+		o.run.fail(fresh, "%s, but it has had %d", got, before)
+	} else {
+		o.run.fail(folded, "%s, but their events give %s", got, want)
 	}
 	return nil
 }

@@ -1,15 +1,12 @@
 package servicesim
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
@@ -40,11 +37,16 @@ var (
 	fresh         = law{8, "a read includes every earlier commit", ours}
 	exactlyOnce   = law{8, "a message or timer is applied exactly once, in order", "The rule of a route must be pure. If it is, please report this history to goferry."}
 	delivered     = law{8, "a view gets every entry, in order", ours}
-	idempotent    = law{9, "a view equals its log", "The view is probably not idempotent. Entries are delivered at least once, and a duplicate may follow later entries: store each key's next offset with the view's data, even after a deletion, and skip entries below it."}
+	held          = law{8, "a delivery that is sent in time finds its key", ours}
+	onlyFinished  = law{7, "only finished keys are removed", "Finished must be pure. If it is, please report this history to goferry."}
+	erased        = law{8, "Delete reaches the views", ours}
+	reported      = law{8, "Health reports work that is stuck", ours}
+	idempotent    = law{9, "a view equals its log", "The view is probably not idempotent. Entries are delivered at least once, and a duplicate may follow later entries: store each key's next offset with the view's data, even after a deletion, and skip entries below it. With Finished, offsets can start again at 0: skip by Entry.UID instead."}
 	told          = law{9, "a view tells entries apart", "The view probably skips entries by their ID or Time. Different keys use the same IDs, and entries can share a time. Use Entry.UID, or Key and Offset."}
 	expected      = law{9, "a view has the expected contents", "The view probably omits something: an event after the first of an entry, an entry that has From or Deleted set, or one whose Time is before its predecessor's."}
 	invariant     = law{9, "the invariant holds", "Look at what decide accepted in this history. Commands of different keys are not atomic, a message may arrive after later commands, and the clock may jump ahead or go back."}
 	compensated   = law{9, invariant.name, "A compensation is probably missing. Set IfRejected to the events that undo the sender's part."}
+	replied       = law{9, invariant.name, "Finished must be false while a key waits for the reply to a timer, because a removed key gets no reply."}
 )
 
 type violation struct {
@@ -60,8 +62,21 @@ func (r *run) fail(l law, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.broken == nil || l.rank < r.broken.rank {
-		r.broken = &violation{l, fmt.Sprintf(format, args...)}
+		r.broken = &violation{l, fmt.Sprintf(format, args...) + r.explainPanic(l, args)}
 	}
+}
+
+// explainPanic returns where the error among args has panicked or, if work is stuck, the background work.
+func (r *run) explainPanic(l law, args []any) string {
+	for _, arg := range args {
+		if err, ok := arg.(error); ok && placeOfPanic(err) != "" {
+			return ", at " + placeOfPanic(err)
+		}
+	}
+	if place := r.lastPanic.Load(); place != nil && l == idle {
+		return "; background work has panicked at " + *place
+	}
+	return ""
 }
 
 // judge checks the finished logs.
@@ -70,6 +85,7 @@ func (r *run) judge(t *testing.T) {
 		for i, k := range builds {
 			inBubble(t, time.Time{}, func() { k.checkStates(r, i == len(builds)-1) })
 		}
+		r.checkRemovals(builds)
 		inBubble(t, r.now, func() { builds[len(builds)-1].checkOutcome(r) })
 	}
 	if r.broken != nil && !r.thorough { // Nondeterminism may be the cause.
@@ -200,17 +216,17 @@ func (k *Kit[S, C, E]) checkJSON(r *run, log []record) {
 
 // checkOutcome follows checkStates of every build.
 func (k *Kit[S, C, E]) checkOutcome(r *run) {
-	used, window := map[[2]string]int64{}, k.definition.Retention.IDs.Microseconds()
+	used, window := map[[2]string]int64{}, r.windowOf(k.name()).Microseconds()
 	for _, rec := range slices.Concat(r.logs(k.name())...) {
 		id := [2]string{rec.Key, rec.ID}
 		if at, ok := used[id]; ok && (window == 0 || rec.Entry.Time-at < window-2*r.skew.Microseconds()) { // Slow clocks may date both.
 			r.fail(oneAnswer, "%v repeats an ID that was not yet to be forgotten", rec)
 		}
 		used[id] = rec.Entry.Time
-		if _, ok := r.explained.Load(rec.Entry); !ok && rec.Entry.Command.Data != "" {
+		if _, ok := r.explained.Load(rec.Entry); !ok && rec.Entry.Command.Data != "" && rec.Entry.Rejection != string(operatorsReason) {
 			r.fail(serial, "%v was not decided on the state of the entries before it", rec)
 		}
-		if a := (address{k.name(), rec.Key}); min(r.advance(awaitedProbe, a, 0), r.advance(backgroundProbe, a, 0)) <= rec.Offset {
+		if a := (address{k.name(), rec.Key}); min(r.advance(awaitedProbe, a, 0), r.advance(backgroundProbe, a, 0)) <= rec.index {
 			r.fail(delivered, "a view never got %v", rec)
 		}
 	}
@@ -218,84 +234,12 @@ func (k *Kit[S, C, E]) checkOutcome(r *run) {
 		k.checkView(r)
 	}
 	if r.broken == nil && k.Invariant != nil {
-		if err := k.Invariant(Outcome{r}); err != nil && r.uncompensated != "" {
+		if err := k.Invariant(Outcome{r}); err != nil && r.unanswered != "" {
+			r.fail(replied, "%v; %s", err, r.unanswered)
+		} else if err != nil && r.uncompensated != "" {
 			r.fail(compensated, "%v; nothing compensates for %s", err, r.uncompensated)
 		} else if err != nil {
 			r.fail(invariant, "%v", err)
 		}
 	}
-}
-
-// checkDeliveries pairs each message, routed command, timer and reply with the entry that applied it.
-// It returns when the last of the timers that are still waiting is due.
-func (r *run) checkDeliveries(idleAt time.Time) (due time.Time) {
-	applied, latest := map[*envelope.Entry]bool{}, map[string]int64{}
-	// expect returns the entry of to with this ID. Those with the same order must follow one another.
-	expect := func(cause record, to address, id, order, content string, at time.Time) *envelope.Entry {
-		deleted := false // A deleted key, and no other, must reject it without keeping its content.
-		for _, rec := range r.log(to) {
-			e := rec.Entry
-			erased := strings.HasSuffix(id, envelope.ReplySuffix) && rec.Offset > cause.Offset // A reply stays void after reuse.
-			deleted = envelope.IsTombstone(rec.ID) || deleted && (erased || e.From != "" || len(e.Events) == 0)
-			matches := deleted && rec.result() == string(goferry.ErrDeleted) || !deleted && strings.HasSuffix(cmp.Or(show(e.Command), rec.result()), content)
-			if strings.TrimSuffix(rec.ID, envelope.RejectedSuffix) == id && matches && !applied[e] && rec.Offset >= latest[order] && !time.UnixMicro(e.Time).Before(at.Truncate(time.Microsecond)) {
-				applied[e], latest[order] = true, rec.Offset
-				return e
-			}
-		}
-		if !at.After(idleAt.Add(-time.Second)) { // Due times are rounded up.
-			r.fail(exactlyOnce, "%v did not get %s from %v, or got it early or out of order", to, content, cause)
-		} else if at.After(due) {
-			due = at
-		}
-		return nil
-	}
-	var all []record
-	for _, builds := range r.services {
-		service := builds[0].name()
-		for _, rec := range slices.Concat(r.logs(service)...) {
-			all = append(all, rec)
-			from := address{service, rec.Key}
-			for n, m := range rec.Entry.Messages {
-				to, command, undo := address{service, m.To}, show(m.Command), show(m.Compensation...)
-				switch e := expect(rec, to, envelope.MessageID(rec.Key, rec.row(), n), fmt.Sprint(from, to), cmp.Or(command, undo), time.Time{}); {
-				case e == nil || e.Rejection == "" || command == "":
-				case undo == "":
-					r.uncompensated = fmt.Sprintf("%s, which %v rejected", command, to)
-				case len(e.Messages) != 1 || show(e.Messages[0].Compensation...) != undo:
-					r.fail(exactlyOnce, "%v did not return the compensation for %v", to, rec)
-				}
-			}
-			for _, route := range builds[len(builds)-1].routes() {
-				for _, own := range rec.by.routes() {
-					if own.Name == route.Name { // The build that commits an entry decides what it sends.
-						route = own
-					}
-				}
-				sends, _ := route.Rule(rec.Key, rec.row()) // An error has kept the service from becoming idle.
-				for n, s := range sends {
-					to, id := address{route.Service, s.To}, envelope.RoutedID(service, route.Name, rec.Key, rec.row(), n, !s.At.IsZero())
-					order, reply := fmt.Sprint(route.Name, from, to), s.IfAccepted
-					if !s.At.IsZero() {
-						order = id
-					}
-					e := expect(rec, to, id, order, string(encode(s.Command)), s.At)
-					if e != nil && e.Rejection != "" {
-						if reply = s.IfRejected; len(reply) == 0 && s.At.IsZero() {
-							r.uncompensated = fmt.Sprintf("%s, which %v rejected", encode(s.Command), to)
-						}
-					}
-					if e != nil && len(reply) > 0 {
-						expect(rec, from, id+envelope.ReplySuffix, "reply "+order, show(reply...), time.Time{})
-					}
-				}
-			}
-		}
-	}
-	for _, rec := range all {
-		if rec.Entry.From != "" && !applied[rec.Entry] {
-			r.fail(exactlyOnce, "%v was not sent, is early, or is a duplicate", rec)
-		}
-	}
-	return due
 }

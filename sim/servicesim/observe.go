@@ -57,10 +57,10 @@ func (r *run) spins(e faults.Event) bool {
 	return r.spun > 0
 }
 
-// tally counts what histories have reached, by row and column. A row is a service or faultsRow.
+// tally counts what histories have reached, by row and column. A row is a service or one of these.
 type tally map[[2]string]int
 
-const faultsRow = "(faults)"
+const faultsRow, methodsRow = "(faults)", "(methods)"
 
 func (r *run) count(row, column string) {
 	r.mu.Lock()
@@ -89,8 +89,8 @@ func (t tally) text(services [][]Service) (text string) {
 		text += fmt.Sprintf("\n%s: %s", row, strings.Join(columns, ", "))
 	}
 	for _, builds := range services {
-		line(builds[0].name(), "accepted", "rejected", "errors of decide", "messages", "timers", "trims", "deletions")
+		line(builds[0].name(), "accepted", "rejected", "errors of decide", "messages", "timers", "trims", "deletions", "removals")
 	}
-	line(faultsRow, faults.ErrThrottled.Error(), faults.ErrLost.Error(), faults.ErrLate.Error(), faults.ErrCrashed.Error(), "hangs", "restarts", "pauses", "slow clocks")
+	line(faultsRow, faults.ErrThrottled.Error(), faults.ErrLost.Error(), faults.ErrLate.Error(), faults.ErrCrashed.Error(), "hangs", "restarts", "pauses", "slow clocks", "outages", "deployments", "rollbacks")
 	return text
 }

@@ -35,15 +35,20 @@ type setup struct {
 	build           int // Any index beyond the builds of a service means the last.
 	narrow          int // MaxBatch and MaxInFlight, unless it is 0
 	failTrims       bool
+	oldTimers       bool   // See engine.asOldTimers.
+	healthy         bool   // It meets no faults, so its services must open.
+	without         string // a service that it does not open
 	latency, lateBy time.Duration
 	plan            faults.Plan
 }
 
 const submit, retry, read, restart, trim, hang, shift = "submit", "retry", "read", "restart", "trim", "hang", "shift"
 
+const inspect, outage, deploy = "inspect", "outage", "deploy"
+
 type step struct {
 	action     string
-	process, n int     // n chooses the request of retry, whether trim deletes, what hangs for how long, and the shift.
+	process, n int     // n chooses the variant of the action, such as the request of retry or whether trim deletes.
 	request    request // Only submit uses its command.
 	setup      setup   // of restart
 	pause      time.Duration
@@ -66,13 +71,23 @@ func drawSetup(t *rapid.T) setup {
 	latency := oneOf[time.Duration](t, "latency", 0, 5, 5, 50) * time.Millisecond
 	p.Commit.CrashAfter = oneOf(t, "crash after", 0, 0, 0, 0, 1, 2, 5, 9)
 	lateBy := oneOf[time.Duration](t, "late by", 30, 3, 3000) * time.Millisecond
-	return setup{oneOf(t, "build", 0, 1, 0, 2, 3), oneOf(t, "narrow", 0, 0, 1, 2), oneOf(t, "fail trims", false, false, true), latency, lateBy, p}
+	return setup{
+		build: oneOf(t, "build", 0, 1, 0, 2, 3), narrow: oneOf(t, "narrow", 0, 0, 1, 2),
+		failTrims: oneOf(t, "fail trims", false, false, true), oldTimers: oneOf(t, "old timers", false, false, true),
+		latency: latency, lateBy: lateBy, plan: p,
+	}
 }
 
-func scenariosOf(requests *rapid.Generator[request]) *rapid.Generator[scenario] {
+func scenariosOf(w world) *rapid.Generator[scenario] {
+	requests := requestsOf(slices.Concat(w.services...))
+	actions := []string{submit, submit, submit, trim, retry, read, restart, submit, hang, shift, trim, inspect, submit, outage}
+	if w.stepwise {
+		actions = append(actions, deploy, deploy, deploy)
+	}
+
 	steps := rapid.Custom(func(t *rapid.T) step {
 		s := step{
-			action:  oneOf(t, "action", submit, submit, submit, trim, retry, read, restart, submit, hang, shift, trim),
+			action:  oneOf(t, "action", actions...),
 			process: oneOf(t, "process", 0, 1), n: rapid.IntRange(0, 11).Draw(t, "n"), request: requests.Draw(t, "request"),
 			pause: oneOf[time.Duration](t, "pause", 100, 0, 0, 2, 20, 4000) * time.Millisecond,
 		}
@@ -107,10 +122,23 @@ const patience = 2 * time.Minute
 // timerRounds bounds the waits for timers, which may set new ones forever.
 const timerRounds = 5
 
+// world is what a history runs.
+type world struct {
+	services [][]Service // the builds of each, oldest first
+	stepwise bool        // Builds are deployed by a rollout, instead of being mixed at will.
+
+	// hostile adds what a user's invariant need not survive: an operator rejects stuck messages and discards
+	// the stuck entries of the view discardable, a state may be too large, and timers may have an old format.
+	hostile     bool
+	discardable string
+}
+
 // run is one history.
 type run struct {
+	world
+	t             *testing.T
 	scenario      scenario
-	services      [][]Service
+	rollout       rollout
 	thorough      bool          // Spend time on finding nondeterminism.
 	now           time.Time     // the true time when the last bubble stopped its processes
 	behind, skew  time.Duration // how far the clock of this bubble is behind the true time, and the most so far
@@ -122,17 +150,21 @@ type run struct {
 	engines       sync.Map       // by service
 	commits       atomic.Int64
 	clients       sync.WaitGroup
-	uncompensated string // a rejected message without a compensation
+	uncompensated string                 // a rejected message without a compensation
+	unanswered    string                 // a reply that was dropped, because its key had been removed
+	lastPanic     atomic.Pointer[string] // the place of a panic in background work
 
-	mu      sync.Mutex
-	tape    map[address][]record // guarded by mu, like the fields below; trimming does not change it
-	probed  map[string]int64     // the next offset, by view and address
-	history []picture.Step
-	times   []time.Duration // of history
-	reached tally
-	calls   map[callsOf]int
-	spun    int // how much of history to print after a livelock; 0 if there is none
-	broken  *violation
+	mu        sync.Mutex
+	tape      map[address][]record // guarded by mu, like the fields below; trimming does not change it
+	removals  map[address][]removal
+	causeless map[string]bool  // the IDs of timers in the old format
+	probed    map[string]int64 // the next index, by view and address
+	history   []picture.Step
+	times     []time.Duration // of history
+	reached   tally
+	calls     map[callsOf]int
+	spun      int // how much of history to print after a livelock; 0 if there is none
+	broken    *violation
 }
 
 type process struct {
@@ -147,26 +179,43 @@ type process struct {
 }
 
 // play runs a scenario and checks every law.
-func play(t *testing.T, services [][]Service, s scenario, thorough bool) *run {
+func play(t *testing.T, w world, s scenario, thorough bool) *run {
 	r := &run{
-		scenario: s, services: services, thorough: thorough, now: origin, models: map[string]any{},
-		tape: map[address][]record{}, probed: map[string]int64{}, reached: tally{}, calls: map[callsOf]int{},
+		world: w, t: t, scenario: s, rollout: rollout{from: 0, to: 1}, thorough: thorough, now: origin, models: map[string]any{},
+		tape: map[address][]record{}, removals: map[address][]removal{}, causeless: map[string]bool{},
+		probed: map[string]int64{}, reached: tally{}, calls: map[callsOf]int{},
 	}
-	for _, k := range slices.Concat(services...) {
+	for _, k := range slices.Concat(w.services...) {
 		k.addModel(r) // Outside the bubbles, because they all use it.
 	}
-	inBubble(t, r.now, func() { r.stop(r.start("", newest)) }) // A view that is registered after a trim would miss entries.
-	for left := &s; left != nil; {
-		inBubble(t, r.now.Add(-r.behind), func() { left = r.playUntilShift(*left) })
+
+	first := newest // A view that is registered after a trim would miss entries.
+	if r.stepwise {
+		first = setup{healthy: true}
+	}
+	inBubble(t, r.now, func() { r.stop(r.start("", first)) })
+
+	for left := s; ; left.steps = left.steps[1:] {
+		inBubble(t, r.now.Add(-r.behind), func() { left = r.playUntilStop(left) })
+		if len(left.steps) == 0 {
+			break
+		}
+		r.doStopped(left.steps[0], left.setups[0])
+	}
+
+	if r.stepwise {
+		r.completeRollout()
 	}
 	r.behind = 0
 	inBubble(t, r.now, func() {
-		rollback := r.start("rollback", setup{})
-		_ = r.readAll(rollback) // The oldest build may fail, but must not return a wrong state.
-		rollback.kill()
+		if !r.stepwise {
+			rollback := r.start("rollback", setup{})
+			_ = r.readAll(rollback) // The oldest build may fail, but must not return a wrong state.
+			rollback.kill()
+		}
 		for round, due := 0, r.now; round < timerRounds && !due.IsZero(); round++ {
 			time.Sleep(time.Until(due) - 10*time.Second) // With no process running, this costs nothing.
-			due = r.finish(due)
+			due = r.finish(due, round == 0)
 		}
 		r.stop()
 	})
@@ -178,30 +227,47 @@ func play(t *testing.T, services [][]Service, s scenario, thorough bool) *run {
 	return r
 }
 
-// playUntilShift runs two processes up to the next shift of the clock. It returns what is then left of s, or nil.
-func (r *run) playUntilShift(s scenario) *scenario {
-	running := []*process{r.start("p1", s.setups[0]), r.start("p2", s.setups[1])}
-	for i, step := range s.steps {
-		if stagger("step"); step.action == shift {
-			by, what, how := shifts[step.n%len(shifts)], "pauses", "after %v"
-			if by < 0 {
-				what, how = "slow clocks", "with clocks %v behind"
-			}
-			r.note(running[0].name, picture.Crash, "", "both processes restart "+how, by.Abs())
-			r.count(faultsRow, what)
-			r.stop(running...)
-			for _, p := range r.started {
-				p.beforePause.CompareAndSwap(false, by > 0)
-			}
-			r.now, r.behind, r.skew = r.now.Add(max(by, 0)), max(-by, 0), max(r.skew, -by)
-			return &scenario{[2]setup{running[0].setup, running[1].setup}, s.steps[i+1:]}
+// playUntilStop runs two processes up to the next step that stops both. It returns the rest of s, from that step on.
+func (r *run) playUntilStop(s scenario) scenario {
+	var running [2]*process
+	for i, name := range []string{"p1", "p2"} {
+		s.setups[i].build = r.allowed(s.setups[i].build)
+		running[i] = r.start(name, s.setups[i])
+	}
+
+	for ; len(s.steps) > 0; s.steps = s.steps[1:] {
+		step := s.steps[0]
+		stagger("step")
+		if step.action == shift || step.action == outage || step.action == deploy {
+			break
 		}
 		running[step.process] = r.do(step, running[step.process])
 		time.Sleep(step.pause)
 	}
-	r.clients.Wait()
-	r.stop(running...)
-	return nil
+
+	if len(s.steps) == 0 {
+		r.clients.Wait()
+	}
+	r.stop(running[:]...)
+	return scenario{[2]setup{running[0].setup, running[1].setup}, s.steps}
+}
+
+// doStopped performs a step that begins with no process running. last is the setup of one that has stopped.
+func (r *run) doStopped(s step, last setup) {
+	switch by := shifts[s.n%len(shifts)]; {
+	case s.action == deploy:
+		r.deploy(s.n)
+	case s.action == outage:
+		r.outage(s.n, last.build)
+	case by > 0:
+		r.note("p1", picture.Crash, "", "both processes restart after %v", by)
+		r.count(faultsRow, "pauses")
+		r.pause(by)
+	default:
+		r.note("p1", picture.Crash, "", "both processes restart with clocks %v behind", -by)
+		r.count(faultsRow, "slow clocks")
+		r.behind, r.skew = -by, max(r.skew, -by)
+	}
 }
 
 // stop kills the processes, and prepares the end of the bubble.
@@ -215,7 +281,7 @@ func (r *run) stop(running ...*process) {
 	r.clients.Wait()
 }
 
-var newest = setup{build: 1 << 30}
+var newest = setup{build: 1 << 30, healthy: true}
 
 func (r *run) start(name string, s setup) *process {
 	p := &process{name: name, setup: s, services: map[string]instance{}}
@@ -227,9 +293,12 @@ func (r *run) start(name string, s setup) *process {
 	p.faults = faults.New(plan)
 	p.db = goferry.WithFaults(database{r, p}, p.faults)
 	for _, builds := range r.services {
+		if builds[0].name() == s.without {
+			continue
+		}
 		if opened, err := p.buildOf(builds).open(r, p); err == nil {
 			p.services[builds[0].name()] = opened
-		} else if s.build == newest.build {
+		} else if s.healthy {
 			r.fail(opens, "%v", err)
 		}
 	}
@@ -252,6 +321,7 @@ func (p *process) kill() {
 // do performs a step, and returns the process that then has the place of p.
 func (r *run) do(s step, p *process) *process {
 	a, client := s.request.address, func(context.Context, instance) {}
+	by := []method{bySubmit, bySubmit, bySubmitRequest, bySubmitAll}[s.n%4]
 	switch s.action {
 	case submit:
 		s.request.id = fmt.Sprint("r", 1+len(slices.DeleteFunc(slices.Clone(r.requests), func(q request) bool { return q.address != a })))
@@ -261,18 +331,26 @@ func (r *run) do(s step, p *process) *process {
 		if len(r.requests) > 0 {
 			request := r.requests[len(r.requests)-1-s.n%len(r.requests)]
 			r.note(p.name, picture.Other, "", "submit %v %s %s", request.address, request.id, show(request.command))
-			a, client = request.address, func(ctx context.Context, i instance) { _ = i.submit(ctx, request) }
+			a, client = request.address, func(ctx context.Context, i instance) { _ = i.submit(ctx, request, by) }
 		}
 	case read:
 		client = func(ctx context.Context, i instance) { _ = i.read(ctx, a) }
+	case inspect:
+		client = func(ctx context.Context, i instance) { i.inspect(ctx, a, s.n) }
 	case trim:
 		if r.build(a.service, newest).migrates() {
 			client = func(ctx context.Context, i instance) { i.shorten(ctx, a, s.n%2 == 1) }
 		}
 	case restart:
+		if s.n%3 == 2 {
+			for _, name := range slices.Sorted(maps.Keys(p.services)) {
+				p.services[name].shutDown()
+			}
+		}
 		p.kill()
 		r.note(p.name, picture.Crash, "", "restart")
 		r.count(faultsRow, "restarts")
+		s.setup.build = r.allowed(s.setup.build)
 		return r.start(p.name, s.setup)
 	case hang:
 		op, wait := []faults.Op{faults.Commit, faults.Clear, faults.Read}[s.n%3], []time.Duration{300, 5000, 300, 40_000}[s.n/3]*time.Millisecond
@@ -290,9 +368,10 @@ func (r *run) do(s step, p *process) *process {
 	return p
 }
 
-// finish repeats every request on a healthy process, and only then lets the last late writes arrive.
+// finish lets a healthy process complete all work. In the first round it repeats every request, and only then
+// lets the last late writes arrive. In later ones, a request whose ID has expired would set new timers.
 // It returns when the last waiting timer is due, if there is one.
-func (r *run) finish(notBefore time.Time) (due time.Time) {
+func (r *run) finish(notBefore time.Time, firstRound bool) (due time.Time) {
 	p := r.start("last", newest)
 	defer p.kill()
 	if len(p.services) < len(r.services) {
@@ -300,11 +379,9 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	for _, request := range r.requests {
-		stagger("request")
-		if err := p.services[request.service].submit(ctx, request); err != nil {
-			r.fail(answered, "%v %s: %v", request.address, request.id, err)
-		}
+	defer r.operateMeanwhile(p)()
+	if firstRound {
+		r.repeatRequests(ctx, p)
 	}
 	for _, old := range r.started {
 		old.faults.Land()
@@ -314,6 +391,7 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 	for before := int64(-1); before != r.commits.Load(); synctest.Wait() {
 		before, idleAt = r.commits.Load(), time.Now()
 		for _, name := range slices.Sorted(maps.Keys(p.services)) {
+			r.count(methodsRow, "WaitIdle")
 			if err := p.services[name].WaitIdle(ctx); err != nil {
 				r.fail(idle, "%s: %v", name, err)
 				return due
@@ -324,6 +402,15 @@ func (r *run) finish(notBefore time.Time) (due time.Time) {
 		}
 	}
 	return r.checkDeliveries(idleAt)
+}
+
+func (r *run) repeatRequests(ctx context.Context, p *process) {
+	for _, request := range r.requests {
+		stagger("request")
+		if err := p.services[request.service].submit(ctx, request, bySubmit); err != nil {
+			r.fail(answered, "%v %s: %v", request.address, request.id, err)
+		}
+	}
 }
 
 func (r *run) readAll(p *process) (err error) {

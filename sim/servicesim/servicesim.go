@@ -1,8 +1,8 @@
 // Package servicesim property-tests goferry definitions, in virtual time and without a database.
 //
 // [Check] runs random commands through two processes, with throttling, lost replies, late writes,
-// hanging calls, crashes, retries, trims, version changes, long pauses and clocks that go back. A failure
-// names the broken invariant ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded]
+// hanging calls, crashes, retries, trims, version changes, long pauses, outages and clocks that go back.
+// A failure names the broken invariant ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded]
 // tests that a definition still reads what its earlier builds have stored.
 package servicesim
 
@@ -30,7 +30,8 @@ var replays = 20
 //
 // Kits with the same name are builds of one service, oldest first. Each process runs any of them, and
 // the last must finish the work; logs are trimmed only if it has Migrate. A service with one kit gets
-// a second build that differs only in its Version.
+// a second build that differs only in its Version. If a build lacks a route of the one before it, the builds
+// are instead deployed and rolled back one step at a time, with the waits and the DropView that routes need.
 //
 // The flags of rapid set the number of histories and replay a failure. A replay repeats the commands,
 // faults, latencies and jitter, but not the order of goroutines that wake at the same instant. It is
@@ -42,41 +43,10 @@ func Check(t *testing.T, kits ...Service) {
 
 func check(t *testing.T, tb rapid.TB, kits []Service) {
 	tb.Helper()
-	services, reached := group(kits), tally{}
-	for i, builds := range services {
-		if len(builds) == 1 {
-			services[i] = append(builds, builds[0].nextVersion())
-		}
-	}
-	var shortest *run
-	defer func() { // Rapid runs the smallest scenario last, and then ends the test.
-		if tb.Helper(); shortest != nil {
-			recurred := 0
-			for range replays {
-				if failureOf(t, services, shortest.scenario, 1, true, tally{}) != nil {
-					recurred++
-				}
-			}
-			tb.Errorf("%s\nIt recurred in %d of %d replays.", shortest.explain(tb.Name()), recurred, replays)
-		}
-	}()
-	replaying := flag.Lookup("rapid.failfile").Value.String() != "" || flag.Lookup("rapid.seed").Value.String() != "0"
-	// Rapid stops shrinking at a result that it cannot repeat, so each scenario keeps its first.
-	results, scenarios := map[string]*run{}, scenariosOf(requestsOf(kits))
-	rapid.Check(tb, func(rt *rapid.T) {
-		s := scenarios.Draw(rt, "scenario")
-		failed, known := results[fmt.Sprint(s)]
-		if !known && replaying && len(results) == 0 {
-			failed = failureOf(t, services, s, replays, true, reached)
-		} else if !known {
-			failed = failureOf(t, services, s, 1, shortest != nil, reached)
-		}
-		if results[fmt.Sprint(s)] = failed; failed != nil {
-			shortest = failed
-			rt.FailNow()
-		}
-	})
-	tb.Logf("servicesim: %d histories reached:%s", len(results), reached.text(services))
+	w := worldOf(kits)
+	trials := rapid.Map(scenariosOf(w), func(s scenario) trial { return trial{scenario: s, world: func() world { return w }} })
+
+	reached := checkTrials(t, tb, trials)
 	for _, k := range kits {
 		if k.requests() != nil && reached[[2]string{k.name(), "accepted"}] == 0 {
 			tb.Errorf("servicesim: %q never accepted a command, so little was tested.\nTo fix: Generate commands that decide accepts, starting from the zero state.", k.name())
@@ -85,10 +55,60 @@ func check(t *testing.T, tb rapid.TB, kits []Service) {
 	}
 }
 
+// trial is a scenario, and the world in which it is played.
+type trial struct {
+	scenario
+	world func() world // It is called for each history.
+	label string       // It tells worlds apart.
+}
+
+// checkTrials fails tb with a shrunk trial that breaks a law, or returns what the trials have reached.
+func checkTrials(t *testing.T, tb rapid.TB, trials *rapid.Generator[trial]) tally {
+	tb.Helper()
+	reached := tally{}
+	var current trial
+	var shortest *run
+	defer func() { // Rapid runs the smallest scenario last, and then ends the test.
+		if tb.Helper(); shortest != nil {
+			recurred := 0
+			for range replays {
+				if failureOf(t, current, 1, true, tally{}) != nil {
+					recurred++
+				}
+			}
+			tb.Errorf("%s\nIt recurred in %d of %d replays.", shortest.explain(tb.Name()), recurred, replays)
+		}
+	}()
+	replaying := flag.Lookup("rapid.failfile").Value.String() != "" || flag.Lookup("rapid.seed").Value.String() != "0"
+	// Rapid stops shrinking at a result that it cannot repeat, so each scenario keeps its first.
+	results := map[string]*run{}
+	rapid.Check(tb, func(rt *rapid.T) {
+		drawn := trials.Draw(rt, "scenario")
+		key := fmt.Sprint(drawn.label, drawn.scenario)
+		failed, known := results[key]
+		if !known && replaying && len(results) == 0 {
+			failed = failureOf(t, drawn, replays, true, reached)
+		} else if !known {
+			failed = failureOf(t, drawn, 1, shortest != nil, reached)
+		}
+		results[key] = failed
+		if failed != nil || shortest == nil {
+			current = drawn
+		}
+		if failed != nil {
+			shortest = failed
+			rt.Log(drawn.label)
+			rt.FailNow()
+		}
+	})
+	tb.Logf("servicesim: %d histories reached:%s", len(results), reached.text(current.world().services))
+	return reached
+}
+
 // failureOf returns a run of s that breaks a law, or nil. It adds its runs to reached.
-func failureOf(t *testing.T, services [][]Service, s scenario, tries int, thorough bool, reached tally) *run {
+func failureOf(t *testing.T, s trial, tries int, thorough bool, reached tally) *run {
 	for range tries {
-		r := play(t, services, s, thorough)
+		r := play(t, s.world(), s.scenario, thorough)
 		for what, n := range r.reached {
 			reached[what] += n
 		}
@@ -97,6 +117,17 @@ func failureOf(t *testing.T, services [][]Service, s scenario, tries int, thorou
 		}
 	}
 	return nil
+}
+
+// worldOf returns the world in which each service has at least two builds.
+func worldOf(kits []Service) world {
+	services := group(kits)
+	for i, builds := range services {
+		if len(builds) == 1 {
+			services[i] = append(builds, builds[0].nextVersion())
+		}
+	}
+	return world{services: services, stepwise: slices.ContainsFunc(services, removesARoute)}
 }
 
 // group returns the builds of each service.
@@ -146,7 +177,7 @@ func checkRecorded(t *testing.T, dir string, kits []Service, record bool) (err e
 	for _, request := range rapid.SliceOfN(requestsOf(kits), 100, 100).Example(1) {
 		s.steps = append(s.steps, step{action: submit, request: request, pause: 100 * time.Millisecond})
 	}
-	r := play(t, group(kits), s, true)
+	r := play(t, world{services: group(kits)}, s, true)
 	if r.broken != nil {
 		return errors.New(r.explain(t.Name()))
 	}

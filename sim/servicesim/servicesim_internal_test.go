@@ -82,8 +82,8 @@ func TestReplaysRepeatTheirLogs(t *testing.T) {
 	const steady = mistake("decide is not random")
 	kits, repeated := []Service{steady.build(0), steady.build(1)}, 0
 	for seed := range 50 {
-		s := scenariosOf(requestsOf(kits)).Example(seed)
-		logs := func() any { return encode(play(t, group(kits), s, false).logs("s")) }
+		s := scenariosOf(worldOf(kits)).Example(seed)
+		logs := func() any { return encode(play(t, worldOf(kits), s, false).logs("s")) }
 		if first := logs(); first == logs() {
 			repeated++
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service"
 )
 
 // readModel is the result of Kit.View, which all processes share.
@@ -25,14 +27,15 @@ func (k *Kit[S, C, E]) addModel(r *run) {
 
 // checkView compares the model that the history has filled with new ones.
 func (k *Kit[S, C, E]) checkView(r *run) {
-	once, err := k.viewOf(k.Entries(Outcome{r}))
+	ctx := k.viewContext(r)
+	once, err := k.viewOf(ctx, k.Entries(Outcome{r}))
 	if err != nil {
 		r.fail(idle, "a new view failed: %v", err)
 		return
 	}
 	// If these two agree, the contents show neither IDs nor times, and must not change when those are unique.
-	near, _ := k.viewOf(k.distinct(r, 0))
-	if far, _ := k.viewOf(k.distinct(r, 400)); reflect.DeepEqual(near, far) && !reflect.DeepEqual(near, once) {
+	near, _ := k.viewOf(ctx, k.distinct(r, 0))
+	if far, _ := k.viewOf(ctx, k.distinct(r, 400)); reflect.DeepEqual(near, far) && !reflect.DeepEqual(near, once) {
 		r.fail(told, "the view has %+v, but %+v if no two entries have the same ID or Time", once, near)
 	}
 	if k.WantView != nil {
@@ -45,7 +48,7 @@ func (k *Kit[S, C, E]) checkView(r *run) {
 		r.fail(idempotent, "the view has %+v, but %+v if it gets each entry once", got, once)
 	}
 	for _, e := range slices.Backward(k.Entries(Outcome{r})) { // A frozen process may do this after a takeover.
-		_ = model.handle(context.Background(), e) // Its checkpoint is stale, so an error would not matter.
+		_ = model.handle(ctx, e) // Its checkpoint is stale, so an error would not matter.
 		if got := model.contents(); !reflect.DeepEqual(got, once) {
 			r.fail(idempotent, "a late duplicate of %s #%d changed the view from %+v to %+v", e.Key, e.Offset, once, got)
 			return
@@ -53,11 +56,39 @@ func (k *Kit[S, C, E]) checkView(r *run) {
 	}
 }
 
+// viewContext returns a context in which goferry.ServiceOf has the final state of every key. That includes
+// the keys that were removed, because a view has read their states before then.
+func (k *Kit[S, C, E]) viewContext(r *run) context.Context {
+	ctx, db := context.Background(), goferry.Memory()
+	store := service.OpenStorage(db, k.name()).Store
+
+	lastLives := map[string][]record{}
+	for _, life := range r.logs(k.name()) {
+		lastLives[life[0].Key] = life
+	}
+	states := k.States(Outcome{r})
+	for key, life := range lastLives {
+		var log envelope.Log
+		head := envelope.Head{Version: k.version(), State: encode(states[key])}
+		for _, rec := range life {
+			log = log.Append(fmt.Sprint(rec.Offset), rec.Entry, head) // An ID may repeat after it was forgotten.
+		}
+		must(store.Commit(ctx, key, envelope.Log{}, log))
+	}
+
+	d := k.definition
+	d.Views, d.Messages, d.Instrument = nil, nil, nil
+	d.Retention, d.Finished = goferry.Retention{}, nil
+	reader := must(goferry.Open(ctx, db, d))
+	must(0, reader.Close(ctx)) // Reads need no background work.
+	return service.WithOwner(ctx, reader)
+}
+
 // viewOf returns the contents of a new model that gets each entry once.
-func (k *Kit[S, C, E]) viewOf(entries []goferry.Entry[E]) (any, error) {
+func (k *Kit[S, C, E]) viewOf(ctx context.Context, entries []goferry.Entry[E]) (any, error) {
 	handle, contents := k.View()
 	for _, entry := range entries {
-		if err := handle(context.Background(), entry); err != nil {
+		if err := handle(ctx, entry); err != nil {
 			return nil, err
 		}
 	}

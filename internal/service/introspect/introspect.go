@@ -10,6 +10,7 @@ import (
 type Definition[D, Entry, S, C, E any] struct {
 	Name          string
 	Routes        []route.Route
+	Views         []string // the names of the checkpoints
 	Decide        func(S, C) ([]E, error)
 	Evolve        func(S, E) S
 	WithDecide    func(func(S, C) ([]E, error)) D
