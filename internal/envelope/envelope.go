@@ -69,6 +69,9 @@ type Entry struct {
 	// c609059 cannot read them either.
 	Routes []string `json:"routes,omitempty"`
 	Sends  []Send   `json:"sends,omitempty"`
+	// Unused says that no earlier entry of the key has had an effect. It is set only by a service that
+	// removes keys, and only on an entry that is not the first and has no events.
+	Unused bool `json:"unused,omitempty"`
 }
 
 // eachValue calls visit for every command and event in e.

@@ -53,6 +53,9 @@ type Cause struct {
 // Erased reports whether the sender has been deleted or purged since c. log must have been read for any
 // c.ID. A purge leaves no trace, so it goes unnoticed once the new log is trimmed beyond c.Offset.
 func (c Cause) Erased(log Log) bool {
+	if c == (Cause{}) { // The deletion may be older than the timer. That release applies its reply too.
+		return false
+	}
 	if c.ID == "" || c.Offset < max(log.First, log.State.Start) {
 		return c.Offset < log.State.Start
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
@@ -19,7 +20,7 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 	if err := cmp.Or(checkKey("key", key), s.admit(ctx)); err != nil {
 		return err
 	}
-	id, err := s.erasable(key).Delete(ctx)
+	id, err := s.tombstone(ctx, key)
 	if err != nil {
 		return fmt.Errorf("goferry: %w", err)
 	} else if id == "" {
@@ -34,6 +35,25 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 	}
 	s.scrub(ctx)
 	return nil
+}
+
+// tombstone deletes key, and returns the ID of its tombstone. That is empty if the key has never been used.
+func (s *Service) tombstone(ctx context.Context, key string) (id string, err error) {
+	k := s.erasable(key)
+	id, err = k.Delete(ctx)
+	if err != nil || id != "" {
+		return id, err
+	}
+
+	// The key has no log. If retention has removed it, under any build, the views still have its rows.
+	err = s.retry(ctx, func(ctx context.Context) (err error) {
+		k.Removed, err = facts.Removes(ctx, s.factsOf(s.model.Name).Store)
+		return err
+	})
+	if err != nil || !k.Removed {
+		return "", err
+	}
+	return k.Delete(ctx)
 }
 
 func (s *Service) erasable(key string) erase.Key {

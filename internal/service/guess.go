@@ -51,13 +51,17 @@ func (s *Service) guess(_ envelope.Store, key string, requests []request) (guess
 
 // remember keeps a committed head for guess. One with a previous state must be read, to learn when that
 // can be erased, and so must one with a TxView that is behind, to learn when it can join commits again.
-func (s *Service) remember(key string, read, stored envelope.Log) {
+// Only a read tells that a key is unused.
+func (s *Service) remember(key string, read envelope.Log, next stream) {
+	stored := next.Log
 	behind := func(view View) bool {
 		mark, _ := stored.Mark(view.Name)
 		return view.Kind == Transactional && mark.Shown < stored.Len
 	}
 	switch {
 	case s.heads == nil:
+	case next.unused:
+		s.heads.Forget(key)
 	case stored.State.Previous.State != "" || stored.State.Deleted || slices.ContainsFunc(s.model.Views, behind):
 		s.heads.Forget(key)
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -36,18 +37,22 @@ func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 		}
 	}
 	lags, err := s.Lag(ctx)
-	errs := []error{s.checkWriting(), s.checkVersions(ctx), s.checkRetention(ctx, maxLag), err}
-	for _, view := range s.views {
-		known := func(context.Context) (backends.Lag, error) { return lags[view.Name], nil }
+	errs := []error{s.checkWriting(), s.checkVersions(ctx), s.checkRetention(ctx, maxLag), s.checkLeftRoutes(ctx, maxLag), err}
+	for _, view := range slices.Sorted(maps.Keys(lags)) {
+		known := func(context.Context) (backends.Lag, error) { return lags[view], nil }
 		if err := projected.Health(known, maxLag)(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view.Name, err))
+			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
 func (s *Service) Lag(ctx context.Context) (map[string]backends.Lag, error) {
-	return s.pollLags(ctx, s.views...)
+	views, err := s.activeViews(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.pollLags(ctx, views...)
 }
 
 func (s *Service) lagOf(view envelope.View) func(context.Context) (backends.Lag, error) {
@@ -103,8 +108,12 @@ func (s *Service) checkIdle(ctx context.Context) error {
 	if s.life.Err() != nil {
 		return ferry.ErrClosed
 	}
+	views, err := s.activeViews(ctx)
+	if err != nil {
+		return err
+	}
 	before := s.commits.Load()
-	lags, err := s.readLags(ctx, s.views...)
+	lags, err := s.readLags(ctx, views...)
 	for name, lag := range lags {
 		if lag.Pending > 0 {
 			return fmt.Errorf("goferry: view %q: %d keys are pending", name, lag.Pending)

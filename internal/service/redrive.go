@@ -37,7 +37,12 @@ func (s *Service) DropView(ctx context.Context, view string) error {
 	if s.checkView(view) == nil {
 		return fmt.Errorf("%w: the view %q is in use: remove it from Definition.Views first", ErrInvalid, view)
 	}
-	if err := erase.DropStart(ctx, OpenStorage(s.router.DB.(DB), erase.StartsOf(s.model.Name)).Engine, view); err != nil {
+	if strings.HasPrefix(view, envelope.RoutePrefix) {
+		if err := s.retry(ctx, func(ctx context.Context) error { return s.checkDelivered(ctx, view) }); err != nil {
+			return operatorError(err)
+		}
+	}
+	if err := s.retry(ctx, func(ctx context.Context) error { return erase.DropStart(ctx, s.factsOf(s.model.Name).Engine, view) }); err != nil {
 		return operatorError(err)
 	}
 	return operatorError(s.Logs.Drop(ctx, view))

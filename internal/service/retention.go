@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/retention"
 )
 
@@ -60,27 +61,13 @@ func (s *Service) openRetention(ctx context.Context, db DB) error {
 	}
 	if s.model.Finished != nil {
 		s.retention.Remove, s.retention.Version = s.removeIfFinished, s.model.Version
+		s.retention.Senders = func(ctx context.Context) ([]string, error) {
+			return facts.Senders(s.factsOf(s.model.Name).Logs.Keys(ctx))
+		}
 	}
 	s.retention.Hurry, _ = ctx.Value(retention.HurryKey{}).(int)
 	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
 	return nil
-}
-
-// removeIfFinished removes the log of key, unless that has changed since it was read. A key with the
-// zero state counts as finished: it is deleted, or has only rejected what arrived after its removal.
-func (s *Service) removeIfFinished(ctx context.Context, key string, read envelope.Log) error {
-	cur, err := s.load(s.Store, ctx, key, nil)
-	if err != nil || cur.Fence != read.Fence {
-		return err
-	}
-	zero, _ := s.model.encodeState(s.model.zero)
-	state, err := s.model.encodeState(cur.state)
-	if isZero := cur.State.Deleted || err == nil && state == zero; !isZero && !s.model.Finished(cur.state) {
-		return nil
-	}
-	cur.State.Deleted = true
-	s.heads.Forget(key)
-	return s.erasable(key).Purge(ctx, cur.Log) // After a conflict, the retry finds another fence.
 }
 
 func (s *Service) checkRetention(ctx context.Context, maxLag time.Duration) error {

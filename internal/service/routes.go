@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/schedule"
 )
@@ -73,7 +74,7 @@ func (s *Service) newRouter(db DB) *route.Router {
 		names[route.TypeName(t)] = variant.name
 	}
 	return &route.Router{
-		DB: db, Name: s.model.Name, Retry: s.model.Retry, Routes: s.model.Routes(),
+		DB: db, Name: s.model.Name, Retry: s.model.Retry, Routes: s.model.Routes(), Cutoffs: map[string]int64{},
 		Commands: s.model.CommandType, Variants: names, Submit: s.SubmitLetters, EncodeAny: encodeAny,
 		Encode: func(command any) (_ envelope.Value, err error) {
 			defer failure.Recover(&err)
@@ -116,7 +117,7 @@ func (s *Service) wireTimers() {
 }
 
 // checkRoutes keeps a new route from acting on the whole history by accident. A registered view has a
-// checkpoint in every log, so one log tells.
+// checkpoint in every log, so one log tells. A route that was dropped is not new, and has a cutoff instead.
 func (s *Service) checkRoutes(ctx context.Context) error {
 	for _, view := range s.model.Views {
 		if view.Kind != Routed || view.Since != nil {
@@ -126,7 +127,17 @@ func (s *Service) checkRoutes(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("check the route %q: %w", view.Name, err)
 		}
-		if _, known := log.Mark(envelope.RoutePrefix + view.Name); log.Len > 0 && !known {
+		if _, known := log.Mark(envelope.RoutePrefix + view.Name); log.Len == 0 || known {
+			continue
+		}
+
+		dropped, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (bool, error) {
+			return facts.WasDropped(ctx, s.factsOf(s.model.Name).Store, view.checkpoint())
+		})
+		if err != nil {
+			return fmt.Errorf("check the route %q: %w", view.Name, err)
+		}
+		if !dropped {
 			return fmt.Errorf("the route %q is new, and the service has entries: set its start with Since", view.Name)
 		}
 	}

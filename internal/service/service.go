@@ -39,6 +39,7 @@ import (
 // Open and Start set every field. After that, only the atomic ones change.
 type Service struct {
 	Storage
+	db       DB
 	model    *Model
 	lanes    *ferry.Ferry[string, request, outcome]
 	views    []envelope.View // all of them, that of the messages first
@@ -51,7 +52,8 @@ type Service struct {
 	heads     *heads.Cache // nil if the engine cannot check a commit without a read
 	bulk      bulkLimit
 	rebuilds  rebuilds
-	unusable  atomic.Pointer[string] // a key that has failed with ErrVersion, if any
+	unusable  atomic.Pointer[string]    // a key that has failed with ErrVersion, if any
+	leftovers atomic.Pointer[leftovers] // nil until the first search has succeeded
 	followers *relay.Followers
 	commits   atomic.Uint64
 	retention *retention.Worker // nil without a policy
@@ -81,7 +83,7 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{Storage: OpenStorage(db, m.Name), model: m, bulk: newBulkLimit(m.Lanes.MaxBatch)}
+	s := &Service{Storage: OpenStorage(db, m.Name), db: db, model: m, bulk: newBulkLimit(m.Lanes.MaxBatch)}
 	if err := s.openRetention(ctx, db); err != nil {
 		return nil, err
 	}
@@ -108,6 +110,9 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 		return nil, err
 	}
 	if err := s.openStarts(ctx, db); err != nil { // A definition that is refused leaves no start.
+		return nil, err
+	}
+	if err := s.openFacts(ctx); err != nil {
 		return nil, err
 	}
 	return s, s.openLanes(w)
@@ -164,6 +169,11 @@ func (s *Service) newWrite(view envelope.View) write {
 }
 
 func (s *Service) addSweeper(sw *projected.Sweeper[string, string], view string, kind ViewKind) {
+	s.tuneSweeper(sw, view)
+	s.sweepers = append(s.sweepers, sweeper{sw, view, kind})
+}
+
+func (s *Service) tuneSweeper(sw *projected.Sweeper[string, string], view string) {
 	sw.Concurrency, sw.Isolate = 64, true // Stores group concurrent visits, but a backfill must leave room for commands.
 	for _, v := range s.model.Views {
 		if v.Name == view {
@@ -171,7 +181,6 @@ func (s *Service) addSweeper(sw *projected.Sweeper[string, string], view string,
 		}
 	}
 	sw.LogTo(s.model.Logger.With("view", view))
-	s.sweepers = append(s.sweepers, sweeper{sw, view, kind})
 }
 
 // Start starts the background work. Its contexts carry owner, for [OwnerOf].
@@ -185,6 +194,9 @@ func (s *Service) Start(owner any) {
 	}
 	for _, sw := range s.sweepers {
 		running.Go(func() { _ = sw.Run(worker{s, owner, sw.kind}.in(s.life)) }) // It ends only with its context.
+	}
+	if len(s.router.Routes) == 0 {
+		running.Go(func() { s.fireLeftTimers(worker{s, owner, Background}.in(s.life)) })
 	}
 	if s.retention != nil {
 		running.Go(func() { s.retention.Run(worker{s, owner, Background}.in(s.life)) })

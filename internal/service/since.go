@@ -21,10 +21,8 @@ type starts map[string]int64
 func startsOf(views []View) starts {
 	s := starts{}
 	for _, view := range views {
-		if view.Since != nil && view.Kind == Routed {
-			s[envelope.RoutePrefix+view.Name] = view.Since.UnixMicro()
-		} else if view.Since != nil {
-			s[view.Name] = view.Since.UnixMicro()
+		if view.Since != nil {
+			s[view.checkpoint()] = view.Since.UnixMicro()
 		}
 	}
 	return s

@@ -32,6 +32,9 @@ func (s *Service) load(store envelope.Store, ctx context.Context, key string, id
 	if err == nil && len(ids) > 0 { // It is read for a commit.
 		loaded.floor, err = s.model.starts.floor(ctx, store, key, loaded.Log)
 	}
+	if err == nil && len(ids) > 0 {
+		loaded.unused, err = s.isUnused(ctx, store, key, loaded)
+	}
 	return loaded, err
 }
 
@@ -136,7 +139,7 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 	if read.State.Version != s.model.Version {
 		s.rebuilds.forget(key)
 	}
-	s.remember(key, read.Log, next.Log)
+	s.remember(key, read.Log, next)
 	s.committed(key, read.Len, next.Log)
 	return next, nil
 }

@@ -82,6 +82,7 @@ type stream struct {
 	encoded envelope.JSON // what state was decoded from, if the last step had to encode it
 	invalid error         // why the last step's state cannot be stored; the commit then splits the batch
 	unread  bool          // The log came from the cache of heads.
+	unused  bool          // No entry has had an effect: see [leavesUnused]. It is false unless keys are removed.
 	floor   int64         // the earliest time for the next entry: see [starts]
 }
 
@@ -123,6 +124,7 @@ func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 		}
 		r.staged.Store(true)
 	}
+	cur.unused = cur.unused && leavesUnused(row)
 	cur.State.Deleted = cur.State.Deleted && len(events) == 0
 	cur.Log, cur.floor = cur.Append(row.ID, row.Entry, cur.State), row.Entry.Time
 	cur.state, cur.encoded, cur.invalid = s.model.apply(cur.state, events)
@@ -143,6 +145,7 @@ func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 		r.id += envelope.RejectedSuffix
 	}
 	entry.Time = max(entry.Time, cur.floor)
+	entry.Unused = cur.unused && cur.Len > 0 && len(events) == 0
 	row := envelope.Row{Pos: cur.Len, ID: r.id, Entry: &entry}
 	return row, events, s.router.Stamp(r.To, row)
 }

@@ -137,6 +137,11 @@ func (r *run) note(who string, kind picture.Kind, result, format string, args ..
 	r.append(picture.Step{Lane: who, Kind: kind, Does: fmt.Sprintf(format, args...), Event: result})
 }
 
+// noteStopped is note between two bubbles, where the clock is the real one.
+func (r *run) noteStopped(format string, args ...any) {
+	inBubble(r.t, r.now, func() { r.note("p1", picture.Crash, "", format, args...) })
+}
+
 // append omits the repetitions of a failing call. r.mu is held.
 func (r *run) append(s picture.Step) {
 	same := func(old picture.Step) bool { return old.Lane == s.Lane && old.Does == s.Does && old.Event == s.Event }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/goferry/goferry/sim/internal/picture"
 )
 
 // Retention forgets the ID of a delivery only after several passes that are minutes apart. To keep a
@@ -21,12 +19,12 @@ var roundPauses = []time.Duration{35 * time.Minute, 7 * time.Hour, 11 * time.Min
 func (r *run) outage(n int, build int) {
 	pause := roundPauses[n%len(roundPauses)]
 	s := setup{build: r.allowed(build), healthy: true}
+	what := "no commands"
 	if i := n / len(roundPauses) % (len(r.services) + 1); i < len(r.services) && len(r.services) > 1 {
 		s.without = r.services[i][0].name()
-		r.note("p1", picture.Crash, "", "%s is down for %v", s.without, outageRounds*pause)
-	} else {
-		r.note("p1", picture.Crash, "", "no commands for %v", outageRounds*pause)
+		what += ", and " + s.without + " is down,"
 	}
+	r.noteStopped("%s for %v", what, outageRounds*pause)
 	r.count(faultsRow, "outages")
 
 	rounds := outageRounds

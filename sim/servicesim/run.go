@@ -260,11 +260,11 @@ func (r *run) doStopped(s step, last setup) {
 	case s.action == outage:
 		r.outage(s.n, last.build)
 	case by > 0:
-		r.note("p1", picture.Crash, "", "both processes restart after %v", by)
+		r.noteStopped("both processes restart after %v", by)
 		r.count(faultsRow, "pauses")
 		r.pause(by)
 	default:
-		r.note("p1", picture.Crash, "", "both processes restart with clocks %v behind", -by)
+		r.noteStopped("both processes restart with clocks %v behind", -by)
 		r.count(faultsRow, "slow clocks")
 		r.behind, r.skew = -by, max(r.skew, -by)
 	}

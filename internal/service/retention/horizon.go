@@ -61,8 +61,36 @@ func (w *Worker) forgets(p *progress, id string, at int64) bool {
 	return at < p.Cutoffs.IDs && (!generated || strings.HasPrefix(kind, "state:") || strings.HasPrefix(kind, "deleted:"))
 }
 
-// advanceHorizons measures those that are due. No key is removed beyond any of them.
+// addSenders gives a horizon to each service that may deliver to a key, even if no ID has named it yet.
+// Without that list, the pass removes no key.
+func (w *Worker) addSenders(ctx context.Context, p *progress) {
+	senders, err := call(ctx, w, w.Senders)
+	if err != nil {
+		w.note(w.Name, err)
+		p.Cutoffs.Keys = 0
+	}
+
+	for _, sender := range senders {
+		if _, known := p.Horizons[sender]; !known {
+			p.Horizons = p.Horizons.with(sender, horizon{})
+		}
+	}
+}
+
+// keysBefore returns the time before which a last entry lets its key be removed, as far as the sender of h
+// is concerned. The sender must be unable to repeat that entry. It must also have delivered all that it sent
+// before the key expired, because that may be for the key, however long an outage delays it.
+func (w *Worker) keysBefore(h horizon, margin time.Duration) int64 {
+	deliveredBefore := h.safe() + margin.Microseconds()
+	return max(0, min(h.safe(), deliveredBefore-w.IDs.Microseconds()))
+}
+
+// advanceHorizons measures those that are due, and lowers the cutoff of keys to what they allow.
 func (w *Worker) advanceHorizons(ctx context.Context, c clock, p *progress) {
+	if w.Remove != nil {
+		w.addSenders(ctx, p)
+	}
+
 	hurry := time.Duration(max(1, w.Hurry))
 	for sender, h := range p.Horizons {
 		if w.IDs > 0 && c.now().Sub(h.Measured).Abs() >= pause/hurry {
@@ -76,7 +104,8 @@ func (w *Worker) advanceHorizons(ctx context.Context, c clock, p *progress) {
 			}
 			p.Horizons = p.Horizons.with(sender, h)
 		}
-		if p.Cutoffs.Keys = min(p.Cutoffs.Keys, h.safe()); h.Stuck != "" && w.IDs > 0 {
+		p.Cutoffs.Keys = min(p.Cutoffs.Keys, w.keysBefore(h, skew/hurry))
+		if h.Stuck != "" && w.IDs > 0 {
 			w.note(cmp.Or(sender, w.Name), errors.New(h.Stuck))
 		}
 	}

@@ -52,6 +52,8 @@ type Worker struct {
 	DropPrevious func(ctx context.Context, key string, before int64) error
 	// Remove removes the log of key if it is finished, and is still log. It is nil if all keys stay.
 	Remove func(ctx context.Context, key string, log envelope.Log) error
+	// Senders returns the services that may deliver to this one. It is called only if Remove is set.
+	Senders func(ctx context.Context) ([]string, error)
 	// Version is that of the states that Remove examines.
 	Version int
 	// Open returns the logs of a namespace of the database, and AnyLog the checkpoints of one of them.

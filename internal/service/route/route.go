@@ -52,6 +52,9 @@ type Router struct {
 	EncodeAny func(command any) (envelope.Value, error)
 	Submit    relay.Submit
 	Routes    []Route
+	// Cutoffs has, for each route that has returned after a drop, the time in Unix microseconds before which
+	// it sends nothing. It is complete before Start.
+	Cutoffs map[string]int64
 
 	wheel *wheel // nil without routes
 }

@@ -79,6 +79,10 @@ func (r *Router) resolve(s envelope.Send) (envelope.Value, error) {
 
 // letters returns those of the commands that row stores for route, or else those of its rule.
 func (r *Router) letters(route Route, key string, row envelope.Row) (_ []relay.Letter, err error) {
+	if row.Entry.Time < r.Cutoffs[route.Name] { // It may have been delivered, and its IDs forgotten.
+		return nil, nil
+	}
+
 	sends, stored := row.Entry.SendsOf(route.Name)
 	if !stored {
 		sends, err = r.run(route, key, row)

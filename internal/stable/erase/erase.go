@@ -24,11 +24,13 @@ type Key struct {
 	// Store reads and commits the logs of Engine.
 	Store envelope.Store
 	Retry schedule.Schedule
+	// Removed says that retention may have removed the log, so that views need a tombstone even if there is none.
+	Removed bool
 }
 
 // KeyOf names a key of the service that is stored in engine.
 func KeyOf(engine durable.LogEngine, name string, retry schedule.Schedule) Key {
-	return Key{name, engine, durable.NewLogWith(engine, envelope.Codecs()), retry}
+	return Key{Name: name, Engine: engine, Store: durable.NewLogWith(engine, envelope.Codecs()), Retry: retry}
 }
 
 // Read returns the log of k. It fails if that does not belong to a service.
@@ -41,12 +43,12 @@ func (k Key) Read(ctx context.Context, ids ...string) (envelope.Log, error) {
 }
 
 // Delete replaces the state of k with a tombstone, and trims the entries before that. It returns the
-// tombstone's ID, which is empty if k has no log. After an error, call it again.
+// tombstone's ID, which is empty if k has no log and is not Removed. After an error, call it again.
 func (k Key) Delete(ctx context.Context) (id string, err error) {
 	var attempted []string
 	log, err := schedule.RetryFailures[*backends.Error](ctx, k.Retry, func(ctx context.Context) (envelope.Log, error) {
 		log, err := k.Read(ctx, attempted...)
-		if err != nil || log.Len == 0 || log.State.Deleted && log.State.Start == log.Len {
+		if err != nil || log.Len == 0 && !k.Removed || log.State.Deleted && log.State.Start == log.Len {
 			return log, err
 		}
 		if len(log.Own()) > 0 { // The reply to an attempt was lost, and the key has been used since.

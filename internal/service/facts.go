@@ -1,0 +1,58 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/service/facts"
+	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/schedule"
+)
+
+// factsOf returns the namespace with the starts and the other facts of a service on the same database.
+func (s *Service) factsOf(service string) Storage { return OpenStorage(s.db, erase.StartsOf(service)) }
+
+// retry repeats do on the service's schedule for conflicts and transient errors.
+func (s *Service) retry(ctx context.Context, do func(context.Context) error) error {
+	_, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, do(ctx)
+	})
+	return err
+}
+
+// openFacts stores what other builds and services must know before this one acts, and reads the cutoffs
+// of its routes. The views must be registered.
+func (s *Service) openFacts(ctx context.Context) error {
+	if s.model.Finished != nil {
+		note := func(ctx context.Context) error { return facts.NoteRemovals(ctx, s.factsOf(s.model.Name).Store) }
+		if err := s.retry(ctx, note); err != nil {
+			return fmt.Errorf("record that finished keys are removed: %w", err)
+		}
+	}
+
+	noted := map[string]bool{}
+	for _, r := range s.router.Routes {
+		for _, receiver := range []string{r.Service, s.model.Name} { // The service itself receives the replies.
+			if noted[receiver] {
+				continue
+			}
+			noted[receiver] = true
+
+			note := func(ctx context.Context) error { return facts.NoteSender(ctx, s.factsOf(receiver).Store, s.model.Name) }
+			if err := s.retry(ctx, note); err != nil {
+				return fmt.Errorf("record the route %q for %q: %w", r.Name, receiver, err)
+			}
+		}
+
+		_, hasStart := s.model.starts[r.View()]
+		err := s.retry(ctx, func(ctx context.Context) (err error) {
+			s.router.Cutoffs[r.Name], err = facts.Cutoff(ctx, s.factsOf(s.model.Name).Store, r.View(), hasStart)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("check whether the route %q was dropped: %w", r.Name, err)
+		}
+	}
+	return nil
+}
