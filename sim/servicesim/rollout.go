@@ -123,6 +123,7 @@ func (o *opened[S, C, E]) dropUnused(ctx context.Context, builds []Service) erro
 		if err := o.DropView(ctx, view); err != nil {
 			return err
 		}
+		o.run.dropped.Store(true)
 		o.run.note(o.who, picture.Write, "", "drop %s of %s", view, o.name())
 	}
 	return nil

@@ -149,6 +149,7 @@ type run struct {
 	decided       sync.Map       // of decision
 	engines       sync.Map       // by service
 	commits       atomic.Int64
+	dropped       atomic.Bool // A view has been dropped.
 	clients       sync.WaitGroup
 	uncompensated string                 // a rejected message without a compensation
 	unanswered    string                 // a reply that was dropped, because its key had been removed

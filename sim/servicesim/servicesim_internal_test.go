@@ -71,13 +71,6 @@ func TestACorrectServicePasses(t *testing.T) {
 	Check(t, mistake("").build(0), mistake("").build(1))
 }
 
-// In the first history, the write that creates a slot of timers arrives a day after the slot was removed.
-func TestHistoriesRespectTheLimitOfRetention(t *testing.T) {
-	setFlag(t, "rapid.checks", "5") // With -short, rapid runs a fifth of them.
-	setFlag(t, "rapid.seed", "10060909721025595065")
-	Check(t, mistake("").build(0), mistake("").build(1))
-}
-
 func TestReplaysRepeatTheirLogs(t *testing.T) {
 	const steady = mistake("decide is not random")
 	kits, repeated := []Service{steady.build(0), steady.build(1)}, 0

@@ -121,16 +121,17 @@ type shopSettings struct {
 
 // procedures has the views of the orders in each build. A route is empty if its name ends in "-".
 var procedures = map[string][]string{
-	"none":           {"charge", "charge"},
-	"remove a route": {"charge", "charge-", ""},
-	"add a route":    {"", "charge"},
-	"rename a route": {"charge", "charge bill-", "charge- bill", "bill"},
-	"rename a view":  {"charge", "charge states", "charge states states2", "charge states2"},
+	"none":               {"charge", "charge"},
+	"remove a route":     {"charge", "charge-", ""},
+	"add a route":        {"", "charge"},
+	"add a route safely": {"", "charge-", "charge"},
+	"rename a route":     {"charge", "charge bill-", "charge- bill", "bill"},
+	"rename a view":      {"charge", "charge states", "charge states states2", "charge states2"},
 }
 
 func drawShopSettings(t *rapid.T) shopSettings {
 	s := shopSettings{
-		Procedure:  oneOf(t, "procedure", "none", "remove a route", "add a route", "remove a route", "rename a route", "rename a view"),
+		Procedure:  oneOf(t, "procedure", "none", "remove a route", "add a route", "remove a route", "add a route safely", "rename a route", "rename a view"),
 		Since:      rapid.Bool().Draw(t, "since"),
 		Tuned:      rapid.Bool().Draw(t, "tuned"),
 		Limited:    rapid.Bool().Draw(t, "limited"),
@@ -364,7 +365,7 @@ func (s *shop) ordersBuild(views string, last bool) *Kit[purchase, shopCommand, 
 		if empty {
 			route = goferry.Route(name, "wallets", func(shopEntry) []shopSend { return nil })
 		}
-		if s.Since || name != "charge" || s.Procedure == "add a route" {
+		if s.Since || name != "charge" || strings.HasPrefix(s.Procedure, "add") {
 			route = route.Since(launch)
 		}
 		all = append(all, route)

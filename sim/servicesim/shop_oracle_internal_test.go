@@ -12,7 +12,7 @@ type payment struct {
 	cents int            // the sum of all movements
 	count map[string]int // by moved.Why
 
-	mustCharge bool
+	mustCharge, placedWithoutRule bool
 	// unanswerable has the services in which the key that sent a timer for it may never get the reply.
 	unanswerable map[string]bool
 }
@@ -44,6 +44,7 @@ func (all payments) add(service string, entries []shopEntry, careless bool) {
 			switch e := event.(type) {
 			case placed:
 				all.of(e.Ref).mustCharge = e.Charges
+				all.of(e.Ref).placedWithoutRule = !e.Charges
 				if e.Order.PayAfter > 0 {
 					timer = e.Ref
 				}
@@ -72,6 +73,11 @@ func (s *shop) check(o Outcome) error {
 
 	errs := []error{s.checkStateView(o)}
 	for _, ref := range slices.Sorted(maps.Keys(all)) {
+		// The manual states in bold that a route which was added in one step must not be dropped after a rollback.
+		if s.Procedure == "add a route" && o.run.dropped.Load() && all[ref].placedWithoutRule {
+			all[ref].unanswerable["orders"] = true
+		}
+
 		if err := all[ref].check(); err != nil {
 			errs = append(errs, fmt.Errorf("%s %w: %v", ref, err, all[ref].count))
 		}
