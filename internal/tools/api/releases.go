@@ -25,6 +25,7 @@ var releases = []release{
 	{commit: "7778749e0f10d5cdcf4e89901bf68cac92e21cc7"},
 	{commit: "f17d30d011e0607382bc3a142c5e925e13b9f176"},
 	{commit: "c35639574c54524aad270bc1ffc20afe4fa59bbf"},
+	{commit: "6e9a90350ca58f2e45e424a377bffa121b52d335"},
 }
 
 // redefined holds the names of 38d6b10 that b655c3e defines differently, and those built on them. No
