@@ -34,7 +34,7 @@ RACED     := 40000
 # Which mutants are the sample: one of 2026-03-01 is the same for everybody.
 DAY ?= $(shell date -u +%F)
 
-.PHONY: help all demo install test test-full race race-build race-all timers metering recovery histories seeds sim sim-lanes sim-race sim-all tables
+.PHONY: help all demo install test test-full race race-build race-all timers metering recovery histories shop seeds sim sim-lanes sim-race sim-all tables
 .PHONY: mutants mutants-all mutants-sample formal formal-large services mongodb mongodb-rest demo-mongodb clients api pin release
 .PHONY: tools-test install-test release-test check check-long check-all lint bench tidy
 
@@ -90,6 +90,9 @@ recovery: ## random combinations of faults, on SQLite, PostgreSQL and MongoDB
 
 histories: ## 20,000 histories of a correct service, in which servicesim must report nothing
 	go test -count=1 -timeout=60m -run TestACorrectServicePasses ./sim/servicesim -args -histories=20000 -rapid.shrinktime=30s
+
+shop: ## 20,000 histories of two services with every feature on
+	GOGC=400 go test -count=1 -timeout=120m -run TestTheShopLosesNoMoney ./sim/servicesim -args -shop.histories=20000 -rapid.shrinktime=30s
 
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
@@ -176,7 +179,7 @@ check: ## what CI runs on every change
 	@.ci/stages demo test-full services mongodb sim api tools-test race -- lint race-build install-test
 
 check-long: ## the checks that are too slow for that, except the mutants
-	@.ci/stages test race-all mongodb-rest demo-mongodb clients release-test timers metering recovery histories seeds \
+	@.ci/stages test race-all mongodb-rest demo-mongodb clients release-test timers metering recovery histories shop seeds \
 		sim-lanes sim-all sim-race formal formal-large mutants-sample
 
 check-all: ## everything: nightly, and before a release

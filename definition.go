@@ -37,11 +37,12 @@ type Definition[S, C, E any] struct {
 	// Retention removes old entries and IDs in the background. By default all are kept.
 	Retention Retention
 	// Finished reports whether a key with this state is no longer needed. If it is set, retention removes
-	// the keys that are finished, deleted or in the zero state, once their last entry is older than
+	// the keys that are finished, deleted or have only rejections, once their last entry is older than
 	// [Retention].IDs, which is then required. Views keep their rows. Any later command, including a retry
 	// or a timer, is decided against the zero state, and offsets start again at 0.
 	//
-	// It must be pure. A state is examined only once, so raise Version if the result changes. By default
+	// It must be false while the key waits for the reply to a timer, because a removed key gets no reply.
+	// It must also be pure. A state is examined only once, so raise Version if the result changes. By default
 	// all keys stay.
 	Finished func(state S) bool
 

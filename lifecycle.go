@@ -31,7 +31,8 @@ const ErrDeleted = Rejection(service.Deleted)
 // The key's name and IDs stay, and its offsets continue, so no request or message is ever applied
 // twice. A message or timer that arrives later is rejected with [ErrDeleted], until a command from
 // [Service.Submit] has events and so starts the key again from the zero state. With [Definition].Finished,
-// all this lasts only until retention removes the key.
+// all this lasts only until retention removes the key. Views keep the rows of a removed key, so once a
+// service has had Finished, Delete leaves a tombstone even for a key that has no entries.
 //
 // Delete refuses with backends.ErrHeldUp if, after the retries of [Definition].Retry, a view of key
 // is still behind or one of its messages is undelivered or being compensated. A view therefore cannot

@@ -18,7 +18,7 @@ func (s *Service[S, C, E]) Live() error {
 // Health is a check for alerts. It fails if the database cannot be read or has stopped writing, and with
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
 // The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention],
-// and a key that this process has found to fail with [ErrVersion].
+// a key that this process has found to fail with [ErrVersion], and the lag of a route that only other builds have.
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
 	return s.core.Health(ctx, maxLag)
 }
@@ -45,6 +45,9 @@ func (s *Service[S, C, E]) Retry(ctx context.Context, key, view string) error {
 // Discard gives up on the entry of key at offset, so that view continues after it. The log and the
 // other views keep the entry. It fails with [ErrInvalid] unless that entry has failed and blocks the
 // view, and for messages and routes, which would lose commands: use [Service.RejectMessages] or ferryctl reject.
+//
+// A view that gets several entries in one call is at first blocked at the earliest of them. Its retries
+// use fewer, so let them reach the entry that is at fault.
 func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset int64) error {
 	return s.core.Discard(ctx, key, view, offset)
 }
@@ -54,7 +57,8 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 // succeeds, and after an error it is safe to repeat the call. Name a route as [Service.Lag] does.
 //
 // It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either:
-// one that does would register it again, and deliver the whole retained history.
+// one that does would register it again, and deliver the whole retained history. A route that returns
+// repeats no command. DropView fails with [backends.ErrHeldUp] while a route has stored commands to deliver.
 func (s *Service[S, C, E]) DropView(ctx context.Context, view string) error {
 	return s.core.DropView(ctx, view)
 }

@@ -11,7 +11,18 @@ import (
 )
 
 // factsOf returns the namespace with the starts and the other facts of a service on the same database.
-func (s *Service) factsOf(service string) Storage { return OpenStorage(s.db, erase.StartsOf(service)) }
+func (s *Service) factsOf(service string) Storage { return s.namespace(erase.StartsOf(service)) }
+
+// namespace returns one that is not the service's own. A DB of the user's may have only a fixed set, and
+// panic for any other name. No build can have stored anything there, so an empty one stands in for it.
+func (s *Service) namespace(name string) (storage Storage) {
+	defer func() {
+		if recover() != nil {
+			storage = OpenStorage(&s.missing, name)
+		}
+	}()
+	return OpenStorage(s.db, name)
+}
 
 // retry repeats do on the service's schedule for conflicts and transient errors.
 func (s *Service) retry(ctx context.Context, do func(context.Context) error) error {

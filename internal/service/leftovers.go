@@ -57,7 +57,7 @@ func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 	return left, nil
 }
 
-func (s *Service) slots() Storage { return OpenStorage(s.db, envelope.TimersOf(s.model.Name)) }
+func (s *Service) slots() Storage { return s.namespace(envelope.TimersOf(s.model.Name)) }
 
 // activeViews returns the views of this build, and the timers that it fires for other builds.
 func (s *Service) activeViews(ctx context.Context) ([]envelope.View, error) {

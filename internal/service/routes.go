@@ -148,7 +148,9 @@ func (s *Service) checkRoutes(ctx context.Context) error {
 func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
 	for key, err := range s.Logs.Keys(ctx) {
 		var stored durable.StoredLog
-		if err == nil {
+		if reader, ok := durable.As[durable.MarkReader](s.Engine); err == nil && ok {
+			stored, err = reader.ReadMarks(ctx, key)
+		} else if err == nil {
 			stored, err = s.Engine.ReadLog(ctx, key, nil)
 		}
 		if err != nil || stored.Len > 0 {

@@ -40,6 +40,7 @@ import (
 type Service struct {
 	Storage
 	db       DB
+	missing  memoryDB // stands in for the namespaces that db lacks
 	model    *Model
 	lanes    *ferry.Ferry[string, request, outcome]
 	views    []envelope.View // all of them, that of the messages first

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	shopHistories = flag.String("shop.histories", "100", "the number of histories of TestTheShopLosesNoMoney")
+	shopHistories = flag.String("shop.histories", "50", "the number of histories of TestTheShopLosesNoMoney")
 	shopProcedure = flag.String("shop.procedure", "", "the only procedure that TestTheShopLosesNoMoney draws")
 )
 

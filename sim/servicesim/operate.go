@@ -75,7 +75,7 @@ func (o *opened[S, C, E]) operate(ctx context.Context, a address) {
 		case o.run.hostile && mark.View == envelope.MessagesView:
 			o.called("RejectMessages")
 			_, _ = o.RejectMessages(ctx, a.key, mark.Shown, operatorsReason)
-		case o.run.hostile && mark.View == o.run.discardable:
+		case o.run.hostile && o.run.blockedByPoison(a, mark):
 			o.checkReported(ctx, a, mark)
 			o.called("Discard")
 			_ = o.Discard(ctx, a.key, mark.View, mark.Shown)
@@ -84,6 +84,14 @@ func (o *opened[S, C, E]) operate(ctx context.Context, a address) {
 			_ = o.Retry(ctx, a.key, mark.View)
 		}
 	}
+}
+
+// blockedByPoison reports whether the entry at mark is one that its view can never handle. A view that gets
+// several entries in a call stalls at the first of them, until its retries have narrowed the cause down.
+func (r *run) blockedByPoison(a address, mark backends.Mark) bool {
+	log := r.log(a)
+	life := lifeUpTo(log, int64(len(log)-1))
+	return mark.Shown < int64(len(life)) && r.poison(mark.View, life[mark.Shown])
 }
 
 // checkReported checks that Health fails while a checkpoint is stalled.

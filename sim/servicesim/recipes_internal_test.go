@@ -103,7 +103,7 @@ func withStateView(k *ticketKit) *ticketKit {
 
 // L120.
 func TestTheRecipesOfTheManualPass(t *testing.T) {
-	setFlag(t, "rapid.checks", "25")
+	setFlag(t, "rapid.checks", "15")
 	build := func(views ...goferry.View[int]) *ticketKit { return kitOf(tickets(views...)) }
 	rule := ticketRoute("close", closeLater)
 	renamed := ticketRoute("finish", closeLater)

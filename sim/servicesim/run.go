@@ -128,9 +128,9 @@ type world struct {
 	stepwise bool        // Builds are deployed by a rollout, instead of being mixed at will.
 
 	// hostile adds what a user's invariant need not survive: an operator rejects stuck messages and discards
-	// the stuck entries of the view discardable, a state may be too large, and timers may have an old format.
-	hostile     bool
-	discardable string
+	// the entries that poison accepts, a state may be too large, and timers may have an old format.
+	hostile bool
+	poison  func(view string, rec record) bool
 }
 
 // run is one history.

@@ -98,7 +98,7 @@ type (
 const (
 	walletLimit = 6
 	// A wallet fails on a credit of brokenCents, and the mail on brokenAddress, until an operator gives up.
-	brokenCents   = 4
+	brokenCents   = 2
 	brokenAddress = "broken"
 	mailView      = "mail"
 
@@ -156,9 +156,10 @@ var (
 	orderKeys  = []string{"x", "y"}
 
 	walletCommands = rapid.Custom(func(t *rapid.T) shopCommand {
-		cents := oneOf(t, "cents", 3, 2, brokenCents)
+		cents := oneOf(t, "cents", 3, brokenCents, 1)
 		give := giveAll{oneOf(t, "order", orderKeys...), oneOf(t, "after", delays[1:]...)}
-		return oneOf[shopCommand](t, "command", topUp{cents}, give, topUp{cents}, transfer{oneOf(t, "to", walletKeys...), cents}, give, withdrawAll{})
+		send := transfer{oneOf(t, "to", walletKeys...), cents}
+		return oneOf[shopCommand](t, "command", topUp{3}, give, topUp{cents}, send, give, send, withdrawAll{})
 	})
 	orderCommands = rapid.Custom(func(t *rapid.T) shopCommand {
 		return place{
@@ -302,11 +303,15 @@ func chargeRule(entry shopEntry) (sends []shopSend) {
 
 func sendMail(_ context.Context, entries []shopEntry) error {
 	for _, entry := range entries {
-		if order, ok := entry.Command.(place); ok && order.Address == brokenAddress {
+		if order, ok := entry.Command.(place); ok && order.Address == brokenAddress && entry.Rejection == "" {
 			return errors.New("no such address")
 		}
 	}
 	return nil
+}
+
+func isPoison(view string, rec record) bool {
+	return view == mailView && strings.Contains(show(rec.Entry.Events...), brokenAddress)
 }
 
 // configure sets the fields that both services have in common.
@@ -399,5 +404,5 @@ func (settings shopSettings) world() world {
 	s.orders.WantView = s.wantAddresses
 	s.orders.Invariant = s.check
 
-	return world{services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none", hostile: true, discardable: mailView}
+	return world{services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none", hostile: true, poison: isPoison}
 }

@@ -40,7 +40,7 @@ func eraseCommands() []*cli.Command {
 		Action: on(trimKey),
 	}, {
 		Name: "drop", Usage: "delete the checkpoints of a view that no process has any more", ArgsUsage: "STORE VIEW",
-		Description: "The view's own rows stay. A process that still has the view registers it again, and delivers the whole history.",
+		Description: "The view's own rows stay. A process that still has the view registers it again, and delivers the whole history, unless it is a route.",
 		Flags:       []cli.Flag{kindFlag, force()},
 		Action:      on(dropView),
 	}}
@@ -74,10 +74,36 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
 		}
 	}
-	if kind == "" {
+	if kind == "" && s.Name == "delete" && !s.Bool("purge") {
+		kind, key, err = s.removedKey(ctx, kinds)
+	}
+	if kind == "" && err == nil {
 		err = foundf("the store has no log %s", failure.Quote(s.args[0]))
 	}
 	return kind, key, err
+}
+
+// removedKey finds the one service among kinds whose retention may have removed the log of the first
+// argument. Its views may still have the key's rows.
+func (s *session) removedKey(ctx context.Context, kinds []string) (kind string, key erase.Key, err error) {
+	for _, name := range kinds {
+		logs, hasLogs := s.Store.Kind(name).(durable.LogEngine)
+		starts, hasStarts := s.Store.Kind(erase.StartsOf(name)).(durable.LogEngine)
+		if !hasLogs || !hasStarts {
+			continue
+		}
+
+		switch removes, err := erase.RemovesKeys(ctx, starts); {
+		case err != nil:
+			return "", key, err
+		case removes && kind != "":
+			return "", key, usagef("several services may have removed %s: choose one with -kind", failure.Quote(s.args[0]))
+		case removes:
+			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
+			key.Removed = true
+		}
+	}
+	return kind, key, nil
 }
 
 func deleteKey(ctx context.Context, s *session) error {
