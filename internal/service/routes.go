@@ -147,14 +147,12 @@ func (s *Service) checkRoutes(ctx context.Context) error {
 // anyLog returns the length and the checkpoints of some log, if there is one. It decodes nothing.
 func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
 	for key, err := range s.Logs.Keys(ctx) {
-		var stored durable.StoredLog
-		if reader, ok := durable.As[durable.MarkReader](s.Engine); err == nil && ok {
-			stored, err = reader.ReadMarks(ctx, key)
-		} else if err == nil {
-			stored, err = s.Engine.ReadLog(ctx, key, nil)
+		var log envelope.Log
+		if err == nil {
+			log, err = envelope.ReadMarks(ctx, s.Logs, key)
 		}
-		if err != nil || stored.Len > 0 {
-			return envelope.Log{Len: stored.Len, Marks: stored.Marks}, err
+		if err != nil || log.Len > 0 {
+			return log, err
 		}
 	}
 	return envelope.Log{}, nil
