@@ -187,6 +187,7 @@ func (s *script) index() {
 	s.listTwice()
 	s.w1.commit(s.w1.read(), 2)
 	s.listTwice()
+	s.pages()
 }
 
 // listings ends one listing early, and uses the store while another one yields.

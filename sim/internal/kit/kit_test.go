@@ -112,6 +112,20 @@ func TestScriptsFindBrokenRules(t *testing.T) {
 	}
 }
 
+func TestScriptsFindAListingOfOnePage(t *testing.T) {
+	t.Parallel()
+	for _, page := range []int{100, 256, 1000} {
+		for _, rows := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				rec := takeDown(t.Context(), rules{firstPage: page}, rows, kit.Conform)
+				if got := rec.says(kit.Pages); !strings.HasPrefix(got, "1100 keys are pending, and a listing had only") {
+					t.Errorf("with pages of %d and rows %v: got %q, want the missing keys noticed", page, rows, got)
+				}
+			})
+		}
+	}
+}
+
 func (b broken) mustFall(t *testing.T, part func(kit.T, kit.Has)) *kit.Violation {
 	t.Helper()
 	rec := takeDown(t.Context(), b.rules, b.rows, part)

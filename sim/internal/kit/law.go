@@ -57,6 +57,8 @@ var (
 var (
 	Listed = Law{"every pending key is listed",
 		"Change the list of pending keys in the same write as the marker. It must have every key whose record is pending."}
+	Pages = Law{"a listing continues past its first page",
+		"Fetch pages until one is empty, each starting after the last key of the one before. Otherwise keys that keep failing hide all later ones from the sweeper."}
 	Strays = Law{"a listing has only pending keys",
 		"Remove a key from the list in the write that clears its marker."}
 	Cursor = Law{"a listing is a query and never a cursor",

@@ -46,6 +46,8 @@ type rules struct {
 	listsNothing, listsForEver, listsOnce                                                                                                         bool
 	nothingMissing, allMissing, putAnswersOne, putsTwice, putsNothing                                                                             bool
 	deleteIgnoresFence, deleteKeepsView, reusesFences, forgetsMarker, forgetsLog, cachesReads, takesTime, dirtyReads, listsLocked, unsureConflict bool
+
+	firstPage int // If it is not zero, a listing ends after so many keys.
 }
 
 // cell is what the store holds for a key.
@@ -319,6 +321,9 @@ func (s *store) PendingKeys(context.Context) iter.Seq2[string, error] {
 func (s *store) pending() (keys []string) {
 	if !s.listsNothing {
 		keys = slices.Collect(maps.Keys(s.listed))
+	}
+	if s.firstPage > 0 {
+		keys = keys[:min(len(keys), s.firstPage)]
 	}
 	if s.listsOnce {
 		clear(s.listed)
