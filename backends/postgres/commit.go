@@ -72,6 +72,15 @@ func (d *DB) commitLogs(ctx context.Context, lock time.Duration, batch []*logOp)
 // before the last, which flags marks. Afterwards those of ops that were written have their fence, their
 // marks, and no error.
 func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
+	check := d.checkWitnesses(ops)
+	if check == nil {
+		return d.writeLogs(ops, errs)
+	}
+	return append(check, d.writeLogs(ops, errs)...)
+}
+
+// writeLogs is storeLogs after the check of witnesses.
+func (d *DB) writeLogs(ops []*logOp, errs []error) []statement {
 	if op := ops[0]; len(ops) == 1 && len(op.added) == 1 && op.read != 0 {
 		return d.storeOne(op, errs)
 	}
@@ -106,7 +115,7 @@ func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 	return []statement{store, flag}
 }
 
-// storeOne is storeLogs for one entry of an existing log.
+// storeOne is writeLogs for one entry of an existing log.
 func (d *DB) storeOne(op *logOp, errs []error) []statement {
 	entry := op.added[0]
 	args := []any{op.kind, op.key, int64(op.read), op.state, entry.Pos, entry.ID, entry.Body, op.hints.Unread}

@@ -77,8 +77,10 @@
 //
 // Failover to an asynchronous standby can lose acknowledged writes. Processes may keep running: a
 // fence is valid only until its server restarts or its tables are recreated, so a write that builds
-// on a lost one is a conflict. The exception is the crash of a single server process with
-// synchronous_commit off, which can lose writes without a restart.
+// on a lost one is a conflict, and so is the delivery of a message or command from a lost entry. The
+// old primary must have stopped answering by then. The crash of a single server process with
+// synchronous_commit off can lose writes without a restart, and goes unnoticed. So does a restore into
+// the existing tables: stop all processes for that.
 //
 // With a synchronous standby, a duplicate is acknowledged only once the standby has the original;
 // for records, only in the process whose commit was interrupted. To stop a session that waits for

@@ -101,6 +101,16 @@ func (d *DB) AppendTogether(ctx context.Context, all []Append) (marks [][]backen
 	return marks, errors.Join(errs...)
 }
 
+// CreateTogether creates a log for each of hints in one statement, and returns their errors.
+func (d *DB) CreateTogether(ctx context.Context, hints ...hint.Commit) []error {
+	var ops []*logOp
+	for i, h := range hints {
+		added := []durable.StoredEntry{{ID: "first", Body: []byte("0")}}
+		ops = append(ops, &logOp{place: place{"test", fmt.Sprint(i)}, state: []byte("0"), added: added, hints: h})
+	}
+	return d.commitLogs(ctx, briefLock, ops)
+}
+
 // ReadIn reads the log of key with those of ids that it holds, in a transaction that goes on.
 func (d *DB) ReadIn(ctx context.Context, tx pgx.Tx, key string, ids []string) error {
 	return send(ctx, tx.Conn(), pin, d.logsStatement([]*logRead{{place: place{"test", key}, ids: ids}}))

@@ -13,35 +13,73 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
+
+// cluster is a primary with goferry's tables, and a pool that follows its failover.
+type cluster struct {
+	t                *testing.T
+	primary, standby *pgserver.Server
+	host             atomic.Pointer[string]
+	pool             *pgxpool.Pool
+}
+
+func newCluster(t *testing.T) *cluster {
+	if testing.Short() {
+		t.Skip("starts two servers")
+	}
+	c := &cluster{t: t, primary: must(pgserver.Start())}
+	t.Cleanup(func() {
+		c.primary.Close()
+		if c.standby != nil {
+			c.standby.Close()
+		}
+	})
+	c.host.Store(new(filepath.Dir(c.primary.Socket())))
+	c.pool = newPool(t, c.primary.ConnString("postgres"), func(config *pgxpool.Config) {
+		config.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error { conn.Host = *c.host.Load(); return nil }
+	})
+	noError(t, postgres.Migrate(t.Context(), c.pool, postgres.Config{}))
+	return c
+}
+
+// detach makes a standby that receives no further writes, and returns a pool of it.
+func (c *cluster) detach() *pgxpool.Pool {
+	c.standby = must(c.primary.Standby())
+	pool := newPool(c.t, c.standby.ConnString("postgres"), nil)
+	run(c.t, pool, "SELECT pg_promote()")
+	return pool
+}
+
+// promote stops the primary, and sends the pool to the standby.
+func (c *cluster) promote() {
+	c.primary.Quit()
+	c.host.Store(new(filepath.Dir(c.standby.Socket())))
+	c.pool.Reset()
+}
+
+// L130: the process keeps running, and delivers nothing for a debit that the standby lacks.
+func TestNoDeliveryOutlivesItsSender(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	servicetest.Failover(t, servicetest.Cluster{DB: open(t, c.pool, postgres.Config{}), Detach: func() { c.detach() }, Promote: c.promote})
+}
 
 // L32: a standby is promoted without the last writes, and its sequence repeats their fences. The
 // process that made them keeps running, and must not build on them.
 func TestFailoverRepeatsNoFence(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts two servers")
-	}
-	ctx, config, primary := t.Context(), postgres.Config{}, must(pgserver.Start())
-	t.Cleanup(func() { primary.Close() })
-	var host atomic.Pointer[string]
-	host.Store(new(filepath.Dir(primary.Socket())))
-	pool := newPool(t, primary.ConnString("postgres"), func(c *pgxpool.Config) {
-		c.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error { c.Host = *host.Load(); return nil }
-	})
+	ctx, config, c := t.Context(), postgres.Config{}, newCluster(t)
+	pool := c.pool
 	sums := goferry.Define("sums", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
-	noError(t, postgres.Migrate(ctx, pool, config))
 	db := open(t, pool, config)
 	logs, records, service := newLogs(db), kinds[0].Of(db), must(goferry.Open(ctx, db, sums))
 	defer service.Close(ctx)
 	keptLog := must(logs.Commit(ctx, "k", emptyLog, appended(emptyLog)))
 	must(service.Submit(ctx, "k", "kept", 1))
 
-	standby := must(primary.Standby())
-	t.Cleanup(func() { standby.Close() })
-	promoted := newPool(t, standby.ConnString("postgres"), nil)
-	run(t, promoted, "SELECT pg_promote()")
+	promoted := c.detach()
 	other := open(t, promoted, config)
 	otherService := must(goferry.Open(ctx, other, sums))
 	defer otherService.Close(ctx)
@@ -55,8 +93,7 @@ func TestFailoverRepeatsNoFence(t *testing.T) {
 	log, record := must(newLogs(other).Commit(ctx, "k", log, appended(log))), must(kinds[0].Of(other).Commit(ctx, "k", none(), logOf("new")))
 	wantText(t, "1002 1002 1003 1003", db.Stored(lostLog.Fence), other.Stored(log.Fence), db.Stored(lostRecord.Fence), other.Stored(record.Fence))
 
-	host.Store(new(filepath.Dir(standby.Socket())))
-	pool.Reset()
+	c.promote()
 	_, recordErr := records.Commit(ctx, "k", lostRecord, logOf("late"))
 	_, logErr := logs.Commit(ctx, "k", lostLog, appended(lostLog))
 	// The checkpoint's row is the same on both servers, but the entry that was delivered is lost.

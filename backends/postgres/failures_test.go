@@ -55,7 +55,7 @@ func TestFailures(t *testing.T) {
 	all, replace := db.Texts()
 	used := storetest.Failures(t, db.Engine("test"), db.Kinds, &breakable{all, replace, &failed})
 	for name := range all {
-		if !used[name] && name != "update" && name != "settle" && name != "takeTurn" && name != "locked" { // These are for concurrent writes.
+		if !used[name] && name != "update" && name != "settle" && name != "takeTurn" && name != "locked" && name != "checkWitnesses" { // These are for concurrent writes and deliveries.
 			t.Errorf("no operation uses the statement %s", name)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // plan is a node of an executed plan.
@@ -160,7 +161,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 		noError(t, err)
 	}
 	pair := []durable.StoredEntry{{Pos: hot().Len, ID: key + "a", Body: body}, {Pos: hot().Len + 1, ID: key + "b", Body: body}}
-	_, _, pairErr := e.CommitLog(ctx, "hot", hot().Fence, body, pair)
+	_, _, pairErr := e.CommitLog(witnessing(ctx, hint.NewWitness(uint64(hot().Fence))), "hot", hot().Fence, body, pair)
 	noError(t, pairErr)
 	log := must(e.ReadLog(ctx, "hot", []string{key + "a"}))
 	mark := must(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))

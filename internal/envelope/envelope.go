@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -69,6 +70,17 @@ type Entry struct {
 	// c609059 cannot read them either.
 	Routes []string `json:"routes,omitempty"`
 	Sends  []Send   `json:"sends,omitempty"`
+
+	// Witness is set in a new entry that a delivery adds. Its commit must pass it on: see [Witnessed].
+	Witness *hint.Witness `json:"-"`
+}
+
+// Witnessed returns hints with the witnesses of the entries that next adds.
+func Witnessed(hints hint.Commit, next Log) hint.Commit {
+	for _, row := range next.Added() {
+		hints = hints.Witnessed(row.Entry.Witness)
+	}
+	return hints
 }
 
 // eachValue calls visit for every command and event in e.

@@ -79,5 +79,5 @@ func (s *Service) withHints(ctx context.Context, key string, next stream) contex
 			hints.Idle = append(hints.Idle, r.View())
 		}
 	}
-	return hint.With(ctx, hints)
+	return hint.With(ctx, envelope.Witnessed(hints, next.Log))
 }

@@ -143,6 +143,7 @@ func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 		r.id += envelope.RejectedSuffix
 	}
 	entry.Time = max(entry.Time, cur.floor)
+	entry.Witness = r.lease.Witness()
 	row := envelope.Row{Pos: cur.Len, ID: r.id, Entry: &entry}
 	return row, events, s.router.Stamp(r.To, row)
 }

@@ -21,13 +21,21 @@ const errNegative = goferry.Rejection("negative")
 
 // counter defines a sum that cannot become negative.
 func counter(views ...goferry.View[add]) goferry.Definition[int, add, add] {
+	return checkedCounter("counter", func(add) error { return nil }, views...)
+}
+
+// checkedCounter is a counter with another name, whose decide first returns any error of check.
+func checkedCounter(name string, check func(add) error, views ...goferry.View[add]) goferry.Definition[int, add, add] {
 	evolve := func(sum int, e add) int {
 		if e.To != "" {
 			return sum - e.N
 		}
 		return sum + e.N
 	}
-	d := goferry.Define("counter", func(sum int, c add) ([]add, error) {
+	d := goferry.Define(name, func(sum int, c add) ([]add, error) {
+		if err := check(c); err != nil {
+			return nil, err
+		}
 		if next := evolve(sum, c); next < 0 {
 			return nil, fmt.Errorf("%w: %d", errNegative, next)
 		}

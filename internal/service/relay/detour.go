@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 const (
@@ -34,6 +35,9 @@ type detour struct {
 	// The entry before next, to notice that the key was deleted and used again.
 	lastID   string
 	lastTime int64
+
+	// witness is that of the first read, because a failover may undo what the detour has applied since.
+	witness *hint.Witness
 }
 
 // hold says that the messages to a destination from an offset on are not known to be applied.
@@ -61,7 +65,7 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 		return 0, err
 	}
 	mark, _ := log.Mark(c.mail.View)
-	valid := mark.Behind && mark.Shown < known.next && known.next <= log.Len
+	valid := mark.Behind && mark.Shown < known.next && known.next <= log.Len && !known.witness.Refuted()
 	if valid {
 		if valid, err = c.matches(reading, key, known); err != nil {
 			return 0, err // A new detour would forget the backoffs.
@@ -75,8 +79,9 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next t
 	}
 	c.settle(s, mark.Shown)
 	if !valid {
-		s.detour = detour{next: mark.Shown, held: map[string]*hold{}}
+		s.detour = detour{next: mark.Shown, held: map[string]*hold{}, witness: witnessOf(log, c.mail.View)}
 	}
+	lease.witness = s.detour.witness
 	if log.Len == 0 || len(s.sent) > 0 && !mark.Behind && !advanced { // The key or the view is gone.
 		c.settleAll(s)
 	}

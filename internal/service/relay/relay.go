@@ -182,6 +182,9 @@ func (r *Relay) moved(key string, from, to backends.Mark) {
 	defer r.mu.Unlock()
 	if to.Behind {
 		c := r.claimOf(key, to.Fence, 0)
+		if !c.mine || c.fence != from.Fence { // The new fence must not vouch for entries that a failover has lost.
+			r.handed.take(key)
+		}
 		c.fence, c.since, c.mine, c.written, c.prior = to.Fence, time.Now(), true, to, from.Fence
 		c.failed = c.failed && to.Shown == from.Shown
 	} else if c := r.keys[key]; c != nil && c.fence == from.Fence { // Otherwise a newer commit has claimed it.
@@ -230,6 +233,7 @@ func ownerless(mark backends.Mark) bool { return mark.View == envelope.TimersVie
 
 // project is the Project of the view, if this process may deliver the key.
 func (r *Relay) project(store envelope.Store, ctx context.Context, key string, stored record) (projected.Projection[string], error) {
+	stored.lease.witness = witnessOf(stored.Log, r.view.Name)
 	ctx = context.WithValue(ctx, leaseKey{}, stored.lease)
 	mark, registered := stored.Mark(r.view.Name)
 	if !registered {

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/internal/service/relay"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/projected"
 )
@@ -76,6 +77,7 @@ func (r *Router) rejecting(senders envelope.Store, submit relay.Submit, reason s
 // hang or be unable to read their state.
 func (r *Router) reject(ctx context.Context, senders envelope.Store, l *relay.Letter, reason string) error {
 	if l.Service == "" {
+		ctx = hint.With(ctx, hint.Commit{}.Witnessed(l.Lease.Witness()))
 		return stuck.Entry{Store: senders, Key: l.From, Offset: l.Offset}.RejectMessage(ctx, l.ID, l.Message, reason)
 	}
 	store, _ := r.Open(l.Service)
@@ -113,9 +115,13 @@ func (r *Router) appending(store envelope.Store, commit commit) fold.Provided[st
 		} else if head.Deleted {
 			rec.entry.Command = envelope.Value{}
 		}
+		rec.entry.Witness = rec.lease.Witness()
 		return log.Append(rec.id, &rec.entry, head), rec.id, true
 	}
-	write := fold.New[*backends.Error](func(rec record) string { return rec.id }, envelope.Store.Read, step, commit, r.Retry).For(envelope.Store.ReadFor)
+	witnessed := func(store envelope.Store, ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
+		return commit(store, hint.With(ctx, envelope.Witnessed(hint.Commit{}, next)), key, read, next)
+	}
+	write := fold.New[*backends.Error](func(rec record) string { return rec.id }, envelope.Store.Read, step, witnessed, r.Retry).For(envelope.Store.ReadFor)
 	write.Refs = func(rec record) []string { return []string{rec.id + envelope.RejectedSuffix} }
 	return write.Provide(store)
 }

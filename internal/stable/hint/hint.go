@@ -1,6 +1,7 @@
 // Package hint tells an engine what else a commit can do in its transaction. Hints travel in the
 // context, through the wrappers of stores and engines. An engine that ignores them is still correct:
-// the checkpoints then advance in transactions of their own.
+// the checkpoints then advance in transactions of their own. The exception is a [Witness], on a database
+// that can lose acknowledged writes.
 package hint
 
 import (
@@ -22,11 +23,13 @@ type Commit struct {
 	Running *atomic.Int32
 	// Unread means that the writer has skipped its read: see [Checker].
 	Unread bool
+	// Witnesses must all be from the history in which the commit is made.
+	Witnesses []*Witness
 
 	_ struct{}
 }
 
-func (c Commit) isZero() bool { return len(c.Idle)+len(c.Views) == 0 && !c.Unread }
+func (c Commit) isZero() bool { return len(c.Idle)+len(c.Views)+len(c.Witnesses) == 0 && !c.Unread }
 
 // Checker is an engine that does the checks of the skipped read for an Unread commit. If the log has
 // one of the IDs, or other writers are taking turns on the key, the commit is a conflict and does not

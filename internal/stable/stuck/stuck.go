@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -118,6 +119,8 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 	if err != nil {
 		return nil, err
 	}
+	// A failover may lose the entry, and then nothing may be compensated.
+	ctx = hint.With(ctx, hint.Commit{}.Witnessed(hint.NewWitness(uint64(sender.Fence))))
 	write := rejection{e.Key, reason, sender.State.Version}.fold().For(e.readReceiver).Provide(e.Store)
 	for n, m := range messages {
 		if m.Status != Undelivered {
@@ -136,7 +139,8 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 	return messages, err
 }
 
-// RejectMessage rejects the message of e with this ID, unless its receiver has decided it.
+// RejectMessage rejects the message of e with this ID, unless its receiver has decided it. Pass a
+// [hint.Witness] of the read of m in ctx.
 func (e Entry) RejectMessage(ctx context.Context, id string, m envelope.Message, reason string) error {
 	_, err := rejection{from: e.Key, reason: reason}.fold().For(e.readReceiver).Provide(e.Store).Call(ctx, m.To, []Message{{Message: m, id: id}})
 	return err

@@ -1,0 +1,50 @@
+package postgres
+
+import (
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+// checkWitnessesSQL takes the numbers of operations and the fences of their witnesses, and returns the
+// positions of the fences from another history. A setting passes their operations on to [notRefuted].
+//
+// The salt turns a fence of this history into a number that the sequence has issued. It turns any other
+// into a random number of 62 bits, which is almost certainly greater.
+const checkWitnessesSQL = `
+SELECT array_agg(i), set_config('goferry.refuted', coalesce(string_agg(n::text, ','), ''), true) IS NULL
+FROM unnest($1::bigint[], $2::bigint[]) WITH ORDINALITY AS witness (n, fence, i)
+WHERE fence # SALT > (SELECT nextval('SCHEMA.fence'))`
+
+// notRefuted is a condition: operation n has no witness from another history. The setting is missing or
+// empty in a transaction that has checked none.
+const notRefuted = `n <> ALL (string_to_array(coalesce(current_setting('goferry.refuted', true), ''), ',')::bigint[])`
+
+// checkWitnesses returns the statement that must precede the commits of ops in their transaction, or
+// none if they have no witnesses.
+func (d *DB) checkWitnesses(ops []*logOp) []statement {
+	var witnesses []*hint.Witness
+	var numbers, fences []int64
+	for i, op := range ops {
+		for _, w := range op.hints.Witnesses {
+			witnesses = append(witnesses, w)
+			numbers = append(numbers, int64(i+1))
+			fences = append(fences, int64(w.Fence()))
+		}
+	}
+	if len(witnesses) == 0 {
+		return nil
+	}
+
+	refute := func(rows pgx.Rows) error {
+		var positions []int64
+		if err := rows.Scan(&positions, nil); err != nil {
+			return err
+		}
+		for _, i := range positions {
+			witnesses[i-1].Refute()
+		}
+		return nil
+	}
+	return []statement{{d.sql.checkWitnesses, []any{numbers, fences}, refute}}
+}

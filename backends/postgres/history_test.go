@@ -1,0 +1,71 @@
+package postgres_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+func witnessing(ctx context.Context, witnesses ...*hint.Witness) context.Context {
+	return hint.With(ctx, hint.Commit{Witnesses: witnesses})
+}
+
+// L130: every way to commit checks its witnesses. One connection shows that a refusal affects no later commit.
+func TestWitnesses(t *testing.T) {
+	t.Parallel()
+	checksWitnesses(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.MaxConns = 1 }))
+}
+
+func checksWitnesses(t *testing.T, pool *pgxpool.Pool) {
+	ctx, db, body := t.Context(), open(t, pool, newSchema(t)), []byte("0")
+	e := db.Engine("test")
+	noError(t, e.Register(ctx, "v"))
+
+	// The fences of other tables stand for those of a lost history.
+	senderIn := func(db *postgres.DB) func() *hint.Witness {
+		fence, _, err := db.Engine("senders").CommitLog(ctx, "k", 0, body, []durable.StoredEntry{{ID: "sent", Body: body}})
+		noError(t, err)
+		return func() *hint.Witness { return hint.NewWitness(uint64(fence)) }
+	}
+	own, lost := senderIn(db), senderIn(open(t, pool, newSchema(t)))
+
+	for name, views := range map[string]durable.TxEngine{"plain": nil, "tx": e, "batch": e.ForTx((*postgres.Batch)(nil))} {
+		commit := func(ctx context.Context, fence backends.Fence, added []durable.StoredEntry) (err error) {
+			if views == nil {
+				_, _, err = e.CommitLog(ctx, name, fence, body, added)
+			} else {
+				_, _, err = views.CommitLogWith(ctx, name, fence, body, added, "v", writeNothing)
+			}
+			return err
+		}
+		for _, entries := range []int64{1, 1, 2} { // A new log, a single entry and a batch have different statements.
+			log := must(e.ReadLog(ctx, name, nil))
+			var added []durable.StoredEntry
+			for pos := log.Len; pos < log.Len+entries; pos++ {
+				added = append(added, durable.StoredEntry{Pos: pos, ID: fmt.Sprint(pos), Body: body})
+			}
+
+			valid, invalid := own(), lost()
+			err := commit(witnessing(ctx, valid, invalid), log.Fence, added)
+			wantText(t, name+" true false true", name, failure.IsConflict(err), valid.Refuted(), invalid.Refuted())
+			wantText(t, fmt.Sprint(log.Len), must(e.ReadLog(ctx, name, nil)).Len)
+
+			if entries == 1 {
+				noError(t, commit(witnessing(ctx, valid), log.Fence, added))
+			} else {
+				noError(t, commit(ctx, log.Fence, added))
+			}
+		}
+	}
+
+	errs := db.CreateTogether(ctx, hint.Commit{}, hint.Commit{}.Witnessed(lost()), hint.Commit{}.Witnessed(own()))
+	wantText(t, "<nil> true <nil>", errs[0], failure.IsConflict(errs[1]), errs[2])
+}
