@@ -87,6 +87,11 @@ func TestReleaseC609059(t *testing.T) {
 	resumeService(t, restored(t, "testdata/c609059.jsonl"))
 }
 
+func TestRelease6e9a9035(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume6e9a9035(t, restored(t, "testdata/6e9a9035.jsonl"))
+}
+
 func TestReleaseC356395(t *testing.T) {
 	t.Parallel()
 	servicetest.ResumeC356395(t, restored(t, "testdata/c356395.jsonl"))

@@ -30,6 +30,11 @@ func TestReleaseC609059(t *testing.T) {
 	storetest.FixtureService(t, db)
 }
 
+func TestRelease6e9a9035(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume6e9a9035(t, fromRelease(t, "6e9a9035"))
+}
+
 func TestReleaseC356395(t *testing.T) {
 	t.Parallel()
 	servicetest.ResumeC356395(t, fromRelease(t, "c356395"))

@@ -14,6 +14,11 @@ func TestServiceCalls(t *testing.T) {
 	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return open(t, newFile(t), sqlite.Config{}) }})
 }
 
+func TestRelease6e9a9035(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume6e9a9035(t, open(t, fixture(t, "6e9a9035", ""), sqlite.Config{}))
+}
+
 func TestReleaseC356395(t *testing.T) {
 	t.Parallel()
 	servicetest.ResumeC356395(t, open(t, fixture(t, "c356395", ""), sqlite.Config{}))

@@ -13,7 +13,7 @@ import (
 )
 
 //go:embed testdata/c356395/finished.txt
-var finished string
+var finishedC356395 string
 
 // ResumeC356395 finishes the work that release c356395 left in db, and checks that each part of it
 // was done once. The file testdata/c356395/finished.txt lists the parts and the result.
@@ -37,8 +37,12 @@ func ResumeC356395(t *testing.T, db goferry.DB) {
 	s.settle(sender) // A timer that moves to a finer slot may escape one listing.
 	equal(s, []int64{retry("trimmed", nil), retry("unvisited", nil)}, []int64{3, 3})
 
+	s.wantFinished(finishedC356395, map[string]*goferry.Service[int, int, int]{"stock": stock, "orders": sender, "visits": visits})
+}
+
+// wantFinished compares the keys of services with the lines of a file finished.txt.
+func (s scene) wantFinished(finished string, services map[string]*goferry.Service[int, int, int]) {
 	want := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(finished, "")
-	services := map[string]*goferry.Service[int, int, int]{"stock": stock, "orders": sender, "visits": visits}
 	for line := range strings.Lines(want) {
 		name, key := strings.Fields(line)[0], strings.Fields(line)[1]
 		got, err := describe(s.Context(), services[name], key)

@@ -1,5 +1,5 @@
 // Command fixture leaves unfinished work in SQLite, PostgreSQL and MongoDB, and exits as in a crash.
-// generate.sh runs it with the code of release c356395.
+// ../generate.sh runs it with the code of release c356395.
 package main
 
 import (
