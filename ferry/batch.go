@@ -26,6 +26,7 @@ type batch[K comparable, I, O any] struct {
 	flushers  []*flusher // guarded by Ferry.mu; see flusher
 	laneCount int        // the lanes of the ferry when the batch was filled
 	told      Batch      // what observers are told, if there are any
+	waste     waste
 
 	// The outcome. Only the goroutine that makes the call touches these.
 	outs     []O
@@ -103,6 +104,7 @@ func (b *batch[K, I, O]) run() {
 		b.context.end(o.BatchEnded == nil)
 		if o.BatchEnded != nil {
 			b.told.Split = b.split
+			b.waste.addTo(&b.told, b.err)
 			// For the ferry the hook is inside the call: a Flush in it would wait for this very
 			// batch, and is refused. So the context has returned only afterwards.
 			o.ended(ctx, b.told, b.err)

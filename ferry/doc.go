@@ -18,7 +18,7 @@
 // hot key gets larger batches rather than more of them. When more lanes wait than there are slots,
 // every other dispatch may prefer a lane with a single input. This at most doubles another lane's
 // wait. Under overload, while the first lane's caller would leave before its call returns, the newest
-// lane is served instead.
+// lane is served instead. A caller leaves at its deadline, or is expected to cancel when those before it did.
 //
 // # Results
 //

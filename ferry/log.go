@@ -16,17 +16,22 @@ import (
 // record and the latest key. Later ones in the same second are counted in the next record, which is
 // written at the next rejection. [Ferry.Stats] has the exact numbers at any time.
 //
+// If most attempts are throttled, or most inputs succeed after their callers have left, it logs "wasted
+// work" with the setting that helps, at most once in ten seconds.
+//
 // LogObserver panics if log is nil.
 func LogObserver(log *slog.Logger) Observer {
 	if log == nil {
 		panic("ferry: LogObserver: log is nil")
 	}
 	var refused refusals
+	wasted := &wasteLog{log: log}
 	return Observer{
 		BatchEnded: func(ctx context.Context, b Batch, err error) {
 			if err != nil && !b.Split {
 				logBatch(ctx, log, "batch failed", b, slog.Any("error", err))
 			}
+			wasted.ended(ctx, b, err)
 		},
 		Overdue: func(b Batch) {
 			logBatch(context.Background(), log, "batch call overdue", b, slog.Any("error", ErrStillOut))

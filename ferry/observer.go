@@ -48,6 +48,14 @@ type Batch struct {
 	// Split is set, for BatchEnded only, when the call wrote nothing and may succeed with fewer
 	// inputs. The batch is then split and retried, and no caller gets the error of this call.
 	Split bool
+	// Abandoned is, for BatchEnded only, the number of inputs whose callers left without a result
+	// during the call.
+	Abandoned int
+	// Throttled is, for BatchEnded only, the number of the call's attempts that the store rejected for
+	// now, because it was throttled, busy or down. Their errors are a [failure.RetryAfter] or a
+	// [failure.NotWritten], and neither a conflict nor permanent. The attempts are the call itself and
+	// those that package schedule has retried in it.
+	Throttled int
 }
 
 func (o *Observer) watchesBatches() bool { return o.BatchStarted != nil || o.BatchEnded != nil }

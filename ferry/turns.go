@@ -13,7 +13,8 @@ import "time"
 //
 // Under overload that order would spend every slot on callers that leave before their call returns. So
 // while the first lane is about to expire, turns go to the last, and are not counted above. Nothing is
-// rejected: a lane that is passed over keeps its place.
+// rejected: a lane that is passed over keeps its place. A caller without a deadline is expected to cancel
+// when those before it did: see hangUps.
 type turns[K comparable, I, O any] struct {
 	list[*lane[K, I, O]]
 	slots  int
@@ -23,6 +24,7 @@ type turns[K comparable, I, O any] struct {
 
 	now      time.Duration // when a worker last looked for a lane, so that next does not change under the lock
 	callTime time.Duration // how long the latest successful call took
+	hangUps  hangUps
 }
 
 // join puts l at the end of the queue. Neither calls after a pause nor parts of a batch that was
@@ -73,13 +75,17 @@ func (t *turns[K, I, O]) isExpiring(l *lane[K, I, O]) bool {
 	if l.stage != ready || first.since > l.node.since {
 		return false
 	}
-	return first.value.deadline < t.now+min(t.callTime, t.now-first.since)
+	deadline := min(first.value.deadline, t.hangUps.expected(first.since, t.now))
+	return deadline < t.now+min(t.callTime, t.now-first.since)
 }
 
 // take gives the next lane its turn, and takes it out of the queue.
 func (t *turns[K, I, O]) take() *lane[K, I, O] {
 	l := t.next()
 	t.passed = l != t.head.value
+	if !t.passed {
+		t.hangUps.served()
+	}
 	t.given++
 	t.leave(l)
 	return l

@@ -131,13 +131,17 @@ func (f *Ferry[K, I, O]) recycleWaiter(w *waiter[K, I, O]) {
 // and returns what is known of it. If the answer is there already, it returns that.
 func (f *Ferry[K, I, O]) leave(w *waiter[K, I, O]) (O, error) {
 	reason := w.ctx.Err() // Before the lock is taken, because a context is code of the user.
-	if f.cfg.StallAfter > 0 && isTimeout(reason) {
+	timedOut := isTimeout(reason)
+	if f.cfg.StallAfter > 0 && timedOut {
 		f.nearDeadline(w, true)
 	}
 	if w.early != nil {
 		return f.collect(w)
 	}
 	f.mu.Lock()
+	if !timedOut {
+		f.slotQueue.noteHangUp(w, f.clock.now())
+	}
 	was := w.state
 	left := &Error{Sent: was == inFlight || w.part != 0, Unknown: was == inFlight, Err: reason}
 	if was != settled {
@@ -150,6 +154,7 @@ func (f *Ferry[K, I, O]) leave(w *waiter[K, I, O]) (O, error) {
 		f.withdraw(w)
 	case inFlight:
 		w.gone = true
+		w.lane.batch.waste.abandoned.Add(1)
 	}
 	f.unlock()
 	switch was {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 // Retry runs op until it succeeds, s ends, or ctx ends, and returns what the last run returned.
@@ -64,6 +65,9 @@ func retry[E error, T any](ctx context.Context, s Schedule, wait func(context.Co
 			return value, cutShort(ctx, err, last)
 		} else if refused != nil {
 			return value, fmt.Errorf("%w (not retried: %w)", err, refused)
+		}
+		if teller, ok := callctx.TellerOf(ctx); ok {
+			teller.Retrying(err)
 		}
 		last = err
 	}

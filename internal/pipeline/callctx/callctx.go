@@ -18,6 +18,8 @@ var Jitter = rand.Float64
 type Teller interface {
 	// HasRead says that the first read of the call has succeeded.
 	HasRead()
+	// Retrying says that an attempt has failed with err, and is going to be repeated.
+	Retrying(err error)
 	// Tell says what the call would return if it ended now. It takes a func(I) (O, bool), where I and
 	// O are the input and output types of the call. That function returns the output for an input, if
 	// there is one, and may be called concurrently. Tell(nil) removes it.

@@ -1,0 +1,144 @@
+package ferry
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+)
+
+// waste counts the work of one call that helps no caller.
+type waste struct {
+	abandoned atomic.Int32 // see Batch.Abandoned
+	throttled atomic.Int32 // see Batch.Throttled; without the call's last attempt
+}
+
+// addTo fills in the counts of a call that has ended with err.
+func (w *waste) addTo(b *Batch, err error) {
+	b.Abandoned = int(w.abandoned.Load())
+	b.Throttled = int(w.throttled.Load())
+	if err != nil && !b.Split && isThrottled(err) {
+		b.Throttled++
+	}
+}
+
+// isThrottled reports whether err says that the store has rejected an attempt for now.
+func isThrottled(err error) (throttled bool) {
+	quietly(func() { // The methods of the error are user code.
+		rejected := failure.IsNotWritten(err) || failure.After(err) > 0
+		throttled = rejected && !failure.IsConflict(err) && !failure.IsPermanent(err) && !isTimeout(err)
+	})
+	return throttled
+}
+
+// Retrying implements [callctx.Teller].
+func (c *callContext[K, I, O]) Retrying(err error) {
+	if !isThrottled(err) {
+		return
+	}
+	c.ferry.mu.Lock()
+	defer c.ferry.mu.Unlock()
+	if c.batch != nil {
+		c.batch.waste.throttled.Add(1)
+	}
+}
+
+const (
+	// wastePeriod is how long batches are counted before the log judges them.
+	wastePeriod = 10 * time.Second
+	// minWaste is the number of inputs or attempts in a period below which waste is not worth a record.
+	minWaste = 10
+)
+
+// wasteLog logs when most of a period's work was wasted, and names the setting that helps. A period begins
+// with a batch that wastes anything, and is judged by the first batch that ends after it. There is no
+// timer, because an observer has no end at which it could be stopped.
+type wasteLog struct {
+	log      *slog.Logger
+	counting atomic.Bool // A period has begun. Until then, healthy batches need no lock.
+
+	mu     sync.Mutex
+	period wasteCounts // guarded by mu
+}
+
+// wasteCounts describes the batches that have ended in one period.
+type wasteCounts struct {
+	began     time.Time
+	throttled int // attempts
+	succeeded int // batches
+
+	// Of the batches that succeeded. The others are logged as failures.
+	inputs, abandoned int
+	latest            Batch         // the latest with abandoned inputs
+	latestTook        time.Duration // its call
+}
+
+// ended counts a batch, and logs the period that it ends.
+func (w *wasteLog) ended(ctx context.Context, b Batch, err error) {
+	if b.Abandoned == 0 && b.Throttled == 0 && !w.counting.Load() {
+		return
+	}
+	period, isOver := w.count(b, err == nil)
+	if isOver {
+		period.report(ctx, w.log)
+	}
+}
+
+// count adds b to the period, and returns the period if it is over.
+func (w *wasteLog) count(b Batch, succeeded bool) (period wasteCounts, isOver bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if !w.counting.Load() {
+		w.period = wasteCounts{began: time.Now()}
+	}
+	w.period.add(b, succeeded)
+
+	isOver = time.Since(w.period.began) >= wastePeriod
+	w.counting.Store(!isOver)
+	return w.period, isOver
+}
+
+func (c *wasteCounts) add(b Batch, succeeded bool) {
+	c.throttled += b.Throttled
+	if !succeeded {
+		return
+	}
+
+	c.succeeded++
+	c.inputs += b.Size
+	c.abandoned += b.Abandoned
+	if b.Abandoned > 0 {
+		c.latest, c.latestTook = b, time.Since(b.Start)
+	}
+}
+
+// report writes one record if most of the period's work was wasted.
+func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
+	// If nothing succeeds the store is down, and no setting helps.
+	mostlyThrottled := c.throttled >= minWaste && c.throttled > c.succeeded && c.succeeded > 0
+	mostlyAbandoned := c.abandoned >= minWaste && 2*c.abandoned > c.inputs
+
+	switch {
+	case mostlyThrottled:
+		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most attempts are throttled",
+			slog.Int("throttled", c.throttled), slog.Int("succeeded", c.succeeded),
+			slog.String("advice", "if the store has a quota, put a rate limiter just below it in the store's functions"))
+	case mostlyAbandoned:
+		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most batches finish after their callers have left",
+			slog.Int("abandoned", c.abandoned), slog.Int("inputs", c.inputs),
+			slog.Any("key", c.latest.Key), slog.Duration("wait", c.latest.Wait), slog.Duration("took", c.latestTook),
+			slog.String("advice", c.advice()))
+	}
+}
+
+// advice names the settings that shorten the larger part of the callers' wait.
+func (c wasteCounts) advice() string {
+	if c.latest.Wait > 2*c.latestTook {
+		return "inputs wait too long in the queue: lower MaxQueuedPerKey"
+	}
+	return "batches take too long: lower MaxInFlight and MaxQueuedPerKey"
+}

@@ -1,0 +1,91 @@
+package ferry_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/schedule"
+)
+
+type slowDown struct{ error }
+
+func (slowDown) RetryAfter() time.Duration { return time.Second }
+
+// L134: each call makes three attempts, which all fail with the same error.
+func TestL134ThrottledAttemptsAreCounted(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		err  error
+		want int
+	}{
+		"refused":         {errTooManyRequests, 3},
+		"asks for delay":  {slowDown{errBoom}, 3},
+		"conflict":        {&backends.Error{Class: backends.ErrConflict}, 0},
+		"unknown outcome": {&backends.Error{Class: backends.ErrUnknown}, 0},
+		"permanent":       {&backends.Error{Class: backends.ErrRefused, Err: backends.ErrTooLarge}, 0},
+		"timeout":         {&backends.Error{Class: backends.ErrRefused, Err: context.DeadlineExceeded}, 0},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var ended ferry.Batch
+			observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, _ error) { ended = b }}
+			lanes := ferry.PerKey(ferry.Config{Observer: observer}, keyOf, func(ctx context.Context, _ string, _ []string) ([]string, error) {
+				return schedule.Retry(ctx, schedule.Recurs(2), func(context.Context) ([]string, error) { return nil, tt.err })
+			})
+
+			_, err := lanes.Submit(t.Context(), "a1")
+			assert.Must(t, lanes.Close(t.Context()))
+			if !errors.Is(err, tt.err) || ended.Throttled != tt.want {
+				t.Errorf("got %v and %d throttled attempts, want %d", err, ended.Throttled, tt.want)
+			}
+		})
+	}
+}
+
+// L134: a batch ends every second for 35 s, which makes three whole periods.
+func TestL134WasteIsLoggedOnlyIfItPrevails(t *testing.T) {
+	t.Parallel()
+	const (
+		throttled = `msg="wasted work: most attempts are throttled" throttled=22 succeeded=11 advice="if the store has a quota, put a rate limiter`
+		queued    = `abandoned=66 inputs=110 key=k wait=4s took=1s advice="inputs wait too long in the queue: lower MaxQueuedPerKey"`
+		slow      = `abandoned=66 inputs=110 key=k wait=0s took=1s advice="batches take too long: lower MaxInFlight and MaxQueuedPerKey"`
+	)
+	tests := map[string]struct {
+		batch ferry.Batch
+		err   error
+		want  string
+	}{
+		"healthy":            {ferry.Batch{Size: 10}, nil, ""},
+		"half are throttled": {ferry.Batch{Size: 10, Throttled: 1}, nil, ""},
+		"most are throttled": {ferry.Batch{Size: 10, Throttled: 2}, nil, throttled},
+		"an outage":          {ferry.Batch{Size: 10, Throttled: 20, Abandoned: 10}, errBoom, ""},
+		"half have left":     {ferry.Batch{Size: 10, Abandoned: 5}, nil, ""},
+		"a long queue":       {ferry.Batch{Size: 10, Abandoned: 6, Wait: 4 * time.Second}, nil, queued},
+		"slow batches":       {ferry.Batch{Size: 10, Abandoned: 6}, nil, slow},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var log logged
+			observer := ferry.LogObserver(log.logger())
+			for range 35 {
+				tt.batch.Key, tt.batch.Start = "k", time.Now()
+				time.Sleep(time.Second)
+				observer.BatchEnded(t.Context(), tt.batch, tt.err)
+			}
+
+			got, want := strings.Count(log.String(), "wasted work"), 0
+			if tt.want != "" {
+				want = 3
+			}
+			if got != want || !strings.Contains(log.String(), tt.want) {
+				t.Errorf("got\n%swant %d records with %s", log.String(), want, tt.want)
+			}
+		})
+	}
+}
