@@ -57,6 +57,7 @@ type sweep[K, ID comparable] struct {
 	pace           *pace.Pace
 	visits         sync.WaitGroup
 	wiring         wiring
+	startsEarly    bool // see sweep_early.go
 
 	mu      sync.Mutex
 	keys    map[K]*entry    // guarded by mu; from the listing of a key until it is known not to be pending
@@ -87,6 +88,7 @@ type entry struct {
 	retryAfter time.Time // Its error has asked for no call before then, so it is not polled either.
 
 	share    int        // its index, while the entry is active
+	queued   time.Time  // when it joined that share
 	slot     *fair.Slot // nil unless it is running
 	more     bool       // its last visit has asked for the next: see [fair.ErrMore]
 	failures int        // in a row
@@ -124,6 +126,7 @@ func (s *Sweeper[K, ID]) start(ctx context.Context) *sweep[K, ID] {
 	}
 	r.every, r.patience = r.Every.Start(), r.Timeout
 	r.pace = pace.New(s.Rate)
+	r.startsEarly = fair.StartsEarly(ctx, s)
 	r.makeShares()
 	return r
 }
@@ -345,7 +348,7 @@ func (r *sweep[K, ID]) stuck() (all []Stuck) {
 }
 
 // visitOne visits key and reports how that went.
-func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
+func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot, early bool) {
 	growStack(-1)
 	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
 	defer cancel()
@@ -362,6 +365,9 @@ func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
 			r.shares[share].Finish(slot)
 			r.fillSlots(share)
 		})
+	}
+	if early {
+		ctx = fair.WithAwaitSlot(ctx, r.slotAwaiter(slot))
 	}
 	err := ErrGoexit
 	// Deferred, so that a visit needs no second goroutine to survive runtime.Goexit, here or in OnVisit.

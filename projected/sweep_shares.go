@@ -60,6 +60,9 @@ func (r *sweep[K, ID]) shareOf(e *entry) int {
 // enqueue has key visited as soon as its share allows. r.mu is held.
 func (r *sweep[K, ID]) enqueue(key K, e *entry) {
 	e.active, e.share = true, r.shareOf(e)
+	if !e.more { // A key that goes back to the front is still as late as it was.
+		e.queued = time.Now()
+	}
 	if s := &r.shares[e.share]; e.more {
 		s.first = append(s.first, key)
 	} else {
@@ -101,23 +104,25 @@ func (s *share[K]) pop() {
 
 // fillSlots starts the visits of a share, while keys wait and slots are free. r.mu is held.
 func (r *sweep[K, ID]) fillSlots(share int) {
+	r.fillLater(share, r.shares[share].Grant())
+
 	for s := &r.shares[share]; len(s.first)+len(s.due) > 0 && r.ctx.Err() == nil; s.pop() {
 		key := s.next()
 		if !r.waitsIn(key, share) {
 			continue
 		}
-		slot, wait := s.Take()
+		e := r.keys[key]
+		slot, early, wait := r.admit(e)
 		if slot == nil {
 			r.fillLater(share, wait)
 			return
 		}
-		e := r.keys[key]
 		r.running[key], e.slot, e.woken, e.more = time.Now(), slot, false, false
 		if r.backsOff(e) {
 			r.visits.Go(func() { r.poll(key) })
 			continue
 		}
-		r.visits.Go(func() { r.visitOne(key, share, slot) })
+		r.visits.Go(func() { r.visitOne(key, share, slot, early) })
 	}
 }
 

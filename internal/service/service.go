@@ -21,6 +21,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/service/heads"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/service/retention"
@@ -184,7 +185,11 @@ func (s *Service) Start(owner any) {
 		running.Go(courier.Start(s.life))
 	}
 	for _, sw := range s.sweepers {
-		running.Go(func() { _ = sw.Run(worker{s, owner, sw.kind}.in(s.life)) }) // It ends only with its context.
+		ctx := worker{s, owner, sw.kind}.in(s.life)
+		if sw.kind == Background { // It is the sweeper of a relay.
+			ctx = fair.WithEarlyStart(ctx, sw.Sweeper)
+		}
+		running.Go(func() { _ = sw.Run(ctx) }) // It ends only with its context.
 	}
 	if s.retention != nil {
 		running.Go(func() { s.retention.Run(worker{s, owner, Background}.in(s.life)) })

@@ -23,14 +23,23 @@ type Slots struct {
 	counted list.List // of *Slot, the oldest first
 	slow    int
 	typical time.Duration // a moving average of the successful operations
+
+	// See early.go.
+	early       int           // operations that have started early, and have no slot yet
+	requests    list.List     // of *Slot; those of them that are prepared, the first one first
+	preparation time.Duration // a moving average of the time until they were
 }
 
 // Slot is an admitted operation. Until it is released it is counted, slow or finished, and it never
-// becomes counted again.
+// becomes counted again. Before all that, it may be early.
 type Slot struct {
 	began    time.Time
 	counted  *list.Element // nil once it is slow or finished
 	finished bool
+
+	early   bool
+	request *list.Element // in Slots.requests, or nil
+	granted chan struct{}
 }
 
 // Patience returns the duration after which an operation is slow.
@@ -39,22 +48,36 @@ func (s *Slots) Patience() time.Duration { return max(s.MinPatience, 4*s.typical
 // Take returns a slot, or nil and the time after which one is free even without a release. That
 // time is 0 if only a release can free one.
 func (s *Slots) Take() (*Slot, time.Duration) {
-	now := time.Now()
+	free, wait := s.makeRoom()
+	if !free {
+		return nil, wait
+	}
+	slot := &Slot{}
+	s.count(slot)
+	return slot, 0
+}
+
+// makeRoom reports whether one more operation may be counted, if necessary in place of a slow one.
+// Otherwise wait is that of [Slots.Take].
+func (s *Slots) makeRoom() (free bool, wait time.Duration) {
 	if s.counted.Len() >= s.Limit {
 		if s.slow >= s.MaxSlow {
-			return nil, 0
+			return false, 0
 		}
 		oldest, _ := s.counted.Front().Value.(*Slot)
-		if wait := s.Patience() - now.Sub(oldest.began); wait > 0 {
-			return nil, wait
+		if wait := s.Patience() - time.Since(oldest.began); wait > 0 {
+			return false, wait
 		}
 		s.counted.Remove(oldest.counted)
 		oldest.counted = nil
 		s.slow++
 	}
-	slot := &Slot{began: now}
+	return true, 0
+}
+
+func (s *Slots) count(slot *Slot) {
+	slot.began = time.Now()
 	slot.counted = s.counted.PushBack(slot)
-	return slot, 0
 }
 
 // Finish stops counting an operation that has succeeded, and only has to store that. It must still
@@ -81,6 +104,10 @@ func Finishing(ctx context.Context) {
 // Release frees slot. Only operations that succeeded say how long one takes, and an outlier counts
 // no more than one that was just slow.
 func (s *Slots) Release(slot *Slot, succeeded bool) {
+	if slot.early {
+		s.early--
+		return
+	}
 	if slot.counted == nil {
 		s.slow--
 	} else {

@@ -30,6 +30,7 @@ func (d *delivery) run(ctx context.Context, contested bool) error {
 			return err
 		}
 	}
+	from := d.mark.Shown
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done, beaten := make(chan struct{}), make(chan struct{})
@@ -42,6 +43,9 @@ func (d *delivery) run(ctx context.Context, contested bool) error {
 			<-beaten
 		}
 	}()
+	if err := d.awaitSlot(ctx, from); err != nil {
+		return err
+	}
 	_, err := d.relay.view.Project(d, ctx, d.key, d.read.Log)
 	return err
 }

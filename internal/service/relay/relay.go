@@ -233,6 +233,10 @@ func (r *Relay) project(store envelope.Store, ctx context.Context, key string, s
 	ctx = context.WithValue(ctx, leaseKey{}, stored.lease)
 	mark, registered := stored.Mark(r.view.Name)
 	if !registered {
+		await := fair.AwaitSlotOf(ctx)
+		if await != nil && !await(ctx) {
+			return nil, r.requeue(key)
+		}
 		return r.view.Project(store, ctx, key, stored.Log)
 	}
 	c := r.observe(key, stored, mark)
@@ -250,6 +254,8 @@ func (r *Relay) project(store envelope.Store, ctx context.Context, key string, s
 	d := &delivery{Store: store, relay: r, key: key, read: stored, lock: make(chan struct{}, 1), mark: mark}
 	err := d.run(ctx, contested || stored.stale())
 	switch {
+	case errors.Is(err, errNoSlot):
+		return nil, r.requeue(key)
 	case err != nil && !errors.Is(err, projected.ErrBehind):
 		r.update(key, func(c *claim) { c.failed = true })
 	case !d.mark.Behind || d.mark.Shown == mark.Shown:

@@ -1,0 +1,103 @@
+package fair
+
+import (
+	"context"
+	"math"
+	"time"
+)
+
+// An operation may have to prepare before it needs its slot, as a late delivery has to write its checkpoint
+// before it calls the handler. If it held the slot meanwhile, operations that have waited would be slower
+// than others, and a queue could sustain itself. So such an operation starts early, without a slot, and
+// asks for one when it is prepared. Just enough start early to keep the slots busy, because what they have
+// prepared goes stale.
+const (
+	// maxEarly bounds the operations that have started early and have no slot yet.
+	maxEarly = 1024
+	// earlyMargin is how long before their turn these operations should be prepared.
+	earlyMargin = 250 * time.Millisecond
+)
+
+// StartEarly admits an operation without a slot. It returns nil if enough have started early. The
+// operation must call [Slots.Request] before it does what the slots limit, and is released like any other.
+func (s *Slots) StartEarly() *Slot {
+	if s.early >= s.earlyLimit() {
+		return nil
+	}
+	s.early++
+	return &Slot{began: time.Now(), early: true}
+}
+
+// earlyLimit returns how many operations the slots finish while one prepares, with a margin. It is never
+// zero, or no operation would tell how long preparing takes.
+func (s *Slots) earlyLimit() int {
+	perSlot := float64(s.preparation+earlyMargin) / float64(max(s.typical, 1))
+	return int(min(math.Ceil(perSlot*float64(s.Limit)), maxEarly))
+}
+
+// Request queues an operation that has started early and is prepared. [Slots.Grant] closes the channel when
+// the operation has its slot.
+func (s *Slots) Request(slot *Slot) <-chan struct{} {
+	s.preparation += (time.Since(slot.began) - s.preparation) / 16
+	slot.granted = make(chan struct{})
+	slot.request = s.requests.PushBack(slot)
+	return slot.granted
+}
+
+// Withdraw takes back the request of an operation. It returns false if the request was granted.
+func (s *Slots) Withdraw(slot *Slot) bool {
+	if slot.request == nil {
+		return false
+	}
+	s.requests.Remove(slot.request)
+	slot.request = nil
+	return true
+}
+
+// Grant gives the free slots to the queued requests, in order. Call it before [Slots.Take], so that no new
+// operation overtakes them. If requests remain, it returns the same time as Take.
+func (s *Slots) Grant() time.Duration {
+	for s.requests.Len() > 0 {
+		free, wait := s.makeRoom()
+		if !free {
+			return wait
+		}
+
+		slot, _ := s.requests.Remove(s.requests.Front()).(*Slot)
+		slot.request, slot.early = nil, false
+		s.early--
+		s.count(slot)
+		close(slot.granted)
+	}
+	return 0
+}
+
+type earlyStartKey struct{ sweeper any }
+
+// WithEarlyStart is for the Run of a sweeper. It promises that every visit uses [AwaitSlotOf], so that the
+// sweeper may start visits early.
+func WithEarlyStart(ctx context.Context, sweeper any) context.Context {
+	return context.WithValue(ctx, earlyStartKey{sweeper}, true)
+}
+
+// StartsEarly reports whether ctx comes from [WithEarlyStart] for the sweeper.
+func StartsEarly(ctx context.Context, sweeper any) bool {
+	return ctx.Value(earlyStartKey{sweeper}) != nil
+}
+
+// AwaitSlot blocks until an operation that has started early has its slot. It may be called once. If it
+// returns false, ctx has ended or the wait was too long, and the operation must end without doing its work.
+type AwaitSlot func(ctx context.Context) bool
+
+type awaitSlotKey struct{}
+
+// WithAwaitSlot returns the context for an operation that has started early.
+func WithAwaitSlot(ctx context.Context, await AwaitSlot) context.Context {
+	return context.WithValue(ctx, awaitSlotKey{}, await)
+}
+
+// AwaitSlotOf returns the function of [WithAwaitSlot], or nil if the operation started with a slot.
+func AwaitSlotOf(ctx context.Context) AwaitSlot {
+	await, _ := ctx.Value(awaitSlotKey{}).(AwaitSlot)
+	return await
+}
