@@ -9,6 +9,7 @@ require (
 	github.com/goferry/goferry/backends/sheets v0.0.0
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15
 	github.com/sourcegraph/conc v0.3.0
+	golang.org/x/time v0.16.0
 	google.golang.org/api v0.315.0
 )
 
@@ -46,7 +47,6 @@ require (
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.49.0 // indirect
 	golang.org/x/text v0.43.0 // indirect
-	golang.org/x/time v0.16.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261104224025-d1e00e9f33ab // indirect
 	google.golang.org/grpc v1.85.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect

@@ -31,3 +31,13 @@ groups:
         for: 1m
         annotations:
           summary: Commands wait for more than five seconds before they are sent to the store.
+      - alert: WorkAbandoned
+        expr: rate(goferry_batch_abandoned_total[1m]) > 0.5 * rate(goferry_batch_size_sum[1m])
+        for: 1m
+        annotations:
+          summary: Most commands finish after their callers have left. The log names the limit to lower.
+      - alert: StoreThrottles
+        expr: rate(goferry_batch_throttled_total[1m]) > rate(goferry_batch_size_count[1m])
+        for: 1m
+        annotations:
+          summary: The store rejects most attempts, because it is throttled, busy or down.

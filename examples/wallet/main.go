@@ -57,6 +57,7 @@ func run(listen, store string) error {
 		return err
 	}
 	wallet := definition()
+	wallet.Lanes = limits
 	wallet.Instrument = otelferry.Instrument(otelferry.Config{Meters: metric.NewMeterProvider(metric.WithReader(exporter))})
 	wallets, err := goferry.Open(ctx, db, wallet)
 	if err != nil {

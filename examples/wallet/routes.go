@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/ferry"
 )
 
 type Wallets = goferry.Service[Wallet, Command, Posted]
@@ -42,7 +43,7 @@ func routes(wallets *Wallets) http.Handler {
 		respond(w, "ok", wallets.Health(r.Context(), math.MaxInt64)) // Lag is for alerts: fewer instances would not reduce it.
 	})
 	mux.Handle("GET /metrics", promhttp.Handler())
-	return mux
+	return withDeadline(mux)
 }
 
 func submit[C Command](wallets *Wallets) http.HandlerFunc {
@@ -90,6 +91,9 @@ func respond(w http.ResponseWriter, body any, err error) {
 		http.Error(w, err.Error(), http.StatusConflict)
 	case errors.Is(err, goferry.ErrTrimmed):
 		http.Error(w, err.Error(), http.StatusGone)
+	case errors.Is(err, ferry.ErrOverloaded): // The service logs these, once a second.
+		w.Header().Set("Retry-After", "1")
+		http.Error(w, "overloaded: retry with the same Idempotency-Key", http.StatusTooManyRequests)
 	default: // The command may or may not have been committed.
 		slog.Warn("request failed", "error", err)
 		w.Header().Set("Retry-After", "1")

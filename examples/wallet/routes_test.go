@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -68,5 +69,12 @@ func TestRoutes(t *testing.T) {
 
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	instances.CheckAlerts(t, "alerts.yml")
+	instances.CheckAlerts(t, "alerts.yml", func(url string) { // Histograms appear with the first batch.
+		request, err := http.NewRequest("POST", url+"/wallets/alice/deposit", strings.NewReader(`{"Cents": 1}`))
+		must(t, err)
+		request.Header.Set("Idempotency-Key", "1")
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		must(t, response.Body.Close())
+	})
 }

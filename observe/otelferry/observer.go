@@ -30,10 +30,12 @@ func Observer(cfg Config) (ferry.Observer, error) {
 		refusals: i.counter("goferry.refusals", "{input}", "Inputs rejected because a queue limit was reached."),
 		overdue:  i.counter("goferry.batch.overdue", "{batch}", "Calls that had not returned when their callers stopped waiting."),
 		retries:  i.counter("goferry.retries", "{retry}", "Retries in calls."),
+		waste:    i.waste(),
 	}
 	if err := i.err(); err != nil {
 		return ferry.Observer{}, err
 	}
+	o.waste.start(o.plain)
 	return ferry.Observer{BatchStarted: o.started, BatchEnded: o.ended, Overdue: o.late, Overloaded: o.overloaded}, nil
 }
 
@@ -46,6 +48,7 @@ type observer struct {
 	refusals       metric.Int64Counter
 	retries        metric.Int64Counter
 	overdue        metric.Int64Counter
+	waste          waste
 }
 
 // call is what the observer keeps for a call of the ferry. The context of that call has it, with
@@ -81,6 +84,7 @@ func (o *observer) retried(ctx context.Context, c *call, err error, delay time.D
 }
 
 func (o *observer) ended(ctx context.Context, b ferry.Batch, err error) {
+	o.waste.record(ctx, b, o.plain)
 	c, ok := ctx.Value(o).(*call)
 	if !ok {
 		return // A later observer has returned a context that is not derived from that of this one.

@@ -21,6 +21,8 @@
 //	goferry.refusals             counter, {input}     inputs rejected, by goferry.bound
 //	goferry.retries              counter, {retry}     retries in calls, by the error.type of the run that failed
 //	goferry.batch.overdue        counter, {batch}     calls that had not returned when their callers stopped waiting
+//	goferry.batch.abandoned      counter, {input}     inputs whose callers left while their call was running
+//	goferry.batch.throttled      counter, {attempt}   attempts that a throttled, busy or unavailable store rejected
 //	goferry.batch.in_flight      sum, {batch}         calls that have not returned
 //	goferry.batch.pausing        sum, {batch}         calls in backoff
 //	goferry.batch.oldest         gauge, s             how long the oldest call in flight has been running

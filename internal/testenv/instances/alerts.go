@@ -12,7 +12,8 @@ import (
 
 // CheckAlerts starts an instance on SQLite, and checks that it passes its probes and exports every
 // metric and label value that the Prometheus rules in file use.
-func CheckAlerts(t *testing.T, file string) {
+// Each function of warmUp is called first, with the address of the instance.
+func CheckAlerts(t *testing.T, file string, warmUp ...func(url string)) {
 	t.Helper()
 	rules, err := os.ReadFile(file)
 	if err != nil {
@@ -21,6 +22,9 @@ func CheckAlerts(t *testing.T, file string) {
 	var i Instance
 	i.Start(t, "sqlite:"+filepath.Join(t.TempDir(), "alerts.db"))
 	defer i.Kill()
+	for _, call := range warmUp {
+		call(i.URL())
+	}
 	var metrics string
 	Await(t, "metrics of the sweeper", func() bool { // Reported after the first round.
 		metrics = i.get(t, "/metrics")

@@ -1,0 +1,51 @@
+// Package quota shows how to stay within the request quota of a store that answers 429 beyond it.
+// Run it with go test.
+//
+// Retries alone do not cope with a quota. Under overload thousands of batches back off, their reads use the
+// quota up, and hardly any commit follows. A limiter in the store's functions makes batches wait instead,
+// while they hold their concurrency slots.
+package quota
+
+import (
+	"context"
+
+	"golang.org/x/time/rate"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// Store keeps a number for each key.
+type Store interface {
+	Read(ctx context.Context, key int) (Record, error)
+	Commit(ctx context.Context, key int, read, next Record) (Record, error)
+}
+
+// Record is what a [Store] keeps.
+type Record = backends.Record[int]
+
+// Limited is a [Store] whose requests stay within a quota.
+type Limited struct {
+	store   Store
+	limiter *rate.Limiter
+}
+
+// Limit returns store, limited to this process's share of the quota in requests a second.
+func Limit(store Store, quota float64) Limited {
+	return Limited{store, rate.NewLimiter(rate.Limit(0.97*quota), 1)}
+}
+
+// Read waits for the limiter, and reads.
+func (l Limited) Read(ctx context.Context, key int) (Record, error) {
+	if err := l.limiter.Wait(ctx); err != nil {
+		return Record{}, &backends.Error{Op: "read", Key: key, Class: backends.ErrRefused, Err: err}
+	}
+	return l.store.Read(ctx, key)
+}
+
+// Commit waits for the limiter, and commits.
+func (l Limited) Commit(ctx context.Context, key int, read, next Record) (Record, error) {
+	if err := l.limiter.Wait(ctx); err != nil {
+		return Record{}, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: err}
+	}
+	return l.store.Commit(ctx, key, read, next)
+}
