@@ -1,9 +1,6 @@
 package ferry
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 // hangUps estimates how long callers wait before they cancel. The context of an HTTP handler has no
 // deadline, so this is the only sign that its client is about to give up. The estimate only changes the
@@ -30,14 +27,23 @@ func (h *hangUps) note(waited time.Duration) {
 // served records a turn in FIFO order.
 func (h *hangUps) served() { h.evidence = max(h.evidence-1, 0) }
 
-// expected returns when a caller that has waited since then will probably cancel, or the largest value if
-// that is not known. A caller that has clearly outlasted the others is patient, and so is not passed over for ever.
-func (h *hangUps) expected(since, now time.Duration) time.Duration {
-	provedPatient := now-since >= h.patience+h.patience/8
-	if h.evidence < enoughEvidence || provedPatient {
-		return math.MaxInt64
+// isAboutToHangUp is isExpiring with the time at which the caller will probably cancel. Every dispatch
+// calls both, so they are kept small enough to be inlined.
+func (t *turns[K, I, O]) isAboutToHangUp(l *lane[K, I, O]) bool {
+	return t.hangUps.evidence >= enoughEvidence && t.isOutOfPatience(l)
+}
+
+// isOutOfPatience reports whether the first input of l has used up half of the callers' patience, and has
+// less left than a call takes. A caller that has clearly outlasted the others is not passed over any longer.
+func (t *turns[K, I, O]) isOutOfPatience(l *lane[K, I, O]) bool {
+	first := l.queue.head
+	if l.stage != ready || first.since > l.node.since {
+		return false
 	}
-	return since + h.patience
+
+	waited, patience := t.now-first.since, t.hangUps.patience
+	provedPatient := waited >= patience+patience/8
+	return !provedPatient && patience-waited < min(t.callTime, waited)
 }
 
 // noteHangUp is called when the caller of w has cancelled. Only callers that the queue has outlasted count.

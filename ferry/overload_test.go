@@ -52,7 +52,7 @@ func TestL121OverloadWithTheDocumentedSettings(t *testing.T) {
 	tests := map[string]overload{
 		"callers hang up":       {tenConnections, ferry.Config{}, spike(200, traffic.ManyKeys, traffic.HangingUp)},
 		"hang up, slight spike": {tenConnections, ferry.Config{}, slight},
-		"a quota":               {scarcity{Latency: 25 * ms, Quota: 200, Limiter: 0.97}, ferry.Config{}, spike(100, traffic.ManyKeys, traffic.WithDeadlines)},
+		"a quota":               {scarcity{Latency: 25 * ms, Quota: 140, Limiter: 0.97}, ferry.Config{}, spike(70, traffic.ManyKeys, traffic.WithDeadlines)},
 		"a hot key":             {scarcity{Latency: 500 * ms}, ferry.Config{MaxQueuedPerKey: 512}, spike(256, 1, traffic.WithDeadlines)},
 		"a cost per input":      {costPerInput, ferry.Config{MaxInFlight: 16, MaxQueuedPerKey: 4}, spike(200, 100, traffic.WithDeadlines)},
 	}
@@ -96,7 +96,7 @@ func TestL134OverloadThatNeedsASettingIsLogged(t *testing.T) {
 			began := time.Now()
 			got, warnings := tt.run()
 			t.Logf("%.2f of the capacity in the spike, and %.2f of the callers afterwards", got.InSpike, got.Recovered)
-			if got.InSpike >= 0.8 {
+			if got.InSpike > 0.2 || got.Recovered == 1 {
 				t.Errorf("got %+v: the case needs no setting any more, so correct the manual", got)
 			}
 			if !strings.Contains(strings.Join(warnings, "\n"), tt.advice) {

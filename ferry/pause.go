@@ -71,6 +71,9 @@ func (c *callContext[K, I, O]) Take(ctx context.Context) {
 
 // resumePaused gives free slots to the calls that want to go on and whose turn it is.
 func (f *Ferry[K, I, O]) resumePaused() {
+	if f.callsOut.len == f.slotsTaken { // Every call has a slot, as is usual.
+		return
+	}
 	for f.slotQueue.len > 0 && f.slotsTaken < f.cfg.MaxInFlight && f.slotQueue.next().stage == busy {
 		c := f.slotQueue.take().batch.context
 		c.slot = holdsSlot

@@ -57,11 +57,11 @@ func (t *turns[K, I, O]) leave(l *lane[K, I, O]) {
 
 // next returns the lane whose turn it is. There must be one in the queue.
 func (t *turns[K, I, O]) next() *lane[K, I, O] {
-	if t.isExpiring(t.head.value) {
+	if t.isExpiring(t.head.value) || t.isAboutToHangUp(t.head.value) {
 		return t.tail.value
 	}
 	if t.len > t.slots && !t.passed && t.single.len > 0 {
-		if l := t.single.head.value; 2*(t.given-l.joined) >= t.slots && !t.isExpiring(l) {
+		if l := t.single.head.value; 2*(t.given-l.joined) >= t.slots && !t.isExpiring(l) && !t.isAboutToHangUp(l) {
 			return l
 		}
 	}
@@ -75,8 +75,7 @@ func (t *turns[K, I, O]) isExpiring(l *lane[K, I, O]) bool {
 	if l.stage != ready || first.since > l.node.since {
 		return false
 	}
-	deadline := min(first.value.deadline, t.hangUps.expected(first.since, t.now))
-	return deadline < t.now+min(t.callTime, t.now-first.since)
+	return first.value.deadline < t.now+min(t.callTime, t.now-first.since)
 }
 
 // take gives the next lane its turn, and takes it out of the queue.
