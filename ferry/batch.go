@@ -21,7 +21,7 @@ type batch[K comparable, I, O any] struct {
 	key       K
 	inputs    []I
 	waiters   list[*waiter[K, I, O]] // guarded by Ferry.mu; empty when they are settled, or queued again
-	oldest    time.Duration          // when the first input was submitted
+	oldest    time.Duration          // when the oldest input was submitted
 	weight    int
 	flushers  []*flusher // guarded by Ferry.mu; see flusher
 	laneCount int        // the lanes of the ferry when the batch was filled
@@ -53,7 +53,7 @@ func (f *Ferry[K, I, O]) recycleBatch(b *batch[K, I, O]) {
 // fill moves as many inputs from the queue of l to b as a batch may have, and gives b a slot. Parts
 // of a batch that was split are not mixed, nor joined by later inputs.
 func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Duration) {
-	limit := f.batchLimit(l.key)
+	limit := f.chooseInputsLocked(l)
 	n, first := 0, l.queue.head.value
 	for w := range l.queue.all {
 		if n == limit || w.weight > f.cfg.MaxWeight-b.weight || w.part != first.part {
@@ -79,6 +79,7 @@ func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Dura
 		f.release(w)
 		l.flushing -= len(w.flushers)
 		w.state = inFlight
+		b.oldest = min(b.oldest, w.node.since)
 		b.inputs = append(b.inputs, w.input)
 		b.waiters.pushBack(&w.node)
 	}
@@ -88,6 +89,25 @@ func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Dura
 		f.watch(b.context, now)
 	}
 	f.admit(l)
+	if f.keyless {
+		f.reopenLocked(l, b)
+	}
+}
+
+// chooseInputsLocked puts the inputs for the next batch of l at the front of its queue, and returns how many
+// the batch may take from there.
+func (f *Ferry[K, I, O]) chooseInputsLocked(l *lane[K, I, O]) int {
+	limit := f.batchLimit(l.key)
+
+	switch {
+	case l.queue.head.value.part != 0:
+		return limit
+	case f.rank != nil:
+		return l.moveLowestToFront(limit, f.cfg.MaxWeight)
+	case f.keyless && f.slotQueue.isExpiring(l):
+		return l.moveNewestToFront(limit, f.cfg.MaxWeight)
+	}
+	return limit
 }
 
 // run makes the call. If the call panics, that is its error. If it calls runtime.Goexit this
@@ -143,7 +163,9 @@ func (f *Ferry[K, I, O]) finish(b *batch[K, I, O]) (waiters list[*waiter[K, I, O
 	}
 	wasStalled := b.context.isStalled()
 	f.freeSlot(b.context)
-	b.lane.stage, b.lane.batch = empty, nil
+	if !f.keyless {
+		b.lane.stage, b.lane.batch = empty, nil
+	}
 	if b.split {
 		f.putBack(b)
 	} else {

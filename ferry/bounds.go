@@ -110,6 +110,9 @@ func (f *Ferry[K, I, O]) accept(w *waiter[K, I, O]) {
 	l := w.lane
 	w.state = queued
 	l.queue.pushBack(&w.node)
+	if f.rank != nil {
+		l.byRank.add(w)
+	}
 	if l.queue.len > 1 {
 		f.slotQueue.stay(l)
 	}
@@ -126,6 +129,7 @@ func (f *Ferry[K, I, O]) accept(w *waiter[K, I, O]) {
 func (f *Ferry[K, I, O]) release(w *waiter[K, I, O]) {
 	l := w.lane
 	l.queue.remove(&w.node)
+	l.byRank.remove(w)
 	l.weight -= w.weight
 	l.places--
 	f.queuedInputs--
@@ -148,7 +152,7 @@ func (f *Ferry[K, I, O]) admit(l *lane[K, I, O]) {
 // withdraw takes back w, which is queued, for its caller.
 func (f *Ferry[K, I, O]) withdraw(w *waiter[K, I, O]) {
 	l := w.lane
-	passFlushersOn(w)
+	f.passFlushersOn(w)
 	f.release(w)
 	f.admit(l)
 	f.updateStage(l)

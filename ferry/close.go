@@ -124,7 +124,7 @@ func (f *Ferry[K, I, O]) giveUp() (drained bool) {
 // dropQueue answers, with ErrClosed, all inputs in the queue of l.
 func (f *Ferry[K, I, O]) dropQueue(l *lane[K, I, O]) {
 	for w := range l.queue.all {
-		passFlushersOn(w)
+		f.passFlushersOn(w)
 		f.release(w)
 		f.refuseClosed(w)
 	}

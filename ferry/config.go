@@ -56,7 +56,8 @@ type Config struct {
 	// callers get an unknown outcome. Default 1 s.
 	CancelGrace time.Duration
 	// Linger is how long a batch waits for further inputs before it may be sent. The time begins
-	// with its first input, or, for a batch that formed during a call, when that call returns. An
+	// with its first input, or, for a batch that formed during a call, when that call returns. In a
+	// [Keyless] ferry, it begins for the inputs that a batch leaves behind when that batch is sent. An
 	// input that has waited as long by then does not linger. The time is cut short when the batch
 	// is full, when a bound on what is queued is reached, by a flush and by Close. Default 0: a key
 	// with nothing in flight sends at once. A negative value is not valid.

@@ -189,6 +189,9 @@ func (c *callContext[K, I, O]) anyCaller(ferry ferryKey) any {
 
 // Tell implements [callctx.Teller].
 func (c *callContext[K, I, O]) Tell(answers any) {
+	if c.ferry.keyless {
+		return // Answers are found by ID, and inputs of different keys may have the same one.
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.answers = answers

@@ -11,6 +11,12 @@
 // [Ferry.SubmitAll], drain with [Ferry.Flush] or [Ferry.Close], and monitor with [Ferry.Stats] or
 // an [Observer] such as [LogObserver] or [HotKeys].
 //
+// # Other forms
+//
+// [Keyless] has one queue for all inputs and several batches in flight, for a store with a batch write.
+// [Lookup] does the same for a multi-get, and removes duplicates. [Ferry.WithRank] orders queued inputs by a
+// rank instead of by arrival, and [Ferry.WithWeight] limits batches by weight. Both work with every form.
+//
 // # Ordering and fairness
 //
 // A key's inputs reach the batch function in acceptance order, even after a failed batch. There is

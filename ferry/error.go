@@ -19,7 +19,8 @@ var (
 	// ErrReentrant means that a blocking method was called from inside a call of the same ferry,
 	// with that call's context or one derived from it. The call could deadlock.
 	ErrReentrant = failure.New("ferry: called from inside a call of the same ferry")
-	// ErrKey means that the key cannot be hashed, or is not equal to itself, as NaN is not.
+	// ErrKey means that the key cannot be hashed, or is not equal to itself, as NaN is not. In a [Lookup] it
+	// means the same of the input.
 	ErrKey = failure.New("ferry: the key cannot be hashed, or is not equal to itself")
 	// ErrWeight means that the weight is negative, or larger than Config.MaxWeight or
 	// MaxQueuedWeight.
@@ -65,7 +66,8 @@ func (e *Error) Error() string {
 	case e.Sent:
 		fate = "not written"
 	}
-	if key := failure.Key(e.Key, e.Err); key != "" {
+	_, keyless := e.Key.(struct{})
+	if key := failure.Key(e.Key, e.Err); key != "" && !keyless {
 		fate = "key" + key + ": " + fate
 	}
 	return fmt.Sprintf("ferry: %s: %v", fate, e.Err)

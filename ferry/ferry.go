@@ -12,14 +12,19 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// Ferry carries inputs to a call in batches, in one lane for each key. Make one with [PerKey] or
-// [PerKeyWeighed]: the zero value is not usable. All methods may be called concurrently.
+// Ferry carries inputs to a call in batches, in one lane for each key. Make one with [PerKey],
+// [PerKeyWeighed], [Keyless] or [Lookup]: the zero value is not usable. All methods may be called
+// concurrently, except [Ferry.WithWeight] and [Ferry.WithRank].
 type Ferry[K comparable, I, O any] struct {
 	cfg   Config // with the defaults filled in
 	kept  int    // the part of Config.MaxQueued that is kept for keys that hold little
 	keyOf func(I) K
 	weigh func(I) int
 	call  func(context.Context, K, []I) ([]O, error)
+
+	keyless bool          // see keyless.go
+	rank    func(I) int64 // nil unless WithRank has set it
+	isValid func(I) bool  // nil except in a Lookup
 
 	clock      clock
 	noValues   bool      // Config.Values is NoValues, which needs no list of the callers
@@ -127,8 +132,34 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 	return f
 }
 
+// WithWeight gives the inputs of f a weight, as [PerKeyWeighed] does, and returns f. Call it right after
+// the constructor: it panics if f is in use or weigh is nil.
+func (f *Ferry[K, I, O]) WithWeight(weigh func(I) int) *Ferry[K, I, O] {
+	if weigh == nil {
+		panic("ferry: WithWeight: weigh is nil")
+	}
+	f.mustBeUnused("WithWeight")
+
+	f.weigh = weigh
+	return f
+}
+
+// mustBeUnused panics if f has an input or has made a call.
+func (f *Ferry[K, I, O]) mustBeUnused(method string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if len(f.lanes) > 0 || f.slotQueue.given > 0 {
+		panic("ferry: " + method + ": the ferry is already in use")
+	}
+}
+
+// finishesInOrder reports whether the inputs of a lane get their results in acceptance order.
+func (f *Ferry[K, I, O]) finishesInOrder() bool { return !f.keyless && f.rank == nil }
+
 // Submit queues input in the lane of its key, and blocks until it has a result or ctx ends. It
-// returns the call's output for this input. Inputs of one key reach the call in acceptance order.
+// returns the call's output for this input. Inputs of one key reach the call in acceptance order,
+// unless the ferry is [Keyless] or has ranks: see [Ferry.WithRank].
 //
 // The error is an [*Error], which says whether the input was sent and whether the outcome is
 // unknown; see also [NotSent]. If ctx ends before the input is handed to a call, the input is
@@ -165,6 +196,8 @@ func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []erro
 	waiters, outs, errs := make([]*waiter[K, I, O], len(inputs)), make([]O, len(inputs)), make([]error, len(inputs))
 	if callctx.Spare(ctx, f) {
 		f.enqueueSpare(ctx, inputs, waiters, errs)
+	} else if !f.finishesInOrder() {
+		f.enqueueTogether(ctx, inputs, waiters, errs)
 	} else {
 		full := map[K]Bound{}
 		for i, input := range inputs {
@@ -236,7 +269,7 @@ func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I
 	if err := ctx.Err(); err != nil && !inside {
 		return nil, key, &Error{Err: err}
 	}
-	key, weight, err := f.describe(input)
+	key, weight, rank, err := f.describe(input)
 	if err != nil {
 		return nil, key, &Error{Err: err}
 	}
@@ -250,6 +283,7 @@ func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I
 	}
 	w := f.waiterPool.Get().(*waiter[K, I, O])
 	w.ctx, w.input, w.weight, w.node.since = ctx, input, weight, f.clock.now()
+	w.ranking.rank = rank
 	w.deadline = math.MaxInt64
 	if deadline, ok := ctx.Deadline(); ok {
 		w.deadline = deadline.Sub(f.clock.began)
@@ -257,15 +291,21 @@ func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I
 	return w, key, nil
 }
 
-// describe returns the key and the weight of input. If a function of the user panics, that is the
-// error.
-func (f *Ferry[K, I, O]) describe(input I) (key K, weight int, err error) {
+// describe returns the key, the weight and the rank of input. If a function of the user panics, that is
+// the error.
+func (f *Ferry[K, I, O]) describe(input I) (key K, weight int, rank int64, err error) {
 	defer failure.Recover(&err)
 	key, weight = f.keyOf(input), f.weigh(input)
 	if f.checkHash && !hashable(key) {
-		return key, 0, ErrKey
+		return key, 0, 0, ErrKey
 	}
-	return key, weight, nil
+	if f.isValid != nil && !f.isValid(input) {
+		return key, 0, 0, ErrKey
+	}
+	if f.rank != nil {
+		rank = f.rank(input)
+	}
+	return key, weight, rank, nil
 }
 
 // hashable reports whether key can be the key of a map.

@@ -9,15 +9,17 @@ import (
 // flusher is one call of Flush or FlushKey. It waits for some inputs until each is answered or
 // taken back. Because a lane answers its inputs in their order, it is enough to watch the last of
 // them in each lane: the flusher is attached to that input, or to its batch if that was in flight
-// already.
+// already. In a keyless or ranked ferry any input may be the last to finish, so the flusher is attached to
+// each of them, and counts each as a lane.
 type flusher struct {
 	lanesLeft int           // the lanes that still have some of these inputs
 	done      chan struct{} // closed when no lane has
 }
 
 // Flush ends every linger and blocks until all previously accepted inputs have their results or
-// were withdrawn. Later inputs do not prolong it. It returns the error of ctx if ctx ends first.
-// Inside a call of the same ferry, where it would deadlock, it returns [ErrReentrant] at once.
+// were withdrawn. It does not wait for later inputs, unless they are sent first because of their rank. It
+// returns the error of ctx if ctx ends first. Inside a call of the same ferry, where it would deadlock, it
+// returns [ErrReentrant] at once.
 func (f *Ferry[K, I, O]) Flush(ctx context.Context) error {
 	if ctx.Value(f) != nil {
 		return ErrReentrant
@@ -52,7 +54,9 @@ func (f *Ferry[K, I, O]) FlushKey(ctx context.Context, key K) error {
 func (f *Ferry[K, I, O]) startFlush(lanes ...*lane[K, I, O]) *flusher {
 	fl := &flusher{lanesLeft: 1, done: make(chan struct{})} // 1 for this function, which is not done yet.
 	for _, l := range lanes {
-		if l.queue.len > 0 {
+		if !f.finishesInOrder() {
+			f.watchEachInputLocked(l, fl)
+		} else if l.queue.len > 0 {
 			last := l.queue.tail.value
 			last.flushers = append(last.flushers, fl)
 			l.flushing++
@@ -65,6 +69,30 @@ func (f *Ferry[K, I, O]) startFlush(lanes ...*lane[K, I, O]) *flusher {
 	}
 	laneFlushed([]*flusher{fl})
 	return fl
+}
+
+// watchEachInputLocked attaches fl to every input of l that is queued or in flight.
+func (f *Ferry[K, I, O]) watchEachInputLocked(l *lane[K, I, O], fl *flusher) {
+	watch := func(waiters *list[*waiter[K, I, O]]) {
+		for w := range waiters.all {
+			w.flushers = append(w.flushers, fl)
+			fl.lanesLeft++
+		}
+	}
+
+	if f.keyless {
+		for b := range f.callsOut.all {
+			watch(&b.waiters)
+		}
+	} else if l.stage == busy {
+		watch(&l.batch.waiters)
+	}
+
+	if l.queue.len > 0 {
+		watch(&l.queue)
+		l.flushing += l.queue.len
+		f.updateStage(l)
+	}
 }
 
 // wait blocks until fl is done or ctx ends. If both are true, it is done.
@@ -93,9 +121,14 @@ func laneFlushed(flushers []*flusher) {
 
 // passFlushersOn attaches the flushers of w, which leaves the queue unsent, to the input before it,
 // which they wait for as well. That is the one before it in the queue, or else the batch in flight.
-func passFlushersOn[K comparable, I, O any](w *waiter[K, I, O]) {
+func (f *Ferry[K, I, O]) passFlushersOn(w *waiter[K, I, O]) {
 	l, flushers := w.lane, w.flushers
 	w.flushers = nil
+	if !f.finishesInOrder() { // The other inputs have their own.
+		l.flushing -= len(flushers)
+		laneFlushed(flushers)
+		return
+	}
 	if before := w.node.prev; before != nil {
 		before.value.flushers = append(before.value.flushers, flushers...)
 		return

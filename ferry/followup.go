@@ -55,8 +55,10 @@ const (
 	lost                           // It has failed since then, without hanging. The key's next call replaces it.
 )
 
-// CanDetach implements [callctx.Teller].
-func (c *callContext[K, I, O]) CanDetach() bool { return c.ferry.cfg.StallAfter > 0 }
+// CanDetach implements [callctx.Teller]. The rules above rely on one call per key, which a keyless ferry lacks.
+func (c *callContext[K, I, O]) CanDetach() bool {
+	return c.ferry.cfg.StallAfter > 0 && !c.ferry.keyless
+}
 
 // FollowUp implements [callctx.Teller].
 func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) callctx.Progress {

@@ -1,6 +1,9 @@
 package ferry
 
-import "maps"
+import (
+	"maps"
+	"time"
+)
 
 // The stages of an input, which are the states of its waiter:
 //
@@ -53,13 +56,14 @@ import "maps"
 // waiting, queued or in flight, and is reused for another key afterwards. Its queue is in acceptance
 // order, and batches are taken from the front. It has a batch exactly while it is busy, and it stays
 // busy until the call has returned, even if the callers were answered earlier. So two calls of a key
-// never overlap. Ferry.mu guards all fields.
+// never overlap. keyless.go and rank.go describe the two exceptions. Ferry.mu guards all fields.
 type lane[K comparable, I, O any] struct {
 	node            node[*lane[K, I, O]] // in Ferry.linger, or in Ferry.slotQueue, where since is that of its last input when it joined
 	single          node[*lane[K, I, O]] // in slotQueue.single, or without a value
 	joined          int                  // slotQueue.given when the lane joined that queue
 	key             K
 	queue           list[*waiter[K, I, O]] // the inputs that are queued
+	byRank          rankHeap[K, I, O]      // empty unless the ferry has ranks
 	weight          int                    // of the inputs in queue
 	waitingForPlace list[*waiter[K, I, O]]
 	places          int             // taken, by the inputs in queue and by those of the key in Ferry.waitingForRoom
@@ -95,6 +99,19 @@ func (f *Ferry[K, I, O]) laneOf(key K) *lane[K, I, O] {
 	return l
 }
 
+// oldestSince returns when the oldest queued input of l was submitted. There must be one. Only the parts of
+// split batches, at the front of the queue, can be out of order.
+func (l *lane[K, I, O]) oldestSince() time.Duration {
+	oldest := l.queue.head.since
+	for w := range l.queue.all {
+		oldest = min(oldest, w.node.since)
+		if w.part == 0 {
+			break
+		}
+	}
+	return oldest
+}
+
 // shrinkAt is the smallest peak after which the map of lanes is replaced by a small one, because
 // the memory of a Go map never shrinks.
 const shrinkAt = 1024
@@ -107,6 +124,9 @@ func (f *Ferry[K, I, O]) updateStage(l *lane[K, I, O]) {
 		return // finish will ask again, or the lane keeps its turn.
 	case l.queue.len == 0:
 		f.unlist(l)
+		if f.keyless && f.callsOut.len > 0 {
+			return // The lane stays for its calls, although it is not busy.
+		}
 		if l.places == 0 && l.waitingForPlace.len == 0 {
 			f.forget(l)
 		}

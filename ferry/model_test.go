@@ -26,6 +26,7 @@ import (
 // what there is a bound on.
 type model struct {
 	cfg            ferry.Config // with the defaults filled in
+	keyless        bool         // Every parcel has the key onlyKey, and each call has a lane of its own.
 	lanes          map[string]*modelLane
 	waitingForRoom []*parcel // those that have a place of their key
 	calls          []*modelCall
@@ -58,6 +59,7 @@ type modelLane struct {
 
 type modelCall struct {
 	trip    *voyage
+	lane    *modelLane // the lane that is busy with it
 	start   time.Time
 	parcels []*parcel
 	settled bool
@@ -72,6 +74,7 @@ type parcel struct {
 	id     int
 	key    string
 	weight int
+	rank   int64 // 0 in a ferry without ranks
 	cancel context.CancelFunc
 	got    atomic.Pointer[string]
 
@@ -97,6 +100,9 @@ type voyage struct {
 	back chan func() ([]int, error)
 	do   chan func() // functions to run in the call before it returns
 }
+
+// onlyKey is the model's name for the key of a keyless ferry.
+const onlyKey = "all"
 
 func (m *model) lane(key string) *modelLane {
 	if m.lanes[key] == nil {
@@ -162,7 +168,7 @@ func (m *model) resumePaused() {
 func (m *model) endAwaits() {
 	for _, c := range m.calls {
 		if c.slot == "awaited" && m.ended(c) {
-			c.slot, m.lanes[c.trip.key].ready = "", false
+			c.slot, c.lane.ready = "", false
 		}
 	}
 }
@@ -357,6 +363,26 @@ func (m *model) takeTurn(l *modelLane) {
 	l.ready = false
 }
 
+// nextBatch returns the parcels of the next call of l: the first part if there is one, otherwise those with
+// the lowest ranks.
+func (m *model) nextBatch(l *modelLane) []*parcel {
+	queue := slices.Clone(l.queue)
+	if queue[0].part == nil {
+		slices.SortStableFunc(queue, func(p, other *parcel) int { return cmp.Compare(p.rank, other.rank) })
+	}
+	n, weight := 0, 0
+	for n < len(queue) && n < cmp.Or(m.limits[l.key], m.cfg.MaxBatch) && queue[n].part == queue[0].part && weight+queue[n].weight <= m.cfg.MaxWeight {
+		weight += queue[n].weight
+		n++
+	}
+	return queue[:n]
+}
+
+// isNext reports whether v is the call that should start next.
+func (m *model) isNext(v *voyage) bool {
+	return v.key == m.nextReady() && v.ids[0] == m.nextBatch(m.lanes[v.key])[0].id
+}
+
 // take does in the model what the start of a call does in the ferry.
 func (m *model) take(v *voyage) error {
 	m.resumePaused()
@@ -367,12 +393,7 @@ func (m *model) take(v *voyage) error {
 	case m.slots("held") >= m.cfg.MaxInFlight:
 		return fmt.Errorf("a call of key %s: no slot is free", v.key)
 	}
-	n, weight := 0, 0
-	for n < len(l.queue) && n < cmp.Or(m.limits[v.key], m.cfg.MaxBatch) && l.queue[n].part == l.queue[0].part && weight+l.queue[n].weight <= m.cfg.MaxWeight {
-		weight += l.queue[n].weight
-		n++
-	}
-	batch := slices.Clone(l.queue[:n])
+	batch := m.nextBatch(l)
 	var want []int
 	for _, p := range batch {
 		want = append(want, p.id)
@@ -381,10 +402,16 @@ func (m *model) take(v *voyage) error {
 		return fmt.Errorf("a call of key %s: got %v, want %v", v.key, v.ids, want)
 	}
 	m.takeTurn(l)
-	l.queue = l.queue[n:]
-	l.call = &modelCall{trip: v, start: m.now, parcels: batch, slot: "held"}
+	l.queue = slices.DeleteFunc(l.queue, func(p *parcel) bool { return slices.Contains(batch, p) })
+	l.call = &modelCall{trip: v, lane: l, start: m.now, parcels: batch, slot: "held"}
 	m.calls = append(m.calls, l.call)
 	m.admit(l)
+	if m.keyless {
+		own := m.lane(fmt.Sprint("call ", m.given))
+		own.call, l.call = l.call, nil
+		own.call.lane = own
+		m.updateStage(l)
+	}
 	return nil
 }
 
@@ -418,15 +445,17 @@ func (m *model) returned(c *modelCall, want string) {
 		m.settle(c, want)
 	}
 	m.calls = slices.DeleteFunc(m.calls, func(other *modelCall) bool { return other == c })
-	l := m.lanes[c.trip.key]
-	l.call, l.ready = nil, false
-	m.updateStage(l)
+	c.lane.call, c.lane.ready = nil, false
+	m.updateStage(c.lane)
+	if m.keyless {
+		m.updateStage(m.lane(onlyKey))
+	}
 }
 
 // split puts the parcels of c back into their queue in parts: those before the one at fault, that
 // one, and those behind it, or two halves.
 func (m *model) split(c *modelCall, culprit int) {
-	l := m.lanes[c.trip.key]
+	l := m.lane(c.trip.key)
 	if !c.settled {
 		cuts := []int{len(c.parcels) - len(c.parcels)/2}
 		if culprit >= 0 {
@@ -472,7 +501,7 @@ func (m *model) dropQueue(l *modelLane) {
 
 // leave takes back p, wherever it is.
 func (m *model) leave(p *parcel) {
-	l := m.lanes[p.key]
+	l := cmp.Or(m.lanes[p.key], &modelLane{}) // A keyless queue may be gone while p is in flight.
 	is := func(other *parcel) bool { return other == p }
 	switch {
 	case slices.Contains(m.waitingForRoom, p):
@@ -580,10 +609,39 @@ func (m *model) drained() bool {
 	return m.closing && (len(m.lanes) == 0 || m.aborted && !m.now.Before(m.graceEnd))
 }
 
+// subject is a ferry of any form.
+type subject interface {
+	Submit(context.Context, *parcel) (int, error)
+	Flush(context.Context) error
+	FlushKey(context.Context, string) error
+	Close(context.Context) error
+	Stats() ferry.Stats[string]
+}
+
+// keylessSubject gives a keyless ferry the key type of the model.
+type keylessSubject struct {
+	*ferry.Ferry[struct{}, *parcel, int]
+}
+
+func (k keylessSubject) FlushKey(ctx context.Context, _ string) error {
+	return k.Ferry.FlushKey(ctx, struct{}{})
+}
+
+func (k keylessSubject) Stats() ferry.Stats[string] {
+	s := k.Ferry.Stats()
+	named := ferry.Stats[string]{Lanes: s.Lanes, Waiting: s.Waiting, Queued: s.Queued, QueuedWeight: s.QueuedWeight, InFlight: s.InFlight,
+		OldestCall: s.OldestCall, Overdue: s.Overdue, Pausing: s.Pausing, OldestPause: s.OldestPause, OldestWait: s.OldestWait, Refused: s.Refused}
+	if s.InFlight > 0 {
+		named.OldestCallKey = onlyKey
+	}
+	return named
+}
+
 // machine does the same to a ferry and to its model, and compares them.
 type machine struct {
 	model
-	f        *ferry.Ferry[string, *parcel, int]
+	f        subject
+	ranked   bool
 	parcels  []*parcel
 	flushes  []*flushed
 	closed   *flushed
@@ -655,6 +713,12 @@ func (m *machine) submit(t *rapid.T) {
 		key:    rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(t, "key"),
 		weight: rapid.IntRange(0, 4).Draw(t, "weight"),
 	}
+	if m.keyless {
+		p.key = onlyKey
+	}
+	if m.ranked {
+		p.rank = rapid.Int64Range(-2, 2).Draw(t, "rank")
+	}
 	m.parcels = append(m.parcels, p)
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
@@ -705,8 +769,7 @@ func (m *machine) pause(t *rapid.T) {
 		c.trip.do <- func() { slot.Take(c.trip.ctx) }
 		synctest.Wait()
 		c.slot = "awaited"
-		l := m.lanes[c.trip.key]
-		m.makeReady(l)
+		m.makeReady(c.lane)
 		m.endAwaits()
 		return
 	}
@@ -760,6 +823,9 @@ func (m *machine) complete(t *rapid.T) {
 
 func (m *machine) flush(t *rapid.T) {
 	key := rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "key")
+	if m.keyless && key != "" {
+		key = onlyKey
+	}
 	m.flushes = append(m.flushes, flushing(func(ctx context.Context) error {
 		if key == "" {
 			return m.f.Flush(ctx)
@@ -768,7 +834,7 @@ func (m *machine) flush(t *rapid.T) {
 	}))
 	fl := &modelFlush{}
 	for _, l := range m.lanes {
-		if key == "" || key == l.key {
+		if key == "" || key == l.key || m.keyless {
 			fl.parcels = append(fl.parcels, l.queue...)
 			if l.call != nil && !l.call.settled {
 				fl.parcels = append(fl.parcels, l.call.parcels...)
@@ -819,7 +885,8 @@ func (m *machine) check(t *rapid.T) {
 	m.mu.Unlock()
 	for len(started) > 0 {
 		// Calls that start at the same time may be recorded in any order.
-		i := max(0, slices.IndexFunc(started, func(v *voyage) bool { return v.key == m.nextReady() }))
+		m.resumePaused()
+		i := max(0, slices.IndexFunc(started, m.isNext))
 		if err := m.take(started[i]); err != nil {
 			t.Fatal(err)
 		}
@@ -896,11 +963,15 @@ func (m *machine) checkStats(t *rapid.T) {
 		}
 	}
 	for _, l := range m.lanes {
-		if len(l.queue) > 0 {
-			oldest = max(oldest, m.now.Sub(l.queue[0].since))
+		for _, p := range l.queue {
+			oldest = max(oldest, m.now.Sub(p.since))
 		}
 	}
-	want := ferry.Stats[string]{Lanes: len(m.lanes), Waiting: len(m.waiting()), Queued: queued, QueuedWeight: weight,
+	keys := len(m.lanes)
+	if m.keyless {
+		keys = min(keys, 1)
+	}
+	want := ferry.Stats[string]{Lanes: keys, Waiting: len(m.waiting()), Queued: queued, QueuedWeight: weight,
 		InFlight: m.out(), OldestCall: longest, OldestCallKey: key, Overdue: m.overdue, Pausing: m.slots("lent"), OldestPause: pause, OldestWait: oldest, Refused: m.refused}
 	if !maps.Equal(got.Refused, want.Refused) {
 		t.Fatalf("refused: got %v, want %v", got.Refused, want.Refused)
@@ -957,13 +1028,47 @@ func drawConfig(t *rapid.T) ferry.Config {
 }
 
 // TestModel checks the laws that can be seen in the history of one ferry: L16 to L22 and L24.
-func TestModel(t *testing.T) {
+func TestModel(t *testing.T) { checkModel(t, form{}) }
+
+// The same for the other forms: L136 and L138.
+func TestKeylessModel(t *testing.T)       { checkModel(t, form{keyless: true}) }
+func TestRankedModel(t *testing.T)        { checkModel(t, form{ranked: true}) }
+func TestRankedKeylessModel(t *testing.T) { checkModel(t, form{keyless: true, ranked: true}) }
+
+type form struct{ keyless, ranked bool }
+
+// open makes the ferry of m.
+func (m *machine) open(f form) {
+	m.keyless, m.ranked = f.keyless, f.ranked
+	weight := func(p *parcel) int { return p.weight }
+	rank := func(p *parcel) int64 { return p.rank }
+
+	if f.keyless {
+		keyless := ferry.Keyless(m.cfg, func(ctx context.Context, inputs []*parcel) ([]int, error) {
+			return m.call(ctx, onlyKey, inputs)
+		}).WithWeight(weight)
+		if f.ranked {
+			keyless.WithRank(rank)
+		}
+		m.f = keylessSubject{keyless}
+		m.cfg.MaxQueuedPerKey = math.MaxInt // The ferry must ignore the drawn value.
+		return
+	}
+
+	perKey := ferry.PerKeyWeighed(m.cfg, func(p *parcel) string { return p.key }, weight, m.call)
+	if f.ranked {
+		perKey.WithRank(rank)
+	}
+	m.f = perKey
+}
+
+func checkModel(t *testing.T, f form) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		cfg := drawConfig(t)
 		rapid.SyncTest(t, func(t *rapid.T) {
 			m := &machine{model: model{cfg: cfg, lanes: map[string]*modelLane{}, refused: map[ferry.Bound]uint64{}, now: time.Now()}}
-			m.f = ferry.PerKeyWeighed(cfg, func(p *parcel) string { return p.key }, func(p *parcel) int { return p.weight }, m.call)
+			m.open(f)
 			defer m.release()
 			actions := map[string]func(*rapid.T){
 				"": func(t *rapid.T) {

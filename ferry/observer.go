@@ -38,7 +38,7 @@ type Batch struct {
 	Key any
 	// Size is the number of its inputs, Weight their weight.
 	Size, Weight int
-	// Wait is the time from the submission of its first input to the start of the call.
+	// Wait is the time from the submission of its oldest input to the start of the call.
 	Wait time.Duration
 	// Start is when the call began.
 	Start time.Time

@@ -18,6 +18,10 @@ func (f *Ferry[K, I, O]) putBack(b *batch[K, I, O]) {
 	for i := waiters.len - 1; i >= 0; i-- {
 		w := waiters.tail.value
 		waiters.remove(&w.node)
+		if w.gone && !f.finishesInOrder() {
+			laneFlushed(w.flushers)
+			continue
+		}
 		if w.gone {
 			flushers = append(flushers, w.flushers...)
 			continue

@@ -65,7 +65,7 @@ func (f *Ferry[K, I, O]) Stats() Stats[K] {
 	for _, l := range f.lanes {
 		s.Waiting += l.waitingForPlace.len
 		if l.queue.len > 0 {
-			s.OldestWait = max(s.OldestWait, now-l.queue.head.since)
+			s.OldestWait = max(s.OldestWait, now-l.oldestSince())
 		}
 	}
 	return s

@@ -16,6 +16,7 @@ type waiter[K comparable, I, O any] struct {
 	part     uint64     // the number of the part that it is in, if its batch was split; otherwise 0
 	gone     bool       // the caller left while the input was in flight
 	flushers []*flusher // see flusher
+	ranking  ranking    // see rank.go
 
 	// Written by the goroutine of the caller. Others read them once the waiter is in a list.
 	ctx       context.Context

@@ -1,0 +1,71 @@
+package ferry_test
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/goferry/goferry/ferry"
+)
+
+// Unrelated inputs share a batch, up to a weight.
+func ExampleKeyless() {
+	ctx := context.Background()
+	send := func(_ context.Context, lines []string) ([]int, error) {
+		fmt.Println("sent", lines)
+		return make([]int, len(lines)), nil
+	}
+	size := func(line string) int { return len(line) }
+
+	queue := ferry.Keyless(ferry.Config{MaxInFlight: 1, MaxWeight: 10}, send).WithWeight(size)
+	defer queue.Close(ctx)
+
+	queue.SubmitAll(ctx, []string{"alice", "bob", "carol"})
+	// Output:
+	// sent [alice bob]
+	// sent [carol]
+}
+
+// The call gets 4 once, and the caller of 6 learns that there is no such user.
+func ExampleLookup() {
+	ctx := context.Background()
+	getUsers := func(_ context.Context, ids []int) (map[int]string, error) {
+		fmt.Println("get", ids)
+		return map[int]string{4: "alice", 5: "bob"}, nil
+	}
+
+	users := ferry.Lookup(ferry.Config{MaxInFlight: 4}, getUsers)
+	defer users.Close(ctx)
+
+	found, _ := users.SubmitAll(ctx, []int{4, 4, 5, 6})
+	for _, user := range found {
+		fmt.Printf("%q %v\n", user.Value, user.OK)
+	}
+	// Output:
+	// get [4 5 6]
+	// "alice" true
+	// "alice" true
+	// "bob" true
+	// "" false
+}
+
+// Readings that wait together are written by their sequence numbers, and equal ones in arrival order.
+func ExampleFerry_WithRank() {
+	type reading struct {
+		meter, name string
+		sequence    int64
+	}
+	ctx := context.Background()
+	write := func(_ context.Context, _ string, readings []reading) ([]struct{}, error) {
+		for _, r := range readings {
+			fmt.Print(r.name)
+		}
+		return make([]struct{}, len(readings)), nil
+	}
+	meter := func(r reading) string { return r.meter }
+
+	lanes := ferry.PerKey(ferry.Config{}, meter, write).WithRank(func(r reading) int64 { return r.sequence })
+	defer lanes.Close(ctx)
+
+	lanes.SubmitAll(ctx, []reading{{"m", "a", 1}, {"m", "b", 2}, {"m", "c", 0}, {"m", "d", 1}, {"m", "e", 2}})
+	// Output: cadbe
+}

@@ -1,0 +1,63 @@
+package ferry
+
+import "context"
+
+// A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues
+// for the next slot at once. So limits, lingering and splitting need no rules of their own. Each call
+// gets a stand-in lane without inputs, which represents it in Ferry.slotQueue after a pause.
+
+// Keyless makes a ferry with one queue for all inputs, for a store that takes unrelated inputs in one
+// request. An input is sent at once if one of the Config.MaxInFlight slots is free. While all are taken,
+// inputs collect and form the next batches. So set MaxInFlight well below the number of concurrent
+// callers, or set Config.Linger.
+//
+// call gets a batch's inputs, duplicates included, and returns one output for each, in the same order.
+// It may keep the slice of inputs. Calls run concurrently, so batches may finish in any order, and so may
+// the parts of a split batch. Batches are taken from the front of the queue, except under overload: while
+// the first caller is about to miss its deadline, the newest inputs are sent instead.
+//
+// Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
+// ignored. If call runs a pipeline, its callers get no result before it has returned, and its projection never
+// outlives it. Keyless panics if call is nil or cfg is not valid.
+func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error)) *Ferry[struct{}, I, O] {
+	if call == nil {
+		panic("ferry: Keyless: call is nil")
+	}
+
+	noKey := func(I) struct{} { return struct{}{} }
+	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) { return call(ctx, inputs) }
+	cfg.MaxQueuedPerKey = -1
+
+	f := PerKey(cfg, noKey, callWithoutKey)
+	f.keyless = true
+	return f
+}
+
+// reopenLocked lets the lane of a keyless ferry form its next batch while b is in flight.
+func (f *Ferry[K, I, O]) reopenLocked(l *lane[K, I, O], b *batch[K, I, O]) {
+	standIn := &lane[K, I, O]{stage: busy, batch: b}
+	standIn.node.value = standIn
+	b.context.lane = standIn
+
+	l.stage, l.batch = empty, nil
+	f.updateStage(l)
+}
+
+// moveNewestToFront moves as many of the newest inputs of l to the front of its queue as fit into one
+// batch, and returns their number.
+func (l *lane[K, I, O]) moveNewestToFront(maxCount, maxWeight int) (moved int) {
+	maxCount = min(maxCount, l.queue.len)
+
+	for moved < maxCount {
+		w := l.queue.tail.value
+		if w.weight > maxWeight {
+			break
+		}
+
+		l.queue.remove(&w.node)
+		l.queue.pushFront(&w.node)
+		maxWeight -= w.weight
+		moved++
+	}
+	return moved
+}

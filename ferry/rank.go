@@ -1,0 +1,111 @@
+package ferry
+
+import "container/heap"
+
+// The queue of a ranked lane stays in acceptance order, which Linger, Stats and the overload rule rely on.
+// A heap holds the same inputs by rank, and decides only which of them form the next batch. The parts of a
+// split batch are not in the heap: they are at the front of the queue, and go first.
+
+// WithRank makes f send each key's queued inputs in ascending order of rank, and those of equal rank in
+// acceptance order. The rank may be a sequence number, or an effective date as Unix time. It is computed
+// once for each input, by the goroutine that submits it.
+//
+// Only inputs that are queued together are ordered, as are those of one [Ferry.SubmitAll] that fit into the
+// queue. Nothing is held back for a missing input or rejected for being late: a late input joins the next
+// batch, after the parts of a split one. Config.Linger still counts from the oldest input. A steady stream of
+// low ranks can starve a high one, and with it a [Ferry.Flush].
+//
+// WithRank returns f. Call it right after the constructor: it panics if f is in use or rank is nil.
+func (f *Ferry[K, I, O]) WithRank(rank func(I) int64) *Ferry[K, I, O] {
+	if rank == nil {
+		panic("ferry: WithRank: rank is nil")
+	}
+	f.mustBeUnused("WithRank")
+
+	f.rank = rank
+	return f
+}
+
+// ranking is the position of a waiter in the order of its lane. It is zero in a ferry without ranks.
+type ranking struct {
+	rank     int64
+	sequence uint64 // from 1, in acceptance order, while the waiter is in the heap; otherwise 0
+	index    int    // in the heap
+}
+
+// rankHeap holds the queued inputs of a lane, the lowest rank first.
+type rankHeap[K comparable, I, O any] struct {
+	waiters []*waiter[K, I, O]
+	added   uint64
+}
+
+func (h *rankHeap[K, I, O]) add(w *waiter[K, I, O]) {
+	h.added++
+	w.ranking.sequence = h.added
+	heap.Push(h, w)
+}
+
+// remove takes w out of the heap, if it is there.
+func (h *rankHeap[K, I, O]) remove(w *waiter[K, I, O]) {
+	if w.ranking.sequence != 0 {
+		heap.Remove(h, w.ranking.index)
+	}
+}
+
+// moveLowestToFront moves the inputs of l with the lowest ranks to the front of its queue, in order, and
+// returns their number. It stops at the first that does not fit into the batch: a lighter one must not
+// overtake it.
+func (l *lane[K, I, O]) moveLowestToFront(maxCount, maxWeight int) int {
+	var chosen list[*waiter[K, I, O]]
+	for chosen.len < maxCount && l.byRank.Len() > 0 {
+		w := l.byRank.waiters[0]
+		if w.weight > maxWeight {
+			break
+		}
+
+		l.byRank.remove(w)
+		l.queue.remove(&w.node)
+		chosen.pushFront(&w.node)
+		maxWeight -= w.weight
+	}
+
+	moved := chosen.len
+	for chosen.len > 0 {
+		l.queue.pushFront(&chosen.popFront().node)
+	}
+	return moved
+}
+
+// The methods below implement [heap.Interface].
+
+func (h *rankHeap[K, I, O]) Len() int { return len(h.waiters) }
+
+func (h *rankHeap[K, I, O]) Less(i, j int) bool {
+	a, b := &h.waiters[i].ranking, &h.waiters[j].ranking
+	if a.rank != b.rank {
+		return a.rank < b.rank
+	}
+	return a.sequence < b.sequence
+}
+
+func (h *rankHeap[K, I, O]) Swap(i, j int) {
+	h.waiters[i], h.waiters[j] = h.waiters[j], h.waiters[i]
+	h.waiters[i].ranking.index = i
+	h.waiters[j].ranking.index = j
+}
+
+func (h *rankHeap[K, I, O]) Push(value any) {
+	w := value.(*waiter[K, I, O])
+	w.ranking.index = len(h.waiters)
+	h.waiters = append(h.waiters, w)
+}
+
+func (h *rankHeap[K, I, O]) Pop() any {
+	last := len(h.waiters) - 1
+	w := h.waiters[last]
+	w.ranking.sequence = 0
+
+	h.waiters[last] = nil
+	h.waiters = h.waiters[:last]
+	return w
+}

@@ -1,0 +1,40 @@
+package ferry
+
+import (
+	"context"
+	"errors"
+)
+
+// enqueueTogether is enqueue for all inputs of a SubmitAll under one lock, so that no batch starts with only
+// the first of them. Otherwise idle workers would take them one by one, which defeats ranks, and spends a
+// keyless ferry's slots on tiny batches.
+func (f *Ferry[K, I, O]) enqueueTogether(ctx context.Context, inputs []I, waiters []*waiter[K, I, O], errs []error) {
+	keys := make([]K, len(inputs))
+	for i, input := range inputs {
+		waiters[i], keys[i], errs[i] = f.waiterFor(ctx, input)
+	}
+
+	full := map[K]Bound{}
+	var rejected []int
+	f.mu.Lock()
+	for i, w := range waiters {
+		if errs[i] != nil {
+			continue
+		}
+
+		errs[i] = f.arrive(w, keys[i], full)
+		if errs[i] != nil {
+			rejected = append(rejected, i)
+		}
+		if limit, ok := errors.AsType[*BoundError](errs[i]); ok {
+			full[keys[i]] = limit.Bound
+		}
+	}
+	f.unlock()
+
+	for _, i := range rejected {
+		f.recycleWaiter(waiters[i])
+		f.cfg.Observer.overloaded(keys[i], errs[i])
+		errs[i] = &Error{Key: keys[i], Err: errs[i]}
+	}
+}
