@@ -4,7 +4,8 @@ import "context"
 
 // A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues
 // for the next slot at once. So limits, lingering and splitting need no rules of their own. Each call
-// gets a stand-in lane without inputs, which represents it in Ferry.slotQueue after a pause.
+// gets a stand-in lane without inputs, which is busy in its place: it is the lane of the call's waiters, and
+// represents the call in Ferry.slotQueue after a pause.
 
 // Keyless makes a ferry with one queue for all inputs, for a store that takes unrelated inputs in one
 // request. An input is sent at once if one of the Config.MaxInFlight slots is free. While all are taken,
@@ -38,6 +39,9 @@ func (f *Ferry[K, I, O]) reopenLocked(l *lane[K, I, O], b *batch[K, I, O]) {
 	standIn := &lane[K, I, O]{stage: busy, batch: b}
 	standIn.node.value = standIn
 	b.context.lane = standIn
+	for w := range b.waiters.all {
+		w.lane = standIn
+	}
 
 	l.stage, l.batch = empty, nil
 	f.updateStage(l)

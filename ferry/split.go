@@ -27,6 +27,7 @@ func (f *Ferry[K, I, O]) putBack(b *batch[K, I, O]) {
 			continue
 		}
 		w.state, w.part = queued, first+b.partOf(i)
+		w.lane = l // In a keyless ferry it was a stand-in.
 		w.flushers = append(w.flushers, flushers...) // With those of inputs behind it that were dropped.
 		flushers = nil
 		l.flushing += len(w.flushers)
