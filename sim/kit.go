@@ -68,7 +68,8 @@ type Kit[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 	// subtest.
 	VirtualTime bool
 	// Histories is the number of simulated histories. 0 means as many as run in about two seconds,
-	// or 5,000 in virtual time.
+	// but at least 200, or 5,000 in virtual time. On a remote store 200 can take many minutes: go test -v
+	// shows the progress, and a small number, such as 20, bounds this part of the test.
 	Histories int
 	// Seed is the seed of the random choices. To repeat the histories of an earlier test, take the
 	// seed from its log. 0 means a new seed.

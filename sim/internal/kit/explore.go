@@ -69,6 +69,9 @@ func Simulate(t T, effort Effort) {
 		if s.left == 0 {
 			s.left = affordable(s, effort.Virtual)
 		}
+		if !effort.Virtual {
+			s.progress = newProgress(t.Logf, s.left)
+		}
 		searched := s.inOrder(s.left / 2)
 		drawn := s.atRandom()
 		t.Logf("sim: %d histories in order, %d at random from seed %d, %d of them with outdated reads", searched, drawn, effort.Seed, s.misled)
@@ -78,17 +81,19 @@ func Simulate(t T, effort Effort) {
 	})
 }
 
-// affordable returns how many histories the store makes in about two seconds.
+// affordable returns how many histories the store makes in about two seconds, but at least 200.
 func affordable(s *search, virtual bool) int {
 	const most, rehearsal = 10_000, 50
 	if virtual {
 		return most / 2
 	}
 	began := time.Now()
-	for range rehearsal {
+	made := 0
+	for made < rehearsal && time.Since(began) < 2*time.Second {
 		small[len(small)-1].run(s.ctx, s.store, limits{}, func(int) int { return 0 })
+		made++
 	}
-	each := time.Since(began) / rehearsal
+	each := time.Since(began) / time.Duration(made)
 	return min(max(int(2*time.Second/max(each, 1)), 200), most)
 }
 
@@ -100,6 +105,8 @@ type search struct {
 	left   int
 	misled int // The number of histories with an outdated read.
 	found  *Violation
+
+	progress *progress // nil in virtual time
 }
 
 // inOrder searches the histories of each level depth first, and returns how many it made.
@@ -123,6 +130,7 @@ func (s *search) level(l level, most int) (made int) {
 	for made < most {
 		v := l.run(s.ctx, s.store, l.limits, choose).broken
 		made++
+		s.progress.add()
 		if s.found == nil || v != nil && v.Law == s.found.Law && len(v.History.Steps) < len(s.found.History.Steps) {
 			s.found = v
 		}
@@ -150,6 +158,7 @@ func (s *search) atRandom() int {
 			choices = append(choices, choice)
 			return choice
 		})
+		s.progress.add()
 		if w.misled {
 			s.misled++
 		}

@@ -142,7 +142,7 @@ type Effort struct {
 	// Seed is the seed of the random choices.
 	Seed uint64
 	// Histories is the number of histories in the simulation. 0 means as many as the store makes in
-	// about two seconds.
+	// about two seconds, but at least 200.
 	Histories int
 	// Virtual says that the test runs in virtual time, which does not pass while the store works.
 	Virtual bool
