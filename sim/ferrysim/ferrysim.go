@@ -2,12 +2,15 @@
 package ferrysim
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,7 +71,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	o.command = "go run ./cmd/ferrysim " + strings.Trim(fmt.Sprintf("%q", args), "[]")
+	o.command = commandLine(args)
 	switch {
 	case flags.NArg() > 0:
 		return fmt.Errorf("arguments without a flag: %q", flags.Args())
@@ -92,6 +95,20 @@ func run(args []string, stdout, stderr io.Writer) error {
 	return o.everything(scenario)
 }
 
+// commandLine returns the command with args, of which it quotes those that a shell would change.
+func commandLine(args []string) string {
+	words := []string{"go run ./cmd/ferrysim"}
+	for _, arg := range args {
+		if !plainWord.MatchString(arg) {
+			arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+		}
+		words = append(words, arg)
+	}
+	return strings.Join(words, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w./,=-]+$`)
+
 func (o options) printList() error {
 	fmt.Fprintln(o.stdout, "stories (-story):")
 	for _, s := range gallery.Stories() {
@@ -100,6 +117,10 @@ func (o options) printList() error {
 	fmt.Fprintln(o.stdout, "rules to switch off (-off), and the law that breaks:")
 	for _, v := range gallery.Variants() {
 		fmt.Fprintf(o.stdout, "  %s (%s)\n", v.Name, v.Law)
+	}
+	fmt.Fprintln(o.stdout, "laws:")
+	for _, law := range slices.Sorted(maps.Keys(world.Meaning)) {
+		fmt.Fprintf(o.stdout, "  %s: %s.\n", law, world.Meaning[law])
 	}
 	fmt.Fprintln(o.stdout, "worlds (-world): log, whole, rows, each with -marker flag or watermark:\n  two writers with two calls each, and a sweeper")
 	return nil
@@ -110,7 +131,9 @@ func (o options) tell() error {
 	if err != nil {
 		return err
 	}
-	return o.show(world.Run(story.Scenario(), &story.Script))
+	scenario := story.Scenario()
+	scenario.Name = story.Name
+	return o.show(world.Run(scenario, &story.Script))
 }
 
 func (o options) switchOff() error {
@@ -123,6 +146,7 @@ func (o options) switchOff() error {
 	if report.Failure == nil {
 		return fmt.Errorf("no law was broken: %v", report)
 	}
+	fmt.Fprint(o.stdout, "One safety rule is switched off on purpose. This is the smallest history that shows the damage.\n\n")
 	return o.show(report.Failure)
 }
 
@@ -172,12 +196,12 @@ func (o options) byChance(s world.Scenario) error {
 	every := o.everySecond()
 	for n := range o.random {
 		if c.Check(explore.Func(rng.IntN)) != nil {
-			fmt.Fprintf(o.stdout, "history %d from seed %d\n", n+1, o.seed)
-			return o.show(c.Trace())
+			fmt.Fprintf(o.stdout, "Random history %d from seed %d breaks a law.\n\n", n+1, o.seed)
+			return o.showFound(c.Trace())
 		}
 		every(func() string { return fmt.Sprintf("%d of %d histories", n+1, o.random) })
 	}
-	fmt.Fprintf(o.stdout, "%s: %d random histories from seed %d, no law broken\n", s.Name, o.random, o.seed)
+	fmt.Fprintf(o.stdout, "OK: every guarantee held in %d random histories from seed %d (scenario: %s).\n", o.random, o.seed, s.Name)
 	if o.html != "" {
 		return o.draw(c.Trace())
 	}
@@ -185,14 +209,23 @@ func (o options) byChance(s world.Scenario) error {
 }
 
 func (o options) everything(s world.Scenario) error {
+	preemptions := "any number"
+	if s.Limits.Preemptions != explore.Unbounded {
+		preemptions = strconv.Itoa(s.Limits.Preemptions)
+	}
+	fmt.Fprintf(o.stdout, "Trying every order in which the processes can reach the store (scenario: %s).\n", s.Name)
+	fmt.Fprintf(o.stdout, "Limits per history: faults %d, crashes %d, cancellations %d, interruptions of a call by another process %s.\n\n",
+		s.Limits.Faults, s.Limits.Crashes, s.Limits.Cancels, preemptions)
+
 	every := o.everySecond()
 	report := world.Explore(s, explore.Search{OnRun: func(runs, states int) {
-		every(func() string { return fmt.Sprintf("%d runs, %d states", runs, states) })
+		every(func() string { return fmt.Sprintf("%d histories run so far, %d distinct states", runs, states) })
 	}})
-	fmt.Fprintln(o.stdout, report)
 	if report.Failure != nil {
-		return o.show(report.Failure)
+		return o.showFound(report.Failure)
 	}
+	fmt.Fprintf(o.stdout, "OK: every guarantee held in all %.0f orders. %d had to be run, because the others lead to the same states.\n",
+		report.Interleavings, report.Runs)
 	if o.html != "" {
 		return o.draw(world.Run(s, explore.Replay(nil)))
 	}
@@ -211,9 +244,19 @@ func (o options) everySecond() func(line func() string) {
 	}
 }
 
+// showFound shows a history that a search has found, with the command that replays it without the search.
+func (o options) showFound(trace *world.Trace) error {
+	choices := make([]string, len(trace.Schedule))
+	for i, choice := range trace.Schedule {
+		choices[i] = strconv.Itoa(choice)
+	}
+	o.command += " -replay " + cmp.Or(strings.Join(choices, ","), "0")
+	return o.show(trace)
+}
+
 // show prints a history, and draws it if -html is set.
 func (o options) show(trace *world.Trace) error {
-	if _, err := fmt.Fprint(o.stdout, trace); err != nil {
+	if _, err := fmt.Fprintf(o.stdout, "%sTo see it again: %s\n", narrate(trace), o.command); err != nil {
 		return err
 	}
 	if o.html != "" {
@@ -238,7 +281,11 @@ func (o options) draw(trace *world.Trace) error {
 	if err := picture.HTML(file); err != nil {
 		return err
 	}
-	return file.Close()
+	if err := file.Close(); err != nil {
+		return err
+	}
+	fmt.Fprintf(o.stdout, "Wrote a diagram of the history to %s. Open it in a browser.\n", o.html)
+	return nil
 }
 
 // pick returns the element whose name is part, or else the only one whose name contains it.

@@ -4,8 +4,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/gallery"
+	"github.com/goferry/goferry/sim/internal/world"
 )
 
 func TestRun(t *testing.T) {
@@ -16,11 +22,11 @@ func TestRun(t *testing.T) {
 		broken bool
 	}{
 		{args: []string{"-list"}, want: []string{"a crash between two rows", "the clear has no fence (honest marker)", "worlds"}},
-		{args: []string{"-story", "a crash between two rows"}, want: []string{"put k [b] - crashes", "s returns: nothing pending"}},
-		{args: []string{"-off", "the clear has no fence"}, want: []string{`law "honest marker" broken`, "schedule: []int{"}, broken: true},
-		{args: []string{"-world", "log", "-preemptions", "1"}, want: []string{"log only, flag: faults 1", "interleavings"}},
-		{args: []string{"-world", "rows", "-marker", "watermark", "-random", "50", "-seed", "3"}, want: []string{"50 random histories from seed 3, no law broken"}},
-		{args: []string{"-replay", "0, 0,1"}, want: []string{"schedule: []int{0, 0, 1, 0"}},
+		{args: []string{"-story", "a crash between two rows"}, want: []string{"writes a row of k: [b] (crashes", "s returns: nothing pending"}},
+		{args: []string{"-off", "the clear has no fence"}, want: []string{`only if its view is complete (the law "honest marker")`, "again: go run ./cmd/ferrysim -off 'the clear has no fence'\n"}, broken: true},
+		{args: []string{"-world", "log", "-preemptions", "1"}, want: []string{"scenario: log only, flag", "faults 1,", "OK: every guarantee held in all "}},
+		{args: []string{"-world", "rows", "-marker", "watermark", "-random", "50", "-seed", "3"}, want: []string{"OK: every guarantee held in 50 random histories from seed 3"}},
+		{args: []string{"-replay", "0, 0,1"}, want: []string{`3  w2 begins "submit c" and reads k`, "OK: every guarantee held in this history"}},
 	}
 	for _, tt := range tests {
 		var out strings.Builder
@@ -36,6 +42,53 @@ func TestRun(t *testing.T) {
 	}
 }
 
+// The README's example.
+func TestLostWrite(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	err := run([]string{"-off", "the commit has no fence"}, &out, &out)
+
+	want, readErr := os.ReadFile("testdata/lost-write.txt")
+	assert.Must(t, readErr)
+	assert.ErrorIs(t, err, errBroken)
+	assert.Equal(t, out.String(), string(want))
+}
+
+func TestEveryHistoryIsToldInWords(t *testing.T) {
+	t.Parallel()
+	jargon := regexp.MustCompile(`v\d+ m\d+|\[\]int|%!|\.  \(the law`)
+	var traces []*world.Trace
+	for _, story := range gallery.Stories() {
+		traces = append(traces, world.Run(story.Scenario(), &story.Script))
+	}
+	for _, variant := range gallery.Variants() {
+		traces = append(traces, world.Run(variant.Scenario, explore.Replay(variant.Schedule)))
+		assert.Equal(t, world.Meaning[variant.Law] != "", true)
+	}
+
+	for _, trace := range traces {
+		if text := narrate(trace); jargon.MatchString(text) {
+			t.Errorf("got %q in:\n%s", jargon.FindString(text), text)
+		}
+	}
+}
+
+// A search of the real pipeline finds nothing, so this uses a history without a violation.
+func TestAFoundHistoryNamesItsReplay(t *testing.T) {
+	t.Parallel()
+	var found, replayed strings.Builder
+	o := options{stdout: &found, world: "whole", marker: "flag", retries: 1, command: commandLine(nil)}
+	o.limits = world.Limits{Kinds: gallery.Usual, Faults: 1, Preemptions: 3}
+	scenario, err := o.scenario()
+	assert.Must(t, err)
+	assert.Must(t, o.showFound(world.Run(scenario, explore.Replay([]int{1, 0, 2}))))
+
+	_, args, _ := strings.Cut(found.String(), "go run ./cmd/ferrysim ")
+	assert.Must(t, run(strings.Fields(args), &replayed, &replayed))
+
+	assert.Equal(t, replayed.String(), found.String())
+}
+
 func TestPictures(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{
@@ -46,8 +99,11 @@ func TestPictures(t *testing.T) {
 		if err := run(append(args, "-html", file), &out, &out); err != nil && !errors.Is(err, errBroken) {
 			t.Errorf("%q: %v", args, err)
 		}
-		if page, err := os.ReadFile(file); err != nil || !strings.Contains(string(page), "<code>go run ./cmd/ferrysim &#34;"+args[0]) {
+		if page, err := os.ReadFile(file); err != nil || !strings.Contains(string(page), "<code>go run ./cmd/ferrysim "+args[0]) {
 			t.Errorf("%q: got no page that says how to make it again: %v", args, err)
+		}
+		if !strings.Contains(out.String(), "Wrote a diagram of the history to "+file) {
+			t.Errorf("%q: the output does not name the file:\n%s", args, out.String())
 		}
 	}
 }

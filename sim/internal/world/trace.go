@@ -37,6 +37,8 @@ type Step struct {
 	Event string
 	// Answer is what the store replied, empty if the reply was lost.
 	Answer string
+	// Record is the record in the reply to a read or a commit, or nil.
+	Record *store.Record
 	// Returned is what the call returned that ended with this step, if one did.
 	Returned string
 	// After is the store after the step, one cell per key.
@@ -158,6 +160,7 @@ func (w *world) noteAnswer(r store.Request, a store.Answer) {
 		s.Answer = class(a.Err)
 	case r.Op == store.Read, r.Op == store.Commit:
 		s.Answer = fmt.Sprintf("v%d m%d %v", a.Record.Version, a.Record.Marker, a.Record.Log)
+		s.Record = new(a.Record)
 	case r.Op == store.Missing, r.Op == store.Look:
 		s.Answer = fmt.Sprint(a.Rows)
 	default:
