@@ -211,11 +211,11 @@ func (s *site) wantViewsWhole() {
 	seen := 0
 	for account, err := range s.disk.Keys(s.t.Context()) {
 		assert.Must(s.t, err)
-		record, err := s.disk.Read(s.t.Context(), account)
+		now, err := s.disk.Statement(s.t.Context(), account)
 		assert.Must(s.t, err)
 		view, err := s.disk.Views.Read(s.t.Context(), account)
 		assert.Must(s.t, err)
-		if err := ledger.CheckStatement(record.Body.State(), view.Body); err != nil {
+		if err := ledger.CheckStatement(now, view.Body); err != nil {
 			s.t.Errorf("%s: %v", account, err)
 		}
 		seen++

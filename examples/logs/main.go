@@ -70,13 +70,16 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 	}
 	lanes := ferry.PerKey(demo.Lanes, ledger.Entry.Key, write.Provide(store).Call)
 	return demo.Parts{
-		Submit: lanes.Submit,
-		Close:  lanes.Close,
-		Sweep:  demo.Sweep(projected.NewSweeper(write, store, views.PendingKeys)),
-		Break:  func() { elsewhere.Break() },
-		Heal:   func() { elsewhere.Heal() },
-		Disk:   disk,
-		End:    end,
+		Intro: "Clients book entries to logs, whose two views are in another store that goes down for a while.\n" +
+			"This run shows that bookings continue, and that both views catch up by themselves.",
+		Statement: disk.Statement,
+		Submit:    lanes.Submit,
+		Close:     lanes.Close,
+		Sweep:     demo.Sweep(projected.NewSweeper(write, store, views.PendingKeys)),
+		Break:     func() { elsewhere.Break() },
+		Heal:      func() { elsewhere.Heal() },
+		Disk:      disk,
+		End:       end,
 		Check: func(ctx context.Context, account string, now ledger.Statement, told *ledger.Audit) error {
 			shown, err := disk.Views.Read(ctx, account)
 			if err != nil {

@@ -1,44 +1,101 @@
-// Projectedrows writes entries of accounts through lanes into a store with a view of one row per
-// entry, that throttles one row in nine and takes no rows at all for a while. Each entry whose row
-// failed twice comes back Committed with its own cause, the rest of its batch Projected; the
-// sweeper writes the missing rows, and in the end there is one row per entry. A record forgets the
-// entries whose rows are there, so that it does not grow.
+// Projectedrows books entries to accounts, and keeps one row per entry as their view. The view throttles one
+// row in nine and goes down for a while: bookings continue, and the sweeper writes the missing rows.
+//
+// This file is the whole pipeline: copy it, and write your own main. demo.go adds the faults and the checks.
 package main
 
 import (
 	"context"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/examples/internal/demo"
-	"github.com/goferry/goferry/examples/internal/ledger"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
-// Store is whatever keeps records with a view of one row per entry.
-type Store = backends.RowStore[string, ledger.Account, string, ledger.Entry]
+// Entry is one booking. It is booked once per ID, however often it is submitted.
+type Entry struct {
+	ID      string `json:"id"`
+	Account string `json:"account"`
+	Cents   int64  `json:"cents"`
+}
 
-// Record is an account as the store keeps it.
-type Record = backends.Record[ledger.Account]
+func (e Entry) id() string  { return e.ID }
+func (e Entry) key() string { return e.Account }
 
-var retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5)).Tap(demo.CountRetry)
+// Statement is what the entries of an account add up to.
+type Statement struct {
+	Entries int   `json:"entries"`
+	Cents   int64 `json:"cents"`
+}
 
-// The pipeline: commit entries to their account, then write their rows.
-var write = projected.New(
-	fold.New[*backends.Error](ledger.Entry.Ident, Store.Read, backends.StepForgetting(ledger.BookRow, ledger.Account.Forget), Store.Commit, retry),
-	Record.Pending,
-	projected.Rows(backends.RowsOf(ledger.Account.Rows), Store.Missing, put, Store.Clear),
-)
+// Receipt says what was booked for an entry, and its number in the account, from 0.
+type Receipt struct {
+	Number int   `json:"n"`
+	Cents  int64 `json:"c"`
+}
 
-// put writes rows, and tries those that failed once more. A record forgets its entries when all of
-// their rows are in the view, and with one row in nine throttled that would hardly ever be so.
-func put(store Store, ctx context.Context, account string, rows []ledger.Entry) []error {
+// Answer is what a caller gets.
+type Answer struct {
+	Receipt
+	Duplicate bool
+}
+
+// window is how many of its latest entries an account recognizes as duplicates.
+const window = 1000
+
+// Account is the record of one key.
+type Account struct {
+	Statement Statement                    `json:"statement"`
+	Recent    fold.Recent[string, Receipt] `json:"recent"`
+	New       []Entry                      `json:"new,omitempty"`      // These may have no row yet.
+	Imported  map[string]Receipt           `json:"imported,omitempty"` // Only in files of the first release.
+}
+
+// book is the step: it applies one entry, or finds the receipt of a duplicate. It must be pure.
+func book(a Account, e Entry) (next Account, answer Answer, changed bool) {
+	receipt, booked := a.Recent.Find(e.ID)
+	if !booked {
+		receipt, booked = a.Imported[e.ID]
+	}
+	if booked {
+		return a, Answer{Receipt: receipt, Duplicate: true}, false
+	}
+
+	receipt = Receipt{Number: a.Statement.Entries, Cents: e.Cents}
+	a.Statement = Statement{Entries: a.Statement.Entries + 1, Cents: a.Statement.Cents + e.Cents}
+	a.Recent = a.Recent.Add(e.ID, receipt, window)
+	a.New = append(slices.Clip(a.New), e) // Clipped, because records may share memory.
+	return a, Answer{Receipt: receipt}, true
+}
+
+// forget drops the entries once all have their rows, so that a record does not grow.
+func forget(a Account) Account {
+	a.New = nil
+	return a
+}
+
+// rows is the projection: it yields the rows of a record by their IDs.
+func rows(a Account) iter.Seq2[string, Entry] {
+	return func(yield func(string, Entry) bool) {
+		for _, e := range a.New {
+			if !yield(e.ID, e) {
+				return
+			}
+		}
+	}
+}
+
+// put writes rows, and tries those that failed once more. A record forgets its entries only when all of their
+// rows are in the view, which would hardly ever be so with one row in nine throttled.
+func put(store Store, ctx context.Context, account string, rows []Entry) []error {
 	errs := store.Put(ctx, account, rows)
-	var again []ledger.Entry
+	var again []Entry
 	for i, err := range errs {
 		if err != nil {
 			again = append(again, rows[i])
@@ -47,6 +104,7 @@ func put(store Store, ctx context.Context, account string, rows []ledger.Entry) 
 	if len(again) == 0 {
 		return errs
 	}
+
 	next := store.Put(ctx, account, again)
 	for i, err := range errs {
 		if err != nil {
@@ -56,42 +114,35 @@ func put(store Store, ctx context.Context, account string, rows []ledger.Entry) 
 	return errs
 }
 
-func main() { demo.Main("the rows", build) }
+// Store keeps records, and a view of one row per entry. On SQLite, make one with
+//
+//	durable.NewRows[string](db.Kind("accounts"), rows, Entry.id)
+type Store = backends.RowStore[string, Account, string, Entry]
 
-// build puts the parts together: the store behind its faults, the lanes in front of the pipeline,
-// and the sweeper.
-func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
-	disk, end, err := demo.OpenRows(ctx, o.Store)
-	if err != nil {
-		return demo.Parts{}, err
-	}
-	f := faults.New(plan(o))
-	store := faults.Rows(f, disk)
-	lanes := ferry.PerKey(demo.Lanes, ledger.Entry.Key, write.Provide(store).Call)
-	return demo.Parts{
-		Submit: lanes.Submit,
-		Close:  lanes.Close,
-		Sweep:  demo.Sweep(projected.NewSweeper(write, store, Store.PendingKeys)),
-		Break:  func() { f.Break(faults.Put) },
-		Heal:   func() { f.Heal() },
-		Disk:   disk,
-		End:    end,
-		Check: func(ctx context.Context, account string, now ledger.Statement, told *ledger.Audit) error {
-			rows, err := disk.Rows(ctx, account)
-			if err != nil {
-				return err
-			}
-			return told.CheckRows(now, rows)
-		},
-	}, nil
+var (
+	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
+
+	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
+	commit = fold.New[*backends.Error](Entry.id, Store.Read, backends.StepForgetting(book, forget), Store.Commit, retry)
+
+	// write commits, and then writes the rows that are missing.
+	write = projected.New(commit, backends.Record[Account].Pending, projected.Rows(backends.RowsOf(rows), Store.Missing, put, Store.Clear))
+)
+
+// Outcome is an Answer with the status of the view: Projected if it has the entry, Committed if it will get it later.
+type Outcome = projected.Outcome[*backends.Error, Answer]
+
+// newLanes makes the ferry, which batches the entries of each account. Call its Submit, and Close it at shutdown.
+func newLanes(store Store, observer ferry.Observer) *ferry.Ferry[string, Entry, Outcome] {
+	return ferry.PerKey(ferry.Config{Observer: observer}, Entry.key, write.Provide(store).Call)
 }
 
-// plan is the store's usual weather: slow, one row in nine throttled, and now and then an answer
-// lost.
-func plan(o demo.Options) faults.Plan {
-	slow := faults.Mix{Latency: faults.Latency{Min: time.Millisecond, Max: 3 * time.Millisecond}}
-	rough := slow
-	rough.Lost = faults.Rate{P: 0.01}
-	rows := faults.Mix{Throttle: faults.Rate{N: 1, M: 9}, Lost: faults.Rate{P: 0.01}}
-	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Put: rows, Clear: slow}
+// sweep runs the sweeper, which finishes interrupted projections, until ctx ends. Give it a goroutine.
+func sweep(ctx context.Context, store Store, onVisit func(string, projected.Projection[string], error)) error {
+	sweeper := projected.NewSweeper(write, store, Store.PendingKeys)
+	sweeper.Every, sweeper.MaxBackoff = schedule.Spaced(50*time.Millisecond), time.Second // The defaults are slower.
+	sweeper.OnVisit = onVisit
+	return sweeper.Run(ctx)
 }
+
+func main() { demo.Main(viewName, build) }

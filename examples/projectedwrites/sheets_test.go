@@ -6,4 +6,4 @@ import (
 	"github.com/goferry/goferry/examples/internal/demo/demotest"
 )
 
-func TestSheets(t *testing.T) { demotest.Sheets(t, "the view", build) }
+func TestSheets(t *testing.T) { demotest.Sheets(t, viewName, build) }

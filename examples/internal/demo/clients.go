@@ -36,13 +36,15 @@ type counts struct {
 func (r *run) client(ctx context.Context, number int, entries <-chan ledger.Entry) {
 	random := rand.New(rand.NewPCG(r.options.Seed, uint64(number)))
 	for entry := range entries {
+		first := true
 		for again := true; again && ctx.Err() == nil; again = random.IntN(50) == 0 {
 			began := time.Now()
 			outcome, err := schedule.Retry(ctx, resubmit.Tap(r.failed), func(ctx context.Context) (Outcome, error) {
 				return r.Submit(ctx, entry)
 			})
 			if err == nil {
-				r.answered(entry, outcome, time.Since(began))
+				r.answered(entry, outcome, time.Since(began), first)
+				first = false
 			}
 		}
 		if r.options.Think > 0 {
@@ -59,7 +61,8 @@ func (c *counts) failed(error, time.Duration) {
 	c.retried++
 }
 
-func (c *counts) answered(entry ledger.Entry, outcome Outcome, took time.Duration) {
+// answered counts an answer. first says that the client has had no other for this entry.
+func (c *counts) answered(entry ledger.Entry, outcome Outcome, took time.Duration, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.audit(entry.Account).Note(entry.ID, outcome.Result.Receipt)
@@ -68,9 +71,11 @@ func (c *counts) answered(entry ledger.Entry, outcome Outcome, took time.Duratio
 	if outcome.Result.Replay {
 		c.replayed++
 	}
-	if outcome.Status == projected.Projected {
+	switch {
+	case !first:
+	case outcome.Status == projected.Projected:
 		c.projected++
-	} else {
+	default:
 		c.committed++
 	}
 }
@@ -90,20 +95,28 @@ func (c *counts) audit(account string) *ledger.Audit {
 func Sweep(s *projected.Sweeper[string, string]) func(context.Context) error {
 	s.Every = schedule.Spaced(50 * time.Millisecond)
 	s.MaxBackoff = time.Second
-	s.OnVisit = func(string, projected.Projection[string], error) { visits.Add(1) }
+	s.OnVisit = CountVisit
 	return s.Run
 }
 
 var visits atomic.Int64
 
-// progress prints a line twice a second, until ctx ends.
+// CountVisit counts a visit of a sweeper: for its OnVisit.
+func CountVisit(string, projected.Projection[string], error) { visits.Add(1) }
+
+// progress prints a line every second, until ctx ends.
 func (r *run) progress(ctx context.Context) {
-	for schedule.Sleep(ctx, 500*time.Millisecond) == nil {
+	for schedule.Sleep(ctx, time.Second) == nil {
 		r.mu.Lock()
-		p, c, f := r.projected, r.committed, r.retried
+		saved, ahead := r.projected+r.committed, r.committed
 		r.mu.Unlock()
-		r.say("projected %d, committed %d, failed tries %d, sweeper's visits %d", p, c, f, visits.Load())
+		r.say("  %d entries saved so far, %d of them while their view was unavailable", saved, ahead)
 	}
+}
+
+// phase announces the next phase of the run.
+func (r *run) phase(format string, args ...any) {
+	r.say("Phase %d: %s", r.phases.Add(1), fmt.Sprintf(format, args...))
 }
 
 // say prints a line that begins with the time since the start.
@@ -130,16 +143,17 @@ func (r *run) table(w io.Writer) {
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer t.Flush()
-	fmt.Fprintf(t, "projected\t%d\tcommitted and in the view\n", r.projected)
-	fmt.Fprintf(t, "committed\t%d\tcommitted, the view was late\n", r.committed)
-	fmt.Fprintf(t, "failed\t%d\ttries that ended in an error, and were submitted again\n", r.retried)
-	fmt.Fprintf(t, "replayed\t%d\tanswered as booked before\n", r.replayed)
-	fmt.Fprintf(t, "batches\t%d\tof %.1f entries on average\n", batches.Load(), mean)
-	fmt.Fprintf(t, "retries\t%d\tof commits and projections\n", retries.Load())
-	fmt.Fprintf(t, "sweeps\t%d\tvisits of pending accounts\n", visits.Load())
+	fmt.Fprintf(t, "\nEntries saved\t%d\n", r.projected+r.committed)
+	fmt.Fprintf(t, "  in the view at once (status Projected)\t%d\n", r.projected)
+	fmt.Fprintf(t, "  in the view later (status Committed)\t%d\n", r.committed)
+	fmt.Fprintf(t, "Duplicates recognized, and not booked again\t%d\n", r.replayed)
+	fmt.Fprintf(t, "Store errors that the pipeline retried\t%d\n", retries.Load())
+	fmt.Fprintf(t, "Errors that reached a client, which sent again\t%d\n", r.retried)
+	fmt.Fprintf(t, "Sweeper's attempts to catch a view up\t%d\n", visits.Load())
+	fmt.Fprintf(t, "Batches\t%d, of %.1f entries on average\n", batches.Load(), mean)
 	tenth := (len(r.at) + 9) / 10
-	fmt.Fprintf(t, "rates\t%.0f, %.0f\tanswers a second in the first tenth and in the last\n", rate(r.at[:tenth]), rate(r.at[len(r.at)-tenth:]))
-	fmt.Fprintf(t, "p50, p99\t%v, %v\tfrom submission to answer\n", r.percentile(50), r.percentile(99))
+	fmt.Fprintf(t, "Answers per second\t%.0f at the start, %.0f at the end\n", rate(r.at[:tenth]), rate(r.at[len(r.at)-tenth:]))
+	fmt.Fprintf(t, "Time to an answer\t%v median, %v p99\n", r.percentile(50), r.percentile(99))
 }
 
 // rate returns how many answers came a second, 0 if it cannot be told.

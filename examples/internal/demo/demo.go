@@ -1,5 +1,4 @@
-// Package demo is the stage of the examples: clients, an outage, a sweeper, a progress line, and a
-// closing check.
+// Package demo runs the examples: it has their flags, clients, outage, reports and closing check.
 package demo
 
 import (
@@ -15,6 +14,7 @@ import (
 	"os/signal"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -37,24 +37,30 @@ type Outcome = projected.Outcome[*backends.Error, ledger.Answer]
 
 // Disk is the store without its faults, for the closing check.
 type Disk interface {
-	Read(ctx context.Context, account string) (backends.Record[ledger.Account], error)
 	Keys(ctx context.Context) iter.Seq2[string, error]
 	PendingKeys(ctx context.Context) iter.Seq2[string, error]
 }
 
 // Parts are what an example brings along.
 type Parts struct {
+	// Intro says in two sentences what the run will show.
+	Intro  string
 	Submit func(context.Context, ledger.Entry) (Outcome, error)
 	Close  func(context.Context) error
 	Sweep  func(context.Context) error
 	// Break and Heal begin and end the outage.
 	Break, Heal func()
 	Disk        Disk
+	// Statement reads what an account on the disk adds up to.
+	Statement func(ctx context.Context, account string) (ledger.Statement, error)
 	// End closes the disk, after the closing check.
 	End func() error
 	// Check says what is wrong with the view of an account that adds up to now, and of which the
 	// clients were told this.
 	Check func(ctx context.Context, account string, now ledger.Statement, told *ledger.Audit) error
+	// Trial may be nil. Otherwise the run also shows what batching gains. The trial's store must call
+	// countCall for each of its calls.
+	Trial func(ctx context.Context, o Options, countCall func()) (Trial, error)
 }
 
 // Main runs an example with the arguments of the program, and exits: with 0 if the closing check
@@ -77,10 +83,9 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	flags.DurationVar(&o.Think, "think", 10*time.Millisecond, "the longest pause of a client between two entries")
 	flags.Uint64Var(&o.Seed, "seed", 0, "seed of the entries and of the faults; 0 is another one each time")
 	flags.StringVar(&o.Input, "input", "", "`file` of entries as JSON lines instead of generated ones; - is standard input")
-	flags.StringVar(&o.Store, "store", "sqlite", fmt.Sprintf(
-		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (a record recognizes its last %d entries, a log all); memory; "+
-			"or, except for logs, sheets (a fake of Google Sheets) or sheets:ID (with application-default credentials)",
-		ledger.Window))
+	flags.StringVar(&o.Store, "store", "sqlite",
+		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (a record recognizes its last 1000 entries, a log all); memory; "+
+			"or, except for logs, sheets (a fake of Google Sheets) or sheets:ID (with application-default credentials)")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -117,7 +122,8 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return 1
 	}
 	r := &run{Parts: parts, options: o, broken: broken, total: total, stderr: stderr, began: time.Now()}
-	r.say("the store is %s, the seed %d", describe(o.Store), o.Seed)
+	r.println(parts.Intro + "\n")
+	r.say("the store is %s, with simulated delays and faults (-seed %d)", describe(o.Store), o.Seed)
 	badLines, err := r.writeAndCheck(ctx, source, stdout)
 	err = errors.Join(err, r.End())
 	switch {
@@ -136,11 +142,26 @@ func (r *run) writeAndCheck(ctx context.Context, source iter.Seq2[ledger.Entry, 
 	if err := r.readBefore(ctx); err != nil {
 		return 0, err
 	}
+	r.phase("%d clients book entries, and send one in fifty twice", r.options.Clients)
 	badLines = r.writeAll(ctx, source)
+
+	var entries int
+	var gain *comparison
 	err = r.finish(ctx)
-	r.table(stdout)
 	if err == nil {
-		err = r.checkAll(ctx, stdout)
+		r.phase("checking every account against what its clients were told, and every view against its account")
+		entries, err = r.checkAll(ctx)
+	}
+	if err == nil {
+		gain, err = r.compare(ctx)
+	}
+
+	r.table(stdout)
+	if gain != nil {
+		gain.print(stdout)
+	}
+	if err == nil {
+		fmt.Fprintf(stdout, "\nOK: nothing was lost or booked twice, and every view matches its account (accounts: %d, entries: %d).\n", len(r.told), entries)
 	}
 	return badLines, err
 }
@@ -156,14 +177,14 @@ type run struct {
 	began   time.Time
 	sweeper sync.WaitGroup
 	stop    context.CancelFunc
-	healed  chan struct{}
+	phases  atomic.Int64
 }
 
 // writeAll lets the clients write every entry of source, through the outage, and answers how many
 // lines were bad.
 func (r *run) writeAll(ctx context.Context, source iter.Seq2[ledger.Entry, error]) (badLines int) {
 	sweeping, stop := context.WithCancel(ctx)
-	r.stop, r.healed = stop, make(chan struct{})
+	r.stop = stop
 	r.sweeper.Go(func() { _ = r.Sweep(sweeping) })
 	r.sweeper.Go(func() { r.progress(sweeping) })
 	entries := make(chan ledger.Entry)
@@ -200,11 +221,11 @@ func (r *run) outage(ctx context.Context) {
 	if r.options.Outage == 0 {
 		return
 	}
-	r.say("%s is down for %v", r.broken, r.options.Outage)
+	r.phase("%s is down for %v; entries are still saved, and wait for it", r.broken, r.options.Outage)
 	r.Break()
 	_ = schedule.Sleep(ctx, r.options.Outage)
 	r.Heal()
-	r.say("%s is back", r.broken)
+	r.phase("%s is back, and catches up through new bookings and the sweeper", r.broken)
 }
 
 // finish closes the lanes and waits until the sweeper has left nothing pending.
@@ -234,31 +255,30 @@ func (r *run) readBefore(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		record, err := r.Disk.Read(ctx, account)
+		before, err := r.Statement(ctx, account)
 		if err != nil {
 			return err
 		}
-		r.audit(account).Before = record.Body.State()
+		r.audit(account).Before = before
 	}
 	return nil
 }
 
 // checkAll compares every account with what the clients were told, and every view with its account.
-func (r *run) checkAll(ctx context.Context, stdout io.Writer) error {
-	entries := 0
+// It returns the number of entries in all accounts.
+func (r *run) checkAll(ctx context.Context) (entries int, err error) {
 	for _, account := range slices.Sorted(maps.Keys(r.told)) {
-		record, err := r.Disk.Read(ctx, account)
+		now, err := r.Statement(ctx, account)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		now, told := record.Body.State(), r.told[account]
+		told := r.told[account]
 		if err := errors.Join(told.Check(now), r.Check(ctx, account, now, told)); err != nil {
-			return fmt.Errorf("account %s: %w", account, err)
+			return 0, fmt.Errorf("account %s: %w", account, err)
 		}
 		entries += now.Entries
 	}
-	fmt.Fprintf(stdout, "ok: %d accounts, each view equal to its record; %d entries, each once\n", len(r.told), entries)
-	return nil
+	return entries, nil
 }
 
 // Lanes is how the examples bound their ferry, and count its batches.

@@ -36,23 +36,10 @@ func upgrading[Old, T any](upgrade func(Old) T) codec.Codec[T, []byte] {
 	}}
 }
 
-func (s oldStatement) upgrade() ledger.Statement {
-	return ledger.Statement{Entries: len(s.IDs), Cents: s.Cents}
-}
-
-func (a oldAccount) upgrade() ledger.Account { return ledger.Import(a.Entries) }
-
-// upgradeWithRows keeps the entries, because any of them may still lack its row.
-func (a oldAccount) upgradeWithRows() ledger.Account {
-	account := a.upgrade()
-	account.New = a.Entries
-	return account
-}
-
 // importRecords gives each old account a log: the console kept records then, and keeps logs now.
 // It can be interrupted and repeated.
 func (d *LogDisk) importRecords(ctx context.Context, kind durable.Engine) error {
-	records := durable.New[string](kind, oldAccount.upgrade)
+	records := durable.New[string](kind, func(oldAccount) oldStatement { return oldStatement{} }) // No view is written.
 	for account, err := range records.Keys(ctx) {
 		if err != nil {
 			return err

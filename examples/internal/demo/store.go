@@ -16,18 +16,26 @@ import (
 	"github.com/goferry/goferry/examples/internal/ledger"
 )
 
-// ViewDisk is a store of statements.
-type ViewDisk interface {
-	backends.ViewStore[string, ledger.Account]
-	Disk
-	View(ctx context.Context, account string) (ledger.Statement, bool, error)
+// statementLike is an example's own copy of [ledger.Statement].
+type statementLike interface {
+	~struct {
+		Entries int   `json:"entries"`
+		Cents   int64 `json:"cents"`
+	}
 }
 
-// RowDisk is a store of rows.
-type RowDisk interface {
-	backends.RowStore[string, ledger.Account, string, ledger.Entry]
+// ViewDisk is a store of accounts A with statements V.
+type ViewDisk[A, V any] interface {
+	backends.ViewStore[string, A]
 	Disk
-	Rows(ctx context.Context, account string) ([]ledger.Entry, error)
+	View(ctx context.Context, account string) (V, bool, error)
+}
+
+// RowDisk is a store of accounts A with rows.
+type RowDisk[A, Row any] interface {
+	backends.RowStore[string, A, string, Row]
+	Disk
+	Rows(ctx context.Context, account string) ([]Row, error)
 }
 
 // ViewsDisk is a store of the views of logs.
@@ -45,10 +53,10 @@ type LogDisk struct {
 	Pending func(ctx context.Context) iter.Seq2[string, error]
 }
 
-// Read returns the statement of an account.
-func (d *LogDisk) Read(ctx context.Context, account string) (backends.Record[ledger.Account], error) {
+// Statement returns the state of an account's log.
+func (d *LogDisk) Statement(ctx context.Context, account string) (ledger.Statement, error) {
 	log, err := d.Logs.Read(ctx, account)
-	return backends.Record[ledger.Account]{Body: ledger.Account{Statement: log.State}}, err
+	return log.State, err
 }
 
 // Keys lists the accounts that have a statement.
@@ -57,32 +65,37 @@ func (d *LogDisk) Keys(ctx context.Context) iter.Seq2[string, error] { return d.
 // PendingKeys is Pending.
 func (d *LogDisk) PendingKeys(ctx context.Context) iter.Seq2[string, error] { return d.Pending(ctx) }
 
-// OpenView opens what the flag -store names, and returns how to close it.
-func OpenView(ctx context.Context, name string) (disk ViewDisk, end func() error, err error) {
+// OpenView opens what the flag -store names, and returns how to close it. upgrade makes an account of the
+// entries that the first release stored.
+func OpenView[A any, V statementLike](
+	ctx context.Context, name string, view func(A) V, upgrade func([]ledger.Entry) A,
+) (disk ViewDisk[A, V], end func() error, err error) {
 	if name == "memory" {
-		return memory.New[string](ledger.Account.State), func() error { return nil }, nil
+		return memory.New[string](view), func() error { return nil }, nil
 	}
 	engine, end, err := openAccounts(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	return durable.NewWith(engine, ledger.Account.State, durable.Codecs[string, ledger.Account, ledger.Statement]{
-		Bodies: upgrading(oldAccount.upgrade),
-		Views:  upgrading(oldStatement.upgrade),
+	return durable.NewWith(engine, view, durable.Codecs[string, A, V]{
+		Bodies: upgrading(func(old oldAccount) A { return upgrade(old.Entries) }),
+		Views:  upgrading(func(old oldStatement) V { return V{Entries: len(old.IDs), Cents: old.Cents} }),
 	}), end, nil
 }
 
-// OpenRows opens what the flag -store names, and returns how to close it.
-func OpenRows(ctx context.Context, name string) (disk RowDisk, end func() error, err error) {
+// OpenRows is [OpenView] for a view of rows.
+func OpenRows[A, Row any](
+	ctx context.Context, name string, rows func(A) iter.Seq2[string, Row], id func(Row) string, upgrade func([]ledger.Entry) A,
+) (disk RowDisk[A, Row], end func() error, err error) {
 	if name == "memory" {
-		return memory.NewRows[string](ledger.Account.Rows, ledger.Entry.Ident), func() error { return nil }, nil
+		return memory.NewRows[string](rows, id), func() error { return nil }, nil
 	}
 	engine, end, err := openAccounts(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	return durable.NewRowsWith(engine, ledger.Account.Rows, ledger.Entry.Ident, durable.RowCodecs[string, ledger.Account, string, ledger.Entry]{
-		Bodies: upgrading(oldAccount.upgradeWithRows),
+	return durable.NewRowsWith(engine, rows, id, durable.RowCodecs[string, A, string, Row]{
+		Bodies: upgrading(func(old oldAccount) A { return upgrade(old.Entries) }),
 	}), end, nil
 }
 

@@ -4,38 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"pgregory.net/rapid"
-
-	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/examples/internal/ledger"
-	"github.com/goferry/goferry/sim"
 )
-
-func TestBook(t *testing.T) {
-	t.Parallel()
-	steps := sim.ForStep(ledger.Entry.Ident, ledger.BookRow)
-	steps.Input = rapid.Custom(func(t *rapid.T) ledger.Entry {
-		return ledger.Entry{ID: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "id"), Cents: rapid.Int64Range(-5, 5).Draw(t, "cents")}
-	})
-	steps.Log = func(a ledger.Account) []string { return a.Recent.IDs() }
-	steps.SameOutput = func(first, again ledger.Answer) bool { return first.Receipt == again.Receipt && again.Replay }
-	steps.Codec = codec.JSON[ledger.Account]()
-	steps.Rows = sim.RowsOf(ledger.Account.Rows)
-	steps.View = sim.ViewOf(ledger.Account.State)
-	steps.Test(t)
-}
-
-// An account recognizes the last entries, and does not grow beyond them.
-func TestWindow(t *testing.T) {
-	t.Parallel()
-	var a ledger.Account
-	for i := range ledger.Window + 5 {
-		a, _, _ = ledger.Book(a, ledger.Entry{ID: fmt.Sprint(i), Cents: 1})
-	}
-	if held := a.Recent.IDs(); len(held) != ledger.Window || held[0] != "5" || a.State() != (ledger.Statement{Entries: ledger.Window + 5, Cents: ledger.Window + 5}) {
-		t.Errorf("got %d entries from %s on, and %+v", len(held), held[0], a.State())
-	}
-}
 
 // told is an entry and its receipt.
 type told struct {

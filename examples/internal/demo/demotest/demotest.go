@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -63,9 +62,39 @@ func Outage(t *testing.T, broken string, build Build) {
 	if code != 0 {
 		t.Errorf("got exit code %d:\n%s", code, stderr)
 	}
-	wantMatches(t, stdout, `^projected +[1-9]`, `^committed +[1-9]`, `^failed +\d`, `^replayed +[1-9]`, `^batches +[1-9]`,
-		`^retries +[1-9]`, `^sweeps +[1-9]`, `^rates +[1-9]\d*, [1-9]`, `^p50, p99 +\S+s, \S+s`, `^ok: \d+ accounts, each view equal to its record; 3000 entries, each once$`)
-	wantMatches(t, stderr, broken+" is down for 2s$", broken+" is back$", `s  projected \d+, committed \d+, `)
+	wantMatches(t, stdout, `^Entries saved +3000$`, `^  in the view at once .* [1-9]\d*$`, inTheViewLater, `^Errors that reached .* \d+$`,
+		`^Duplicates .* [1-9]\d*$`, `^Batches +[1-9]`, `^Store errors .* [1-9]\d*$`, `^Sweeper's .* [1-9]\d*$`,
+		`^Answers per second +[1-9]\d* at the start, [1-9]`, `^Time to an answer +\S+s median, \S+s p99`, verdict(`\d+`, "3000")+`\n\z`)
+	wantMatches(t, stderr, `\AClients .*\.\nThis run shows .*\.\n\n`, `Phase 1: 32 clients`, "Phase 2: "+broken+" is down for 2s;",
+		"Phase 3: "+broken+" is back,", `Phase 4: checking`, `s +\d+ entries saved so far, \d+ of them`)
+}
+
+const inTheViewLater = `^  in the view later .* [1-9]\d*$`
+
+// verdict returns the pattern of the last line of a successful run.
+func verdict(accounts, entries string) string {
+	return `^OK: nothing was lost or booked twice, and every view matches its account \(accounts: ` + accounts + `, entries: ` + entries + `\)\.$`
+}
+
+// Batching checks that the run compares the same entries with and without lanes, but not on a user's input.
+func Batching(t *testing.T, broken string, build Build) {
+	_, stdout, stderr := run(t, broken, build, "", "-entries", "1200", "-outage", "0")
+
+	// Without lanes each entry costs a read, a commit and a projection.
+	wantMatches(t, stdout, `^The same 1000 entries +Store calls +Time$`, `^  without lanes .*\) +3000 +\S+s$`, `^  with lanes .*\) +1?\d{3} +\d+ms$`)
+	wantMatches(t, stderr, `Phase 3: what does batching gain`)
+
+	_, stdout, _ = run(t, broken, build, `{"id":"1","account":"a","cents":5}`, "-input", "-")
+	assert.Equal(t, strings.Contains(stdout, "with lanes"), false)
+}
+
+// Copyable checks that main.go uses the examples' helpers only in its function main.
+func Copyable(t *testing.T) {
+	source, err := os.ReadFile("main.go")
+	assert.Must(t, err)
+
+	uses := regexp.MustCompile(`internal/\w+|demo\.[A-Z]\w*`).FindAllString(string(source), -1)
+	assert.EqualSlices(t, uses, []string{"internal/demo", "demo.Main"})
 }
 
 // WrongView checks that a view which differs from its record is found, and the program says so.
@@ -121,7 +150,7 @@ func wantFound(t *testing.T, broken string, build Build, spoil func(*demo.Parts)
 		return parts, err
 	}
 	code, stdout, stderr := run(t, broken, wrong, "", "-entries", "100")
-	if code != 1 || strings.Contains(stdout, "ok:") {
+	if code != 1 || strings.Contains(stdout, "OK:") {
 		t.Errorf("got exit code %d, want 1:\n%s", code, stdout)
 	}
 	wantMatches(t, stderr, `^FAILED: account account-\d+: .*(`+want+`)`)
@@ -145,7 +174,7 @@ func Input(t *testing.T, broken string, build Build) {
 	if code != 2 {
 		t.Errorf("got exit code %d, want 2:\n%s", code, stderr)
 	}
-	wantMatches(t, stdout, `^ok: 1 accounts, each view equal to its record; 2 entries, each once$`)
+	wantMatches(t, stdout, verdict("1", "2"))
 	wantMatches(t, stderr, `^line 2: the field cents cannot be a string$`, `^line 4: not JSON from its byte \d+ on$`,
 		`^line 5: the field id is missing or empty$`, `^line 6: the field account is missing or empty$`,
 		`^line 8: the field cents is missing or null$`, `^line 9: the field cents is missing or null$`,
@@ -197,7 +226,7 @@ func Killed(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}
-	wantMatches(t, string(out), fmt.Sprintf(`^ok: \d+ accounts, each view equal to its record; %d entries, each once$`, 1500))
+	wantMatches(t, string(out), verdict(`\d+`, "1500"))
 }
 
 // Temporary checks that the entries are kept in a file if nothing else is said, and that it is
@@ -241,5 +270,5 @@ func Sheets(t *testing.T, broken string, build Build) {
 	if code != 0 {
 		t.Errorf("got exit code %d:\n%s", code, stderr)
 	}
-	wantMatches(t, stdout, `^committed +[1-9]`, `^ok: 4 accounts, each view equal to its record; 60 entries, each once$`)
+	wantMatches(t, stdout, inTheViewLater, verdict("4", "60"))
 }

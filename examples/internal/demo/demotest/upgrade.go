@@ -27,6 +27,6 @@ func Upgrade(t *testing.T, dump string) {
 		if err != nil {
 			t.Fatalf("%v:\n%s", err, out)
 		}
-		wantMatches(t, string(out), `^ok: 2 accounts, .*; `+step.total+` entries, each once$`)
+		wantMatches(t, string(out), verdict("2", step.total))
 	}
 }
