@@ -43,6 +43,18 @@ func TestL138ALightInputDoesNotOvertakeALowerRank(t *testing.T) {
 	})
 }
 
+func TestL138AWithdrawnInputIsNotSent(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := openRanked(t, ferry.Config{})
+		p.submit("k9", "k3", "k2")
+
+		p.submit("k1").cancel()
+		p.landAll()
+
+		p.wantLog("k9", "k2 k3")
+	})
+}
+
 func TestL138LingerCountsFromTheOldestInput(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{Linger: time.Second})
