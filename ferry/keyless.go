@@ -1,6 +1,9 @@
 package ferry
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 // A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues
 // for the next slot at once. So limits, lingering and splitting need no rules of their own. Each call
@@ -18,8 +21,8 @@ import "context"
 // the first caller is about to miss its deadline, the newest inputs are sent instead.
 //
 // Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
-// ignored. If call runs a pipeline, its callers get no result before it has returned, and its projection never
-// outlives it. Keyless panics if call is nil or cfg is not valid.
+// unlimited by default. If call runs a pipeline, its callers get no result before it has returned, and its
+// projection never outlives it. Keyless panics if call is nil or cfg is not valid.
 func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error)) *Ferry[struct{}, I, O] {
 	if call == nil {
 		panic("ferry: Keyless: call is nil")
@@ -27,7 +30,7 @@ func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error))
 
 	noKey := func(I) struct{} { return struct{}{} }
 	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) { return call(ctx, inputs) }
-	cfg.MaxQueuedPerKey = -1
+	cfg.MaxQueuedPerKey = cmp.Or(cfg.MaxQueuedPerKey, -1)
 
 	f := PerKey(cfg, noKey, callWithoutKey)
 	f.keyless = true

@@ -1051,7 +1051,6 @@ func (m *machine) open(f form) {
 			keyless.WithRank(rank)
 		}
 		m.f = keylessSubject{keyless}
-		m.cfg.MaxQueuedPerKey = math.MaxInt // The ferry must ignore the drawn value.
 		return
 	}
 
