@@ -26,8 +26,8 @@ func (f *Ferry[K, I, O]) putBack(b *batch[K, I, O]) {
 			flushers = append(flushers, w.flushers...)
 			continue
 		}
-		w.state, w.part = queued, first+b.partOf(i)
 		w.lane = l // In a keyless ferry it was a stand-in.
+		w.state, w.part = queued, first+b.partOf(i)
 		w.flushers = append(w.flushers, flushers...) // With those of inputs behind it that were dropped.
 		flushers = nil
 		l.flushing += len(w.flushers)
