@@ -18,10 +18,15 @@ func (f *Ferry[K, I, O]) putBack(b *batch[K, I, O]) {
 	for i := waiters.len - 1; i >= 0; i-- {
 		w := waiters.tail.value
 		waiters.remove(&w.node)
+		if w.gone && !f.finishesInOrder() {
+			laneFlushed(w.flushers)
+			continue
+		}
 		if w.gone {
 			flushers = append(flushers, w.flushers...)
 			continue
 		}
+		w.lane = l // In a keyless ferry it was a stand-in.
 		w.state, w.part = queued, first+b.partOf(i)
 		w.flushers = append(w.flushers, flushers...) // With those of inputs behind it that were dropped.
 		flushers = nil
