@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -45,36 +46,133 @@ func taking(d time.Duration) viewFunc {
 	}
 }
 
-// L84: views hang from the same moment, and are retried all the time. Writes whose views work take some
-// virtual time each.
+// hang retries a view that hangs for key until ctx ends, and counts its runs.
+func hang(t *testing.T, ctx context.Context, db *DB, key string, every time.Duration) (runs int) {
+	view := func(ctx context.Context, tx any) error {
+		runs++
+		return taking(time.Hour)(ctx, tx)
+	}
+	for ; ctx.Err() == nil; time.Sleep(every) {
+		if err := commitWith(ctx, db, key, view); !errors.Is(err, backends.ErrRefused) && ctx.Err() == nil {
+			t.Errorf("a hanging view: got %v, want a rejection", err)
+		}
+	}
+	return runs
+}
+
+// commitOrLag commits as projected.InTx does: with a view that works, and without it if that is rejected.
+// The write takes work either way.
+func commitOrLag(ctx context.Context, db *DB, key string, work time.Duration) (withView bool, err error) {
+	err = commitWith(ctx, db, key, taking(work))
+	if !errors.Is(err, backends.ErrRefused) {
+		return true, err
+	}
+	return false, engine{db, "test"}.do(ctx, key, 0, func(*tx) error { time.Sleep(work); return nil })
+}
+
+// L84: views hang from the same moment, and are retried all the time. Four other writers commit with the
+// same view, which takes some virtual time for their keys.
 func TestL84HangingViews(t *testing.T) {
 	t.Parallel()
-	for _, stuck := range []int{1, 10, 1000} {
+	const writers, work, total = 4, 100 * time.Millisecond, 3 * time.Minute
+	tests := []struct {
+		stuck      int
+		throughput int           // In percent.
+		found      time.Duration // After this time all hanging keys are set apart, so no other view may lag.
+	}{
+		{stuck: 1, throughput: 70},
+		{stuck: 10, throughput: 70, found: time.Minute},
+		{stuck: 1000, throughput: 60, found: total},
+	}
+	for _, tt := range tests {
 		onBusyFile(t, Config{}, func(t *testing.T, db *DB) {
-			const work, total = 100 * time.Millisecond, 2 * time.Minute
+			start := time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), total)
 			defer cancel()
+
 			var all sync.WaitGroup
-			for key := range stuck {
+			for key := range tt.stuck {
+				all.Go(func() { hang(t, ctx, db, fmt.Sprint("stuck", key), time.Second+time.Duration(key)*time.Millisecond) })
+			}
+
+			var mu sync.Mutex
+			var writes, lagging int
+			var longest, lastLag time.Duration
+			for writer := range writers {
 				all.Go(func() {
-					for ; ctx.Err() == nil; time.Sleep(time.Second + time.Duration(key)*time.Millisecond) {
-						if err := commitWith(ctx, db, fmt.Sprint("stuck", key), taking(time.Hour)); !errors.Is(err, backends.ErrRefused) && ctx.Err() == nil {
-							t.Errorf("a hanging view: got %v, want a rejection", err)
+					for n := 0; ; n++ {
+						began := time.Now()
+						withView, err := commitOrLag(ctx, db, fmt.Sprint(writer, "/", n), work)
+						if ctx.Err() != nil {
+							return
 						}
+						assert.NoError(t, err)
+
+						mu.Lock()
+						writes++
+						longest = max(longest, time.Since(began))
+						if !withView {
+							lagging++
+							lastLag = time.Since(start)
+						}
+						mu.Unlock()
 					}
 				})
 			}
-			writes, longest := 0, time.Duration(0)
-			for began := time.Now(); (engine{db, "test"}).do(ctx, "", 0, func(*tx) error { time.Sleep(work); return nil }) == nil; began = time.Now() {
-				writes, longest = writes+1, max(longest, time.Since(began)-work)
-			}
 			all.Wait()
-			t.Logf("%d hanging keys: %d of %d writes, longest wait %v", stuck, writes, total/work, longest)
-			if writes < int(total/work)/2 || longest > 13*time.Second {
-				t.Errorf("got %d writes and a wait of %v, want half of %d and at most 13 s", writes, longest, total/work)
+
+			throughput := 100 * writes / int(total/work)
+			t.Logf("%d hanging keys: throughput %d %%, longest wait %v, %d of %d commits without the view, the last after %v",
+				tt.stuck, throughput, longest, lagging, writes, lastLag)
+			if throughput < tt.throughput || longest > 10*time.Second || lastLag > tt.found {
+				t.Errorf("want a throughput of %d %%, a wait of at most 10 s, and no commit without the view after %v", tt.throughput, tt.found)
 			}
 		})
 	}
+}
+
+// L144: the rests of a key double until they are ten minutes, and keep no other key from catching up.
+func TestL144AHangingKeyRests(t *testing.T) {
+	t.Parallel()
+	onBusyFile(t, Config{}, func(t *testing.T, db *DB) {
+		runsInAnHour := func() int {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			return hang(t, ctx, db, "stuck", time.Second)
+		}
+		assert.Equal(t, runsInAnHour(), 12)
+		assert.Equal(t, runsInAnHour(), 6)
+
+		slow := taking(1500 * time.Millisecond)
+		assert.ErrorIs(t, commitWith(t.Context(), db, "slow", slow), context.DeadlineExceeded)
+		assert.NoError(t, commitWith(t.Context(), db, "slow", slow))
+		assert.ErrorIs(t, commitWith(t.Context(), db, "stuck", taking(0)), errKeyRests)
+	})
+}
+
+// L144: keys have hung for two hours when their view works again. The first to retry ends all rests.
+func TestL144OneRecoveryEndsTheOtherRests(t *testing.T) {
+	t.Parallel()
+	onBusyFile(t, Config{}, func(t *testing.T, db *DB) {
+		keys := []string{"a", "b", "c"}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Hour)
+		defer cancel()
+		var all sync.WaitGroup
+		for _, key := range keys {
+			all.Go(func() { hang(t, ctx, db, key, time.Second) })
+		}
+		all.Wait()
+
+		first := -1
+		for first < 0 {
+			time.Sleep(time.Second)
+			first = slices.IndexFunc(keys, func(key string) bool { return commitWith(t.Context(), db, key, taking(0)) == nil })
+		}
+		for _, key := range slices.Delete(keys, first, first+1) {
+			assert.NoError(t, commitWith(t.Context(), db, key, taking(0)))
+		}
+		assert.Equal(t, len(db.stuck.pauses.rests), 0)
+	})
 }
 
 // L122: a view of 1.5 s succeeds at its second attempt, or at once if ViewTimeout allows it. Its timeout
