@@ -8,6 +8,7 @@ package isolation
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -53,6 +54,9 @@ func Run(t *testing.T, store Store) {
 		"subscription": stuckSubscription,
 		"destination":  stuckDestination,
 	}
+	if store.Virtual {
+		cases["no free slot"] = noFreeSlot
+	}
 	if store.Lock != nil {
 		cases["locked keys"] = lockedKeys
 	}
@@ -82,6 +86,25 @@ func stuckCalls(s *scene, op faults.Op) {
 	s.submitStuck(s.many(), Command{})
 	s.awaitHeld(256)
 	s.wantHealthy(Command{})
+}
+
+// noFreeSlot finds the limit that the manual states: 1,024 stalled calls, and 256 that keep their slots.
+func noFreeSlot(s *scene) {
+	const limit = 1280
+	keys := stuckKeys(limit)
+	s.open()
+	s.hang(faults.Commit)
+	s.submitStuck(keys[1:], Command{})
+	s.awaitHeld(limit - 1)
+	s.wantHealthy(Command{})
+
+	s.submitStuck(keys[:1], Command{})
+	s.awaitHeld(limit)
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+	defer cancel()
+	if _, err := s.service.Submit(ctx, healthy, "waiting", Command{}); !errors.Is(err, context.DeadlineExceeded) {
+		s.t.Errorf("beside %d stuck keys: got %v, want a timeout", limit, err)
+	}
 }
 
 func lockedKeys(s *scene) {
