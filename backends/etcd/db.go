@@ -94,7 +94,7 @@ func clientDefaults(client clientv3.Config, config Config) (clientv3.Config, err
 	case client.DialKeepAliveTimeout < 0:
 		return client, fmt.Errorf("%w: DialKeepAliveTimeout is negative: %v", ErrUnsafe, client.DialKeepAliveTimeout)
 	}
-	// The client counts the first attempt too, so this means no retries.
+	// The client counts the first attempt too, so this means no retries. resend makes the safe ones.
 	client.MaxUnaryRetries = 1
 	client.DialKeepAliveTime = cmp.Or(client.DialKeepAliveTime, keepAlive)
 	client.DialKeepAliveTimeout = cmp.Or(client.DialKeepAliveTimeout, keepAliveTimeout)
@@ -113,6 +113,7 @@ func clientDefaults(client clientv3.Config, config Config) (clientv3.Config, err
 type DB struct {
 	client *clientv3.Client
 	config Config
+	logins logins
 	format format // Set by Open.
 	closed atomic.Bool
 }
@@ -146,11 +147,17 @@ func open(ctx context.Context, client clientv3.Config, config Config) (*DB, erro
 	if err != nil {
 		return nil, err
 	}
-	c, err := clientv3.New(client)
+
+	d := &DB{config: config, logins: logins{timeout: max(client.DialTimeout, config.Timeout)}}
+
+	// The user's interceptors come after these, so they see each request that is really sent.
+	client.DialOptions = append([]grpc.DialOption{grpc.WithChainUnaryInterceptor(d.logins.share, resend)}, client.DialOptions...)
+
+	d.client, err = clientv3.New(client)
 	if err != nil {
+		d.logins.wait()
 		return nil, fmt.Errorf("%v: %w", client.Endpoints, err)
 	}
-	d := &DB{client: c, config: config}
 	if err := d.verify(ctx); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
@@ -217,6 +224,8 @@ func (d *DB) Close() error {
 	if d.closed.Swap(true) {
 		return nil
 	}
+	defer d.logins.wait()
+
 	// The client returns the error of its own context, which Close has ended.
 	if err := d.client.Close(); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("etcd: close: %w", err)
@@ -231,8 +240,8 @@ const tries = 3
 // txn runs a transaction that does ops if all comparisons in held are true, and fails with a
 // conflict otherwise. All requests to the cluster go through it, except those of verify.
 //
-// The client sends nothing twice. If a token has expired, it gets a new one, and returns an error.
-// Then txn sends the transaction again. That is safe, because the server has refused the first one.
+// If a token has expired, the client gets a new one, and returns an error. Then txn sends the
+// transaction again. That is safe, because the server has refused the first one.
 func (d *DB) txn(ctx context.Context, held []clientv3.Cmp, ops ...clientv3.Op) (answer *clientv3.TxnResponse, err error) {
 	if d.closed.Load() {
 		return nil, refused(ErrClosed)
@@ -242,12 +251,12 @@ func (d *DB) txn(ctx context.Context, held []clientv3.Cmp, ops ...clientv3.Op) (
 		// this, with the same error.
 		return nil, refused(fmt.Errorf("%w: %d bytes of %d", backends.ErrTooLarge, n, d.config.MaxRequestBytes))
 	}
-	// With this option a server that has no leader returns an error at once, and the next call goes
-	// to another server. Without it the call would wait there.
+	// With this option a server that has no leader returns an error at once, and resend tries
+	// another server. Without it the call would wait there.
 	limited, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), d.config.Timeout)
 	defer cancel()
 	for range tries {
-		answer, err = d.client.Txn(limited).If(held...).Then(ops...).Commit()
+		answer, err = d.client.Txn(d.logins.noteToken(limited)).If(held...).Then(ops...).Commit()
 		if !isOneOf(err, oldTokens) {
 			break
 		}

@@ -25,8 +25,8 @@
 //
 // # Errors
 //
-// A write fails with [backends.ErrRefused] on rate limiting or missing permissions, and permanently
-// with [backends.ErrTooLarge], [ErrMaxTxnOps] or [ErrClosed].
+// A write fails with [backends.ErrRefused] on rate limiting or missing permissions, or if it reaches
+// only learners. It fails permanently with [backends.ErrTooLarge], [ErrMaxTxnOps] or [ErrClosed].
 //
 // After any other error except a conflict, the outcome is unknown. That includes cancellation,
 // elections, [ErrTimeout] and "database space exceeded", which the server also returns for the
@@ -34,7 +34,12 @@
 //
 // The etcd client's automatic retries could report a successful write as a conflict. Open disables
 // them, and fails with [ErrUnsafe] if MaxUnaryRetries asks for more. Your interceptors must not
-// retry either. A write is resent only after a rejection for an outdated auth token or revision.
+// retry either.
+//
+// The DB itself resends a write only if a server has rejected it: for an outdated auth token or
+// revision, or because that server is a learner or has no leader. It also resends a read or login
+// after a broken connection or a server's timeout. Resending ends after about a second of pauses,
+// or at Config.Timeout.
 //
 // # Connections
 //
@@ -44,6 +49,9 @@
 //
 // Detecting a dead server can therefore take 11 s, during which calls to it fail after
 // Config.Timeout. List several endpoints and allow a few retries.
+//
+// When the auth token expires, all calls share one login. It continues if they time out, for up to
+// DialTimeout or Config.Timeout, whichever is longer.
 //
 // # Transactions
 //
@@ -85,6 +93,6 @@
 // # Test coverage
 //
 // The etcdtest module runs three-node clusters with cut connections, lost messages, expired tokens,
-// an exceeded quota, killed nodes and one node's power cut. Power cuts of several nodes, real
-// packet loss, membership changes and TLS are untested.
+// an exceeded quota, a learner, killed nodes and one node's power cut. Power cuts of several nodes,
+// real packet loss, the removal of members and TLS are untested.
 package etcd

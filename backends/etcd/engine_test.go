@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -75,8 +76,8 @@ func newEngine(t *testing.T, client clientv3.Config) durable.Engine {
 	return db.Kind("test")
 }
 
-// A write is sent again only if the server replied that the token or the rights of the user were
-// old.
+// A write is sent again only if the server has rejected it: the token or the rights of the user were
+// old, or the server is a learner or has no leader.
 func TestTries(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -90,6 +91,12 @@ func TestTries(t *testing.T) {
 		{"rights that change twice", []error{rpctypes.ErrGRPCAuthOldRevision, rpctypes.ErrGRPCAuthOldRevision, nil}, nil, 3},
 		{"tokens that are never good", []error{rpctypes.ErrGRPCInvalidAuthToken}, backends.ErrRefused, 3},
 		{"an old token, and then no reply", []error{rpctypes.ErrGRPCInvalidAuthToken, rpctypes.ErrGRPCTimeout}, backends.ErrUnknown, 2},
+		{"a learner", []error{rpctypes.ErrGRPCNotSupportedForLearner, nil}, nil, 2},
+		{"a learner of etcd 3.5", []error{status.Error(codes.Unavailable, "etcdserver: rpc not supported for learner"), nil}, nil, 2},
+		{"only learners", []error{rpctypes.ErrGRPCNotSupportedForLearner}, backends.ErrRefused, 100},
+		{"a learner, and then no reply", []error{rpctypes.ErrGRPCNotSupportedForLearner, rpctypes.ErrGRPCTimeout}, backends.ErrUnknown, 2},
+		{"a server without a leader", []error{rpctypes.ErrGRPCNoLeader, nil}, nil, 2},
+		{"a leader that changed", []error{rpctypes.ErrGRPCLeaderChanged}, backends.ErrUnknown, 1},
 		{"too many requests", []error{rpctypes.ErrGRPCRequestTooManyRequests}, backends.ErrRefused, 1},
 		{"no permission", []error{rpctypes.ErrGRPCPermissionDenied}, backends.ErrRefused, 1},
 		{"a server that gave up", []error{rpctypes.ErrGRPCTimeout}, backends.ErrUnknown, 1},
@@ -99,14 +106,40 @@ func TestTries(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			var sent atomic.Int64
-			engine := newEngine(t, answering(func(*etcdserverpb.TxnRequest) error {
-				return tt.answers[min(int(sent.Add(1)), len(tt.answers))-1]
-			}))
-			if err := engine.Delete(t.Context(), "k", 1); !errors.Is(err, tt.class) || sent.Load() != tt.sent {
-				t.Errorf("got %v after %d transactions, want %v after %d", err, sent.Load(), tt.class, tt.sent)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				var sent atomic.Int64
+				engine := newEngine(t, answering(func(*etcdserverpb.TxnRequest) error {
+					return tt.answers[min(int(sent.Add(1)), len(tt.answers))-1]
+				}))
+				if err := engine.Delete(t.Context(), "k", 1); !errors.Is(err, tt.class) || sent.Load() != tt.sent {
+					t.Errorf("got %v after %d transactions, want %v after %d", err, sent.Load(), tt.class, tt.sent)
+				}
+			})
 		})
+	}
+}
+
+// A read cannot repeat a write, so it is sent again after every transient error.
+func TestReadsAreSentAgain(t *testing.T) {
+	t.Parallel()
+	for first, want := range map[error]int64{
+		rpctypes.ErrGRPCLeaderChanged:            2,
+		rpctypes.ErrGRPCTimeout:                  2,
+		status.Error(codes.Unavailable, "EOF"):   2,
+		status.Error(codes.DeadlineExceeded, ""): 2,
+		rpctypes.ErrGRPCPermissionDenied:         1,
+		rpctypes.ErrGRPCRequestTooManyRequests:   1,
+	} {
+		var sent atomic.Int64
+		engine := newEngine(t, answering(func(*etcdserverpb.TxnRequest) error {
+			if sent.Add(1) == 1 {
+				return first
+			}
+			return nil
+		}))
+		if _, err := engine.Read(t.Context(), "k"); (err == nil) != (want == 2) || sent.Load() != want {
+			t.Errorf("after %v: got %v and %d transactions, want %d", first, err, sent.Load(), want)
+		}
 	}
 }
 

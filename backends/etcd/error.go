@@ -28,6 +28,9 @@ var (
 // oldTokens has the errors after which the client has to send the request again with a new token.
 var oldTokens = []error{rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthOldRevision, rpctypes.ErrUserEmpty}
 
+// errLearner is the reply of a member that does not vote yet. The client does not export it in this form.
+var errLearner = rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)
+
 // refusals has the errors that a server returns only if it does not apply the write. After all
 // others the outcome is unknown.
 //
@@ -39,6 +42,7 @@ var refusals = append([]error{
 	rpctypes.ErrTooManyRequests,
 	rpctypes.ErrPermissionDenied,
 	rpctypes.ErrAuthFailed,
+	errLearner,
 }, oldTokens...)
 
 // classified returns an error of the client with its class. The first two cases are permanent.

@@ -42,6 +42,7 @@ func TestClasses(t *testing.T) {
 		{rpctypes.ErrGRPCAuthOldRevision, backends.ErrRefused, false, nil},
 		{rpctypes.ErrGRPCAuthFailed, backends.ErrRefused, false, nil},
 		{rpctypes.ErrGRPCUserEmpty, backends.ErrRefused, false, nil},
+		{rpctypes.ErrGRPCNotSupportedForLearner, backends.ErrRefused, false, nil},
 		{rpctypes.ErrGRPCNoSpace, backends.ErrUnknown, false, nil},
 		{rpctypes.ErrGRPCLeaderChanged, backends.ErrUnknown, false, nil},
 		{rpctypes.ErrGRPCNoLeader, backends.ErrUnknown, false, nil},

@@ -97,3 +97,29 @@ func outlive(t *testing.T, client *clientv3.Client, seconds int64) {
 		return err == nil && left.TTL < 0
 	})
 }
+
+// L146: the token has expired when 64 callers commit at once.
+func TestL146CallersShareALogin(t *testing.T) {
+	t.Parallel()
+	const callers, ttl = 64, 5
+	cluster := start(t, etcdtest.Config{Nodes: 1, TokenTTL: ttl * time.Second})
+	user := enableAuth(t, cluster)
+	admin := rawClient(t, user)
+	seen := &traffic{rejection: rpctypes.ErrGRPCInvalidAuthToken}
+	user.DialOptions = []grpc.DialOption{seen.option()}
+	store := newRows(openWith(t, user, etcd.Config{Timeout: storetest.Patience}))
+
+	for round := 0; seen.rejections.Load() == 0; round++ {
+		outlive(t, admin, ttl+2)
+		seen.logins.Store(0)
+		var all sync.WaitGroup
+		for n := range callers {
+			all.Go(func() {
+				assert.NoError(t, assert.Err(store.Commit(t.Context(), fmt.Sprint(round, "-", n), storetest.Record{}, entry)))
+			})
+		}
+		all.Wait()
+	}
+	t.Logf("%d rejections", seen.rejections.Load())
+	assert.Equal(t, seen.logins.Load(), 1)
+}

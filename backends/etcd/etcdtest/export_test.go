@@ -1,9 +1,13 @@
 package etcdtest
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"net/url"
+	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 )
 
@@ -24,6 +28,34 @@ func (c *Cluster) Node(n int) string {
 		panic(err)
 	}
 	return string(text)
+}
+
+// AddLearner starts a member that does not vote, and returns its endpoint. admin is a client of c.
+func (c *Cluster) AddLearner(ctx context.Context, admin *clientv3.Client) (endpoint string, err error) {
+	peer, peerErr := c.reserve()
+	client, clientErr := c.reserve()
+	if err := errors.Join(peerErr, clientErr); err != nil {
+		return "", err
+	}
+	if _, err := admin.MemberAddAsLearner(ctx, []string{peer.String()}); err != nil {
+		return "", err
+	}
+
+	c.peers, c.client = append(c.peers, peer), append(c.client, client)
+	config := c.nodeConfig(len(c.nodes))
+	config.ClusterState = embed.ClusterStateFlagExisting
+	learner, err := embed.StartEtcd(config)
+	if err != nil {
+		return "", err
+	}
+	c.nodes = append(c.nodes, learner)
+
+	select {
+	case <-learner.Server.ReadyNotify():
+		return client.Host, nil
+	case <-time.After(patience):
+		return "", context.DeadlineExceeded
+	}
 }
 
 // RunNode starts a node of a cluster in this process, and returns when it has joined the others.

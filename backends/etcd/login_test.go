@@ -1,0 +1,122 @@
+package etcd_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/schedule"
+)
+
+// slowLogins is a server on which a login takes a second. It rejects the transactions that are sent
+// while expired is set, and the nth rejection arrives after n times rejectionDelay.
+type slowLogins struct {
+	rejectionDelay     time.Duration
+	expired, failing   atomic.Bool
+	logins, rejections atomic.Int64
+}
+
+// open returns an engine whose token has just expired.
+func (s *slowLogins) open(t *testing.T) durable.Engine {
+	client := answering(func(*etcdserverpb.TxnRequest) error {
+		if !s.expired.Load() {
+			return nil
+		}
+		time.Sleep(time.Duration(s.rejections.Add(1)) * s.rejectionDelay)
+		return rpctypes.ErrGRPCInvalidAuthToken
+	})
+	client.DialOptions = slices.Insert(client.DialOptions, 0, grpc.WithChainUnaryInterceptor(s.login))
+	engine := newEngine(t, client)
+
+	s.logins.Store(0)
+	s.expired.Store(true)
+	return engine
+}
+
+func (s *slowLogins) login(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	if _, isLogin := request.(*etcdserverpb.AuthenticateRequest); !isLogin {
+		return invoke(ctx, method, request, reply, conn, opts...)
+	}
+
+	s.logins.Add(1)
+	if err := schedule.Sleep(ctx, time.Second); err != nil {
+		return err
+	}
+	if s.failing.Load() {
+		return rpctypes.ErrGRPCAuthFailed
+	}
+	s.expired.Store(false)
+	return nil
+}
+
+func readAtOnce(ctx context.Context, engine durable.Engine) []error {
+	errs := make([]error, 16)
+	var all sync.WaitGroup
+	for i := range errs {
+		all.Go(func() { _, errs[i] = engine.Read(ctx, "k") })
+	}
+	all.Wait()
+	return errs
+}
+
+// L146: some rejections arrive while the login runs, and some after it.
+func TestL146LateRejectionsCauseNoLogin(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &slowLogins{rejectionDelay: 100 * time.Millisecond}
+		engine := server.open(t)
+		for expiry := range int64(2) {
+			server.rejections.Store(0)
+			server.expired.Store(true)
+			assert.NoError(t, errors.Join(readAtOnce(t.Context(), engine)...))
+			assert.Equal(t, server.logins.Load(), expiry+1)
+		}
+	})
+}
+
+// L146: every caller's deadline is shorter than a login.
+func TestL146ALoginOutlivesItsCallers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &slowLogins{}
+		engine := server.open(t)
+		var errs []error
+		for range 4 {
+			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+			errs = readAtOnce(ctx, engine)
+			cancel()
+		}
+		assert.NoError(t, errors.Join(errs...))
+		assert.Equal(t, server.logins.Load(), 1)
+	})
+}
+
+// L146: the callers share a failure, and later ones do not inherit it.
+func TestL146AFailedLoginIsNotKept(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &slowLogins{}
+		engine := server.open(t)
+
+		server.failing.Store(true)
+		for _, err := range readAtOnce(t.Context(), engine) {
+			assert.ErrorIs(t, err, rpctypes.ErrAuthFailed)
+		}
+		assert.Equal(t, server.logins.Load(), 1)
+
+		server.failing.Store(false)
+		assert.NoError(t, errors.Join(readAtOnce(t.Context(), engine)...))
+		assert.Equal(t, server.logins.Load(), 2)
+	})
+}

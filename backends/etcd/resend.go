@@ -1,0 +1,73 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
+
+	"github.com/goferry/goferry/schedule"
+)
+
+// These are the defaults of the etcd client's own retries.
+const (
+	maxSends    = 100
+	resendPause = 25 * time.Millisecond
+)
+
+// unfitServer has the errors that a server returns before it looks at a request, and that another may not.
+var unfitServer = []error{errLearner, rpctypes.ErrNoLeader}
+
+// resend is the interceptor that replaces the client's retries. Those can only be switched off together,
+// and one of them repeats a write after the server's deadline, when it may have been applied.
+//
+// The client picks its connections in turn, so a request that is sent again usually reaches another server.
+func resend(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	for sent := 1; ; sent++ {
+		err := invoke(ctx, method, request, reply, conn, opts...)
+		if err == nil || sent == maxSends || !mayResend(request, err) {
+			return err
+		}
+		if ctx.Err() != nil || conn.GetState() == connectivity.Shutdown {
+			return err
+		}
+
+		// One unfit server costs no pause.
+		if sent%2 == 0 && schedule.Sleep(ctx, resendPause) != nil {
+			return err
+		}
+	}
+}
+
+// mayResend reports whether another attempt may get past err, and cannot apply a write twice.
+func mayResend(request any, err error) bool {
+	if isOneOf(rpctypes.Error(err), unfitServer) {
+		return true
+	}
+
+	switch status.Code(err) {
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
+		return isRepeatable(request)
+	default:
+		return false
+	}
+}
+
+// isRepeatable reports whether request changes no keys.
+func isRepeatable(request any) bool {
+	switch request := request.(type) {
+	case *pb.AuthenticateRequest, *pb.StatusRequest, *pb.MemberListRequest:
+		return true
+	case *pb.TxnRequest:
+		mayWrite := func(op *pb.RequestOp) bool { return op.GetRequestRange() == nil }
+		return !slices.ContainsFunc(request.Success, mayWrite) && !slices.ContainsFunc(request.Failure, mayWrite)
+	default:
+		return false
+	}
+}
