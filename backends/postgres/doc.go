@@ -87,15 +87,18 @@
 // # Connection pool
 //
 // You configure the pool. Each type of grouped read or write uses up to Config.Writers connections,
-// and three times as many while calls are slow; a delete, scan page or InTx write uses one. A reply
-// from a standby resets the pool.
+// and three times as many while calls are slow; a delete, scan page or InTx write uses one. The DB
+// never resets the pool, and does not interrupt its pings and hooks for ten seconds.
 //
 // If a call gets no reply for a second, the DB asks the server about it on a connection of its own. If
 // the session is gone or idle, the connection is closed: a read is repeated, and a write has an unknown
-// outcome. Behind a pooler the server cannot tell, so a read is repeated anyway and a write waits for
-// Config.Timeout, as it does in the simple protocol. If the pool provides no connection for half a
-// second, the DB opens up to four spare ones with the pool's configuration, and closes them when idle.
-// Allow for these five in max_connections.
+// outcome. Behind a pooler the server cannot tell, so a read is repeated once that connection has
+// overtaken it, and a write waits for Config.Timeout, as it does in the simple protocol. If the pool
+// provides no connection for half a second, the DB opens up to four spare ones with the pool's
+// configuration, and closes them when idle. Allow for these five in max_connections.
+//
+// After a dead connection, a slow ping or a reply from a standby, the DB sends a query on each idle
+// connection of the pool. It closes only those that are dead too, or that also lead to a standby.
 //
 // InTx views use at most Config.MaxViewConns connections, under Config.ViewTimeout,
 // Config.LockTimeout and Config.IdleTxTimeout, so a blocked view does not stop commits. Catching up

@@ -5,6 +5,8 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync/atomic"
+
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // synchronous is an SQL condition: commits of this session wait for a standby.
@@ -45,9 +47,10 @@ func (d *DB) confirmRecord(ctx context.Context, key string) error {
 	return err
 }
 
-// leaveStandby closes the connections of the pool and returns [ErrStandby]. After a failover they
-// all lead to the standby, and only new ones can find the primary.
-func (d *DB) leaveStandby() error {
-	d.conns.reset()
-	return ErrStandby
+// leaveStandby closes the idle connections of pool that lead to a standby, so that the next Open may
+// find the primary.
+func leaveStandby(pool *pgxpool.Pool, pooled bool, config Config) {
+	c := newConns(pool, pooled, config.Timeout)
+	c.probeIdle(isWritable)
+	c.close()
 }

@@ -255,9 +255,6 @@ func (d *DB) session(ctx context.Context, f func(*pgx.Conn) error) error {
 		if err != nil && !conn.IsClosed() && conn.PgConn().TxStatus() != 'I' {
 			conn.Exec(ctx, "ROLLBACK")
 		}
-		if isState(err, "25006") { // Read-only transaction: see leaveStandby.
-			d.conns.reset()
-		}
 		return err
 	})
 }
