@@ -38,8 +38,8 @@ const ErrDeleted = Rejection(service.Deleted)
 // delete the key that it is handling.
 //
 // It returns nil only once every [TxView] and [AwaitedView] has applied the tombstone. After any error,
-// call it again. If a backup keeps the database from removing its own copies of the data, as in SQLite's
-// write-ahead log, Delete succeeds and logs a warning.
+// call it again. If the database fails for any reason to remove its own copies of the data, as when a
+// backup holds SQLite's write-ahead log, Delete succeeds and logs a warning.
 func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	return s.core.Delete(ctx, key)
 }
