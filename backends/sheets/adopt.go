@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,40 +44,26 @@ func resembles(a, b string) bool {
 	return strings.EqualFold(strings.Map(bare, a), strings.Map(bare, b))
 }
 
-// adoptable is usable for a sheet from which columns are about to be imported. It also refuses a
-// header that almost matches one of them, because the import would miss its values. Matching loosely
-// instead would make processes of earlier releases add a second column.
-func adoptable(tab *grid.Tab, key string, columns []string, existing ...string) error {
-	_, header, _ := headerOf(tab)
-	for _, name := range union(header, columns)[len(header):] {
-		for c, text := range header {
-			if resembles(text, name) && name != versionHeader && !slices.Contains(columns, text) && !slices.Contains(existing, text) {
-				return &Error{Code: CodeSchemaDrift, Sheet: tab.Title, Row: 1, Detail: fmt.Sprintf(
-					"column %s has the header %q, but the table's is %q; make them the same", grid.Column(c), text, name)}
-			}
-		}
-	}
-	return usable(tab, key, slices.Concat(columns, existing)...)
-}
-
 // addColumns returns the requests that add missing columns to both sheets, and import the values
 // that people keep under a new header. That must be one batch: once the table has the column, a
 // sync of any process overwrites it.
 func addColumns(canonical, visible *table, columns []string) ([]*sheetsv4.Request, error) {
 	_, header, _ := headerOf(canonical.tab)
 	added := union(header, columns)[len(header):]
-	if err := adoptable(visible.tab, visible.keyHeader, added, header...); err != nil {
+	var found problems
+	found.addSimilarHeaders(visible.tab, added, header...)
+	if err := cmp.Or(found.asError(visible.tab), usable(visible.tab, visible.keyHeader, slices.Concat(added, header)...)); err != nil {
 		return nil, err
 	}
+
 	requests := append(missingColumns(canonical.tab, columns), missingColumns(visible.tab, columns)...)
 	for i, name := range added {
-		cells, err := columnValues(canonical, visible, name)
-		if err != nil {
-			return nil, err
-		}
-		if len(cells) > 0 {
+		if cells := columnValues(canonical, visible, name, &found); len(cells) > 0 {
 			requests = append(requests, grid.Write(canonical.tab.ID, 2, len(header)+i, cells))
 		}
+	}
+	if err := found.asError(visible.tab); err != nil {
+		return nil, err
 	}
 	if batchLength(requests) < len(requests) {
 		return nil, &Error{Code: CodeSchemaDrift, Sheet: visible.tab.Title, Detail: fmt.Sprintf(
@@ -86,27 +73,29 @@ func addColumns(canonical, visible *table, columns []string) ([]*sheetsv4.Reques
 }
 
 // columnValues returns a column of the visible sheet in the row order of the canonical one, from
-// row 2 to its last value.
-func columnValues(canonical, visible *table, name string) ([][]any, error) {
+// row 2 to its last value. It adds the cells that cannot be imported to found.
+func columnValues(canonical, visible *table, name string, found *problems) [][]any {
 	var cells [][]any
 	for _, row := range visible.order {
-		refuse := func(why string) ([][]any, error) {
-			return nil, &Error{Code: CodeSchemaDrift, Sheet: visible.tab.Title, Row: row.at, Detail: fmt.Sprintf("cannot import the new column %q: %s", name, why)}
-		}
 		v, problem := visible.meant(row.at, name)
-		target := canonical.rows[row.key]
-		switch {
-		case problem != "":
-			return refuse(problem)
-		case v == nil:
+		if v == nil && problem == "" {
 			continue
-		case target == nil || visible.rows[row.key] != row:
-			return refuse("the row's key is repeated or not in the table; correct or clear the key")
 		}
+
+		target := canonical.rows[row.key]
+		problem = cmp.Or(problem, typeProblem(visible.types, name, v))
+		if problem == "" && (target == nil || visible.rows[row.key] != row) {
+			problem = "the row's key is repeated or not in the table; correct or clear the key"
+		}
+		if problem != "" {
+			found.add(fmt.Sprintf("cannot import the new column %q: %s", name, problem), visible.placeOf(row.at, name))
+			continue
+		}
+
 		for len(cells) < target.at-1 {
 			cells = append(cells, []any{nil})
 		}
 		cells[target.at-2][0] = v
 	}
-	return cells, nil
+	return cells
 }

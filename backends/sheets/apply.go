@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/backends/sheets/internal/fence"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // run applies groups to the tables in memory, in their order, and writes the tables and the
@@ -20,8 +21,8 @@ func (p *passing) run(ctx context.Context, st *state, groups []*group) error {
 	}
 	ch, failed := applyGroups(st.meta, tables, groups)
 	_, err = p.commit(ctx, st, ch)
-	if errors.Is(err, fence.ErrRefused) || errors.Is(err, fence.ErrLost) {
-		return p.refused(ctx, groups)
+	if batchFailed(err) {
+		return p.refused(ctx, groups, errorOf(err))
 	}
 	if err != nil {
 		return err
@@ -81,7 +82,7 @@ func (e *Error) message() string {
 
 // refused deals with a batch that the service does not accept. Later batches get half as many
 // groups, until one group is alone and must be the cause: that one fails.
-func (p *passing) refused(ctx context.Context, groups []*group) error {
+func (p *passing) refused(ctx context.Context, groups []*group, cause *Error) error {
 	if len(groups) > 1 {
 		p.batch = len(groups) / 2
 		return nil
@@ -107,5 +108,10 @@ func (p *passing) refused(ctx context.Context, groups []*group) error {
 			return p.end(ctx, st, g, CodeSheetProtected, "a range of the table's sheet is protected")
 		}
 	}
-	return p.release(ctx, st, g, CodeInternalError, "the service refused its batch")
+
+	why := "the service refused its batch"
+	if failure, ok := errors.AsType[*grid.Failure](cause); ok {
+		why += ": " + cmp.Or(failure.Cause, failure.Error())
+	}
+	return p.release(ctx, st, g, CodeInternalError, why)
 }

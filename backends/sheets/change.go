@@ -26,7 +26,8 @@ type change struct {
 	edit   func(*fence.State) // changes the fence row further; nil for not at all
 	edits  int64              // how many edits by people the commit counts in the fence row; draft fills it in
 	show   []tableRef         // tables that the response shall show, because the next commit applies the added rows
-	// once says that the requests address cells which people may change, so they must not be resent.
+	// once says that the requests must not be resent within the turn, because they address cells which
+	// people may change, or because callers wait for the turn.
 	once bool
 	// look has further ranges for the response. seen gets the view of them, or nil if it was lost.
 	look []string

@@ -20,13 +20,15 @@ func chores(q *Queue) []chore {
 	var all []chore
 	if opts := q.config.Cleanup; opts != nil {
 		all = append(all, chore{"cleanup", 6 * time.Hour, func(ctx context.Context) error {
-			_, err := q.Cleanup(ctx, *opts)
+			_, err := q.cleanup(ctx, *opts, q.backgroundTurn)
 			return err
 		}})
 	}
 	for _, t := range q.config.Tables {
 		if q.config.Sync == SyncSweeper && t.Edits.imports() {
-			all = append(all, chore{"import of edits", time.Minute, func(ctx context.Context) error { return q.SyncProjection(ctx, t.Name) }})
+			all = append(all, chore{"import of edits", time.Minute, func(ctx context.Context) error {
+				return q.sync(ctx, t.Name, q.clock.Add(1), false, q.backgroundTurn)
+			}})
 		}
 	}
 	return all

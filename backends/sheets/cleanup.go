@@ -20,16 +20,20 @@ type CleanupOptions struct {
 	MinRetention time.Duration
 	// RedactFailedAfter is how long a failed transaction keeps its payloads. Default MinRetention.
 	RedactFailedAfter time.Duration
-	_                 struct{}
+	// DiscardConflictsAfter is how long a transaction that failed with [CodeConflict] is kept for
+	// [Queue.Reset]. A cleanup then discards it, and removes it MinRetention after it failed. Set it if
+	// callers handle their own conflicts. Default 0: it is kept until [Queue.Discard].
+	DiscardConflictsAfter time.Duration
+	_                     struct{}
 }
 
-const invalidCleanup = "MinRetention is less than 24 hours, or RedactFailedAfter negative"
+const invalidCleanup = "MinRetention is less than 24 hours, or RedactFailedAfter or DiscardConflictsAfter negative"
 
 func (o CleanupOptions) valid() bool {
-	return cmp.Or(o.MinRetention, defaultRetention) >= minRetention && o.RedactFailedAfter >= 0
+	return cmp.Or(o.MinRetention, defaultRetention) >= minRetention && o.RedactFailedAfter >= 0 && o.DiscardConflictsAfter >= 0
 }
 
-// Cleaned counts the rows that a cleanup removed and redacted.
+// Cleaned counts the rows that a cleanup removed and redacted. Discarded rows count as redacted.
 type Cleaned struct{ Removed, Redacted int }
 
 const (
@@ -41,17 +45,21 @@ const (
 const maxDeletes = 5_000
 
 // Cleanup removes the rows of transactions whose retention has expired, and redacts the payloads of
-// failed ones. It keeps those until [Queue.Discard], and any that an open transaction depends on.
+// failed ones. It keeps those until they are discarded, and any that an open transaction depends on.
 // Sequences are never reused. Writers need not wait while it reads the queue.
 // It may take several commits; after an error it returns the counts so far. The error has
-// [CodeConfiguration] if MinRetention is below 24 hours or RedactFailedAfter is negative.
+// [CodeConfiguration] if MinRetention is below 24 hours or another duration is negative.
 func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, error) {
+	return q.cleanup(ctx, opts, q.turnOf)
+}
+
+func (q *Queue) cleanup(ctx context.Context, opts CleanupOptions, turn turnFunc) (Cleaned, error) {
 	opts.MinRetention = cmp.Or(opts.MinRetention, defaultRetention)
 	opts.RedactFailedAfter = cmp.Or(opts.RedactFailedAfter, opts.MinRetention)
 	if !opts.valid() {
 		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
 	}
-	c := &cleaning{queue: q, opts: opts, redacted: map[string]bool{}}
+	c := &cleaning{queue: q, opts: opts, turn: turn, redacted: map[string]bool{}}
 	for more := true; more; {
 		var err error
 		if more, err = schedule.Retry(ctx, rescans, c.round); err != nil {
@@ -68,9 +76,12 @@ var rescans = schedule.WhileFailure(schedule.Recurs(10), (*Error).overtaken)
 type cleaning struct {
 	queue    *Queue
 	opts     CleanupOptions
+	turn     turnFunc
 	total    Cleaned
 	wrote    bool
 	redacted map[string]bool // by task ID
+	// unannounced says that rows were discarded, which other processes learn only from a new layout.
+	unannounced bool
 }
 
 // round redacts everything that is due, and removes what one commit may. It reports whether there is
@@ -82,7 +93,7 @@ func (c *cleaning) round(ctx context.Context) (more bool, err error) {
 		return false, errorOf(err)
 	}
 	layout, moved := q.layoutOf(read), false
-	err = q.turnOf(ctx, &c.wrote, func(ctx context.Context) error {
+	err = c.turn(ctx, &c.wrote, func(ctx context.Context) error {
 		st, err := q.read(ctx)
 		if moved = err == nil && q.layoutOf(st) != layout; moved || err != nil {
 			return err
@@ -108,21 +119,32 @@ func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow) (more 
 	now := time.Now()
 	remove, redact := c.opts.choose(rows, now)
 	redact = slices.DeleteFunc(redact, func(r queueRow) bool { return c.redacted[r.task.ID] })
-	st.index.learn(st.fence.Number, st.tail+1, redact) // So that the commit counts them right.
+	// The commit counts rows by the status that the index has. Their codes may change, so it gets the old ones.
+	due := map[int]bool{}
+	for _, r := range redact {
+		due[r.at] = true
+	}
+	st.index.learn(st.fence.Number, st.tail+1, slices.DeleteFunc(slices.Clone(rows), func(r queueRow) bool { return !due[r.at] }))
 	st, err = c.queue.rewrite(ctx, st, redact, func(written []queueRow) {
 		for _, r := range written {
 			c.redacted[r.task.ID] = true
+			c.unannounced = c.unannounced || r.code == string(CodeDiscarded)
 		}
 		c.total.Redacted += len(written)
 	})
-	if rows, more = deletable(remove); err != nil || len(rows) == 0 {
+	if rows, more = deletable(remove); err != nil || len(rows) == 0 && !c.unannounced {
 		return false, err
 	}
-	ch := removal(st, rows, now)
-	ch.meta = st.cursorsAfter(rows)
+
+	ch := change{layout: true}
+	if len(rows) > 0 {
+		ch = removal(st, rows, now)
+	}
+	ch.meta, ch.once = st.cursorsAfter(rows), true
 	if _, err = c.queue.commit(ctx, st, ch); err != nil {
 		return false, err
 	}
+	c.unannounced = false
 	c.total.Removed += len(rows)
 	return more, nil
 }
@@ -177,10 +199,17 @@ func (o CleanupOptions) choose(rows []queueRow, now time.Time) (remove []*group,
 	}
 	for _, g := range groups {
 		age := now.Sub(g.touched())
+		expired := o.DiscardConflictsAfter > 0 && age >= o.DiscardConflictsAfter && g.conflicted()
+		handled := expired || !slices.ContainsFunc(g.rows, queueRow.unhandled)
 		switch {
 		case g.open():
-		case age >= o.MinRetention && !needed[g.id] && !slices.ContainsFunc(g.rows, queueRow.unhandled):
+		case age >= o.MinRetention && !needed[g.id] && handled:
 			remove = append(remove, g)
+		case expired:
+			for _, r := range g.rows {
+				r.discard()
+				redact = append(redact, r)
+			}
 		default:
 			for _, r := range g.rows {
 				// This package redacts what is done at once, but other kinds of writers do not.
@@ -192,6 +221,11 @@ func (o CleanupOptions) choose(rows []queueRow, now time.Time) (remove []*group,
 		}
 	}
 	return remove, redact
+}
+
+// conflicted reports whether the transaction has failed with a conflict.
+func (g *group) conflicted() bool {
+	return !slices.ContainsFunc(g.rows, func(r queueRow) bool { return r.status != StatusFailed || r.code != string(CodeConflict) })
 }
 
 // unhandled reports whether the row has failed and was not discarded.

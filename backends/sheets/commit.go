@@ -25,7 +25,7 @@ type draft struct {
 
 // commit writes ch in one batch, which the service applies only if st is still the newest state. It
 // returns the state after it, or nil if ch.layout is set: then the next read is cold. Its error is
-// an *Error. The caller has the turn.
+// or wraps an *Error. The caller has the turn.
 func (q *Queue) commit(ctx context.Context, st *state, ch change) (*state, error) {
 	st, err := q.makeRoom(ctx, st)
 	if err != nil {
@@ -83,10 +83,13 @@ func (q *Queue) send(ctx context.Context, d draft) (*grid.View, error) {
 		commit = q.fence.CommitOnce
 	}
 	view, err := commit(ctx, d.from.fence, d.next, d.batch, d.ranges(d.from)...)
-	if err != nil {
-		return nil, q.blame(ctx, d, q.failed(d.from, err))
+	switch {
+	case err == nil:
+		return view, nil
+	case d.once:
+		return nil, &undiagnosed{error: q.failed(d.from, err), draft: d}
 	}
-	return view, nil
+	return nil, q.blame(ctx, d, q.failed(d.from, err))
 }
 
 // settle remembers the state that a draft led to, and returns it. If the view shows that somebody
@@ -95,7 +98,8 @@ func (q *Queue) settle(d draft, view *grid.View) *state {
 	q.mu.Lock()
 	q.edited -= d.edits
 	q.seen, q.lost = max(q.seen, d.next.Number), 0
-	if len(d.show) == 0 { // Otherwise the commit that applies the rows follows at once.
+	q.applyNext = len(d.show) > 0
+	if !q.applyNext {
 		q.leaveGap()
 	}
 	q.mu.Unlock()
@@ -129,12 +133,17 @@ func (q *Queue) settle(d draft, view *grid.View) *state {
 // an *Error.
 func (q *Queue) failed(st *state, err error) error {
 	q.outdate(st)
-	if errors.Is(err, fence.ErrConflict) || errors.Is(err, fence.ErrRefused) || errors.Is(err, fence.ErrLost) {
-		q.mu.Lock()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	q.applyNext = false
+	lostRace := errors.Is(err, fence.ErrConflict)
+	if lostRace || batchFailed(err) {
 		q.rivals = max(q.rivals, st.fence.Number+1) // Somebody has that number.
+	}
+	if lostRace {
 		q.lost++
 		q.gap = time.Now().Add(rand.N(q.gapFor(max(1, q.others())) / (q.lost + 1)))
-		q.mu.Unlock()
 	}
 	return errorOf(err)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
@@ -44,6 +45,10 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 	_, badPolicy := meta.load(editsKey+sheets.Logical, &policy)
 	_, badTypes := meta.load(typesKey+sheets.Logical, &visible.types)
 	canonical, before := newTable(tableRef{keyHeader: key}, view.Tabs[sheets.Canonical]), len(e.findings)
+	if problem := importSizeProblem(visible.tab); problem != "" && policy.imports() {
+		e.find(title, 0, problem, importSizeCure)
+	}
+	e.types(canonical, visible)
 	switch invalid := cmp.Or(badState, badPolicy, badTypes); {
 	case invalid != nil:
 		e.find(metaTitle, invalid.Row, invalid.Detail, "copy the row back from a copy of an earlier version (restoring a version undoes later writes)")
@@ -59,6 +64,28 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 		e.find(title, 0, fmt.Sprintf("%d more findings are not listed", more), "fix those above first")
 	}
 	return nil
+}
+
+// types reports the values of a table that a program with its declared types cannot read. It names
+// their rows in the visible sheet, if they are there.
+func (e *examination) types(canonical, visible *table) {
+	const cure = "write a valid value through the queue (sheetsq import), or change the column's type"
+	columns := slices.DeleteFunc(slices.Sorted(maps.Keys(visible.types)), func(name string) bool {
+		_, present := canonical.columns[name]
+		return !present
+	})
+
+	for _, row := range canonical.order {
+		title, at := canonical.tab.Title, row.at
+		if shown := visible.rows[row.key]; shown != nil {
+			title, at = visible.tab.Title, shown.at
+		}
+		for _, name := range columns {
+			if typeProblem(visible.types, name, canonical.at(row.at, name)) != "" {
+				e.find(title, at, fmt.Sprintf("the table's value in column %q is not of type %s", name, visible.types[name]), cure)
+			}
+		}
+	}
 }
 
 func (e *examination) rejections(visible *table) {

@@ -100,7 +100,7 @@ func TestWritersSayWhatWasDenied(t *testing.T) {
 				return err
 			}},
 			// What it has stored it applies again.
-			job{name: "Submit", without: 6, call: func(w world, q *sheets.Queue, n int) error {
+			job{name: "Submit", without: 3, prepare: func(w *world, _ int) { w.processAll(w.process()) }, call: func(w world, q *sheets.Queue, n int) error {
 				_, err := q.Submit(w.Context(), one(n)[0])
 				return err
 			}},

@@ -24,7 +24,7 @@
 //   - Maintain: [Queue.SyncProjection] updates a visible sheet, and [Queue.Cleanup] removes old
 //     rows.
 //   - Repair: [Queue.Examine] reports damage, [Queue.Reset] retries a failed transaction,
-//     [Queue.Discard] abandons it, and [Queue.RepairFence] replaces a broken fence.
+//     [Queue.Discard] abandons one, and [Queue.RepairFence] replaces a broken fence.
 //
 // # Guarantees
 //
@@ -34,7 +34,8 @@
 //
 // A failed transaction does not block later ones. One that is incomplete, awaiting a retry or
 // marked as processing by other software does. Throttling, outages and a full spreadsheet only delay
-// a transaction. A process holds no lock or lease, so one that stops blocks no other.
+// a transaction. A process holds no lock or lease, so one that stops blocks no other. A transaction
+// that stops every process that starts it fails in the end: see [Config].MaxAttempts.
 //
 // Task IDs are idempotency keys until [Queue.Cleanup] removes their rows. After an unknown outcome,
 // resubmit the same transaction from any process. Redacted tasks without a fingerprint are matched
@@ -78,8 +79,9 @@
 //
 // # Fairness and timeouts
 //
-// A process runs its operations in FIFO order. After a commit it yields two seconds for each
-// competing writer it has observed, more if the service is slow. Reads do not wait for writers.
+// A process runs its operations in FIFO order, except that the syncs and cleanups of [Queue.Run] give
+// way to callers. After a commit it yields two seconds for each competing writer it has observed,
+// more if the service is slow. Reads do not wait for writers.
 //
 // An operation fails after two minutes without progress, retries included; longer operations get
 // that much per commit or read. [Queue.Submit] has another minute to apply its transaction, and may
@@ -89,12 +91,13 @@
 //
 // A cell or payload holds 50,000 characters, and a transaction must fit in a 1.8 MB request. The
 // queue paces itself to [Config].Quota, by default to 27 batches a minute of up to 256
-// transactions. No other software may process the same queue concurrently.
+// transactions. Queues of one account should share a [Pacer]. No other software may process the same
+// queue concurrently.
 //
 // # Security
 //
 // Anyone who can open the file can read the payloads of waiting and failed transactions, including
 // in hidden sheets and the version history. Payloads are redacted on completion, [Queue.Discard]
-// and [Queue.Cleanup]. Errors contain IDs and sheet titles, never payloads, key values or service
-// messages.
+// and [Queue.Cleanup]. Errors contain IDs, sheet titles and the service's reason for refusing a
+// write, but never payloads or key values.
 package sheets

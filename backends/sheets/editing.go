@@ -80,6 +80,7 @@ func (s syncer) importEdits(ctx context.Context) error {
 		if drift := headerDrift(from.tab, s.sheets.Columns...); drift != "" {
 			return &Error{Code: CodeSchemaDrift, Sheet: s.sheets.Canonical, Row: 1, Detail: drift}
 		}
+		s.queue.warnOfSize(ctx, to)
 		edits := newReview(s.view, config, from, to, changes).run()
 		due := len(edits) > 0 && round < maxRounds && config.Edits.imports()
 		if due && len(s.st.groups) == 0 {

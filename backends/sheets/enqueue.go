@@ -92,7 +92,7 @@ func stepAll(st *state, txs []Transaction) (*state, []answer, bool) {
 }
 
 func (c *caller) appendPending(ctx context.Context, _ string, read, next *state) (*state, error) {
-	return c.commit(ctx, read, addition(next.added))
+	return c.commitInTurn(ctx, read, addition(next.added))
 }
 
 // addition returns the change that appends the rows of new transactions.

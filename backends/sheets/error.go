@@ -40,7 +40,7 @@ const (
 	CodeDuplicateTask Code = "duplicate_task"
 	// CodeDuplicateTransaction: the transaction's id is taken by another transaction.
 	CodeDuplicateTransaction Code = "duplicate_transaction"
-	// CodeDiscarded: the transaction failed and was abandoned with [Queue.Discard].
+	// CodeDiscarded: the transaction was abandoned with [Queue.Discard].
 	CodeDiscarded Code = "discarded"
 	// CodeDependencyFailed: the transaction that this one depends on failed, or is not in the
 	// queue.
@@ -68,24 +68,26 @@ const (
 	// again.
 	CodeUnknownOutcome Code = "unknown_outcome"
 	// CodeConfiguration: the credentials, the project, the spreadsheet or an option is not set up
-	// correctly, or a newer release wrote the spreadsheet. The Detail names the remedy.
+	// correctly, a newer release wrote the spreadsheet, or the service refuses every write to it. The
+	// Detail names the remedy or the service's reason.
 	CodeConfiguration Code = "configuration"
 )
 
-// Error is the error of this package. It names what is wrong, but holds no payload, no key value,
-// and no text of the service.
+// Error is the error of this package. It names what is wrong, but holds no payload and no key
+// value.
 type Error struct {
 	Code Code
 	// Transaction and Task are ids, Sheet is the name of a table or the title of a sheet, and Row
 	// is a row number of that sheet, from 1. Each is zero if it does not apply.
 	Transaction, Task, Sheet string
 	Row                      int
-	// Detail describes the problem. It never quotes the service.
+	// Detail describes the problem. For a refused write it has the service's reason, without values.
 	Detail string
 	// Err is the cause, such as a context's error, or nil.
 	Err error
 
 	wrote bool // the call had committed something before it failed
+	final bool // the operation has been tried often enough, see losses
 	_     struct{}
 }
 
@@ -181,9 +183,11 @@ func errorOf(err error) *Error {
 	case errors.Is(err, errMoved):
 		return &Error{Code: CodeConflict, Detail: "another writer came between two reads", Err: errMoved}
 	case errors.Is(err, fence.ErrRefused):
-		return &Error{Code: CodeInternalError, Detail: "the service refused the batch", Err: fence.ErrRefused}
+		return &Error{Code: CodeInternalError, Detail: "the service refused the batch" + because, Err: err}
+	case errors.Is(err, fence.ErrBlocked):
+		return &Error{Code: CodeConfiguration, Detail: "the service refuses every write to the spreadsheet" + because, Err: err}
 	case errors.Is(err, fence.ErrLost):
-		return &Error{Code: CodeInternalError, Detail: "the service failed each time", Err: fence.ErrLost}
+		return &Error{Code: CodeInternalError, Detail: "the service failed each time" + because, Err: err}
 	case errors.Is(err, fence.ErrUnknown):
 		return &Error{Code: CodeUnknownOutcome, Detail: "the write may have happened, or may still" + because, Err: cause}
 	case errors.Is(err, fence.ErrMissing), errors.Is(err, fence.ErrUnreadable):

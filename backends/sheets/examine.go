@@ -85,9 +85,11 @@ const (
 
 // Examine looks for damage by users or other programs. It checks the fence, headers, keys, queue
 // rows, table sheets, protections, sizes near the service's limits, and manual edits that a sync
-// would overwrite or has rejected. It reads the whole spreadsheet and writes nothing. A stale read
-// can cause a false finding, so examine again before acting on one. An error means that the
-// spreadsheet could not be read.
+// would overwrite or has rejected. It also reports values that do not fit their column's type, syncs
+// that keep failing, and the first open transaction once it has waited for [Config].Lease.
+//
+// It reads the whole spreadsheet and writes nothing. A stale read can cause a false finding, so examine
+// again before acting on one. An error means that the spreadsheet could not be read.
 func (q *Queue) Examine(ctx context.Context) ([]Finding, error) {
 	tabs, err := patiently(ctx, q.client.Tabs)
 	if err != nil {
@@ -235,6 +237,7 @@ func (e *examination) tables(ctx context.Context) error {
 				return err
 			}
 		}
+		e.failedSync(meta, *sheets)
 	}
 	for _, tab := range e.sorted() {
 		if strings.HasPrefix(tab.Title, dataPrefix) && !used[tab.Title] {
@@ -316,6 +319,7 @@ func (e *examination) rows(ctx context.Context) error {
 			e.find(queueTitle, r.at, r.problem, "copy the row back from a copy of an earlier version (restoring a version undoes later writes), or discard its transaction when that has failed")
 		}
 	}
+	e.head(rows)
 	old := func(r queueRow) bool {
 		return r.status.terminal() && !r.unhandled() && time.Since(r.updated) > defaultRetention+minRetention
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"sync"
+	"time"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -20,11 +21,12 @@ type User struct {
 	Name         string `sheet:"name"`
 }
 
-func signUp(ctx context.Context, service *sheetsv4.Service, spreadsheetID string) error {
+// serve sets up the spreadsheet, and keeps it in order while handle uses the table.
+func serve(ctx context.Context, service *sheetsv4.Service, spreadsheetID string, handle func(tables.Table[User]) error) error {
 	queue := sheets.Open(service, spreadsheetID, sheets.Config{
 		Tables:  []sheets.Table{tables.Schema[User]()},
 		Sync:    sheets.SyncSweeper,
-		Cleanup: &sheets.CleanupOptions{},
+		Cleanup: &sheets.CleanupOptions{DiscardConflictsAfter: time.Hour},
 	})
 	defer queue.Close(ctx)
 	if err := queue.Initialize(ctx); err != nil {
@@ -36,11 +38,16 @@ func signUp(ctx context.Context, service *sheetsv4.Service, spreadsheetID string
 	defer running.Wait()
 	defer stop()
 
-	users := tables.Of[User](tables.NewDB(queue))
-	if err := users.Insert(ctx, &User{Email: "ann@example.com", Name: "Ann"}); err != nil {
+	if err := handle(tables.Of[User](tables.NewDB(queue))); err != nil {
 		return err
 	}
-	return queue.SyncProjection(ctx, "Users") // Run would do this in about 15 seconds.
+	return queue.SyncProjection(ctx, "Users") // Run does this about every 15 seconds.
+}
+
+func signUp(ctx context.Context, users tables.Table[User], email, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return users.Insert(ctx, &User{Email: email, Name: name})
 }
 
 // From an empty spreadsheet to visible rows.
@@ -52,7 +59,10 @@ func Example_setup() {
 		log.Fatal(err)
 	}
 	id := server.Create("Shop")
-	if err := signUp(ctx, service, id); err != nil {
+	err = serve(ctx, service, id, func(users tables.Table[User]) error {
+		return signUp(ctx, users, "ann@example.com", "Ann")
+	})
+	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(server.Rows(id, "Users"))

@@ -5,40 +5,133 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // importRows is how many rows of a visible table are imported in one commit, if they fit.
 const importRows = 1000
 
-// importChunk copies those rows of a visible table that are not in the canonical one yet, as many
-// as fit one commit. It looks at all rows each time, because people may insert and move rows
-// meanwhile. When none is left it completes the import, unless the response shows that somebody has
+// adoption is what one call of [Queue.Initialize] remembers between the commits of an import, so that
+// it need not read both sheets for each.
+type adoption struct {
+	sheet *table      // the visible sheet as it was inspected, or nil if it has to be read
+	rows  []*tableRow // its rows that the table may lack
+	// lastRow is the last row of the canonical sheet that has been read, and lastKey its key.
+	lastRow int
+	lastKey any
+}
+
+// begin inspects the visible sheet of a table that has no canonical one yet.
+func (a *adoption) begin(ctx context.Context, q *Queue, t Table) error {
+	view, err := q.client.ReadIn(ctx, grid.Formats, grid.Quote(t.Name))
+	if err != nil {
+		return err
+	}
+
+	sheet := newTable(tableRef{name: t.Name, keyHeader: t.Key, visible: true}, view.Tabs[t.Name])
+	sheet.types, sheet.adopting = t.Types, true
+	if err := inspect(t, sheet); err != nil {
+		return err
+	}
+	*a = adoption{sheet: sheet, rows: sheet.order, lastRow: 1, lastKey: t.Key}
+	return nil
+}
+
+// readBoth reads and inspects the visible sheet, and returns the whole canonical one.
+func (a *adoption) readBoth(ctx context.Context, q *Queue, v *view, t Table) (*table, error) {
+	to, from, err := q.twoTables(ctx, v, t.Key, grid.Formats)
+	if err != nil {
+		return nil, err
+	}
+
+	from.adopting = true
+	if err := inspect(t.withColumnsOf(to), from); err != nil {
+		return nil, err
+	}
+	*a = adoption{sheet: from, rows: from.order}
+	return to, nil
+}
+
+// readNew returns the keys that the canonical sheet has gained since it was last read, whoever has
+// imported them. It returns nil if both sheets have to be read.
+func (a *adoption) readNew(ctx context.Context, q *Queue, v *view, t Table) (*table, error) {
+	if len(a.rows) == 0 {
+		return nil, nil
+	}
+
+	title := v.sheets.Canonical
+	width := v.tabs.Tabs[title].Cols
+	view, err := q.readAt(ctx, v.st, []string{grid.RowRange(title, 1), grid.Rows(title, a.lastRow, 0, width)})
+	if grid.Rejected(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	to := newTable(tableRef{name: t.Name, title: title, keyHeader: t.Key}, view.Tabs[title])
+	if to.at(a.lastRow, t.Key) != a.lastKey {
+		return nil, nil // Somebody has edited the canonical sheet.
+	}
+	return to, nil
+}
+
+// next returns the canonical sheet, and leaves in a.rows those that it lacks. It reads the visible
+// sheet again when none is left, because people may have added rows meanwhile.
+func (a *adoption) next(ctx context.Context, q *Queue, v *view, t Table) (*table, error) {
+	to, err := a.readNew(ctx, q, v, t)
+	if err != nil {
+		return nil, err
+	}
+	if to != nil {
+		a.skipRowsOf(to)
+	}
+
+	if to == nil || len(a.rows) == 0 {
+		if to, err = a.readBoth(ctx, q, v, t); err != nil {
+			return nil, err
+		}
+		a.skipRowsOf(to)
+	}
+	return to, nil
+}
+
+func (a *adoption) skipRowsOf(canonical *table) {
+	a.rows = slices.DeleteFunc(slices.Clone(a.rows), func(row *tableRow) bool { return canonical.rows[row.key] != nil })
+	a.lastRow, a.lastKey = canonical.last, canonical.at(canonical.last, canonical.keyHeader)
+}
+
+// withColumnsOf returns t with the columns of its canonical sheet, because the configuration may have
+// changed since the import began.
+func (t Table) withColumnsOf(canonical *table) Table {
+	columns := slices.Sorted(maps.Keys(canonical.columns))
+	if len(union(columns, t.Columns)) > len(columns) {
+		t.CheckEdit = nil // It would miss the new columns, which are imported later.
+	}
+	t.Columns = columns
+	return t
+}
+
+// importChunk copies rows of a visible table that are not in the canonical one yet, as many as fit
+// one commit. When none is left it completes the import, unless the response shows that somebody has
 // just added one.
-func (q *Queue) importChunk(ctx context.Context, v *view, t Table, m migration) error {
+func (q *Queue) importChunk(ctx context.Context, v *view, t Table, m migration, a *adoption) error {
 	if v.tab == nil {
 		return &Error{Code: CodeSheetNotFound, Sheet: m.Projection, Detail: "the visible sheet is gone before the import was completed"}
 	}
-	to, from, err := q.twoTables(ctx, v, t.Key, grid.Formats)
-	if err == nil {
-		from.adopting = true
-		t.Columns = slices.Sorted(maps.Keys(to.columns)) // The configuration may have changed since the import began.
-		err = adoptable(from.tab, t.Key, t.Columns)
-	}
-	copied := 0
-	switch {
-	case err != nil:
+	to, err := a.next(ctx, q, v, t)
+	if err != nil {
 		return err
-	case to.drift != "":
+	}
+	if to.drift != "" {
+		*a = adoption{}
 		return &Error{Code: CodeSchemaDrift, Sheet: m.Canonical, Detail: to.drift}
-	case from.tab.Width(1) == 0: // A blank sheet.
-	case from.drift != "":
-		return &Error{Code: CodeSchemaDrift, Sheet: v.tab.Title, Detail: from.drift}
-	default:
-		if copied, err = copyRows(&m, t, from, to); err != nil {
-			return err
-		}
+	}
+
+	from := a.sheet
+	copied, err := copyRows(&m, t.withColumnsOf(to), from, a.rows, to)
+	if err != nil {
+		return err
 	}
 	ch, late := change{tables: []*table{to}}, false
 	if copied == 0 {
@@ -73,31 +166,20 @@ func (t *table) lacksRows(tab *grid.Tab) bool {
 	return shown.drift != "" || slices.ContainsFunc(shown.order, func(row *tableRow) bool { return t.rows[row.key] == nil })
 }
 
-// copyRows copies rows, as many as fit one commit, and returns their number. Rows without a key stay
-// where they are, in the visible sheet.
-func copyRows(m *migration, t Table, from, to *table) (copied int, err error) {
+// copyRows copies rows of from, as many as fit one commit, and returns their number. Rows without a
+// key stay where they are, in the visible sheet.
+func copyRows(m *migration, t Table, from *table, rows []*tableRow, to *table) (copied int, err error) {
 	weight := overhead
-	for _, row := range from.order {
-		refuse := func(detail string) (int, error) {
-			return 0, &Error{Code: CodeSchemaDrift, Sheet: from.tab.Title, Row: row.at, Detail: detail}
-		}
-		if to.rows[row.key] != nil {
-			continue
-		}
+	for _, row := range rows {
 		fields, problem := from.fieldsAt(row.at, t.header())
-		version := fields[versionHeader]
-		_, versioned := ecma.Finite(version)
-		switch {
-		case problem != "":
-			return refuse(problem)
-		case version != nil && !versioned:
-			return refuse(versionHeader + " is not a number")
+		if problem != "" { // In a column that another process has configured, and that was not inspected.
+			return 0, &Error{Code: CodeSchemaDrift, Sheet: from.tab.Title, Row: row.at, Detail: problem}
 		}
 		weight += encodedSize(slices.Collect(maps.Values(fields))) + 400
 		if weight > maxRequest && copied > 0 || copied == importRows {
 			break
 		}
-		if version == nil {
+		if fields[versionHeader] == nil {
 			fields[versionHeader] = 1.0
 			m.Versions++
 		}

@@ -15,9 +15,11 @@ import (
 // once, or again after an error.
 //
 // If a table already has a visible sheet, its rows are imported once, including those that users
-// add before the import ends. Rows that are deleted later do not come back. A queue written by
-// other software is adopted: Initialize adds the missing columns and fingerprints, and redacts the
-// payloads of completed transactions.
+// add before the import ends. Rows that are deleted later do not come back. All rows are checked
+// first: an error with [CodeSchemaDrift] lists the cells to correct.
+//
+// A queue written by other software is adopted: Initialize adds the missing columns and
+// fingerprints, and redacts the payloads of completed transactions.
 //
 // Initialize also hides and protects internal sheets that users have unhidden or unprotected. If
 // the account lacks permission to protect them, it logs that to the default logger and succeeds.
@@ -38,9 +40,10 @@ func (q *Queue) Initialize(ctx context.Context) error {
 		}
 	}
 	for _, t := range q.config.Tables {
+		adoption := new(adoption)
 		for done := false; !done; {
 			err := q.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
-				done, err = q.setUp(ctx, t)
+				done, err = q.setUp(ctx, t, adoption)
 				return err
 			})
 			if err != nil {

@@ -13,19 +13,21 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// The keys of the meta sheet. The last six are followed by the name of a table. Rows with other
+// The keys of the meta sheet. The last seven are followed by the name of a table. Rows with other
 // keys are left alone.
 const (
 	fenceKey      = "fence"
 	testedKey     = "fenceTested"
 	formatKey     = "format"
 	protectionKey = "protection"
+	overdueKey    = "overdue"
 	mappingKey    = "sheetMapping:"
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"
 	editsKey      = "edits:"
 	typesKey      = "types:"
 	logKey        = "syncLog:"
+	failedSyncKey = "failedSync:"
 )
 
 // metaSheet is the meta sheet. Each of its rows has a key and a JSON text.

@@ -20,10 +20,12 @@ const maxCells = 10_000_000
 // the transactions that need it, and these are found by halving.
 func (q *Queue) blame(ctx context.Context, d draft, err error) error {
 	failure, known := errors.AsType[*grid.Failure](err)
-	if !errors.Is(err, fence.ErrRefused) && !errors.Is(err, fence.ErrLost) || known && failure.Kind == grid.Throttled {
+	blocked := errors.Is(err, fence.ErrBlocked)
+	if !batchFailed(err) && !blocked || known && failure.Kind == grid.Throttled {
 		return err
 	}
-	if slices.ContainsFunc(d.show, func(ref tableRef) bool { return d.from.places[ref.name] != nil }) {
+	requestNamed := known && failure.Request > 0
+	if !blocked && !requestNamed && slices.ContainsFunc(d.show, func(ref tableRef) bool { return d.from.places[ref.name] != nil }) {
 		q.forget() // The batch may have been refused because it asks to see rows that are gone.
 		return errorOf(errMoved)
 	}
@@ -46,15 +48,49 @@ func (q *Queue) blame(ctx context.Context, d draft, err error) error {
 	if obstacle := obstacleOf(view, d.batch); obstacle != nil {
 		return obstacle
 	}
+
+	located := *errorOf(err)
+	for _, tab := range view.Tabs {
+		if known && failure.OnSheet && tab.ID == failure.SheetID {
+			located.Sheet = tab.Title
+		}
+	}
+	return &located
+}
+
+// batchFailed reports whether the service did not apply a batch, although it took the probe after it.
+func batchFailed(err error) bool {
+	return errors.Is(err, fence.ErrRefused) || errors.Is(err, fence.ErrLost)
+}
+
+// undiagnosed is the error of a commit that is sent only once. Finding its cause takes further reads,
+// which [Queue.attempts] makes after it has released the turn.
+type undiagnosed struct {
+	error
+	draft draft
+	view  *view // of the visible sheet that the commit writes, or nil
+}
+
+func (u *undiagnosed) Unwrap() error { return u.error }
+
+// diagnose returns the cause of an undiagnosed error, and any other error as it is.
+func (q *Queue) diagnose(ctx context.Context, err error) error {
+	u, ok := errors.AsType[*undiagnosed](err)
+	if !ok {
+		return err
+	}
+
+	err = q.blame(ctx, u.draft, u.error)
+	if u.view != nil {
+		err = q.whyRefused(ctx, u.view, err)
+	}
 	return err
 }
 
 // edits reports whether a request changes cells, rows or columns of a sheet.
 func edits(r *sheetsv4.Request, sheetID int64) bool {
-	return r.UpdateCells != nil && r.UpdateCells.Start != nil && r.UpdateCells.Start.SheetId == sheetID ||
-		r.AppendDimension != nil && r.AppendDimension.SheetId == sheetID ||
-		r.InsertDimension != nil && r.InsertDimension.Range.SheetId == sheetID ||
-		r.DeleteDimension != nil && r.DeleteDimension.Range.SheetId == sheetID
+	id, ok := grid.SheetOf(r)
+	return ok && id == sheetID
 }
 
 func editsHeader(r *sheetsv4.Request) bool {

@@ -132,7 +132,7 @@ func TestInitializeRefuses(t *testing.T) {
 		code sheets.Code
 		row  int
 	}{
-		{"a key twice in the visible sheet", func(w world) { w.visibleUsers("u1|a|1", "u2|b|1", "u1|c|1") }, sheets.CodeSchemaDrift, 0},
+		{"a key twice in the visible sheet", func(w world) { w.visibleUsers("u1|a|1", "u2|b|1", "u1|c|1") }, sheets.CodeSchemaDrift, 4},
 		{"no key column", func(w world) {
 			w.edit(func(e *sheetstest.Editor) { e.AddTab("Users").SetRow(0, 0, "name", "_version") })
 		}, sheets.CodeSchemaDrift, 1},
@@ -324,7 +324,7 @@ func TestDiscardedTransactionsCannotBeReset(t *testing.T) {
 	one(t, func(w world) {
 		q := w.start()
 		w.enqueue(q, update("t1", "u1", "secret", 1))
-		w.wantCode(q.Discard(w.Context(), "t1"), sheets.CodeInvalidTask) // It has not failed.
+		w.wantCode(q.Discard(w.Context(), "none"), sheets.CodeInvalidTask)
 		w.processAll(q)
 		if got := w.queueRows(colPayload)[0]; got == `{"redacted":true}` {
 			t.Fatal("a failed transaction lost its payload at once")

@@ -80,7 +80,15 @@ func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 //
 // Run also cleans up if [Config].Cleanup is set, and with SyncSweeper imports edits about once a
 // minute ([Table].Edits). Failures of these two always go to the default logger.
+//
+// Syncs and cleanups give precedence to callers. While Run syncs, a tenth of the write quota and a
+// fifth of the read quota are set aside for them, and beyond that they use only what callers leave.
 func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string, string])) error {
+	if q.config.Sync == SyncSweeper {
+		release := q.pacer.Reserve()
+		defer release()
+	}
+
 	every := schedule.Spaced(15 * time.Second).Jittered()
 	queue := projected.NewSweeper(write, &caller{Queue: q}, (*caller).pendingKeys)
 	views := projected.NewSweeper(visible, q, (*Queue).behindTables)
@@ -107,8 +115,17 @@ func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string,
 func (q *Queue) pendingKeys(ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		st, err := q.read(ctx)
-		if err != nil || st.pending() {
+		if err != nil || st.pending() && !q.aboutToApply() {
 			yield(q.id, err)
 		}
 	}
+}
+
+// aboutToApply reports whether a call of [Queue.Submit] is between its two commits. The second one applies
+// everything that is pending, so a sweeper would only be in its way.
+func (q *Queue) aboutToApply() bool {
+	q.mu.Lock()
+	applyNext := q.applyNext
+	q.mu.Unlock()
+	return applyNext && q.upkeep.hasSubmits()
 }

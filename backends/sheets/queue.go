@@ -21,15 +21,23 @@ type Config struct {
 	Tables []Table
 	// MaxAttempts is how many attempts a transaction has before it fails with
 	// [CodeRetryLimitExceeded]. A write that the service rejects uses one. Throttling, outages and
-	// a full spreadsheet use none. Default 3.
+	// a full spreadsheet use none. It also fails once it has been started, and no process has lived
+	// to finish it, in that many periods of Lease. Default 3.
 	MaxAttempts int
 	// Lease is how long the queue waits for a transaction that other software has marked as
-	// processing, or that lacks rows. Default 5 minutes.
+	// processing, or that lacks rows. One that stays pending for so long is overdue. Default 5 minutes.
 	Lease time.Duration
 	// Quota is how many reads, and how many writes, the API allows per minute. The queue paces its
 	// requests to stay within it, so that batches grow under load. A negative value turns that off,
 	// as tests against a fake may want. Default 60.
 	Quota int
+	// Pacer replaces Quota. Give the same one to all queues of an account, because the quota belongs
+	// to the account and not to a spreadsheet. Default: one for this queue alone.
+	Pacer *Pacer
+	// Account is the email address of the service's credentials. The error for a spreadsheet that is
+	// not shared with it names it. Default: the error names the account of the key file in
+	// GOOGLE_APPLICATION_CREDENTIALS.
+	Account string
 	// Sync selects how visible sheets are updated. Default [SyncOff].
 	Sync Sync
 	// Cleanup makes [Queue.Run] call [Queue.Cleanup] with these options about a minute after it
@@ -46,7 +54,8 @@ type Config struct {
 	// ShowInternal leaves the internal sheets visible when they are made. Default hidden.
 	ShowInternal bool
 	// Ferry bounds [Queue.Submit]. Two defaults are the queue's own: MaxWeight is what a request
-	// holds, in bytes, and BatchTimeout is three minutes.
+	// holds, in bytes, and BatchTimeout is three minutes. An Observer also sees the waits for the
+	// quota, as calls with the key "(quota)".
 	Ferry ferry.Config
 	// Fence is ignored.
 	//
@@ -64,6 +73,14 @@ func (c Config) table(name string) Table {
 	}
 	return Table{}
 }
+
+// Pacer keeps the requests of several queues within the quota of their account: see [Config].Pacer.
+// Make one with [NewPacer]. It is safe for concurrent use.
+type Pacer struct{ quota *grid.Pacer }
+
+// NewPacer returns a pacer for so many reads, and as many writes, per minute. Zero means the API's
+// default of 60, and a negative number no limit.
+func NewPacer(perMinute int) *Pacer { return &Pacer{grid.NewPacer(perMinute)} }
 
 // Sync selects how visible sheets are updated.
 type Sync int
@@ -94,18 +111,27 @@ type Queue struct {
 	turns   *semaphore.Weighted // held by the operation that reads and commits, see Queue.turn
 	reads   *semaphore.Weighted // held by who reads the newest state, see Queue.newest
 	clock   atomic.Int64        // counts what happens, to say what came first
+	pacer   *grid.Pacer
+	upkeep  upkeep
 	size    gauge
 	located map[string]located // guarded by turns: the row positions of visible sheets, by table
 	wrote   bool               // guarded by turns: the call that has the turn has committed something
+	// background, guarded by turns, says that background work has the turn.
+	background bool
+
+	pauses    sync.WaitGroup // the goroutines of Queue.pauseLane
+	endPauses context.CancelFunc
+	warned    sync.Map // the names of the tables that Queue.warnOfSize has logged
 
 	mu         sync.Mutex
+	applyNext  bool          // guarded by mu: the last commit appended transactions that the next one applies
 	last       *state        // guarded by mu: the newest that is known, nil if the next read must be cold
 	seen       int64         // guarded by mu: the highest commit number that was read or made
 	rivals     int64         // guarded by mu: the highest number that another writer is known to have taken
 	edited     int64         // guarded by mu: people's edits that were noticed and are not yet counted in the fence row
 	edit       int64         // guarded by mu: the commit whose rows were edited, and are taken as they are
 	suspicious bool          // guarded by mu: the next read has to show every row
-	gap        time.Time     // guarded by mu: until when this process waits for others, or for the quota
+	gap        time.Time     // guarded by mu: until when this process waits for others
 	rested     time.Time     // guarded by mu: when this process last left room for others
 	lost       time.Duration // guarded by mu: how many races in a row this process has lost
 	// met, guarded by mu, has the other writers, and when their last commits were noticed.
@@ -113,8 +139,8 @@ type Queue struct {
 }
 
 // Open returns the queue of the spreadsheet with that ID. It does no I/O. It panics, naming the
-// field, if service is nil, config.MaxAttempts or config.Lease is negative, or config.Ferry or
-// config.Cleanup is invalid.
+// field, if service is nil, config.MaxAttempts or config.Lease is negative, or config.Ferry,
+// config.Pacer or config.Cleanup is invalid.
 func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 	switch {
 	case service == nil:
@@ -123,16 +149,19 @@ func Open(service *sheetsv4.Service, id string, config Config) *Queue {
 		panic("sheets: Config.MaxAttempts is negative")
 	case config.Lease < 0:
 		panic("sheets: Config.Lease is negative")
+	case config.Pacer != nil && config.Pacer.quota == nil:
+		panic("sheets: Config.Pacer does not come from NewPacer")
 	case config.Cleanup != nil && !config.Cleanup.valid():
 		panic("sheets: Config.Cleanup: " + invalidCleanup)
 	}
 	config.MaxAttempts, config.Lease = cmp.Or(config.MaxAttempts, defaultMaxAttempts), cmp.Or(config.Lease, defaultLease)
-	client := grid.NewClient(service, id).Paced(config.Quota)
+	pacer := cmp.Or(config.Pacer, NewPacer(config.Quota)).quota
+	client := grid.NewClient(service, id).PacedBy(pacer).As(config.Account)
 	q := &Queue{
 		id: id, config: config, client: client, met: map[string]time.Time{},
 		size: gauge{lock: semaphore.NewWeighted(1)}, located: map[string]located{},
 		turns: semaphore.NewWeighted(1), reads: semaphore.NewWeighted(1),
-		fence: fence.New(client),
+		fence: fence.New(client), pacer: pacer, upkeep: upkeep{running: semaphore.NewWeighted(1)},
 	}
 	q.fence.Look = func(ctx context.Context) (fence.State, error) {
 		st, err := q.fresh(ctx)

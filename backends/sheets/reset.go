@@ -1,7 +1,6 @@
 package sheets
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -42,73 +41,97 @@ func (g *group) missing() string {
 	return g.haveWant()
 }
 
-// Discard abandons a failed transaction permanently. Its payloads are redacted at once, it can no
-// longer be reset, and its code becomes [CodeDiscarded], which [QueueStatus] does not count as a
-// failure. The error has [CodeInvalidTask] if the transaction has not failed.
-func (q *Queue) Discard(ctx context.Context, transactionID string) error {
-	return q.turn(ctx, func(ctx context.Context) error {
-		st, g, err := q.failedGroup(ctx, transactionID)
-		if err != nil {
-			return err
-		}
-		rows := slices.Clone(g.rows)
-		for i := range rows {
-			r := &rows[i]
-			if r.code != string(CodeDiscarded) {
-				r.code, r.message = string(CodeDiscarded), "failed before: "+r.code
-			}
-			r.payload, r.updated, r.problem = redacted, time.Now(), ""
-		}
-		_, err = q.commit(ctx, st, change{rows: rows, layout: true, meta: st.cursorsAfter(nil)}) // So that every process learns of it.
-		return err
-	})
-}
-
-// failedGroup returns a transaction that has failed, with its payloads. Of other transactions it reads
-// no more than the ids, and only if this process does not know them yet.
+// failedGroup returns a transaction that has failed, with its payloads.
 func (q *Queue) failedGroup(ctx context.Context, id string) (*state, *group, error) {
-	st, err := q.read(ctx)
+	st, groups, err := q.readGroups(ctx, []string{id})
 	if err != nil {
 		return nil, nil, err
 	}
-	from, to, err := q.rowsOf(ctx, st, id)
-	if err != nil {
-		return nil, nil, err
-	}
-	if from > 0 {
-		view, err := q.readAt(ctx, st, []string{grid.Rows(queueTitle, from, to, len(queueHeader))})
-		if err != nil {
-			return nil, nil, err
-		}
-		rows, _ := decodeRows(view.Tabs[queueTitle], from)
-		groups, _ := groupRows(rows)
-		for _, g := range groups {
-			if g.id == id && g.all(StatusFailed) {
-				st.index.learn(st.fence.Number, st.tail+1, g.rows) // So that the commit counts them right.
-				return st, g, nil
-			}
-		}
+	if g := groups[0]; g != nil && g.all(StatusFailed) {
+		return st, g, nil
 	}
 	return nil, nil, &Error{Code: CodeInvalidTask, Transaction: id, Detail: "the queue holds no failed transaction with this id"}
 }
 
-// rowsOf returns the first and the last row of a transaction, 0 if the queue does not hold it.
-func (q *Queue) rowsOf(ctx context.Context, st *state, id string) (from, to int, err error) {
-	if st.index.missing() <= 2 {
-		for _, fact := range st.index.transaction(id) {
-			from, to = min(cmp.Or(from, fact.at), fact.at), max(to, fact.at)
-		}
-		return from, to, nil
+// maxGroups is how many transactions [Queue.readGroups] reads at once.
+const maxGroups = 1000
+
+// readGroups returns the first of the transactions ids with their payloads, as many as one read can
+// name, and at least one. Those that the queue lacks are nil. Of other transactions it reads no more than
+// the ids and some neighbouring rows.
+func (q *Queue) readGroups(ctx context.Context, ids []string) (*state, []*group, error) {
+	st, err := q.read(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
+	ids = ids[:min(len(ids), maxGroups)]
+	rowsByID, err := q.rowsOf(ctx, st, ids)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	var spans [][2]int
+	var numbers []int
+	for i, id := range ids {
+		numbers = append(numbers, rowsByID[id]...)
+		slices.Sort(numbers)
+		wider := runs(numbers)
+		if len(wider) > maxRanges && i > 0 {
+			ids = ids[:i]
+			break
+		}
+		spans = wider
+	}
+
+	groups := make([]*group, len(ids))
+	if len(spans) == 0 {
+		return st, groups, nil
+	}
+	var ranges []string
+	for _, span := range spans {
+		ranges = append(ranges, grid.Rows(queueTitle, span[0], span[1], len(queueHeader)))
+	}
+	view, err := q.readAt(ctx, st, ranges)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	rows, _ := decodeRows(view.Tabs[queueTitle], spans[0][0])
+	found, _ := groupRows(rows)
+	for i, id := range ids {
+		if at := slices.IndexFunc(found, func(g *group) bool { return g.id == id }); at >= 0 {
+			groups[i] = found[at]
+			st.index.learn(st.fence.Number, st.tail+1, found[at].rows) // So that the commit counts them right.
+		}
+	}
+	return st, groups, nil
+}
+
+// rowsOf returns the numbers of the rows of transactions, by id. It reads the column of ids if this
+// process does not know them all yet.
+func (q *Queue) rowsOf(ctx context.Context, st *state, ids []string) (map[string][]int, error) {
+	rows := map[string][]int{}
+	if st.index.missing() <= 2 {
+		for _, id := range ids {
+			for _, fact := range st.index.transaction(id) {
+				rows[id] = append(rows[id], fact.at)
+			}
+		}
+		for _, r := range st.rows { // The index has only one row of a task that was copied.
+			rows[r.transaction] = append(rows[r.transaction], r.at)
+		}
+		return rows, nil
+	}
+
 	view, err := q.readAt(ctx, st, []string{grid.ColumnRange(queueTitle, columnTransactionID, 1, 0)})
 	if err != nil {
-		return 0, 0, err
+		return nil, err
 	}
 	tab := view.Tabs[queueTitle]
-	for at := 2; at <= tab.Last(); at++ {
-		if text, _ := ecma.String(tab.At(at, columnTransactionID)); text == id {
-			from, to = cmp.Or(from, at), at
+	for at, last := 2, tab.Last(); at <= last; at++ {
+		if id, _ := ecma.String(tab.At(at, columnTransactionID)); id != "" {
+			rows[id] = append(rows[id], at)
 		}
 	}
-	return from, to, nil
+	return rows, nil
 }

@@ -26,13 +26,15 @@ type Table struct {
 	// Types declares the types of columns, so that sheetsq import writes only values that the program
 	// can read. A type is "string", "bool", "time" or the name of a Go integer or float type, followed
 	// by ",optional" if cells may be blank. Initialize stores the types; other columns keep their
-	// stored ones. The queue does not check transactions against them.
+	// stored ones. It also checks the rows of an existing sheet against them before it imports those.
+	// The queue does not check transactions against them.
 	Types map[string]string
 	// Edits says what happens to manual edits of the visible sheet. Default: the stored policy.
 	Edits EditPolicy
 	// CheckEdit validates a row that a user changed or added, with all its fields. Its error
-	// rejects the edit and is displayed in the sheet. It must not call the queue. Default: a column
-	// that holds only numbers, or only booleans, accepts nothing else.
+	// rejects the edit and is displayed in the sheet. It must not call the queue. Initialize also calls
+	// it for the rows of an existing sheet, and returns its errors. Default for edits: a column that
+	// holds only numbers, or only booleans, accepts nothing else.
 	CheckEdit func(Row) error
 	_         struct{}
 }
@@ -78,7 +80,7 @@ func (t Table) check() *Error {
 // setUp does the next step of making the canonical sheet of a table, importing the visible one, and
 // adding what both lack, and reports whether that was the last. Each step is one commit, so that it
 // can go on where it was interrupted.
-func (q *Queue) setUp(ctx context.Context, t Table) (done bool, err error) {
+func (q *Queue) setUp(ctx context.Context, t Table, adoption *adoption) (done bool, err error) {
 	st, err := q.load(ctx)
 	if err != nil {
 		return false, err
@@ -88,7 +90,7 @@ func (q *Queue) setUp(ctx context.Context, t Table) (done bool, err error) {
 	case invalid != nil:
 		return false, invalid
 	case sheets == nil:
-		return false, q.addTable(ctx, st, t)
+		return false, q.addTable(ctx, st, t, adoption)
 	}
 	v, err := q.viewOf(ctx, st, *sheets)
 	if err != nil {
@@ -100,7 +102,7 @@ func (q *Queue) setUp(ctx context.Context, t Table) (done bool, err error) {
 	case invalid != nil:
 		return false, invalid
 	case marked && m.Status != completed:
-		return false, q.importChunk(ctx, v, t, m)
+		return false, q.importChunk(ctx, v, t, m, adoption)
 	}
 	if done, err := q.complete(ctx, v, t); !done {
 		return false, err
@@ -110,7 +112,7 @@ func (q *Queue) setUp(ctx context.Context, t Table) (done bool, err error) {
 
 // addTable makes the canonical sheet, and the visible one if there is none. It notes both in the
 // meta sheet.
-func (q *Queue) addTable(ctx context.Context, st *state, t Table) error {
+func (q *Queue) addTable(ctx context.Context, st *state, t Table, adoption *adoption) error {
 	view, err := q.client.Tabs(ctx)
 	if err != nil {
 		return err
@@ -133,11 +135,7 @@ func (q *Queue) addTable(ctx context.Context, st *state, t Table) error {
 	} else {
 		sheets.ProjectionID = &tab.ID
 		m.Status = importing
-		shown, err := q.client.Read(ctx, grid.RowRange(t.Name, 1))
-		if err != nil {
-			return err
-		}
-		if err := adoptable(shown.Tabs[t.Name], t.Key, t.header()); err != nil {
+		if err := adoption.begin(ctx, q, t); err != nil {
 			return err
 		}
 	}

@@ -97,8 +97,8 @@ func TestWhatAnImportCopies(t *testing.T) {
 		{"rows", [][]any{header, {"b", "B", 4}, {"a", "A", 1}, {"c", "C"}, {nil, "a note"}}, 2, 1, "insert rows 3-4 A3=b,B,4/c,C,1", true},
 		{"no versions", [][]any{{"name", "id", "more"}, {"B", 5, "m"}}, 1, 1, "insert rows 3-3 A3=5,B,1", true},
 		{"as many as one commit may hold", many, importRows, importRows, "", true},
-		{"a cell with an error", [][]any{header, {"b", "B", 1}, {"c", sheetstest.Formula("=A0"), 1}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 3: a formula has an error`, true},
-		{"a version that is text", [][]any{header, {"b", "B", "one"}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 2: _version is not a number`, true},
+		{"a cell with an error", [][]any{header, {"b", "B", 1}, {"c", sheetstest.Formula("=A0"), 1}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 3: B3: a formula has an error`, true},
+		{"a version that is text", [][]any{header, {"b", "B", "one"}}, 0, 0, `sheets: schema_drift, sheet "Sheet1", row 2: C2: _version is not a number`, true},
 	}
 	for _, tt := range tests {
 		to := newTable(tableRef{keyHeader: "id"}, seen(t, header, []any{"a", "A", 1}))
@@ -107,7 +107,13 @@ func TestWhatAnImportCopies(t *testing.T) {
 			t.Errorf("%s: rows are missing: got %v, want %v", tt.name, got, tt.lacks)
 		}
 		var m migration
-		copied, err := copyRows(&m, Table{Name: "T", Key: "id", Columns: []string{"id", "name"}}, newTable(tableRef{keyHeader: "id", visible: true}, tab), to)
+		table, from := Table{Name: "T", Key: "id", Columns: []string{"id", "name"}}, newTable(tableRef{keyHeader: "id", visible: true}, tab)
+		a := adoption{rows: from.order}
+		a.skipRowsOf(to)
+		copied, err := 0, inspect(table, from)
+		if err == nil {
+			copied, err = copyRows(&m, table, from, a.rows, to)
+		}
 		got := longhand(to.requests())
 		if err != nil {
 			got = err.Error()

@@ -27,6 +27,7 @@ func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 	if err := tx.check(); err != nil {
 		return Outcome{}, err
 	}
+	defer q.upkeep.submitting()()
 	out, err := q.lanes.Submit(ctx, tx)
 	if err != nil {
 		return Outcome{}, err
@@ -40,7 +41,14 @@ func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 
 // Close makes every later [Queue.Submit] fail, and blocks until those in flight have ended or ctx
 // ends. See [ferry.Ferry.Close]. The other methods keep working.
-func (q *Queue) Close(ctx context.Context) error { return q.lanes.Close(ctx) }
+func (q *Queue) Close(ctx context.Context) error {
+	q.endPauses()
+	if err := q.lanes.Close(ctx); err != nil {
+		return err
+	}
+	q.pauses.Wait()
+	return nil
+}
 
 // submitted is an outcome inside the ferry, where a refusal is a result and not yet an error.
 type submitted = projected.Outcome[*Error, answer]
@@ -59,14 +67,32 @@ var write = projected.New(
 	(*caller).project,
 )
 
-// newLanes returns the ferry of [Queue.Submit]. It has one lane, because a spreadsheet has one
-// order of commits.
+// newLanes returns the ferry of [Queue.Submit]. All transactions share one lane, because a
+// spreadsheet has one order of commits. The only other lane is that of [Queue.pauseLane].
 func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 	config := q.config.Ferry
 	config.MaxWeight = cmp.Or(config.MaxWeight, maxRequest-overhead)
 	config.BatchTimeout = cmp.Or(config.BatchTimeout, patience+applying)
-	return ferry.PerKeyWeighed(config, func(Transaction) string { return q.id }, Transaction.weight,
+	config.MaxInFlight = 1
+
+	closing, cancel := context.WithCancel(context.Background())
+	q.endPauses = cancel
+	laneOf := func(tx Transaction) string {
+		if tx.isPause() {
+			return pauseKey
+		}
+		return q.id
+	}
+
+	return ferry.PerKeyWeighed(config, laneOf, Transaction.weight,
 		func(ctx context.Context, id string, txs []Transaction) ([]submitted, error) {
+			if txs[0].isPause() {
+				wait, cancel := patient(closing)
+				defer cancel()
+				_ = q.giveWay(wait) // If it fails, the next batch waits in its turn.
+				return make([]submitted, len(txs)), nil
+			}
+
 			c := &caller{Queue: q}
 			defer c.leave()
 			write := write
@@ -85,7 +111,26 @@ func (c *caller) appendToApply(ctx context.Context, _ string, read, next *state)
 	ch := addition(next.added)
 	groups, _ := groupRows(ch.added)
 	ch.show = c.refs(read.meta, groups)
-	return c.commit(ctx, read, ch)
+	after, err := c.commitInTurn(ctx, read, ch)
+	if err == nil && c.client.Backlog() > 0 {
+		c.pauseLane()
+	}
+	return after, err
+}
+
+// pauseKey is the key of the ferry's pauses.
+const pauseKey = "(quota)"
+
+// isPause reports whether t stands for a pause. No caller can submit a transaction without an ID.
+func (t Transaction) isPause() bool { return t.ID == "" }
+
+// pauseLane makes the ferry wait for the quota before it forms its next batch: a pause takes its only
+// slot once the current batch has returned. If the batch did the waiting, those who arrive meanwhile
+// could not join it, and would have to wait for the quota twice.
+func (q *Queue) pauseLane() {
+	q.pauses.Go(func() {
+		_, _ = q.lanes.Submit(context.Background(), Transaction{}) // If it is rejected, the next batch waits.
+	})
 }
 
 // project applies the queue. It reads the newest state itself, in turns of its own.

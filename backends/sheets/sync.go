@@ -3,6 +3,7 @@ package sheets
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -58,6 +59,10 @@ func (s syncer) commit(ctx context.Context, ch change) error {
 		return cmp.Or[error](err, errorOf(errMoved))
 	}
 	st, err := s.queue.commit(ctx, s.st, ch)
+	if u, ok := errors.AsType[*undiagnosed](err); ok {
+		u.view = s.view
+		return u
+	}
 	if err != nil {
 		return s.queue.whyRefused(ctx, s.view, err)
 	}

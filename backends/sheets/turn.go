@@ -25,6 +25,8 @@ const (
 	greed = 30 * time.Second
 	// announceAfter is how often an operation is overtaken before it calls [Queue.announce].
 	announceAfter = 2
+	// maxLosses is how many batches of one operation the service may fail although it takes other writes.
+	maxLosses = 4
 )
 
 // errPatience is the cause of a context that ended because of patience.
@@ -37,7 +39,24 @@ var contested = schedule.WhileFailure(schedule.Forever(), (*Error).overtaken)
 // overtaken reports whether the operation did nothing and may succeed when it starts from a new
 // read.
 func (e *Error) overtaken() bool {
-	return errors.Is(e.Err, fence.ErrConflict) || errors.Is(e.Err, fence.ErrLost) || errors.Is(e.Err, errMoved)
+	return errors.Is(e.Err, fence.ErrConflict) || errors.Is(e.Err, fence.ErrLost) && !e.final || errors.Is(e.Err, errMoved)
+}
+
+// losses counts the batches of one operation that the service has failed for no stated reason. It may
+// do that for ever, and an operation that went on until its deadline would end with an unknown outcome.
+type losses int
+
+// count returns err, which is final if it is one loss too many.
+func (n *losses) count(err *Error) *Error {
+	failure, known := errors.AsType[*grid.Failure](err)
+	if !errors.Is(err, fence.ErrLost) || known && failure.Kind == grid.Throttled {
+		return err
+	}
+
+	*n++
+	counted := *err
+	counted.final = *n >= maxLosses
+	return &counted
 }
 
 // patient returns a context that ends when an operation gets nowhere.
@@ -55,8 +74,8 @@ func patiently[T any](ctx context.Context, read func(context.Context) (T, error)
 
 // turn runs op, which reads and then commits, when it is its turn: the operations of this process
 // come one after the other, in the order in which they asked. If another process commits between
-// the read and the commit of op, op runs again. This is the only place that repeats operations,
-// beside the folds, which take their turn by [caller.readInTurn].
+// the read and the commit of op, op runs again, in a new turn. This is the only place that repeats
+// operations, beside the folds, which take their turn by [caller.readInTurn].
 //
 // An operation of many commits takes a turn for each step, so that it keeps nobody waiting. The
 // error is an *Error.
@@ -64,35 +83,64 @@ func (q *Queue) turn(ctx context.Context, op func(context.Context) error) error 
 	return q.turnOf(ctx, new(bool), op)
 }
 
+// turnFunc is [Queue.turnOf] or [Queue.backgroundTurn].
+type turnFunc func(ctx context.Context, wrote *bool, op func(context.Context) error) error
+
 // turnOf is turn for a call of several turns. wrote records whether one of them has committed, so
 // that the error of a later one does not say that nothing was written.
 func (q *Queue) turnOf(ctx context.Context, wrote *bool, op func(context.Context) error) error {
+	return q.attempts(ctx, wrote, op, func(ctx context.Context, work func(context.Context) error) error {
+		return q.holding(ctx, wrote, func() error {
+			if err := q.giveWay(ctx); err != nil {
+				return err
+			}
+			return work(grid.OnCredit(ctx))
+		})
+	})
+}
+
+// attempts runs op until it is not overtaken. inTurn runs one attempt.
+func (q *Queue) attempts(ctx context.Context, wrote *bool, op func(context.Context) error,
+	inTurn func(context.Context, func(context.Context) error) error,
+) error {
 	ctx, cancel := patient(ctx)
 	defer cancel()
-	if err := q.take(ctx); err != nil {
-		return errorAfter(err, *wrote)
-	}
-	defer q.turns.Release(1)
-	q.wrote = *wrote
+
+	var lost losses
 	tries := 0
+	work := func(ctx context.Context) error {
+		if tries == announceAfter && lost == 0 {
+			if err := q.announce(ctx); err != nil {
+				return err
+			}
+		}
+		tries++
+		return op(ctx)
+	}
+
 	_, err := schedule.Retry(ctx, contested, func(ctx context.Context) (_ struct{}, err error) {
 		defer failure.Recover(&err) // In the user's HTTP client.
-		if err = q.giveWay(ctx); err == nil && tries == announceAfter {
-			err = q.announce(ctx)
-		}
-		if err == nil {
-			tries++
-			err = op(grid.OnCredit(ctx))
-		}
-		if err != nil {
-			return struct{}{}, errorOf(err)
+		if err := inTurn(ctx, work); err != nil {
+			return struct{}{}, lost.count(errorOf(q.diagnose(ctx, err)))
 		}
 		return struct{}{}, nil
 	})
-	if *wrote = q.wrote; err != nil {
+	if err != nil {
 		return errorAfter(err, *wrote)
 	}
 	return nil
+}
+
+// holding takes the turn, calls f, and releases the turn. It sets wrote if f commits.
+func (q *Queue) holding(ctx context.Context, wrote *bool, f func() error) error {
+	if err := q.take(ctx); err != nil {
+		return err
+	}
+	defer q.turns.Release(1)
+
+	q.wrote = *wrote
+	defer func() { *wrote = q.wrote }()
+	return f()
 }
 
 // errorAfter is errorOf for a call that may have committed something before err.
@@ -121,11 +169,36 @@ func (q *Queue) take(ctx context.Context) error {
 	return nil
 }
 
-// giveWay waits while other processes go first. After a turn, that is a slot for each of them:
+// giveWay waits for other processes, and then for the quota. It does neither between the two commits
+// of a [Queue.Submit].
+func (q *Queue) giveWay(ctx context.Context) error {
+	if err := q.awaitOthers(ctx); err != nil {
+		return err
+	}
+
+	q.mu.Lock()
+	applyNext := q.applyNext
+	q.mu.Unlock()
+	if applyNext {
+		return nil
+	}
+
+	if err := q.client.Prepay(ctx); err != nil {
+		return quotaError(err)
+	}
+	return nil
+}
+
+// quotaError returns the error of a call whose context ended while it waited for the pacer.
+func quotaError(err error) *Error {
+	return &Error{Code: CodeConflict, Detail: "the API quota is exhausted; allow more time, lower the request rate or raise the quota", Err: err}
+}
+
+// awaitOthers waits while other processes go first. After a turn, that is a slot for each of them:
 // otherwise a process that is always busy would always win, because it knows the newest state and
 // others have to read it. After a lost race it is a random part of that time, so that those who have
 // lost do not meet again, and the shorter the more races were lost.
-func (q *Queue) giveWay(ctx context.Context) error {
+func (q *Queue) awaitOthers(ctx context.Context) error {
 	q.mu.Lock()
 	gap := time.Until(q.gap)
 	if gap < -q.gapFor(1) { // There was nothing to do.
@@ -133,21 +206,21 @@ func (q *Queue) giveWay(ctx context.Context) error {
 	}
 	q.mu.Unlock()
 	if err := schedule.Sleep(ctx, gap); err != nil {
-		return &Error{Code: CodeConflict, Detail: "other processes came first all the time, or the API quota is exhausted", Err: err}
+		return &Error{Code: CodeConflict, Detail: "other processes came first all the time", Err: err}
 	}
 	return nil
 }
 
-// leaveGap is called after a turn, and delays the next one until the quota allows it. It leaves room
-// for a newcomer now and then, because one that never wins cannot be known. q.mu is held.
+// leaveGap is called after a turn, and delays the next one for other processes. It leaves room for a
+// newcomer now and then, unless the quota does, because one that never wins cannot be known. q.mu is held.
 func (q *Queue) leaveGap() {
 	others, backlog := q.others(), q.client.Backlog()
-	if others == 0 && time.Since(q.rested) > greed {
+	if others == 0 && time.Since(q.rested) > greed && !q.background { // Callers have waited for that already.
 		others = 1
 	}
-	q.gap = time.Now().Add(max(q.gapFor(others), backlog))
+	q.gap = time.Now().Add(q.gapFor(others))
 	if others > 0 || backlog > q.client.Latency() {
-		q.rested = q.gap
+		q.rested = time.Now().Add(max(q.gapFor(others), backlog))
 	}
 }
 
@@ -170,6 +243,7 @@ func (q *Queue) others() time.Duration {
 type caller struct {
 	*Queue
 	phase atomic.Int32
+	lost  losses
 }
 
 // The phases of a caller.
@@ -193,11 +267,21 @@ func (c *caller) readInTurn(ctx context.Context, _ string) (*state, error) {
 			return nil, err
 		}
 		c.phase.Store(inTurn)
+		c.upkeep.noteWriter()
 	}
 	if err := c.giveWay(ctx); err != nil {
 		return nil, err
 	}
 	return c.readWhole(ctx, 0)
+}
+
+// commitInTurn is [Queue.commit] for the commit step of a fold.
+func (c *caller) commitInTurn(ctx context.Context, st *state, ch change) (*state, error) {
+	after, err := c.commit(ctx, st, ch)
+	if err != nil {
+		return nil, c.lost.count(errorOf(err))
+	}
+	return after, nil
 }
 
 // leave ends the turn, if the call has it.

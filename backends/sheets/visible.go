@@ -3,12 +3,10 @@ package sheets
 import (
 	"cmp"
 	"context"
-	"errors"
 	"iter"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
-	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
@@ -61,7 +59,9 @@ var visible = projected.WholeRecord(
 		func(_ *Queue, _ context.Context, _ string, read, _ *view) (*view, error) { return read, nil },
 		schedule.Stop()),
 	(*view).behind,
-	func(q *Queue, ctx context.Context, sheet string, _ *view) error { return q.sync(ctx, sheet, 0, false) },
+	func(q *Queue, ctx context.Context, sheet string, _ *view) error {
+		return q.sync(ctx, sheet, 0, false, q.backgroundTurn)
+	},
 )
 
 func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
@@ -78,9 +78,9 @@ func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
 
 // sync brings the visible sheet of a table up to date with what had been written at the time asked
 // of q.clock. If it is not behind, sync does that only if it is gone, or forced to.
-func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool) error {
+func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool, turn turnFunc) error {
 	var placed placedWrite
-	return q.turn(ctx, func(ctx context.Context) error {
+	err := turn(ctx, new(bool), func(ctx context.Context) error {
 		read := (*Queue).readSince
 		if q.config.table(sheet).Edits.imports() {
 			read = (*Queue).drain
@@ -100,6 +100,8 @@ func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool
 		placed.recall(v)
 		return syncer{q, v, &placed}.run(ctx, forced)
 	})
+	q.recordSync(ctx, sheet, err, turn)
+	return err
 }
 
 // viewOf finds the sheets of a table. People may have renamed or deleted the visible one.
@@ -171,19 +173,19 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 // A renamed visible sheet is still found, and a deleted one is recreated. The error has
 // [CodeSheetNotFound] if the table is not set up.
 func (q *Queue) SyncProjection(ctx context.Context, sheet string) error {
-	return q.sync(ctx, sheet, q.clock.Add(1), false)
+	return q.sync(ctx, sheet, q.clock.Add(1), false, q.turnOf)
 }
 
 // ResyncProjection is [Queue.SyncProjection] that also runs if no transaction has changed the
 // table. Use it to undo manual edits.
 func (q *Queue) ResyncProjection(ctx context.Context, sheet string) error {
-	return q.sync(ctx, sheet, q.clock.Add(1), true)
+	return q.sync(ctx, sheet, q.clock.Add(1), true, q.turnOf)
 }
 
 // whyRefused returns errMoved if the service refused a batch because people have just renamed or
-// deleted the visible sheet, or removed rows of it. Otherwise it returns err.
+// deleted the visible sheet, or removed rows of it. Otherwise it returns err, with the sheet's title.
 func (q *Queue) whyRefused(ctx context.Context, v *view, err error) error {
-	if !errors.Is(err, fence.ErrRefused) && !errors.Is(err, fence.ErrLost) {
+	if !batchFailed(err) {
 		return err
 	}
 	tabs, readErr := q.client.Tabs(ctx)
@@ -193,7 +195,10 @@ func (q *Queue) whyRefused(ctx context.Context, v *view, err error) error {
 	if tab := v.sheets.shown(tabs); tab == nil || tab.Title != v.tab.Title || tab.Rows != v.tab.Rows || tab.Cols != v.tab.Cols {
 		return errorOf(errMoved)
 	}
-	return err
+
+	located := *errorOf(err)
+	located.Sheet = cmp.Or(located.Sheet, v.tab.Title)
+	return &located
 }
 
 // addVisible makes a visible sheet, because people have deleted it.

@@ -33,6 +33,7 @@ const (
 	columnRecord  = "record"
 	columnID      = "id"
 	columnOrigin  = "_origin" // see origin
+	columnService = "_service"
 )
 
 // The states of a record.

@@ -19,14 +19,15 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/projected"
 )
 
 // LogTable returns the table of a [LogView], for [sheets.Config]. Before the given columns it has the
 // column "key", which the view fills with the log's key and the entry's ID. After them it has
-// "_origin", by which a [Subscription] finds the rows of a deleted key.
+// "_origin" and "_service", by which a [Subscription] finds the rows of a deleted key.
 func LogTable(name string, columns ...string) sheets.Table {
-	return sheets.Table{Name: name, Key: columnKey, Columns: slices.Concat([]string{columnKey}, columns, []string{columnOrigin})}
+	return sheets.Table{Name: name, Key: columnKey, Columns: slices.Concat([]string{columnKey}, columns, []string{columnOrigin, columnService})}
 }
 
 // LogView returns a view that writes one row for each entry of the logs in any store R to a
@@ -135,20 +136,29 @@ func ofPut[K comparable](key K, err error) error {
 //
 // On the tombstone of [goferry.Service.Delete] it removes the earlier rows of that key, and the next sync
 // those of the visible sheet. Rows without an "_origin" stay, and so does the file's version history.
+//
+// Services with different names may share a table: each removes only its own rows. A row without a
+// "_service" counts as the service's own, unless the table has rows of another one.
 // Subscription panics if db or row is nil.
 func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) sheets.Row) goferry.View[E] {
 	if db == nil || row == nil {
 		panic("sheetstore: Subscription: db or row is nil")
 	}
-	var hasOrigin atomic.Bool // A table that an earlier release set up lacks the column until Initialize.
+	var hasOrigin, hasService atomic.Bool // A table that an earlier release set up lacks them until Initialize.
 	return goferry.BatchSubscription(table, func(ctx context.Context, entries []goferry.Entry[E]) error {
-		if !hasOrigin.Load() {
+		if !hasOrigin.Load() || !hasService.Load() {
 			tables, err := db.queue.Tables(ctx)
 			if err != nil {
 				return batchFailure(err, false)
 			}
-			hasOrigin.Store(slices.ContainsFunc(tables, func(t sheets.Table) bool { return t.Name == table && slices.Contains(t.Columns, columnOrigin) }))
+			has := func(column string) bool {
+				return slices.ContainsFunc(tables, func(t sheets.Table) bool { return t.Name == table && slices.Contains(t.Columns, column) })
+			}
+			hasOrigin.Store(has(columnOrigin))
+			hasService.Store(has(columnService))
 		}
+
+		service := hint.Service(ctx)
 		var inserts []change
 		deleted := map[string]int64{}
 		for _, entry := range entries {
@@ -158,6 +168,9 @@ func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) 
 			if cells := maps.Clone(row(entry)); cells != nil {
 				if hasOrigin.Load() {
 					cells[columnOrigin] = fmt.Sprint(origin(entry.Key), "/", entry.Offset)
+				}
+				if hasService.Load() {
+					cells[columnService] = service
 				}
 				insert, err := logRow(table, entry.UID(), cells)
 				if err != nil {
@@ -169,7 +182,7 @@ func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) 
 		if err := db.changeAll(ctx, table, inserts); err != nil || len(deleted) == 0 {
 			return err
 		}
-		return db.removeBefore(ctx, table, deleted)
+		return db.removeBefore(ctx, table, service, deleted)
 	})
 }
 
@@ -177,15 +190,25 @@ func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) 
 // column of that name has it with the entry's offset.
 func origin(key string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(key))) }
 
-// removeBefore removes the rows that precede tombstones, whose offsets are given by origin. Later rows
-// stay, because a tombstone may be delivered again after its key has started anew.
-func (db *DB) removeBefore(ctx context.Context, table string, tombstones map[string]int64) error {
+// removeBefore removes the rows of a service that precede tombstones, whose offsets are given by origin.
+// Later rows stay, because a tombstone may be delivered again after its key has started anew.
+func (db *DB) removeBefore(ctx context.Context, table, service string, tombstones map[string]int64) error {
 	seen, err := db.read(ctx, table, sheets.Selection{Tables: []string{table}})
 	if err != nil {
 		return err
 	}
+
+	shared := false
+	for _, row := range seen[table].rows {
+		owner := text(row, columnService)
+		shared = shared || owner != "" && owner != service
+	}
+
 	var removals []change
 	for key, row := range seen[table].rows {
+		if shared && text(row, columnService) != service {
+			continue
+		}
 		from, at, _ := strings.Cut(text(row, columnOrigin), "/")
 		if offset, err := strconv.ParseInt(at, 10, 64); err == nil && offset < tombstones[from] {
 			removals = append(removals, change{table: table, key: key})

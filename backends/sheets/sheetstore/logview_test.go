@@ -177,3 +177,36 @@ func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
 		}
 	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text"}})
 }
+
+// Deleting a key in one service leaves the rows that another has for the same key.
+func TestServicesShareALogTable(t *testing.T) {
+	table := sheetstore.LogTable("Notes", "text")
+	inBubble(t, func(t *testing.T, b book) {
+		db := b.open(t)
+		open := func(name string) *goferry.Service[int, string, string] {
+			definition := goferry.Define(name, func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
+			definition.Views = append(definition.Views, sheetstore.Subscription(db, "Notes", noteRow))
+			service, err := goferry.Open(t.Context(), goferry.Memory(), definition)
+			assert.Must(t, err)
+			return service
+		}
+		note := func(service *goferry.Service[int, string, string], text string) {
+			_, errs := service.SubmitAll(t.Context(), []goferry.Request[string]{{Key: "ann", ID: text, Command: text}})
+			assert.Must(t, errors.Join(errs[0], service.WaitIdle(t.Context())))
+		}
+
+		orders, reviews := open("orders"), open("reviews")
+		note(reviews, "unattributed")
+		assert.Must(t, b.queue(t, table).Initialize(t.Context()))
+		note(reviews, "praise")
+		for _, text := range []string{"secret 1", "secret 2", "secret 3"} {
+			note(orders, text)
+		}
+		assert.Must(t, errors.Join(orders.Delete(t.Context(), "ann"), orders.Close(t.Context()), reviews.Close(t.Context())))
+
+		cells := fmt.Sprint(b.Rows(b.id, b.title("_typed_sheets_data_Notes")))
+		if strings.Contains(cells, "secret") || !strings.Contains(cells, "praise") || !strings.Contains(cells, "unattributed") {
+			t.Errorf("got %s, want only the reviews", cells)
+		}
+	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text", "_origin"}})
+}

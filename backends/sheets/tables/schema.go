@@ -80,21 +80,8 @@ func typeName(t reflect.Type) string {
 
 // describe says what a field takes, in words for people who do not know Go.
 func describe(t reflect.Type) string {
-	switch declared, _ := coltype.Parse(typeName(t)); {
-	case declared.Kind == coltype.Time:
-		return "a date"
-	case declared.Kind == coltype.Bool:
-		return "TRUE or FALSE"
-	case declared.Kind == coltype.Float:
-		return "a number"
-	case declared.Kind == coltype.String:
-		return "text in the expected form"
-	case declared.Max < ecma.MaxSafeInteger:
-		return fmt.Sprintf("a whole number from %.0f to %.0f", declared.Min, declared.Max)
-	case declared.Min == 0:
-		return "a whole number, 0 or more"
-	}
-	return "a whole number"
+	declared, _ := coltype.Parse(typeName(t))
+	return declared.Describe()
 }
 
 // schemaOf reads the tags of a struct. It panics if they make no table, because that is a fault of

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -20,23 +22,45 @@ func failedCommands(connect connector) []*cli.Command {
 	}
 	return []*cli.Command{{
 		Name: "retry", Usage: "put failed transactions back into the queue; process runs them", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
-		Action: on(connect, func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "reset", s.queue.Reset) }),
+		Action: on(connect, retry),
 	}, {
-		Name: "discard", Usage: "abandon failed transactions permanently", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
-		Action: on(connect, func(ctx context.Context, s *session) error { return s.eachFailed(ctx, "discarded", s.queue.Discard) }),
+		Name: "discard", Usage: "abandon failed transactions, or named open ones, permanently", ArgsUsage: "[TRANSACTION...]", Flags: flags(),
+		Action: on(connect, discard),
 	}}
 }
 
-// eachFailed does something to the failed transactions that the command line names. It goes on after
-// an error.
-func (s *session) eachFailed(ctx context.Context, done string, do func(context.Context, string) error) error {
+func retry(ctx context.Context, s *session) error {
+	chosen, err := s.choose(ctx, "reset", sheets.StatusFailed)
+	for _, id := range chosen.ids {
+		if failure := s.queue.Reset(ctx, id); failure != nil {
+			err = errors.Join(err, failure)
+			continue
+		}
+		s.printf("reset: %s\n", chosen.describe(id))
+	}
+	return err
+}
+
+func discard(ctx context.Context, s *session) error {
+	chosen, err := s.choose(ctx, "discarded", sheets.StatusFailed, sheets.StatusPending, sheets.StatusProcessing)
+	n, failure := s.queue.DiscardAll(ctx, chosen.ids)
+	for _, id := range chosen.ids[:n] {
+		s.printf("discarded: %s\n", chosen.describe(id))
+	}
+	return errors.Join(err, failure)
+}
+
+// choose returns the transactions that the command line names and that have one of statuses, together
+// with an error for the others. -code and -all name only failed ones. With -dry-run it prints what would
+// be done, and returns none.
+func (s *session) choose(ctx context.Context, done string, statuses ...sheets.Status) (transactions, error) {
 	code := sheets.Code(s.String("code"))
 	if named := s.Args().Present(); named == (code != "" || s.Bool("all")) {
-		return usagef("which transactions? Name them, or set -code or -all")
+		return transactions{}, usagef("which transactions? Name them, or set -code or -all")
 	}
 	all, err := s.transactions(ctx)
 	if err != nil {
-		return err
+		return transactions{}, err
 	}
 	ids := s.Args().Slice()
 	if len(ids) == 0 {
@@ -46,25 +70,29 @@ func (s *session) eachFailed(ctx context.Context, done string, do func(context.C
 			}
 		}
 	}
+
+	chosen := transactions{tasks: all.tasks}
 	var failed []error
 	for _, id := range ids {
 		v := all.verdict(id)
 		switch {
 		case all.tasks[id] == nil:
 			failed = append(failed, fmt.Errorf("the queue holds no transaction %q", id))
-		case v.Status != sheets.StatusFailed:
+		case !slices.Contains(statuses, v.Status):
 			failed = append(failed, fmt.Errorf("transaction %q has not failed, it is %s", id, v))
 		case v.Code == sheets.CodeDiscarded:
 			failed = append(failed, fmt.Errorf("transaction %q was discarded", id))
 		case s.Bool("dry-run"):
-			s.printf("would be %s: %s (%s)\n", done, id, v.Code)
+			s.printf("would be %s: %s\n", done, all.describe(id))
 		default:
-			if err := do(ctx, id); err != nil {
-				failed = append(failed, err)
-				continue
-			}
-			s.printf("%s: %s (%s)\n", done, id, v.Code)
+			chosen.ids = append(chosen.ids, id)
 		}
 	}
-	return errors.Join(failed...)
+	return chosen, errors.Join(failed...)
+}
+
+// describe returns the ID of a transaction with its error code, or with its status if it has none.
+func (t *transactions) describe(id string) string {
+	v := t.verdict(id)
+	return fmt.Sprintf("%s (%s)", id, cmp.Or(string(v.Code), string(v.Status)))
 }

@@ -111,8 +111,20 @@ func on(connect connector, do func(context.Context, *session) error) cli.ActionF
 }
 
 func (s *session) open(config sheets.Config) *sheets.Queue {
-	config.Quota = quota(s.Command)
+	config.Quota, config.Account = quota(s.Command), account(s.Command)
 	return sheets.Open(s.service, s.id, config)
+}
+
+// account returns the email address in the key file of -credentials, or "".
+func account(cmd *cli.Command) string {
+	var key struct {
+		Address string `json:"client_email"`
+	}
+	if file := cmd.String("credentials"); file != "" {
+		_, text, _ := readKey(file) // Connecting has reported any error.
+		_ = json.Unmarshal(text, &key)
+	}
+	return key.Address
 }
 
 // quota is [sheets.Config].Quota. That of another endpoint, such as the fake, is unknown.

@@ -44,7 +44,10 @@ func runCommands(connect connector) []*cli.Command {
 		Action: on(connect, sync),
 	}, {
 		Name: "cleanup", Usage: "remove the rows of old transactions",
-		Flags:  []cli.Flag{&cli.DurationFlag{Name: "retention", Usage: "how long to keep a transaction after it ends", Value: 7 * 24 * time.Hour}},
+		Flags: []cli.Flag{
+			&cli.DurationFlag{Name: "retention", Usage: "how long to keep a transaction after it ends", Value: 7 * 24 * time.Hour},
+			&cli.DurationFlag{Name: "discard-conflicts", Usage: "also discard transactions that failed with a conflict so long ago"},
+		},
 		Action: on(connect, cleanup),
 	}}
 }
@@ -127,7 +130,7 @@ func (m meter) set(n int) {
 }
 
 func cleanup(ctx context.Context, s *session) error {
-	got, err := s.queue.Cleanup(ctx, sheets.CleanupOptions{MinRetention: s.Duration("retention")})
+	got, err := s.queue.Cleanup(ctx, sheets.CleanupOptions{MinRetention: s.Duration("retention"), DiscardConflictsAfter: s.Duration("discard-conflicts")})
 	if err == nil {
 		s.printf("removed %d rows, redacted %d\n", got.Removed, got.Redacted)
 	}

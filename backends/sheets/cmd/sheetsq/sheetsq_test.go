@@ -48,6 +48,7 @@ func TestProcesses(t *testing.T) {
 //	run ARG...                   runs sheetsq on it, when no read is stale any more
 //	edit SHEET ROW COLUMN VALUE  writes into the sheet whose title starts with SHEET
 //	transaction                  sets TX to the first id of an import in the output
+//	sleep DURATION               lets virtual time pass
 //	table FILE                   writes a CSV file of manyRows with difficult values, and sets ROWS to that
 func TestScripts(t *testing.T) {
 	t.Parallel()
@@ -73,6 +74,11 @@ func TestScripts(t *testing.T) {
 					},
 					"transaction": func(ts *testscript.TestScript, _ bool, _ []string) {
 						ts.Setenv("TX", regexp.MustCompile(`import-[\w-]+`).FindString(ts.ReadFile("stdout")))
+					},
+					"sleep": func(ts *testscript.TestScript, _ bool, args []string) {
+						d, err := time.ParseDuration(args[0])
+						ts.Check(err)
+						time.Sleep(d)
 					},
 					"table": func(ts *testscript.TestScript, _ bool, args []string) {
 						ts.Setenv("ROWS", fmt.Sprint(manyRows))

@@ -2,10 +2,12 @@
 package coltype
 
 import (
+	"fmt"
 	"math"
 	"strings"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/backends/sheets/internal/serial"
 )
 
 // Kind is a class of types. The zero Kind is that of a column without a declared type.
@@ -54,4 +56,47 @@ func Parse(text string) (Type, bool) {
 	t, ok := named[name]
 	t.Optional = optional
 	return t, ok
+}
+
+// Accepts reports whether a field of the type can be read from a cell. Text can be read from any value,
+// and from a blank.
+func (t Type) Accepts(cell any) bool {
+	if cell == nil {
+		return t.Optional || t.Kind == String
+	}
+
+	number, isNumber := cell.(float64)
+	switch t.Kind {
+	case Bool:
+		_, ok := cell.(bool)
+		return ok
+	case Time:
+		text, _ := cell.(string)
+		_, isTime := serial.Parse(text)
+		_, inRange := serial.Time(number)
+		return isTime || isNumber && inRange
+	case Integer, Float:
+		return isNumber && number >= t.Min && number <= t.Max && (t.Kind == Float || number == math.Trunc(number))
+	}
+	_, readable := ecma.String(cell)
+	return readable
+}
+
+// Describe says what the type takes, in words for people who do not know Go.
+func (t Type) Describe() string {
+	switch {
+	case t.Kind == Time:
+		return "a date"
+	case t.Kind == Bool:
+		return "TRUE or FALSE"
+	case t.Kind == Float:
+		return "a number"
+	case t.Kind == String:
+		return "text in the expected form"
+	case t.Max < ecma.MaxSafeInteger:
+		return fmt.Sprintf("a whole number from %.0f to %.0f", t.Min, t.Max)
+	case t.Min == 0:
+		return "a whole number, 0 or more"
+	}
+	return "a whole number"
 }

@@ -11,7 +11,6 @@
 package fence
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +45,9 @@ var (
 	// ErrRefused: the service does not accept the batch. It was not applied, and never will be,
 	// because a probe has its number now.
 	ErrRefused = errors.New("fence: the service refused the batch")
+	// ErrBlocked: the service refused every copy of the batch, and the probe too, so it accepts no
+	// commit at all. The batch was not applied, and its number is still free.
+	ErrBlocked = errors.New("fence: the service refuses every commit")
 	// ErrLost: the service replied to each copy of the batch with a failure of its own. It was not
 	// applied, and never will be, as with ErrRefused. But the reason may have passed.
 	ErrLost = errors.New("fence: the batch did not get through")
@@ -97,7 +99,8 @@ const suspicious = 4
 //
 // After a response that does not prove what became of the batch, Commit sends the same bytes again,
 // until it knows or ctx ends: at most one copy is ever applied. The error is or wraps
-// [ErrConflict], [ErrRefused], [ErrLost], [ErrDenied], [ErrUnknown], [ErrDoubled] or [ErrForeign].
+// [ErrConflict], [ErrRefused], [ErrBlocked], [ErrLost], [ErrDenied], [ErrUnknown], [ErrDoubled] or
+// [ErrForeign]. Where a response explains it, it also wraps that [*grid.Failure].
 func (f *Fence) Commit(ctx context.Context, from, next State, requests []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
 	return f.commit(ctx, from, next, append(f.Guard(from, next), requests...), ranges...)
 }
@@ -114,14 +117,7 @@ func (f *Fence) CommitOnce(ctx context.Context, from, next State, requests []*sh
 	case failure.Kind == grid.Denied:
 		return nil, fmt.Errorf("%w: %w", ErrDenied, err)
 	}
-	switch outcome := f.Resolve(ctx, from, next.Token); {
-	case errors.Is(outcome, ErrUnknown):
-		return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
-	case errors.Is(outcome, ErrRefused) && failure.Kind != grid.Refused:
-		return nil, fmt.Errorf("%w: %w", ErrLost, err)
-	default:
-		return nil, outcome
-	}
+	return nil, f.settle(ctx, from, next, failure, 1)
 }
 
 func (f *Fence) commit(ctx context.Context, from, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
@@ -137,16 +133,12 @@ func (f *Fence) commit(ctx context.Context, from, next State, batch []*sheetsv4.
 		case failure.Kind == grid.Denied:
 			return nil, fmt.Errorf("%w: %w", ErrDenied, err)
 		case failure.Kind == grid.Refused:
-			return nil, f.Resolve(ctx, from, next.Token)
+			return nil, f.settle(ctx, from, next, failure, tries)
 		case failure.Kind == grid.Unclear:
 			unclear++
 		}
 		if unclear == suspicious || unclear > 1 && f.visible(ctx, from) {
-			err := f.Resolve(ctx, from, next.Token)
-			if errors.Is(err, ErrRefused) {
-				err = ErrLost
-			}
-			return nil, err
+			return nil, f.settle(ctx, from, next, failure, tries)
 		}
 		if delay, _ := waits.Next(err); schedule.Sleep(ctx, delay) != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
@@ -159,46 +151,6 @@ func (f *Fence) commit(ctx context.Context, from, next State, batch []*sheetsv4.
 func (f *Fence) visible(ctx context.Context, from State) bool {
 	token, err := f.holder(ctx, from)
 	return err == nil && token != ""
-}
-
-// Resolve finds out what became of the commit after from that was made with token: nil if it was
-// applied, [ErrConflict] if another commit has its number, and [ErrRefused] if the probe has. That is
-// an empty commit, which Resolve sends if none is visible: once it is applied, the other never can be.
-//
-// It tries until ctx ends, because that a commit is not visible proves nothing. Then it returns
-// [ErrUnknown], as it does if the account has lost its access.
-func (f *Fence) Resolve(ctx context.Context, from State, token string) error {
-	probe, held := from.Next(), ""
-	if f.Look != nil {
-		now, err := f.Look(ctx)
-		if errors.Is(err, ErrDoubled) {
-			return err
-		}
-		held = now.holder(from.Number + 1)
-	}
-	for waits := grid.Backoff().Start(); held == ""; {
-		var err error
-		if held, err = f.holder(ctx, from); errors.Is(err, ErrForeign) {
-			return err
-		} else if held != "" {
-			break
-		}
-		_, err = f.send(ctx, probe, f.Guard(from, probe))
-		failure, failed := errors.AsType[*grid.Failure](err)
-		if !failed {
-			return cmp.Or(err, ErrRefused)
-		}
-		if delay, _ := waits.Next(err); failure.Kind == grid.Denied || schedule.Sleep(ctx, delay) != nil {
-			return ErrUnknown
-		}
-	}
-	switch held {
-	case token:
-		return nil
-	case probe.Token:
-		return ErrRefused
-	}
-	return ErrConflict
 }
 
 // Full reports whether [Fence.Roll] must come before the next commit.

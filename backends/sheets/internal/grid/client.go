@@ -21,8 +21,10 @@ import (
 type Client struct {
 	service *sheetsv4.Service
 	id      string
+	account string
 
-	reads, writes bucket
+	reads, writes quota
+	prepaid       atomic.Bool               // see Prepay
 	throttled     atomic.Pointer[time.Time] // when the last 429 arrived
 	latency       atomic.Int64              // see Latency
 }
@@ -140,9 +142,9 @@ func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op 
 // ranges as the batch left them. Otherwise the error is a [*Failure].
 //
 // Batch uses the quota but does not wait for it, because a batch must follow its read closely. Wait
-// for [Client.Backlog] before that read.
+// in [Client.Prepay] before that read.
 func (c *Client) Batch(ctx context.Context, requests []*sheetsv4.Request, ranges ...string) (*View, error) {
-	c.writes.charge()
+	c.chargeWrite(ctx)
 	return c.batch(ctx, requests, ranges)
 }
 
@@ -177,7 +179,7 @@ func (c *Client) batch(ctx context.Context, requests []*sheetsv4.Request, ranges
 	got, err := c.service.Spreadsheets.BatchUpdate(c.id, body).Context(ctx).Fields(batchFields).Do()
 	switch {
 	case err != nil:
-		return nil, c.failure(ctx, err)
+		return nil, c.failure(ctx, err, requests...)
 	case got.SpreadsheetId != c.id || len(got.Replies) != len(requests):
 		return nil, &Failure{Kind: Unclear, Status: got.HTTPStatusCode} // Such as the page of a proxy.
 	}

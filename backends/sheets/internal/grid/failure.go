@@ -32,13 +32,19 @@ const (
 	Throttled
 )
 
-// Failure is the error of a request. It holds no text of the service, because that may quote cells.
+// Failure is the error of a request. It holds no values of cells.
 type Failure struct {
 	Kind Kind
 	// Status is the HTTP status, 0 if no complete response arrived.
 	Status int
-	// Cause names a recognised problem and its remedy, or is empty.
+	// Cause names a recognised problem and its remedy, or the service's reason for refusing a batch.
+	// It may be empty.
 	Cause string
+	// Request is the number, from 1, of the request for which a batch was refused, or 0 if the service
+	// named none. If OnSheet is set, that request changes the sheet SheetID.
+	Request int
+	SheetID int64
+	OnSheet bool
 	// Err is the error of the context if that had ended, else nil.
 	Err error
 }
@@ -68,8 +74,8 @@ const (
 	causeQuota       = "the API quota is exhausted; lower the request rate or raise the project's quota"
 )
 
-// failure classifies the error of a request.
-func (c *Client) failure(ctx context.Context, err error) *Failure {
+// failure classifies the error of a read, or of a batch.
+func (c *Client) failure(ctx context.Context, err error, batch ...*sheetsv4.Request) *Failure {
 	if ended := schedule.Sleep(ctx, 0); ended != nil { // With the cause of its end.
 		return &Failure{Kind: Unclear, Err: ended, Cause: c.Throttling()}
 	}
@@ -78,8 +84,14 @@ func (c *Client) failure(ctx context.Context, err error) *Failure {
 		return transportFailure(err)
 	}
 	f := &Failure{Status: response.Code}
-	if f.Kind, f.Cause = classify(response); f.Kind == Throttled {
+	f.Kind, f.Cause = classify(response)
+	switch {
+	case f.Kind == Throttled:
 		c.throttled.Store(new(time.Now()))
+	case f.Cause == causeNotShared:
+		f.Cause = c.notShared()
+	case f.Kind == Refused && len(batch) > 0:
+		f.explain(response.Message, batch)
 	}
 	return f
 }
@@ -99,6 +111,8 @@ func classify(e *googleapi.Error) (Kind, string) {
 		if strings.HasPrefix(e.Message, "This operation is not supported for this document") {
 			return Denied, causeOffice
 		}
+		return Refused, ""
+	case http.StatusRequestEntityTooLarge:
 		return Refused, ""
 	case http.StatusUnauthorized:
 		return Denied, causeCredentials

@@ -1,0 +1,358 @@
+package sheets_test
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/api/option"
+	sheetsv4 "google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/schedule"
+)
+
+var sheetRows = flag.Int("rows", 0, "the number of rows for the tests of large sheets, instead of their small defaults")
+
+// network is a transport on which a call takes 0.5 s plus 0.75 s per MB, as reported for the live service.
+type network struct {
+	next      http.RoundTripper
+	throttled atomic.Int32
+	// refusal, if it returns a text, is the message of a 400 with which a write is answered.
+	refusal func(body []byte) string
+}
+
+func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
+	const perByte = 750 * time.Millisecond / 1e6
+	var body []byte
+	if r.Body != nil {
+		body, _ = io.ReadAll(r.Body)
+		r = r.Clone(r.Context())
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	if err := schedule.Sleep(r.Context(), 500*time.Millisecond+time.Duration(len(body))*perByte); err != nil {
+		return nil, err
+	}
+	if n.refusal != nil && bytes.Contains(body, []byte(`"requests"`)) && n.refusal(body) != "" {
+		text := fmt.Sprintf(`{"error":{"code":400,"message":%q}}`, n.refusal(body))
+		return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(bytes.NewBufferString(text))}, nil
+	}
+
+	response, err := n.next.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode == http.StatusTooManyRequests {
+		n.throttled.Add(1)
+	}
+	return response, schedule.Sleep(r.Context(), time.Duration(response.ContentLength)*perByte)
+}
+
+// live is a world with a quota, whose processes use a network.
+type live struct {
+	world
+	*network
+	service *sheetsv4.Service
+	log     func(format string, args ...any)
+}
+
+func inLive(t *testing.T, test func(l live)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, sheetstest.Options{TB: t, Quota: true})
+		defer w.close()
+		n := &network{next: w.server.Client().Transport}
+		service, err := sheetsv4.NewService(t.Context(), option.WithHTTPClient(&http.Client{Transport: n}))
+		w.must(err)
+		test(live{w, n, service, t.Logf})
+	})
+}
+
+func (l live) open(id string, config sheets.Config) *sheets.Queue {
+	q := sheets.Open(l.service, id, config)
+	*l.opened = append(*l.opened, q)
+	return q
+}
+
+// guide runs the guide's program, and calls handle once the quota that its start has used is back.
+func (l live) guide(handle func(users tables.Table[User])) error {
+	return serve(l.Context(), l.service, l.id, func(users tables.Table[User]) error {
+		time.Sleep(time.Minute)
+		handle(users)
+		return nil
+	})
+}
+
+// steadily starts n calls at intervals. It fails the test if one fails, and returns their durations in
+// ascending order.
+func (l live) steadily(n int, every time.Duration, call func(i int) error) []time.Duration {
+	l.Helper()
+	took := make([]time.Duration, n)
+	var callers sync.WaitGroup
+	for i := range n {
+		callers.Go(func() {
+			start := time.Now()
+			if err := call(i); err != nil {
+				l.Errorf("call %d: %v", i, err)
+			}
+			took[i] = time.Since(start)
+		})
+		time.Sleep(every)
+	}
+	callers.Wait()
+
+	slices.Sort(took)
+	l.log("median %.1f s, longest %.1f s", took[n/2].Seconds(), took[n-1].Seconds())
+	if throttled := l.throttled.Load(); throttled > 0 {
+		l.Errorf("%d requests exceeded the quota", throttled)
+	}
+	return took
+}
+
+func (l live) within(limit time.Duration, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(l.Context(), limit)
+	defer cancel()
+	return call(ctx)
+}
+
+func address(i int) string { return fmt.Sprintf("user%d@example.com", i) }
+
+// fillUsers makes the sheet of the guide's table, as people would have.
+func (w world) fillUsers(rows int) {
+	w.edit(func(e *sheetstest.Editor) {
+		tab := e.AddTab("Users")
+		tab.SetRow(0, 0, "email", "name")
+		for i := range rows {
+			tab.SetRow(1+i, 0, address(i), "Ann")
+		}
+	})
+}
+
+func rename(ctx context.Context, users tables.Table[User], i int) error {
+	user, err := users.Find(ctx, address(i))
+	if err != nil {
+		return err
+	}
+	user.Name = "Bob"
+	return users.Update(ctx, user)
+}
+
+// L147: the guide's program takes one sign-up a second, each within its five seconds, and the visible
+// sheet keeps up.
+func TestL147TheGuideStaysWithinTheQuota(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		rows  int
+		every time.Duration
+	}{
+		{0, time.Second},
+		{600, time.Second},           // The table is synced incrementally.
+		{0, 2700 * time.Millisecond}, // The quota does not slow the process, so it leaves room for others.
+	}
+	for _, tt := range tests {
+		t.Run(fmt.Sprint(tt.rows, " rows every ", tt.every), func(t *testing.T) {
+			t.Parallel()
+			inLive(t, func(l live) {
+				rows, n := tt.rows, int(3*time.Minute/tt.every)
+				l.fillUsers(rows)
+				l.must(l.guide(func(users tables.Table[User]) {
+					l.steadily(n, tt.every, func(i int) error { return signUp(l.Context(), users, address(rows+i), "Ann") })
+					if shown := len(l.server.Rows(l.id, "Users")) - 1 - rows; shown < n*3/4 {
+						l.Errorf("the visible sheet shows %d sign-ups, want all but those of the last 45 seconds", shown)
+					}
+				}))
+			})
+		})
+	}
+}
+
+// A Find and an Update take up to two reads, of which the quota allows fewer than one a second.
+func TestTheGuideFindsAndUpdatesWithinTheQuota(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ every, limit time.Duration }{{time.Second, 10 * time.Second}, {3 * time.Second, 5 * time.Second}} {
+		t.Run(tt.every.String(), func(t *testing.T) {
+			t.Parallel()
+			inLive(t, func(l live) {
+				n := int(3 * time.Minute / tt.every)
+				l.fillUsers(n)
+				l.must(l.guide(func(users tables.Table[User]) {
+					l.steadily(n, tt.every, func(i int) error {
+						return l.within(tt.limit, func(ctx context.Context) error { return rename(ctx, users, i) })
+					})
+				}))
+			})
+		})
+	}
+}
+
+// L147: two spreadsheets of one account get half of its quota each.
+func TestL147QueuesShareAPacer(t *testing.T) {
+	t.Parallel()
+	inLive(t, func(l live) {
+		config := sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}, Sync: sheets.SyncSweeper, Pacer: sheets.NewPacer(60)}
+		var both []tables.Table[User]
+		for _, id := range []string{l.id, l.server.Create("other")} {
+			q := l.open(id, config)
+			l.must(q.Initialize(l.Context()))
+			defer l.background(func(ctx context.Context) { _ = q.Run(ctx, nil) })()
+			both = append(both, tables.Of[User](tables.NewDB(q)))
+		}
+		time.Sleep(time.Minute)
+
+		l.steadily(240, time.Second/2, func(i int) error {
+			return l.within(10*time.Second, func(ctx context.Context) error { return both[i%2].Insert(ctx, &User{Email: address(i)}) })
+		})
+	})
+}
+
+// deletesRowsOf reports whether a call deletes rows of a sheet.
+func (w world) deletesRowsOf(title string) func(sheetstest.Call) bool {
+	for _, tab := range w.server.Tabs(w.id) {
+		if tab.Title == title {
+			deletion := fmt.Appendf(nil, `"sheetId":%d,"startIndex"`, tab.SheetId)
+			return func(c sheetstest.Call) bool {
+				return slices.ContainsFunc(bytes.Split(c.Body, []byte(`"deleteDimension"`))[1:], func(rest []byte) bool {
+					request, _, _ := bytes.Cut(rest, []byte("}"))
+					return bytes.Contains(request, deletion)
+				})
+			}
+		}
+	}
+	w.Fatalf("there is no sheet %s", title)
+	return nil
+}
+
+// L147: a sync that the service fails every time costs no caller its deadline, and catches up under
+// load once the cause is gone.
+func TestL147AFailingSyncStopsNoWriter(t *testing.T) {
+	t.Parallel()
+	inLive(t, func(l live) {
+		l.fillUsers(2)
+		l.must(l.guide(func(users tables.Table[User]) {
+			l.failIf(sheetstest.Internal, l.deletesRowsOf("Users"))
+			user, err := users.Find(l.Context(), address(0))
+			l.must(err)
+			l.must(users.Delete(l.Context(), user))
+
+			l.steadily(120, time.Second, func(i int) error { return signUp(l.Context(), users, address(2+i), "Ann") })
+			l.wantFinding("Users: syncs have failed since", "HTTP status 500")
+
+			l.server.SetFaults(nil)
+			time.Sleep(time.Minute) // The reads of the examination were not paced with the others.
+			l.steadily(90, time.Second, func(i int) error { return signUp(l.Context(), users, address(200+i), "Ann") })
+			if shown := len(l.server.Rows(l.id, "Users")); shown < 180 {
+				l.Errorf("the visible sheet has %d rows, want it to have caught up", shown)
+			}
+		}))
+		l.wantFindings(l.process())
+	})
+}
+
+// The same holds for a cleanup.
+func TestAFailingCleanupStopsNoWriter(t *testing.T) {
+	t.Parallel()
+	inLive(t, func(l live) {
+		l.must(l.guide(func(users tables.Table[User]) { l.must(signUp(l.Context(), users, "old@example.com", "Ann")) }))
+		time.Sleep(8 * 24 * time.Hour)
+
+		var failed atomic.Int32
+		deletes := l.deletesRowsOf(queueTitle)
+		l.failIf(sheetstest.Internal, func(c sheetstest.Call) bool { return deletes(c) && failed.Add(1) > 0 })
+		l.must(serve(l.Context(), l.service, l.id, func(users tables.Table[User]) error {
+			time.Sleep(20 * time.Second)
+			l.steadily(120, time.Second, func(i int) error { return signUp(l.Context(), users, address(i), "Ann") })
+			return nil
+		}))
+		if failed.Load() < 2 {
+			l.Errorf("the cleanup was tried %d times, want several", failed.Load())
+		}
+	})
+}
+
+// When everything is slow, callers and syncs both still get their turns.
+func TestASlowServiceStarvesNeitherCallersNorSyncs(t *testing.T) {
+	t.Parallel()
+	inLive(t, func(l live) {
+		l.must(l.guide(func(users tables.Table[User]) {
+			l.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 4 * time.Second} })
+			l.steadily(100, 3*time.Second, func(i int) error {
+				return l.within(2*time.Minute, func(ctx context.Context) error { return users.Insert(ctx, &User{Email: address(i)}) })
+			})
+			if shown := len(l.server.Rows(l.id, "Users")); shown < 60 {
+				l.Errorf("the visible sheet has %d rows, want all but those of the last two minutes", shown)
+			}
+		}))
+	})
+}
+
+// A sync that imports edits holds the turn for as long as it takes to read both sheets. It then rests,
+// so that most callers never meet it. With -rows this measures the figures in the guide.
+func TestImportingEditsLeavesMostTurnsToCallers(t *testing.T) {
+	t.Parallel()
+	inLive(t, func(l live) {
+		rows := max(*sheetRows, 60)
+		l.fillUsers(rows)
+		table := tables.Schema[User]()
+		table.Edits = sheets.ImportEdits
+		q := l.open(l.id, sheets.Config{Tables: []sheets.Table{table}, Sync: sheets.SyncSweeper})
+		l.must(q.Initialize(l.Context()))
+		if *sheetRows == 0 { // As long as the reads of a large table would take.
+			l.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+				if c.Write && bytes.Contains(c.Body, []byte("syncLog:")) {
+					return sheetstest.Fault{Delay: 6 * time.Second}
+				}
+				return sheetstest.Fault{}
+			})
+		}
+		defer l.background(func(ctx context.Context) { _ = q.Run(ctx, nil) })()
+
+		users := tables.Of[User](tables.NewDB(q))
+		took := l.steadily(60, 3*time.Second, func(i int) error { return rename(l.Context(), users, i) })
+		if median := took[len(took)/2]; median > 3*time.Second {
+			l.Errorf("the median update took %v, want at most 3 s", median)
+		}
+	})
+}
+
+// Enqueueing and processing each take one write for as many transactions as fit a request. This measures
+// the figures in the guide.
+func TestEnqueueOnlyAndProcessOnly(t *testing.T) {
+	t.Parallel()
+	for _, n := range []int{1, max(*sheetRows, 100)} {
+		inLive(t, func(l live) {
+			measure := func(phase string, reads int, run func()) {
+				time.Sleep(time.Minute)
+				l.server.ResetStats()
+				start := time.Now()
+				run()
+
+				gets, writes := l.server.Stats()[sheetstest.OpGet], l.server.Stats()[sheetstest.OpBatchUpdate]
+				t.Logf("%s, %d transactions: %d reads, %d writes, %.1f s", phase, n, gets.Calls, writes.Calls, time.Since(start).Seconds())
+				if gets.Calls > reads || writes.Calls != 1 {
+					t.Errorf("%s: want at most %d reads and one write", phase, reads)
+				}
+			}
+
+			q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})
+			l.must(q.Initialize(l.Context()))
+			l.shown(q, people("warm")...)
+			var txs []sheets.Transaction
+			for i := range n {
+				txs = append(txs, people(fmt.Sprint(i))...)
+			}
+			measure("enqueue only", 1, func() { l.enqueue(q, txs...) })
+			measure("process only", 2, func() { l.processAll(q) })
+		})
+	}
+}

@@ -1,0 +1,184 @@
+package sheets_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+)
+
+// wantFinding checks that a new process has a finding with all of texts.
+func (w world) wantFinding(texts ...string) {
+	w.Helper()
+	findings, err := w.process().Examine(w.Context())
+	w.must(err)
+	matches := func(f sheets.Finding) bool {
+		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(f.String(), text) })
+	}
+	if !slices.ContainsFunc(findings, matches) {
+		w.Errorf("got %q, want a finding with %q", findings, texts)
+	}
+}
+
+// processUntilPoison runs the queue in a new process, which dies before it sends a write with "poison".
+func (w world) processUntilPoison() (died bool) {
+	ctx, kill := withCancel(w)
+	defer kill()
+	w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+		if bytes.Contains(c.Body, []byte("poison")) && !bytes.Contains(c.Body, []byte("retry_limit_exceeded")) {
+			return sheetstest.Fault{Kind: sheetstest.HangUnapplied, Before: kill}
+		}
+		return sheetstest.Fault{}
+	})
+	defer w.server.SetFaults(nil)
+
+	_, _ = w.process().ProcessTaskQueueBulk(ctx, sheets.ProcessOptions{})
+	return ctx.Err() != nil
+}
+
+// L148: a transaction that kills every processor fails, wherever it is in its batch, and no other does.
+func TestL148ATransactionThatKillsItsProcessorFails(t *testing.T) {
+	t.Parallel()
+	for _, at := range []int{0, 1, 6} {
+		subtest(t, fmt.Sprint(at), one, func(w world) {
+			txs := slices.Insert(people("a", "b", "c", "d", "e", "f"), at, insert("bad", "x", "poison"))
+			w.enqueue(w.start(), txs...)
+
+			kills := 0
+			for ; w.processUntilPoison(); kills++ {
+				if kills == 40 {
+					w.Fatal("the queue is still blocked after 40 minutes")
+				}
+				time.Sleep(time.Minute)
+			}
+
+			w.wantColumn(colCode, slices.Insert(make([]string, 6), at, "retry_limit_exceeded")...)
+			w.wantColumn(colStatus, slices.Insert(slices.Repeat([]string{"done"}, 6), at, "failed")...)
+			w.must(w.process().Reset(w.Context(), "bad"))
+			if p := w.processAll(w.process()); p.Done != 1 {
+				w.Errorf("after the reset: got %+v, want it done", p)
+			}
+		})
+	}
+}
+
+// L148: the count costs no write while transactions are on time, and one for a whole backlog.
+func TestOnlyAnOverdueBacklogCostsAWrite(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		for wait, want := range map[time.Duration]int{4 * time.Minute: 3, time.Hour: 4} {
+			w.enqueue(q, people(fmt.Sprint("a", want), fmt.Sprint("b", want), fmt.Sprint("c", want))...)
+			time.Sleep(wait)
+			w.server.ResetStats()
+			_, err := q.ProcessTaskQueue(w.Context(), sheets.ProcessOptions{})
+			w.must(err)
+			if got := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; got != want {
+				w.Errorf("after %v: got %d writes, want %d", wait, got, want)
+			}
+		}
+	})
+}
+
+// L148: neither many quick restarts, nor an outage, nor a full spreadsheet fails a transaction.
+func TestL148DelaysFailNoTransaction(t *testing.T) {
+	t.Parallel()
+	subtest(t, "restarts", one, func(w world) {
+		w.enqueue(w.start(), insert("t", "x", "poison"))
+		quiet()
+		for range 10 {
+			w.processUntilPoison()
+		}
+		w.processAll(w.process())
+		w.wantColumn(colStatus, "done")
+	})
+	subtest(t, "outage", one, func(w world) {
+		w.enqueue(w.start(), people("a")...)
+		w.failIf(sheetstest.Unavailable, func(c sheetstest.Call) bool { return c.Write })
+		for range 6 {
+			quiet()
+			_, _ = w.process().ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
+		}
+		w.server.SetFaults(nil)
+		w.processAll(w.process())
+		w.wantColumn(colStatus, "done")
+	})
+	subtest(t, "full", one, func(w world) {
+		q := w.start()
+		w.enqueue(q, people("first")...)
+		quiet()
+		w.processAll(q) // The meta sheet now has the row for the count.
+
+		var many sheets.Transaction
+		for i := range 50 {
+			many.ID, many.Tasks = "many", append(many.Tasks, people(fmt.Sprint(i))[0].Tasks...)
+		}
+		w.enqueue(q, many)
+		w.grow(int64(10_000_000 - w.status(w.process()).Cells))
+		for range 6 {
+			quiet()
+			_, err := w.process().ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
+			w.wantCode(err, sheets.CodeTooLarge)
+		}
+	})
+}
+
+// L148: whatever blocks the queue is named, and can be removed.
+func TestL148TheHeadIsNamedAndCanBeDiscarded(t *testing.T) {
+	t.Parallel()
+	tests := map[string]func(w world){
+		"no process has finished it": func(w world) { w.processUntilPoison() },
+		"marked it as processing":    func(w world) { w.markProcessing(1) },
+		"incomplete: 1 of 2 rows": func(w world) {
+			w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(1, colSize, 2) })
+		},
+		"attempt 1 failed: the service refused its batch": func(w world) {
+			w.failIf(sheetstest.Internal, func(c sheetstest.Call) bool {
+				return bytes.Contains(c.Body, []byte("poison")) && bytes.Contains(c.Body, []byte(`"done"`))
+			})
+			w.processAll(w.process())
+		},
+	}
+	for cause, block := range tests {
+		subtest(t, cause, one, func(w world) {
+			q := w.start()
+			w.enqueue(q, insert("bad", "x", "poison"), insert("next", "a", "A"))
+			w.wantFindings(q)
+			block(w)
+			quiet()
+
+			w.wantFinding(`transaction "bad" has been open`, "1 behind it", cause, "sheetsq discard")
+			w.must(w.process().Discard(w.Context(), "bad"))
+			w.processAll(q)
+			w.wantRows(usersTitle, "a|A|1")
+			w.wantColumn(colCode, "discarded", "")
+			w.wantFindings(q)
+		})
+	}
+}
+
+// L148: a transaction is either discarded or applied, and one that other software is applying is left alone.
+func TestL148DiscardNeverUndoesAnApply(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q, other := w.start(), w.process()
+		w.enqueue(q, people("a")...)
+		w.beforeWrite(sheetstest.None, func() { w.processAll(other) })
+		w.wantError(q.Discard(w.Context(), "t-a"), sheets.CodeInvalidTask, "it has been applied")
+
+		w.enqueue(q, people("b")...)
+		w.beforeWrite(sheetstest.None, func() { w.must(other.Discard(w.Context(), "t-b")) })
+		w.processAll(q)
+
+		w.enqueue(q, people("c")...)
+		w.markProcessing(3)
+		w.wantError(q.Discard(w.Context(), "t-c"), sheets.CodeInvalidTask, "other software is applying it")
+		w.wantRows(usersTitle, "a|A|1")
+		w.wantColumn(colStatus, "done", "failed", "processing")
+	})
+}
