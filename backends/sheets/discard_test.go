@@ -13,6 +13,9 @@ import (
 func TestDiscardAllTakesFewCalls(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ failed, between, writes int }{{100, 0, 1}, {120, 9, 2}} { // A read names 100 ranges.
+		if tt.between > 0 && testing.Short() {
+			continue
+		}
 		one(t, func(w world) {
 			var txs []sheets.Transaction
 			var ids []string

@@ -160,6 +160,9 @@ func TestL147TheGuideStaysWithinTheQuota(t *testing.T) {
 		{600, time.Second},           // The table is synced incrementally.
 		{0, 2700 * time.Millisecond}, // The quota does not slow the process, so it leaves room for others.
 	}
+	if testing.Short() {
+		tests = tests[:1]
+	}
 	for _, tt := range tests {
 		t.Run(fmt.Sprint(tt.rows, " rows every ", tt.every), func(t *testing.T) {
 			t.Parallel()
@@ -180,6 +183,7 @@ func TestL147TheGuideStaysWithinTheQuota(t *testing.T) {
 // A Find and an Update take up to two reads, of which the quota allows fewer than one a second.
 func TestTheGuideFindsAndUpdatesWithinTheQuota(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	for _, tt := range []struct{ every, limit time.Duration }{{time.Second, 10 * time.Second}, {3 * time.Second, 5 * time.Second}} {
 		t.Run(tt.every.String(), func(t *testing.T) {
 			t.Parallel()
@@ -237,16 +241,23 @@ func (w world) deletesRowsOf(title string) func(sheetstest.Call) bool {
 // load once the cause is gone.
 func TestL147AFailingSyncStopsNoWriter(t *testing.T) {
 	t.Parallel()
+	testFailingSync(t, sheetstest.Internal, "HTTP status 500")
+	if !testing.Short() {
+		testFailingSync(t, sheetstest.Unavailable, "HTTP status 503")
+	}
+}
+
+func testFailingSync(t *testing.T, kind sheetstest.Kind, reason string) {
 	inLive(t, func(l live) {
 		l.fillUsers(2)
 		l.must(l.guide(func(users tables.Table[User]) {
-			l.failIf(sheetstest.Internal, l.deletesRowsOf("Users"))
+			l.failIf(kind, l.deletesRowsOf("Users"))
 			user, err := users.Find(l.Context(), address(0))
 			l.must(err)
 			l.must(users.Delete(l.Context(), user))
 
 			l.steadily(120, time.Second, func(i int) error { return signUp(l.Context(), users, address(2+i), "Ann") })
-			l.wantFinding("Users: syncs have failed since", "HTTP status 500")
+			l.wantFinding("Users: syncs have failed since", reason)
 
 			l.server.SetFaults(nil)
 			time.Sleep(time.Minute) // The reads of the examination were not paced with the others.
@@ -262,6 +273,7 @@ func TestL147AFailingSyncStopsNoWriter(t *testing.T) {
 // The same holds for a cleanup.
 func TestAFailingCleanupStopsNoWriter(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	inLive(t, func(l live) {
 		l.must(l.guide(func(users tables.Table[User]) { l.must(signUp(l.Context(), users, "old@example.com", "Ann")) }))
 		time.Sleep(8 * 24 * time.Hour)
@@ -283,6 +295,7 @@ func TestAFailingCleanupStopsNoWriter(t *testing.T) {
 // When everything is slow, callers and syncs both still get their turns.
 func TestASlowServiceStarvesNeitherCallersNorSyncs(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	inLive(t, func(l live) {
 		l.must(l.guide(func(users tables.Table[User]) {
 			l.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 4 * time.Second} })
@@ -300,6 +313,7 @@ func TestASlowServiceStarvesNeitherCallersNorSyncs(t *testing.T) {
 // so that most callers never meet it. With -rows this measures the figures in the guide.
 func TestImportingEditsLeavesMostTurnsToCallers(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	inLive(t, func(l live) {
 		rows := max(*sheetRows, 60)
 		l.fillUsers(rows)

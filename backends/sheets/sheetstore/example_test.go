@@ -65,7 +65,7 @@ func ExampleLogView() {
 		fmt.Println(row...)
 	}
 	// Output:
-	// key account euros _origin
+	// key account euros _origin _service
 	// acme/p1 acme 12.5
 	// acme/p2 acme 40
 }

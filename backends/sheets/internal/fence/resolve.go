@@ -29,7 +29,7 @@ func (f *Fence) Resolve(ctx context.Context, from State, token string) error {
 func (f *Fence) settle(ctx context.Context, from, next State, last *grid.Failure, copies int) error {
 	outcome := resolution{
 		Fence: f, from: from, token: next.Token,
-		probeFirst: last.Request > 1 || copies == 1 && last.Status == http.StatusInternalServerError,
+		probeFirst: last.Request > 1 || copies == 1 && last.Status >= http.StatusInternalServerError,
 		refused:    last.Kind == grid.Refused && copies == 1,
 	}.run(ctx)
 
