@@ -164,44 +164,45 @@ func TestExamineNamesValuesOfAnotherType(t *testing.T) {
 	})
 }
 
-// Twice the rows cost twice the bytes, also if two processes start at once. With -rows this measures the
-// figures in the guide.
+// Twice the rows cost twice the bytes, and a second process that starts at once does not make each read
+// everything again. With -rows this measures the figures in the guide.
 func TestAdoptionIsLinear(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
-	for _, processes := range []int{1, 2} {
-		cost := func(rows int) (bytes int64) {
-			inLive(t, func(l live) {
-				l.fillUsers(rows)
-				start := time.Now()
-				var all sync.WaitGroup
-				for range processes {
-					q := l.open(l.id, sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}})
-					all.Go(func() {
-						if err := q.Initialize(l.Context()); err != nil {
-							t.Error(err)
-						}
-					})
-				}
-				all.Wait()
+	rows := max(*sheetRows, 4000)
+	small, large := adoptionBytes(t, 1, rows/2), adoptionBytes(t, 1, rows)
+	if large > small*21/10 {
+		t.Errorf("got %d bytes, and %d for half of the rows", large, small)
+	}
+	if both := adoptionBytes(t, 2, rows); both > 3*large {
+		t.Errorf("got %d bytes for two processes, and %d for one", both, large)
+	}
+}
 
-				for _, stat := range l.server.Stats() {
-					bytes += stat.Sent + stat.Received
-				}
-				t.Logf("%d processes, %d rows: %.1f MB in %.0f s", processes, rows, float64(bytes)/1e6, time.Since(start).Seconds())
-				if got := len(l.server.Rows(l.id, usersTitle)) - 1; got != rows {
-					t.Errorf("got %d rows, want %d", got, rows)
+func adoptionBytes(t *testing.T, processes, rows int) (total int64) {
+	inLive(t, func(l live) {
+		l.fillUsers(rows)
+		start := time.Now()
+		var all sync.WaitGroup
+		for range processes {
+			q := l.open(l.id, sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}})
+			all.Go(func() {
+				if err := q.Initialize(l.Context()); err != nil {
+					t.Error(err)
 				}
 			})
-			return bytes
 		}
+		all.Wait()
 
-		rows := max(*sheetRows, 4000)
-		small, large := cost(rows/2), cost(rows)
-		if limit := small * int64(17+4*processes) / 10; large > limit { // Lost races vary.
-			t.Errorf("%d processes: got %d bytes and %d for half of the rows, want at most %d", processes, large, small, limit)
+		for _, stat := range l.server.Stats() {
+			total += stat.Sent + stat.Received
 		}
-	}
+		t.Logf("%d processes, %d rows: %.1f MB in %.0f s", processes, rows, float64(total)/1e6, time.Since(start).Seconds())
+		if got := len(l.server.Rows(l.id, usersTitle)) - 1; got != rows {
+			t.Errorf("got %d rows, want %d", got, rows)
+		}
+	})
+	return total
 }
 
 func TestALargeSheetThatImportsEditsIsReported(t *testing.T) {

@@ -136,11 +136,19 @@ func (q *Queue) pauseLane() {
 // project applies the queue. It reads the newest state itself, in turns of its own.
 func (c *caller) project(ctx context.Context, _ string, _ *state) (projected.Projection[string], error) {
 	c.leave()
+	defer c.endApply()
 	p := c.newPass(ProcessOptions{}, unbounded)
 	if err := p.pass(ctx, new(bool)); err != nil {
 		return nil, err
 	}
 	return p.progress.Waiting, nil
+}
+
+// endApply makes the next turn wait for the quota, also if there was nothing to apply.
+func (q *Queue) endApply() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.applyNext = false
 }
 
 // fillVerdicts gives every projected outcome its verdict, because the projection lists only the

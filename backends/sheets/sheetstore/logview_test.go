@@ -178,7 +178,7 @@ func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
 	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text"}})
 }
 
-// Deleting a key in one service leaves the rows that another has for the same key.
+// L107: deleting a key in one service leaves the rows that another has for the same key.
 func TestServicesShareALogTable(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
 	inBubble(t, func(t *testing.T, b book) {
@@ -202,7 +202,7 @@ func TestServicesShareALogTable(t *testing.T) {
 		for _, text := range []string{"secret 1", "secret 2", "secret 3"} {
 			note(orders, text)
 		}
-		assert.Must(t, errors.Join(orders.Delete(t.Context(), "ann"), orders.Close(t.Context()), reviews.Close(t.Context())))
+		assert.Must(t, errors.Join(orders.Delete(t.Context(), "ann"), orders.WaitIdle(t.Context()), orders.Close(t.Context()), reviews.Close(t.Context())))
 
 		cells := fmt.Sprint(b.Rows(b.id, b.title("_typed_sheets_data_Notes")))
 		if strings.Contains(cells, "secret") || !strings.Contains(cells, "praise") || !strings.Contains(cells, "unattributed") {

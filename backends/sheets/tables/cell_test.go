@@ -222,7 +222,12 @@ func TestDateCells(t *testing.T) {
 		w.must(err)
 		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[event]()}})
 		*w.opened = append(*w.opened, queue)
+		if err := queue.Initialize(w.Context()); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
+			w.Errorf("adopting a number that is no date: got %v, want schema drift", err)
+		}
+		w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab("Events").Set(2, 1, 45351) }))
 		w.must(queue.Initialize(w.Context()))
+		w.edit("Events", func(tab *sheetstest.TabEditor) { tab.Set(2, 1, 1.7e9) })
 		events := tables.Of[event](tables.NewDB(queue))
 		if _, err := events.Find(w.Context(), "unix"); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
 			w.Errorf("a number that is no date: got %v, want schema drift", err)
