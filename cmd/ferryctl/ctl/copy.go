@@ -66,7 +66,7 @@ func copyStore(ctx context.Context, from *session) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, to.Close()) }()
+	defer func() { err = to.Hide(errors.Join(err, to.Close())) }()
 	if from.IsSet("remake") && from.Location == to.Location {
 		return errors.New("FROM and TO are the same store: -remake would reset the checkpoints of the source")
 	}

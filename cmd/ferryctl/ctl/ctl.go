@@ -65,6 +65,7 @@ func usagef(format string, args ...any) error {
 
 const about = `A STORE is the path of an SQLite file, or
   postgres://USER:PASSWORD@HOST/DATABASE?schema=NAME   the schema is goferry unless you name one
+  'host=HOST user=USER dbname=DATABASE schema=NAME'    PostgreSQL too, as is every other form that pgx accepts
   mongodb://USER:PASSWORD@HOST/DB?collection=NAME      the collection is goferry unless you name one; also mongodb+srv://
   etcd://USER:PASSWORD@HOST:PORT,HOST:PORT/PREFIX      the prefix is goferry/ unless you name one; etcds:// for TLS
   env:NAME                                             the store that this environment variable names
@@ -84,11 +85,20 @@ func app(views []View) *cli.Command {
 	}
 	root.Action = func(_ context.Context, cmd *cli.Command) error {
 		if cmd.Args().Present() {
-			return usagef("there is no command %q", cmd.Args().First())
+			return unknownCommand(cmd.Args().First())
 		}
 		return cli.ShowAppHelp(cmd)
 	}
 	return root
+}
+
+// unknownCommand does not quote an address that was given in the place of the command.
+func unknownCommand(name string) error {
+	if strings.ContainsAny(name, "=:") {
+		return usagef("the command must come before the store")
+	}
+
+	return usagef("there is no command %q", name)
 }
 
 // session is a command that runs on a store.
@@ -116,7 +126,7 @@ func on(do func(context.Context, *session) error) cli.ActionFunc {
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, opened.Close()) }()
+		defer func() { err = opened.Hide(errors.Join(err, opened.Close())) }()
 		return do(ctx, &session{cmd, opened, args[1:]})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/url"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -67,6 +68,14 @@ func TestScripts(t *testing.T) {
 			script.Run(t, test.dir, addresses(test.from, test.to))
 		})
 	}
+	t.Run("forms of addresses", func(t *testing.T) {
+		t.Parallel()
+		script.Run(t, "testdata/addresses", func(env *testscript.Env) error {
+			env.Setenv("SOCKETS", filepath.Dir(server.Socket()))
+			env.Setenv("ESCAPED", url.PathEscape(filepath.Dir(server.Socket())))
+			return nil
+		})
+	})
 }
 
 func addresses(from, to func() string) func(*testscript.Env) error {

@@ -1,0 +1,56 @@
+package stores
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// These tests only look at addresses. Those that connect are in internal/servers.
+
+func TestSchemeOf(t *testing.T) { // Not parallel: it changes the directory.
+	t.Chdir(t.TempDir())
+
+	for _, name := range []string{"year=2026.db", "user=app password=x"} {
+		if err := os.WriteFile(name, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	tests := map[string]string{
+		"shop.db":                   "sqlite",
+		"year=2026.db":              "sqlite",
+		"./user=app":                "sqlite",
+		"sqlite:user=app":           "sqlite",
+		"user=app password=x":       "postgres",
+		" dbname = shop":            "postgres",
+		"service=shop":              "postgres",
+		"sslmode=require":           "postgres",
+		"app.tenant=1 dbname=shop":  "postgres",
+		"user=app password=a://b":   "postgres",
+		"postgresql:///shop?user=a": "postgresql",
+	}
+	for address, want := range tests {
+		if got := schemeOf(address); got != want {
+			t.Errorf("%q: got %s, want %s", address, got, want)
+		}
+	}
+}
+
+func TestHideAfterOpen(t *testing.T) {
+	t.Parallel()
+
+	store := &Store{secrets: secretsIn("postgres://app:x@/caf%C3%A9")}
+	tests := map[error]string{
+		&backends.Error{Class: backends.ErrRefused, Err: errors.New("user=app database=café: apply")}: "user=*** database=***: apply",
+		errors.New(`it has no kind "app"`): `it has no kind "app"`,
+	}
+	for err, want := range tests {
+		if got := fmt.Sprint(store.Hide(err)); got[len(got)-len(want):] != want {
+			t.Errorf("got %q, want it to end with %q", got, want)
+		}
+	}
+}
