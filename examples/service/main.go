@@ -42,7 +42,7 @@ import (
 
 var (
 	listen  = flag.String("listen", cmp.Or(os.Getenv("LISTEN"), ":8080"), "`address` to listen on (LISTEN)")
-	address = flag.String("store", cmp.Or(os.Getenv("STORE"), "sqlite:accounts.db"), "`where` the accounts are: sqlite:FILE, or the URL of a PostgreSQL database (STORE)")
+	address = flag.String("store", "", "`where` the accounts are: sqlite:FILE or a PostgreSQL connection string (STORE, or else sqlite:accounts.db)")
 	grace   = flag.Duration("grace", 20*time.Second, "how long requests under way may take when the service stops")
 )
 
@@ -57,7 +57,7 @@ func main() {
 }
 
 func run(ctx context.Context) (err error) {
-	store, err := open(ctx, *address)
+	store, err := open(ctx, cmp.Or(*address, os.Getenv("STORE"), "sqlite:accounts.db")) // -h would print a flag's default.
 	if err != nil {
 		return err
 	}

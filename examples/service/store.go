@@ -57,10 +57,10 @@ func open(ctx context.Context, address string) (Store, error) {
 
 func openPostgres(ctx context.Context, url string) (*postgres.DB, error) {
 	pool, err := pgxpool.New(ctx, url) // It ends with the process.
-	if err == nil {
-		err = postgres.Migrate(ctx, pool, postgres.Config{})
+	if err != nil {                    // It could quote a password.
+		return nil, errors.New("-store must be sqlite:FILE or a valid PostgreSQL connection string")
 	}
-	if err != nil {
+	if err := postgres.Migrate(ctx, pool, postgres.Config{}); err != nil {
 		return nil, err
 	}
 	return postgres.Open(ctx, pool, postgres.Config{})

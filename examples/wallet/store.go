@@ -30,8 +30,8 @@ func openDatabase(ctx context.Context, address string) (database, error) {
 		return sqlite.Open(ctx, path, sqlite.Config{})
 	case "postgres", "postgresql":
 		pool, err := pgxpool.New(ctx, address) // It lasts as long as the process.
-		if err != nil {
-			return nil, err
+		if err != nil {                        // It could quote a password.
+			return nil, errors.New("-store must be a valid postgres://HOST/DATABASE")
 		}
 		if err := postgres.Migrate(ctx, pool, postgres.Config{}); err != nil {
 			return nil, err
