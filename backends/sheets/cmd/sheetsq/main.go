@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -150,7 +151,9 @@ func connectByFlags(ctx context.Context, cmd *cli.Command) (*sheetsv4.Service, e
 // readKey reads a key file, which Windows tools may have saved with a byte order mark or as UTF-16.
 func readKey(path string) (option.CredentialsType, []byte, error) {
 	text, _, err := readText(path, "")
-	if err != nil {
+	if open, ok := errors.AsType[*os.PathError](err); ok && (strings.Contains(path, "{") || len(path) > 255) { // It is the key itself.
+		return "", nil, fmt.Errorf("-credentials takes the name of a key file, not its contents: %w", open.Err)
+	} else if err != nil {
 		return "", nil, fmt.Errorf("-credentials: %w", err)
 	}
 	var key struct{ Type option.CredentialsType }
