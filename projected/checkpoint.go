@@ -75,6 +75,7 @@ func (p *position) attempt(ctx context.Context, deliver func() (cause, err error
 		return cause, err
 	}
 	p.stall(ctx, cmp.Or(causeText(failed), "an error without a message"))
+	sweepingOf(ctx).blocked.note(p.Mark)
 	if err == nil && p.Shown > from && expired(ctx) { // A view that is merely slow does not back off.
 		cause = fmt.Errorf("%w: %w", ErrBehind, cause)
 	}

@@ -12,6 +12,7 @@ type sweeping struct {
 	wiring  *wiring         // in a listing
 	pace    *pace.Pace      // in a visit
 	park    Park            // in a visit
+	blocked *blockers       // in a visit
 	hurried context.Context // in the projection of a visit; ends when a call waits for the key
 }
 

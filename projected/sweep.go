@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/pipeline/pace"
@@ -83,8 +84,9 @@ type entry struct {
 	backoff *schedule.Run // nil before the first failure
 	listed  int           // the number of the last listing that yielded it
 
-	phase      int       // spreads the polls of the keys over the rounds
-	retryAfter time.Time // Its error has asked for no call before then, so it is not polled either.
+	phase      int             // spreads the polls of the keys over the rounds
+	retryAfter time.Time       // Its error has asked for no call before then, so it is not polled either.
+	blocked    []backends.Mark // where its views were stalled when a visit last failed
 
 	share    int        // its index, while the entry is active
 	slot     *fair.Slot // nil unless it is running
@@ -352,7 +354,7 @@ func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
 	var left Projection[ID]
 	var asked time.Duration
 	var raced, more bool
-	visit := sweeping{pace: r.pace, park: r.Park}
+	visit := sweeping{pace: r.pace, park: r.Park, blocked: new(blockers)}
 	if share == wokenShare {
 		visit.pace = nil
 		// Visits that only wait for their checkpoints make room, so more of those share a transaction.
@@ -365,7 +367,7 @@ func (r *sweep[K, ID]) visitOne(key K, share int, slot *fair.Slot) {
 	}
 	err := ErrGoexit
 	// Deferred, so that a visit needs no second goroutine to survive runtime.Goexit, here or in OnVisit.
-	defer func() { r.visited(key, err == nil && len(left) == 0, raced, more, asked) }()
+	defer func() { r.visited(key, err == nil && len(left) == 0, raced, more, asked, visit.blocked.all()) }()
 	defer func() {
 		if cutShort := err != nil && r.ctx.Err() != nil; r.OnVisit != nil && !cutShort {
 			r.tellHere(func() { r.OnVisit(key, left, err) })
@@ -428,11 +430,14 @@ func (r *sweep[K, ID]) tellHere(hook func()) {
 
 // visited ends the visit of key and starts the next one. If the visit lost a race to another write,
 // key does not back off: that says nothing about it.
-func (r *sweep[K, ID]) visited(key K, done, raced, more bool, asked time.Duration) {
+func (r *sweep[K, ID]) visited(key K, done, raced, more bool, asked time.Duration, blocked []backends.Mark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.keys[key]
 	e.retryAfter, e.more = time.Now().Add(asked), more && r.Isolate
+	if len(blocked) > 0 {
+		e.blocked = blocked
+	}
 	if (done || e.more) && e.failures > 0 {
 		e.failures, e.jitter, e.backoff, r.failedRetries = 0, 0, nil, 0
 	}

@@ -93,7 +93,7 @@ type Sweeper[K, ID comparable] struct {
 	list  func(context.Context) iter.Seq2[K, error]
 	lag   func(context.Context) (backends.Lag, error) // nil if the store keeps no refusals
 
-	retryRequested func(ctx context.Context, key K, views []string) (bool, error)
+	retryRequested func(ctx context.Context, key K, views []string, blocked []backends.Mark) (bool, error)
 
 	current *atomic.Pointer[sweep[K, ID]] // nil in it while Run is not running
 }
