@@ -1,0 +1,13 @@
+package mongodb
+
+import "github.com/goferry/goferry/internal/stable/hint"
+
+var _ hint.Seeker = engine{}
+
+func (e engine) SeekLogs(prefix, after string) string {
+	if after == "" {
+		return e.partition(prefix).root().ID // Escaping goes byte by byte, so it keeps prefixes.
+	}
+
+	return e.partition(after).head().ID
+}
