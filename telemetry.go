@@ -20,6 +20,10 @@ type Pipeline struct {
 	Trace func(Tracer)
 	// Stats returns the state of the lanes.
 	Stats func() ferry.Stats[string]
+	// Commands returns how many requests of Submit, SubmitRequest and SubmitAll have had each answer since Open.
+	// A duplicate is a request whose ID was already stored, whatever its result. Messages, routed commands
+	// and requests that fail, as with [ErrMismatch] or a timeout, are not counted.
+	Commands func() (accepted, rejected, duplicate uint64)
 	// Lags queries the backlog of each view, by name.
 	Lags map[string]func(context.Context) (backends.Lag, error)
 	// Sharing returns how well keys share transactions. It covers all services on the database, and is nil
@@ -52,6 +56,7 @@ func untypedInstrument(instrument func(Pipeline) (func() error, error)) func(ser
 	}
 	return func(p service.Pipeline) (func() error, error) {
 		trace := func(t Tracer) { p.Trace(service.Tracer{Metadata: t.Metadata, Deliver: t.Deliver}) }
-		return instrument(Pipeline{Name: p.Name, Observe: p.Observe, Trace: trace, Stats: p.Stats, Lags: p.Lags, Sharing: p.Sharing, Sweepers: p.Sweepers})
+		return instrument(Pipeline{Name: p.Name, Observe: p.Observe, Trace: trace, Stats: p.Stats, Commands: p.Commands,
+			Lags: p.Lags, Sharing: p.Sharing, Sweepers: p.Sweepers})
 	}
 }

@@ -20,6 +20,7 @@ type Pipeline struct {
 	Observe  func(ferry.Observer)
 	Trace    func(Tracer)
 	Stats    func() ferry.Stats[string]
+	Commands func() (accepted, rejected, duplicate uint64)
 	Lags     map[string]func(context.Context) (backends.Lag, error)
 	Sharing  func() durable.Sharing
 	Sweepers map[string]*projected.Sweeper[string, string]
@@ -68,6 +69,7 @@ func (s *Service) pipeline(opened *atomic.Bool) Pipeline {
 			}
 			return s.lanes.Stats()
 		},
+		Commands: s.answers.totals,
 		Lags:     map[string]func(context.Context) (backends.Lag, error){},
 		Sweepers: map[string]*projected.Sweeper[string, string]{},
 	}

@@ -54,6 +54,7 @@ type Service struct {
 	unusable  atomic.Pointer[string] // a key that has failed with ErrVersion, if any
 	followers *relay.Followers
 	commits   atomic.Uint64
+	answers   answers
 	retention *retention.Worker // nil without a policy
 
 	closing      atomic.Bool

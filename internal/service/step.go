@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -32,7 +31,7 @@ type request struct {
 
 	// staged is set once an attempt has made an entry of a caller's command. That attempt's write
 	// may still arrive after decide has failed in a later one.
-	staged *atomic.Bool
+	staged *staging
 	// admitted is set once a caller's command has waited for room for its messages.
 	admitted bool
 }
@@ -122,6 +121,7 @@ func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 			return cur, reply{row, errNoRoom}, false
 		}
 		r.staged.Store(true)
+		r.staged.note(row)
 	}
 	cur.State.Deleted = cur.State.Deleted && len(events) == 0
 	cur.Log, cur.floor = cur.Append(row.ID, row.Entry, cur.State), row.Entry.Time

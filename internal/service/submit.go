@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
@@ -56,7 +55,7 @@ func (s *Service) SubmitRequest(ctx context.Context, r Request) (Result, error) 
 func (s *Service) newRequest(ctx context.Context, r Request) (request, error) {
 	encoded, err := s.model.Commands.Encode(r.Command)
 	metadata, metadataErr := s.model.tracer.metadata(ctx, r.Metadata)
-	input := request{Message: envelope.Message{To: r.Key, Command: encoded, Metadata: metadata}, id: r.ID, staged: new(atomic.Bool)}
+	input := request{Message: envelope.Message{To: r.Key, Command: encoded, Metadata: metadata}, id: r.ID, staged: new(staging)}
 	if r.ExpectedOffset != nil {
 		if input.offset = new(*r.ExpectedOffset); *input.offset < 0 {
 			err = fmt.Errorf("%w: the expected offset is negative", ErrInvalid)
@@ -90,10 +89,12 @@ func (s *Service) answer(r request, out outcome) (Result, error) {
 	case out.Result.err != nil:
 		return Result{}, &ferry.Error{Key: key, Sent: true, Unknown: staged.Load(), Err: out.Result.err}
 	case row.Trimmed:
+		s.answers.count(r, row)
 		return Result{}, fmt.Errorf("%w: the ID was used at offset %d, and its result is no longer stored", ErrTrimmed, row.Pos)
 	case !s.model.Commands.same(row.Entry.Command, encoded):
 		return Result{}, &ferry.Error{Key: key, Sent: true, Err: ErrMismatch}
 	}
+	s.answers.count(r, out.Result.row)
 	return Result{out.Result.row, out.Status, out.Err}, nil
 }
 

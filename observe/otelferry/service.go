@@ -18,6 +18,7 @@ import (
 //
 //	wallet.Instrument = otelferry.Instrument(otelferry.Config{})
 //
+// It also counts the answers to commands, as goferry.commands.
 // It adds the attribute goferry.name, and goferry.view to the metrics of views and sweepers.
 func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error) {
 	return func(p goferry.Pipeline) (func() error, error) {
@@ -29,6 +30,9 @@ func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error
 		}
 		var all registrations
 		err = errors.Join(err, all.add(Gauges(cfg, p.Stats)))
+		if p.Commands != nil {
+			err = errors.Join(err, all.add(commands(cfg, p.Commands)))
+		}
 		if p.Sharing != nil {
 			err = errors.Join(err, all.add(Sharing(cfg, p.Sharing)))
 		}
