@@ -11,7 +11,8 @@
 //   - Set up: [Define], [Open], [Service.Close].
 //   - Write: [Service.Submit], [Service.SubmitRequest], [Service.SubmitAll], a [Message] from one key to
 //     another, and a [Route] between services or with a timer.
-//   - Read: [Service.State], [Service.History], [Service.HistoryBefore], [Service.Follow].
+//   - Read: [Service.State], [Service.Lookup], [Service.History], [Service.HistoryBefore], [Service.Follow],
+//     [Service.ListKeys].
 //   - React: [TxView], [AwaitedView], [Subscription], [BatchSubscription].
 //   - Remove: [Retention], [Service.Trim], [Service.Delete].
 //   - Operate: [Service.Live], [Service.Health], [Service.Lag], [Service.RejectMessages].

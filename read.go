@@ -27,6 +27,9 @@ type Entry[E any] struct {
 	From string `json:",omitempty"`
 	// Events is empty if the command was rejected.
 	Events []E
+	// EventNames has the name of each event in [Definition].Events, so that readers of the entry's JSON can
+	// tell the variants apart. It is nil unless E is an interface and there are events.
+	EventNames []string `json:",omitempty"`
 	// Rejection is empty if the command was accepted.
 	Rejection Rejection `json:",omitempty"`
 	// Deleted marks the tombstone of [Service.Delete]. A view should remove its rows of Key.
@@ -57,7 +60,7 @@ func entryOf[E any](m *service.Model, key string, row envelope.Row) (Entry[E], e
 	}
 	return Entry[E]{
 		Key: key, ID: row.ID, Offset: row.Pos, Time: time.UnixMicro(row.Entry.Time).UTC(),
-		From: row.Entry.From, Events: events, Rejection: Rejection(row.Entry.Rejection),
+		From: row.Entry.From, Events: events, EventNames: m.EventNames(row.Entry), Rejection: Rejection(row.Entry.Rejection),
 		Deleted: envelope.IsTombstone(row.ID),
 		Command: m.Commands.DecodeOrRaw(row.Entry.Command), Detail: row.Entry.Detail, Metadata: service.DecodeMetadata(row.Entry.Metadata),
 	}, nil
@@ -86,6 +89,23 @@ func (s *Service[S, C, E]) State(ctx context.Context, key string) (state S, next
 	untyped, next, err := s.core.State(ctx, key)
 	state, _ = untyped.(S) // It is nil with an error.
 	return state, next, err
+}
+
+// Lookup returns the entry that the request with this key and ID has produced, and submits nothing. Like
+// [Service.State], it sees every command that any process has acknowledged. A rejection is not an error
+// here, but part of the entry.
+//
+// found is false if the key has no such ID: no request with it has been committed yet, or the ID has
+// expired or was purged. If the ID is known but its entry was removed, the error is [ErrTrimmed].
+func (s *Service[S, C, E]) Lookup(ctx context.Context, key, id string) (entry Entry[E], found bool, err error) {
+	row, found, err := s.core.Lookup(ctx, key, id)
+	if err != nil || !found {
+		return Entry[E]{}, false, err
+	}
+
+	entry, err = entryOf[E](s.model, key, row)
+
+	return entry, err == nil, err
 }
 
 // History returns up to limit entries of key, oldest first, starting at the offset from or at the
@@ -139,4 +159,13 @@ func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) i
 // reads each key's stored state. It stops after an error.
 func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return s.core.Keys(ctx)
+}
+
+// ListKeys returns up to limit of the [Service.Keys] that start with prefix. Pass "" as after for the first
+// page, and then the last key, which need not exist any more. Only the last page is shorter than limit.
+//
+// The order is fixed for each database: that of the bytes, except on MongoDB. A page reads the states of
+// its own keys and of the deleted keys among them, and no others.
+func (s *Service[S, C, E]) ListKeys(ctx context.Context, prefix, after string, limit int) ([]string, error) {
+	return s.core.ListKeys(ctx, prefix, after, limit)
 }

@@ -28,6 +28,8 @@ type core interface {
 	SubmitAll(ctx context.Context, requests []service.Request) ([]service.Result, []error)
 
 	State(ctx context.Context, key string) (state any, next int64, err error)
+	Lookup(ctx context.Context, key, id string) (envelope.Row, bool, error)
+	ListKeys(ctx context.Context, prefix, after string, limit int) ([]string, error)
 	History(ctx context.Context, key string, from int64, limit int) ([]envelope.Row, error)
 	HistoryBefore(ctx context.Context, key string, before int64, limit int) ([]envelope.Row, error)
 	Follow(ctx context.Context, key string, from int64, yield func(envelope.Row) bool) error

@@ -37,6 +37,14 @@ func routes(wallets *Wallets) http.Handler {
 		entries, err := wallets.HistoryBefore(r.Context(), r.PathValue("name"), before, 100)
 		respond(w, entries, err)
 	})
+	mux.HandleFunc("GET /wallets/{name}/requests/{id}", func(w http.ResponseWriter, r *http.Request) {
+		entry, found, err := wallets.Lookup(r.Context(), r.PathValue("name"), r.PathValue("id"))
+		if err == nil && !found {
+			http.NotFound(w, r)
+			return
+		}
+		respond(w, entry, err)
+	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { respond(w, "ok", wallets.Live()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		respond(w, "ok", wallets.Health(r.Context(), math.MaxInt64)) // Lag is for alerts: fewer instances would not reduce it.

@@ -53,6 +53,8 @@ func TestRoutes(t *testing.T) {
 		{"GET", "bob/history", "", "", 200, `"From":"alice"`},
 		{"GET", "alice/history?before=2", "", "", 200, `[{"Key":"alice","ID":"2"`},
 		{"GET", "alice/history?before=x", "", "", 400, "offset"},
+		{"GET", "alice/requests/1", "", "", 200, `"Rejection":"insufficient funds"`},
+		{"GET", "alice/requests/9", "", "", 404, "not found"},
 		{"GET", "carol/history", "", "", 200, "[]"},
 	}
 	for _, tt := range tests {

@@ -27,6 +27,38 @@ func EventsOf[E any](m *Model, key string, row envelope.Row) ([]E, error) {
 	return events, nil
 }
 
+// EventNames returns the stored name of each event of entry, or nil if events have no variants.
+func (m *Model) EventNames(entry *envelope.Entry) []string {
+	if len(m.EventVariants) == 0 || len(entry.Events) == 0 {
+		return nil
+	}
+
+	names := make([]string, len(entry.Events))
+	for i, event := range entry.Events {
+		names[i] = event.Type
+	}
+
+	return names
+}
+
+// Lookup decodes no state, so it also works for a key that this build could not decide a command for.
+func (s *Service) Lookup(ctx context.Context, key, id string) (row envelope.Row, found bool, err error) {
+	if err := checkKey("ID", id); err != nil {
+		return row, false, err
+	}
+
+	log, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (envelope.Log, error) {
+		return s.Store.ReadFor(ctx, key, []string{id})
+	})
+	if err != nil {
+		return row, false, err
+	}
+
+	row, found = log.Find(id)
+
+	return row, found, nil
+}
+
 func (s *Service) State(ctx context.Context, key string) (state any, next int64, err error) {
 	loaded, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (stream, error) {
 		return s.load(s.Store, ctx, key, nil)

@@ -77,7 +77,7 @@ func app(views []View) *cli.Command {
 		Name:        "ferryctl",
 		Usage:       "inspect, repair and copy goferry stores",
 		Description: about,
-		Commands:    slices.Concat(statusCommands(), keysCommands(), retryCommands(), eraseCommands(), inspectCommands(), auditCommands(views), copyCommands()),
+		Commands:    slices.Concat(statusCommands(), keysCommands(), listCommands(), retryCommands(), eraseCommands(), inspectCommands(), auditCommands(views), copyCommands()),
 	}
 	for _, cmd := range append(root.Commands, root) {
 		cmd.OnUsageError = func(_ context.Context, _ *cli.Command, err error, _ bool) error { return usagef("%v", err) }

@@ -1,0 +1,161 @@
+package servicetest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/goferry/goferry"
+)
+
+func init() {
+	cases["lookup"] = lookup
+	cases["key pages"] = keyPages
+	cases["key pages of many keys"] = manyKeyPages
+}
+
+func positiveSums() goferry.Definition[int, int, int] {
+	decide := func(_, n int) ([]int, error) {
+		if n < 0 {
+			return nil, errNegative
+		}
+
+		return []int{n}, nil
+	}
+
+	return goferry.Define("sums", decide, func(sum, n int) int { return sum + n })
+}
+
+// lookup checks L140.
+func lookup(s scene) {
+	ctx := s.Context()
+	sums, other := open(s, positiveSums()), open(s, positiveSums())
+
+	check := func(key, id string, want goferry.Entry[int], wantErr error) {
+		s.Helper()
+
+		got, found, err := other.Lookup(ctx, key, id)
+		s.wantErr(err, wantErr)
+		equal(s, got, want)
+		equal(s, found, want.ID != "")
+	}
+
+	var none goferry.Entry[int]
+	check("k", "accepted", none, nil)
+
+	accepted, err := sums.Submit(ctx, "k", "accepted", 5)
+	s.wantErr(err, nil)
+	rejected, err := sums.Submit(ctx, "k", "rejected", -1)
+	s.wantErr(err, errNegative)
+
+	mismatch, err := sums.Submit(ctx, "k", "accepted", 6)
+	s.wantErr(err, goferry.ErrMismatch)
+	equal(s, mismatch, goferry.Result[int]{})
+
+	check("k", "accepted", accepted.Entry, nil)
+	check("k", "rejected", rejected.Entry, nil)
+	check("k", "unknown", none, nil)
+	check("other", "accepted", none, nil)
+	check("k", "", none, goferry.ErrInvalid)
+	check("k", "\x00", none, goferry.ErrInvalid)
+	check("", "accepted", none, goferry.ErrInvalid)
+
+	_, next, err := sums.State(ctx, "k")
+	s.wantErr(err, nil)
+	equal(s, next, 2)
+
+	s.settle(sums)
+	_, err = sums.Trim(ctx, "k", 1)
+	s.wantErr(err, nil)
+	check("k", "accepted", none, goferry.ErrTrimmed)
+	check("k", "rejected", rejected.Entry, nil)
+	check("k", "unknown", none, nil)
+
+	s.wantErr(sums.Delete(ctx, "k"), nil)
+	check("k", "rejected", none, goferry.ErrTrimmed)
+}
+
+// keyPages checks L141, with characters that are special in a pattern or that some store escapes.
+func keyPages(s scene) {
+	ctx := s.Context()
+	sums := open(s, positiveSums())
+
+	live := []string{"a", "a b", "a!", "a%", "a%2F", "a+b", "a-b", "a/", "a/b", "a/log/head", "a_", "ab", "a\x01", "aé", "a\U0010FFFF", "A", "b", "é", "%"}
+	deleted := []string{"a.", "a0", "a1", "a2", "c"}
+	create(s, sums, slices.Concat(live, deleted))
+
+	for _, key := range deleted {
+		s.wantErr(sums.Delete(ctx, key), nil)
+	}
+
+	for _, prefix := range slices.Concat(live, []string{"", "a%2", "c", "z"}) {
+		want := slices.DeleteFunc(slices.Clone(live), func(key string) bool { return !strings.HasPrefix(key, prefix) })
+
+		for _, limit := range []int{1, 3, 100} {
+			equal(s, slices.Sorted(slices.Values(allPages(s, sums, prefix, limit))), slices.Sorted(slices.Values(want)))
+		}
+	}
+
+	// The last key of a page may be gone by the next.
+	order := allPages(s, sums, "", 100)
+	s.wantErr(sums.Delete(ctx, order[3]), nil)
+	rest, err := sums.ListKeys(ctx, "", order[3], 100)
+	s.wantErr(err, nil)
+	equal(s, rest, order[4:])
+
+	for _, bad := range []struct {
+		prefix, after string
+		limit         int
+	}{{"", "", 0}, {"\x00", "", 1}, {"\xc3", "", 1}, {"", "\xff", 1}, {"a", "b", 1}} {
+		_, err := sums.ListKeys(ctx, bad.prefix, bad.after, bad.limit)
+		s.wantErr(err, goferry.ErrInvalid)
+	}
+}
+
+// manyKeyPages has more keys with one prefix than an engine lists at once.
+func manyKeyPages(s scene) {
+	sums := open(s, positiveSums())
+
+	keys := make([]string, 1100)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("m%04d", i)
+	}
+
+	create(s, sums, append([]string{"a", "z"}, keys...))
+	equal(s, allPages(s, sums, "m", 1050), keys)
+}
+
+func create(s scene, sums *goferry.Service[int, int, int], keys []string) {
+	s.Helper()
+
+	requests := make([]goferry.Request[int], len(keys))
+	for i, key := range keys {
+		requests[i] = goferry.Request[int]{Key: key, ID: "1", Command: 1}
+	}
+
+	_, errs := sums.SubmitAll(s.Context(), requests)
+	for _, err := range errs {
+		s.wantErr(err, nil)
+	}
+
+	s.settle(sums)
+}
+
+func allPages(s scene, sums *goferry.Service[int, int, int], prefix string, limit int) (keys []string) {
+	s.Helper()
+
+	for after := ""; ; after = keys[len(keys)-1] {
+		page, err := sums.ListKeys(s.Context(), prefix, after, limit)
+		s.wantErr(err, nil)
+
+		repeats := len(page) > 0 && slices.Contains(keys, page[0])
+		if len(page) > limit || repeats {
+			s.Fatalf("got the page %q after %q, with the limit %d", page, keys, limit)
+		}
+
+		keys = append(keys, page...)
+		if len(page) < limit {
+			return keys
+		}
+	}
+}

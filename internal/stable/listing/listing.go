@@ -1,0 +1,202 @@
+// Package listing lists the keys of a service. It serves both goferry.Service and ferryctl, and decodes
+// no user type.
+package listing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/schedule"
+)
+
+// readsAtOnce is how many keys are read concurrently, so that the store can group the reads.
+const readsAtOnce = 128
+
+// Service is the data of a service.
+type Service struct {
+	Engine durable.LogEngine
+	// Store reads the logs of Engine.
+	Store envelope.Store
+	Retry schedule.Schedule
+}
+
+// Of returns the service that is stored in engine.
+func Of(engine durable.LogEngine, retry schedule.Schedule) Service {
+	return Service{engine, durable.NewLogWith(engine, envelope.Codecs()), retry}
+}
+
+// All yields the keys that are not deleted, in no particular order. It stops after an error.
+func (s Service) All(ctx context.Context) iter.Seq2[string, error] {
+	return s.live(ctx, s.from(ctx, ""), func() int { return readsAtOnce })
+}
+
+// Page returns up to limit keys that are not deleted, have prefix, and follow after unless that is empty.
+// It fails with [backends.ErrInvalid] if an argument is malformed.
+func (s Service) Page(ctx context.Context, prefix, after string, limit int) ([]string, error) {
+	if err := check(prefix, after, limit); err != nil {
+		return nil, err
+	}
+
+	page := []string{}
+	missing := func() int { return min(limit-len(page), readsAtOnce) }
+
+	for key, err := range s.live(ctx, s.matching(ctx, prefix, after), missing) {
+		if err != nil {
+			return nil, err
+		}
+
+		page = append(page, key)
+		if len(page) == limit {
+			break
+		}
+	}
+
+	return page, nil
+}
+
+func check(prefix, after string, limit int) error {
+	switch {
+	case limit < 1:
+		return fmt.Errorf("%w: the limit %d is not positive", backends.ErrInvalid, limit)
+	case !utf8.ValidString(prefix) || !utf8.ValidString(after) || strings.Contains(prefix+after, "\x00"):
+		return fmt.Errorf("%w: the prefix or the last key contains NUL or invalid UTF-8", backends.ErrInvalid)
+	case after != "" && !strings.HasPrefix(after, prefix):
+		return fmt.Errorf("%w: the last key does not have the prefix", backends.ErrInvalid)
+	}
+
+	return nil
+}
+
+// matching yields the keys of all logs that have prefix and follow after.
+func (s Service) matching(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+	seeker, ok := durable.As[hint.Seeker](s.Engine)
+	if !ok {
+		return s.sorted(ctx, prefix, after)
+	}
+
+	return func(yield func(string, error) bool) {
+		for key, err := range s.from(ctx, seeker.SeekLogs(prefix, after)) {
+			beyond := err == nil && !strings.HasPrefix(key, prefix)
+			if beyond || !yield(key, err) {
+				return
+			}
+		}
+	}
+}
+
+// sorted is matching for an engine whose order is unknown. It has to list every key.
+func (s Service) sorted(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		var keys []string
+
+		for key, err := range s.from(ctx, "") {
+			if err != nil {
+				yield("", err)
+				return
+			}
+
+			if strings.HasPrefix(key, prefix) && key > after {
+				keys = append(keys, key)
+			}
+		}
+
+		slices.Sort(keys)
+
+		for _, key := range slices.Compact(keys) {
+			if !yield(key, nil) {
+				return
+			}
+		}
+	}
+}
+
+// from yields the keys of all logs from a cursor of the engine on.
+func (s Service) from(ctx context.Context, cursor string) iter.Seq2[string, error] {
+	return durable.NewLogWith(resumed{s.Engine, cursor}, envelope.Codecs()).Keys(ctx)
+}
+
+// resumed is an engine whose listing of logs begins at a cursor.
+type resumed struct {
+	durable.LogEngine
+	cursor string
+}
+
+func (r resumed) ListLogs(ctx context.Context, from string) (keys []string, next string, err error) {
+	if from == "" {
+		from = r.cursor
+	}
+
+	return r.LogEngine.ListLogs(ctx, from)
+}
+
+// live omits the deleted keys. size says how many keys it may read ahead.
+func (s Service) live(ctx context.Context, keys iter.Seq2[string, error], size func() int) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		var unread []string
+
+		for key, err := range keys {
+			if err != nil {
+				yield("", err)
+				return
+			}
+
+			unread = append(unread, key)
+			if len(unread) < size() {
+				continue
+			}
+
+			if !s.yieldLive(ctx, unread, yield) {
+				return
+			}
+
+			unread = unread[:0]
+		}
+
+		s.yieldLive(ctx, unread, yield)
+	}
+}
+
+func (s Service) yieldLive(ctx context.Context, keys []string, yield func(string, error) bool) bool {
+	deleted, errs := make([]bool, len(keys)), make([]error, len(keys))
+
+	var reads sync.WaitGroup
+	for i, key := range keys {
+		reads.Go(func() { deleted[i], errs[i] = s.isDeleted(ctx, key) })
+	}
+	reads.Wait()
+
+	for i, key := range keys {
+		if errs[i] != nil {
+			yield("", errs[i])
+			return false
+		}
+
+		if !deleted[i] && !yield(key, nil) {
+			return false
+		}
+	}
+
+	return true
+}
+
+func (s Service) isDeleted(ctx context.Context, key string) (bool, error) {
+	// A view that lists keys may hold a connection, so it must keep its lane's slot during backoff.
+	log, err := schedule.RetryFailures[*backends.Error](schedule.Holding(ctx), s.Retry, func(ctx context.Context) (envelope.Log, error) {
+		return s.Store.Read(ctx, key)
+	})
+	if errors.Is(err, backends.ErrUndecodable) { // Such a key exists.
+		return false, nil
+	}
+
+	return log.State.Deleted, err
+}
