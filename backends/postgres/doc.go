@@ -118,7 +118,7 @@
 // # Schema
 //
 // Records use the tables record and view_row; logs use log, entry, log_view, mark and left_out.
-// Keys are text in byte order. Bodies are bytea: read them with convert_from(body, 'UTF8')::jsonb.
+// Keys are text in byte order. Bodies are bytea; the file events.sql has a view of the events of services.
 // [GooseFiles], [GolangMigrateFiles] and [Migrations] provide the files for your own migration tool.
 //
 // # Test coverage
