@@ -172,6 +172,8 @@ func (s *shape) checkFields(at place, path string, names map[string]string) erro
 		case f.Anonymous && name == "" && embeddedStruct(f) != nil:
 			embedded = append(embedded, f)
 			continue
+		case !f.IsExported() && strings.HasPrefix(f.Type.PkgPath(), "google.golang.org/protobuf/"):
+			return fmt.Errorf("%s is a protobuf message: wrap it in a type whose MarshalJSON and UnmarshalJSON call protojson", path)
 		case !f.IsExported():
 			return fmt.Errorf("%s is unexported, and encoding/json would leave it out", field)
 		case name == "":
