@@ -1,0 +1,171 @@
+// Package recipes has the code of docs/recipes.md. Copy what you need.
+package recipes
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"net/url"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/goferry/goferry"
+)
+
+// Paid is an event whose field was called Amount when it was first stored.
+type Paid struct {
+	Cents int64 `json:"Amount"`
+}
+
+// RepairedPaid reads events that were stored with either name.
+type RepairedPaid struct {
+	Cents int64 `json:"Amount"`
+}
+
+// UnmarshalJSON accepts both names.
+func (p *RepairedPaid) UnmarshalJSON(data []byte) error {
+	var stored struct{ Amount, Cents int64 }
+	err := json.Unmarshal(data, &stored)
+	p.Cents = stored.Amount + stored.Cents // An event has only one of them.
+
+	return err
+}
+
+// Proto stores a protobuf message as JSON.
+type Proto[M proto.Message] struct{ Message M }
+
+// MarshalJSON uses protojson.
+func (p Proto[M]) MarshalJSON() ([]byte, error) { return protojson.Marshal(p.Message) }
+
+// UnmarshalJSON uses protojson.
+func (p *Proto[M]) UnmarshalJSON(data []byte) error {
+	p.Message = p.Message.ProtoReflect().New().Interface().(M)
+	return protojson.Unmarshal(data, p.Message)
+}
+
+// Totals is a read model in any database with a driver for database/sql.
+type Totals struct{ DB *sql.DB }
+
+// Write is the function of an AwaitedView.
+func (t Totals) Write(ctx context.Context, entries []goferry.Entry[Paid]) error {
+	tx, err := t.DB.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+
+	for _, entry := range entries {
+		if err := apply(ctx, tx, entry); err != nil {
+			return err
+		}
+	}
+
+	return tx.Commit()
+}
+
+func apply(ctx context.Context, tx *sql.Tx, entry goferry.Entry[Paid]) error {
+	marked, err := tx.ExecContext(ctx, "INSERT INTO applied (uid) VALUES ($1) ON CONFLICT DO NOTHING", entry.UID())
+	if err != nil {
+		return err
+	}
+
+	if rows, err := marked.RowsAffected(); err != nil || rows == 0 {
+		return err // Without an error, the entry is a duplicate.
+	}
+
+	for _, paid := range entry.Events {
+		_, err := tx.ExecContext(ctx, `INSERT INTO total (account, cents) VALUES ($1, $2)
+			ON CONFLICT (account) DO UPDATE SET cents = total.cents + excluded.cents`, entry.Key, paid.Cents)
+		if err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// StateAt returns the state of key before its first entry that is later than at.
+func StateAt[S, C, E any](ctx context.Context, s *goferry.Service[S, C, E], evolve func(S, E) S, key string, at time.Time) (S, error) {
+	var state, zero S
+
+	for next := int64(0); ; {
+		page, err := s.History(ctx, key, next, 1000)
+		if err != nil || len(page) == 0 {
+			return state, err
+		}
+
+		for _, entry := range page {
+			later := entry.Time.After(at)
+
+			switch {
+			case entry.Deleted && !later:
+				state = zero
+			case entry.Offset != next:
+				return zero, goferry.ErrTrimmed
+			case later:
+				return state, nil
+			}
+
+			for _, event := range entry.Events {
+				state = evolve(state, event)
+			}
+
+			next = entry.Offset + 1
+		}
+	}
+}
+
+// TenantKey returns the key of a tenant's object. TenantKey(tenant, "") is the prefix of all its keys.
+func TenantKey(tenant, name string) string {
+	return url.PathEscape(tenant) + "/" + name
+}
+
+// ErrName rejects text that a read model could not store.
+const ErrName = goferry.Rejection("the name contains a NUL")
+
+func decideName(_ string, name string) ([]string, error) {
+	if strings.Contains(name, "\x00") {
+		return nil, ErrName
+	}
+
+	return []string{name}, nil
+}
+
+// storable returns text that PostgreSQL accepts.
+func storable(text string) string {
+	return strings.ReplaceAll(text, "\x00", "\uFFFD")
+}
+
+// Buy is a command with a price that the handler has looked up.
+type Buy struct {
+	Seat  string
+	Cents int64
+}
+
+// Sales sells seats.
+type Sales = goferry.Service[int, Buy, Buy]
+
+func buy(ctx context.Context, sales *Sales, show, id, seat string, price int64) (goferry.Entry[Buy], error) {
+	result, err := sales.Submit(ctx, show, id, Buy{Seat: seat, Cents: price})
+	if !errors.Is(err, goferry.ErrMismatch) {
+		return result.Entry, err
+	}
+
+	entry, _, err := sales.Lookup(ctx, show, id)
+	first, isBuy := entry.Command.(Buy)
+
+	switch {
+	case err != nil:
+		return goferry.Entry[Buy]{}, err
+	case !isBuy || first.Seat != seat: // The ID belongs to another request.
+		return goferry.Entry[Buy]{}, goferry.ErrMismatch
+	case entry.Rejection != "":
+		return entry, entry.Rejection
+	}
+
+	return entry, nil
+}
