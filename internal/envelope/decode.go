@@ -23,11 +23,35 @@ var strictHeads = codec.JSONVariant(Head{})
 
 // decodeHead rejects unknown fields, because the next commit would erase them.
 func decodeHead(stored []byte) (Head, error) {
+	if head, ok := plainHead(stored); ok {
+		return head, nil
+	}
 	shallow, values := liftIfDeep(stored, `"state":`)
 	head, err := strictHeads.Decode(shallow)
 	values.restore(&head.State)
 	values.restore(&head.Previous.State)
 	return head, err
+}
+
+// plainHead decodes a head that has only a version and a state, as nearly all have. It scans the state
+// once, where encoding/json would do so twice.
+func plainHead(stored []byte) (_ Head, ok bool) {
+	rest, hasVersion := bytes.CutPrefix(stored, []byte(`{"version":`))
+	digits, rest, hasState := bytes.Cut(rest, []byte(`,"state":`))
+	state, closed := bytes.CutSuffix(rest, []byte("}"))
+
+	if !hasVersion || !hasState || !closed {
+		return Head{}, false
+	}
+
+	version, err := strconv.Atoi(string(digits))
+	canonical := err == nil && strconv.Itoa(version) == string(digits) && len(bytes.TrimSpace(state)) == len(state)
+
+	if !canonical || !json.Valid(state) { // Further fields make it invalid.
+		return Head{}, false
+	}
+
+	return Head{Version: version, State: JSON(state)}, true
 }
 
 // decodeEntry ignores unknown fields: entries are never rewritten, so nothing is lost.
