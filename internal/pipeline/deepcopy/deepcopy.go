@@ -108,11 +108,26 @@ func (c *copier) detachReference(v reflect.Value) {
 	default:
 		fresh = c.remember(ref, reflect.MakeMapWithSize(ref.typ, v.Len()))
 		c.shared = c.shared || !IsFlat(ref.typ.Key())
-		for key, element := range v.Seq2() {
-			fresh.SetMapIndex(key, c.copyOf(element))
-		}
+		c.copyEntries(fresh, v)
 	}
 	v.Set(fresh)
+}
+
+// copyEntries reuses one key and one element, which saves three allocations for each entry.
+func (c *copier) copyEntries(to, from reflect.Value) {
+	key, element := reflect.New(to.Type().Key()).Elem(), reflect.New(to.Type().Elem()).Elem()
+	flat := IsFlat(element.Type())
+
+	for entries := from.MapRange(); entries.Next(); {
+		key.SetIterKey(entries)
+		element.SetIterValue(entries)
+
+		if !flat {
+			c.detach(element)
+		}
+
+		to.SetMapIndex(key, element)
+	}
 }
 
 func (c *copier) remember(ref reference, fresh reflect.Value) reflect.Value {
