@@ -3,6 +3,7 @@
 package goferry_test
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 
@@ -18,7 +19,21 @@ func TestAllocationsOfACommand(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if got > 46 {
-		t.Errorf("allocations, including those of the store: got %v, want at most 46", got)
+	if got > 47 {
+		t.Errorf("allocations, including those of the store: got %v, want at most 47", got)
+	}
+}
+
+// Decoding this state would take an allocation for each of its 500 strings.
+func TestALargeStateIsNotDecodedForEachCommand(t *testing.T) {
+	evolve := func([]string, int) []string { return slices.Repeat([]string{"somebody"}, 500) }
+	s, n := open(t, goferry.Memory(), goferry.Define("names", echo[[]string, int], evolve)), 0
+
+	got := testing.AllocsPerRun(200, func() {
+		n++
+		submit(t, s, "k", n, 0, nil)
+	})
+	if got > 150 {
+		t.Errorf("allocations: got %v, want at most 150", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 	"github.com/goferry/goferry/internal/service/heads"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
@@ -44,14 +45,14 @@ func (s *Service) guess(_ envelope.Store, key string, requests []request) (guess
 		return guessed, false
 	}
 	var err error
-	guessed.state, err = s.model.DecodeState(guessed.State.State)
+	guessed.state, err = s.takeState(key, guessed.State.State)
 	guessed.unread, guessed.floor = true, floor
 	return guessed, err == nil
 }
 
 // remember keeps a committed head for guess. One with a previous state must be read, to learn when that
 // can be erased, and so must one with a TxView that is behind, to learn when it can join commits again.
-func (s *Service) remember(key string, read, stored envelope.Log) {
+func (s *Service) remember(key string, read, stored envelope.Log, decoded heads.State) {
 	behind := func(view View) bool {
 		mark, _ := stored.Mark(view.Name)
 		return view.Kind == Transactional && mark.Shown < stored.Len
@@ -61,8 +62,33 @@ func (s *Service) remember(key string, read, stored envelope.Log) {
 	case stored.State.Previous.State != "" || stored.State.Deleted || slices.ContainsFunc(s.model.Views, behind):
 		s.heads.Forget(key)
 	default:
-		s.heads.Put(key, read.Fence, stored)
+		s.heads.Put(key, read.Fence, stored, decoded)
 	}
+}
+
+// takeState returns the state for a commit to key. It decodes stored unless the last commit has kept a copy.
+func (s *Service) takeState(key string, stored envelope.JSON) (any, error) {
+	if state, ok := s.heads.TakeState(key, stored); ok {
+		return state, nil
+	}
+
+	return s.model.DecodeState(stored)
+}
+
+// keepState returns a copy of the state that next has just encoded, or nothing. evolve may still refer to
+// the original, so the copy is made before the commit, and shares no memory with it: see docs/adr/0112.
+func (s *Service) keepState(key string, next stream) heads.State {
+	preserved := next.encoded == "" // Otherwise only decoding gives the right value.
+	if !preserved || !s.heads.WantsState(key, next.State.State) {
+		return heads.State{}
+	}
+
+	copied, bytes, ok := deepcopy.Isolate(next.state)
+	if !ok {
+		return heads.State{}
+	}
+
+	return heads.State{Value: copied, Bytes: bytes}
 }
 
 // withHints returns the context for the commit of next.

@@ -23,7 +23,12 @@ func (s *Service) load(store envelope.Store, ctx context.Context, key string, id
 	case loaded.State.State == "":
 		err = envelope.ErrForeign
 	case loaded.State.Version == s.model.Version:
-		if loaded.state, err = s.model.DecodeState(loaded.State.State); err != nil {
+		if len(ids) > 0 {
+			loaded.state, err = s.takeState(key, loaded.State.State)
+		} else { // A reader leaves the cached state to the next commit.
+			loaded.state, err = s.model.DecodeState(loaded.State.State)
+		}
+		if err != nil {
 			loaded.state, err = s.salvage(ctx, key, loaded.Log, err)
 		}
 	default:
@@ -124,6 +129,7 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 		}
 		return next, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: err}
 	}
+	kept := s.keepState(key, next)
 	ctx = s.withHints(ctx, key, next)
 	stored, err := s.awaited.Commit(store, ctx, key, read.Log, next.Log)
 	if errors.Is(err, backends.ErrTooLarge) && next.State.Previous.State != "" { // It must not take the room of the state.
@@ -136,7 +142,7 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 	if read.State.Version != s.model.Version {
 		s.rebuilds.forget(key)
 	}
-	s.remember(key, read.Log, next.Log)
+	s.remember(key, read.Log, next.Log, kept)
 	s.committed(key, read.Len, next.Log)
 	return next, nil
 }

@@ -74,7 +74,7 @@ type reply struct {
 	err error
 }
 
-// stream is the record of the fold. Every attempt decodes its own state, so evolve may modify it.
+// stream is the record of the fold. Every attempt has its own state, so evolve may modify it.
 type stream struct {
 	envelope.Log
 	state   any

@@ -23,6 +23,7 @@ type Cache struct {
 	mu         sync.Mutex
 	young, old map[string]*head // guarded by mu
 	bytes      int              // guarded by mu; of young
+	stateBytes int              // guarded by mu; of the decoded states in young
 }
 
 type head struct {
@@ -31,6 +32,7 @@ type head struct {
 	fence         backends.Fence
 	marks         []backends.Mark
 	usable        bool
+	decoded       State // until it is taken
 }
 
 func (h *head) size(key string) int {
@@ -53,9 +55,9 @@ func (c *Cache) Take(key string, ids []string) (log envelope.Log, ok bool) {
 }
 
 // Put remembers the result of a commit that replaced the fence read. If another process has written
-// the key since the last Put, it will probably do so again, and Take returns nothing.
-func (c *Cache) Put(key string, read backends.Fence, stored envelope.Log) {
-	h := &head{stored.State, stored.First, stored.Len, stored.Fence, stored.Marks, true}
+// the key since the last Put, it will probably do so again, and Take returns nothing. decoded may be zero.
+func (c *Cache) Put(key string, read backends.Fence, stored envelope.Log, decoded State) {
+	h := &head{stored.State, stored.First, stored.Len, stored.Fence, stored.Marks, true, State{}}
 	if h.size(key) > maxHead {
 		c.Forget(key)
 		return
@@ -67,7 +69,11 @@ func (c *Cache) Put(key string, read backends.Fence, stored envelope.Log) {
 		c.remove(key)
 	}
 	if c.young == nil || c.bytes+h.size(key) > maxBytes {
-		c.old, c.young, c.bytes = c.young, map[string]*head{}, 0
+		c.old, c.young, c.bytes, c.stateBytes = c.young, map[string]*head{}, 0, 0
+	}
+	if c.stateBytes+decoded.Bytes <= maxStateBytes {
+		h.decoded = decoded
+		c.stateBytes += decoded.Bytes
 	}
 	c.young[key] = h
 	c.bytes += h.size(key)
@@ -93,6 +99,7 @@ func (c *Cache) find(key string) *head {
 func (c *Cache) remove(key string) {
 	if h := c.young[key]; h != nil {
 		c.bytes -= h.size(key)
+		c.stateBytes -= h.decoded.Bytes
 		delete(c.young, key)
 	} else {
 		delete(c.old, key)

@@ -25,7 +25,7 @@ func TestOnlyTheSoleWriterGuesses(t *testing.T) {
 		read, stored backends.Fence
 		want         bool
 	}{{0, 1, true}, {1, 2, true}, {5, 6, false}, {8, 9, false}, {9, 10, true}} {
-		c.Put("k", commit.read, logAt(commit.stored, 1))
+		c.Put("k", commit.read, logAt(commit.stored, 1), State{})
 		assert.Equal(t, c.has("k"), commit.want)
 		assert.Equal(t, c.has("k"), false)
 	}
@@ -33,12 +33,12 @@ func TestOnlyTheSoleWriterGuesses(t *testing.T) {
 
 func TestBounds(t *testing.T) {
 	var c Cache
-	c.Put("large", 0, logAt(1, 1))
-	c.Put("large", 1, logAt(2, maxHead))
+	c.Put("large", 0, logAt(1, 1), State{})
+	c.Put("large", 1, logAt(2, maxHead), State{})
 	assert.Equal(t, c.has("large"), false)
 	const keys, bytes = 1000, 50_000
 	for i := range keys {
-		c.Put(fmt.Sprint(i), 0, logAt(1, bytes))
+		c.Put(fmt.Sprint(i), 0, logAt(1, bytes), State{})
 	}
 	if kept := (len(c.young) + len(c.old)) * bytes; kept > 2*maxBytes || kept < maxBytes*9/10 || !c.has(fmt.Sprint(keys-1)) {
 		t.Errorf("the cache has %d bytes, or lacks the latest head", kept)
