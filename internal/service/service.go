@@ -58,6 +58,7 @@ type Service struct {
 	leftovers atomic.Pointer[leftovers] // nil until the first search has succeeded
 	followers *relay.Followers
 	commits   atomic.Uint64
+	answers   answers
 	retention *retention.Worker // nil without a policy
 
 	closing      atomic.Bool

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -32,7 +31,7 @@ type request struct {
 
 	// staged is set once an attempt has made an entry of a caller's command. That attempt's write
 	// may still arrive after decide has failed in a later one.
-	staged *atomic.Bool
+	staged *staging
 	// admitted is set once a caller's command has waited for room for its messages.
 	admitted bool
 }
@@ -75,7 +74,7 @@ type reply struct {
 	err error
 }
 
-// stream is the record of the fold. Every attempt decodes its own state, so evolve may modify it.
+// stream is the record of the fold. Every attempt has its own state, so evolve may modify it.
 type stream struct {
 	envelope.Log
 	state   any
@@ -123,6 +122,7 @@ func (s *Service) step(cur stream, r request) (stream, reply, bool) {
 			return cur, reply{row, errNoRoom}, false
 		}
 		r.staged.Store(true)
+		r.staged.note(row)
 	}
 	cur.unused = cur.unused && leavesUnused(row)
 	cur.State.Deleted = cur.State.Deleted && len(events) == 0
