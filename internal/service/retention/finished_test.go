@@ -1,0 +1,124 @@
+package retention_test
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+)
+
+func TestAKeyIsRemovedWhenItsLastIDHasExpired(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		name string
+		ages ages
+		want string
+	}{
+		{"one entry", ages{keepIDs + tick}, ""},
+		{"several entries", ages{ancient, ancient, keepIDs + tick}, ""},
+		{"one entry that is too young", ages{keepIDs}, "0"},
+		{"a last entry that is too young", ages{ancient, keepIDs}, "1"},
+		{"a last entry that has not expired", ages{ancient, 0}, "1"},
+		{"a young entry before the last", ages{ancient, 0, ancient}, "1 2"},
+		{"a young ID before the last", ages{expired, ancient}, "(0) 1"},
+	}
+	for _, test := range tests {
+		runWithEachListing(t, test.name, func(db *database, p *process) {
+			db.fill("k", test.ages...)
+			p.removing().pass()
+			assert.Equal(db, db.ids("k"), test.want)
+			assert.Equal(db, p.health(), "")
+		})
+	}
+}
+
+func TestNoKeyIsRemovedWhileIDsAreKept(t *testing.T) {
+	t.Parallel()
+	runWithEachListing(t, "without IDs", func(db *database, p *process) {
+		db.fill("k", ancient)
+		p.IDs = 0
+		p.removing().pass()
+		assert.Equal(db, db.ids("k"), "0")
+	})
+	runWithEachListing(t, "an unknown kind of ID", func(db *database, p *process) {
+		db.add("k", "goferry:later:1", ancient)
+		p.removing().pass()
+		assert.Equal(db, db.ids("k"), "goferry:later:1")
+	})
+}
+
+func TestAKeyThatAnIDHasKeptIsExaminedAgain(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", expired, ancient)
+		p := db.process().removing()
+		p.pass()
+		p.passAfter(interval)
+		assert.Equal(db, db.ids("k"), "(0) 1")
+
+		p.passAfter(keepIDs)
+		assert.Equal(db, db.ids("k"), "")
+	})
+}
+
+func TestAStateIsExaminedOncePerVersion(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("open", keepIDs)
+		p := db.process().removing()
+		p.Version = 1
+
+		p.pass()
+		assert.Equal(db, p.keysOf("read"), "")
+		p.passAfter(interval)
+		assert.Equal(db, p.opsOn("open"), "read, entries, entries, ids, remove")
+		p.passAfter(interval)
+		assert.Equal(db, p.keysOf("read"), "")
+
+		p.Version = 2
+		p.passAfter(interval)
+		assert.Equal(db, p.keysOf("remove"), "open")
+		p.passAfter(interval)
+		assert.Equal(db, p.keysOf("read"), "")
+	})
+}
+
+func TestOldKeysAreExaminedWhenRemovalIsTurnedOn(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", ancient)
+		p := db.process()
+		p.pass()
+		assert.Equal(db, db.ids("k"), "0")
+
+		p.removing().passAfter(interval)
+		assert.Equal(db, db.ids("k"), "")
+	})
+}
+
+// A pass that two builds have shared counts only for what both would have removed.
+func TestAPassThatChangesItsPolicyMissesNothing(t *testing.T) {
+	t.Parallel()
+	builds := map[string]func(p *process){
+		"longer ages":     func(p *process) { p.Entries, p.IDs = 2*ancient, 2*ancient },
+		"another version": func(p *process) { p.Version = 7 },
+		"no removal":      func(p *process) { p.Remove = nil },
+	}
+	for name, change := range builds {
+		runCase(t, name, func(db *database) {
+			db.fill("open", ancient)
+			db.fill("z", 3*ancient, 0)
+			first := db.process().removing()
+			change(first)
+			first.pageSize = 1
+			first.on("read", "z", call.hang)
+			first.start()()
+
+			second := db.process().removing()
+			second.pass()
+			assert.Equal(db, second.keysOf("read"), "z")
+
+			second.passAfter(interval)
+			assert.Equal(db, second.keysOf("remove"), "open")
+		})
+	}
+}
