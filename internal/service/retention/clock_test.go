@@ -1,6 +1,7 @@
 package retention_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -95,5 +96,23 @@ func TestAPassFromTheFutureIsReportedAndStopsNothing(t *testing.T) {
 
 		time.Sleep(time.Second)
 		assert.Equal(db, p.health(), "")
+	})
+}
+
+// stopped is a clock that always shows the same time.
+type stopped time.Time
+
+func (s stopped) Now(context.Context) (time.Time, error) { return time.Time(s), nil }
+
+func TestNoPassBeginsAtATimeThatCannotBeStored(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fillKeys(1)
+		p := db.process()
+		p.Clock = stopped(time.Now().AddDate(10_000, 0, 0))
+
+		p.pass()
+		assert.Equal(db, db.ids("k000"), "0 1")
+		wantText(db, p.health(), "year outside of range")
 	})
 }

@@ -82,10 +82,15 @@ func TestEntriesThatHadExpiredWhenTheyWereStoredAreFound(t *testing.T) {
 		db.fill("copied", ancient, ancient)
 		db.fill("copied and trimmed", ancient, ancient)
 		db.trim(shop, "copied and trimmed", 1)
+		for _, id := range []string{"goferry:later:1", "mine", "last"} {
+			db.add("behind a kept ID", id, ancient)
+		}
+		db.trim(shop, "behind a kept ID", 2)
 
 		p.passAfter(interval)
 		assert.Equal(db, db.ids("copied"), "1")
 		assert.Equal(db, db.ids("copied and trimmed"), "1")
+		assert.Equal(db, db.ids("behind a kept ID"), "(goferry:later:1) last")
 	})
 }
 

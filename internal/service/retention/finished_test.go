@@ -2,6 +2,7 @@ package retention_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/internal/assert"
 )
@@ -43,6 +44,9 @@ func TestNoKeyIsRemovedWhileIDsAreKept(t *testing.T) {
 		db.add("k", "goferry:later:1", ancient)
 		p.removing().pass()
 		assert.Equal(db, db.ids("k"), "goferry:later:1")
+
+		p.passAfter(interval) // A later release may know it.
+		assert.Equal(db, p.keysOf("read"), "k")
 	})
 }
 
@@ -74,9 +78,10 @@ func TestAStateIsExaminedOncePerVersion(t *testing.T) {
 		p.passAfter(interval)
 		assert.Equal(db, p.keysOf("read"), "")
 
+		db.fill("open since 1970", time.Since(time.Unix(0, 0)))
 		p.Version = 2
 		p.passAfter(interval)
-		assert.Equal(db, p.keysOf("remove"), "open")
+		assert.Equal(db, p.keysOf("remove"), "open open since 1970")
 		p.passAfter(interval)
 		assert.Equal(db, p.keysOf("read"), "")
 	})
@@ -121,4 +126,62 @@ func TestAPassThatChangesItsPolicyMissesNothing(t *testing.T) {
 			assert.Equal(db, second.keysOf("remove"), "open")
 		})
 	}
+}
+
+// No ID names the sender here, because its first delivery is the one that is stuck.
+func TestAKeyStaysUntilAllThatWasSentBeforeItExpiredIsDelivered(t *testing.T) {
+	t.Parallel()
+	const stuck = 10 * time.Hour
+	// With a short policy, the sender must also be unable to repeat the last entry.
+	for ids, limit := range map[time.Duration]time.Duration{keepIDs: stuck + keepIDs, time.Minute: stuck + skew} {
+		runWithEachListing(t, ids.String(), func(db *database, p *process) {
+			db.fill("older", limit+tick)
+			db.fill("exact", limit)
+			db.register(orders, routes...)
+			db.send(orders, "o", routes[1], stuck)
+			p.Entries, p.IDs = time.Minute, ids
+
+			p.removing(orders).measure()
+			assert.Equal(db, db.ids("older"), "")
+			assert.Equal(db, db.ids("exact"), "0")
+
+			db.advance(orders, "o", routes[1], 3)
+			p.measure()
+			assert.Equal(db, db.ids("exact"), "")
+		})
+	}
+}
+
+func TestNoKeyIsExaminedBeforeEverySenderIsMeasuredThreeTimes(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", ancient)
+		p := db.process().withoutSummaries().removing(orders)
+		for range 2 {
+			p.passAfter(pause)
+			assert.Equal(db, p.opsOn("k"), "read")
+		}
+
+		p.passAfter(pause)
+		assert.Equal(db, db.ids("k"), "")
+	})
+}
+
+func TestNoKeyIsRemovedWithoutTheListOfSenders(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("single", ancient)
+		db.fill("trimmed", ancient, ancient)
+		p := db.process().withoutSummaries().removing()
+		p.on("senders", "", fail)
+
+		p.pass()
+		assert.Equal(db, p.opsOn("single"), "read")
+		assert.Equal(db, db.ids("trimmed"), "1")
+		assert.Equal(db, p.health(), skipped(shop, "broken"))
+
+		p.heal()
+		p.passAfter(interval)
+		assert.Equal(db, p.keysOf("remove"), "single trimmed")
+	})
 }

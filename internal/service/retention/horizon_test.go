@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/pace"
 )
 
 const (
@@ -283,6 +284,37 @@ func TestAFailedMeasurementDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestAMeasurementThatIsStoppedWhileItWaitsForItsRateDoesNotCount(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.receive("k", routedID, ancient)
+		db.register(orders, routes[0])
+		p := db.process()
+		p.pass()
+		p.passAfter(pause)
+		p.passAfter(pause)
+
+		time.Sleep(pause)
+		db.send(orders, "o", routes[0], ancient)
+		slow := db.process()
+		slow.Pace = pace.New(1)
+		slow.start()()
+
+		p.pass()
+		assert.Equal(db, db.recognizes("k", routedID), true)
+	})
+}
+
+func TestAnIdleKeyLosesItsIDWhenTheHorizonPassesIt(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.add("k", routedID, ancient)
+		db.add("k", "last", ancient)
+		db.process().measure()
+		assert.Equal(db, db.ids("k"), "last")
+	})
+}
+
 func TestAStuckDeliveryIsReportedWhenItKeepsExpiredIDs(t *testing.T) {
 	t.Parallel()
 	report := skipped(orders, `expired IDs are kept, because "goferry:route:a" has not delivered an entry of "o1"`)
@@ -390,7 +422,7 @@ func TestNoKeyIsRemovedBeyondAHorizon(t *testing.T) {
 		p := db.process().removing()
 		p.measure()
 
-		db.fill("waiting", keepIDs)
+		db.fill("waiting", ancient/2)
 		p.passAfter(pause)
 		db.advance(orders, "o", routes[0], 3)
 

@@ -237,7 +237,8 @@ func (p *process) withoutSummaries() *process {
 }
 
 // removing makes p remove the keys that it examines, unless their names begin with "open".
-func (p *process) removing() *process {
+func (p *process) removing(senders ...string) *process {
+	p.Senders = func(ctx context.Context) ([]string, error) { return senders, p.enter(ctx, shop, "senders", "", 0) }
 	p.Remove = func(ctx context.Context, key string, log envelope.Log) error {
 		err := p.enter(ctx, shop, "remove", key, 0)
 		if err != nil || strings.HasPrefix(key, "open") {
@@ -419,18 +420,17 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 	return e.Engine.CommitLog(ctx, key, fence, state, added)
 }
 
+// Entries returns rows even with an error, as does Identities. The worker must not use them.
 func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	if err := e.p.enter(ctx, e.namespace, "entries", key, to-from); err != nil {
-		return nil, err
-	}
-	return e.Engine.Entries(ctx, key, from, to)
+	fault := e.p.enter(ctx, e.namespace, "entries", key, to-from)
+	rows, err := e.Engine.Entries(ctx, key, from, to)
+	return rows, cmp.Or(fault, err)
 }
 
 func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	if err := e.p.enter(ctx, e.namespace, "ids", key, to-from); err != nil {
-		return nil, err
-	}
-	return e.Engine.Identities(ctx, key, from, to)
+	fault := e.p.enter(ctx, e.namespace, "ids", key, to-from)
+	rows, err := e.Engine.Identities(ctx, key, from, to)
+	return rows, cmp.Or(fault, err)
 }
 
 func (e engine) ExpireLog(ctx context.Context, key string, rows []durable.StoredEntry) (string, error) {

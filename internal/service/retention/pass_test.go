@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -233,16 +232,17 @@ func TestTenThousandVisitsOvertakeOneThatHangs(t *testing.T) {
 	})
 }
 
-func TestAPassEndsTheContextsOfItsCalls(t *testing.T) {
+func TestTheContextOfACallEndsWithIt(t *testing.T) {
 	t.Parallel()
 	run(t, func(db *database) {
-		db.fillKeys(1)
+		db.fillKeys(2)
 		p := db.process()
+		p.on("read", "k001", call.hang)
 		p.start()
 		sleep(time.Second)
 
-		calls := p.callsThat(func(call) bool { return true })
+		running := p.callsThat(func(c call) bool { return c.ctx.Err() == nil })
 		assert.Equal(db, db.ids("k000"), "1")
-		assert.Equal(db, slices.ContainsFunc(calls, func(c call) bool { return c.ctx.Err() == nil }), false)
+		assert.Equal(db, len(running), 1)
 	})
 }

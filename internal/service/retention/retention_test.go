@@ -234,10 +234,10 @@ func TestProgressThatCannotBeDecodedIsReported(t *testing.T) {
 		db.fillKeys(1)
 		db.commit(retention.Namespace, shop, "0", 0, envelope.Head{State: "[]"})
 		p := db.process()
+		wantText(db, p.health(), "cannot unmarshal")
 
 		p.pass()
 		assert.Equal(db, db.ids("k000"), "0 1")
-		wantText(db, p.health(), "cannot unmarshal")
 	})
 }
 

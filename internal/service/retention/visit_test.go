@@ -1,8 +1,11 @@
 package retention_test
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +61,22 @@ func TestTheIDOfATrimmedEntryIsForgottenWhenItExpires(t *testing.T) {
 		p.passAfter(interval)
 		assert.Equal(db, db.ids("exact"), "1")
 		assert.Equal(db, db.ids("mixed"), "3")
+	})
+}
+
+func TestAYoungIDKeepsTheLaterOnes(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", 0, 0, 0, 0)
+		rows, err := db.engine(shop).Entries(db.Context(), "k", 0, 3)
+		assert.Must(db, err)
+		for i, age := range (ages{ancient, keepIDs, ancient}) { // This is how the time of an ID is stored.
+			rows[i].Body = binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(-age).UnixMicro()))
+		}
+		assert.Must(db, assert.Err(db.engine(shop).ExpireLog(db.Context(), "k", rows)))
+
+		db.process().pass()
+		assert.Equal(db, db.ids("k"), "(1) (2) 3")
 	})
 }
 
@@ -236,25 +255,92 @@ func TestThePreviousStateIsDroppedOnceALaterEntryHasExpired(t *testing.T) {
 	})
 }
 
+func TestThePreviousStateStaysWhileAViewHoldsUpTheKey(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.register(shop, "slow")
+		db.fill("k", ancient, ancient)
+		db.upgraded("k", 0, 0)
+		db.advance(shop, "k", "slow", 1)
+		p := db.process()
+
+		p.pass()
+		assert.Equal(db, p.keysOf("drop previous"), "")
+		wantText(db, p.health(), `the view "slow" lacks an expired entry`)
+	})
+}
+
 func TestAnEntryWithoutATimeIsReportedAndKept(t *testing.T) {
 	t.Parallel()
-	for foreign, name := range []string{"the first entry", "a later entry"} {
-		runWithEachListing(t, name, func(db *database, p *process) {
+	tests := []struct {
+		name           string
+		foreign, first int64
+		want           string
+	}{
+		{"the first entry", 0, 0, "0 1 2 3"},
+		{"a later entry", 1, 0, "0 1 2 3"},
+		{"the first after a trim", 1, 1, "(0) 1 2 3"},
+	}
+	for _, test := range tests {
+		runWithEachListing(t, test.name, func(db *database, p *process) {
 			rows := make([]durable.StoredEntry, 4)
 			for i := range rows {
-				rows[i] = durable.StoredEntry{Pos: int64(i), ID: string(rune('0' + i)), Body: []byte(`{"time":1}`)}
+				rows[i] = durable.StoredEntry{Pos: int64(i), ID: strconv.Itoa(i), Body: []byte(`{"time":1}`)}
 			}
-			rows[foreign].Body = []byte(`{}`)
+			rows[test.foreign].Body = []byte(`{}`)
 			_, _, err := db.engine(shop).CommitLog(db.Context(), "k", 0, []byte(`{"version":0,"state":null}`), rows)
 			assert.Must(db, err)
+			db.trim(shop, "k", test.first)
 
 			for range 2 {
 				p.passAfter(interval)
-				assert.Equal(db, db.ids("k"), "0 1 2 3")
+				assert.Equal(db, db.ids("k"), test.want)
 				assert.Equal(db, p.health(), skipped("k", envelope.ErrForeign.Error()))
 			}
 		})
 	}
+}
+
+func TestAVisitEndsWhenAnotherHasOvertakenIt(t *testing.T) {
+	t.Parallel()
+	runCase(t, "before a read", func(db *database) {
+		db.fill("k", ancient, ancient, ancient)
+		p := db.process()
+		p.once("entries", "k", func() { db.trim(shop, "k", 1) })
+		p.pass()
+		assert.Equal(db, p.opsOn("k"), "read, entries")
+	})
+	runCase(t, "before the second read", func(db *database) {
+		db.fill("k", ancient, ancient, ancient)
+		p := db.process()
+		p.on("entries", "k", func(c call) error {
+			if c.size > 1 {
+				db.trim(shop, "k", 1)
+			}
+			return nil
+		})
+		p.pass()
+		assert.Equal(db, p.opsOn("k"), "read, entries, entries")
+	})
+	runCase(t, "before the second write", func(db *database) {
+		db.fill("k", slices.Repeat(ages{ancient}, 600)...)
+		db.upgraded("k", 0, 1)
+		p := db.process()
+		p.on("expire", "k", func(call) error {
+			if len(p.callsOf("expire")) < 2 {
+				return nil
+			}
+			rows, err := db.engine(shop).Entries(db.Context(), "k", 256, 512)
+			for i := range rows {
+				rows[i].Body = nil
+			}
+			return cmp.Or(err, assert.Err(db.engine(shop).ExpireLog(db.Context(), "k", rows)))
+		})
+
+		p.pass()
+		assert.Equal(db, p.opsOn("k"), "read, entries, entries, secure, expire, entries, expire, drop previous")
+		assert.Equal(db, p.health(), "")
+	})
 }
 
 // Whatever happens to a key between two calls of a visit, no young entry or ID is lost, and nothing fails.

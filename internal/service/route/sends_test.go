@@ -206,3 +206,22 @@ func TestAnEntryIsNotDeliveredWhileOneOfItsCommandsCannotBeNamed(t *testing.T) {
 		assert.Equal(db, db.slots(), "")
 	})
 }
+
+func TestARouteThatHasReturnedSendsNothingBeforeItsCutoff(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		bank, shop := db.started("bank"), db.service("shop")
+		pay := shop.route("pay", "bank")
+		pay.send(route.Send{To: "k", Command: "stored"})
+		shop.commit(shop.newRow())
+
+		time.Sleep(time.Microsecond)
+		shop.Cutoffs = map[string]int64{"pay": time.Now().UnixMicro(), "other": time.Now().Add(time.Hour).UnixMicro()}
+		pay.send(route.Send{To: "k", Command: "new"})
+
+		pay.sends = []route.Send{{To: "k", Command: "computed"}}
+		assert.Must(db, pay.deliver())
+		assert.Equal(db, bank.got(), "new")
+		assert.Equal(db, pay.mark().Shown, 3)
+	})
+}
