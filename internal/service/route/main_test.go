@@ -159,13 +159,6 @@ func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.
 	return e.Engine.ReadLog(ctx, key, ids)
 }
 
-func (e engine) ReadMarks(ctx context.Context, key string) (durable.StoredLog, error) {
-	if err := e.db.enter(call{ctx, e.namespace, "marks", key}); err != nil {
-		return durable.StoredLog{}, err
-	}
-	return e.Engine.ReadMarks(ctx, key)
-}
-
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
 	if err := e.db.enter(call{ctx, e.namespace, "commit", key}); err != nil {
 		return 0, nil, err
@@ -178,6 +171,13 @@ func (e engine) ListLogs(ctx context.Context, from string) ([]string, string, er
 		return nil, "", err
 	}
 	return e.Engine.ListLogs(ctx, from)
+}
+
+func (e engine) ListBehind(ctx context.Context, view string, parked bool, from string) ([]string, string, error) {
+	if err := e.db.enter(call{ctx, e.namespace, "behind", view}); err != nil {
+		return nil, "", err
+	}
+	return e.Engine.ListBehind(ctx, view, parked, from)
 }
 
 func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {

@@ -14,7 +14,6 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/internal/service/relay"
-	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -135,27 +134,28 @@ func TestARequestForAllRejectsWhatFailsOnceMore(t *testing.T) {
 func TestADestinationThatHangsGetsOneLastAttempt(t *testing.T) {
 	t.Parallel()
 	run(t, func(db *database) {
-		bank := db.started("bank")
-		bank.before = func(ctx context.Context, l relay.Letter) error {
-			if l.To == "hanging" {
-				return hang(ctx)
-			}
+		// The names of the two destinations differ only in where the service ends and the key begins.
+		hanging, slow, shop := db.started("a"), db.started("aa"), db.service("shop")
+		hanging.before = func(ctx context.Context, _ relay.Letter) error { return hang(ctx) }
+		slow.before = func(context.Context, relay.Letter) error {
 			time.Sleep(2 * time.Second)
 			return nil
 		}
-		pay := db.service("shop").route("pay", "bank")
-		var sends []route.Send
-		for _, command := range []string{"a", "b", "c", "d"} {
-			sends = append(sends, route.Send{To: "hanging", Command: command}, route.Send{To: "slow", Command: command})
+		pay, row := shop.route("pay", "a"), shop.newRow()
+		row.Entry.Routes = []string{"pay"}
+		for _, data := range []envelope.JSON{"1", "2", "3", "4"} {
+			row.Entry.Sends = append(row.Entry.Sends,
+				envelope.Send{Route: "pay", Service: "a", To: "aa", Command: envelope.Value{Data: data}},
+				envelope.Send{Route: "pay", Service: "aa", To: "a", Command: envelope.Value{Data: data}})
 		}
-		pay.send(sends...)
+		shop.commit(row)
 
 		began := time.Now()
 		pay.request(operator.RejectAll(reason))
 		assert.Must(db, pay.deliver())
-		assert.Equal(db, bank.got(), "a b c d")
-		assert.Equal(db, db.rejections("bank", "hanging"), "a b c d")
-		for _, row := range db.rows("bank", "hanging") {
+		assert.Equal(db, slow.got(), "1 2 3 4")
+		assert.Equal(db, db.rejections("a", "aa"), "1 2 3 4")
+		for _, row := range db.rows("a", "aa") {
 			assert.Equal(db, time.UnixMicro(row.Entry.Time).Sub(began), 5*time.Second)
 		}
 	})
@@ -171,14 +171,15 @@ func TestAServiceThatIsOpeningOrClosingGetsNoRejection(t *testing.T) {
 				}
 				return nil
 			}
-			pay := db.service("shop").route("pay", "bank")
-			pay.send(answered("k", "first"))
-			pay.send(answered("k", "second"))
+			shop := db.service("shop")
+			pay := shop.route("pay", "bank")
+			pay.send(answered("k", "first"), answered("k", "second"))
 
 			pay.request(operator.RejectAll(reason))
 			assert.ErrorIs(db, pay.deliver(), cause)
 			assert.Equal(db, db.rejections("bank", "k"), "")
-			assert.Equal(db, pay.mark().Shown, 1)
+			assert.Equal(db, shop.got(), "accepted")
+			assert.Equal(db, pay.mark().Shown, 0)
 		})
 	}
 }

@@ -2,7 +2,6 @@ package route_test
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -167,20 +166,21 @@ func TestTheRuleRunsOnlyForAnEntryThatStoresNoResult(t *testing.T) {
 func TestACommandWaitsOnlyForThoseToTheSameKeyOfTheSameService(t *testing.T) {
 	t.Parallel()
 	run(t, func(db *database) {
-		bank, successor, shop := db.started("bank"), db.started("successor"), db.service("shop")
+		bank, successor, shop := db.started("a"), db.started("aa"), db.service("shop")
 		bank.before = func(_ context.Context, l relay.Letter) error {
 			if textOf(l) == "stuck" {
 				return errBroken
 			}
 			return nil
 		}
-		pay := shop.route("pay", "bank")
-		pay.send(route.Send{To: "a", Command: "stuck"}, route.Send{To: "a", Command: "later"}, route.Send{To: "b", Command: "other"})
-		shop.Routes[0].Service = "successor"
-		pay.send(route.Send{To: "a", Command: "moved"})
+		pay := shop.route("pay", "a")
+		pay.send(route.Send{To: "aa", Command: "stuck"}, route.Send{To: "aa", Command: "later"}, route.Send{To: "b", Command: "other"})
+		shop.Routes[0].Service = "aa"
+		pay.send(route.Send{To: "aa", Command: "same key"}, route.Send{To: "a", Command: "same letters"})
 
 		assert.ErrorIs(db, pay.deliver(), errBroken)
-		assert.Equal(db, fmt.Sprint(bank.got(), ", ", successor.got()), "other, moved")
+		assert.Equal(db, bank.got(), "other")
+		assert.Equal(db, len(successor.letters), 2)
 		assert.Equal(db, pay.mark().Shown, 0)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/service/route"
+	"github.com/goferry/goferry/projected"
 )
 
 // timers is the namespace with the slots of the shop.
@@ -25,6 +26,8 @@ type wheel struct {
 	relay *relay.Relay
 	view  envelope.View
 	stop  func()
+
+	visits atomic.Int32 // of slots
 }
 
 // shopWithTimers starts a shop with a route to the bank.
@@ -32,6 +35,7 @@ func (db *database) shopWithTimers() (*wheel, *outlet) {
 	w := &wheel{service: db.service("shop")}
 	pay := w.route("pay", "bank")
 	w.relay, w.view = w.Timers()
+	w.relay.Sweeper.OnVisit = func(string, projected.Projection[string], error) { w.visits.Add(1) }
 	assert.Must(db, w.view.Register(nil, db.Context()))
 	w.stop = w.start(func(ctx context.Context) { _ = w.relay.Sweeper.Run(ctx) })
 	return w, pay
@@ -160,7 +164,7 @@ func TestATimerMovesDownEvenIfItsLevelStillFits(t *testing.T) {
 	run(t, func(db *database) {
 		db.started("bank")
 		_, pay := db.shopWithTimers()
-		pay.schedule(timer("remind", 8192*time.Second))
+		pay.schedule(timer("remind", 10_000*time.Second))
 		waiting := db.slots()
 		row := db.rows(timers, waiting)[0]
 		assert.Must(db, db.logs(timers).Delete(db.Context(), waiting, db.read(timers, waiting)))
@@ -247,26 +251,36 @@ func TestAStuckTimerHoldsUpNoOther(t *testing.T) {
 	})
 }
 
+func TestWaitingTimersCostOneListingASecond(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.started("bank")
+		shop, pay := db.shopWithTimers()
+		var listings atomic.Int32
+		db.on(timers, "behind", func(call) error {
+			listings.Add(1)
+			return nil
+		})
+		pay.schedule(timer("soon", time.Minute), timer("later", time.Hour))
+
+		sleep(10 * time.Second)
+		assert.Equal(db, listings.Load(), 10)
+		assert.Equal(db, shop.visits.Load(), 0)
+	})
+}
+
 func TestOnlyOpenSlotsCountAsLag(t *testing.T) {
 	t.Parallel()
 	run(t, func(db *database) {
 		db.started("bank").before = func(context.Context, relay.Letter) error { return errBroken }
 		shop, pay := db.shopWithTimers()
 		pay.schedule(timer("due", time.Second), timer("waiting", time.Minute))
-		var visitedEarly atomic.Bool
-		db.on(timers, "marks", func(c call) error {
-			if !envelope.SlotOf(c.key).IsOpen() {
-				visitedEarly.Store(true)
-			}
-			return nil
-		})
 
 		sleep(4 * time.Second)
 		lag, err := shop.view.Lag(nil, db.Context())
 		assert.Must(db, err)
 		wantSame(db, lag, backends.Lag{Pending: 1, Entries: 1, Age: 3 * time.Second})
 		assert.Equal(db, shop.view.Name, envelope.TimersView)
-		assert.Equal(db, visitedEarly.Load(), false)
 	})
 }
 
