@@ -98,7 +98,7 @@ type (
 const (
 	walletLimit = 6
 	// A wallet fails on a credit of brokenCents, and the mail on brokenAddress, until an operator gives up.
-	brokenCents   = 4
+	brokenCents   = 2
 	brokenAddress = "broken"
 	mailView      = "mail"
 
@@ -121,16 +121,17 @@ type shopSettings struct {
 
 // procedures has the views of the orders in each build. A route is empty if its name ends in "-".
 var procedures = map[string][]string{
-	"none":           {"charge", "charge"},
-	"remove a route": {"charge", "charge-", ""},
-	"add a route":    {"", "charge"},
-	"rename a route": {"charge", "charge bill-", "charge- bill", "bill"},
-	"rename a view":  {"charge", "charge states", "charge states states2", "charge states2"},
+	"none":               {"charge", "charge"},
+	"remove a route":     {"charge", "charge-", ""},
+	"add a route":        {"", "charge"},
+	"add a route safely": {"", "charge-", "charge"},
+	"rename a route":     {"charge", "charge bill-", "charge- bill", "bill"},
+	"rename a view":      {"charge", "charge states", "charge states states2", "charge states2"},
 }
 
 func drawShopSettings(t *rapid.T) shopSettings {
 	s := shopSettings{
-		Procedure:  oneOf(t, "procedure", "none", "remove a route", "add a route", "remove a route", "rename a route", "rename a view"),
+		Procedure:  oneOf(t, "procedure", "none", "remove a route", "add a route", "remove a route", "add a route safely", "rename a route", "rename a view"),
 		Since:      rapid.Bool().Draw(t, "since"),
 		Tuned:      rapid.Bool().Draw(t, "tuned"),
 		Limited:    rapid.Bool().Draw(t, "limited"),
@@ -155,9 +156,10 @@ var (
 	orderKeys  = []string{"x", "y"}
 
 	walletCommands = rapid.Custom(func(t *rapid.T) shopCommand {
-		cents := oneOf(t, "cents", 3, 2, brokenCents)
+		cents := oneOf(t, "cents", 3, brokenCents, 1)
 		give := giveAll{oneOf(t, "order", orderKeys...), oneOf(t, "after", delays[1:]...)}
-		return oneOf[shopCommand](t, "command", topUp{cents}, give, topUp{cents}, transfer{oneOf(t, "to", walletKeys...), cents}, give, withdrawAll{})
+		send := transfer{oneOf(t, "to", walletKeys...), cents}
+		return oneOf[shopCommand](t, "command", topUp{3}, give, topUp{cents}, send, give, send, withdrawAll{})
 	})
 	orderCommands = rapid.Custom(func(t *rapid.T) shopCommand {
 		return place{
@@ -301,11 +303,15 @@ func chargeRule(entry shopEntry) (sends []shopSend) {
 
 func sendMail(_ context.Context, entries []shopEntry) error {
 	for _, entry := range entries {
-		if order, ok := entry.Command.(place); ok && order.Address == brokenAddress {
+		if order, ok := entry.Command.(place); ok && order.Address == brokenAddress && entry.Rejection == "" {
 			return errors.New("no such address")
 		}
 	}
 	return nil
+}
+
+func isPoison(view string, rec record) bool {
+	return view == mailView && strings.Contains(show(rec.Entry.Events...), brokenAddress)
 }
 
 // configure sets the fields that both services have in common.
@@ -364,7 +370,7 @@ func (s *shop) ordersBuild(views string, last bool) *Kit[purchase, shopCommand, 
 		if empty {
 			route = goferry.Route(name, "wallets", func(shopEntry) []shopSend { return nil })
 		}
-		if s.Since || name != "charge" || s.Procedure == "add a route" {
+		if s.Since || name != "charge" || strings.HasPrefix(s.Procedure, "add") {
 			route = route.Since(launch)
 		}
 		all = append(all, route)
@@ -398,5 +404,5 @@ func (settings shopSettings) world() world {
 	s.orders.WantView = s.wantAddresses
 	s.orders.Invariant = s.check
 
-	return world{services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none", hostile: true, discardable: mailView}
+	return world{services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none", hostile: true, poison: isPoison}
 }
