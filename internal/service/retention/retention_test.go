@@ -106,7 +106,7 @@ func TestALeaseIsRenewedAndTakenOverAfterACrash(t *testing.T) {
 			}
 			return nil
 		}
-		first.start()
+		stop := first.start()
 		second := db.process()
 		second.start()
 
@@ -114,11 +114,13 @@ func TestALeaseIsRenewedAndTakenOverAfterACrash(t *testing.T) {
 		const s = time.Second
 		assert.EqualSlices(db, timesOf(first.callsThat(call.saves), began), ages{0, 5 * s, 10 * s, 15 * s, 20 * s, 25 * s})
 		assert.Equal(db, first.Busy(), false)
-		wantText(db, first.logged.String(), `msg="goferry: retention is interrupted"`)
 
 		sleep(time.Minute)
 		assert.EqualSlices(db, timesOf(second.callsOf("list"), began), ages{35 * s})
 		assert.Equal(db, second.keysOf("read"), "k001")
+
+		stop()
+		wantText(db, first.logged.String(), `msg="goferry: retention is interrupted"`)
 	})
 }
 

@@ -246,7 +246,7 @@ func TestAStuckTimerHoldsUpNoOther(t *testing.T) {
 		assert.Equal(db, bank.got(), "beside")
 
 		pay.schedule(added)
-		sleep(5 * time.Second)
+		sleep(100 * time.Millisecond)
 		assert.Equal(db, bank.got(), "beside added")
 	})
 }
