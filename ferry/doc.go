@@ -11,6 +11,12 @@
 // [Ferry.SubmitAll], drain with [Ferry.Flush] or [Ferry.Close], and monitor with [Ferry.Stats] or
 // an [Observer] such as [LogObserver] or [HotKeys].
 //
+// # Other forms
+//
+// [Keyless] has one queue for all inputs and several batches in flight, for a store with a batch write.
+// [Lookup] does the same for a multi-get, and removes duplicates. [Ferry.WithRank] orders queued inputs by a
+// rank instead of by arrival, and [Ferry.WithWeight] limits batches by weight. Both work with every form.
+//
 // # Ordering and fairness
 //
 // A key's inputs reach the batch function in acceptance order, even after a failed batch. There is
@@ -18,7 +24,7 @@
 // hot key gets larger batches rather than more of them. When more lanes wait than there are slots,
 // every other dispatch may prefer a lane with a single input. This at most doubles another lane's
 // wait. Under overload, while the first lane's caller would leave before its call returns, the newest
-// lane is served instead.
+// lane is served instead. A caller leaves at its deadline, or is expected to cancel when those before it did.
 //
 // # Results
 //
