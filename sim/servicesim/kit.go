@@ -203,6 +203,9 @@ func (o *opened[S, C, E]) probe(view string, entries ...goferry.Entry[E]) error 
 	stagger(view)
 	for _, e := range entries {
 		index, committed := o.indexOf(e)
+		if len(e.EventNames) > 0 && len(e.EventNames) != len(e.Events) {
+			o.run.fail(delivered, "%s got %+v, whose events do not match their names", view, e)
+		}
 		next := o.run.advance(view, address{o.name(), e.Key}, index+1)
 		if index > next || !committed {
 			o.run.fail(delivered, "%s has got %d entries of the key, and then %+v", view, next, e)

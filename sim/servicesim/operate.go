@@ -3,6 +3,7 @@ package servicesim
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -133,7 +134,7 @@ func (r *run) operateMeanwhile(p *process) (stop func()) {
 
 // inspect calls one of the methods that change no entry, which n chooses. Any of them may meet a fault.
 func (o *opened[S, C, E]) inspect(ctx context.Context, a address, n int) {
-	switch n % 6 {
+	switch n % 8 {
 	case 0:
 		o.operate(ctx, a)
 	case 1:
@@ -150,12 +151,18 @@ func (o *opened[S, C, E]) inspect(ctx context.Context, a address, n int) {
 		o.follow(ctx, a)
 	case 4:
 		o.called("Keys")
-		o.checkKeys(ctx)
+		o.checkKeys(o.Service.Keys(ctx))
 	case 5:
 		o.called("Lag")
 		_, _ = o.Lag(ctx)
 		o.called("Live")
 		_ = o.Live()
+	case 6:
+		o.called("ListKeys")
+		o.checkKeys(o.keysByPage(ctx))
+	case 7:
+		o.called("Lookup")
+		o.checkLookup(ctx, a, "r1")
 	}
 }
 
@@ -188,11 +195,11 @@ func (o *opened[S, C, E]) follow(ctx context.Context, a address) {
 	o.checkPage(run)
 }
 
-// checkKeys checks that Keys lists only keys that exist, and every key that was in use throughout the call.
-func (o *opened[S, C, E]) checkKeys(ctx context.Context) {
+// checkKeys checks that a listing has only keys that exist, and every key that was in use throughout the call.
+func (o *opened[S, C, E]) checkKeys(keys iter.Seq2[string, error]) {
 	before := o.run.logs(o.name())
 	listed := map[string]bool{}
-	for key, err := range o.Service.Keys(ctx) {
+	for key, err := range keys {
 		if err != nil {
 			return
 		}
@@ -207,6 +214,47 @@ func (o *opened[S, C, E]) checkKeys(ctx context.Context) {
 		untouched := len(o.run.removalsOf(a)) == 0 && !slices.ContainsFunc(o.run.log(a), record.isTombstone)
 		if untouched && !listed[a.key] {
 			o.run.fail(fresh, "Keys omitted %v", a)
+		}
+	}
+}
+
+// keysByPage lists the keys with pages of one.
+func (o *opened[S, C, E]) keysByPage(ctx context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for after := ""; ; {
+			page, err := o.ListKeys(ctx, "", after, 1)
+			if err != nil {
+				yield("", err)
+				return
+			}
+			if len(page) == 0 || !yield(page[0], nil) {
+				return
+			}
+			after = page[0]
+		}
+	}
+}
+
+// checkLookup checks that Lookup returns the entry of id, and does not call an ID unknown before it has expired.
+func (o *opened[S, C, E]) checkLookup(ctx context.Context, a address, id string) {
+	before := o.run.log(a)
+	entry, found, err := o.Lookup(ctx, a.key, id)
+	if err != nil {
+		return
+	}
+
+	if found {
+		if _, committed := o.indexOf(entry); !committed || entry.ID != id {
+			o.run.fail(oneAnswer, "Lookup of %v %s returned %+v, which is not its entry in the log", a, id, entry)
+		}
+		return
+	}
+
+	window := o.run.windowOf(a.service)
+	for _, rec := range before {
+		mayHaveExpired := window > 0 && time.Since(rec.time())+o.run.skew >= window
+		if rec.ID == id && !mayHaveExpired {
+			o.run.fail(fresh, "Lookup did not find %v", rec)
 		}
 	}
 }
