@@ -128,7 +128,7 @@ The key is "c".
 3  w2   commit [b]   [b] pending  [b]  []    pending
 4  w2   project [b]  done         [b]  [b]   clear    w2: 1 projected, 0 committed
 5  w1   commit [a]   [a] pending  [a]  [b]   pending
-The key is "ab~83".
+The key is " a~1183".
 `},
 	}
 	found := checkShelf(t)

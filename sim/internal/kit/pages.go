@@ -10,7 +10,7 @@ import (
 // pagesTime, up to a number that exceeds a page of 1,024.
 const (
 	minListed, maxListed = 300, 1100
-	pagesTime            = time.Second / 2
+	pagesTime            = time.Second / 4
 )
 
 // pages checks that a listing has all of many pending keys. The keys have no sessions, which would list
@@ -41,13 +41,20 @@ func (s *script) pages() {
 func (s *script) listMany() (keys []any, listed map[any]bool, err error) {
 	defer failure.Recover(&err)
 
+	// All keys are drawn, so that those of later checks do not depend on the speed of the store.
+	for range maxListed {
+		keys = append(keys, s.store.NewKey())
+	}
+
 	began := time.Now()
-	for len(keys) < minListed || len(keys) < maxListed && time.Since(began) < pagesTime {
-		key := s.store.NewKey()
+	for i, key := range keys {
+		if i >= minListed && time.Since(began) >= pagesTime {
+			keys = keys[:i]
+			break
+		}
 		if err := s.create(key); err != nil {
 			return nil, nil, err
 		}
-		keys = append(keys, key)
 	}
 
 	listed = map[any]bool{}
