@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"os"
 	"slices"
 	"sync"
@@ -58,10 +59,23 @@ func writeHorizon(db goferry.DB) {
 	must(sender.Submit(ctx, "old", "order", 1))
 	must(0, sender.WaitIdle(ctx))
 	must(stock.Submit(ctx, "old", "last", 2))
-	time.Sleep(15 * time.Second)
+	for applied := time.Now().UnixMicro(); storedHorizon(db) <= applied; {
+		time.Sleep(time.Second)
+	}
 
 	must(0, sender.Close(ctx))
 	must(0, stock.Close(ctx))
+}
+
+// storedHorizon returns the oldest bound for the commands that stock gets from orders.
+func storedHorizon(db goferry.DB) int64 {
+	var head struct {
+		State struct {
+			Horizons map[string]struct{ Bounds [3]int64 }
+		}
+	}
+	must(0, json.Unmarshal(must(db.Kind(retention.Namespace).ReadLog(ctx, "stock", nil)).State, &head))
+	return head.State.Horizons["orders"].Bounds[0]
 }
 
 func writeCommands(db goferry.DB) {
