@@ -92,7 +92,7 @@ func (s *session) choose(ctx context.Context, done string, statuses ...sheets.St
 }
 
 // describe returns the ID of a transaction with its error code, or with its status if it has none.
-func (t *transactions) describe(id string) string {
-	v := t.verdict(id)
+func (all *transactions) describe(id string) string {
+	v := all.verdict(id)
 	return fmt.Sprintf("%s (%s)", id, cmp.Or(string(v.Code), string(v.Status)))
 }
