@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/goferry/goferry"
@@ -160,10 +158,10 @@ func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) 
 
 		service := hint.Service(ctx)
 		var inserts []change
-		deleted := map[string]int64{}
+		deleted := map[string]goferry.Entry[E]{}
 		for _, entry := range entries {
 			if entry.Deleted {
-				deleted[origin(entry.Key)] = entry.Offset
+				deleted[origin(entry.Key)] = entry
 			}
 			if cells := maps.Clone(row(entry)); cells != nil {
 				if hasOrigin.Load() {
@@ -182,37 +180,10 @@ func Subscription[E any](db *DB, table string, row func(entry goferry.Entry[E]) 
 		if err := db.changeAll(ctx, table, inserts); err != nil || len(deleted) == 0 {
 			return err
 		}
-		return db.removeBefore(ctx, table, service, deleted)
+		return removeBefore(ctx, db, table, service, deleted)
 	})
 }
 
 // origin stands for a service's key, which readers of the spreadsheet may not be meant to see. The
 // column of that name has it with the entry's offset.
 func origin(key string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(key))) }
-
-// removeBefore removes the rows of a service that precede tombstones, whose offsets are given by origin.
-// Later rows stay, because a tombstone may be delivered again after its key has started anew.
-func (db *DB) removeBefore(ctx context.Context, table, service string, tombstones map[string]int64) error {
-	seen, err := db.read(ctx, table, sheets.Selection{Tables: []string{table}})
-	if err != nil {
-		return err
-	}
-
-	shared := false
-	for _, row := range seen[table].rows {
-		owner := text(row, columnService)
-		shared = shared || owner != "" && owner != service
-	}
-
-	var removals []change
-	for key, row := range seen[table].rows {
-		if shared && text(row, columnService) != service {
-			continue
-		}
-		from, at, _ := strings.Cut(text(row, columnOrigin), "/")
-		if offset, err := strconv.ParseInt(at, 10, 64); err == nil && offset < tombstones[from] {
-			removals = append(removals, change{table: table, key: key})
-		}
-	}
-	return db.changeAll(ctx, table, removals)
-}

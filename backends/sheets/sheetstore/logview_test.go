@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
@@ -176,6 +177,39 @@ func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
 			}
 		}
 	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text"}})
+}
+
+// L152: the tombstone has the offset 0, and the key is used again before the view gets it.
+func TestSubscriptionRemovesTheRowsOfARemovedKey(t *testing.T) {
+	table := sheetstore.LogTable("Notes", "text")
+	inBubble(t, func(t *testing.T, b book) {
+		notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
+		notes.Views = append(notes.Views, sheetstore.Subscription(b.open(t), "Notes", noteRow))
+		notes.Retention = goferry.Retention{Entries: time.Minute, IDs: time.Minute}
+		notes.Finished = func(int) bool { return true }
+		service, err := goferry.Open(t.Context(), goferry.Memory(), notes)
+		assert.Must(t, err)
+		note := func(text string) {
+			_, err := service.Submit(t.Context(), "ann", text, text)
+			assert.Must(t, err)
+		}
+
+		note("secret 1")
+		note("secret 2")
+		time.Sleep(3 * time.Minute)
+		_, next, err := service.State(t.Context(), "ann")
+		assert.Must(t, err)
+		assert.Equal(t, next, 0)
+
+		assert.Must(t, service.Delete(t.Context(), "ann"))
+		note("anew")
+		assert.Must(t, errors.Join(service.WaitIdle(t.Context()), service.Close(t.Context())))
+
+		cells := fmt.Sprint(b.Rows(b.id, b.title("_typed_sheets_data_Notes")))
+		if strings.Contains(cells, "secret") || !strings.Contains(cells, "anew") {
+			t.Errorf("got %s, want only the new note", cells)
+		}
+	}, table)
 }
 
 // L107: deleting a key in one service leaves the rows that another has for the same key.

@@ -4,14 +4,26 @@ import "context"
 
 type serviceKey struct{}
 
-// WithService returns the context in which the service with that name calls a batch subscription.
-func WithService(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, serviceKey{}, name)
+type service struct {
+	name  string
+	value any
+}
+
+// WithService returns the context in which a service calls a batch subscription. value is its *goferry.Service.
+func WithService(ctx context.Context, name string, value any) context.Context {
+	return context.WithValue(ctx, serviceKey{}, service{name, value})
 }
 
 // Service returns the name that was given to [WithService], or "". A view needs it to keep apart the
 // rows of services that have the same keys.
 func Service(ctx context.Context) string {
-	name, _ := ctx.Value(serviceKey{}).(string)
-	return name
+	s, _ := ctx.Value(serviceKey{}).(service)
+	return s.name
+}
+
+// ServiceAs returns the service as an interface, for a view that does not know all of its type arguments.
+func ServiceAs[T any](ctx context.Context) (T, bool) {
+	s, _ := ctx.Value(serviceKey{}).(service)
+	value, ok := s.value.(T)
+	return value, ok
 }
