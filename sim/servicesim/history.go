@@ -56,8 +56,9 @@ type engine struct {
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
 	e.run.mu.Lock()
 	defer e.run.mu.Unlock()
-	// Retention is not safe against a write that recreates a removed log after a long delay (L112).
-	if e.beforePause.Load() && fence == 0 && len(e.run.tape[address{e.service, key}]) > 0 {
+	// Retention is not safe against a write that recreates a removed log, or adds a timer, after a long delay (L112).
+	recreates := fence == 0 && len(e.run.tape[address{e.service, key}]) > 0
+	if e.beforePause.Load() && (recreates || e.addsTimers(added)) {
 		return 0, nil, &backends.Error{Op: "commit", Key: key, Class: backends.ErrConflict}
 	}
 	added = e.asOldTimers(added)
@@ -81,10 +82,15 @@ func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence,
 	return fence, marks, err
 }
 
+// addsTimers reports whether added are the entries of a slot.
+func (e engine) addsTimers(added []durable.StoredEntry) bool {
+	return strings.HasPrefix(added[0].ID, envelope.TimerPrefix) && e.run.build(e.service, e.setup) == nil
+}
+
 // asOldTimers returns the entries of a slot as release c356395 stores them, without the sending entry,
 // if the process imitates that release. e.run.mu is held.
 func (e engine) asOldTimers(added []durable.StoredEntry) []durable.StoredEntry {
-	if !e.run.hostile || !e.oldTimers || !strings.HasPrefix(added[0].ID, envelope.TimerPrefix) || e.run.build(e.service, e.setup) != nil {
+	if !e.run.hostile || !e.oldTimers || !e.addsTimers(added) {
 		return added
 	}
 
