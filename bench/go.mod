@@ -6,11 +6,11 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227051056-591f25b76511
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227124126-f8b325049704
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
 	go.etcd.io/etcd/client/v3 v3.7.3
@@ -53,7 +53,7 @@ require (
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/go-ole/go-ole v1.2.6 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20261227124126-f8b325049704
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect

@@ -4,8 +4,8 @@ module github.com/goferry/goferry/examples/fleet
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 )

@@ -4,10 +4,10 @@ module github.com/goferry/goferry/examples/service
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227051056-591f25b76511
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261227124126-f8b325049704
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/prometheus/client_golang v1.25.0

@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261226183514-81b87e11fa15
+	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261227124126-f8b325049704
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 

@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261227064328-0feef5faba6b
+	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
@@ -22,10 +22,10 @@ require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261226183514-81b87e11fa15 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261226183514-81b87e11fa15
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227051056-591f25b76511 // indirect
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261226183514-81b87e11fa15 // indirect
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704 // indirect
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704 // indirect
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227124126-f8b325049704 // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
