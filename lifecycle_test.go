@@ -143,7 +143,7 @@ func TestADroppedRouteRepeatsNothing(t *testing.T) {
 	}
 }
 
-// L151: only the entries from around the drop and before are ignored.
+// L151: only the entries from before the drop are ignored.
 func TestARouteThatReturnsKeepsALaterStart(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		kill(open(t, db, dispatcher()))
@@ -157,6 +157,30 @@ func TestARouteThatReturnsKeepsALaterStart(t *testing.T) {
 
 		settle(t, open(t, db, office(goferry.Route("out", "workers", dispatch).Since(launch))))
 		wantState(t, w, "w", 1)
+	})
+}
+
+// L151, L154: an operator drops the route while a process still has it.
+func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
+		assign(t, s, "a", 1, 0, "w")
+		settle(t, s)
+
+		removed := open(t, db, office())
+		time.Sleep(time.Second)
+		wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
+		assign(t, s, "b", 2, 0, "w")
+		time.Sleep(2 * time.Minute)
+		wantText(t, s.Health(t.Context(), time.Hour), "was dropped")
+		assign(t, removed, "c", 3, 0, "w")
+		kill(s, w, removed)
+
+		time.Sleep(2 * time.Hour)
+		w, s = open(t, db, workers(nil)), open(t, db, dispatcher())
+		settle(t, s)
+		equal(t, results(t, w, "w"), "1 2")
+		wantErr(t, s.Health(t.Context(), time.Hour), nil)
 	})
 }
 

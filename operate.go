@@ -57,8 +57,11 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 // succeeds, and after an error it is safe to repeat the call. Name a route as [Service.Lag] does.
 //
 // It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either:
-// one that does would register it again, and deliver the whole retained history. A route that returns
-// repeats no command. DropView fails with [backends.ErrHeldUp] while a route has stored commands to deliver.
+// one that does would register it again, and deliver the whole retained history.
+//
+// A route that returns repeats no command. A process that still has it delivers no more commands, and fails
+// [Service.Health], until it is restarted. DropView fails with [backends.ErrHeldUp] while a route has stored
+// commands to deliver.
 func (s *Service[S, C, E]) DropView(ctx context.Context, view string) error {
 	return s.core.DropView(ctx, view)
 }

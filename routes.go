@@ -20,7 +20,8 @@ type Send[C, E any] struct {
 	At time.Time
 	// IfAccepted or IfRejected is appended to the sender's log as one entry, once To has decided. Those
 	// events bypass decide, so evolve must accept them in any state that the key has reached meanwhile.
-	// They are dropped if the sender has been deleted since, even if its key is in use again.
+	// They are dropped if the sender has been deleted since, even if its key is in use again. The exception is
+	// a timer's sender that was removed or purged and then used again: see docs/routes.md.
 	IfAccepted, IfRejected []E
 
 	_ struct{}

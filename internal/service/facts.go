@@ -6,6 +6,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/service/facts"
+	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/schedule"
 )
@@ -56,14 +57,24 @@ func (s *Service) openFacts(ctx context.Context) error {
 			}
 		}
 
-		_, hasStart := s.model.starts[r.View()]
-		err := s.retry(ctx, func(ctx context.Context) (err error) {
-			s.router.Cutoffs[r.Name], err = facts.Cutoff(ctx, s.factsOf(s.model.Name).Store, r.View(), hasStart)
-			return err
-		})
+		err := s.retry(ctx, func(ctx context.Context) error { return s.resume(ctx, r) })
 		if err != nil {
 			return fmt.Errorf("check whether the route %q was dropped: %w", r.Name, err)
 		}
+	}
+	return nil
+}
+
+// resume keeps a route that was dropped from repeating its commands.
+func (s *Service) resume(ctx context.Context, r route.Route) error {
+	drop, err := facts.Resume(ctx, s.factsOf(s.model.Name).Store, r.View())
+	if err != nil || drop.At == 0 {
+		return err
+	}
+
+	s.router.Cutoffs[r.Name] = drop.Cutoff()
+	if _, hasStart := s.model.starts[r.View()]; !hasStart { // Its rule must not act on all that has happened meanwhile.
+		s.model.starts[r.View()] = drop.Resumed
 	}
 	return nil
 }

@@ -19,9 +19,10 @@ import (
 // leftovers is the work of other builds for which this build has no view. A route's stored commands wait
 // for a build that has the route, so they are only reported. Timers need no route, so they are fired.
 type leftovers struct {
-	routes []string // the checkpoint names of the routes that this build lacks
-	timers bool     // This build has no route, and another has scheduled timers.
-	found  time.Time
+	routes  []string // the checkpoint names of the routes that this build lacks
+	dropped []string // the checkpoint names of this build's routes that another process has dropped
+	timers  bool     // This build has no route, and another has scheduled timers.
+	found   time.Time
 }
 
 // leftoversEvery is how long the result of a search for leftovers is used.
@@ -42,6 +43,12 @@ func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 	for _, mark := range log.Marks {
 		if strings.HasPrefix(mark.View, envelope.RoutePrefix) && s.checkView(mark.View) != nil {
 			left.routes = append(left.routes, mark.View)
+		}
+	}
+
+	for _, r := range s.router.Routes {
+		if _, registered := log.Mark(r.View()); log.Len > 0 && !registered {
+			left.dropped = append(left.dropped, r.View())
 		}
 	}
 
@@ -105,7 +112,8 @@ func (s *Service) fireLeftTimers(ctx context.Context) {
 	running.Wait()
 }
 
-// checkLeftRoutes fails if a route that this build lacks is late, as it is when no process has it any more.
+// checkLeftRoutes fails if a route that this build lacks is late, as it is when no process has it any more,
+// or if one that it has was dropped.
 func (s *Service) checkLeftRoutes(ctx context.Context, maxLag time.Duration) error {
 	left, err := s.findLeftovers(ctx)
 	if err != nil {
@@ -113,6 +121,9 @@ func (s *Service) checkLeftRoutes(ctx context.Context, maxLag time.Duration) err
 	}
 
 	var errs []error
+	for _, view := range left.dropped {
+		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, so its commands wait until this process is restarted", view))
+	}
 	for _, view := range left.routes {
 		lag := func(ctx context.Context) (backends.Lag, error) { return s.Logs.Lag(ctx, view) }
 		if err := projected.Health(lag, maxLag)(ctx); err != nil {

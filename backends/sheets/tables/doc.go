@@ -29,6 +29,7 @@
 //
 // A time.Time is stored as ISO text. It also reads a date cell, whose wall clock is taken as UTC, and
 // an update keeps that a date cell unless the new time has an offset or is finer than a millisecond.
+// A date cell that is adopted from a visible sheet is read in the spreadsheet's time zone instead.
 //
 // # Transactions
 //

@@ -23,9 +23,14 @@ const (
 // Drop is the fact that a route was dropped. Its times are Unix microseconds.
 type Drop struct {
 	At int64 `json:"at"`
-	// Cutoff is zero until the route returns. It then sends nothing for the entries before this time.
-	Cutoff int64 `json:"cutoff,omitempty"`
+	// Resumed is zero until the route returns, and then half an hour before that.
+	Resumed int64 `json:"resumed,omitempty"`
 }
+
+// Cutoff returns the time before which a route that has returned must ignore entries. It may have
+// delivered those from before the drop. The destinations still have the IDs of the ones since Resumed,
+// because retention keeps them for longer than twice the skew, and the route's new checkpoints hold them.
+func (d Drop) Cutoff() int64 { return min(d.At, d.Resumed) }
 
 // skew is how far the clocks of two processes may differ.
 const skew = 30 * time.Minute
@@ -42,25 +47,15 @@ func WasDropped(ctx context.Context, store envelope.Store, view string) (bool, e
 	return drop.At != 0, err
 }
 
-// Cutoff returns the time before which a route must ignore entries, or zero if it was never dropped.
-// The first call after a drop fixes that time. The route must be registered by then.
-//
-// The route may have delivered any entry from before the drop. The destinations still have the IDs of
-// those since the cutoff, because retention keeps them for longer than twice the skew, and the route's
-// new checkpoints now hold them. A route with a start needs no cutoff beyond the last such entry.
-func Cutoff(ctx context.Context, store envelope.Store, view string, hasStart bool) (int64, error) {
-	drop, err := update(ctx, store, droppedPrefix+view, func(drop Drop) Drop {
-		if drop.At == 0 || drop.Cutoff != 0 {
-			return drop
-		}
-
-		drop.Cutoff = time.Now().Add(-skew).UnixMicro()
-		if hasStart {
-			drop.Cutoff = min(drop.Cutoff, drop.At+skew.Microseconds())
+// Resume returns the last drop of a route that is registered, or the zero value if there was none.
+// The first call after a drop sets Resumed.
+func Resume(ctx context.Context, store envelope.Store, view string) (Drop, error) {
+	return update(ctx, store, droppedPrefix+view, func(drop Drop) Drop {
+		if drop.At != 0 && drop.Resumed == 0 {
+			drop.Resumed = time.Now().Add(-skew).UnixMicro()
 		}
 		return drop
 	})
-	return drop.Cutoff, err
 }
 
 // NoteSender records that service may deliver commands or replies to the service of store.
