@@ -105,7 +105,7 @@ func (f *Ferry[K, I, O]) chooseInputsLocked(l *lane[K, I, O]) int {
 		return limit
 	case f.rank != nil:
 		return l.moveLowestToFront(limit, f.cfg.MaxWeight)
-	case f.keyless && f.slotQueue.isExpiring(l):
+	case f.keyless && (f.slotQueue.isExpiring(l) || f.slotQueue.isAboutToHangUp(l)):
 		return l.moveNewestToFront(limit, f.cfg.MaxWeight)
 	}
 	return limit

@@ -18,7 +18,8 @@ import (
 // call gets a batch's inputs, duplicates included, and returns one output for each, in the same order.
 // It may keep the slice of inputs. Calls run concurrently, so batches may finish in any order, and so may
 // the parts of a split batch. Batches are taken from the front of the queue, except under overload: while
-// the first caller is about to miss its deadline, the newest inputs are sent instead.
+// the first caller is about to miss its deadline or expected to cancel, the newest inputs are sent instead.
+// A ferry with ranks keeps their order.
 //
 // Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
 // unlimited by default. If call runs a pipeline, its callers get no result before it has returned, and its

@@ -121,6 +121,16 @@ func TestKeylessInputDoesNotLingerAfterWaitingForASlot(t *testing.T) {
 
 // The store manages 200 inputs a second, and is offered 600 whose callers wait for 2 s.
 func TestKeylessKeepsItsThroughputUnderOverload(t *testing.T) {
+	hangingUp := func(parent context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
+		ctx, cancel := context.WithCancel(parent)
+		time.AfterFunc(patience, cancel)
+		return ctx, cancel
+	}
+	t.Run("deadlines", func(t *testing.T) { overloadKeyless(t, context.WithTimeout) })
+	t.Run("hang-ups", func(t *testing.T) { overloadKeyless(t, hangingUp) })
+}
+
+func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Duration) (context.Context, context.CancelFunc)) {
 	inBubble(t, func(t *testing.T) {
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 2, MaxBatch: 10}, func(_ context.Context, inputs []int) ([]int, error) {
 			time.Sleep(100 * time.Millisecond)
@@ -131,7 +141,7 @@ func TestKeylessKeepsItsThroughputUnderOverload(t *testing.T) {
 			var callers sync.WaitGroup
 			for input := range perSecond * seconds {
 				callers.Go(func() {
-					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+					ctx, cancel := giveUpAfter(t.Context(), 2*time.Second)
 					defer cancel()
 					out, err := f.Submit(ctx, input)
 					if err == nil && out == input {

@@ -140,7 +140,9 @@ func (f *Ferry[K, I, O]) leave(w *waiter[K, I, O]) (O, error) {
 		return f.collect(w)
 	}
 	f.mu.Lock()
-	if !timedOut {
+	// The one lane of a keyless ferry is always first, so there the position of the input decides.
+	farBack := f.keyless && w.state == queued && w.node.prev != nil
+	if !timedOut && !farBack {
 		f.slotQueue.noteHangUp(w, f.clock.now())
 	}
 	was := w.state

@@ -102,7 +102,7 @@ func (e *examination) head(rows []queueRow) {
 		return
 	}
 
-	why := "no process has finished it: either none runs the queue, or it stops each one that starts it"
+	why := "no process has finished it: none runs the queue, writes keep failing, or it stops each process that starts it"
 	switch {
 	case !g.complete():
 		why = "it is " + g.haveWant()
