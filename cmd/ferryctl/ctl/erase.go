@@ -74,7 +74,7 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
 		}
 	}
-	if kind == "" && s.Name == "delete" && !s.Bool("purge") {
+	if kind == "" && s.Command.Name == "delete" && !s.Bool("purge") {
 		kind, key, err = s.removedKey(ctx, kinds)
 	}
 	if kind == "" && err == nil {
