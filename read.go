@@ -163,6 +163,7 @@ func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
 
 // ListKeys returns up to limit of the [Service.Keys] that start with prefix. Pass "" as after for the first
 // page, and then the last key, which need not exist any more. Only the last page is shorter than limit.
+// It fails with [ErrInvalid] if after is neither empty nor starts with prefix.
 //
 // The order is fixed for each database: that of the bytes, except on MongoDB. A page reads the states of
 // its own keys and of the deleted keys among them, and no others.

@@ -39,15 +39,19 @@ type pauses struct {
 	credit time.Duration // The debt up to which a view runs.
 	start  time.Time
 
-	mu       sync.Mutex
-	blocked  time.Duration               // guarded by mu; the sum of the timeouts
-	nextLong time.Duration               // guarded by mu; the free time at which a long attempt may begin
-	paidOff  map[share.Key]time.Duration // guarded by mu; by view, the free time at which its debt is paid
-	rests    map[share.Key]rest          // guarded by mu
+	mu            sync.Mutex
+	blocked       time.Duration               // guarded by mu; the sum of the timeouts
+	nextLong      time.Duration               // guarded by mu; the free time at which a long attempt may begin
+	nextRequested time.Duration               // guarded by mu; the same for an attempt that an operator has requested
+	paidOff       map[share.Key]time.Duration // guarded by mu; by view, the free time at which its debt is paid
+	rests         map[share.Key]rest          // guarded by mu
 }
 
 // rest belongs to a key that has been hanging since a long attempt.
-type rest struct{ since, until time.Time }
+type rest struct {
+	since, until time.Time
+	requested    bool // An operator has asked for the next attempt.
+}
 
 func newPauses(viewTimeout time.Duration) *pauses {
 	return &pauses{
@@ -68,10 +72,15 @@ func (p *pauses) check(a attempt) error {
 	defer p.mu.Unlock()
 
 	now := p.freeTimeLocked()
+	nextLong := p.nextLong
+	if p.rests[a.key].requested {
+		nextLong = p.nextRequested
+	}
+
 	switch {
 	case time.Now().Before(p.rests[a.key].until):
 		return errKeyRests
-	case a.long && now < p.nextLong:
+	case a.long && now < nextLong:
 		return errViewPaused
 	case !a.long && p.paidOff[viewOf(a.key)]-now > p.credit:
 		return errViewPaused
@@ -84,6 +93,7 @@ func (p *pauses) timedOut(a attempt, took time.Duration, othersWaited bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	requested := p.rests[a.key].requested
 	if a.long && took >= a.limit {
 		p.restLocked(a, othersWaited)
 	}
@@ -98,6 +108,9 @@ func (p *pauses) timedOut(a attempt, took time.Duration, othersWaited bool) {
 	now := p.freeTimeLocked()
 	if a.long {
 		p.nextLong = now + payback*took
+		if requested {
+			p.nextRequested = p.nextLong
+		}
 		return
 	}
 	view := viewOf(a.key)
@@ -116,6 +129,7 @@ func (p *pauses) restLocked(a attempt, othersWaited bool) {
 	}
 
 	r.until = now
+	r.requested = false
 	if othersWaited {
 		r.until = now.Add(min(now.Sub(r.since), maxRest))
 	}
@@ -140,16 +154,21 @@ func (p *pauses) succeeded(key share.Key) {
 	}
 }
 
-// endRest lets key run again. If it still hangs, its next rest is as long as it would have been. The
-// wait between long attempts still applies, so that retrying many keys at once cannot occupy the writer.
+// endRest lets key run again at an operator's request. If it still hangs, its next rest is as long as it
+// would have been. It waits only after the timeout of another requested attempt, so that retrying many
+// keys at once cannot occupy the writer.
 func (p *pauses) endRest(key share.Key) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.endRestLocked(key)
+
+	if r, known := p.rests[key]; known {
+		p.rests[key] = rest{since: r.since, until: time.Now(), requested: true}
+	}
 }
 
 func (p *pauses) endRestLocked(key share.Key) {
 	if r, known := p.rests[key]; known {
-		p.rests[key] = rest{since: r.since, until: time.Now()}
+		r.until = time.Now()
+		p.rests[key] = r
 	}
 }

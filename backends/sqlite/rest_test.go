@@ -135,3 +135,21 @@ func TestL144RetryEndsTheRest(t *testing.T) {
 		})
 	}
 }
+
+// L144: the request comes right after an attempt, while the keys that have timed out share a pause.
+func TestL144RetryDoesNotWaitForTheSharedPause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := openHangingKey(t)
+		assert.Must(t, assert.Err(h.Submit(t.Context(), "stuck", "1", 1)))
+		h.load(t, 30, 3*time.Second)
+		for delayed := int64(0); delayed == 0; {
+			delayed = h.load(t, 1, 2*time.Second)
+		}
+
+		h.fixed.Store(true)
+		assert.Must(t, h.Retry(t.Context(), "stuck", "view"))
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, h.caughtUp.Load(), true)
+	})
+}
