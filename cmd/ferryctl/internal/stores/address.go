@@ -14,6 +14,9 @@ var (
 
 	leadingKeyword    = regexp.MustCompile(`^\s*[a-z_]+\s*=`)
 	connectionKeyword = regexp.MustCompile(`(^|\s)(host|port|dbname|database|user|password|service)\s*=`)
+
+	// mistyped matches a scheme without its slashes or in capitals, and a password before a host.
+	mistyped = regexp.MustCompile(`(?i)^\s*(postgres|postgresql|mongodb(\+srv)?|etcds?|env)(:|//)|:[^/\\]*@`)
 )
 
 // lookUp returns the address in an environment variable.
@@ -53,13 +56,13 @@ func schemeOf(address string) string {
 
 // checkPath refuses what is probably a connection string, without quoting it.
 func checkPath(path string) error {
-	resemblesAddress := strings.Contains(path, "=") || strings.Contains(path, "://")
+	resemblesAddress := strings.Contains(path, "=") || strings.Contains(path, "://") || mistyped.MatchString(path)
 
 	switch {
 	case path == "":
 		return errors.New("the address of the store is empty")
 	case resemblesAddress && !exists(path):
-		return errors.New("the address is neither a known connection string nor an existing file; the name of a new file cannot contain = or ://")
+		return errors.New("the address is neither a known connection string nor an existing file; the name of a new file cannot contain = or ://, or resemble a URL")
 	}
 
 	return nil

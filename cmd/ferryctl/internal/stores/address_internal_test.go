@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
@@ -36,6 +37,22 @@ func TestSchemeOf(t *testing.T) { // Not parallel: it changes the directory.
 	for address, want := range tests {
 		if got := schemeOf(address); got != want {
 			t.Errorf("%q: got %s, want %s", address, got, want)
+		}
+	}
+}
+
+func TestAMistypedAddressIsNoFile(t *testing.T) {
+	t.Parallel()
+
+	for _, address := range []string{"postgres:secret@db", "postgres:/app:secret@db/shop", "postgres//app:secret@db", "app:secret@db/shop", "ENV:secret", "MongoDB:secret"} {
+		if err := checkPath(address); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: got %v, want an error without the address", address, err)
+		}
+	}
+
+	for _, path := range []string{"postgres.db", "postgres/shop.db", "shop-12:30.db", "ann@example.db", `C:\Users\ann@example\shop.db`} {
+		if err := checkPath(path); err != nil {
+			t.Errorf("%q: got %v, want a file", path, err)
 		}
 	}
 }
