@@ -63,10 +63,21 @@ func (r *run) deploy(n int) {
 	r.count(faultsRow, what)
 
 	next := step.to + (step.to - step.from)
-	if next < 0 || next > r.lastBuild() {
+	if next < r.oldestUsable || next > r.lastBuild() {
 		next = step.from
 	}
-	r.rollout = rollout{from: step.to, to: next}
+	r.begin(rollout{from: step.to, to: next})
+}
+
+// begin starts a step. If that raises a Version, the new build may trim keys that no earlier one can then
+// read. The step can still be rolled back, but those before it cannot, or their routes would never finish.
+func (r *run) begin(step rollout) {
+	r.rollout = step
+	for _, builds := range r.services {
+		if (setup{build: step.to}).buildOf(builds).version() > (setup{build: step.from}).buildOf(builds).version() {
+			r.oldestUsable = step.from
+		}
+	}
 }
 
 // completeRollout takes the remaining steps before the last build.

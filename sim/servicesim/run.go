@@ -139,6 +139,7 @@ type run struct {
 	t             *testing.T
 	scenario      scenario
 	rollout       rollout
+	oldestUsable  int           // the build beyond which there is no rollback
 	thorough      bool          // Spend time on finding nondeterminism.
 	now           time.Time     // the true time when the last bubble stopped its processes
 	behind, skew  time.Duration // how far the clock of this bubble is behind the true time, and the most so far
