@@ -6,11 +6,11 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry v0.0.0-20261227130359-5c2233bfa837
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
 	go.etcd.io/etcd/client/v3 v3.7.3

@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry v0.0.0-20261227130359-5c2233bfa837
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
@@ -25,7 +25,7 @@ require (
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704 // indirect
 	github.com/goferry/goferry/backends/mongodb v0.0.0-20261227124126-f8b325049704
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704 // indirect
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227124126-f8b325049704 // indirect
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837 // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
