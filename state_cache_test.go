@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 	"unsafe"
 
 	"github.com/goferry/goferry"
@@ -41,15 +40,17 @@ func TestSharedMemoryCannotChangeACommittedState(t *testing.T) {
 			return hall{strings.Repeat("x", 1000), prices, []*int{&row}, unsafe.String(&owner[0], len(owner)), h.Count + 1}
 		}
 
-		slowCommits := faults.Plan{Commit: faults.Mix{Latency: faults.Latency{Min: time.Second, Max: time.Second}}}
-		s := open(t, goferry.WithFaults(db, faults.New(slowCommits)), goferry.Define("halls", describeHall, evolve))
+		var duringCommit atomic.Bool
+		spoiling := faults.Plan{Hook: func(e faults.Event) {
+			if e.Op == faults.Commit && duringCommit.Load() {
+				(*spoil.Load())()
+			}
+		}}
+		s := open(t, goferry.WithFaults(db, faults.New(spoiling)), goferry.Define("halls", describeHall, evolve))
 		submit(t, s, "k", "first", "ann", nil)
 
 		for n := 1; n < 8; n++ {
-			during := time.AfterFunc(time.Second/4, func() { (*spoil.Load())() })
-			if n%2 == 0 {
-				during.Stop()
-			}
+			duringCommit.Store(n%2 == 1)
 
 			result := submit(t, s, "k", n, "", nil)
 			equal(t, result.Events, []string{fmt.Sprint(n, map[string]int{"a": 1}, 2, "ann")})

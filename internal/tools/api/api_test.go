@@ -116,7 +116,7 @@ func TestReleasesAreDocumented(t *testing.T) {
 	for _, r := range releases {
 		want = append(want, r.commit[:7])
 	}
-	commit := regexp.MustCompile(`\b[0-9a-f]{7}\b`)
+	commit := regexp.MustCompile(`\b[0-9a-f]{7}`) // A name may have more digits.
 	listed := func(page, passages string) []string {
 		text, err := os.ReadFile("../../../" + page)
 		assert.Must(t, err)
