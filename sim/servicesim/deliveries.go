@@ -147,13 +147,16 @@ func (p *pairing) expect(d delivery) *envelope.Entry {
 	rec, found := p.find(d)
 	outlived := p.checkHeld(d, rec, found)
 
+	if d.reply && outlived && (!found || rec.Entry.Rejection != "") { // A key that is in use again rejects it.
+		p.unanswered = fmt.Sprintf("%v was removed before the reply %s", d.to, d.content)
+	}
+
 	switch {
 	case found:
 		p.applied[rec.Entry] = true
 		p.latest[d.order] = rec.index
 		return rec.Entry
-	case d.reply && outlived:
-		p.unanswered = fmt.Sprintf("%v was removed before the reply %s", d.to, d.content)
+	case d.reply && outlived: // It was dropped.
 	case !d.reply && d.due.After(p.idleAt.Add(-time.Second)): // Due times are rounded up.
 		if d.due.After(p.waiting) {
 			p.waiting = d.due
@@ -223,6 +226,9 @@ func (p *pairing) checkHeld(d delivery, applied record, found bool) (outlived bo
 		expired := removed.last.time().Add(p.windowOf(d.to.service))
 		if !d.optional && d.sent().Add(p.skew).Before(expired) {
 			p.fail(held, "%v was removed while %s was on its way from %v", d.to, d.content, d.cause)
+		}
+		if d.reply { // It may have been dropped at once, so it holds no later life of the key.
+			break
 		}
 	}
 	return outlived

@@ -38,6 +38,10 @@ var notDrawn = map[string]string{
 
 // A new field or method fails this test until the simulation draws it.
 func TestEveryFeatureIsDrawn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("plays histories until the rarest operator action has occurred")
+	}
+
 	drawn := map[string]bool{}
 	for seed := range 50 {
 		for _, builds := range rapid.Custom(drawShopSettings).Example(seed).world().services {
