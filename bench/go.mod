@@ -6,7 +6,7 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261227130359-5c2233bfa837
+	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704

@@ -5,7 +5,7 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261227130359-5c2233bfa837
+	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
 	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
 	github.com/goferry/goferry/cmd/ferryctl v0.0.0
 	github.com/rogpeppe/go-internal v1.16.0
