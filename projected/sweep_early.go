@@ -18,17 +18,15 @@ const (
 	maxSlotWait = 2 * time.Second
 )
 
-// admit returns the slot for the next visit of a share, which is that of e, and whether the visit starts early.
+// admit returns the slot for the visit of e, and whether the visit starts early.
 // If there is none, wait is that of [fair.Slots.Take]. r.mu is held.
 func (r *sweep[K, ID]) admit(e *entry) (slot *fair.Slot, early bool, wait time.Duration) {
 	s := &r.shares[e.share]
 
 	isLate := r.startsEarly && e.share == wokenShare && time.Since(e.queued) >= lateAfter
 	if isLate {
-		slot = s.StartEarly()
-	}
-	if slot != nil {
-		return slot, true, 0
+		slot, wait = s.StartEarly()
+		return slot, true, wait
 	}
 
 	slot, wait = s.Take()

@@ -18,14 +18,33 @@ const (
 	earlyMargin = 250 * time.Millisecond
 )
 
-// StartEarly admits an operation without a slot. It returns nil if enough have started early. The
-// operation must call [Slots.Request] before it does what the slots limit, and is released like any other.
-func (s *Slots) StartEarly() *Slot {
-	if s.early >= s.earlyLimit() {
-		return nil
+// StartEarly admits an operation that has to prepare. The operation must call [Slots.Request] before it does
+// what the slots limit, and is released like any other. The results are those of [Slots.Take].
+//
+// If enough operations have started early and a slot is free nonetheless, the operation borrows that slot.
+// So preparations that hang cannot stop all others.
+func (s *Slots) StartEarly() (*Slot, time.Duration) {
+	if s.early < s.earlyLimit() {
+		s.early++
+		return &Slot{began: time.Now(), early: true}, 0
 	}
-	s.early++
-	return &Slot{began: time.Now(), early: true}
+
+	slot, wait := s.Take()
+	if slot != nil {
+		slot.borrowed = s.borrowers.PushBack(slot)
+	}
+	return slot, wait
+}
+
+// reclaim takes a borrowed slot back, if there is one. Its operation goes on preparing, as a slow one.
+func (s *Slots) reclaim() bool {
+	if s.borrowers.Len() == 0 || s.slow >= s.MaxSlow {
+		return false
+	}
+
+	borrower, _ := s.borrowers.Front().Value.(*Slot)
+	s.markSlow(borrower)
+	return true
 }
 
 // earlyLimit returns how many operations the slots finish while one prepares, with a margin. It is never
@@ -39,6 +58,12 @@ func (s *Slots) earlyLimit() int {
 // the operation has its slot.
 func (s *Slots) Request(slot *Slot) <-chan struct{} {
 	s.preparation += (time.Since(slot.began) - s.preparation) / 16
+
+	if !slot.early { // It had borrowed a slot, which may have been reclaimed since.
+		s.Release(slot, false)
+		slot.early = true
+		s.early++
+	}
 	slot.granted = make(chan struct{})
 	slot.request = s.requests.PushBack(slot)
 	return slot.granted
@@ -54,12 +79,12 @@ func (s *Slots) Withdraw(slot *Slot) bool {
 	return true
 }
 
-// Grant gives the free slots to the queued requests, in order. Call it before [Slots.Take], so that no new
+// Grant gives the free and the borrowed slots to the queued requests, in order. Call it before [Slots.Take], so that no new
 // operation overtakes them. If requests remain, it returns the same time as Take.
 func (s *Slots) Grant() time.Duration {
 	for s.requests.Len() > 0 {
 		free, wait := s.makeRoom()
-		if !free {
+		if !free && !s.reclaim() {
 			return wait
 		}
 

@@ -27,19 +27,21 @@ type Slots struct {
 	// See early.go.
 	early       int           // operations that have started early, and have no slot yet
 	requests    list.List     // of *Slot; those of them that are prepared, the first one first
+	borrowers   list.List     // of *Slot; the counted operations that are still preparing
 	preparation time.Duration // a moving average of the time until they were
 }
 
 // Slot is an admitted operation. Until it is released it is counted, slow or finished, and it never
-// becomes counted again. Before all that, it may be early.
+// becomes counted again. Before all that, it may prepare: as an early operation, or on a borrowed slot.
 type Slot struct {
 	began    time.Time
 	counted  *list.Element // nil once it is slow or finished
 	finished bool
 
-	early   bool
-	request *list.Element // in Slots.requests, or nil
-	granted chan struct{}
+	early    bool
+	request  *list.Element // in Slots.requests, or nil
+	granted  chan struct{}
+	borrowed *list.Element // in Slots.borrowers, or nil
 }
 
 // Patience returns the duration after which an operation is slow.
@@ -68,9 +70,7 @@ func (s *Slots) makeRoom() (free bool, wait time.Duration) {
 		if wait := s.Patience() - time.Since(oldest.began); wait > 0 {
 			return false, wait
 		}
-		s.counted.Remove(oldest.counted)
-		oldest.counted = nil
-		s.slow++
+		s.markSlow(oldest)
 	}
 	return true, 0
 }
@@ -78,6 +78,22 @@ func (s *Slots) makeRoom() (free bool, wait time.Duration) {
 func (s *Slots) count(slot *Slot) {
 	slot.began = time.Now()
 	slot.counted = s.counted.PushBack(slot)
+}
+
+func (s *Slots) uncount(slot *Slot) {
+	s.counted.Remove(slot.counted)
+	slot.counted = nil
+
+	if slot.borrowed != nil {
+		s.borrowers.Remove(slot.borrowed)
+		slot.borrowed = nil
+	}
+}
+
+// markSlow moves a counted operation to the slow ones.
+func (s *Slots) markSlow(slot *Slot) {
+	s.uncount(slot)
+	s.slow++
 }
 
 // Finish stops counting an operation that has succeeded, and only has to store that. It must still
@@ -111,8 +127,7 @@ func (s *Slots) Release(slot *Slot, succeeded bool) {
 	if slot.counted == nil {
 		s.slow--
 	} else {
-		s.counted.Remove(slot.counted)
-		slot.counted = nil
+		s.uncount(slot)
 	}
 	if succeeded && !slot.finished {
 		s.typical += (min(time.Since(slot.began), s.Patience()) - s.typical) / 16
