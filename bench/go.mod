@@ -6,11 +6,11 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/etcd v1.999.0-local
+	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
+	github.com/goferry/goferry/backends/postgres v1.999.0-local
+	github.com/goferry/goferry/backends/sqlite v1.999.0-local
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
 	go.etcd.io/etcd/client/v3 v3.7.3
@@ -33,7 +33,7 @@ require (
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry/backends/sheets v0.0.0
+	github.com/goferry/goferry/backends/sheets v1.999.0-local
 	go.uber.org/goleak v1.3.0
 )
 
@@ -53,7 +53,7 @@ require (
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/go-ole/go-ole v1.2.6 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/mongodb v1.999.0-local
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect

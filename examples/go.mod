@@ -5,9 +5,9 @@ go 1.26.0
 
 require (
 	github.com/failsafe-go/failsafe-go v0.9.8
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/sheets v0.0.0
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/sheets v1.999.0-local
+	github.com/goferry/goferry/backends/sqlite v1.999.0-local
 	github.com/sourcegraph/conc v0.3.0
 	golang.org/x/time v0.16.0
 	google.golang.org/api v0.315.0

@@ -4,9 +4,9 @@ module github.com/goferry/goferry/examples/existing
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/postgres v1.999.0-local
+	github.com/goferry/goferry/backends/sqlite v1.999.0-local
 	github.com/golang-migrate/migrate/v4 v4.20.1
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/pressly/goose/v3 v3.29.0

@@ -4,9 +4,9 @@ module github.com/goferry/goferry/examples/fleet
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/etcd v1.999.0-local
+	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
 	go.etcd.io/etcd/client/v3 v3.7.3
 )
 

@@ -4,9 +4,9 @@ module github.com/goferry/goferry/examples/orders
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/postgres v1.999.0-local
+	github.com/goferry/goferry/backends/sqlite v1.999.0-local
 	github.com/jackc/pgx/v5 v5.13.0
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	pgregory.net/rapid v1.3.0
@@ -24,7 +24,7 @@ require (
 
 require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry/backends/mongodb v1.999.0-local
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect

@@ -4,10 +4,10 @@ module github.com/goferry/goferry/examples/service
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/postgres v1.999.0-local
+	github.com/goferry/goferry/backends/sqlite v1.999.0-local
+	github.com/goferry/goferry/observe/otelferry v1.999.0-local
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/prometheus/client_golang v1.25.0

@@ -10,7 +10,7 @@ tool (
 )
 
 require (
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
+	github.com/goferry/goferry v1.999.0-local
 	golang.org/x/exp v0.0.0-20251219203646-944ab1f22d93
 	golang.org/x/mod v0.42.0
 	golang.org/x/sync v0.25.0

@@ -3,11 +3,11 @@
 //
 //	make release VERSION=v0.1.0
 //
-// It changes every go.mod so that it requires this version of the other modules, moves the
+// It changes their go.mod files so that they require this version of each other, moves the
 // unreleased changes in CHANGELOG.md under the version, commits, and makes the tags. It publishes
 // nothing. It prints the command that does.
 //
-// Between releases, "make pin" makes the modules require each other's current commits, so that they
+// Between releases, "make pin" makes them require each other's current commits, so that they
 // install without tags. See docs/releasing.md.
 package main
 
@@ -123,13 +123,28 @@ func checkModules(mods []mod, version string) error {
 	return errors.Join(all...)
 }
 
-// commit changes every module to require these versions, by module path, and commits that.
+// localVersion is the version at which unpublished modules require their siblings. They are built only in a
+// clone, where replace lines apply, so it need not exist. It sorts after every pin and release, or the go
+// command would want to raise it whenever a published sibling requires a newer version.
+const localVersion = "v1.999.0-local"
+
+// commit changes every published module to require these versions, by module path, and commits that.
 func (r repository) commit(mods []mod, versions map[string]string, message string) error {
+	local := map[string]string{}
 	for _, m := range mods {
-		if err := m.require(versions); err != nil {
+		local[m.path()] = localVersion
+	}
+
+	for _, m := range mods {
+		required := local
+		if modules.Published(m.path()) {
+			required = versions
+		}
+		if err := m.require(required); err != nil {
 			return err
 		}
 	}
+
 	for _, m := range mods {
 		if _, err := r.run(m.dir, "go", "mod", "tidy"); err != nil {
 			return err

@@ -37,8 +37,8 @@ func TestRelease(t *testing.T) {
 	if status := must(t, r, "git", "status", "--porcelain"); status != "" {
 		t.Errorf("left %q", status)
 	}
-	for _, name := range []string{"a/go.mod", "b/go.mod", "examples/go.mod"} {
-		want := strings.ReplaceAll(files[name], "v0.0.0", "v0.1.0")
+	for name, version := range map[string]string{"a/go.mod": "v0.1.0", "b/go.mod": "v0.1.0", "examples/go.mod": localVersion} {
+		want := strings.ReplaceAll(files[name], "v0.0.0", version)
 		if got := r.read(t, name); got != want {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 		}

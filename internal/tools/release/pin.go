@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/internal/modules"
 )
 
-// pin makes every module require the current code of its siblings, and commits that. The pinned
+// pin makes every published module require the current code of its siblings, and commits that. The pinned
 // siblings still have their older pins, which is harmless, because minimal version selection takes
 // the newest. Only if those are unusable, as after a rebase, does it take another commit.
 func (r repository) pin() error {

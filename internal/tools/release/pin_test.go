@@ -58,6 +58,22 @@ func TestPin(t *testing.T) {
 	}
 }
 
+func TestPinLeavesUnpublishedModulesAlone(t *testing.T) {
+	t.Parallel()
+	r := small(t)
+	r.change(t, "examples/go.mod", "replace", "require example.com/m/b v0.0.0\n\nreplace example.com/m/b => ../b\n\nreplace")
+	r.change(t, "examples/e.go", "func main", "import _ \"example.com/m/b\"\n\nfunc main")
+	assert.Must(t, r.pin())
+
+	r.change(t, "m.go", "package m", "package m // M.")
+	later := time.Now().Add(time.Hour).Format(time.RFC3339) // Pseudo-versions sort by the second.
+	must(t, r, "env", "GIT_COMMITTER_DATE="+later, "git", "commit", "--amend", "--no-edit")
+	assert.Must(t, r.pin())
+
+	assert.Equal(t, must(t, r, "git", "diff", "--name-only", "HEAD~1"), "a/go.mod\nb/go.mod")
+	must(t, r, "go", "-C", "examples", "vet", "-mod=readonly", ".")
+}
+
 func (r repository) staleDirs(t *testing.T) string {
 	t.Helper()
 	mods, err := r.modules()

@@ -5,9 +5,9 @@ go 1.26.0
 
 // Test dependencies.
 require (
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/etcd/etcdtest v0.0.0
-	github.com/goferry/goferry/cmd/ferryctl v0.0.0
+	github.com/goferry/goferry v1.999.0-local
+	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
+	github.com/goferry/goferry/cmd/ferryctl v1.999.0-local
 	github.com/rogpeppe/go-internal v1.16.0
 	go.etcd.io/etcd/client/pkg/v3 v3.7.3
 	go.uber.org/zap v1.28.0
@@ -22,10 +22,10 @@ require (
 	github.com/dustin/go-humanize v1.1.0 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20261227124126-f8b325049704
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261227124126-f8b325049704 // indirect
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20261227130359-5c2233bfa837 // indirect
+	github.com/goferry/goferry/backends/etcd v1.999.0-local // indirect
+	github.com/goferry/goferry/backends/mongodb v1.999.0-local
+	github.com/goferry/goferry/backends/postgres v1.999.0-local // indirect
+	github.com/goferry/goferry/backends/sqlite v1.999.0-local // indirect
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
