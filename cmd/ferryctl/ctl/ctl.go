@@ -45,7 +45,7 @@ func Main(views ...View) {
 	if err == nil {
 		return
 	}
-	fmt.Fprintln(os.Stderr, "ferryctl:", escape(err.Error()))
+	fmt.Fprintln(os.Stderr, "ferryctl:", escape(hideAddresses(err.Error(), os.Args[1:])))
 	if _, found := errors.AsType[*foundError](err); found {
 		os.Exit(1)
 	}

@@ -53,7 +53,13 @@ func listServiceKeys(ctx context.Context, s *session) error {
 
 	out := pageJSON{Kind: kind, Keys: keys[:min(len(keys), limit)], More: len(keys) > limit}
 
-	return s.print(out, out.text)
+	err = s.print(out, out.text)
+
+	if out.More && !s.Bool("json") { // Not on the standard output, which a script reads as keys.
+		fmt.Fprintln(s.Root().ErrWriter, "and more: pass the last key as -after, or -limit 0 for all")
+	}
+
+	return err
 }
 
 // onlyLogs returns the one chosen kind that has logs, other than the timers and starts of a service.
@@ -97,9 +103,5 @@ func (s *session) onlyLogs(ctx context.Context) (kind string, logs durable.LogEn
 func (out pageJSON) text(w io.Writer) {
 	for _, key := range out.Keys {
 		fmt.Fprintf(w, "%q\n", key)
-	}
-
-	if out.More {
-		fmt.Fprintln(w, "and more: pass the last key as -after, or -limit 0 for all")
 	}
 }
