@@ -151,13 +151,23 @@ func connectByFlags(ctx context.Context, cmd *cli.Command) (*sheetsv4.Service, e
 	case file != "":
 		kind, key, err := readKey(file)
 		if err != nil {
-			return nil, err
+			return nil, hideKeyFile(err, file)
 		}
 		options = append(options, option.WithAuthCredentialsJSON(kind, key))
 	case endpoint != "":
 		options = []option.ClientOption{option.WithEndpoint(endpoint), option.WithoutAuthentication()}
 	}
 	return sheetsv4.NewService(ctx, options...)
+}
+
+// hideKeyFile removes the name of the key file from err if it came from the environment, because a
+// variable may hold a secret by mistake.
+func hideKeyFile(err error, file string) error {
+	if file != os.Getenv("SHEETSQ_CREDENTIALS") {
+		return err
+	}
+
+	return errors.New(strings.ReplaceAll(err.Error(), file, "$SHEETSQ_CREDENTIALS"))
 }
 
 // readKey reads a key file, which Windows tools may have saved with a byte order mark or as UTF-16.
