@@ -2,6 +2,7 @@ package sheets_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"slices"
 	"sync"
@@ -95,20 +96,38 @@ func others(t *testing.T, r *rivalry, queue *sheets.Queue, p int, end time.Time)
 	}
 }
 
+var runs = flag.Int("runs", 1, "how often TestRivals measures each number of processes")
+
+// span formats the range of values.
+func span(format string, values []float64) string {
+	return fmt.Sprintf(format+" to "+format, slices.Min(values), slices.Max(values))
+}
+
 // TestRivals reports how long each operation takes while several processes are busy. None may fail.
 func TestRivals(t *testing.T) {
 	t.Parallel()
 	header := []string{"processes", "operation", "calls", "median s", "p99 s"}
 	var table [][]string
 	for _, n := range []int{2, 4, 8} {
-		r := compete(t, n)
+		var rivalries []*rivalry
+		for range max(*runs, 1) {
+			rivalries = append(rivalries, compete(t, n))
+		}
+
 		for _, name := range []string{"Submit", "EnqueueTasks", "ProcessTaskQueueBulk", "ReadTaskQueueStatus", "ReadCanonical", "SyncProjection", "Cleanup"} {
-			took := r.took[name]
-			slices.Sort(took)
-			table = append(table, row("%d|%s|%d|%.1f|%.1f", n, name, len(took), took[len(took)/2].Seconds(), took[len(took)*99/100].Seconds()))
-			if err := r.fails[name]; err != nil {
-				t.Errorf("%d processes, %s: %v", n, name, err)
+			var calls, medians, p99s []float64
+			for _, r := range rivalries {
+				took := slices.Sorted(slices.Values(r.took[name]))
+				calls = append(calls, float64(len(took)))
+				medians = append(medians, took[len(took)/2].Seconds())
+				p99s = append(p99s, took[len(took)*99/100].Seconds())
+
+				if err := r.fails[name]; err != nil {
+					t.Errorf("%d processes, %s: %v", n, name, err)
+				}
 			}
+
+			table = append(table, row("%d|%s|%s|%s|%s", n, name, span("%.0f", calls), span("%.1f", medians), span("%.0f", p99s)))
 		}
 	}
 	publish(t, "sheets-processes", header, table, "Submit")
