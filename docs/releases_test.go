@@ -15,11 +15,15 @@ import (
 var (
 	hexWord      = regexp.MustCompile(`\b[0-9a-f]{7,40}\b`)
 	otherRelease = regexp.MustCompile(`(?i)\b(earlier|older|previous)\s+releases?\b|\breleases\s+(without|before)\b`)
+
+	// A bare number is usually a duration or a ratio, so only the words around it make it a release.
+	releaseNumber = regexp.MustCompile(`(?i)\b(releases?|goferry|process(es)?\s+of)\s+v?0\.\d+\b|\b0\.\d+\s+(or|and)\s+(later|earlier)\b`)
 )
 
-// mentionsOfReleases returns the commit hashes in text, and the phrases that refer to earlier releases.
+// mentionsOfReleases returns the commit hashes and release numbers in text, and the phrases that refer to earlier releases.
 func mentionsOfReleases(text string) []string {
 	found := otherRelease.FindAllString(text, -1)
+	found = append(found, releaseNumber.FindAllString(text, -1)...)
 	for _, word := range hexWord.FindAllString(text, -1) {
 		isHash := strings.ContainsAny(word, "abcdef") && strings.ContainsAny(word, "0123456789")
 		if isHash {
@@ -29,10 +33,11 @@ func mentionsOfReleases(text string) []string {
 	return found
 }
 
-// The manual and the godoc describe the current release. What differs in others is in upgrading.md.
+// The manual and the godoc describe the current release. What differs in others is in upgrading.md and the changelog.
 func TestOnlyUpgradingNamesReleases(t *testing.T) {
 	t.Parallel()
 	assert.EqualSlices(t, mentionsOfReleases("An older\nrelease, `c356395`, defaced 1000000 rows."), []string{"older\nrelease", "c356395"})
+	assert.EqualSlices(t, mentionsOfReleases("Release 0.3 took 0.5 s, as do 0.4 and later."), []string{"Release 0.3", "0.4 and later"})
 	texts := map[string]string{}
 	for _, page := range append(pages(t), "../CONTRIBUTING.md", "../examples/README.md") {
 		if page != "upgrading.md" && filepath.Dir(page) != "adr" {
@@ -46,7 +51,7 @@ func TestOnlyUpgradingNamesReleases(t *testing.T) {
 	}
 	for file, text := range texts {
 		if found := mentionsOfReleases(text); len(found) > 0 {
-			t.Errorf("%s mentions %q: move that to docs/upgrading.md, and link there", file, found)
+			t.Errorf("%s mentions %q: move that to docs/upgrading.md or CHANGELOG.md, and link there", file, found)
 		}
 	}
 }
@@ -66,4 +71,14 @@ func godoc(t *testing.T, path string) string {
 		return !isBody
 	})
 	return text.String()
+}
+
+// Releases go by their numbers. Only the table in upgrading.md has their commits.
+func TestOneTableHasTheCommitsOfReleases(t *testing.T) {
+	t.Parallel()
+	tableRow := regexp.MustCompile("(?m)^\\| \\d\\S* \\| `[0-9a-f]+` \\|$")
+	text := tableRow.ReplaceAllString(read(t, "upgrading.md"), "") + read(t, "../CHANGELOG.md")
+	if found := hexWord.FindAllString(text, -1); len(found) > 0 {
+		t.Errorf("upgrading.md or the changelog names the commits %q: use the numbers of the releases", found)
+	}
 }

@@ -110,21 +110,31 @@ func TestOnlyTheFirstReleaseHasExceptions(t *testing.T) {
 	}
 }
 
+// The table in docs/upgrading.md numbers exactly the commits of releases, and the changelog has a heading for each number.
 func TestReleasesAreDocumented(t *testing.T) {
 	t.Parallel()
-	var want []string
-	for _, r := range releases {
-		want = append(want, r.commit[:7])
-	}
-	commit := regexp.MustCompile(`\b[0-9a-f]{7}`) // A name may have more digits.
-	listed := func(page, passages string) []string {
+	listed := func(page, pattern string) (found []string) {
 		text, err := os.ReadFile("../../../" + page)
 		assert.Must(t, err)
-		return commit.FindAllString(strings.Join(regexp.MustCompile(passages).FindAllString(string(text), -1), " "), -1)
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
+			found = append(found, match[1])
+		}
+		return found
 	}
-	assert.EqualSlices(t, listed("docs/upgrading.md", `so far are the commits [^:]+`), want)
-	slices.Reverse(want)
-	assert.EqualSlices(t, listed("CHANGELOG.md", `(?m)^## .+`), want)
+
+	var commits []string
+	for _, r := range releases {
+		commits = append(commits, r.commit[:7])
+	}
+	assert.EqualSlices(t, listed("docs/upgrading.md", "(?m)^\\| \\d\\S* \\| `([0-9a-f]{7})"), commits) // A name may have more digits.
+
+	// "make release" writes the heading v0.8.0 for the release 0.8.
+	headings := listed("CHANGELOG.md", `(?m)^## v?(\d+\.\d+\S*?)(?:\.0)? - `)
+	slices.Reverse(headings)
+	if len(headings) == len(commits)+1 { // The commit that makes a release cannot list itself.
+		headings = headings[:len(commits)]
+	}
+	assert.EqualSlices(t, headings, listed("docs/upgrading.md", `(?m)^\| (\d\S*) \| `))
 }
 
 func TestExceptionsAreDocumented(t *testing.T) {

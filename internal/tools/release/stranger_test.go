@@ -32,7 +32,7 @@ func TestStrangers(t *testing.T) {
 	before, err := r.lastVersion()
 	assert.Must(t, err)
 	if before == "" {
-		before = r.releaseAfter(t, "v0.0.0")
+		before = r.releaseAfter(t, newestRelease(r.read(t, "CHANGELOG.md")))
 	}
 	latest := r.releaseAfter(t, before)
 
