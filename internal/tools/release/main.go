@@ -1,7 +1,7 @@
 // Release makes a release of all published modules of this repository, with the same version for
 // all:
 //
-//	make release VERSION=v0.1.0
+//	make release VERSION=v0.8.0
 //
 // It changes their go.mod files so that they require this version of each other, moves the
 // unreleased changes in CHANGELOG.md under the version, commits, and makes the tags. It publishes
@@ -84,7 +84,7 @@ func (r repository) checkClean() error {
 
 func (r repository) checkVersion(version string) error {
 	if version == "" || semver.Canonical(version) != version {
-		return fmt.Errorf("%q is not a version such as v0.1.0 or v0.1.0-rc.1", version)
+		return fmt.Errorf("%q is not a version such as v0.8.0 or v0.8.0-rc.1", version)
 	}
 	last, err := r.lastVersion()
 	if err == nil && semver.Compare(version, last) <= 0 {
