@@ -8,226 +8,300 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// batch is one call: the inputs that it carries, and its outcome. The n-th waiter belongs to the n-th
-// input. The waiters leave the batch once and all together, through takeWaiters, so a call that returns
-// after abandon finds none to answer. The struct is reused for a later call. The slice of inputs and the
-// context are not, because the user's function may keep them.
+// batch holds the inputs and the outcome of one call of the user's batch function. The n-th waiter belongs
+// to the n-th input. The waiters are removed once and all together, by takeWaitersLocked, so a call that
+// returns after answerOverdueLocked finds none to answer. The struct is reused for a later call. The slice
+// of inputs and the context are not, because the user's function may keep them.
 type batch[K comparable, I, O any] struct {
-	ferry     *Ferry[K, I, O]
-	context   *callContext[K, I, O]
-	node      node[*batch[K, I, O]] // in Ferry.unanswered, until its callers are answered; since is the start of the call
-	calling   node[*batch[K, I, O]] // in Ferry.callsOut, until the call returns; since is the same
-	lane      *lane[K, I, O]        // nil before the batch is filled
+	ferry   *Ferry[K, I, O]
+	context *callContext[K, I, O]
+
+	// In both nodes, since is the start of the call.
+	node         node[*batch[K, I, O]] // in Ferry.unanswered, until the callers are answered
+	inFlightNode node[*batch[K, I, O]] // in Ferry.inFlight, until the call returns
+
+	lane      *lane[K, I, O] // the lane that the inputs came from; nil before startBatchLocked
 	key       K
 	inputs    []I
-	waiters   list[*waiter[K, I, O]] // guarded by Ferry.mu; empty when they are settled, or queued again
+	waiters   list[*waiter[K, I, O]] // guarded by Ferry.mu; empty once they are settled or requeued
 	oldest    time.Duration          // when the oldest input was submitted
-	weight    int
-	flushers  []*flusher // guarded by Ferry.mu; see flusher
-	laneCount int        // the lanes of the ferry when the batch was filled
-	told      Batch      // what observers are told, if there are any
+	weight    int                    // the total weight of the inputs
+	flushers  []*flusher             // guarded by Ferry.mu; flushes that wait for this batch
+	laneCount int                    // the number of lanes in the ferry when the batch started
+	observed  Batch                  // the description for Config.Observer, if that watches batches
 	waste     waste
 
-	// The outcome. Only the goroutine that makes the call touches these.
+	// The outcome. Only the goroutine that makes the call touches these fields.
 	outs     []O
 	err      error
-	unknown  bool // err does not say that nothing was written
-	timedOut bool // err is that of a deadline
-	split    bool // nothing was written, and the inputs are to be sent again in parts
-	culprit  int  // the index of the input at fault, -1 if the error does not tell it
+	unknown  bool // err leaves open whether anything was written
+	timedOut bool // err is a deadline error
+	split    bool // nothing was written, and the inputs are to be retried in parts
+	culprit  int  // the index of the input at fault, or -1 if err names none
 }
 
 // newBatch returns an empty batch with a new context.
 func (f *Ferry[K, I, O]) newBatch() *batch[K, I, O] {
 	b := f.batchPool.Get().(*batch[K, I, O])
-	b.ferry, b.node.value, b.calling.value = f, b, b
+	b.ferry = f
+	b.node.value = b
+	b.inFlightNode.value = b
 	b.context = &callContext[K, I, O]{ferry: f}
 	return b
 }
 
-// recycleBatch keeps b for a later call. Its callers have been answered.
+// recycleBatch keeps b for a later call. Its callers must have been answered.
 func (f *Ferry[K, I, O]) recycleBatch(b *batch[K, I, O]) {
 	*b = batch[K, I, O]{}
 	f.batchPool.Put(b)
 }
 
-// fill moves as many inputs from the queue of l to b as a batch may have, and gives b a slot. Parts
-// of a batch that was split are not mixed, nor joined by later inputs.
-func (f *Ferry[K, I, O]) fill(b *batch[K, I, O], l *lane[K, I, O], now time.Duration) {
-	limit := f.chooseInputsLocked(l)
-	n, first := 0, l.queue.head.value
-	for w := range l.queue.all {
-		if n == limit || w.weight > f.cfg.MaxWeight-b.weight || w.part != first.part {
-			break
-		}
-		n++
-		b.weight += w.weight
-	}
-	b.lane, b.key, b.laneCount = l, l.key, len(f.lanes)
+// startBatchLocked makes the empty batch b the next batch of l: it gives b a concurrency slot and its inputs,
+// and marks l as busy. The worker makes the call after it has released the lock.
+func (f *Ferry[K, I, O]) startBatchLocked(b *batch[K, I, O], l *lane[K, I, O], now time.Duration) {
+	size := f.measureBatchLocked(b, l)
+	first := l.queue.head.value
+
+	b.lane = l
+	b.key = l.key
+	b.laneCount = len(f.lanes)
 	b.oldest = first.node.since
-	b.context.batch, b.context.first, b.context.values, b.context.start = b, first.ctx, first.ctx, now
-	b.context.lane, b.context.slot = l, holdsSlot
+
+	c := b.context
+	c.batch = b
+	c.lane = l
+	c.firstCaller = first.ctx
+	c.values = first.ctx
+	c.start = now
+
+	c.slot = holdsSlot
 	f.slotsTaken++
-	b.calling.since = now
-	f.callsOut.pushBack(&b.calling)
-	if n == 1 {
-		b.inputs = b.context.single[:0]
-	} else {
-		b.inputs = make([]I, 0, n)
-	}
-	for range n {
-		w := l.queue.head.value
-		f.release(w)
-		l.flushing -= len(w.flushers)
-		w.state = inFlight
-		b.oldest = min(b.oldest, w.node.since)
-		b.inputs = append(b.inputs, w.input)
-		b.waiters.pushBack(&w.node)
-	}
-	l.stage, l.batch = busy, b
-	f.unanswered.push(&b.node, now)
+	b.inFlightNode.since = now
+	f.inFlight.pushBack(&b.inFlightNode)
+
+	f.moveInputsLocked(b, l, size)
+	l.stage = busy
+	l.batch = b
+
+	f.unanswered.pushLocked(&b.node, now)
 	if f.cfg.StallAfter > 0 {
-		f.watch(b.context, now)
+		f.watchLocked(c, now)
 	}
-	f.admit(l)
+
+	f.admitBlockedLocked(l)
 	if f.keyless {
 		f.reopenLocked(l, b)
 	}
 }
 
+// measureBatchLocked returns how many inputs b takes from the front of the queue of l, and adds their
+// weight to b.weight. A part of a split batch is never combined with another part or with later inputs.
+func (f *Ferry[K, I, O]) measureBatchLocked(b *batch[K, I, O], l *lane[K, I, O]) (size int) {
+	limit := f.chooseInputsLocked(l)
+	first := l.queue.head.value
+
+	for w := range l.queue.all {
+		tooHeavy := w.weight > f.cfg.MaxWeight-b.weight
+		if size == limit || tooHeavy || w.part != first.part {
+			break
+		}
+		size++
+		b.weight += w.weight
+	}
+	return size
+}
+
 // chooseInputsLocked puts the inputs for the next batch of l at the front of its queue, and returns how many
 // the batch may take from there.
 func (f *Ferry[K, I, O]) chooseInputsLocked(l *lane[K, I, O]) int {
-	limit := f.batchLimit(l.key)
+	limit := f.batchLimitLocked(l.key)
 
 	switch {
 	case l.queue.head.value.part != 0:
-		return limit
+		return limit // The parts of a split batch go first.
 	case f.rank != nil:
 		return l.moveLowestToFront(limit, f.cfg.MaxWeight)
-	case f.keyless && (f.slotQueue.isExpiring(l) || f.slotQueue.isAboutToHangUp(l)):
+	case f.keyless && (f.dispatchQueue.isExpiring(l) || f.dispatchQueue.isAboutToHangUp(l)):
+		// The ferry is overloaded and has no newer lane to prefer, so it prefers the newest inputs.
 		return l.moveNewestToFront(limit, f.cfg.MaxWeight)
 	}
 	return limit
 }
 
-// run makes the call. If the call panics, that is its error. If it calls runtime.Goexit this
-// goroutine ends after the deferred function, and work sees to the rest.
+// moveInputsLocked moves the first size inputs from the queue of l into b.
+func (f *Ferry[K, I, O]) moveInputsLocked(b *batch[K, I, O], l *lane[K, I, O], size int) {
+	if size == 1 {
+		b.inputs = b.context.singleInput[:0]
+	} else {
+		b.inputs = make([]I, 0, size)
+	}
+
+	for range size {
+		w := l.queue.head.value
+		f.dequeueLocked(w)
+		l.flusherCount -= len(w.flushers)
+
+		w.state = inFlight
+		b.oldest = min(b.oldest, w.node.since)
+		b.inputs = append(b.inputs, w.input)
+		b.waiters.pushBack(&w.node)
+	}
+}
+
+// run makes the call and records its outcome in b. A panic becomes the error of the batch. If the call
+// invokes runtime.Goexit, this goroutine ends after the deferred function, and Ferry.work starts another
+// to finish the batch.
 func (b *batch[K, I, O]) run() {
-	b.err, b.unknown = ErrGoexit, true // This stays if the call neither returns nor panics.
+	// This outcome stays if the call neither returns nor panics.
+	b.err = ErrGoexit
+	b.unknown = true
+
 	var ctx context.Context = b.context
 	defer func() {
 		if v := recover(); v != nil {
-			b.err, b.unknown, b.split = &failure.PanicError{Value: v, Stack: debug.Stack()}, true, false
+			b.err = &failure.PanicError{Value: v, Stack: debug.Stack()}
+			b.unknown = true
+			b.split = false
 		}
-		o := &b.ferry.cfg.Observer
-		b.context.end(o.BatchEnded == nil)
-		if o.BatchEnded != nil {
-			b.told.Split = b.split
-			b.waste.addTo(&b.told, b.err)
-			// For the ferry the hook is inside the call: a Flush in it would wait for this very
-			// batch, and is refused. So the context has returned only afterwards.
-			o.ended(ctx, b.told, b.err)
-			b.context.end(true)
-		}
+		b.endCall(ctx)
 	}()
-	noValues := b.context.chooseValues()
+
+	valuesErr := b.context.chooseValues()
 	if b.ferry.cfg.Observer.watchesBatches() {
-		b.told = b.info()
-		ctx = b.ferry.cfg.Observer.started(ctx, b.told)
+		b.observed = b.info()
+		ctx = b.ferry.cfg.Observer.started(ctx, b.observed)
 	}
-	if noValues != nil {
-		b.err, b.unknown = noValues, false
+	if valuesErr != nil {
+		b.err = valuesErr
+		b.unknown = false
 		return
 	}
+
 	b.outs, b.err = b.ferry.call(ctx, b.key, b.inputs)
 	if b.err == nil && len(b.outs) != len(b.inputs) {
 		b.err = &CountError{Got: len(b.outs), Want: len(b.inputs)}
 	}
-	if b.err == nil {
-		return
+	if b.err != nil {
+		b.classifyError()
 	}
-	b.unknown = !failure.IsNotWritten(b.err) // Here and not under the lock, because it calls methods of the user's error.
+}
+
+// classifyError derives the rest of the outcome from b.err. It calls methods of the user's error, so it
+// cannot be left to finishBatchLocked.
+func (b *batch[K, I, O]) classifyError() {
+	b.unknown = !failure.IsNotWritten(b.err)
 	b.timedOut = isTimeout(b.err)
 	if len(b.inputs) > 1 {
 		b.culprit, b.split = failure.Divide(b.err)
 	}
 }
 
-// finish ends b, whose call has returned: its slot and its lane are free. It returns the waiters to
-// answer when the lock is released.
-func (f *Ferry[K, I, O]) finish(b *batch[K, I, O]) (waiters list[*waiter[K, I, O]]) {
-	f.callsOut.remove(&b.calling)
-	f.unwatch(b.context)
-	f.resize(b)
+// endCall cancels the context of the call and notifies the observer. ctx is the context that the call was given.
+func (b *batch[K, I, O]) endCall(ctx context.Context) {
+	observer := &b.ferry.cfg.Observer
+	if observer.BatchEnded == nil {
+		b.context.end(true)
+		return
+	}
+
+	// The hook counts as inside the call, because a Flush in it would wait for this very batch and must
+	// be rejected. So the context is cancelled before the hook, but marked as returned only after it.
+	b.context.end(false)
+	b.observed.Split = b.split
+	b.waste.addTo(&b.observed, b.err)
+	observer.ended(ctx, b.observed, b.err)
+	b.context.end(true)
+}
+
+// finishBatchLocked frees the slot and the lane of b, whose call has returned. It returns the waiters that
+// must be answered once the lock is released.
+func (f *Ferry[K, I, O]) finishBatchLocked(b *batch[K, I, O]) (waiters list[*waiter[K, I, O]]) {
+	f.inFlight.remove(&b.inFlightNode)
+	f.unwatchLocked(b.context)
+
+	f.adaptBatchLimitLocked(b)
 	if b.err == nil {
-		f.slotQueue.callTime, f.longestRead = f.lastReturn-b.calling.since, 0
+		f.dispatchQueue.callTime = f.lastReturn - b.inFlightNode.since
+		f.longestRead = 0
 	}
-	wasStalled := b.context.isStalled()
-	f.freeSlot(b.context)
-	if !f.keyless {
-		b.lane.stage, b.lane.batch = empty, nil
+
+	wasStalled := b.context.isStalledLocked()
+	f.freeSlotLocked(b.context)
+	if !f.keyless { // reopenLocked has already freed a keyless lane.
+		b.lane.stage = empty
+		b.lane.batch = nil
 	}
+
 	if b.split {
-		f.putBack(b)
+		f.requeuePartsLocked(b)
 	} else {
-		waiters = f.settle(b)
+		waiters = f.settleLocked(b)
 	}
+
 	if wasStalled {
-		f.admit(b.lane) // The key may use the reserved capacity again.
+		f.admitBlockedLocked(b.lane) // The key may use the reserved capacity again.
 	}
-	f.updateStage(b.lane)
+	f.updateStageLocked(b.lane)
 	return waiters
 }
 
-// takeWaiters takes its waiters from b. There are none if abandon has answered them.
-func (f *Ferry[K, I, O]) takeWaiters(b *batch[K, I, O]) list[*waiter[K, I, O]] {
+// takeWaitersLocked removes the waiters from b and returns them. There are none if answerOverdueLocked
+// has taken them.
+func (f *Ferry[K, I, O]) takeWaitersLocked(b *batch[K, I, O]) list[*waiter[K, I, O]] {
 	waiters := b.waiters
 	if waiters.len > 0 {
-		b.waiters, b.context.batch = list[*waiter[K, I, O]]{}, nil
+		b.waiters = list[*waiter[K, I, O]]{}
+		b.context.batch = nil
 		f.unanswered.remove(&b.node)
 	}
 	return waiters
 }
 
-// settle marks the waiters of b as settled and returns them, to be answered when the lock is
-// released.
-func (f *Ferry[K, I, O]) settle(b *batch[K, I, O]) list[*waiter[K, I, O]] {
-	waiters := f.takeWaiters(b)
+// settleLocked takes the waiters from b, marks them as settled, and notifies the flushes that wait for them.
+// It returns the waiters, which must be answered outside the lock.
+func (f *Ferry[K, I, O]) settleLocked(b *batch[K, I, O]) list[*waiter[K, I, O]] {
+	waiters := f.takeWaitersLocked(b)
 	if waiters.len == 0 {
 		return waiters
 	}
+
 	for w := range waiters.all {
 		w.state = settled
-		laneFlushed(w.flushers)
+		notifyFlushersLocked(w.flushers)
 	}
-	laneFlushed(b.flushers)
+	notifyFlushersLocked(b.flushers)
 	return waiters
 }
 
-// abandon answers the callers of b, whose call has not returned in time. The lane and the slot stay
-// taken until it does, because two calls of a key must never be out at once. Another goroutine
-// answers, because that runs functions of the user and f.mu is held here.
-func (f *Ferry[K, I, O]) abandon(b *batch[K, I, O]) {
+// answerOverdueLocked answers the callers of b, whose call has not returned in time. The lane and the slot
+// stay taken until it returns, because two calls of a key must never overlap.
+func (f *Ferry[K, I, O]) answerOverdueLocked(b *batch[K, I, O]) {
 	f.overdue++
-	key, told, waiters, answers := b.key, b.info(), f.settle(b), b.context.provisional()
-	b.context.unanswered = answers == nil && b.context.followUp == nil
+
+	key := b.key
+	info := b.info()
+	waiters := f.settleLocked(b)
+	answers := b.context.provisionalAnswers()
+	b.context.commitOverdue = answers == nil && b.context.followUp == nil
+
+	// The observer and answers are user code, which must not run under f.mu.
 	f.workers.alive.Go(func() {
-		f.cfg.Observer.overdue(told)
+		f.cfg.Observer.overdue(info)
 		for w := range waiters.all {
-			w.answerStillOut(key, answers)
+			w.answerOverdue(key, answers)
 		}
 	})
 }
 
-// answer gives its answer to each of waiters, which were those of b.
+// answer gives each of waiters, which were taken from b, its output or the error of the call.
 func (b *batch[K, I, O]) answer(waiters list[*waiter[K, I, O]], err error, unknown bool) {
 	if waiters.len == 0 {
-		return // abandon has answered them, or their inputs are queued again.
+		return // The call was overdue, or its inputs have been requeued.
 	}
 	if err != nil {
 		err = &Error{Key: b.key, Sent: true, Unknown: unknown, Err: err}
 	}
+
 	i := 0
 	for w := range waiters.all {
 		if err == nil {
@@ -238,13 +312,13 @@ func (b *batch[K, I, O]) answer(waiters list[*waiter[K, I, O]], err error, unkno
 	}
 }
 
-// info returns what observers are told of b.
+// info describes b for an [Observer].
 func (b *batch[K, I, O]) info() Batch {
 	return Batch{
 		Key:    b.key,
 		Size:   len(b.inputs),
 		Weight: b.weight,
-		// The clock is read before the lock is taken, so an input may seem to come after the start.
+		// The worker reads the clock before it takes the lock, so an input may be newer than the start.
 		Wait:  max(b.node.since-b.oldest, 0),
 		Start: b.ferry.clock.time(b.node.since),
 		Lanes: b.laneCount,

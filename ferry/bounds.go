@@ -1,112 +1,130 @@
 package ferry
 
-// arrive queues the input of w, or lets it wait for room, or returns why it is refused. It refuses
-// the keys in full.
-func (f *Ferry[K, I, O]) arrive(w *waiter[K, I, O], key K, full map[K]Bound) error {
+// This file applies the queue limits. The top of lane.go describes key capacity and queue capacity.
+
+// arriveLocked queues w in the lane of key, or blocks it until there is capacity, or returns why it is
+// rejected. It always rejects the keys in fullKeys: see enqueue.
+func (f *Ferry[K, I, O]) arriveLocked(w *waiter[K, I, O], key K, fullKeys map[K]Bound) error {
 	if f.closing {
 		return ErrClosed
 	}
-	if bound, refused := full[key]; refused {
-		return f.refuse(bound)
+	if bound, full := fullKeys[key]; full {
+		return f.rejectLocked(bound)
 	}
-	l := f.laneOf(key)
+
+	l := f.laneOfLocked(key)
 	w.lane = l
-	err := f.takePlace(w)
-	w.impatient = err == nil && w.state == waiting && f.cfg.Overflow > 0
-	f.updateStage(l)
+	err := f.acquireKeyCapacityLocked(w)
+	w.hasWaitLimit = err == nil && w.state == blocked && f.cfg.Overflow > 0
+
+	f.updateStageLocked(l) // This also removes a new lane whose only input was rejected.
 	return err
 }
 
-// takePlace asks for a place of the key first, so that those who wait for one hold nothing that
-// other keys could use.
-func (f *Ferry[K, I, O]) takePlace(w *waiter[K, I, O]) error {
-	if w.lane.waitingForPlace.len > 0 || w.lane.places >= f.cfg.MaxQueuedPerKey {
-		return f.overflow(w, &w.lane.waitingForPlace)
+// acquireKeyCapacityLocked is the first step towards queueing w. Key capacity comes before queue capacity,
+// so that the blocked inputs of a flooded key hold nothing that other keys could use.
+func (f *Ferry[K, I, O]) acquireKeyCapacityLocked(w *waiter[K, I, O]) error {
+	l := w.lane
+	if l.blockedOnKey.len > 0 || l.keyCapacityUsed >= f.cfg.MaxQueuedPerKey {
+		return f.blockOrRejectLocked(w, &l.blockedOnKey)
 	}
-	return f.takeRoom(w)
+	return f.acquireQueueCapacityLocked(w)
 }
 
-// takeRoom asks for room in the ferry. w has been granted a place of its key, which it keeps while
-// it waits.
-func (f *Ferry[K, I, O]) takeRoom(w *waiter[K, I, O]) error {
-	if !f.hasRoom(w) || f.waitingForRoom.len > 0 && !f.mayPass(w) {
-		f.endLingers() // What lingers holds the room that is missing.
-		if err := f.overflow(w, &f.waitingForRoom); err != nil {
-			return err
-		}
-		w.lane.places++
+// acquireQueueCapacityLocked is the second step: it queues w if the shared limits allow. w has been granted
+// key capacity, and keeps it while it is blocked here.
+func (f *Ferry[K, I, O]) acquireQueueCapacityLocked(w *waiter[K, I, O]) error {
+	noneBlocked := f.blockedOnQueue.len == 0
+	if f.fitsQueueLocked(w) && (noneBlocked || f.mayOvertakeLocked(w)) {
+		w.lane.keyCapacityUsed++
+		f.acceptLocked(w)
 		return nil
 	}
-	w.lane.places++
-	f.accept(w)
+
+	f.endLingersLocked() // Lingering inputs hold the capacity that w needs.
+	if err := f.blockOrRejectLocked(w, &f.blockedOnQueue); err != nil {
+		return err
+	}
+	w.lane.keyCapacityUsed++
 	return nil
 }
 
-// hasRoom reports whether the ferry has room for w. Differences are compared, because a sum could
-// overflow.
-func (f *Ferry[K, I, O]) hasRoom(w *waiter[K, I, O]) bool {
-	return f.hasNumber(w) && f.hasWeight(w)
+// fitsQueueLocked reports whether both shared limits allow w to be queued. The checks compare differences,
+// because a sum could overflow.
+func (f *Ferry[K, I, O]) fitsQueueLocked(w *waiter[K, I, O]) bool {
+	return f.fitsCountLimitLocked(w) && f.fitsWeightLimitLocked(w)
 }
 
-// hasNumber reports whether one more input of the key of w may be queued. What is kept of MaxQueued
-// is for keys that have less in the queue than is left of it. So however many keys are flooded,
-// they leave as much as each of them holds. Stalled keys get none of it, because many of them with
-// small backlogs would use it up.
-func (f *Ferry[K, I, O]) hasNumber(w *waiter[K, I, O]) bool {
-	left := f.cfg.MaxQueued - f.queuedInputs
-	return left > f.kept || w.lane.queue.len < left && !w.lane.isStalled()
+// fitsCountLimitLocked reports whether MaxQueued allows w to be queued. The last f.reserved of the capacity
+// is open only to a key whose backlog is smaller than the free capacity. So however many keys are flooded,
+// they leave as much free as each of them holds. Stalled keys may not use the reserve, because many of them
+// with small backlogs would exhaust it.
+func (f *Ferry[K, I, O]) fitsCountLimitLocked(w *waiter[K, I, O]) bool {
+	free := f.cfg.MaxQueued - f.queuedInputs
+	if free > f.reserved {
+		return true
+	}
+	return w.lane.queue.len < free && !w.lane.isStalled()
 }
 
-func (f *Ferry[K, I, O]) hasWeight(w *waiter[K, I, O]) bool {
+// fitsWeightLimitLocked reports whether MaxQueuedWeight allows w to be queued.
+func (f *Ferry[K, I, O]) fitsWeightLimitLocked(w *waiter[K, I, O]) bool {
 	return w.weight <= f.cfg.MaxQueuedWeight-f.queuedWeight
 }
 
-// mayPass reports whether w, which has room, need not wait behind those that have none. It must not
-// pass one of its own key, nor take the weight that the first of them waits for. Nobody waits for
-// ever: the keys that hold much send it, and then hold little.
-func (f *Ferry[K, I, O]) mayPass(w *waiter[K, I, O]) bool {
-	return w.lane.places == w.lane.queue.len && f.hasWeight(f.waitingForRoom.head.value)
+// mayOvertakeLocked reports whether w, which fits, may be queued ahead of the inputs in f.blockedOnQueue.
+// It may not overtake an input with the same key, or a first input that is blocked by MaxQueuedWeight.
+// Blocked inputs do not starve: their keys' backlogs drain until those keys may use the reserve too.
+func (f *Ferry[K, I, O]) mayOvertakeLocked(w *waiter[K, I, O]) bool {
+	sameKeyBlocked := w.lane.keyCapacityUsed != w.lane.queue.len
+	return !sameKeyBlocked && f.fitsWeightLimitLocked(f.blockedOnQueue.head.value)
 }
 
-// isFull reports whether a bound of the whole ferry is reached, at least for keys that hold much.
-// Somebody who waits for room counts, because a heavy input may wait while there would be room for
-// a light one.
-func (f *Ferry[K, I, O]) isFull() bool {
-	return f.waitingForRoom.len > 0 || f.cfg.MaxQueued-f.queuedInputs <= f.kept || f.queuedWeight >= f.cfg.MaxQueuedWeight
+// isFullLocked reports whether a shared limit is reached, at least for keys with large backlogs. A blocked
+// input counts too, because a heavy input may be blocked while a light one would still fit.
+func (f *Ferry[K, I, O]) isFullLocked() bool {
+	return f.blockedOnQueue.len > 0 ||
+		f.cfg.MaxQueued-f.queuedInputs <= f.reserved ||
+		f.queuedWeight >= f.cfg.MaxQueuedWeight
 }
 
-// overflow lets w wait at the end of list, or refuses it if Config.Overflow says so.
-func (f *Ferry[K, I, O]) overflow(w *waiter[K, I, O], list *list[*waiter[K, I, O]]) error {
-	w.state, w.waitsIn = waiting, list
+// blockOrRejectLocked applies Config.Overflow to w: it appends w to blockedIn, or rejects it.
+func (f *Ferry[K, I, O]) blockOrRejectLocked(w *waiter[K, I, O], blockedIn *list[*waiter[K, I, O]]) error {
+	w.state = blocked
+	w.blockedIn = blockedIn // limitReachedLocked reads this, even if w is rejected.
 	if f.cfg.Overflow == Reject {
-		return f.refuse(f.boundOf(w))
+		return f.rejectLocked(f.limitReachedLocked(w))
 	}
-	list.pushBack(&w.node)
+
+	blockedIn.pushBack(&w.node)
 	return nil
 }
 
-// boundOf returns the bound that has no room for w, or for the first of those that w waits behind.
-func (f *Ferry[K, I, O]) boundOf(w *waiter[K, I, O]) Bound {
-	if w.waitsIn != &f.waitingForRoom {
+// limitReachedLocked returns the limit that blocks w. If w waits for queue capacity behind other inputs,
+// it returns the limit that blocks the first of them.
+func (f *Ferry[K, I, O]) limitReachedLocked(w *waiter[K, I, O]) Bound {
+	if w.blockedIn != &f.blockedOnQueue {
 		return MaxQueuedPerKey
 	}
-	if f.waitingForRoom.len > 0 {
-		w = f.waitingForRoom.head.value
+
+	first := w
+	if f.blockedOnQueue.len > 0 {
+		first = f.blockedOnQueue.head.value
 	}
-	if f.hasNumber(w) {
+	if f.fitsCountLimitLocked(first) {
 		return MaxQueuedWeight
 	}
 	return MaxQueued
 }
 
-// refuse counts an input that b has no room for, and returns its error.
-func (f *Ferry[K, I, O]) refuse(b Bound) error {
-	f.refused[b]++
-	return &BoundError{Bound: b}
+// rejectLocked counts an input that is rejected because of bound, and returns its error.
+func (f *Ferry[K, I, O]) rejectLocked(bound Bound) error {
+	f.rejected[bound]++
+	return &BoundError{Bound: bound}
 }
 
-// accept queues w, for which there is a place and room.
-func (f *Ferry[K, I, O]) accept(w *waiter[K, I, O]) {
+// acceptLocked appends w to the queue of its lane. w must hold key capacity and fit the shared limits.
+func (f *Ferry[K, I, O]) acceptLocked(w *waiter[K, I, O]) {
 	l := w.lane
 	w.state = queued
 	l.queue.pushBack(&w.node)
@@ -114,58 +132,65 @@ func (f *Ferry[K, I, O]) accept(w *waiter[K, I, O]) {
 		l.byRank.add(w)
 	}
 	if l.queue.len > 1 {
-		f.slotQueue.stay(l)
+		f.dispatchQueue.removeFromSingles(l)
 	}
+
 	l.weight += w.weight
 	f.queuedInputs++
 	f.queuedWeight += w.weight
-	if f.isFull() {
-		f.endLingers() // Those of other lanes first: they began before l, if l was empty.
+
+	// Lanes that already linger become ready before l does, because they have waited longer if l was empty.
+	if f.isFullLocked() {
+		f.endLingersLocked()
 	}
-	f.updateStage(l)
+	f.updateStageLocked(l)
 }
 
-// release takes w out of the queue of its lane, and gives back its place and its room.
-func (f *Ferry[K, I, O]) release(w *waiter[K, I, O]) {
+// dequeueLocked removes w from the queue of its lane, and frees its key capacity and its queue capacity.
+func (f *Ferry[K, I, O]) dequeueLocked(w *waiter[K, I, O]) {
 	l := w.lane
 	l.queue.remove(&w.node)
 	l.byRank.remove(w)
+
 	l.weight -= w.weight
-	l.places--
+	l.keyCapacityUsed--
 	f.queuedInputs--
 	f.queuedWeight -= w.weight
 }
 
-// admit lets in those who wait for what has been given back: first those who wait for room, then
-// those who wait for a place of l. Each list is served in its order: a heavy input at its head is
-// not overtaken by light ones, or it might wait for ever.
-func (f *Ferry[K, I, O]) admit(l *lane[K, I, O]) {
-	for f.waitingForRoom.len > 0 && f.hasRoom(f.waitingForRoom.head.value) {
-		f.accept(f.waitingForRoom.popFront())
+// admitBlockedLocked hands freed capacity to blocked inputs: first to inputs of any key that wait for queue
+// capacity, then to inputs of l that wait for key capacity. Each list is served in order, because a heavy
+// input at its head could starve if light ones overtook it.
+func (f *Ferry[K, I, O]) admitBlockedLocked(l *lane[K, I, O]) {
+	for f.blockedOnQueue.len > 0 && f.fitsQueueLocked(f.blockedOnQueue.head.value) {
+		f.acceptLocked(f.blockedOnQueue.popFront())
 	}
-	for l.waitingForPlace.len > 0 && l.places < f.cfg.MaxQueuedPerKey {
-		// This cannot fail: somebody waits, so Config.Overflow is not Reject.
-		_ = f.takeRoom(l.waitingForPlace.popFront())
+
+	for l.blockedOnKey.len > 0 && l.keyCapacityUsed < f.cfg.MaxQueuedPerKey {
+		// This cannot fail: an input was blocked, so Config.Overflow is not Reject.
+		_ = f.acquireQueueCapacityLocked(l.blockedOnKey.popFront())
 	}
 }
 
-// withdraw takes back w, which is queued, for its caller.
-func (f *Ferry[K, I, O]) withdraw(w *waiter[K, I, O]) {
+// withdrawQueuedLocked removes the queued input w, whose caller has cancelled.
+func (f *Ferry[K, I, O]) withdrawQueuedLocked(w *waiter[K, I, O]) {
 	l := w.lane
-	f.passFlushersOn(w)
-	f.release(w)
-	f.admit(l)
-	f.updateStage(l)
+	f.handOverFlushersLocked(w)
+	f.dequeueLocked(w)
+
+	f.admitBlockedLocked(l)
+	f.updateStageLocked(l)
 }
 
-// stopWaiting takes w out of the list that it waits in. This may let in those behind it: they may
-// be lighter than it is.
-func (f *Ferry[K, I, O]) stopWaiting(w *waiter[K, I, O]) {
+// withdrawBlockedLocked removes the blocked input w from its list. That may admit the inputs behind it,
+// which may be lighter than w.
+func (f *Ferry[K, I, O]) withdrawBlockedLocked(w *waiter[K, I, O]) {
 	l := w.lane
-	w.waitsIn.remove(&w.node)
-	if w.waitsIn == &f.waitingForRoom {
-		l.places--
+	w.blockedIn.remove(&w.node)
+	if w.blockedIn == &f.blockedOnQueue {
+		l.keyCapacityUsed--
 	}
-	f.admit(l)
-	f.updateStage(l)
+
+	f.admitBlockedLocked(l)
+	f.updateStageLocked(l)
 }

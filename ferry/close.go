@@ -20,34 +20,37 @@ import (
 // for concurrent use. Inside a call of the same ferry, where it would deadlock, it does nothing and
 // returns [ErrReentrant].
 func (f *Ferry[K, I, O]) Close(ctx context.Context) error {
-	if ctx.Value(f) != nil {
+	if f.isInsideCall(ctx) {
 		return ErrReentrant
 	}
+
 	f.mu.Lock()
 	if !f.closing {
 		f.closing = true
-		f.refuseWaiters()
-		f.endLingers()
-		f.checkDrained()
+		f.failBlockedLocked()
+		f.endLingersLocked()
+		f.checkDrainedLocked()
 	}
-	f.unlock()
+	f.unlockAndWake()
+
 	var err error
 	select {
 	case <-f.drained:
 	case <-ctx.Done():
 		if f.isDrained() {
-			break
+			break // Both cases were ready, and a completed drain wins.
 		}
 		err = ctx.Err()
-		if !f.giveUp() {
-			return err
+		if drained := f.abort(); !drained {
+			return err // Some goroutines are stuck in user code, and cannot be waited for.
 		}
 	}
+
 	f.workers.alive.Wait()
 	return err
 }
 
-// isDrained reports whether the ferry is closing and no lane is left.
+// isDrained reports whether the ferry is closing and has no lane and no detached follow-up any more.
 func (f *Ferry[K, I, O]) isDrained() bool {
 	select {
 	case <-f.drained:
@@ -57,97 +60,112 @@ func (f *Ferry[K, I, O]) isDrained() bool {
 	}
 }
 
-// refuseWaiters answers, with ErrClosed, all who wait for a place or for room.
-func (f *Ferry[K, I, O]) refuseWaiters() {
-	for _, l := range slices.Collect(maps.Values(f.lanes)) {
-		for w := range l.waitingForPlace.all {
-			l.waitingForPlace.remove(&w.node)
-			f.refuseClosed(w)
-		}
-	}
-	for w := range f.waitingForRoom.all {
-		f.waitingForRoom.remove(&w.node)
-		l := w.lane
-		l.places--
-		f.refuseClosed(w)
-		f.updateStage(l)
-	}
-}
+// abort is the rest of a Close whose context has ended. It fails the queued inputs, cancels the calls in
+// flight and waits up to Config.CancelGrace for them. It reports whether the ferry has drained by then.
+// If not, it answers the remaining callers without waiting for their calls.
+func (f *Ferry[K, I, O]) abort() (drained bool) {
+	f.cancelAllWork()
 
-// refuseClosed answers w, which is in no list any more, with ErrClosed.
-func (f *Ferry[K, I, O]) refuseClosed(w *waiter[K, I, O]) {
-	w.state = settled
-	w.answer(&Error{Key: w.lane.key, Sent: w.part != 0, Err: ErrClosed})
-}
-
-// giveUp answers all callers when the context of Close has ended. It waits for the calls that are
-// out, for Config.CancelGrace, and reports whether all of them have returned by then.
-func (f *Ferry[K, I, O]) giveUp() (drained bool) {
-	f.mu.Lock()
-	f.givingUp = true
-	for _, l := range slices.Collect(maps.Values(f.lanes)) {
-		f.dropQueue(l)
-		f.updateStage(l)
-	}
-	var out []*callContext[K, I, O]
-	for b := range f.unanswered.all {
-		out = append(out, b.context)
-	}
-	for _, u := range f.detached {
-		u.cancel()
-	}
-	f.unlock()
-	for _, c := range out {
-		c.end(false)
-	}
-	var grace <-chan time.Time
+	var graceOver <-chan time.Time // nil if CancelGrace is unlimited
 	if f.cfg.CancelGrace >= 0 {
 		timer := time.NewTimer(f.cfg.CancelGrace)
 		defer timer.Stop()
-		grace = timer.C
+		graceOver = timer.C
 	}
 	select {
 	case <-f.drained:
 		return true
-	case <-grace:
+	case <-graceOver:
 	}
+
 	f.mu.Lock()
-	defer f.unlock()
-	f.gaveUp = true
+	defer f.unlockAndWake()
+
+	f.aborted = true
 	for b := range f.unanswered.all {
-		f.abandon(b)
+		f.answerOverdueLocked(b)
 	}
-	f.retire()
+	f.stopBackgroundLocked()
 	return false
 }
 
-// dropQueue answers, with ErrClosed, all inputs in the queue of l.
-func (f *Ferry[K, I, O]) dropQueue(l *lane[K, I, O]) {
-	for w := range l.queue.all {
-		f.passFlushersOn(w)
-		f.release(w)
-		f.refuseClosed(w)
+// cancelAllWork fails all queued inputs, and cancels the detached follow-ups and the calls whose callers
+// have not been answered.
+func (f *Ferry[K, I, O]) cancelAllWork() {
+	f.mu.Lock()
+	f.aborting = true
+	for _, l := range slices.Collect(maps.Values(f.lanes)) { // A copy, because the loop changes f.lanes.
+		f.failQueuedLocked(l)
+		f.updateStageLocked(l)
+	}
+
+	var calls []*callContext[K, I, O]
+	for b := range f.unanswered.all {
+		calls = append(calls, b.context)
+	}
+	for _, u := range f.detached {
+		u.cancel()
+	}
+	f.unlockAndWake()
+
+	for _, c := range calls {
+		c.end(false)
 	}
 }
 
-// checkDrained lets Close return if the ferry is closing and no lane is left. Close asks, because
-// the ferry may be idle, and forget does, which may have dropped the last lane just before.
-func (f *Ferry[K, I, O]) checkDrained() {
+// failBlockedLocked fails all inputs that are blocked by backpressure with ErrClosed.
+func (f *Ferry[K, I, O]) failBlockedLocked() {
+	for _, l := range slices.Collect(maps.Values(f.lanes)) {
+		for w := range l.blockedOnKey.all {
+			l.blockedOnKey.remove(&w.node)
+			f.answerClosedLocked(w)
+		}
+	}
+
+	for w := range f.blockedOnQueue.all {
+		f.blockedOnQueue.remove(&w.node)
+		l := w.lane // Once w is answered, its caller may recycle it.
+		l.keyCapacityUsed--
+		f.answerClosedLocked(w)
+		f.updateStageLocked(l)
+	}
+}
+
+// failQueuedLocked fails all inputs in the queue of l with ErrClosed.
+func (f *Ferry[K, I, O]) failQueuedLocked(l *lane[K, I, O]) {
+	for w := range l.queue.all {
+		f.handOverFlushersLocked(w)
+		f.dequeueLocked(w)
+		f.answerClosedLocked(w)
+	}
+}
+
+// answerClosedLocked answers w, which must not be in any list, with ErrClosed.
+func (f *Ferry[K, I, O]) answerClosedLocked(w *waiter[K, I, O]) {
+	w.state = settled
+	sent := w.part != 0 // An input of a split batch has been in a call.
+	w.answer(&Error{Key: w.lane.key, Sent: sent, Err: ErrClosed})
+}
+
+// checkDrainedLocked lets Close return if the ferry is closing and has no lane and no detached follow-up.
+// It is called whenever one of those ends, and by Close itself, because the ferry may already be idle.
+func (f *Ferry[K, I, O]) checkDrainedLocked() {
 	if !f.closing || len(f.lanes) > 0 || len(f.detached) > 0 {
 		return
 	}
+
 	if !f.isDrained() {
 		close(f.drained)
 	}
-	f.retire()
+	f.stopBackgroundLocked()
 }
 
-// retire lets the parked workers leave and stops the timers.
-func (f *Ferry[K, I, O]) retire() {
-	f.workers.dismiss(len(f.workers.parked))
-	f.workers.stop()
-	f.linger.stop()
-	f.unanswered.stop()
-	f.watched.stop()
-	f.setbacks.expiry.stop()
+// stopBackgroundLocked makes the parked workers exit, and stops all timers.
+func (f *Ferry[K, I, O]) stopBackgroundLocked() {
+	f.workers.dismissLocked(len(f.workers.parked))
+	f.workers.stopTimerLocked()
+	f.linger.stopTimerLocked()
+	f.unanswered.stopTimerLocked()
+	f.watched.stopTimerLocked()
+	f.histories.expiry.stopTimerLocked()
 }

@@ -95,8 +95,8 @@ const (
 	Wait Overflow = -1
 )
 
-// WaitUpTo is [Wait] for at most d, after which the input fails with [ErrOverloaded]. It panics
-// unless d is positive.
+// WaitUpTo blocks the caller as [Wait] does, but for at most d, after which the input fails with
+// [ErrOverloaded]. It panics unless d is positive.
 func WaitUpTo(d time.Duration) Overflow {
 	if d <= 0 {
 		panic(fmt.Sprintf("ferry: WaitUpTo(%v) is not positive", d))
@@ -116,24 +116,25 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// withDefaults fills in the defaults. It replaces unlimited by the largest int, so that the rest of
-// the package need not tell the two apart.
+// withDefaults fills in the defaults. An unlimited count or weight becomes the largest int, so that the rest
+// of the package needs no special case for it. An unlimited timeout stays negative.
 func (c Config) withDefaults() Config {
-	c.MaxBatch = bound(c.MaxBatch, 256)
-	c.MaxWeight = bound(c.MaxWeight, -1)
-	c.MaxQueued = bound(c.MaxQueued, 16384)
-	c.MaxQueuedWeight = bound(c.MaxQueuedWeight, -1)
-	c.MaxQueuedPerKey = bound(c.MaxQueuedPerKey, max(c.MaxQueued/4, 1))
-	c.MaxInFlight = bound(c.MaxInFlight, 64)
-	c.MaxPausing = bound(c.MaxPausing, max(c.MaxQueued/4, 1))
+	c.MaxBatch = limitOr(c.MaxBatch, 256)
+	c.MaxWeight = limitOr(c.MaxWeight, -1)
+	c.MaxQueued = limitOr(c.MaxQueued, 16384)
+	c.MaxQueuedWeight = limitOr(c.MaxQueuedWeight, -1)
+	c.MaxQueuedPerKey = limitOr(c.MaxQueuedPerKey, max(c.MaxQueued/4, 1))
+	c.MaxInFlight = limitOr(c.MaxInFlight, 64)
+	c.MaxPausing = limitOr(c.MaxPausing, max(c.MaxQueued/4, 1))
 	c.BatchTimeout = cmp.Or(c.BatchTimeout, 30*time.Second)
 	c.CancelGrace = cmp.Or(c.CancelGrace, time.Second)
 	return c
 }
 
-// bound returns n, or byDefault if n is zero, with a negative number replaced by the largest int.
-func bound(n, byDefault int) int {
-	if n = cmp.Or(n, byDefault); n < 0 {
+// limitOr returns n, or byDefault if n is zero. A negative result means unlimited, and becomes the largest int.
+func limitOr(n, byDefault int) int {
+	n = cmp.Or(n, byDefault)
+	if n < 0 {
 		return math.MaxInt
 	}
 	return n

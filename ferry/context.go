@@ -13,63 +13,66 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// callContext is the context of one call, and the way in which the layers inside the call reach the
-// ferry: it is their [schedule.Slot] and their [callctx.Teller]. It has the values of a caller but never
-// a caller's cancellation, because the call works for the whole batch. Once Err has returned an error, it
-// always returns that error. It is never reused, so it stays valid after its batch and lane are recycled.
+// callContext is the context of one call. The layers inside the call also reach the ferry through it: it
+// implements [schedule.Slot] and [callctx.Teller]. It has the values of a caller but never a caller's
+// cancellation, because the call works for the whole batch. Once Err has returned an error, it always
+// returns that error. It is never reused, so it stays valid after its batch and lane are recycled.
 //
-// A context of the standard library with a deadline takes longer to make than a call to a quick store
-// takes, so one is made only by the first call of Done.
+// Creating a standard library context with a deadline takes longer than a call to a fast store, so one is
+// created only by the first call of Done.
 type callContext[K comparable, I, O any] struct {
-	ferry  *Ferry[K, I, O]
-	first  context.Context // that of the first caller
-	values context.Context // the one whose values this one has: see Config.Values
-	start  time.Duration   // of the call, by the clock of the ferry
-	lane   *lane[K, I, O]  // of the call
-	single [1]I            // the inputs of a batch of one, which saves an allocation
+	ferry       *Ferry[K, I, O]
+	firstCaller context.Context // the context of the batch's first caller
+	values      context.Context // supplies the context values: see Config.Values
+	start       time.Duration   // when the call began, by the ferry's clock
+	lane        *lane[K, I, O]  // the lane that is busy with the call; a stand-in if the ferry is keyless
+	singleInput [1]I            // backs batch.inputs for a batch of one, which saves an allocation
 
-	// Guarded by Ferry.mu.
-	batch *batch[K, I, O]             // nil once its callers are answered
-	slot  slotState                   // see pause.go
-	pause node[*callContext[K, I, O]] // in Ferry.pausing; since is when the pause began
-	turn  chan struct{}               // made when the call asks for its slot again; closed when it need not wait
+	// Ferry.mu guards the next two groups. This one is mostly for backoff: see pause.go.
+	batch     *batch[K, I, O]             // nil once the callers are answered or their inputs requeued
+	slot      slotState                   // whether the call holds a concurrency slot
+	pauseNode node[*callContext[K, I, O]] // in Ferry.pausing; since is when the backoff began
+	resumed   chan struct{}               // made when the call queues for a slot again, closed when that wait ends
 
-	watched    node[*callContext[K, I, O]] // in Ferry.watched, or without a value
-	followUp   *followUp                   // that the call is waiting for, or nil
-	unanswered bool                        // its callers were given ErrStillOut
+	watchNode     node[*callContext[K, I, O]] // in Ferry.watched; its value is nil while it is not
+	followUp      *followUp                   // the follow-up that the call is waiting for, or nil
+	commitOverdue bool                        // it became overdue without provisional answers or a follow-up
 
-	following atomic.Bool // its follow-up is running, which is inside the ferry even when detached
+	followUpRunning atomic.Bool // A running follow-up counts as inside the call, even when it is detached.
 
-	mu       sync.Mutex         // guards what follows
-	standard context.Context    // nil until Done is called
-	cancel   context.CancelFunc // ends standard
-	ended    error              // what Err returns from now on; nil while nobody has seen the context end
+	mu       sync.Mutex         // guards the fields below
+	standard context.Context    // supplies the Done channel; nil until Done is called
+	cancel   context.CancelFunc // cancels standard
+	err      error              // the final result of Err; nil until end or Err has recorded it
 	returned bool               // the call has returned
-	answers  any                // what Tell was given
+	answers  any                // the latest argument of Tell
 }
 
-// end cancels the context. returned says that the call has returned, after which the context is not
-// inside the ferry any more.
+// end cancels the context. If returned is set, it also records that the call has returned, after which
+// the context no longer counts as inside a call of the ferry.
 func (c *callContext[K, I, O]) end(returned bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.returned = c.returned || returned
-	// Err may say Canceled although the deadline has passed, if nobody has asked before: so the
-	// clock need not be read for every call.
-	if c.ended == nil && c.standard != nil {
-		c.ended = c.standard.Err()
+
+	// If neither Done nor Err has noticed that the deadline has passed, the error becomes Canceled. That saves
+	// reading the clock for every call.
+	if c.err == nil && c.standard != nil {
+		c.err = c.standard.Err()
 	}
-	if c.ended == nil {
-		c.ended = context.Canceled
+	if c.err == nil {
+		c.err = context.Canceled
 	}
+
 	if c.cancel != nil {
 		c.cancel()
 	}
 }
 
-// expired returns the error of a context that has ended without end, nil if it has not. c.mu is
-// held.
-func (c *callContext[K, I, O]) expired() error {
+// deadlineErrLocked returns the error of the context if its deadline has passed, and otherwise nil. The lock
+// that it needs is c.mu.
+func (c *callContext[K, I, O]) deadlineErrLocked() error {
 	if c.standard != nil {
 		return c.standard.Err()
 	}
@@ -91,15 +94,19 @@ func (c *callContext[K, I, O]) Deadline() (time.Time, bool) {
 func (c *callContext[K, I, O]) Done() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.standard == nil {
-		if deadline, ok := c.Deadline(); ok && !errors.Is(c.ended, context.Canceled) {
-			c.standard, c.cancel = context.WithDeadline(context.Background(), deadline)
-		} else {
-			c.standard, c.cancel = context.WithCancel(context.Background())
-		}
-		if c.ended != nil {
-			c.cancel()
-		}
+
+	if c.standard != nil {
+		return c.standard.Done()
+	}
+
+	// A context that is already cancelled gets no deadline, so that c.standard reports the same error as c.
+	if deadline, ok := c.Deadline(); ok && !errors.Is(c.err, context.Canceled) {
+		c.standard, c.cancel = context.WithDeadline(context.Background(), deadline)
+	} else {
+		c.standard, c.cancel = context.WithCancel(context.Background())
+	}
+	if c.err != nil {
+		c.cancel()
 	}
 	return c.standard.Done()
 }
@@ -108,18 +115,21 @@ func (c *callContext[K, I, O]) Done() <-chan struct{} {
 func (c *callContext[K, I, O]) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ended == nil {
-		c.ended = c.expired()
+
+	if c.err == nil {
+		c.err = c.deadlineErrLocked()
 	}
-	return c.ended
+	return c.err
 }
 
-// chooseValues asks Config.Values. If that panics the context has no values.
+// chooseValues sets c.values from Config.Values, if that is set. If that function panics or returns nil,
+// chooseValues returns an error and the context has no values.
 func (c *callContext[K, I, O]) chooseValues() (err error) {
 	choose := c.ferry.cfg.Values
 	if choose == nil {
 		return nil
 	}
+
 	defer failure.Recover(&err)
 	c.values = context.Background()
 	if !c.ferry.noValues {
@@ -128,57 +138,67 @@ func (c *callContext[K, I, O]) chooseValues() (err error) {
 	return nil
 }
 
-// callersKey is the key under which the context of a call has the function that returns its
-// callers.
+// callersKey is the context key for the function behind [Callers].
 type callersKey struct{}
 
-// Value implements [context.Context]. The values are those that Config.Values has chosen, except for a
-// few keys of this module. For a ferry as the key, the value is not nil if the context is inside a call
-// of that ferry.
+// ferryKey matches a ferry of any type that is used as a context key: see isInsideCall.
+type ferryKey interface{ isFerry() }
+
+func (f *Ferry[K, I, O]) isFerry() {}
+
+// isInsideCall reports whether ctx belongs to a call of f, or to work that such a call waits for. A blocking
+// method of f could deadlock there. callContext.Value supplies the answer.
+func (f *Ferry[K, I, O]) isInsideCall(ctx context.Context) bool { return ctx.Value(f) != nil }
+
+// Value implements [context.Context]. It answers a few keys of this module itself, and looks up all others
+// in the context that Config.Values has chosen. With a ferry as the key, the value is not nil if the context
+// is inside a call of that ferry.
 func (c *callContext[K, I, O]) Value(key any) any {
-	switch key.(type) { // Every call asks for these, and they need no lock.
+	// Every call asks for these keys, and they need no lock.
+	switch key.(type) {
 	case schedule.SlotKey, callctx.TellerKey:
 		return c
 	}
+
 	c.mu.Lock()
-	standard, returned := c.standard, c.returned
+	standard := c.standard
+	returned := c.returned
 	c.mu.Unlock()
+
 	switch key := key.(type) {
 	case ferryKey:
-		if key == any(c.ferry) && (!returned || c.following.Load()) {
+		if key == any(c.ferry) && (!returned || c.followUpRunning.Load()) {
 			return true
 		}
-		return c.anyCaller(key)
+		return c.anyCallerInside(key)
 	case callersKey:
 		return c.callers
 	case lazy.PatientKey:
 		if standard != nil {
-			return nil
+			return nil // Done has been called, so avoiding it saves nothing.
 		}
 		return c
 	}
+
 	if standard != nil {
-		// The standard library asks for its own context here, under a key that only it has. When it
-		// gets one, a context derived from this one needs no goroutine to be cancelled with it.
+		// Package context looks up its own cancellable context here, under a private key. If it finds one, a
+		// context derived from c needs no goroutine to be cancelled with c.
 		if v := standard.Value(key); v != nil {
 			return v
 		}
 	}
+
 	value := c.values.Value(key)
-	if _, ok := value.(context.Context); ok { // It may be the caller's own, whose end is not that of the call.
+	if _, ok := value.(context.Context); ok {
+		// The same lookup may have found the caller's cancellable context, which must not stand for the call's.
 		return context.WithoutCancel(c.values).Value(key)
 	}
 	return value
 }
 
-// ferryKey is any ferry. A context is asked with it whether it is inside a call of that ferry.
-type ferryKey interface{ isFerry() }
-
-func (f *Ferry[K, I, O]) isFerry() {}
-
-// anyCaller returns what the contexts of the callers have under ferry, which is another one. If one
-// of them is inside a call of it, that call waits for this one, so this one must not wait for it.
-func (c *callContext[K, I, O]) anyCaller(ferry ferryKey) any {
+// anyCallerInside returns a non-nil value if a caller of the batch is inside a call of ferry. That outer call
+// waits for this one, so this one must not wait for ferry.
+func (c *callContext[K, I, O]) anyCallerInside(ferry ferryKey) any {
 	for _, caller := range c.callersOrFirst() {
 		if inside := caller.Value(ferry); inside != nil {
 			return inside
@@ -187,31 +207,38 @@ func (c *callContext[K, I, O]) anyCaller(ferry ferryKey) any {
 	return nil
 }
 
-// Tell implements [callctx.Teller].
+// Tell implements [callctx.Teller]. It stores the call's provisional answers: the outputs that callers get
+// if they cannot wait for the call to return.
 func (c *callContext[K, I, O]) Tell(answers any) {
 	if c.ferry.keyless {
-		return // Answers are found by ID, and inputs of different keys may have the same one.
+		return // Answers are found by ID, and inputs of different keys may have the same ID.
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.answers = answers
 }
 
-// provisional returns the function that the call has given to Tell, nil if there is none.
-func (c *callContext[K, I, O]) provisional() func(I) (O, bool) {
+// provisionalAnswers returns the function that the call has given to Tell. It returns nil if there is none,
+// or if its input and output types are not the ferry's.
+func (c *callContext[K, I, O]) provisionalAnswers() func(I) (O, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	answers, _ := c.answers.(func(I) (O, bool))
 	return answers
 }
 
-// callers returns the contexts of the callers, nil if they have been answered.
+// callers returns the contexts of the batch's callers, or nil once they have been answered.
 func (c *callContext[K, I, O]) callers() []context.Context {
 	c.ferry.mu.Lock()
 	defer c.ferry.mu.Unlock()
+
 	if c.batch == nil {
 		return nil
 	}
+
 	ctxs := make([]context.Context, 0, c.batch.waiters.len)
 	for w := range c.batch.waiters.all {
 		ctxs = append(ctxs, w.ctx)
@@ -219,12 +246,13 @@ func (c *callContext[K, I, O]) callers() []context.Context {
 	return ctxs
 }
 
-// callersOrFirst returns the first caller when they have been answered: it is still known.
+// callersOrFirst returns the contexts of the batch's callers. Once they have been answered, it returns only
+// the first caller's, which c keeps.
 func (c *callContext[K, I, O]) callersOrFirst() []context.Context {
 	if callers := c.callers(); len(callers) > 0 {
 		return callers
 	}
-	return []context.Context{c.first}
+	return []context.Context{c.firstCaller}
 }
 
 // Callers returns the contexts of the callers of a batch, one for each input and in their order.

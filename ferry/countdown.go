@@ -5,37 +5,42 @@ import (
 	"time"
 )
 
-// countdown wakes a caller shortly before its deadline, so that a hanging view does not turn its
-// commit into an error. It first fires a fifth of the caller's time before the deadline, at most a
-// second, and again whenever half of the rest has passed. The zero value never fires.
+// countdown wakes a caller shortly before its deadline, so that a hanging view does not turn its commit
+// into an error. It first fires when a fifth of the caller's time remains, but at most a second before the
+// deadline, and again whenever half of the rest has passed. The zero value never fires.
 type countdown struct {
 	timer    *time.Timer
-	fired    <-chan time.Time
+	fired    <-chan time.Time // timer.C, or nil without a timer
 	deadline time.Time
-	lead     time.Duration // from the next firing to the deadline
-	firings  int
+	lead     time.Duration // how long before the deadline the next firing is due
+	firings  int           // how often it has fired
 }
 
-// lastCall is the firing from which a caller settles for a provisional answer: a twentieth of its
-// time before the deadline. The earlier ones leave time for the commit of a queued input.
-const lastCall = 3
+// provisionalFiring is the first firing at which a caller accepts a provisional answer, when at most a
+// twentieth of its time remains. The earlier firings leave time for the commit of a queued input.
+const provisionalFiring = 3
 
+// startCountdown returns the countdown for a caller with the context ctx. It never fires unless ctx has a
+// deadline and Config.StallAfter is positive.
 func (f *Ferry[K, I, O]) startCountdown(ctx context.Context) countdown {
 	deadline, ok := ctx.Deadline()
 	if !ok || f.cfg.StallAfter <= 0 {
 		return countdown{}
 	}
-	left := time.Until(deadline)
-	lead := min(left/5, time.Second)
+
+	remaining := time.Until(deadline)
+	lead := min(remaining/5, time.Second)
+
 	timer, ok := f.timerPool.Get().(*time.Timer)
 	if ok {
-		timer.Reset(left - lead)
+		timer.Reset(remaining - lead)
 	} else {
-		timer = time.NewTimer(left - lead)
+		timer = time.NewTimer(remaining - lead)
 	}
 	return countdown{timer: timer, fired: timer.C, deadline: deadline, lead: lead}
 }
 
+// stopCountdown stops the timer of cd and keeps it for reuse.
 func (f *Ferry[K, I, O]) stopCountdown(cd *countdown) {
 	if cd.timer != nil {
 		cd.timer.Stop()
@@ -43,47 +48,64 @@ func (f *Ferry[K, I, O]) stopCountdown(cd *countdown) {
 	}
 }
 
-// next counts a firing and arms the timer for the next.
-func (cd *countdown) next() {
+// advance counts a firing and arms the timer for the next. From provisionalFiring on, it stops when the next
+// would be within a millisecond of the deadline.
+func (cd *countdown) advance() {
 	cd.firings++
-	if cd.lead /= 2; cd.firings < lastCall || cd.lead >= time.Millisecond {
+	cd.lead /= 2
+	if cd.firings < provisionalFiring || cd.lead >= time.Millisecond {
 		cd.timer.Reset(time.Until(cd.deadline) - cd.lead)
 	}
 }
 
-// nearDeadline does what it can to get w an answer in time. If w is queued, the batch ahead of it
-// stops waiting for its view. If w is in flight and this is the last call, w takes its provisional
-// answer. Only the goroutine of the caller calls it.
-func (f *Ferry[K, I, O]) nearDeadline(w *waiter[K, I, O], last bool) {
-	var c *callContext[K, I, O]
+// nearDeadline tries to get w an answer before its deadline. If w is blocked or queued, the batch ahead of
+// it stops waiting for its view. If w is in flight and acceptProvisional is set, w takes its provisional
+// answer. Only the goroutine of w's caller may call it.
+func (f *Ferry[K, I, O]) nearDeadline(w *waiter[K, I, O], acceptProvisional bool) {
+	var ownCall *callContext[K, I, O]
+
 	f.mu.Lock()
 	switch {
-	case w.state == settled || w.gone || w.lane.batch == nil:
+	case w.state == settled || w.callerGone:
+		// w needs no answer any more.
+	case w.lane.batch == nil:
+		// No call of its lane is holding it up.
 	case w.state != inFlight:
-		f.hurry(w.lane.batch.context)
-	case last:
-		c = w.lane.batch.context
+		f.detachIfSlowLocked(w.lane.batch.context)
+	case acceptProvisional:
+		ownCall = w.lane.batch.context
 	}
-	f.unlock()
-	if c == nil {
-		return
-	}
-	out, known := provisionalAnswer(c.provisional(), w.input)
-	f.mu.Lock()
-	defer f.unlock()
-	switch {
-	case w.state != inFlight:
-	case known:
-		w.early, w.gone = &out, true
-	default:
-		f.hurry(c) // Only the call can answer, for example because a wrapper has changed the types.
+	f.unlockAndWake()
+
+	if ownCall != nil {
+		f.takeProvisionalAnswer(w, ownCall)
 	}
 }
 
-// provisionalAnswer asks answers, which may be nil. It runs user code, and ignores a panic.
+// takeProvisionalAnswer sets w.provisional if c, the call that carries w, has reported an output for it.
+func (f *Ferry[K, I, O]) takeProvisionalAnswer(w *waiter[K, I, O], c *callContext[K, I, O]) {
+	out, known := provisionalAnswer(c.provisionalAnswers(), w.input)
+
+	f.mu.Lock()
+	defer f.unlockAndWake()
+
+	switch {
+	case w.state != inFlight:
+		// w was settled or requeued while the lock was free.
+	case known:
+		w.provisional = &out
+		w.callerGone = true
+	default:
+		// Only the return of the call can answer w, for example because a wrapper has changed the types.
+		f.detachIfSlowLocked(c)
+	}
+}
+
+// provisionalAnswer looks up the output for input in answers, which may be nil. It runs user code, and
+// ignores a panic.
 func provisionalAnswer[I, O any](answers func(I) (O, bool), input I) (out O, known bool) {
 	if answers != nil {
-		quietly(func() { out, known = answers(input) })
+		ignorePanic(func() { out, known = answers(input) })
 	}
 	return out, known
 }

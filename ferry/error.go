@@ -31,8 +31,8 @@ var (
 // backoff. The error also wraps the call's last failure.
 var ErrCrowded = errors.New("ferry: too many calls are in backoff")
 
-// Reasons why the outcome of an input that was sent is unknown. The error of the call and that of
-// the caller's context are others.
+// Reasons why the outcome of an input that was sent is unknown. The reason can also be the call's own
+// error, or the error of the caller's context.
 var (
 	// ErrStillOut means that the call has not returned in time. It may still succeed.
 	ErrStillOut = errors.New("ferry: the batch call has not returned")
@@ -59,18 +59,19 @@ type Error struct {
 
 // Error returns the key, what is known, and the reason. It does not contain the input.
 func (e *Error) Error() string {
-	fate := "not sent"
+	status := "not sent"
 	switch {
 	case e.Unknown:
-		fate = "outcome unknown"
+		status = "outcome unknown"
 	case e.Sent:
-		fate = "not written"
+		status = "not written"
 	}
+
 	_, keyless := e.Key.(struct{})
 	if key := failure.Key(e.Key, e.Err); key != "" && !keyless {
-		fate = "key" + key + ": " + fate
+		status = "key" + key + ": " + status
 	}
-	return fmt.Sprintf("ferry: %s: %v", fate, e.Err)
+	return fmt.Sprintf("ferry: %s: %v", status, e.Err)
 }
 
 // Unwrap returns the reason.
@@ -91,7 +92,7 @@ func NotSent(err error) bool {
 	return ok && !e.Sent
 }
 
-// BoundError is the [ErrOverloaded] of one bound. errors.Is(err, ErrOverloaded) is true for it.
+// BoundError names the queue limit that rejected an input. errors.Is(err, [ErrOverloaded]) is true for it.
 type BoundError struct {
 	// Bound is the limit that was reached.
 	Bound Bound
@@ -100,7 +101,7 @@ type BoundError struct {
 // Bound is the name of a field of [Config] that bounds what is queued.
 type Bound string
 
-// The bounds on what is queued.
+// The queue limits.
 const (
 	MaxQueued       Bound = "MaxQueued"
 	MaxQueuedWeight Bound = "MaxQueuedWeight"
@@ -118,7 +119,7 @@ func (e *BoundError) Is(target error) bool { return target == ErrOverloaded }
 // CountError means that a call returned the wrong number of outputs. Every caller of the batch gets
 // it, because outputs cannot be matched to inputs. It is permanent.
 type CountError struct {
-	// Got is the number of outputs, Want that of inputs.
+	// Got is the number of outputs, and Want the number of inputs.
 	Got, Want int
 }
 

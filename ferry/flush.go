@@ -6,14 +6,15 @@ import (
 	"slices"
 )
 
-// flusher is one call of Flush or FlushKey. It waits for some inputs until each is answered or
-// taken back. Because a lane answers its inputs in their order, it is enough to watch the last of
-// them in each lane: the flusher is attached to that input, or to its batch if that was in flight
-// already. In a keyless or ranked ferry any input may be the last to finish, so the flusher is attached to
-// each of them, and counts each as a lane.
+// flusher is one call of Flush or FlushKey. It waits until the inputs that were accepted before it are all
+// answered or withdrawn.
+//
+// A lane answers its inputs in order, so it is enough to watch the last one in each lane: the flusher is
+// attached to that input, or to its batch if that is already in flight. In a keyless or ranked ferry any
+// input may finish last, so the flusher is attached to each of them.
 type flusher struct {
-	lanesLeft int           // the lanes that still have some of these inputs
-	done      chan struct{} // closed when no lane has
+	remaining int           // guarded by Ferry.mu; the attachments that have not been notified yet
+	done      chan struct{} // closed when remaining reaches zero
 }
 
 // Flush ends every linger and blocks until all previously accepted inputs have their results or
@@ -21,87 +22,109 @@ type flusher struct {
 // returns the error of ctx if ctx ends first. Inside a call of the same ferry, where it would deadlock, it
 // returns [ErrReentrant] at once.
 func (f *Ferry[K, I, O]) Flush(ctx context.Context) error {
-	if ctx.Value(f) != nil {
+	if f.isInsideCall(ctx) {
 		return ErrReentrant
 	}
+
 	f.mu.Lock()
-	f.endLingers() // Here, so that the lanes get their turns in the order of their lingers, not of the map.
-	fl := f.startFlush(slices.Collect(maps.Values(f.lanes))...)
-	f.unlock()
+	// startFlushLocked would end the lingers too, but in the map's order instead of the oldest first.
+	f.endLingersLocked()
+	fl := f.startFlushLocked(slices.Collect(maps.Values(f.lanes))...)
+	f.unlockAndWake()
+
 	return fl.wait(ctx)
 }
 
-// FlushKey is [Ferry.Flush] for the inputs of one key. It returns [ErrKey] for a key that no input
-// can have.
+// FlushKey flushes the inputs of one key, as [Ferry.Flush] does for all keys. It returns [ErrKey] for a key
+// that no input can have.
 func (f *Ferry[K, I, O]) FlushKey(ctx context.Context, key K) error {
-	if ctx.Value(f) != nil {
+	if f.isInsideCall(ctx) {
 		return ErrReentrant
 	}
-	if f.checkHash && !hashable(key) || key != key {
+	unhashable := f.checkHash && !hashable(key)
+	if unhashable || key != key { // Comparing an unhashable key would panic.
 		return ErrKey
 	}
+
 	var lanes []*lane[K, I, O]
 	f.mu.Lock()
 	if l := f.lanes[key]; l != nil {
 		lanes = append(lanes, l)
 	}
-	fl := f.startFlush(lanes...)
-	f.unlock()
+	fl := f.startFlushLocked(lanes...)
+	f.unlockAndWake()
+
 	return fl.wait(ctx)
 }
 
-// startFlush attaches a new flusher to the last accepted input of each lane.
-func (f *Ferry[K, I, O]) startFlush(lanes ...*lane[K, I, O]) *flusher {
-	fl := &flusher{lanesLeft: 1, done: make(chan struct{})} // 1 for this function, which is not done yet.
+// startFlushLocked returns a new flusher that waits for the accepted inputs of lanes.
+func (f *Ferry[K, I, O]) startFlushLocked(lanes ...*lane[K, I, O]) *flusher {
+	// This function holds one count itself, so that releasing it closes done if nothing was attached.
+	fl := &flusher{remaining: 1, done: make(chan struct{})}
+
 	for _, l := range lanes {
-		if !f.finishesInOrder() {
-			f.watchEachInputLocked(l, fl)
-		} else if l.queue.len > 0 {
-			last := l.queue.tail.value
-			last.flushers = append(last.flushers, fl)
-			l.flushing++
-			fl.lanesLeft++
-			f.updateStage(l)
-		} else if l.stage == busy && l.batch.waiters.len > 0 {
-			l.batch.flushers = append(l.batch.flushers, fl)
-			fl.lanesLeft++
+		if f.finishesInOrder() {
+			f.attachToLastInputLocked(l, fl)
+		} else {
+			f.attachToEachInputLocked(l, fl)
 		}
 	}
-	laneFlushed([]*flusher{fl})
+
+	notifyFlushersLocked([]*flusher{fl})
 	return fl
 }
 
-// watchEachInputLocked attaches fl to every input of l that is queued or in flight.
-func (f *Ferry[K, I, O]) watchEachInputLocked(l *lane[K, I, O], fl *flusher) {
-	watch := func(waiters *list[*waiter[K, I, O]]) {
+// attachToLastInputLocked attaches fl to the last queued input of l, or else to its unanswered batch, if any.
+func (f *Ferry[K, I, O]) attachToLastInputLocked(l *lane[K, I, O], fl *flusher) {
+	switch {
+	case l.queue.len > 0:
+		last := l.queue.tail.value
+		last.flushers = append(last.flushers, fl)
+		l.flusherCount++
+		fl.remaining++
+		f.updateStageLocked(l)
+
+	case l.hasUnansweredBatch():
+		l.batch.flushers = append(l.batch.flushers, fl)
+		fl.remaining++
+	}
+}
+
+// attachToEachInputLocked attaches fl to every input of l that is queued or in flight.
+func (f *Ferry[K, I, O]) attachToEachInputLocked(l *lane[K, I, O], fl *flusher) {
+	attach := func(waiters *list[*waiter[K, I, O]]) {
 		for w := range waiters.all {
 			w.flushers = append(w.flushers, fl)
-			fl.lanesLeft++
+			fl.remaining++
 		}
 	}
 
 	if f.keyless {
-		for b := range f.callsOut.all {
-			watch(&b.waiters)
+		for b := range f.inFlight.all {
+			attach(&b.waiters)
 		}
 	} else if l.stage == busy {
-		watch(&l.batch.waiters)
+		attach(&l.batch.waiters)
 	}
 
 	if l.queue.len > 0 {
-		watch(&l.queue)
-		l.flushing += l.queue.len
-		f.updateStage(l)
+		attach(&l.queue)
+		l.flusherCount += l.queue.len
+		f.updateStageLocked(l)
 	}
 }
 
-// wait blocks until fl is done or ctx ends. If both are true, it is done.
+// hasUnansweredBatch reports whether l has a batch in flight whose callers have not been answered.
+func (l *lane[K, I, O]) hasUnansweredBatch() bool { return l.stage == busy && l.batch.waiters.len > 0 }
+
+// wait blocks until fl is done or ctx ends. If both have happened, it returns nil.
 func (fl *flusher) wait(ctx context.Context) error {
 	select {
 	case <-fl.done:
 		return nil
 	case <-ctx.Done():
 	}
+
 	select {
 	case <-fl.done:
 		return nil
@@ -110,33 +133,40 @@ func (fl *flusher) wait(ctx context.Context) error {
 	}
 }
 
-// laneFlushed tells flushers that one of their lanes has none of their inputs left.
-func laneFlushed(flushers []*flusher) {
+// notifyFlushersLocked tells flushers that an input or batch to which they were attached is finished.
+func notifyFlushersLocked(flushers []*flusher) {
 	for _, fl := range flushers {
-		if fl.lanesLeft--; fl.lanesLeft == 0 {
+		fl.remaining--
+		if fl.remaining == 0 {
 			close(fl.done)
 		}
 	}
 }
 
-// passFlushersOn attaches the flushers of w, which leaves the queue unsent, to the input before it,
-// which they wait for as well. That is the one before it in the queue, or else the batch in flight.
-func (f *Ferry[K, I, O]) passFlushersOn(w *waiter[K, I, O]) {
-	l, flushers := w.lane, w.flushers
+// handOverFlushersLocked is called before w is removed from its queue without being sent. The flushers of w
+// also wait for the inputs before it, so they move to the previous input in the queue, or else to the batch
+// in flight. If there is neither, they are notified.
+func (f *Ferry[K, I, O]) handOverFlushersLocked(w *waiter[K, I, O]) {
+	l := w.lane
+	flushers := w.flushers
 	w.flushers = nil
-	if !f.finishesInOrder() { // The other inputs have their own.
-		l.flushing -= len(flushers)
-		laneFlushed(flushers)
+
+	if !f.finishesInOrder() {
+		// The flushers are already attached to each of the other inputs.
+		l.flusherCount -= len(flushers)
+		notifyFlushersLocked(flushers)
 		return
 	}
-	if before := w.node.prev; before != nil {
-		before.value.flushers = append(before.value.flushers, flushers...)
+
+	if previous := w.node.prev; previous != nil {
+		previous.value.flushers = append(previous.value.flushers, flushers...)
 		return
 	}
-	l.flushing -= len(flushers)
-	if l.stage == busy && l.batch.waiters.len > 0 {
+
+	l.flusherCount -= len(flushers)
+	if l.hasUnansweredBatch() {
 		l.batch.flushers = append(l.batch.flushers, flushers...)
 	} else {
-		laneFlushed(flushers)
+		notifyFlushersLocked(flushers)
 	}
 }

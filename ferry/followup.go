@@ -8,51 +8,58 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// A follow-up is what a call does after its commit: the projection of a view. It runs in its own
-// goroutine, so that the call can return without it. It is then detached, and the key's next batch
-// can commit. Releasing the lane instead would run the batch function twice for one key at a time.
+// A follow-up is the work that a call does after its commit: the projection of a view. It runs in its own
+// goroutine, so that the call can return without it. The follow-up is then detached, and the key's next
+// batch can commit. Releasing the lane instead would run the batch function twice for one key at a time.
 //
 // A call waits for its follow-up however slow it is, except in these cases:
 //
 //   - Waiting would make a caller of the key miss its deadline: see nearDeadline.
-//   - No caller waits for the result any more: see checkStall.
-//   - It is expected to hang, because the key's last one did, or the last hangStreak of all keys.
-//     Then it is a probe, for which the call waits only briefly.
+//   - No caller waits for the result any more: see checkStallLocked.
+//   - The follow-up is expected to hang, because the key's previous one did, or the last hangStreak
+//     follow-ups of all keys did. Then it is a probe, for which the call waits only probeTimeout.
 //
-// While a key has a detached follow-up, its calls skip theirs, and a sweeper does the work. Their commits
-// defeat the projection of a record, so the next one gets a turn without any: see attemptFailed.
+// While a key has a detached follow-up, its calls skip their own, and a sweeper does that work. Their commits
+// change the fence of a record, which makes its detached projection fail. So the key's commits then wait
+// for the next follow-up: see attemptFailed.
 //
 // All of this needs a positive Config.StallAfter.
 const (
-	hangAfter     = 5 * time.Second  // A follow-up that fails or is abandoned after this long has hung.
-	hangMemory    = 25 * time.Second // A key that is idle for so long after a hang waits for its view again.
-	hangStreak    = 8
-	probePatience = 100 * time.Millisecond
-	maxDetached   = 2048 // With so many, all calls skip their follow-ups.
+	// hangAfter is the running time after which a follow-up that fails or is detached counts as hanging.
+	hangAfter = 5 * time.Second
+	// hangMemory is how long after a hang the key's next follow-up is a probe. A key that is idle for so long
+	// waits for its view again.
+	hangMemory = 25 * time.Second
+	// hangStreak is the number of hangs without a success, over all keys, from which follow-ups are probes.
+	hangStreak = 8
+	// probeTimeout is how long a call waits for a probe before it detaches it.
+	probeTimeout = 100 * time.Millisecond
+	// maxDetached is the number of detached follow-ups from which calls skip theirs.
+	maxDetached = 2048
 )
 
-// followUp is one run of the work after a commit. It is in the callContext of its call while the call
-// waits for it, and then in Ferry.detached until it returns or is replaced. A key has at most one in these
-// places, and a replacement begins its work only after the old one has returned, so they never overlap.
+// followUp is one run of the work after a commit. It is in callContext.followUp while its call waits for it,
+// and then in Ferry.detached until it returns or is replaced. A key has at most one in those two fields, and
+// a replacement begins its work only after the old one has returned, so a key's follow-ups never overlap.
 // Ferry.mu guards stage and returned. The other fields do not change once it has started.
 type followUp struct {
 	stage    followUpStage
 	began    time.Duration
-	turn     time.Duration // It is not detached earlier.
-	probe    bool
+	minWait  time.Duration // It is not detached before it has run this long, unless its call is overdue.
+	probe    bool          // It is expected to hang, so its call waits only probeTimeout.
 	cancel   context.CancelFunc
-	released chan callctx.Progress // gets one message, when it has returned or is detached
-	returned chan struct{}         // made by the one that replaces it
+	released chan callctx.Progress // gets one message, when the follow-up has returned or is detached
+	returned chan struct{}         // nil unless a replacement waits for this follow-up; closed when it returns
 }
 
-// followUpStage only advances, one step at a time.
+// followUpStage is the state of a running follow-up. It only advances, one step at a time.
 type followUpStage int
 
 const (
-	awaited   followUpStage = iota // Its call waits for it.
-	detached                       // Its call has gone on without it.
-	overtaken                      // The key has committed since then.
-	lost                           // It has failed since then, without hanging. The key's next call replaces it.
+	awaited     followUpStage = iota // Its call waits for it.
+	detached                         // Its call has continued without it.
+	overtaken                        // The key has committed again since it was detached.
+	replaceable                      // An attempt has then failed without hanging. The key's next call replaces it.
 )
 
 // CanDetach implements [callctx.Teller]. The rules above rely on one call per key, which a keyless ferry lacks.
@@ -60,45 +67,41 @@ func (c *callContext[K, I, O]) CanDetach() bool {
 	return c.ferry.cfg.StallAfter > 0 && !c.ferry.keyless
 }
 
-// FollowUp implements [callctx.Teller].
+// FollowUp implements [callctx.Teller]. It starts work as the follow-up of c, and waits until that has
+// returned or is detached. If ctx has ended or c cannot have a follow-up, work runs in this goroutine.
 func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) callctx.Progress {
 	f := c.ferry
 	if ctx.Err() != nil {
-		_ = work(ctx, func(bool) {})
-		return callctx.Finished
+		return runInline(ctx, work)
 	}
-	own, cancel := outlasting(ctx)
+
+	workCtx, cancel := followUpContext(ctx)
 	u := &followUp{began: f.clock.now(), cancel: cancel, released: make(chan callctx.Progress, 1)}
-	key, replaced, started, skip := f.startFollowUp(c, u)
+
+	key, previousReturned, started, skip := f.registerFollowUp(c, u)
 	if !started {
 		cancel()
 		if skip {
 			return callctx.Skipped
 		}
-		_ = work(ctx, func(bool) {})
-		return callctx.Finished
+		return runInline(ctx, work)
 	}
-	c.following.Store(true)
-	go func() {
-		defer f.workers.alive.Done()
-		err := ErrGoexit
-		defer func() {
-			cancelled := errors.Is(own.Err(), context.Canceled) && errors.Is(err, context.Canceled)
-			if unheard := f.endFollowUp(c, key, u, err != nil, isTimeout(own.Err())); unheard && err != nil && !cancelled {
-				f.cfg.Observer.projectionFailed(key, err)
-			}
-		}()
-		if replaced != nil {
-			<-replaced
-		}
-		err = work(own, func(conflict bool) { f.attemptFailed(key, u, conflict) })
-	}()
+
+	c.followUpRunning.Store(true)
+	go f.runFollowUp(workCtx, c, key, u, previousReturned, work)
 	return f.awaitFollowUp(ctx, c, u)
 }
 
-// outlasting returns a context with the values and the deadline of ctx that does not end with the
-// call. It hides the Teller, which a pipeline inside the view must not take for its own.
-func outlasting(ctx context.Context) (context.Context, context.CancelFunc) {
+// runInline runs work in the calling goroutine. It drops the error, which the ferry needs only to track a
+// follow-up. The pipeline gets the outcome from work itself.
+func runInline(ctx context.Context, work callctx.Work) callctx.Progress {
+	_ = work(ctx, func(bool) {})
+	return callctx.Finished
+}
+
+// followUpContext returns a context with the values and the deadline of ctx that is not cancelled when the
+// call returns. It hides the [callctx.Teller], which a pipeline inside the view must not mistake for its own.
+func followUpContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	values := context.WithValue(context.WithoutCancel(ctx), callctx.TellerKey{}, nil)
 	if deadline, ok := ctx.Deadline(); ok {
 		return context.WithDeadline(values, deadline)
@@ -106,137 +109,216 @@ func outlasting(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithCancel(values)
 }
 
-// startFollowUp makes u the follow-up of c. It does not if the work is to be skipped, or if c has
-// returned or is running another follow-up. If u replaces a lost one, replaced is closed when that has returned.
-func (f *Ferry[K, I, O]) startFollowUp(c *callContext[K, I, O], u *followUp) (key K, replaced chan struct{}, started, skip bool) {
+// registerFollowUp tries to make u the follow-up of c. There are three outcomes:
+//
+//   - started is set, and runFollowUp must be started. If u replaces an earlier follow-up of the key,
+//     previousReturned is closed when that has returned. Otherwise it is nil.
+//   - skip is set, and the work is left to a sweeper.
+//   - Neither is set, because the call has returned or is already waiting for another follow-up.
+func (f *Ferry[K, I, O]) registerFollowUp(
+	c *callContext[K, I, O], u *followUp,
+) (key K, previousReturned chan struct{}, started, skip bool) {
 	f.mu.Lock()
-	defer f.unlock()
-	if c.lane.batch == nil || c.lane.batch.context != c || c.followUp != nil {
+	defer f.unlockAndWake()
+
+	callReturned := c.lane.batch == nil || c.lane.batch.context != c
+	if callReturned || c.followUp != nil {
 		return key, nil, false, false
 	}
+
 	key = c.lane.key
-	s := f.setbacks.of(key)
-	switch previous := f.detached[key]; {
-	case previous != nil && previous.stage != lost:
+	history := f.histories.get(key)
+	previous := f.detached[key]
+	switch {
+	case previous != nil && previous.stage != replaceable:
 		previous.stage = overtaken
 		return key, nil, false, true
 	case previous != nil:
-		replaced = make(chan struct{})
-		previous.returned = replaced
+		previousReturned = make(chan struct{})
+		previous.returned = previousReturned
 		previous.cancel()
 		delete(f.detached, key)
 	case len(f.detached) >= maxDetached:
 		return key, nil, false, true
 	}
-	c.followUp, u.turn, u.probe = u, s.turn, s.turn == 0 && (f.hangs >= hangStreak || u.began < s.hungUntil)
-	if s.turn > 0 {
-		f.setbacks.set(key, setback{limit: s.limit})
+
+	expectHang := f.hangs >= hangStreak || u.began < history.hungUntil
+	c.followUp = u
+	u.minWait = history.minWait
+	u.probe = history.minWait == 0 && expectHang
+	if history.minWait > 0 {
+		// The minimum wait applies to one follow-up only.
+		f.histories.set(key, keyHistory{batchLimit: history.batchLimit})
 	}
+
 	if u.probe {
-		f.stall(c, stalledFollowUp)
+		f.stallLocked(c, stalledFollowUp)
 	}
-	f.watch(c, u.began)
+	f.watchLocked(c, u.began)
 	f.workers.alive.Add(1)
-	return key, replaced, true, false
+	return key, previousReturned, true, false
 }
 
-// awaitFollowUp blocks until u has returned or is detached. Meanwhile it passes on a cancellation.
-func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I, O], u *followUp) callctx.Progress {
-	var impatient <-chan time.Time
-	if u.probe {
-		impatient = time.After(probePatience)
+// runFollowUp is the goroutine of the follow-up u. It runs work, and reports a failure to the observer if no
+// caller will see it.
+func (f *Ferry[K, I, O]) runFollowUp(
+	ctx context.Context, c *callContext[K, I, O], key K, u *followUp, previousReturned chan struct{}, work callctx.Work,
+) {
+	defer f.workers.alive.Done()
+
+	err := ErrGoexit // This stays if work ends the goroutine.
+	defer func() {
+		// Both are read first, because endFollowUp cancels ctx.
+		cancelled := errors.Is(ctx.Err(), context.Canceled) && errors.Is(err, context.Canceled)
+		expired := isTimeout(ctx.Err())
+
+		failed := err != nil
+		unreported := f.endFollowUp(c, key, u, failed, expired)
+		if failed && unreported && !cancelled {
+			f.cfg.Observer.projectionFailed(key, err)
+		}
+	}()
+
+	if previousReturned != nil {
+		<-previousReturned
 	}
-	for ended := ctx.Done(); ; {
+	err = work(ctx, func(conflict bool) { f.attemptFailed(key, u, conflict) })
+}
+
+// awaitFollowUp blocks until u has returned or is detached. If ctx is cancelled meanwhile, it cancels u.
+func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I, O], u *followUp) callctx.Progress {
+	var probeExpired <-chan time.Time
+	if u.probe {
+		probeExpired = time.After(probeTimeout)
+	}
+
+	done := ctx.Done()
+	for {
 		select {
 		case progress := <-u.released:
 			return progress
-		case <-ended:
-			if ended = nil; !isTimeout(ctx.Err()) {
+
+		case <-done:
+			done = nil
+			// The context of u has the same deadline, so a timeout need not be passed on.
+			if !isTimeout(ctx.Err()) {
 				u.cancel()
 			}
-		case <-impatient:
+
+		case <-probeExpired:
 			f.mu.Lock()
 			if c.followUp == u {
-				f.detach(c)
+				f.detachLocked(c)
 			}
-			f.unlock()
+			f.unlockAndWake()
 		}
 	}
 }
 
-// hurry detaches the follow-up of c, if it has one that has run for Config.StallAfter. Otherwise
-// callers with short deadlines would deprive the others of a healthy view's result.
-func (f *Ferry[K, I, O]) hurry(c *callContext[K, I, O]) {
-	if c.followUp != nil && f.clock.now()-c.followUp.began >= max(f.cfg.StallAfter, c.followUp.turn) {
-		f.detach(c)
+// detachIfSlowLocked detaches the follow-up of c, if there is one that has run for Config.StallAfter and for
+// its minWait. Without the first condition, callers with short deadlines would deprive the others of a healthy
+// view's result.
+func (f *Ferry[K, I, O]) detachIfSlowLocked(c *callContext[K, I, O]) {
+	u := c.followUp
+	if u != nil && f.clock.now()-u.began >= max(f.cfg.StallAfter, u.minWait) {
+		f.detachLocked(c)
 	}
 }
 
-// detach lets c return without its follow-up.
-func (f *Ferry[K, I, O]) detach(c *callContext[K, I, O]) {
+// detachLocked lets the call c return while its follow-up keeps running.
+func (f *Ferry[K, I, O]) detachLocked(c *callContext[K, I, O]) {
 	u := c.followUp
-	c.followUp, u.stage, f.detached[c.lane.key] = nil, detached, u
+	c.followUp = nil
+	u.stage = detached
+	f.detached[c.lane.key] = u
+
 	if f.clock.now()-u.began >= hangAfter {
 		f.hangs++
 	}
 	u.released <- callctx.Detached
 }
 
-// attemptFailed notes that u, which projects a record, has tried and failed. If commits of the key have
-// overtaken it, they would defeat its retries and every probe too. So unless it hung, the key's next call
-// replaces it, and waits for its own. After a conflict, which proves that only the commits were in the way,
-// that call waits twice as long as u took even if callers miss their deadlines.
+// attemptFailed is called when an attempt of u to project a record has failed. If later commits of the key
+// have overtaken u, further commits would make its retries and every probe fail too. So unless u has hung,
+// the key's next call replaces it, and keeps further commits away by waiting for the replacement.
+//
+// A conflict proves that only the commits were in the way. After one, that call waits for twice as long as u
+// took, even if callers miss their deadlines.
 func (f *Ferry[K, I, O]) attemptFailed(key K, u *followUp, conflict bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	took := f.clock.now() - u.began
-	if u.stage != overtaken || !conflict && took >= hangAfter {
+	hung := !conflict && took >= hangAfter
+	if u.stage != overtaken || hung {
 		return
 	}
-	s := setback{limit: f.setbacks.of(key).limit, turn: f.cfg.StallAfter}
+
+	history := keyHistory{batchLimit: f.histories.get(key).batchLimit, minWait: f.cfg.StallAfter}
 	if conflict {
-		s.turn = max(s.turn, 2*took)
+		history.minWait = max(history.minWait, 2*took)
 	}
-	u.stage = lost
-	f.setbacks.set(key, s)
+	u.stage = replaceable
+	f.histories.set(key, history)
 }
 
-// endFollowUp notes that u has returned, and reports whether its outcome reaches no caller.
-func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp, failed, expired bool) (unheard bool) {
+// endFollowUp records that u has returned, and releases its call if that still waits. expired says whether
+// the context of u had reached its deadline. It reports whether the outcome of u reaches no caller.
+func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp, failed, expired bool) (unreported bool) {
 	u.cancel()
-	c.following.Store(false)
+	c.followUpRunning.Store(false)
+
 	f.mu.Lock()
-	defer f.unlock()
-	switch s, took := f.setbacks.of(key), f.clock.now()-u.began; {
-	case u.returned != nil:
+	defer f.unlockAndWake()
+
+	took := f.clock.now() - u.began
+	if u.returned != nil {
+		// u has been replaced, and registerFollowUp has removed it from f.detached.
 		close(u.returned)
 		return true
+	}
+	f.trackHangsLocked(key, u, took, failed, expired)
+
+	if u.stage != awaited {
+		delete(f.detached, key)
+		f.checkDrainedLocked()
+		return true
+	}
+
+	c.followUp = nil
+	u.released <- callctx.Finished
+	return c.batch == nil || !c.batch.hasCallersLocked()
+}
+
+// trackHangsLocked updates f.hangs and the history of key with the outcome of u. Together they decide whether
+// later follow-ups are probes.
+func (f *Ferry[K, I, O]) trackHangsLocked(key K, u *followUp, took time.Duration, failed, expired bool) {
+	history := f.histories.get(key)
+	ranOutOfTime := expired && took >= f.cfg.StallAfter
+	hungRecently := u.began < history.hungUntil
+
+	switch {
 	case !failed:
 		f.hangs = 0
-		if s.hungUntil > 0 || s.turn > 0 {
-			f.setbacks.set(key, setback{limit: s.limit})
+		if history.hungUntil > 0 || history.minWait > 0 {
+			f.histories.set(key, keyHistory{batchLimit: history.batchLimit})
 		}
-	case u.stage == lost:
-	case took >= hangAfter || expired && took >= f.cfg.StallAfter || u.began < s.hungUntil:
-		f.setbacks.set(key, setback{limit: s.limit, hungUntil: u.began + took + hangMemory})
+
+	case u.stage == replaceable:
+		// Keep the minimum wait that attemptFailed has stored for the next follow-up.
+
+	case took >= hangAfter || ranOutOfTime || hungRecently:
+		f.histories.set(key, keyHistory{batchLimit: history.batchLimit, hungUntil: u.began + took + hangMemory})
 		if !u.probe {
 			f.hangs++
 		}
 	}
-	if u.stage != awaited {
-		delete(f.detached, key)
-		f.checkDrained()
-		return true
-	}
-	c.followUp = nil
-	u.released <- callctx.Finished
-	return c.batch == nil || !c.batch.hasCallers()
 }
 
-// hasCallers reports whether a caller still waits for b.
-func (b *batch[K, I, O]) hasCallers() bool {
+// hasCallersLocked reports whether a caller still waits for b.
+func (b *batch[K, I, O]) hasCallersLocked() bool {
 	for w := range b.waiters.all {
-		if !w.gone {
+		if !w.callerGone {
 			return true
 		}
 	}

@@ -16,8 +16,8 @@ import (
 // others is found, but the order of similar ones is up to chance.
 type HotKeys struct {
 	mu    sync.Mutex
-	total int // guarded by mu; of all inputs counted, halved with the counts
-	hot   []hotKey
+	total int      // guarded by mu; the number of all inputs counted, halved together with the counts
+	hot   []hotKey // guarded by mu; at most maxHotKeys, in no order
 }
 
 // hotKey is a key with the estimated number of its inputs.
@@ -33,29 +33,33 @@ type HotKey struct {
 }
 
 const (
-	hotKeysSize   = 32
-	hotKeysSample = 8       // about one batch in so many is counted
-	hotKeysFade   = 1 << 12 // the total from which on all counts are halved
+	maxHotKeys     = 32      // the number of keys that are tracked
+	hotKeysSample  = 8       // about one batch in so many is counted
+	hotKeysHalveAt = 1 << 12 // the total above which all counts are halved
 )
 
 // Observer returns an observer that counts the inputs of each key. Use [Observers] to join it to
 // others.
 func (h *HotKeys) Observer() Observer {
 	return Observer{BatchEnded: func(_ context.Context, b Batch, _ error) {
-		if rand.IntN(hotKeysSample) == 0 { // By chance and not every eighth: keys that take turns could always be skipped.
+		// Sample at random. With every eighth batch, one of several alternating keys could always be missed.
+		if rand.IntN(hotKeysSample) == 0 {
 			h.add(b.Key, b.Size)
 		}
 	}}
 }
 
-// add counts n inputs of key. It is the Space-Saving algorithm of Metwally, Agrawal and El Abbadi
-// (2005), but that the counts are halved now and then, so that recent inputs count for more.
+// add counts n inputs of key. It uses the Space-Saving algorithm of Metwally, Agrawal and El Abbadi
+// (2005), and also halves the counts periodically, so that recent inputs count for more.
 func (h *HotKeys) add(key any, n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.total += n; h.total > hotKeysFade {
-		h.fade()
+
+	h.total += n
+	if h.total > hotKeysHalveAt {
+		h.halveLocked()
 	}
+
 	least := 0
 	for i := range h.hot {
 		if h.hot[i].key == key {
@@ -66,16 +70,19 @@ func (h *HotKeys) add(key any, n int) {
 			least = i
 		}
 	}
-	if len(h.hot) < hotKeysSize {
+
+	if len(h.hot) < maxHotKeys {
 		h.hot = append(h.hot, hotKey{key, n})
 		return
 	}
+
 	// The key replaces the one with the smallest count and takes over that count, so that it is
 	// never underestimated: it may have been counted and replaced before.
 	h.hot[least] = hotKey{key, h.hot[least].count + n}
 }
 
-func (h *HotKeys) fade() {
+// halveLocked halves all counts. The lock that it needs is h.mu.
+func (h *HotKeys) halveLocked() {
 	h.total /= 2
 	for i := range h.hot {
 		h.hot[i].count /= 2
@@ -86,7 +93,10 @@ func (h *HotKeys) fade() {
 func (h *HotKeys) Hottest(n int) []HotKey {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	sorted := slices.SortedFunc(slices.Values(h.hot), func(a, b hotKey) int { return cmp.Compare(b.count, a.count) })
+
+	hottestFirst := func(a, b hotKey) int { return cmp.Compare(b.count, a.count) }
+	sorted := slices.SortedFunc(slices.Values(h.hot), hottestFirst)
+
 	var keys []HotKey
 	for _, hot := range sorted[:min(n, len(sorted))] {
 		keys = append(keys, HotKey{Key: hot.key, Share: float64(hot.count) / float64(h.total)})

@@ -43,14 +43,14 @@ func TestL25IdleHasNoLaneNoWorkerAndNoTimer(t *testing.T) {
 		close(gate)
 		synctest.Wait()
 		f.mu.Lock()
-		if len(f.lanes) != 0 || f.slotQueue.len+f.linger.len+f.unanswered.len+f.waitingForRoom.len != 0 {
+		if len(f.lanes) != 0 || f.dispatchQueue.len+f.linger.len+f.unanswered.len+f.blockedOnQueue.len != 0 {
 			t.Errorf("idle: got %d lanes, want none in any list", len(f.lanes))
 		}
 		if len(f.workers.parked) == 0 {
 			t.Error("just idle: got no parked worker, want some")
 		}
 		f.mu.Unlock()
-		time.Sleep(2 * idleFor)
+		time.Sleep(2 * idleTimeout)
 		synctest.Wait()
 		f.mu.Lock()
 		if got := len(f.workers.parked); got != 0 {
@@ -58,7 +58,7 @@ func TestL25IdleHasNoLaneNoWorkerAndNoTimer(t *testing.T) {
 		}
 		f.mu.Unlock()
 		f.workers.alive.Wait() // If one had not left, this would block for ever and synctest would report it.
-		time.Sleep(f.unanswered.stay)
+		time.Sleep(f.unanswered.delay)
 		synctest.Wait()
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -77,7 +77,7 @@ func TestL25OnlyWorkersThatNobodyNeedsLeave(t *testing.T) {
 		go f.SubmitAll(t.Context(), numbers(3))
 		for range 20 {
 			assert.Must(t, assert.Err(f.Submit(t.Context(), 1)))
-			time.Sleep(idleFor / 2)
+			time.Sleep(idleTimeout / 2)
 		}
 		synctest.Wait()
 		f.mu.Lock()
@@ -85,7 +85,7 @@ func TestL25OnlyWorkersThatNobodyNeedsLeave(t *testing.T) {
 			t.Errorf("workers: got %d, want the one that is used", got)
 		}
 		f.mu.Unlock()
-		time.Sleep(2 * idleFor)
+		time.Sleep(2 * idleTimeout)
 		synctest.Wait()
 		f.mu.Lock()
 		if got := len(f.workers.parked); got != 0 {
@@ -119,7 +119,7 @@ func TestL25TheMapIsMadeAnewAfterAPeak(t *testing.T) {
 		}
 		synctest.Wait()
 		f.mu.Lock()
-		if reflect.ValueOf(f.lanes).Pointer() == reflect.ValueOf(before).Pointer() || f.peakLanes >= shrinkAt || len(f.spareLanes) > maxSpare {
+		if reflect.ValueOf(f.lanes).Pointer() == reflect.ValueOf(before).Pointer() || f.peakLanes >= shrinkAt || len(f.spareLanes) > maxSpareLanes {
 			t.Errorf("after the peak: got room for %d lanes and %d spare ones, want a new map", f.peakLanes, len(f.spareLanes))
 		}
 		f.mu.Unlock()
@@ -168,11 +168,11 @@ func TestL25WhatIsKeptForLaterHoldsNothing(t *testing.T) {
 		}
 		synctest.Wait()
 		w := f.waiterPool.Get().(*waiter[int, *int, *int])
-		if w.input != nil || w.out != nil || w.ctx != nil || w.lane != nil || w.waitsIn != nil || w.flushers != nil || w.err != nil || w.node.prev != nil || w.node.next != nil {
+		if w.input != nil || w.out != nil || w.ctx != nil || w.lane != nil || w.blockedIn != nil || w.flushers != nil || w.err != nil || w.node.prev != nil || w.node.next != nil {
 			t.Errorf("waiter: got %+v, want an empty one", w)
 		}
 		for _, l := range f.spareLanes {
-			if l.batch != nil || l.queue.head != nil || l.waitingForPlace.head != nil || l.flushing != 0 || l.places != 0 || l.stage != empty {
+			if l.batch != nil || l.queue.head != nil || l.blockedOnKey.head != nil || l.flusherCount != 0 || l.keyCapacityUsed != 0 || l.stage != empty {
 				t.Errorf("lane: got %+v, want an empty one", l)
 			}
 		}

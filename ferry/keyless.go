@@ -7,8 +7,8 @@ import (
 
 // A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues
 // for the next slot at once. So limits, lingering and splitting need no rules of their own. Each call
-// gets a stand-in lane without inputs, which is busy in its place: it is the lane of the call's waiters, and
-// represents the call in Ferry.slotQueue after a pause.
+// gets a stand-in lane without inputs, which is busy instead of the real one. The call's waiters point to the
+// stand-in, and it represents the call in Ferry.dispatchQueue after a backoff.
 
 // Keyless makes a ferry with one queue for all inputs, for a store that takes unrelated inputs in one
 // request. An input is sent at once if one of the Config.MaxInFlight slots is free. While all are taken,
@@ -47,8 +47,9 @@ func (f *Ferry[K, I, O]) reopenLocked(l *lane[K, I, O], b *batch[K, I, O]) {
 		w.lane = standIn
 	}
 
-	l.stage, l.batch = empty, nil
-	f.updateStage(l)
+	l.stage = empty
+	l.batch = nil
+	f.updateStageLocked(l)
 }
 
 // moveNewestToFront moves as many of the newest inputs of l to the front of its queue as fit into one

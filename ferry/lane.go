@@ -5,102 +5,138 @@ import (
 	"time"
 )
 
-// The stages of an input, which are the states of its waiter:
+// An input goes through these states, which its waiter records:
 //
-//	          no room          room          in a batch        the call returned
-//	Submit ────────────> waiting ───> queued ──────────> inFlight ──────────> settled
+//	        no capacity        capacity      in a batch        the call returned
+//	Submit ────────────> blocked ───> queued ──────────> inFlight ──────────> settled
 //	  │                                ^  ^                 │
 //	  └────────────────────────────────┘  └─────────────────┘
-//	          room                         the batch is sent again in parts
+//	          capacity                     the batch is split
 //
-// A caller that leaves while its input is waiting or queued takes the input back. One that leaves
-// while it is in flight leaves it in its batch. Close settles what is waiting, and, when it gives
-// up, what is queued, with ErrClosed.
+// A caller that cancels while its input is blocked or queued withdraws the input. If the input is in
+// flight, it stays in its batch. Close fails the blocked inputs with ErrClosed, and also the queued ones
+// if its context ends.
 //
-// Two kinds of bounds hold an input back, one after the other:
+// To be queued, an input acquires two kinds of capacity, in this order:
 //
-//   - A place of its key: there are Config.MaxQueuedPerKey. Those who wait for one are in
-//     lane.waitingForPlace, and hold nothing that other keys could use.
-//   - Room in the ferry: Config.MaxQueued and MaxQueuedWeight. Those who wait for it are in
-//     Ferry.waitingForRoom, and hold a place of their key already.
+//   - Key capacity, which Config.MaxQueuedPerKey limits. Inputs that wait for it are in
+//     lane.blockedOnKey, and hold nothing that other keys could use.
+//   - Queue capacity, which all keys share and Config.MaxQueued and MaxQueuedWeight limit. Inputs that
+//     wait for it are in Ferry.blockedOnQueue, and already hold key capacity.
 //
-// The stages of a lane:
+// A lane goes through these stages:
 //
 //	  ┌───────────────────────┐ it need not linger
 //	  │                       v
 //	empty ──> lingering ──> ready ──> busy
 //	  ^                                 │
-//	  └─────────────────────────────────┘ the call returned; on from here if more is queued
+//	  └─────────────────────────────────┘ the call returned; the cycle repeats if more is queued
 //
-// fill makes a lane busy, and finish ends that. updateStage makes the other steps: it is called
-// whenever the queue of a lane has changed. endLingers makes all lanes ready that linger, when a
-// bound is reached, by Flush and by Close.
+// startBatchLocked makes a lane busy, and finishBatchLocked ends that. updateStageLocked makes the other
+// transitions, and is called whenever the queue of a lane has changed. endLingersLocked makes all lingering
+// lanes ready when a limit is reached, and for Flush and Close.
 //
-// So a lane with something queued always gets on. If it is busy, finish will call updateStage. If
-// it lingers, the timer of Ferry.linger is armed. If it is ready it is in Ferry.slotQueue, and no
-// wake-up is lost there, because this holds whenever Ferry.mu is free:
+// So a lane with queued inputs always makes progress. If it is busy, finishBatchLocked will update its
+// stage. If it lingers, the timer of Ferry.linger is armed. If it is ready, it is in Ferry.dispatchQueue,
+// where no wake-up is lost, because this invariant holds whenever Ferry.mu is free:
 //
-//	slotQueue is empty, or all slots are taken, or workers.waking is set
+//	dispatchQueue is empty, or all slots are taken, or workers.waking is set
 //
-// workers.waking is set while a worker is on its way to next, where it takes the lane whose turn
-// it is. Whoever may have changed one of the three gives Ferry.mu up by unlock, which looks at them
-// last, and sends for a worker if none is on its way.
+// workers.waking is set while a worker is on its way to finishAndDispatch, where it takes the next lane.
+// Code that may have changed one of the three conditions releases Ferry.mu with unlockAndWake, which checks
+// them and wakes a worker if necessary.
 //
-// The queue also has busy lanes, whose calls want to go on after a pause. They need a slot, but no
-// worker. unlock and next call resumePaused before they look at the queue, which gives slots to
-// those whose turn it is.
+// The dispatch queue also holds busy lanes, whose calls want to resume after a backoff. They need a slot,
+// but no worker. unlockAndWake and finishAndDispatch first call resumePausedLocked, which gives slots to
+// such lanes when they are next.
 //
-// Ferry.mu guards all of this: stages, lists and counts.
+// Ferry.mu guards all these stages, lists and counts.
 
 // lane serializes the calls of one key. It is in Ferry.lanes exactly while an input of the key is
-// waiting, queued or in flight, and is reused for another key afterwards. Its queue is in acceptance
+// blocked, queued or in flight, and is reused for another key afterwards. Its queue is in acceptance
 // order, and batches are taken from the front. It has a batch exactly while it is busy, and it stays
 // busy until the call has returned, even if the callers were answered earlier. So two calls of a key
 // never overlap. keyless.go and rank.go describe the two exceptions. Ferry.mu guards all fields.
 type lane[K comparable, I, O any] struct {
-	node            node[*lane[K, I, O]] // in Ferry.linger, or in Ferry.slotQueue, where since is that of its last input when it joined
-	single          node[*lane[K, I, O]] // in slotQueue.single, or without a value
-	joined          int                  // slotQueue.given when the lane joined that queue
+	// node links the lane into Ferry.linger or Ferry.dispatchQueue. For a ready lane, node.since is the
+	// submission time of the newest input that it had when it joined the dispatch queue.
+	node       node[*lane[K, I, O]]
+	singleNode node[*lane[K, I, O]] // in dispatchQueue.singles; its value is nil while it is not
+	joinedAt   int                  // dispatchQueue.dispatches when the lane joined that queue
+
 	key             K
-	queue           list[*waiter[K, I, O]] // the inputs that are queued
+	queue           list[*waiter[K, I, O]] // accepted inputs that are not in a batch yet
 	byRank          rankHeap[K, I, O]      // empty unless the ferry has ranks
-	weight          int                    // of the inputs in queue
-	waitingForPlace list[*waiter[K, I, O]]
-	places          int             // taken, by the inputs in queue and by those of the key in Ferry.waitingForRoom
-	flushing        int             // the flushers of the inputs in queue: a lane that has one does not linger
-	batch           *batch[K, I, O] // in flight, nil if there is none
+	weight          int                    // the total weight of the inputs in queue
+	blockedOnKey    list[*waiter[K, I, O]] // inputs that wait for key capacity
+	keyCapacityUsed int                    // the inputs in queue, plus the key's inputs in Ferry.blockedOnQueue
+	flusherCount    int                    // flushers attached to the inputs in queue; any prevents lingering
+	batch           *batch[K, I, O]        // the batch in flight, or nil
 	stage           stage
 }
 
-// stage is where a lane stands: see the drawing at the top of this file.
+// stage is the state of a lane: see the drawing at the top of this file.
 type stage int
 
 const (
-	empty     stage = iota // nothing is queued, or updateStage has yet to look
-	lingering              // something is queued, and waits for more to share its batch
-	ready                  // waits for a slot
-	busy                   // a batch is in flight, and nothing else of the key may be
+	empty     stage = iota // Nothing is queued, or updateStageLocked has yet to run.
+	lingering              // Inputs are queued, and wait for more to join their batch.
+	ready                  // The lane waits for a concurrency slot.
+	busy                   // A batch is in flight, so no other batch of the key may start.
 )
 
-// laneOf returns the lane of key. It makes one if there is none.
-func (f *Ferry[K, I, O]) laneOf(key K) *lane[K, I, O] {
+const (
+	// maxSpareLanes limits the empty lanes that are kept for reuse.
+	maxSpareLanes = 256
+	// shrinkAt is the smallest peak size after which Ferry.lanes is replaced by a smaller map. A Go map
+	// never releases memory by itself.
+	shrinkAt = 1024
+)
+
+// laneOfLocked returns the lane of key, and creates it if there is none.
+func (f *Ferry[K, I, O]) laneOfLocked(key K) *lane[K, I, O] {
 	l := f.lanes[key]
-	if l == nil {
-		if last := len(f.spareLanes) - 1; last >= 0 {
-			l, f.spareLanes = f.spareLanes[last], f.spareLanes[:last]
-		} else {
-			l = &lane[K, I, O]{}
-			l.node.value = l
-		}
-		l.key = key
-		f.lanes[key] = l
-		f.peakLanes = max(f.peakLanes, len(f.lanes))
+	if l != nil {
+		return l
 	}
+
+	if last := len(f.spareLanes) - 1; last >= 0 {
+		l = f.spareLanes[last]
+		f.spareLanes = f.spareLanes[:last]
+	} else {
+		l = &lane[K, I, O]{}
+		l.node.value = l
+	}
+
+	l.key = key
+	f.lanes[key] = l
+	f.peakLanes = max(f.peakLanes, len(f.lanes))
 	return l
 }
 
-// oldestSince returns when the oldest queued input of l was submitted. There must be one. Only the parts of
-// split batches, at the front of the queue, can be out of order.
+// removeLaneLocked removes l, whose key has no inputs any more. If the ferry is closing and l was its
+// last lane, that may complete the drain.
+func (f *Ferry[K, I, O]) removeLaneLocked(l *lane[K, I, O]) {
+	delete(f.lanes, l.key)
+	if len(f.spareLanes) < maxSpareLanes {
+		*l = lane[K, I, O]{}
+		l.node.value = l
+		f.spareLanes = append(f.spareLanes, l)
+	}
+
+	mapIsOversized := f.peakLanes >= shrinkAt && len(f.lanes) <= f.peakLanes/8
+	if mapIsOversized {
+		f.peakLanes = len(f.lanes)
+		lanes := make(map[K]*lane[K, I, O], f.peakLanes)
+		maps.Copy(lanes, f.lanes)
+		f.lanes = lanes
+	}
+
+	f.checkDrainedLocked()
+}
+
+// oldestSince returns when the oldest queued input of l was submitted. The queue must not be empty. Only the
+// parts of split batches, at the front of the queue, can be out of order, so the search ends after them.
 func (l *lane[K, I, O]) oldestSince() time.Duration {
 	oldest := l.queue.head.since
 	for w := range l.queue.all {
@@ -112,88 +148,76 @@ func (l *lane[K, I, O]) oldestSince() time.Duration {
 	return oldest
 }
 
-// shrinkAt is the smallest peak after which the map of lanes is replaced by a small one, because
-// the memory of a Go map never shrinks.
-const shrinkAt = 1024
-
-// updateStage gives l the stage that fits what has become of it, and forgets it when nothing of its
-// key is left.
-func (f *Ferry[K, I, O]) updateStage(l *lane[K, I, O]) {
+// updateStageLocked moves l to the stage that its queue calls for, and removes l if its key has no
+// inputs any more.
+func (f *Ferry[K, I, O]) updateStageLocked(l *lane[K, I, O]) {
 	switch {
-	case l.stage == busy || l.stage == ready && l.queue.len > 0:
-		return // finish will ask again, or the lane keeps its turn.
+	case l.stage == busy:
+		// finishBatchLocked will update the stage.
+
+	case l.stage == ready && l.queue.len > 0:
+		// The lane keeps its position in the dispatch queue.
+
 	case l.queue.len == 0:
-		f.unlist(l)
-		if f.keyless && f.callsOut.len > 0 {
-			return // The lane stays for its calls, although it is not busy.
+		f.resetStageLocked(l)
+		if f.keyless && f.inFlight.len > 0 {
+			return // A keyless lane is never busy, but its calls in flight still refer to it.
 		}
-		if l.places == 0 && l.waitingForPlace.len == 0 {
-			f.forget(l)
+		if l.keyCapacityUsed == 0 && l.blockedOnKey.len == 0 {
+			f.removeLaneLocked(l)
 		}
-	case !f.mayLinger(l):
-		f.endLinger(l)
+
+	case !f.mayLingerLocked(l):
+		f.makeReadyLocked(l)
+
 	case l.stage == empty:
 		now := f.clock.now()
 		if now-l.queue.head.since >= f.cfg.Linger {
-			f.endLinger(l) // Its first input has waited that long already, during the last call.
+			f.makeReadyLocked(l) // Its first input has already waited that long, during the previous call.
 			return
 		}
 		l.stage = lingering
-		f.linger.push(&l.node, now)
+		f.linger.pushLocked(&l.node, now)
 	}
 }
 
-// unlist takes l out of the list that lanes of its stage are in.
-func (f *Ferry[K, I, O]) unlist(l *lane[K, I, O]) {
+// resetStageLocked takes l out of f.linger or f.dispatchQueue, and sets its stage to empty.
+func (f *Ferry[K, I, O]) resetStageLocked(l *lane[K, I, O]) {
 	switch l.stage {
 	case lingering:
 		f.linger.remove(&l.node)
 	case ready:
-		f.slotQueue.leave(l)
+		f.dispatchQueue.leave(l)
 	}
 	l.stage = empty
 }
 
-// maxSpare bounds the lanes that are kept to be used again for later keys.
-const maxSpare = 256
+// mayLingerLocked reports whether l, which has queued inputs, should wait for more before it is dispatched.
+func (f *Ferry[K, I, O]) mayLingerLocked(l *lane[K, I, O]) bool {
+	if f.cfg.Linger <= 0 {
+		return false
+	}
 
-// forget removes l, of whose key nothing is left. When the last lane of a ferry that is closing has
-// gone, the ferry has drained.
-func (f *Ferry[K, I, O]) forget(l *lane[K, I, O]) {
-	delete(f.lanes, l.key)
-	if len(f.spareLanes) < maxSpare {
-		*l = lane[K, I, O]{}
-		l.node.value = l
-		f.spareLanes = append(f.spareLanes, l)
-	}
-	if f.peakLanes >= shrinkAt && len(f.lanes) <= f.peakLanes/8 {
-		f.peakLanes = len(f.lanes)
-		lanes := make(map[K]*lane[K, I, O], f.peakLanes)
-		maps.Copy(lanes, f.lanes)
-		f.lanes = lanes
-	}
-	f.checkDrained()
+	// Close, a flush, or the other parts of a split batch are waiting for these inputs.
+	urgent := f.closing || l.flusherCount != 0 || l.queue.head.value.part != 0
+
+	// Once the batch is full or a limit is reached, no further input could join.
+	batchFull := l.queue.len >= f.cfg.MaxBatch || l.weight >= f.cfg.MaxWeight
+	keyFull := l.keyCapacityUsed >= f.cfg.MaxQueuedPerKey || l.blockedOnKey.len > 0
+
+	return !urgent && !batchFull && !keyFull && !f.isFullLocked()
 }
 
-// mayLinger reports whether l, which has something queued, should wait for more. It should not when
-// somebody waits for what it has: Close, a flusher, or the other parts of a batch that was split.
-// Nor when its batch is full or a bound is reached, because then no more could join it.
-func (f *Ferry[K, I, O]) mayLinger(l *lane[K, I, O]) bool {
-	return f.cfg.Linger > 0 && !f.closing && l.flushing == 0 && l.queue.head.value.part == 0 &&
-		l.queue.len < f.cfg.MaxBatch && l.weight < f.cfg.MaxWeight &&
-		l.places < f.cfg.MaxQueuedPerKey && l.waitingForPlace.len == 0 && !f.isFull()
-}
-
-// endLingers makes every lane ready that lingers, in the order in which they began to.
-func (f *Ferry[K, I, O]) endLingers() {
+// endLingersLocked makes all lingering lanes ready, in the order in which they began to linger.
+func (f *Ferry[K, I, O]) endLingersLocked() {
 	for l := range f.linger.all {
-		f.endLinger(l)
+		f.makeReadyLocked(l)
 	}
 }
 
-// endLinger makes l ready, whether it lingers or is empty.
-func (f *Ferry[K, I, O]) endLinger(l *lane[K, I, O]) {
-	f.unlist(l)
+// makeReadyLocked appends l, whose stage is lingering or empty, to the dispatch queue.
+func (f *Ferry[K, I, O]) makeReadyLocked(l *lane[K, I, O]) {
+	f.resetStageLocked(l)
 	l.stage = ready
-	f.slotQueue.join(l)
+	f.dispatchQueue.join(l)
 }

@@ -4,41 +4,47 @@ import (
 	"time"
 )
 
-// list is a doubly linked list. Its nodes are fields of the values, so that joining it needs no
-// allocation, and leaving it from the middle no search.
+// list is an intrusive doubly linked list: its nodes are fields of the values. So adding a value needs no
+// allocation, and removing one from the middle needs no search. The zero value is an empty list.
 type list[T any] struct {
 	head, tail *node[T]
 	len        int
 }
 
+// node links a value into at most one list at a time.
 type node[T any] struct {
 	prev, next *node[T]
 	value      T
-	since      time.Duration // what this time is depends on the list: see the field that holds the node
+	since      time.Duration // a time by the ferry's clock, whose meaning is given at the field that holds the node
 }
 
 func (l *list[T]) pushBack(n *node[T]) {
-	n.prev, n.next = l.tail, nil
+	n.prev = l.tail
+	n.next = nil
 	if l.tail == nil {
 		l.head = n
 	} else {
 		l.tail.next = n
 	}
+
 	l.tail = n
 	l.len++
 }
 
 func (l *list[T]) pushFront(n *node[T]) {
-	n.prev, n.next = nil, l.head
+	n.prev = nil
+	n.next = l.head
 	if l.head == nil {
 		l.tail = n
 	} else {
 		l.head.prev = n
 	}
+
 	l.head = n
 	l.len++
 }
 
+// remove unlinks n, which must be in l.
 func (l *list[T]) remove(n *node[T]) {
 	if n.prev == nil {
 		l.head = n.next
@@ -50,17 +56,20 @@ func (l *list[T]) remove(n *node[T]) {
 	} else {
 		n.next.prev = n.prev
 	}
-	n.prev, n.next = nil, nil
+
+	n.prev = nil
+	n.next = nil
 	l.len--
 }
 
+// popFront removes and returns the first value. l must not be empty.
 func (l *list[T]) popFront() T {
 	n := l.head
 	l.remove(n)
 	return n.value
 }
 
-// all yields the values in order. The loop may remove the value that it has got, but no other.
+// all yields the values in order. The loop body may remove the current value, but no other.
 func (l *list[T]) all(yield func(T) bool) {
 	for n := l.head; n != nil; {
 		next := n.next

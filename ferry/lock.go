@@ -5,11 +5,12 @@ import (
 	"sync"
 )
 
-// lock is a mutex whose holders are quick. To sleep on it and be woken takes many times as long as they
-// hold it, so whoever finds it taken first lets others run a few times. With hundreds of callers on busy
-// cores, most find it free then.
+// lock is a mutex for very short critical sections. Sleeping on it and being woken takes many times as long
+// as it is held, so a goroutine that finds it taken first yields the processor a few times. With hundreds of
+// callers on busy cores, most then find it free.
 type lock struct{ sync.Mutex }
 
+// Lock acquires l. It yields up to three times before it sleeps.
 func (l *lock) Lock() {
 	for range 3 {
 		if l.TryLock() {

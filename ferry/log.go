@@ -24,23 +24,26 @@ func LogObserver(log *slog.Logger) Observer {
 	if log == nil {
 		panic("ferry: LogObserver: log is nil")
 	}
-	var refused refusals
+
+	var rejections rejectionCounter
 	wasted := &wasteLog{log: log}
 	return Observer{
 		BatchEnded: func(ctx context.Context, b Batch, err error) {
 			if err != nil && !b.Split {
 				logBatch(ctx, log, "batch failed", b, slog.Any("error", err))
 			}
-			wasted.ended(ctx, b, err)
+			wasted.batchEnded(ctx, b, err)
 		},
 		Overdue: func(b Batch) {
 			logBatch(context.Background(), log, "batch call overdue", b, slog.Any("error", ErrStillOut))
 		},
 		ProjectionFailed: func(key any, err error) {
-			log.LogAttrs(context.Background(), slog.LevelWarn, "projection failed", slog.Any("key", key), slog.Any("error", err))
+			log.LogAttrs(context.Background(), slog.LevelWarn, "projection failed",
+				slog.Any("key", key), slog.Any("error", err))
 		},
 		Overloaded: func(key any, bound Bound) {
-			if n := refused.toTell(bound); n > 0 {
+			n := rejections.add(bound)
+			if n > 0 {
 				log.LogAttrs(context.Background(), slog.LevelWarn, "inputs refused",
 					slog.String("bound", string(bound)), slog.Int("count", n), slog.Any("key", key))
 			}
@@ -54,6 +57,7 @@ func LogSlow(log *slog.Logger, limit time.Duration) Observer {
 	if log == nil {
 		panic("ferry: LogSlow: log is nil")
 	}
+
 	return Observer{BatchEnded: func(ctx context.Context, b Batch, _ error) {
 		if time.Since(b.Start) > limit {
 			logBatch(ctx, log, "batch slow", b, slog.Duration("limit", limit))
@@ -61,33 +65,38 @@ func LogSlow(log *slog.Logger, limit time.Duration) Observer {
 	}}
 }
 
-func logBatch(ctx context.Context, log *slog.Logger, what string, b Batch, why slog.Attr) {
-	log.LogAttrs(ctx, slog.LevelWarn, what,
+// logBatch logs a warning with the key, the size and the timing of b, followed by reason.
+func logBatch(ctx context.Context, log *slog.Logger, msg string, b Batch, reason slog.Attr) {
+	log.LogAttrs(ctx, slog.LevelWarn, msg,
 		slog.Any("key", b.Key), slog.Int("size", b.Size),
-		slog.Duration("wait", b.Wait), slog.Duration("took", time.Since(b.Start)), why)
+		slog.Duration("wait", b.Wait), slog.Duration("took", time.Since(b.Start)), reason)
 }
 
-// refusals counts refused inputs for the log.
-type refusals struct {
-	mu    sync.Mutex
-	count map[Bound]int       // guarded by mu; since the last record
-	told  map[Bound]time.Time // guarded by mu; the time of the last record
+// rejectionCounter limits the log records about rejected inputs to one a second for each queue limit.
+type rejectionCounter struct {
+	mu       sync.Mutex
+	unlogged map[Bound]int       // guarded by mu; the rejections since the last record
+	loggedAt map[Bound]time.Time // guarded by mu; the time of the last record
 }
 
-// toTell counts one more refusal. It returns how many to log now, 0 if the last record is less than
-// a second old. There is no timer for what is left over: an observer has no end at which it could
-// be stopped.
-func (r *refusals) toTell(bound Bound) int {
+// add counts one rejection. It returns how many to log now, or 0 if the last record is less than a second
+// old. No timer logs the remainder, because an observer is never closed and so could not stop one.
+func (r *rejectionCounter) add(bound Bound) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.told == nil {
-		r.count, r.told = map[Bound]int{}, map[Bound]time.Time{}
+
+	if r.loggedAt == nil {
+		r.unlogged = map[Bound]int{}
+		r.loggedAt = map[Bound]time.Time{}
 	}
-	r.count[bound]++
-	if last, before := r.told[bound]; before && time.Since(last) < time.Second {
+
+	r.unlogged[bound]++
+	if last, ok := r.loggedAt[bound]; ok && time.Since(last) < time.Second {
 		return 0
 	}
-	n := r.count[bound]
-	r.count[bound], r.told[bound] = 0, time.Now()
+
+	n := r.unlogged[bound]
+	r.unlogged[bound] = 0
+	r.loggedAt[bound] = time.Now()
 	return n
 }

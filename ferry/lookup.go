@@ -44,8 +44,13 @@ func Lookup[I comparable, V any](cfg Config, call func(context.Context, []I) (ma
 		return results, nil
 	})
 
-	checkHash := mayNotHash(reflect.TypeFor[I]())
-	f.isValid = func(input I) bool { return (!checkHash || hashable(input)) && input == input }
+	checkHash := mayBeUnhashable(reflect.TypeFor[I]())
+	f.isValid = func(input I) bool {
+		if checkHash && !hashable(input) {
+			return false
+		}
+		return input == input // False if it contains a NaN.
+	}
 	return f
 }
 
@@ -83,7 +88,7 @@ func translateCulprit(err error, positions []int) error {
 type lookupError struct {
 	error
 	divisible bool // false if all inputs are equal, because every part would repeat the same call
-	culprit   int
+	culprit   int  // the index in the whole batch of the input at fault, or -1
 }
 
 func (e *lookupError) Unwrap() error   { return e.error }

@@ -58,14 +58,19 @@ type Batch struct {
 	Throttled int
 }
 
+// watchesBatches reports whether o needs a [Batch] for every call.
 func (o *Observer) watchesBatches() bool { return o.BatchStarted != nil || o.BatchEnded != nil }
 
+// The methods below call one hook each, if it is set, and ignore its panic.
+
+// started returns the context for the call: the result of BatchStarted, or ctx if there is no such result.
 func (o *Observer) started(ctx context.Context, b Batch) context.Context {
 	if o.BatchStarted == nil {
 		return ctx
 	}
+
 	derived := ctx
-	quietly(func() { derived = o.BatchStarted(ctx, b) })
+	ignorePanic(func() { derived = o.BatchStarted(ctx, b) })
 	if derived == nil {
 		return ctx
 	}
@@ -74,30 +79,31 @@ func (o *Observer) started(ctx context.Context, b Batch) context.Context {
 
 func (o *Observer) ended(ctx context.Context, b Batch, err error) {
 	if o.BatchEnded != nil {
-		quietly(func() { o.BatchEnded(ctx, b, err) })
+		ignorePanic(func() { o.BatchEnded(ctx, b, err) })
 	}
 }
 
 func (o *Observer) overdue(b Batch) {
 	if o.Overdue != nil {
-		quietly(func() { o.Overdue(b) })
+		ignorePanic(func() { o.Overdue(b) })
 	}
 }
 
 func (o *Observer) projectionFailed(key any, err error) {
 	if o.ProjectionFailed != nil {
-		quietly(func() { o.ProjectionFailed(key, err) })
+		ignorePanic(func() { o.ProjectionFailed(key, err) })
 	}
 }
 
+// overloaded calls the hook only if err is a [*BoundError].
 func (o *Observer) overloaded(key any, err error) {
 	if bound, ok := errors.AsType[*BoundError](err); ok && o.Overloaded != nil {
-		quietly(func() { o.Overloaded(key, bound.Bound) })
+		ignorePanic(func() { o.Overloaded(key, bound.Bound) })
 	}
 }
 
-// quietly calls hook and drops its panic.
-func quietly(hook func()) {
+// ignorePanic calls userCode and discards its panic, if any.
+func ignorePanic(userCode func()) {
 	defer func() { _ = recover() }()
-	hook()
+	userCode()
 }

@@ -4,94 +4,105 @@ import (
 	"context"
 )
 
-// A call that waits for its next try needs no slot meanwhile. It gives its slot to the next lane
-// that is ready: see [schedule.Pause]. When it wants to go on its lane joins Ferry.slotQueue,
-// although that is busy, and takes its turn among those that are ready.
+// A call needs no concurrency slot during a backoff, so it releases its slot to the next ready lane: see
+// [schedule.Pause]. When the backoff is over, the call's lane joins Ferry.dispatchQueue although it is busy,
+// and waits for a slot together with the ready lanes.
 
-// slotState says what has become of the slot of a call.
+// slotState says whether a call holds a concurrency slot, and if not, why.
 type slotState int
 
 const (
-	noSlot          slotState = iota // the call has returned, or goes on without one because its context has ended
-	holdsSlot                        // it counts towards Config.MaxInFlight
-	lentSlot                         // others may have it, because the call pauses
-	awaitsSlot                       // the pause is over, and the lane is in Ferry.slotQueue
-	stalledCommit                    // it has given up its slot permanently: see stall.go
-	stalledFollowUp                  // the same, while it waited for its follow-up
+	noSlot          slotState = iota // The call has returned, or its context ended before it got a slot back.
+	holdsSlot                        // The call counts towards Config.MaxInFlight.
+	paused                           // The call is in backoff, and in Ferry.pausing.
+	awaitsSlot                       // The backoff is over, and the call's lane is in Ferry.dispatchQueue.
+	stalledCommit                    // The call was too slow and has lost its slot permanently: see stall.go.
+	stalledFollowUp                  // The call has lost its slot permanently while it waited for its follow-up.
 )
 
-// Yield implements [schedule.Slot]. If several goroutines of a call pause, the first gives the slot
-// away.
+// Yield implements [schedule.Slot]. If several goroutines of a call pause, the first releases the slot.
 func (c *callContext[K, I, O]) Yield() error {
 	f := c.ferry
 	f.mu.Lock()
-	defer f.unlock()
+	defer f.unlockAndWake()
+
 	if c.slot != holdsSlot {
 		return nil
 	}
 	if f.pausing.len >= f.cfg.MaxPausing {
 		return ErrCrowded
 	}
-	c.slot = lentSlot
-	c.pause.value, c.pause.since = c, f.clock.now()
-	f.pausing.pushBack(&c.pause)
+
+	c.slot = paused
+	c.pauseNode.value = c
+	c.pauseNode.since = f.clock.now()
+	f.pausing.pushBack(&c.pauseNode)
 	f.slotsTaken--
 	return nil
 }
 
-// Take implements [schedule.Slot]. If several goroutines of a call have paused, the first to go on
-// asks for the slot, and the others wait for it too.
+// Take implements [schedule.Slot]. If several goroutines of a call have paused, the first to resume
+// queues for the slot, and the others wait for the same slot.
 func (c *callContext[K, I, O]) Take(ctx context.Context) {
-	f, ended := c.ferry, ctx.Err() != nil // Before the lock is taken, because ctx may be code of the user.
+	f := c.ferry
+	ctxEnded := ctx.Err() != nil // Read outside the lock, because ctx may be user code.
+
 	f.mu.Lock()
 	switch {
-	case c.slot != lentSlot:
-	case ended:
-		f.freeSlot(c)
+	case c.slot != paused:
+		// Yield had no slot to release, the call has returned, or another of its goroutines resumed first.
+	case ctxEnded:
+		f.freeSlotLocked(c)
 	default:
-		f.pausing.remove(&c.pause)
-		c.slot, c.turn = awaitsSlot, make(chan struct{})
-		f.slotQueue.join(c.lane)
+		f.pausing.remove(&c.pauseNode)
+		c.slot = awaitsSlot
+		c.resumed = make(chan struct{})
+		f.dispatchQueue.join(c.lane)
 	}
-	turn, waits := c.turn, c.slot == awaitsSlot
-	f.unlock()
-	if !waits {
+	resumed := c.resumed
+	mustWait := c.slot == awaitsSlot
+	f.unlockAndWake()
+
+	if !mustWait {
 		return
 	}
 	select {
-	case <-turn:
+	case <-resumed:
 	case <-ctx.Done():
 		f.mu.Lock()
 		if c.slot == awaitsSlot {
-			f.freeSlot(c)
+			f.freeSlotLocked(c)
 		}
-		f.unlock()
+		f.unlockAndWake()
 	}
 }
 
-// resumePaused gives free slots to the calls that want to go on and whose turn it is.
-func (f *Ferry[K, I, O]) resumePaused() {
-	if f.callsOut.len == f.slotsTaken { // Every call has a slot, as is usual.
-		return
+// resumePausedLocked gives free slots to calls whose backoff is over, for as long as such a call is next in
+// the dispatch queue.
+func (f *Ferry[K, I, O]) resumePausedLocked() {
+	if f.inFlight.len == f.slotsTaken {
+		return // The usual case: every call has a slot.
 	}
-	for f.slotQueue.len > 0 && f.slotsTaken < f.cfg.MaxInFlight && f.slotQueue.next().stage == busy {
-		c := f.slotQueue.take().batch.context
+
+	for f.canDispatchLocked() && f.dispatchQueue.peek().stage == busy {
+		l := f.dispatchQueue.take()
+		c := l.batch.context
 		c.slot = holdsSlot
 		f.slotsTaken++
-		close(c.turn)
+		close(c.resumed)
 	}
 }
 
-// freeSlot takes from c its slot, or what it has instead: its pause, or its turn in the queue.
-func (f *Ferry[K, I, O]) freeSlot(c *callContext[K, I, O]) {
+// freeSlotLocked sets the slot state of c to noSlot, and removes c from the count or list of its former state.
+func (f *Ferry[K, I, O]) freeSlotLocked(c *callContext[K, I, O]) {
 	switch c.slot {
 	case holdsSlot:
 		f.slotsTaken--
-	case lentSlot:
-		f.pausing.remove(&c.pause)
+	case paused:
+		f.pausing.remove(&c.pauseNode)
 	case awaitsSlot:
-		f.slotQueue.leave(c.lane)
-		close(c.turn)
+		f.dispatchQueue.leave(c.lane)
+		close(c.resumed)
 	case stalledCommit:
 		f.stalledCommits--
 	case stalledFollowUp:

@@ -29,16 +29,17 @@ func (f *Ferry[K, I, O]) WithRank(rank func(I) int64) *Ferry[K, I, O] {
 // ranking is the position of a waiter in the order of its lane. It is zero in a ferry without ranks.
 type ranking struct {
 	rank     int64
-	sequence uint64 // from 1, in acceptance order, while the waiter is in the heap; otherwise 0
-	index    int    // in the heap
+	sequence uint64 // breaks ties: counts from 1 in acceptance order, and is 0 outside the heap
+	index    int    // the waiter's index in rankHeap.waiters
 }
 
 // rankHeap holds the queued inputs of a lane, the lowest rank first.
 type rankHeap[K comparable, I, O any] struct {
 	waiters []*waiter[K, I, O]
-	added   uint64
+	added   uint64 // the number of waiters added so far, which supplies ranking.sequence
 }
 
+// add puts w into the heap, behind the waiters of the same rank.
 func (h *rankHeap[K, I, O]) add(w *waiter[K, I, O]) {
 	h.added++
 	w.ranking.sequence = h.added
@@ -56,7 +57,7 @@ func (h *rankHeap[K, I, O]) remove(w *waiter[K, I, O]) {
 // returns their number. It stops at the first that does not fit into the batch: a lighter one must not
 // overtake it.
 func (l *lane[K, I, O]) moveLowestToFront(maxCount, maxWeight int) int {
-	var chosen list[*waiter[K, I, O]]
+	var chosen list[*waiter[K, I, O]] // The highest rank is first, because the second loop reverses the order.
 	for chosen.len < maxCount && l.byRank.Len() > 0 {
 		w := l.byRank.waiters[0]
 		if w.weight > maxWeight {
@@ -71,7 +72,8 @@ func (l *lane[K, I, O]) moveLowestToFront(maxCount, maxWeight int) int {
 
 	moved := chosen.len
 	for chosen.len > 0 {
-		l.queue.pushFront(&chosen.popFront().node)
+		w := chosen.popFront()
+		l.queue.pushFront(&w.node)
 	}
 	return moved
 }

@@ -6,37 +6,54 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// enqueueSpare queues inputs under one lock, so that no batch starts with only the first of them. It
-// stops at the first that exceeds the spare capacity: see [callctx.WithSpare].
+// enqueueSpare queues the inputs of a SubmitAll that may use only spare capacity: see [callctx.WithSpare].
+// It holds the lock for all of them, so that no batch starts with only the first. Once an input is rejected,
+// all later valid ones get the same reason. It stores each input's waiter in waiters, or its error in errs.
 func (f *Ferry[K, I, O]) enqueueSpare(ctx context.Context, inputs []I, waiters []*waiter[K, I, O], errs []error) {
 	keys := make([]K, len(inputs))
 	for i, input := range inputs {
 		waiters[i], keys[i], errs[i] = f.waiterFor(ctx, input)
 	}
+
 	f.mu.Lock()
-	defer f.unlock()
-	var refusal error
+	defer f.unlockAndWake()
+
+	var rejection error
 	for i, w := range waiters {
-		switch {
-		case errs[i] != nil:
+		if errs[i] != nil {
 			continue
-		case refusal != nil:
-		case f.closing || f.hasSpare(w, keys[i]):
-			refusal = f.arrive(w, keys[i], nil)
-		default:
-			refusal = callctx.ErrNoSpare
 		}
-		if refusal != nil {
+
+		if rejection == nil {
+			rejection = f.arriveIfSpareLocked(w, keys[i])
+		}
+		if rejection != nil {
 			f.recycleWaiter(w)
-			errs[i] = &Error{Key: keys[i], Err: refusal}
+			errs[i] = &Error{Key: keys[i], Err: rejection}
 		}
 	}
 }
 
-// hasSpare reports whether w would leave half of each bound free, or be alone within it.
-func (f *Ferry[K, I, O]) hasSpare(w *waiter[K, I, O], key K) bool {
-	if l := f.lanes[key]; l != nil && l.places >= max(1, f.cfg.MaxQueuedPerKey/2) {
+// arriveIfSpareLocked hands w to its lane if there is spare capacity. A ferry that is closing returns ErrClosed
+// whatever its capacity.
+func (f *Ferry[K, I, O]) arriveIfSpareLocked(w *waiter[K, I, O], key K) error {
+	if !f.closing && !f.hasSpareLocked(w, key) {
+		return callctx.ErrNoSpare
+	}
+	return f.arriveLocked(w, key, nil)
+}
+
+// hasSpareLocked reports whether queueing w would leave half of each limit free. An input that would be the
+// only one counted against a limit always passes that limit.
+func (f *Ferry[K, I, O]) hasSpareLocked(w *waiter[K, I, O], key K) bool {
+	if l := f.lanes[key]; l != nil && l.keyCapacityUsed >= max(1, f.cfg.MaxQueuedPerKey/2) {
 		return false
 	}
-	return f.queuedInputs == 0 || f.queuedInputs < f.cfg.MaxQueued/2 && w.weight <= f.cfg.MaxQueuedWeight/2-f.queuedWeight
+	if f.queuedInputs == 0 {
+		return true
+	}
+
+	countFits := f.queuedInputs < f.cfg.MaxQueued/2
+	weightFits := w.weight <= f.cfg.MaxQueuedWeight/2-f.queuedWeight
+	return countFits && weightFits
 }

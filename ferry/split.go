@@ -1,54 +1,72 @@
 package ferry
 
-// A call that failed may say that it wrote nothing, and that it may succeed with fewer inputs: see
-// [failure.Divisible]. Then its inputs are sent again in parts, each a batch of its own, until an
-// input that cannot be stored fails alone. The parts go to the front of the queue of their lane, so
-// the order of the inputs stays as it was. Each call that fails makes two or three parts. So n
-// inputs take at most 2n-1 calls, and one bad input among them about twice the logarithm of n.
+// The error of a call may say that nothing was written, and that a smaller batch may succeed: see
+// [failure.Divisible]. The inputs are then retried in parts, each a batch of its own, until an input that
+// cannot be stored fails alone. The parts go to the front of their lane's queue, which preserves the order of
+// the inputs. Each failed call makes two or three parts. So n inputs take at most 2n-1 calls, and about
+// 2 log n if only one of them is bad.
 
-// putBack puts the inputs of b back into the queue of their lane, and gives each the number of its
-// part. An input whose caller has left is dropped.
-func (f *Ferry[K, I, O]) putBack(b *batch[K, I, O]) {
-	l, waiters, flushers := b.lane, f.takeWaiters(b), b.flushers
+// maxParts is the most parts into which one batch is split.
+const maxParts = 3
+
+// requeuePartsLocked puts the inputs of b back at the front of their lane's queue, each with the number of
+// its part. It drops the inputs whose callers have stopped waiting.
+func (f *Ferry[K, I, O]) requeuePartsLocked(b *batch[K, I, O]) {
+	l := b.lane
+	waiters := f.takeWaitersLocked(b)
 	if waiters.len == 0 {
-		return // abandon has answered them.
+		return // The call was overdue, and its callers have been answered.
 	}
-	first := f.parts + 1 // Numbers are never used twice, so that parts of different batches are not mixed.
-	f.parts += 3
+
+	// Part numbers are never reused, so that parts of different batches are not combined.
+	firstPart := f.lastPart + 1
+	f.lastPart += maxParts
+
+	// The loop goes backwards. The flushers of the batch and of dropped inputs are carried along, and attached
+	// to the next input that is requeued, which is the last one that they have to wait for.
+	carried := b.flushers
 	for i := waiters.len - 1; i >= 0; i-- {
 		w := waiters.tail.value
 		waiters.remove(&w.node)
-		if w.gone && !f.finishesInOrder() {
-			laneFlushed(w.flushers)
-			continue
+
+		switch {
+		case w.callerGone && !f.finishesInOrder():
+			notifyFlushersLocked(w.flushers) // They are already attached to each of the other inputs.
+		case w.callerGone:
+			carried = append(carried, w.flushers...)
+		default:
+			w.part = firstPart + b.partOf(i)
+			w.flushers = append(w.flushers, carried...)
+			carried = nil
+			f.requeueLocked(w, l)
 		}
-		if w.gone {
-			flushers = append(flushers, w.flushers...)
-			continue
-		}
-		w.lane = l // In a keyless ferry it was a stand-in.
-		w.state, w.part = queued, first+b.partOf(i)
-		w.flushers = append(w.flushers, flushers...) // With those of inputs behind it that were dropped.
-		flushers = nil
-		l.flushing += len(w.flushers)
-		l.queue.pushFront(&w.node)
-		l.weight += w.weight
-		l.places++
-		f.queuedInputs++
-		f.queuedWeight += w.weight
 	}
-	laneFlushed(flushers)
+	notifyFlushersLocked(carried)
+
 	switch {
-	case f.givingUp:
-		f.dropQueue(l)
-	case f.isFull():
-		f.endLingers()
+	case f.aborting:
+		f.failQueuedLocked(l)
+	case f.isFullLocked():
+		f.endLingersLocked()
 	}
 }
 
-// partOf returns the part, from 0, that the i-th input is in. If the error tells which input is at
-// fault, there are the inputs before it, that input, and those behind it. Otherwise there are two
-// halves.
+// requeueLocked puts w at the front of the queue of l. It may exceed the queue limits, because an accepted
+// input is never rejected for capacity.
+func (f *Ferry[K, I, O]) requeueLocked(w *waiter[K, I, O], l *lane[K, I, O]) {
+	w.lane = l // In a keyless ferry it was a stand-in.
+	w.state = queued
+	l.flusherCount += len(w.flushers)
+	l.queue.pushFront(&w.node)
+
+	l.weight += w.weight
+	l.keyCapacityUsed++
+	f.queuedInputs++
+	f.queuedWeight += w.weight
+}
+
+// partOf returns the part of the i-th input, counted from 0. If the error names the input at fault, the parts
+// are the inputs before it, that input, and the inputs after it. Otherwise they are two halves.
 func (b *batch[K, I, O]) partOf(i int) uint64 {
 	switch {
 	case b.culprit < 0 || b.culprit >= len(b.inputs):

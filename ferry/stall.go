@@ -5,83 +5,114 @@ import (
 	"time"
 )
 
-// A call that has run for Config.StallAfter is stalled. It gives up its slot permanently, retries
-// included, so that stuck keys cannot occupy all slots. It keeps its goroutine, which is why the
-// number of stalled calls is limited. Beyond the limit a call keeps its slot, and is checked again.
+// A call that has run for Config.StallAfter stalls: it gives up its slot permanently, retries included, so
+// that stuck keys cannot occupy all slots. It keeps its goroutine, which is why the number of stalled calls
+// is limited. Beyond the limit a call keeps its slot, and is checked again later.
 const (
 	maxStalledCommits   = 1024
-	maxStalledFollowUps = 4096 // counted separately, so that a hanging view cannot crowd out the others
+	maxStalledFollowUps = 4096 // counted separately, so that a hanging view cannot crowd out stuck commits
 )
 
-// watch has checkStall called for c after Config.StallAfter.
-func (f *Ferry[K, I, O]) watch(c *callContext[K, I, O], now time.Duration) {
-	f.unwatch(c)
-	c.watched.value = c
-	f.watched.push(&c.watched, now)
+// overloadFactor is how many times slower than the store's recent replies a commit must be to stall.
+const overloadFactor = 4
+
+// watchLocked schedules checkStallLocked for c after Config.StallAfter, instead of any earlier check.
+func (f *Ferry[K, I, O]) watchLocked(c *callContext[K, I, O], now time.Duration) {
+	f.unwatchLocked(c)
+	c.watchNode.value = c
+	f.watched.pushLocked(&c.watchNode, now)
 }
 
-func (f *Ferry[K, I, O]) unwatch(c *callContext[K, I, O]) {
-	if c.watched.value != nil {
-		f.watched.remove(&c.watched)
-		c.watched.value = nil
+// unwatchLocked cancels the scheduled check of c, if there is one.
+func (f *Ferry[K, I, O]) unwatchLocked(c *callContext[K, I, O]) {
+	if c.watchNode.value != nil {
+		f.watched.remove(&c.watchNode)
+		c.watchNode.value = nil
 	}
 }
 
-// checkStall is called every Config.StallAfter for a call that may still have to stall or detach.
-func (f *Ferry[K, I, O]) checkStall(c *callContext[K, I, O]) {
-	f.unwatch(c)
+// checkStallLocked runs every Config.StallAfter for a call that may still have to stall or to detach its
+// follow-up.
+func (f *Ferry[K, I, O]) checkStallLocked(c *callContext[K, I, O]) {
+	f.unwatchLocked(c)
+
 	now := f.clock.now()
-	switch {
-	case c.followUp != nil:
-		f.stall(c, stalledFollowUp)
-		if u := c.followUp; c.batch == nil || now-u.began >= max(hangAfter, u.turn) && !c.batch.hasCallers() {
-			f.detach(c)
-		} else {
-			f.watch(c, now)
-		}
-	default:
-		// An overloaded store answers every call slowly, and more calls would only make them time out.
-		if now-c.start >= 4*max(f.slotQueue.callTime, f.longestRead) {
-			f.stall(c, stalledCommit)
-		}
-		if !c.isStalled() {
-			f.watch(c, now)
-		}
+	if c.followUp != nil {
+		f.checkFollowUpLocked(c, now)
+	} else {
+		f.checkCommitLocked(c, now)
 	}
 }
 
-// stall frees the slot of c, if it holds one and the limit for this kind of stall allows.
-func (f *Ferry[K, I, O]) stall(c *callContext[K, I, O], as slotState) {
-	count, limit := &f.stalledCommits, maxStalledCommits
-	if as == stalledFollowUp {
-		count, limit = &f.stalledFollowUps, maxStalledFollowUps
+// checkFollowUpLocked stalls c, which is waiting for its follow-up. It also detaches the follow-up if the
+// callers have been answered, or if it hangs and they have all stopped waiting.
+func (f *Ferry[K, I, O]) checkFollowUpLocked(c *callContext[K, I, O], now time.Duration) {
+	f.stallLocked(c, stalledFollowUp)
+
+	answered := c.batch == nil
+	hanging := now-c.followUp.began >= max(hangAfter, c.followUp.minWait)
+	if answered || (hanging && !c.batch.hasCallersLocked()) {
+		f.detachLocked(c)
+	} else {
+		f.watchLocked(c, now)
 	}
+}
+
+// checkCommitLocked stalls c, which has no follow-up, if it is much slower than the store's recent replies.
+// An overloaded store answers every call slowly, and more concurrent calls would only make them time out.
+func (f *Ferry[K, I, O]) checkCommitLocked(c *callContext[K, I, O], now time.Duration) {
+	recentLatency := max(f.dispatchQueue.callTime, f.longestRead)
+	if now-c.start >= overloadFactor*recentLatency {
+		f.stallLocked(c, stalledCommit)
+	}
+
+	if !c.isStalledLocked() {
+		f.watchLocked(c, now)
+	}
+}
+
+// stallLocked frees the slot of c, if it holds one and the limit for this kind of stall allows. kind is
+// stalledCommit or stalledFollowUp.
+func (f *Ferry[K, I, O]) stallLocked(c *callContext[K, I, O], kind slotState) {
+	count := &f.stalledCommits
+	limit := maxStalledCommits
+	if kind == stalledFollowUp {
+		count = &f.stalledFollowUps
+		limit = maxStalledFollowUps
+	}
+
 	if c.slot == holdsSlot && *count < limit {
-		f.freeSlot(c)
-		c.slot = as
+		f.freeSlotLocked(c)
+		c.slot = kind
 		*count++
 	}
 }
 
-func (c *callContext[K, I, O]) isStalled() bool {
+// isStalledLocked reports whether c has stalled. The lock that it needs is Ferry.mu.
+func (c *callContext[K, I, O]) isStalledLocked() bool {
 	return c.slot == stalledCommit || c.slot == stalledFollowUp
 }
 
 // isStalled reports whether the inputs of l are queued behind a stalled call.
-func (l *lane[K, I, O]) isStalled() bool { return l.batch != nil && l.batch.context.isStalled() }
+func (l *lane[K, I, O]) isStalled() bool { return l.batch != nil && l.batch.context.isStalledLocked() }
 
-// HasRead implements [callctx.Teller]. In a burst every read is ahead of the first commit, so slow reads
-// are the only sign of an overloaded store until a call succeeds.
+// HasRead implements [callctx.Teller]. It records a slow read for checkCommitLocked. In a burst all reads come
+// before the first commit, so until a call succeeds, slow reads are the only sign of an overloaded store.
 func (c *callContext[K, I, O]) HasRead() {
 	f := c.ferry
 	if f.cfg.StallAfter <= 0 {
 		return
 	}
-	if took := f.clock.now() - c.start; 4*took > f.cfg.StallAfter { // A quicker read delays no stall.
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.longestRead = max(f.longestRead, took)
+
+	took := f.clock.now() - c.start
+	if overloadFactor*took <= f.cfg.StallAfter {
+		return // Such a fast read cannot delay a stall, so it is not worth the lock.
 	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.longestRead = max(f.longestRead, took)
 }
 
 // deadAfter is how long calls may ignore their deadlines before [Ferry.Live] fails.
@@ -94,13 +125,18 @@ const deadAfter = time.Minute
 func (f *Ferry[K, I, O]) Live() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.callsOut.len == 0 || f.cfg.BatchTimeout < 0 {
+
+	if f.inFlight.len == 0 || f.cfg.BatchTimeout < 0 {
 		return nil
 	}
+
 	now := f.clock.now()
-	age := now - f.callsOut.head.since
-	if age-f.cfg.BatchTimeout <= deadAfter || now-f.lastReturn <= deadAfter {
-		return nil
+	oldestAge := now - f.inFlight.head.since
+	ignoresDeadline := oldestAge-f.cfg.BatchTimeout > deadAfter
+	noProgress := now-f.lastReturn > deadAfter
+	if ignoresDeadline && noProgress {
+		return fmt.Errorf("ferry: batches hang and ignore their deadline: %d in flight, the oldest for %v",
+			f.inFlight.len, oldestAge.Round(time.Second))
 	}
-	return fmt.Errorf("ferry: batches hang and ignore their deadline: %d in flight, the oldest for %v", f.callsOut.len, age.Round(time.Second))
+	return nil
 }

@@ -42,28 +42,32 @@ type Stats[K comparable] struct {
 func (f *Ferry[K, I, O]) Stats() Stats[K] {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	s := Stats[K]{
 		Lanes:        len(f.lanes),
-		Waiting:      f.waitingForRoom.len,
+		Waiting:      f.blockedOnQueue.len,
 		Queued:       f.queuedInputs,
 		QueuedWeight: f.queuedWeight,
-		InFlight:     f.callsOut.len,
+		InFlight:     f.inFlight.len,
 		Overdue:      f.overdue,
 		Pausing:      f.pausing.len,
 		Stalled:      f.stalledCommits + f.stalledFollowUps,
 		Detached:     len(f.detached),
-		Refused:      maps.Clone(f.refused),
+		Refused:      maps.Clone(f.rejected),
 	}
+
 	now := f.clock.now()
-	if f.callsOut.len > 0 {
-		oldest := f.callsOut.head
-		s.OldestCall, s.OldestCallKey = now-oldest.since, oldest.value.key
+	if f.inFlight.len > 0 {
+		oldest := f.inFlight.head
+		s.OldestCall = now - oldest.since
+		s.OldestCallKey = oldest.value.key
 	}
 	if f.pausing.len > 0 {
 		s.OldestPause = now - f.pausing.head.since
 	}
+
 	for _, l := range f.lanes {
-		s.Waiting += l.waitingForPlace.len
+		s.Waiting += l.blockedOnKey.len
 		if l.queue.len > 0 {
 			s.OldestWait = max(s.OldestWait, now-l.oldestSince())
 		}

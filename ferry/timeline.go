@@ -2,35 +2,46 @@ package ferry
 
 import "time"
 
-// clock tells the time since it began. That is half as large as a time.Time, and takes half as long
-// to read.
+// clock measures time as the duration since the ferry was created. Such a reading is smaller than a
+// time.Time, and takes half as long to get.
 type clock struct{ began time.Time }
 
-func (c clock) now() time.Duration               { return time.Since(c.began) }
-func (c clock) time(now time.Duration) time.Time { return c.began.Add(now) }
+// now returns the current reading.
+func (c clock) now() time.Duration { return time.Since(c.began) }
 
-// timeline is a list of values that may all stay equally long. So the first is always the next to
-// be due, and one timer is enough for all. The timer is not armed while the list is empty.
+// time converts a reading to a time.Time.
+func (c clock) time(reading time.Duration) time.Time { return c.began.Add(reading) }
+
+// timeline is a list whose values all become due after the same delay. The first value is therefore always
+// the next to be due, and one timer serves them all. The timer is not rearmed while the list is empty.
+// The zero value is a plain list, whose values never become due.
 type timeline[T any] struct {
 	list[T]
-	mu     *lock  // guards the timeline
-	unlock func() // gives up mu
+	mu     *lock  // Ferry.mu, which guards the timeline
+	unlock func() // releases mu: Ferry.unlockAndWake
 	clock  clock
-	stay   time.Duration // from joining until due
-	due    func(T)       // called with mu held for each value whose time is over, which it must remove; nil: never
-	timer  *time.Timer   // nil before the first value
-	armed  bool
+	delay  time.Duration // how long after its push a value is due
+	due    func(T)       // called with mu held for each value that is due, which it must remove
+	timer  *time.Timer   // nil before the first push
+	armed  bool          // the timer is going to call fire
 }
 
-func (t *timeline[T]) push(n *node[T], now time.Duration) {
+// newTimeline returns an empty timeline that uses the lock and the clock of f.
+func newTimeline[T any, K comparable, I, O any](f *Ferry[K, I, O], delay time.Duration, due func(T)) timeline[T] {
+	return timeline[T]{mu: &f.mu, unlock: f.unlockAndWake, clock: f.clock, delay: delay, due: due}
+}
+
+// pushLocked appends n, which becomes due t.delay after now.
+func (t *timeline[T]) pushLocked(n *node[T], now time.Duration) {
 	n.since = now
 	t.pushBack(n)
 	if t.due != nil && !t.armed {
-		t.arm(t.stay)
+		t.armLocked(t.delay)
 	}
 }
 
-func (t *timeline[T]) arm(d time.Duration) {
+// armLocked schedules fire after d.
+func (t *timeline[T]) armLocked(d time.Duration) {
 	t.armed = true
 	if t.timer == nil {
 		t.timer = time.AfterFunc(d, t.fire)
@@ -39,25 +50,27 @@ func (t *timeline[T]) arm(d time.Duration) {
 	}
 }
 
-// fire calls due for each value whose time is over, and arms the timer for the next. The timer may
-// also fire when nothing is due, because the value for which it was armed has left. That is cheaper
-// than to stop it for every value that leaves.
+// fire calls t.due for each value that is due, and arms the timer for the next. It may find nothing due,
+// because the value for which the timer was armed has been removed. That is cheaper than stopping the timer
+// at every removal.
 func (t *timeline[T]) fire() {
 	t.mu.Lock()
 	defer t.unlock()
+
 	t.armed = false
 	now := t.clock.now()
 	for t.len > 0 {
-		if left := t.stay - (now - t.head.since); left > 0 {
-			t.arm(left)
+		remaining := t.delay - (now - t.head.since)
+		if remaining > 0 {
+			t.armLocked(remaining)
 			return
 		}
 		t.due(t.head.value)
 	}
 }
 
-// stop stops the timer. It is called when no value will join any more.
-func (t *timeline[T]) stop() {
+// stopTimerLocked stops the timer when the ferry shuts down.
+func (t *timeline[T]) stopTimerLocked() {
 	if t.timer != nil {
 		t.timer.Stop()
 	}

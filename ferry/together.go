@@ -5,16 +5,16 @@ import (
 	"errors"
 )
 
-// enqueueTogether is enqueue for all inputs of a SubmitAll under one lock, so that no batch starts with only
+// enqueueTogether queues all inputs of a SubmitAll without releasing the lock, so that no batch starts with only
 // the first of them. Otherwise idle workers would take them one by one, which defeats ranks, and spends a
-// keyless ferry's slots on tiny batches.
+// keyless ferry's slots on tiny batches. It stores each input's waiter in waiters, or its error in errs.
 func (f *Ferry[K, I, O]) enqueueTogether(ctx context.Context, inputs []I, waiters []*waiter[K, I, O], errs []error) {
 	keys := make([]K, len(inputs))
 	for i, input := range inputs {
 		waiters[i], keys[i], errs[i] = f.waiterFor(ctx, input)
 	}
 
-	full := map[K]Bound{}
+	fullKeys := map[K]Bound{} // See enqueue.
 	var rejected []int
 	f.mu.Lock()
 	for i, w := range waiters {
@@ -22,16 +22,17 @@ func (f *Ferry[K, I, O]) enqueueTogether(ctx context.Context, inputs []I, waiter
 			continue
 		}
 
-		errs[i] = f.arrive(w, keys[i], full)
+		errs[i] = f.arriveLocked(w, keys[i], fullKeys)
 		if errs[i] != nil {
 			rejected = append(rejected, i)
 		}
 		if limit, ok := errors.AsType[*BoundError](errs[i]); ok {
-			full[keys[i]] = limit.Bound
+			fullKeys[keys[i]] = limit.Bound
 		}
 	}
-	f.unlock()
+	f.unlockAndWake()
 
+	// The observer is user code, so rejections are reported outside the lock.
 	for _, i := range rejected {
 		f.recycleWaiter(waiters[i])
 		f.cfg.Observer.overloaded(keys[i], errs[i])

@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// waiter is one submitted input and the caller who waits for its answer. It is in at most one list,
-// which its state names, and it is answered at most once. Only the caller's goroutine recycles it. A waiter
-// that is gone is never recycled, because its batch may still refer to it.
+// waiter represents one submitted input and the caller that waits for its answer. It is in at most one list,
+// which its state determines, and it is answered at most once. Only the caller's goroutine recycles it. A
+// waiter with callerGone set is never recycled, because its batch may still refer to it.
 type waiter[K comparable, I, O any] struct {
-	node     node[*waiter[K, I, O]]  // in waitsIn, the queue of its lane, or its batch; since is when it was submitted
-	lane     *lane[K, I, O]          // until settled: lanes are used again
-	waitsIn  *list[*waiter[K, I, O]] // while waiting: lane.waitingForPlace or Ferry.waitingForRoom
-	state    state
-	part     uint64     // the number of the part that it is in, if its batch was split; otherwise 0
-	gone     bool       // the caller left while the input was in flight
-	flushers []*flusher // see flusher
-	ranking  ranking    // see rank.go
+	node       node[*waiter[K, I, O]]  // in blockedIn, lane.queue or batch.waiters; since is the submission time
+	lane       *lane[K, I, O]          // valid only until the waiter is settled, because lanes are reused
+	blockedIn  *list[*waiter[K, I, O]] // while it is blocked: lane.blockedOnKey or Ferry.blockedOnQueue
+	state      state
+	part       uint64     // the number of its part if its batch was split, otherwise 0
+	callerGone bool       // the caller stopped waiting while the input was in flight
+	flushers   []*flusher // flushes that wait for this input
+	ranking    ranking    // see rank.go
 
-	// Written by the goroutine of the caller. Others read them once the waiter is in a list.
-	ctx       context.Context
-	deadline  time.Duration // of ctx, by the clock of the ferry; the largest value if it has none
-	input     I
-	weight    int
-	impatient bool // only the caller reads it: it has to wait for room, and may not for ever
-	early     *O   // only the caller reads it: the provisional answer that it has left with
+	// The caller's goroutine writes these fields. Others may read the first four once the waiter is in a list.
+	ctx          context.Context
+	deadline     time.Duration // the deadline of ctx by the ferry's clock, or the largest value if it has none
+	input        I
+	weight       int
+	hasWaitLimit bool // the input was blocked on arrival, and WaitUpTo limits that wait
+	provisional  *O   // the output that the caller has taken before the call returned: see nearDeadline
 
-	// The answer, written before answered is sent to. That has room for one message, so that
-	// whoever answers never waits for the caller.
+	// The answer is written before the send on answered. That channel has a buffer of one, so that
+	// answering never waits for the caller.
 	out      O
 	err      error
 	answered chan struct{}
 }
 
-// state is how far an input has come: see the drawing at the top of lane.go.
+// state is the progress of an input: see the drawing at the top of lane.go.
 type state int
 
 const (
-	waiting  state = iota // for a place or for room; not accepted yet
+	blocked  state = iota // not accepted yet, because it waits for key capacity or queue capacity
 	queued                // accepted, and not handed to a call
 	inFlight              // handed to a call
 	settled               // answered, or about to be
@@ -49,61 +49,71 @@ func newWaiter[K comparable, I, O any]() *waiter[K, I, O] {
 	return w
 }
 
-// answer hands w back to its caller. It is not touched after that, because the caller may use it
-// for a later input at once.
+// answer hands w back to its caller. w must not be touched afterwards, because the caller may reuse it
+// for another input at once.
 func (w *waiter[K, I, O]) answer(err error) {
 	w.err = err
 	w.answered <- struct{}{}
 }
 
-// answerStillOut answers w, whose call has not returned in time. If the call has told its answers
-// beforehand (see [callctx.Teller]) w gets its own, otherwise ErrStillOut.
-func (w *waiter[K, I, O]) answerStillOut(key K, answers func(I) (O, bool)) {
-	err := error(&Error{Key: key, Sent: true, Unknown: true, Err: ErrStillOut})
+// answerOverdue answers w, whose call has not returned in time. w gets its provisional answer if the call has
+// reported one (see [callctx.Teller]), and otherwise ErrStillOut.
+func (w *waiter[K, I, O]) answerOverdue(key K, answers func(I) (O, bool)) {
+	var err error = &Error{Key: key, Sent: true, Unknown: true, Err: ErrStillOut}
 	defer func() { w.answer(err) }() // Deferred, because user code may call runtime.Goexit.
+
 	if out, known := provisionalAnswer(answers, w.input); known {
-		w.out, err = out, nil
+		w.out = out
+		err = nil
 	}
 }
 
-// await blocks until w is answered, or the context of its caller ends: then it returns false.
-// later are the other waiters of the same caller, and may be nil.
-func (f *Ferry[K, I, O]) await(w *waiter[K, I, O], later []*waiter[K, I, O], cd *countdown) (answered bool) {
-	leave := w.ctx.Done()
-	if leave == nil {
+// awaitAnswer blocks until w has a final or provisional answer. It returns false if the caller's context ends
+// first. Whenever cd fires, it calls nearDeadline for w and for later, which holds the remaining waiters of
+// the same SubmitAll, with nil for each rejected input.
+func (f *Ferry[K, I, O]) awaitAnswer(w *waiter[K, I, O], later []*waiter[K, I, O], cd *countdown) (answered bool) {
+	done := w.ctx.Done()
+	if done == nil {
 		<-w.answered
 		return true
 	}
-	for w.early == nil {
+
+	for w.provisional == nil {
 		select {
 		case <-w.answered:
 			return true
-		case <-leave:
+		case <-done:
 			return false
 		case <-cd.fired:
 		}
-		cd.next()
-		f.nearDeadline(w, cd.firings >= lastCall)
+
+		cd.advance()
+		acceptProvisional := cd.firings >= provisionalFiring
+		f.nearDeadline(w, acceptProvisional)
 		for _, other := range later {
 			if other != nil {
-				f.nearDeadline(other, cd.firings >= lastCall)
+				f.nearDeadline(other, acceptProvisional)
 			}
 		}
 	}
 	return true
 }
 
-// awaitRoom returns false when the time is up that w may wait for room. It returns true at once if
-// it need not wait or may for ever, and otherwise when there is something for await to find.
-func (f *Ferry[K, I, O]) awaitRoom(w *waiter[K, I, O]) bool {
-	if !w.impatient {
+// awaitCapacity applies the time limit of [WaitUpTo]. It returns true at once if no limit applies to w, and
+// otherwise when w is answered or its context ends. It returns false if the limit expires first. Acceptance
+// does not wake the caller, so w may no longer be blocked then: rejectIfBlocked checks that.
+func (f *Ferry[K, I, O]) awaitCapacity(w *waiter[K, I, O]) bool {
+	if !w.hasWaitLimit {
 		return true
 	}
-	timer := time.NewTimer(time.Duration(f.cfg.Overflow) - (f.clock.now() - w.node.since))
+
+	waited := f.clock.now() - w.node.since
+	timer := time.NewTimer(time.Duration(f.cfg.Overflow) - waited)
 	defer timer.Stop()
+
 	select {
 	case <-w.answered:
-		w.answered <- struct{}{} // Put back for await.
+		w.answered <- struct{}{} // Put the message back for awaitAnswer.
 	case <-w.ctx.Done():
 	case <-timer.C:
 		return false
@@ -111,11 +121,30 @@ func (f *Ferry[K, I, O]) awaitRoom(w *waiter[K, I, O]) bool {
 	return true
 }
 
-// collect returns the answer of w.
-func (f *Ferry[K, I, O]) collect(w *waiter[K, I, O]) (O, error) {
-	if w.early != nil {
-		return *w.early, nil // Its batch still has w.
+// rejectIfBlocked rejects w, whose time limit for capacity has expired. It returns nil if w has been accepted
+// or answered meanwhile.
+func (f *Ferry[K, I, O]) rejectIfBlocked(w *waiter[K, I, O]) error {
+	f.mu.Lock()
+	if w.state != blocked {
+		f.unlockAndWake()
+		return nil
 	}
+	key := w.lane.key
+	err := f.rejectLocked(f.limitReachedLocked(w))
+	f.withdrawBlockedLocked(w)
+	f.unlockAndWake()
+
+	f.recycleWaiter(w)
+	f.cfg.Observer.overloaded(key, err)
+	return &Error{Key: key, Err: err}
+}
+
+// collect returns the answer of w, which must not be used afterwards.
+func (f *Ferry[K, I, O]) collect(w *waiter[K, I, O]) (O, error) {
+	if w.provisional != nil {
+		return *w.provisional, nil // w cannot be recycled, because its batch still refers to it.
+	}
+
 	out, err := w.out, w.err
 	f.recycleWaiter(w)
 	return out, err
@@ -128,61 +157,52 @@ func (f *Ferry[K, I, O]) recycleWaiter(w *waiter[K, I, O]) {
 	f.waiterPool.Put(w)
 }
 
-// leave is for a caller whose context has ended. It takes the input back if that is not in flight,
-// and returns what is known of it. If the answer is there already, it returns that.
-func (f *Ferry[K, I, O]) leave(w *waiter[K, I, O]) (O, error) {
-	reason := w.ctx.Err() // Before the lock is taken, because a context is code of the user.
+// cancelWait ends the wait of a caller whose context has ended. If w has an answer by now, it returns that.
+// Otherwise it withdraws the input unless that is in flight, and returns an error that says whether it was sent.
+func (f *Ferry[K, I, O]) cancelWait(w *waiter[K, I, O]) (O, error) {
+	reason := w.ctx.Err() // Read outside the lock, because a context may be user code.
 	timedOut := isTimeout(reason)
 	if f.cfg.StallAfter > 0 && timedOut {
 		f.nearDeadline(w, true)
 	}
-	if w.early != nil {
+	if w.provisional != nil {
 		return f.collect(w)
 	}
+
 	f.mu.Lock()
-	// The one lane of a keyless ferry is always first, so there the position of the input decides.
-	farBack := f.keyless && w.state == queued && w.node.prev != nil
-	if !timedOut && !farBack {
-		f.slotQueue.noteHangUp(w, f.clock.now())
+	// Only a hang-up at the front of the queue counts. The lane of a keyless ferry is always at the front,
+	// so there the position of the input decides.
+	behindOthers := f.keyless && w.state == queued && w.node.prev != nil
+	if !timedOut && !behindOthers {
+		f.dispatchQueue.noteHangUp(w, f.clock.now())
 	}
+
 	was := w.state
-	left := &Error{Sent: was == inFlight || w.part != 0, Unknown: was == inFlight, Err: reason}
+	sent := was == inFlight || w.part != 0
+	err := &Error{Sent: sent, Unknown: was == inFlight, Err: reason}
 	if was != settled {
-		left.Key = w.lane.key
+		err.Key = w.lane.key
 	}
+
 	switch was {
-	case waiting:
-		f.stopWaiting(w)
+	case blocked:
+		f.withdrawBlockedLocked(w)
 	case queued:
-		f.withdraw(w)
+		f.withdrawQueuedLocked(w)
 	case inFlight:
-		w.gone = true
+		w.callerGone = true
 		w.lane.batch.waste.abandoned.Add(1)
 	}
-	f.unlock()
+	f.unlockAndWake()
+
 	switch was {
 	case settled:
 		<-w.answered
 		return f.collect(w)
-	case waiting, queued:
+	case blocked, queued:
 		f.recycleWaiter(w)
 	}
-	var none O
-	return none, left
-}
 
-// refuseWaiting refuses w, which has waited for room as long as it may. It returns nil if w has
-// been accepted or answered meanwhile.
-func (f *Ferry[K, I, O]) refuseWaiting(w *waiter[K, I, O]) error {
-	f.mu.Lock()
-	if w.state != waiting {
-		f.unlock()
-		return nil
-	}
-	key, err := w.lane.key, f.refuse(f.boundOf(w))
-	f.stopWaiting(w)
-	f.unlock()
-	f.recycleWaiter(w)
-	f.cfg.Observer.overloaded(key, err)
-	return &Error{Key: key, Err: err}
+	var none O
+	return none, err
 }

@@ -13,10 +13,10 @@ import (
 // waste counts the work of one call that helps no caller.
 type waste struct {
 	abandoned atomic.Int32 // see Batch.Abandoned
-	throttled atomic.Int32 // see Batch.Throttled; without the call's last attempt
+	throttled atomic.Int32 // see Batch.Throttled; addTo adds the call's last attempt
 }
 
-// addTo fills in the counts of a call that has ended with err.
+// addTo sets b.Abandoned and b.Throttled for a call that has ended with err.
 func (w *waste) addTo(b *Batch, err error) {
 	b.Abandoned = int(w.abandoned.Load())
 	b.Throttled = int(w.throttled.Load())
@@ -27,35 +27,37 @@ func (w *waste) addTo(b *Batch, err error) {
 
 // isThrottled reports whether err says that the store has rejected an attempt for now.
 func isThrottled(err error) (throttled bool) {
-	quietly(func() { // The methods of the error are user code.
+	ignorePanic(func() { // The methods of the error are user code.
 		rejected := failure.IsNotWritten(err) || failure.After(err) > 0
 		throttled = rejected && !failure.IsConflict(err) && !failure.IsPermanent(err) && !isTimeout(err)
 	})
 	return throttled
 }
 
-// Retrying implements [callctx.Teller].
+// Retrying implements [callctx.Teller]. It counts the failed attempt if the store has throttled it.
 func (c *callContext[K, I, O]) Retrying(err error) {
 	if !isThrottled(err) {
 		return
 	}
+
 	c.ferry.mu.Lock()
 	defer c.ferry.mu.Unlock()
+
 	if c.batch != nil {
 		c.batch.waste.throttled.Add(1)
 	}
 }
 
 const (
-	// wastePeriod is how long batches are counted before the log judges them.
+	// wastePeriod is how long batches are counted before the counts are evaluated.
 	wastePeriod = 10 * time.Second
 	// minWaste is the number of inputs or attempts in a period below which waste is not worth a record.
 	minWaste = 10
 )
 
 // wasteLog logs when most of a period's work was wasted, and names the setting that helps. A period begins
-// with a batch that wastes anything, and is judged by the first batch that ends after it. There is no
-// timer, because an observer has no end at which it could be stopped.
+// with a batch that wastes anything, and is evaluated when the first batch ends after wastePeriod. There is no
+// timer, because an observer is never closed and so could not stop one.
 type wasteLog struct {
 	log      *slog.Logger
 	counting atomic.Bool // A period has begun. Until then, healthy batches need no lock.
@@ -67,27 +69,30 @@ type wasteLog struct {
 // wasteCounts describes the batches that have ended in one period.
 type wasteCounts struct {
 	began     time.Time
-	throttled int // attempts
-	succeeded int // batches
+	throttled int // the number of throttled attempts
+	succeeded int // the number of batches that succeeded
 
-	// Of the batches that succeeded. The others are logged as failures.
-	inputs, abandoned int
-	latest            Batch         // the latest with abandoned inputs
-	latestTook        time.Duration // its call
+	// These fields cover only the batches that succeeded. The others are logged as failures.
+	inputs     int           // the number of all their inputs
+	abandoned  int           // the number of inputs whose callers had stopped waiting
+	latest     Batch         // the latest batch with abandoned inputs
+	latestTook time.Duration // how long the call of latest took
 }
 
-// ended counts a batch, and logs the period that it ends.
-func (w *wasteLog) ended(ctx context.Context, b Batch, err error) {
-	if b.Abandoned == 0 && b.Throttled == 0 && !w.counting.Load() {
+// batchEnded counts b. If that completes a period, it reports the period's waste.
+func (w *wasteLog) batchEnded(ctx context.Context, b Batch, err error) {
+	healthy := b.Abandoned == 0 && b.Throttled == 0
+	if healthy && !w.counting.Load() {
 		return
 	}
+
 	period, isOver := w.count(b, err == nil)
 	if isOver {
 		period.report(ctx, w.log)
 	}
 }
 
-// count adds b to the period, and returns the period if it is over.
+// count adds b to the current period, or begins one. It returns the counts so far, and whether the period is over.
 func (w *wasteLog) count(b Batch, succeeded bool) (period wasteCounts, isOver bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,6 +107,7 @@ func (w *wasteLog) count(b Batch, succeeded bool) (period wasteCounts, isOver bo
 	return w.period, isOver
 }
 
+// add includes b in the counts.
 func (c *wasteCounts) add(b Batch, succeeded bool) {
 	c.throttled += b.Throttled
 	if !succeeded {
@@ -112,7 +118,8 @@ func (c *wasteCounts) add(b Batch, succeeded bool) {
 	c.inputs += b.Size
 	c.abandoned += b.Abandoned
 	if b.Abandoned > 0 {
-		c.latest, c.latestTook = b, time.Since(b.Start)
+		c.latest = b
+		c.latestTook = time.Since(b.Start)
 	}
 }
 

@@ -6,165 +6,194 @@ import (
 	"time"
 )
 
-// Workers are the goroutines that make the calls. They serve all lanes in turn, so that a lane
-// costs no goroutine. A worker takes the lane whose turn it is, makes its call, gives the slot
-// back, and takes the next lane. When there is none it parks, and leaves if nobody needs
-// it for a while.
+// Workers are the goroutines that make the calls. All lanes share them, so that a lane costs no goroutine.
+// A worker takes a lane from the dispatch queue, makes its call, frees the slot, and takes the next lane.
+// When there is none it parks, and it exits if it is not needed for a while.
 //
-// At most one worker is on its way at a time. If there is more to do than it can take it wakes the
-// next one itself. So quick calls need few goroutines, and slow ones still fill all slots. lane.go
-// says why no lane is left waiting.
+// At most one worker is being woken at a time. If more work remains after it has taken a lane, it wakes the
+// next worker itself. So fast calls need few goroutines, and slow ones still fill all slots. lane.go explains
+// why no wake-up is lost.
 
-// worker is the state of one such goroutine.
+// worker is the state of one worker goroutine.
 type worker[K comparable, I, O any] struct {
-	wake  chan struct{}   // a message: look for work; closed: leave
-	batch *batch[K, I, O] // its call, nil if it has none
-	spare *batch[K, I, O] // empty, for the next call: it is allocated before the lock is taken
+	wake  chan struct{}   // A message tells the parked worker to look for work. Closing it makes the worker exit.
+	batch *batch[K, I, O] // the batch of its current call, or nil
+	spare *batch[K, I, O] // an empty batch for its next call, allocated outside the lock
 }
 
-// work is what the goroutine of a worker runs. done is a batch that it has to finish first, or nil.
-func (f *Ferry[K, I, O]) work(done *batch[K, I, O]) {
-	me := &worker[K, I, O]{wake: make(chan struct{}, 1), batch: done}
+// work is the loop of a worker goroutine. unfinished is nil, unless the goroutine replaces one that ended
+// during the call of that batch.
+func (f *Ferry[K, I, O]) work(unfinished *batch[K, I, O]) {
+	me := &worker[K, I, O]{wake: make(chan struct{}, 1), batch: unfinished}
 	defer func() {
 		if me.batch != nil {
-			go f.work(me.batch) // The call has ended this goroutine with runtime.Goexit. A new one finishes its batch.
+			// The call has ended this goroutine with runtime.Goexit. A new one finishes the batch.
+			go f.work(me.batch)
 		} else {
 			f.workers.alive.Done()
 		}
 	}()
-	for f.next(me) {
+
+	for f.finishAndDispatch(me) {
 		if me.batch != nil {
 			me.batch.run()
-		} else if _, stay := <-me.wake; !stay {
+			continue
+		}
+
+		_, woken := <-me.wake
+		if !woken {
 			return
 		}
 	}
 }
 
-// next finishes the batch of me, if it has one, and takes the first lane in the queue for its next
-// one. If there is no lane or no slot it parks me. It returns false if me should leave.
-func (f *Ferry[K, I, O]) next(me *worker[K, I, O]) (stay bool) {
+// finishAndDispatch finishes me.batch, if there is one, and starts the next batch in the same critical section.
+// If there is no ready lane or no free slot, it parks the worker and leaves me.batch nil. It returns false if
+// the worker should exit.
+func (f *Ferry[K, I, O]) finishAndDispatch(me *worker[K, I, O]) (keepRunning bool) {
 	if me.spare == nil {
 		me.spare = f.newBatch()
 	}
 	now := f.clock.now()
+	finished := me.batch
 	var waiters list[*waiter[K, I, O]]
-	done := me.batch
+
 	f.mu.Lock()
-	if done == nil {
-		f.workers.waking = false
+	if finished == nil {
+		f.workers.waking = false // A worker without a batch is the one that unlockAndWake has woken or started.
 	} else {
 		f.lastReturn = now
-		waiters = f.finish(done)
+		waiters = f.finishBatchLocked(finished)
 	}
-	f.slotQueue.now = now
-	f.resumePaused()
-	me.batch, stay = nil, true
+
+	f.dispatchQueue.now = now
+	f.resumePausedLocked()
+
+	me.batch = nil
+	keepRunning = true
 	switch {
-	case f.slotQueue.len > 0 && f.slotsTaken < f.cfg.MaxInFlight:
-		me.batch, me.spare = me.spare, nil
-		f.fill(me.batch, f.slotQueue.take(), now)
-	case f.closing && (f.gaveUp || len(f.lanes) == 0):
-		stay = false
+	case f.canDispatchLocked():
+		me.batch = me.spare
+		me.spare = nil
+		l := f.dispatchQueue.take()
+		f.startBatchLocked(me.batch, l, now)
+	case f.closing && (f.aborted || len(f.lanes) == 0):
+		keepRunning = false
 	default:
-		f.workers.park(me.wake)
+		f.workers.parkLocked(me.wake)
 	}
-	f.unlock()
-	if done != nil {
-		done.answer(waiters, done.err, done.unknown)
-		f.recycleBatch(done)
+	f.unlockAndWake()
+
+	if finished != nil {
+		finished.answer(waiters, finished.err, finished.unknown)
+		f.recycleBatch(finished)
 	}
-	return stay
+	return keepRunning
 }
 
-// unlock gives up f.mu, and wakes or starts a worker if a lane is ready, a slot is free and no
-// worker is on its way. So whoever changes lanes or slots need not think of it. The worker is woken
-// last: it wants the lock.
-func (f *Ferry[K, I, O]) unlock() {
-	f.resumePaused()
-	needed := f.slotQueue.len > 0 && f.slotsTaken < f.cfg.MaxInFlight && !f.workers.waking
-	var parked chan struct{}
-	if needed {
-		f.workers.waking = true
-		if parked = f.workers.unpark(); parked == nil {
-			f.workers.alive.Add(1)
-		}
+// canDispatchLocked reports whether a lane waits for a slot and a slot is free.
+func (f *Ferry[K, I, O]) canDispatchLocked() bool {
+	return f.dispatchQueue.len > 0 && f.slotsTaken < f.cfg.MaxInFlight
+}
+
+// unlockAndWake releases f.mu. It wakes or starts a worker if a lane is ready, a slot is free and no worker is
+// already on its way, so code that changes lanes or slots need not check for that itself.
+func (f *Ferry[K, I, O]) unlockAndWake() {
+	f.resumePausedLocked()
+
+	needWorker := f.canDispatchLocked() && !f.workers.waking
+	if !needWorker {
+		f.mu.Unlock()
+		return
+	}
+
+	f.workers.waking = true
+	wake := f.workers.unparkLocked()
+	if wake == nil {
+		f.workers.alive.Add(1)
 	}
 	f.mu.Unlock()
-	switch {
-	case parked != nil:
-		parked <- struct{}{}
-	case needed:
+
+	// The worker is woken only now, because it would otherwise block on the lock at once.
+	if wake != nil {
+		wake <- struct{}{}
+	} else {
 		go f.work(nil)
 	}
 }
 
-// workers are the parked goroutines of a ferry. They are a stack, so that those at the bottom are
-// not needed. Every idleFor, as many leave as have been parked all that time.
+// workers tracks the worker goroutines of a ferry. The parked ones form a stack, so that any surplus stays at
+// the bottom. Every idleTimeout, the workers that were parked for that whole interval exit.
 type workers struct {
-	mu       *lock           // the ferry's; guards all but alive
-	parked   []chan struct{} // worker.wake of each, the one parked last at the end
-	waking   bool            // one is on its way to next
-	unneeded int             // the fewest that were parked since the timer was armed
-	timer    *time.Timer
-	armed    bool
-	alive    sync.WaitGroup
+	mu       *lock           // Ferry.mu, which guards all fields but alive
+	parked   []chan struct{} // the wake channel of each parked worker, the most recently parked last
+	waking   bool            // a worker is on its way to finishAndDispatch
+	unneeded int             // the smallest length of parked since the timer was armed
+	timer    *time.Timer     // nil until a worker first parks
+	armed    bool            // the timer is going to call dismissUnneeded
+	alive    sync.WaitGroup  // counts workers, follow-ups and the goroutines that answer overdue batches
 }
 
-const idleFor = 100 * time.Millisecond
+// idleTimeout is how long a worker must have been parked before it may exit.
+const idleTimeout = 100 * time.Millisecond
 
-// park puts a worker on the stack, by its channel.
-func (ws *workers) park(me chan struct{}) {
-	ws.parked = append(ws.parked, me)
+// parkLocked pushes a worker's wake channel on the stack.
+func (ws *workers) parkLocked(wake chan struct{}) {
+	ws.parked = append(ws.parked, wake)
 	if !ws.armed {
-		ws.arm()
+		ws.armLocked()
 	}
 }
 
-// unpark takes the worker that was parked last from the stack. It returns nil if there is none.
-func (ws *workers) unpark() chan struct{} {
+// unparkLocked pops the wake channel of the most recently parked worker. It returns nil if none is parked.
+func (ws *workers) unparkLocked() chan struct{} {
 	last := len(ws.parked) - 1
 	if last < 0 {
 		return nil
 	}
-	me := ws.parked[last]
+
+	wake := ws.parked[last]
 	ws.parked[last] = nil
 	ws.parked = ws.parked[:last]
 	ws.unneeded = min(ws.unneeded, last)
-	return me
+	return wake
 }
 
-func (ws *workers) arm() {
-	ws.armed, ws.unneeded = true, len(ws.parked)
+// armLocked begins an interval of idleTimeout, after which dismissUnneeded runs.
+func (ws *workers) armLocked() {
+	ws.armed = true
+	ws.unneeded = len(ws.parked)
+
 	if ws.timer == nil {
-		ws.timer = time.AfterFunc(idleFor, ws.fire)
+		ws.timer = time.AfterFunc(idleTimeout, ws.dismissUnneeded)
 	} else {
-		ws.timer.Reset(idleFor)
+		ws.timer.Reset(idleTimeout)
 	}
 }
 
-// fire lets those leave that were not needed since the timer was armed.
-func (ws *workers) fire() {
+// dismissUnneeded makes the workers exit that have stayed parked since the timer was armed.
+func (ws *workers) dismissUnneeded() {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	ws.dismiss(ws.unneeded)
+
+	ws.dismissLocked(ws.unneeded)
 	ws.armed = false
 	if len(ws.parked) > 0 {
-		ws.arm()
+		ws.armLocked()
 	}
 }
 
-// dismiss lets n workers leave, those that have been parked for longest.
-func (ws *workers) dismiss(n int) {
-	for _, me := range ws.parked[:n] {
-		close(me)
+// dismissLocked makes the n workers exit that have been parked longest.
+func (ws *workers) dismissLocked(n int) {
+	for _, wake := range ws.parked[:n] {
+		close(wake)
 	}
 	ws.parked = slices.Delete(ws.parked, 0, n)
 	ws.unneeded = min(ws.unneeded, len(ws.parked))
 }
 
-// stop stops the timer. It is called when no worker is parked.
-func (ws *workers) stop() {
+// stopTimerLocked stops the timer when the ferry shuts down. No worker may be parked.
+func (ws *workers) stopTimerLocked() {
 	if ws.timer != nil {
 		ws.timer.Stop()
 	}

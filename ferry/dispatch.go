@@ -1,0 +1,104 @@
+package ferry
+
+import "time"
+
+// dispatchQueue holds the lanes that wait for a concurrency slot: ready lanes, to send their next batch, and
+// busy lanes, to resume their call after a backoff. A dispatch gives a slot to one of them. The order is FIFO,
+// with two exceptions.
+//
+// A lane with a single input may overtake. Otherwise each input of a rarely used key would wait for a batch of
+// every hot key. So when more lanes wait than there are slots, every second dispatch goes to the first such
+// lane, provided that it has waited for half as many dispatches as there are slots. The n-th lane in the queue
+// is still served within 2n dispatches.
+//
+// Under overload the last lane is served, because FIFO order would spend every slot on callers that give up
+// before their call returns. That lasts while the first lane is about to miss its deadline, and those
+// dispatches do not count towards the 2n. Nothing is rejected: a lane that is passed over keeps its position.
+// A caller without a deadline is expected to cancel when earlier callers did: see hangUps.
+//
+// Ferry.mu guards the queue.
+type dispatchQueue[K comparable, I, O any] struct {
+	list[*lane[K, I, O]]
+	slots        int                  // Config.MaxInFlight
+	singles      list[*lane[K, I, O]] // the queued lanes that may overtake, in the same order
+	dispatches   int                  // the number of dispatches so far
+	lastOvertook bool                 // the previous dispatch went to a lane other than the first
+
+	// now is when a worker last looked for a lane. It stands in for the clock, so that the result of peek does
+	// not change while the lock is held.
+	now      time.Duration
+	callTime time.Duration // how long the latest successful call took
+	hangUps  hangUps
+}
+
+// join appends l to the queue. Neither a call after a backoff nor a part of a split batch may overtake,
+// because their inputs have already been dispatched once.
+func (q *dispatchQueue[K, I, O]) join(l *lane[K, I, O]) {
+	q.pushBack(&l.node)
+	l.joinedAt = q.dispatches
+	if l.stage != ready {
+		return // Its call resumes after a backoff.
+	}
+
+	l.node.since = l.queue.tail.since
+	if l.queue.len == 1 && l.queue.head.value.part == 0 {
+		l.singleNode.value = l
+		q.singles.pushBack(&l.singleNode)
+	}
+}
+
+// removeFromSingles ends the right of l to overtake, if it has that right.
+func (q *dispatchQueue[K, I, O]) removeFromSingles(l *lane[K, I, O]) {
+	if l.singleNode.value != nil {
+		q.singles.remove(&l.singleNode)
+		l.singleNode.value = nil
+	}
+}
+
+// leave removes l from the queue.
+func (q *dispatchQueue[K, I, O]) leave(l *lane[K, I, O]) {
+	q.removeFromSingles(l)
+	q.remove(&l.node)
+}
+
+// peek returns the lane that the next dispatch will serve. The queue must not be empty.
+func (q *dispatchQueue[K, I, O]) peek() *lane[K, I, O] {
+	first := q.head.value
+	if q.isExpiring(first) || q.isAboutToHangUp(first) {
+		return q.tail.value
+	}
+
+	mayOvertake := q.len > q.slots && !q.lastOvertook
+	if mayOvertake && q.singles.len > 0 {
+		single := q.singles.head.value
+		waitedEnough := 2*(q.dispatches-single.joinedAt) >= q.slots
+		if waitedEnough && !q.isExpiring(single) && !q.isAboutToHangUp(single) {
+			return single
+		}
+	}
+	return first
+}
+
+// isExpiring reports whether the first input of l has used over half of the time until its deadline, and the
+// rest is less than a call takes. Inputs that arrived after l had joined the queue do not count, or a hot key
+// would never be served.
+func (q *dispatchQueue[K, I, O]) isExpiring(l *lane[K, I, O]) bool {
+	first := l.queue.head
+	if l.stage != ready || first.since > l.node.since {
+		return false
+	}
+	return first.value.deadline < q.now+min(q.callTime, q.now-first.since)
+}
+
+// take makes one dispatch: it removes the lane that peek chooses, and returns it.
+func (q *dispatchQueue[K, I, O]) take() *lane[K, I, O] {
+	l := q.peek()
+	q.lastOvertook = l != q.head.value
+	if !q.lastOvertook {
+		q.hangUps.recordDispatch()
+	}
+
+	q.dispatches++
+	q.leave(l)
+	return l
+}

@@ -1,0 +1,206 @@
+package ferry
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+)
+
+// Submit queues input in the lane of its key, and blocks until it has a result or ctx ends. It
+// returns the call's output for this input. Inputs of one key reach the call in acceptance order,
+// unless the ferry is [Keyless] or has ranks: see [Ferry.WithRank].
+//
+// The error is an [*Error], which says whether the input was sent and whether the outcome is
+// unknown; see also [NotSent]. If ctx ends before the input is handed to a call, the input is
+// withdrawn. If ctx ends later, Submit returns at once and the outcome is unknown. A result that is
+// ready when ctx ends is returned.
+//
+// With Config.StallAfter, if a pipeline of package projected has committed the input and still waits
+// for its view, Submit returns the status Committed shortly before the deadline of ctx.
+func (f *Ferry[K, I, O]) Submit(ctx context.Context, input I) (O, error) {
+	var none O
+	w, err := f.enqueue(ctx, input, nil)
+	if err != nil {
+		return none, err
+	}
+	if !f.awaitCapacity(w) {
+		if err := f.rejectIfBlocked(w); err != nil {
+			return none, err
+		}
+	}
+
+	cd := f.startCountdown(ctx)
+	defer f.stopCountdown(&cd)
+
+	if !f.awaitAnswer(w, nil, &cd) {
+		return f.cancelWait(w)
+	}
+	return f.collect(w)
+}
+
+// SubmitAll queues all inputs, in order, before it waits for the first result, so that inputs of
+// one key share batches. It blocks until each has a result or ctx ends. Output n and error n belong
+// to input n. Each input succeeds or fails on its own, as in [Ferry.Submit]. But once one is
+// rejected for capacity, the later ones of its key are rejected too, so that a key's accepted
+// inputs have no gap.
+//
+// With [WaitUpTo], all inputs share one time limit.
+func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []error) {
+	// The three slices are parallel to inputs. Each step skips the inputs that already have an error.
+	waiters := make([]*waiter[K, I, O], len(inputs))
+	outs := make([]O, len(inputs))
+	errs := make([]error, len(inputs))
+
+	switch {
+	case callctx.Spare(ctx, f):
+		f.enqueueSpare(ctx, inputs, waiters, errs)
+	case !f.finishesInOrder():
+		f.enqueueTogether(ctx, inputs, waiters, errs)
+	default:
+		fullKeys := map[K]Bound{}
+		for i, input := range inputs {
+			waiters[i], errs[i] = f.enqueue(ctx, input, fullKeys)
+		}
+	}
+
+	// Capacity comes first for all inputs, because the time limit of WaitUpTo would pass unnoticed during
+	// the wait for an answer.
+	f.awaitCapacityForAll(waiters, errs)
+	for i, err := range errs {
+		if err != nil {
+			waiters[i] = nil // It may have been recycled.
+		}
+	}
+
+	f.awaitAllAnswers(ctx, waiters, outs, errs)
+	return outs, errs
+}
+
+// awaitCapacityForAll applies the time limit of [WaitUpTo] to the waiters of a SubmitAll. When the limit
+// expires for one of them, all that are still blocked are rejected, and their errors are stored in errs.
+func (f *Ferry[K, I, O]) awaitCapacityForAll(waiters []*waiter[K, I, O], errs []error) {
+	for i, w := range waiters {
+		if errs[i] != nil {
+			continue
+		}
+		if f.awaitCapacity(w) {
+			continue
+		}
+
+		// Go backwards, because removing an input could admit a later one and leave a gap in its key's inputs.
+		for j := len(waiters) - 1; j >= i; j-- {
+			if errs[j] == nil {
+				errs[j] = f.rejectIfBlocked(waiters[j])
+			}
+		}
+		return
+	}
+}
+
+// awaitAllAnswers stores the result of each waiter of a SubmitAll in outs and errs. If ctx ends first, it
+// cancels the waits that remain.
+func (f *Ferry[K, I, O]) awaitAllAnswers(ctx context.Context, waiters []*waiter[K, I, O], outs []O, errs []error) {
+	cd := f.startCountdown(ctx)
+	defer f.stopCountdown(&cd)
+
+	for i, w := range waiters {
+		if errs[i] != nil {
+			continue
+		}
+		if f.awaitAnswer(w, waiters[i+1:], &cd) {
+			outs[i], errs[i] = f.collect(w)
+			continue
+		}
+
+		// Go backwards, because withdrawing an input could admit a later one and leave a gap in its key's inputs.
+		for j := len(waiters) - 1; j >= i; j-- {
+			if errs[j] == nil {
+				outs[j], errs[j] = f.cancelWait(waiters[j])
+			}
+		}
+		return
+	}
+}
+
+// enqueue makes a waiter for input and hands it to the lane of its key, where it is queued or blocked.
+// It returns an error if the input is rejected.
+//
+// fullKeys holds the keys of one SubmitAll that have had an input rejected for capacity, each with the limit
+// that was reached. enqueue adds to it, and rejects later inputs of those keys. Submit passes nil.
+func (f *Ferry[K, I, O]) enqueue(ctx context.Context, input I, fullKeys map[K]Bound) (*waiter[K, I, O], error) {
+	w, key, err := f.waiterFor(ctx, input)
+	if err != nil {
+		return nil, err
+	}
+
+	f.mu.Lock()
+	err = f.arriveLocked(w, key, fullKeys)
+	f.unlockAndWake()
+	if err == nil {
+		return w, nil
+	}
+
+	if limit, ok := errors.AsType[*BoundError](err); ok && fullKeys != nil {
+		fullKeys[key] = limit.Bound
+	}
+	f.recycleWaiter(w)
+	f.cfg.Observer.overloaded(key, err)
+	return nil, &Error{Key: key, Err: err}
+}
+
+// waiterFor validates input, and returns a waiter for it and its key. It runs user code, so f.mu must not be held.
+func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I, O], key K, _ error) {
+	reentrant := f.isInsideCall(ctx)
+	if err := ctx.Err(); err != nil && !reentrant {
+		return nil, key, &Error{Err: err}
+	}
+
+	key, weight, rank, err := f.describe(input)
+	if err != nil {
+		return nil, key, &Error{Err: err}
+	}
+	switch {
+	case key != key:
+		// The key contains a NaN, so its lane could never be found again.
+		return nil, key, &Error{Key: key, Err: ErrKey}
+	case weight < 0 || weight > f.cfg.MaxWeight || weight > f.cfg.MaxQueuedWeight:
+		return nil, key, &Error{Key: key, Err: ErrWeight}
+	case reentrant:
+		return nil, key, &Error{Key: key, Err: ErrReentrant}
+	}
+
+	w := f.waiterPool.Get().(*waiter[K, I, O])
+	w.ctx = ctx
+	w.input = input
+	w.weight = weight
+	w.node.since = f.clock.now()
+	w.ranking.rank = rank
+	w.deadline = math.MaxInt64
+	if deadline, ok := ctx.Deadline(); ok {
+		w.deadline = deadline.Sub(f.clock.began)
+	}
+	return w, key, nil
+}
+
+// describe calls the user's functions for the key, the weight and the rank of input. A panic in one of them
+// is returned as an error.
+func (f *Ferry[K, I, O]) describe(input I) (key K, weight int, rank int64, err error) {
+	defer failure.Recover(&err)
+
+	key = f.keyOf(input)
+	weight = f.weigh(input)
+	if f.checkHash && !hashable(key) {
+		return key, 0, 0, ErrKey
+	}
+	if f.isValid != nil && !f.isValid(input) {
+		return key, 0, 0, ErrKey
+	}
+
+	if f.rank != nil {
+		rank = f.rank(input)
+	}
+	return key, weight, rank, nil
+}
