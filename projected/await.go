@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// looking is how often [Provided.Await] reads while nothing of this process shows the key.
-var looking = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
+// awaitBackoff spaces the reads of [Provided.Await] while this process does not project the key.
+var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
 
 // Await blocks until the view of key includes the entry with this ID, and returns [Projected]. If
 // ctx ends first, it returns [Committed]. It returns [Unknown] at once if the store does not hold
@@ -28,110 +28,129 @@ func (p Provided[E, K, I, ID, O]) Await(ctx context.Context, key K, id ID) (Stat
 	return p.await(ctx, key, id)
 }
 
+// await implements [Provided.Await].
 func (b *bound[R, E, K, I, ID, S, O]) await(ctx context.Context, key K, id ID) (Status, error) {
 	if b.w.Find == nil {
 		panic("projected: Await: ProjectedWrite.Find is nil")
 	}
-	shown, leave := b.w.watch.join(b.place(key))
-	defer leave()
-	last := Unknown
-	for pauses := looking.Start(); ; {
-		now, err := b.find(ctx, key, id)
+
+	// Subscribe before the first read, so that no projection after that read is missed.
+	signal, unsubscribe := b.w.awaiters.subscribe(b.storeKey(key))
+	defer unsubscribe()
+
+	lastKnown := Unknown
+	backoff := awaitBackoff.Start()
+	for {
+		status, err := b.readStatus(ctx, key, id)
 		if err == nil {
-			last = now
+			lastKnown = status
 		}
-		if err == nil && now != Committed || failure.IsPermanent(err) {
-			return now, located(key, err)
+		isFinal := err == nil && status != Committed
+		if isFinal || failure.IsPermanent(err) {
+			return status, awaitError(key, err)
 		}
-		pause, _ := pauses.Next(nil)
-		timer := time.NewTimer(pause)
+
+		delay, _ := backoff.Next(nil)
+		timer := time.NewTimer(delay)
 		select {
-		case <-shown:
+		case <-signal:
 		case <-timer.C:
 		case <-ctx.Done():
 		}
 		timer.Stop()
-		if last == Committed && ctx.Err() != nil {
+
+		if lastKnown == Committed && ctx.Err() != nil {
 			return Committed, nil
 		}
 		if ctx.Err() != nil {
-			return Unknown, located(key, cmp.Or(err, ctx.Err()))
+			return Unknown, awaitError(key, cmp.Or(err, ctx.Err()))
 		}
 	}
 }
 
-// located returns err with what Await was doing, nil if it is nil.
-func located(key any, err error) error {
+// awaitError adds the operation and the key to err. It returns nil if err is nil.
+func awaitError(key any, err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("projected: await%s: %w", failure.Key(key, err), err)
 }
 
-// find reads the record of key, and how far the entry is.
-func (b *bound[R, E, K, I, ID, S, O]) find(ctx context.Context, key K, id ID) (status Status, err error) {
+// readStatus reads the record of key, and returns the status of the entry with this ID. A panic is returned
+// as an error.
+func (b *bound[R, E, K, I, ID, S, O]) readStatus(ctx context.Context, key K, id ID) (status Status, err error) {
 	defer failure.Recover(&err)
-	read := func() (S, error) { return b.w.Fold.Read(b.env, ctx, key) }
+
+	var record S
 	if b.w.Fold.ReadFor != nil {
-		read = func() (S, error) { return b.w.Fold.ReadFor(b.env, ctx, key, []ID{id}) }
+		record, err = b.w.Fold.ReadFor(b.env, ctx, key, []ID{id})
+	} else {
+		record, err = b.w.Fold.Read(b.env, ctx, key)
 	}
-	record, err := read()
 	if err != nil {
 		return Unknown, err
 	}
+
 	return b.w.Find(b.env, ctx, key, record, id)
 }
 
-// watch wakes the callers that wait for the view of a key when this process has projected it. A signal only
-// means "read the store again", so it may be spurious, and sending it never blocks. A nil watch does nothing.
-type watch[K comparable] struct {
-	count   atomic.Int64 // of those who wait, so that others need no lock
+// awaiters has the callers of [Provided.Await], who are signalled when this process has projected their key.
+// A signal only means "read the store again", so it may be spurious, and sending it never blocks. A nil
+// *awaiters sends no signals.
+type awaiters[K comparable] struct {
+	// count is the number of waiting callers. While it is 0, projections do not take mu.
+	count atomic.Int64
+
 	mu      sync.Mutex
-	waiting map[place[K]][]chan struct{} // guarded by mu
+	signals map[storeKey[K]][]chan struct{} // guarded by mu; one channel per waiting caller
 }
 
-// place is a key of one store: a ProjectedWrite may be provided with several.
-type place[K comparable] struct {
-	env any
-	key K
+func newAwaiters[K comparable]() *awaiters[K] {
+	return &awaiters[K]{signals: map[storeKey[K]][]chan struct{}{}}
 }
 
-func (b *bound[R, E, K, I, ID, S, O]) place(key K) place[K] { return place[K]{b.store, key} }
-
-// join returns a channel that gets a value after each projection of a key, and a function to leave.
-func (w *watch[K]) join(at place[K]) (told chan struct{}, leave func()) {
-	if w == nil || at != at {
+// subscribe returns a channel that is signalled after each projection of key, and a function that ends the
+// subscription.
+func (a *awaiters[K]) subscribe(key storeKey[K]) (signal chan struct{}, unsubscribe func()) {
+	// A key that is not equal to itself, such as NaN, could never be removed from the map.
+	if a == nil || key != key {
 		return nil, func() {}
 	}
-	told = make(chan struct{}, 1)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.count.Add(1)
-	w.waiting[at] = append(w.waiting[at], told)
-	return told, func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.count.Add(-1)
-		w.waiting[at] = slices.DeleteFunc(w.waiting[at], func(c chan struct{}) bool { return c == told })
-		if len(w.waiting[at]) == 0 {
-			delete(w.waiting, at)
-		}
+	signal = make(chan struct{}, 1)
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.count.Add(1)
+	a.signals[key] = append(a.signals[key], signal)
+	return signal, func() { a.unsubscribe(key, signal) }
+}
+
+func (a *awaiters[K]) unsubscribe(key storeKey[K], signal chan struct{}) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.count.Add(-1)
+	a.signals[key] = slices.DeleteFunc(a.signals[key], func(other chan struct{}) bool { return other == signal })
+	if len(a.signals[key]) == 0 {
+		delete(a.signals, key)
 	}
 }
 
-// tell lets those who wait for key look again.
-func (b *bound[R, E, K, I, ID, S, O]) tell(key K) {
-	w := b.w.watch
-	if w == nil || w.count.Load() == 0 {
+// notifyAwaiters signals the callers of [Provided.Await] that wait for key.
+func (b *bound[R, E, K, I, ID, S, O]) notifyAwaiters(key K) {
+	a := b.w.awaiters
+	if a == nil || a.count.Load() == 0 {
 		return
 	}
-	at := b.place(key)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, told := range w.waiting[at] {
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	for _, signal := range a.signals[b.storeKey(key)] {
 		select {
-		case told <- struct{}{}:
-		default: // It has not looked since it was told.
+		case signal <- struct{}{}:
+		default: // The caller has yet to receive the previous signal.
 		}
 	}
 }

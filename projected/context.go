@@ -6,23 +6,41 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/pace"
 )
 
-// sweeping is what a sweeper passes in the context to the functions that it runs. Outside a sweeper
-// it is zero.
-type sweeping struct {
-	wiring  *wiring         // in a listing
-	pace    *pace.Pace      // in a visit
-	park    Park            // in a visit
-	blocked *blockers       // in a visit
-	hurried context.Context // in the projection of a visit; ends when a call waits for the key
+// sweepValues is what a sweeper passes to this package's views. It travels in the context, because the
+// user's functions lie between the two. Outside a sweeper all fields are zero.
+type sweepValues struct {
+	// wiring is set in a listing, which reports the names of its views there.
+	wiring *wiring
+
+	// These fields are set in a visit.
+	pace   *pace.Pace    // enforces Sweeper.Rate; nil if the visit is not limited
+	park   Park          // Sweeper.Park
+	stalls *stalledMarks // collects the checkpoints at which the visit's views have stalled
+
+	// preempted is set in the projection of a visit. It ends with the visit's context, or earlier if a call
+	// or another visit waits for the key: see [ticket].
+	preempted context.Context
 }
 
-type sweepingKey struct{}
+// sweepValuesKey is the context key of [sweepValues].
+type sweepValuesKey struct{}
 
-func (s sweeping) in(ctx context.Context) context.Context {
-	return context.WithValue(ctx, sweepingKey{}, s)
+// attachTo returns a context that carries v.
+func (v sweepValues) attachTo(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sweepValuesKey{}, v)
 }
 
-func sweepingOf(ctx context.Context) sweeping {
-	s, _ := ctx.Value(sweepingKey{}).(sweeping)
-	return s
+// sweepValuesOf returns the values that ctx carries, or zero values.
+func sweepValuesOf(ctx context.Context) sweepValues {
+	v, _ := ctx.Value(sweepValuesKey{}).(sweepValues)
+	return v
+}
+
+// preemptionOf returns a context that ends when the visit of ctx should stop after its current page. Outside
+// a visit it returns ctx.
+func preemptionOf(ctx context.Context) context.Context {
+	if preempted := sweepValuesOf(ctx).preempted; preempted != nil {
+		return preempted
+	}
+	return ctx
 }

@@ -11,7 +11,7 @@
 //	)
 //
 //	outcomes, err := write.Provide(store).Call(ctx, key, entries) // or as the call of a ferry
-//	left, err := write.Provide(store).Resume(ctx, key)            // anywhere, any time
+//	pending, err := write.Provide(store).Resume(ctx, key)         // anywhere, any time
 //
 // For records, use [WholeRecord] for one view object per key, or [New] with [Rows] for one row per
 // entry. For append-only logs, use [OnLogs] with one of these views, or several joined by [Views]:

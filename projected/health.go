@@ -17,20 +17,29 @@ var (
 	ErrLate = errors.New("projected: the view is late")
 )
 
-// Health returns a check for the alerts of a service. lag is that of the store,
-// such as durable.Store.Lag. The check fails with [ErrLate] if something has been pending for longer
+// errNoRound is the error of [Sweeper.Health] until the first listing has ended.
+var errNoRound = errors.New("projected: the sweeper has not finished a listing yet")
+
+// hungAfter is how long a function may outlive its context before [Sweeper.Live] fails. It is also about how long
+// others wait for the [ticket] of a call without a deadline.
+const hungAfter = time.Minute
+
+// Health returns a check for the alerts of a service. lag asks the store how far a view is behind,
+// as durable.Store.Lag does. The check fails with [ErrLate] if something has been pending for longer
 // than maxAge, and with the error of lag if that fails.
 //
 // It asks the store. So it also notices that no process finishes views any more, and works in one
 // that has no sweeper.
 func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duration) func(context.Context) error {
 	return func(ctx context.Context) error {
-		now, err := lag(ctx)
-		if err == nil && now.Age > maxAge {
-			err = fmt.Errorf("%w: %d keys are pending, one of them for %v", ErrLate, now.Pending, now.Age.Round(time.Millisecond))
-			if now.Entries > 0 {
-				err = fmt.Errorf("%w; the backlog is %d entries", err, now.Entries)
-			}
+		current, err := lag(ctx)
+		if err != nil || current.Age <= maxAge {
+			return err
+		}
+
+		err = fmt.Errorf("%w: %d keys are pending, one of them for %v", ErrLate, current.Pending, current.Age.Round(time.Millisecond))
+		if current.Entries > 0 {
+			err = fmt.Errorf("%w; the backlog is %d entries", err, current.Entries)
 		}
 		return err
 	}
@@ -46,12 +55,15 @@ func (s *Sweeper[K, ID]) Health() error {
 	if r == nil {
 		return ErrNotSweeping
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if stuck := r.stuck(); len(stuck) > 0 {
-		return fmt.Errorf("projected: %d visits or listings of the sweeper are stuck, one for %v", len(stuck), time.Since(stuck[0].Since).Round(time.Millisecond))
+
+	if stuck := r.stuckLocked(); len(stuck) > 0 {
+		longest := time.Since(stuck[0].Since).Round(time.Millisecond)
+		return fmt.Errorf("projected: %d visits or listings of the sweeper are stuck, one for %v", len(stuck), longest)
 	}
-	return cmp.Or(r.wiring.mistake(), r.outcome)
+	return cmp.Or(r.wiring.mismatch(), r.listingErr)
 }
 
 // Live is a liveness probe: it fails only for what a restart can fix. That is when Run is not
@@ -62,11 +74,15 @@ func (s *Sweeper[K, ID]) Live() error {
 	if r == nil {
 		return ErrNotSweeping
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.heard.IsZero() && time.Since(r.heard)-r.allowed > hungAfter {
+
+	isListing := !r.listingProgress.IsZero()
+	if isListing && time.Since(r.listingProgress)-r.listingAllowance > hungAfter {
 		return errors.New("projected: the listing of the sweeper ignores the end of its context")
 	}
+
 	for _, since := range r.running {
 		if time.Since(since)-r.Timeout > hungAfter {
 			return errors.New("projected: a visit of the sweeper ignores the end of its context")
@@ -74,8 +90,3 @@ func (s *Sweeper[K, ID]) Live() error {
 	}
 	return nil
 }
-
-// hungAfter is how long a function may outlive its context before [Sweeper.Live] fails.
-const hungAfter = time.Minute
-
-var errNoRound = errors.New("projected: the sweeper has not finished a listing yet")

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
@@ -57,10 +55,14 @@ type LogView[R any, K comparable, ID comparable, L any] struct {
 	// Lag returns how far the view is behind, and how many keys are parked.
 	Lag func(env R, ctx context.Context) (backends.Lag, error)
 
-	members []string                                                               // the names of the views that [Views] has joined
-	parts   []*txPart[R, K, L]                                                     // of those that can join Commit
-	strict  func(env R, ctx context.Context, key K, log L) (Projection[ID], error) // Project, in strict order
-	_       struct{}
+	// members has the names of the views that [Views] has joined, and is nil for a single view.
+	members []string
+	// parts has the views that can run in the transaction of Commit.
+	parts []*txPart[R, K, L]
+	// projectStrict replaces Project in a strict view. It is nil unless [Tail] or [InTx] made the view.
+	projectStrict func(env R, ctx context.Context, key K, log L) (Projection[ID], error)
+
+	_ struct{}
 }
 
 // Strict returns v in strict order: an entry that fails, even permanently, holds back the later
@@ -73,15 +75,16 @@ type LogView[R any, K comparable, ID comparable, L any] struct {
 //
 // Strict panics unless v was made by Tail or [InTx].
 func (v LogView[R, K, ID, L]) Strict() LogView[R, K, ID, L] {
-	if v.strict == nil {
+	if v.projectStrict == nil {
 		panic(fmt.Sprintf("projected: Strict: the view %q was not made by Tail or InTx", v.Name))
 	}
-	v.Project = v.strict
+
+	v.Project = v.projectStrict
 	return v
 }
 
-// copied returns a copy of value for the function of a view.
-func copied[T any](value T) T {
+// copyForView returns a deep copy of value, which the function of a view may modify and keep.
+func copyForView[T any](value T) T {
 	value, _ = deepcopy.Copy(value)
 	return value
 }
@@ -99,89 +102,53 @@ func StateView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID compara
 	if put == nil {
 		panic("projected: StateView: put is nil")
 	}
-	view := logView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], at *position) (cause, err error) {
-		return at.attempt(ctx, func() (cause, err error) {
-			if err := put(env, ctx, key, copied(log.State), log.Len); err != nil {
+
+	project := func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], c *cursor) (cause, err error) {
+		return c.attempt(ctx, func() (cause, err error) {
+			if err := put(env, ctx, key, copyForView(log.State), log.Len); err != nil {
 				return err, nil
 			}
-			return nil, at.save(ctx, backends.Move{Shown: log.Len})
+			return nil, c.save(ctx, backends.Move{Shown: log.Len})
 		})
-	})
+	}
+
+	view := newLogView(name, project)
 	view.Restore = func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], _ []ID) (Projection[ID], error) {
-		return nil, put(env, ctx, key, copied(log.State), log.Len)
+		return nil, put(env, ctx, key, copyForView(log.State), log.Len)
 	}
 	return view
 }
 
-// showLog brings a view up to date, and its position with it. cause is why the view still lacks
-// entries, and err that this is not known.
-type showLog[R any, K comparable, L any] = func(env R, ctx context.Context, key K, log L, at *position) (cause, err error)
+// projectLogFunc brings a view up to date with log, and advances c as it goes. It is the part in which the
+// kinds of view differ.
+//
+// It has two ways to fail. With cause, c is accurate, and cause says why the view still lacks entries. With
+// err, it is unknown how far the view has come.
+type projectLogFunc[R any, K comparable, L any] = func(env R, ctx context.Context, key K, log L, c *cursor) (cause, err error)
 
-// logView makes a view of show.
-func logView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
-	name string, show showLog[R, K, backends.Log[S, ID, T]],
+// singleView implements the functions of a [LogView] that has one checkpoint per log.
+type singleView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
+	name          string
+	projectLog    projectLogFunc[R, K, backends.Log[S, ID, T]]
+	stallsIgnored atomic.Bool // See cursor.stallsIgnored.
+}
+
+// newLogView returns a view that delivers through projectLog. The caller sets its Restore.
+func newLogView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
+	name string, projectLog projectLogFunc[R, K, backends.Log[S, ID, T]],
 ) LogView[R, K, ID, backends.Log[S, ID, T]] {
 	if name == "" {
 		panic("projected: a view of logs needs a name")
 	}
-	var noStalls atomic.Bool
+
+	v := &singleView[R, K, S, ID, T]{name: name, projectLog: projectLog}
 	return LogView[R, K, ID, backends.Log[S, ID, T]]{
 		Name:     name,
 		Register: func(env R, ctx context.Context) error { return env.Register(ctx, name) },
 		Commit:   R.Commit,
-		Pending: func(log backends.Log[S, ID, T]) bool {
-			mark, ok := log.Mark(name)
-			return log.Len > 0 && (mark.Behind || !ok)
-		},
-		Project: func(env R, ctx context.Context, key K, log backends.Log[S, ID, T]) (Projection[ID], error) {
-			mark, err := markOf(env, ctx, key, log, name)
-			if err != nil || mark.Left == 0 && mark.Shown >= log.Len {
-				return nil, err
-			}
-			own := log.Own()
-			at := position{
-				Mark: mark, left: map[int64]error{}, length: log.Len, began: time.Now(), noStalls: &noStalls,
-				inputs: len(own), backlog: mark.Shown < log.Len-int64(len(log.Added())),
-				move: func(ctx context.Context, read backends.Mark, next backends.Move) (backends.Mark, error) {
-					return env.Move(ctx, key, read, next)
-				},
-			}
-			if mark.Left > 0 && slices.ContainsFunc(own, func(e backends.At[ID, T]) bool { return e.Pos < mark.Shown }) {
-				if _, err := findLeft(env, ctx, key, &at); err != nil {
-					return nil, err
-				}
-			}
-			cause, err := show(env, ctx, key, log, &at)
-			if err != nil || len(own) == 0 {
-				return nil, cmp.Or(err, cause)
-			}
-			left := Projection[ID]{}
-			for _, e := range own {
-				if e.Pos >= at.Shown {
-					left[e.ID] = cause
-				} else if why := at.left[e.Pos]; why != nil {
-					left[e.ID] = why
-				}
-			}
-			return left, nil
-		},
-		Find: func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], id ID) (Status, error) {
-			at, ok := log.Find(id)
-			if !ok {
-				return Unknown, nil
-			}
-			mark, _ := log.Mark(name)
-			if at.Pos >= mark.Shown {
-				return Committed, nil
-			}
-			if mark.Left > 0 {
-				left, err := env.Left(ctx, key, name)
-				if err != nil || slices.ContainsFunc(left, func(l backends.Left) bool { return l.Pos == at.Pos }) {
-					return Committed, err
-				}
-			}
-			return Projected, nil
-		},
+		Pending:  v.isPending,
+		Project:  v.project,
+		Find:     v.find,
 		PendingKeys: func(env R, ctx context.Context) iter.Seq2[K, error] {
 			noteListing(ctx, name)
 			return env.Behind(ctx, name)
@@ -190,148 +157,90 @@ func logView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 	}
 }
 
-// keyRegistrar is a store that can register a view for one key. Its Behind covers the other keys.
-type keyRegistrar[K comparable] interface {
-	RegisterKey(ctx context.Context, key K, view string) error
+// isPending reports whether the view lacks entries of log. A view that is not registered yet lacks them all.
+func (v *singleView[R, K, S, ID, T]) isPending(log backends.Log[S, ID, T]) bool {
+	mark, registered := log.Mark(v.name)
+	return log.Len > 0 && (mark.Behind || !registered)
 }
 
-// markOf returns the mark of a view. If the log was read without it, the store gets to know the
-// view.
-func markOf[K comparable, S any, ID comparable, T any](
-	env backends.LogStore[K, S, ID, T], ctx context.Context, key K, log backends.Log[S, ID, T], view string,
-) (backends.Mark, error) {
-	if mark, ok := log.Mark(view); ok {
-		return mark, nil
+// project implements [LogView].Project. In a call, it returns the call's own entries that are still pending.
+// In a visit, which has no entries of its own, it returns any reason why the view is still behind as the error.
+func (v *singleView[R, K, S, ID, T]) project(
+	env R, ctx context.Context, key K, log backends.Log[S, ID, T],
+) (Projection[ID], error) {
+	mark, err := checkpointOf(env, ctx, key, log, v.name)
+	if err != nil {
+		return nil, err
 	}
-	if store, ok := env.(keyRegistrar[K]); ok {
-		if err := store.RegisterKey(ctx, key, view); err != nil {
-			return backends.Mark{}, err
+	// The checkpoint may be newer than log, and even beyond its end, if another projection has come first.
+	upToDate := mark.Left == 0 && mark.Shown >= log.Len
+	if upToDate {
+		return nil, nil
+	}
+
+	own := log.Own()
+	c := cursor{
+		Mark:          mark,
+		skipCauses:    map[int64]error{},
+		logLen:        log.Len,
+		began:         time.Now(),
+		callEntries:   len(own),
+		hadBacklog:    mark.Shown < log.Len-int64(len(log.Added())),
+		stallsIgnored: &v.stallsIgnored,
+		move: func(ctx context.Context, read backends.Mark, next backends.Move) (backends.Mark, error) {
+			return env.Move(ctx, key, read, next)
+		},
+	}
+
+	// The entry of a resubmitted input can be below the checkpoint without being in the view, if it was skipped.
+	belowCheckpoint := func(entry backends.At[ID, T]) bool { return entry.Pos < mark.Shown }
+	if mark.Left > 0 && slices.ContainsFunc(own, belowCheckpoint) {
+		if _, err := loadSkipped(env, ctx, key, &c); err != nil {
+			return nil, err
 		}
-		log, err := env.Read(ctx, key)
-		if mark, ok := log.Mark(view); ok || err != nil {
-			return mark, err
-		}
-		// A wrapper that maps keys or views may have inherited RegisterKey from the store it embeds.
 	}
-	if err := env.Register(ctx, view); err != nil {
-		return backends.Mark{}, err
+
+	cause, err := v.projectLog(env, ctx, key, log, &c)
+	if err != nil || len(own) == 0 {
+		return nil, cmp.Or(err, cause)
 	}
-	log, err := env.Read(ctx, key)
-	mark, ok := log.Mark(view)
-	if err == nil && !ok {
-		err = fmt.Errorf("projected: the store has registered the view %q, but has no checkpoint for it%s", view, failure.Key(key, nil))
-	}
-	return mark, err
+	return pendingAmong(own, &c, cause), nil
 }
 
-// Views joins views of the same logs into one that is up to date when all of them are. Each
-// advances independently, in the order given, and one that fails blocks no other. A cause names its
-// view. If the first was made by [InTx], all such views with its transaction type share the
-// transaction of a commit; if one fails there, each gets its own. Views panics without views, and
-// if two have the same name, because they would share one checkpoint.
-//
-// If callers need not wait for a view, omit it here and give it its own sweeper.
-func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID, L]) LogView[R, K, ID, L] {
-	if len(views) == 0 {
-		panic("projected: Views: there are no views")
-	}
-	all := distinctNames(views)
-	parts, commit := joinCommits(views)
-	return LogView[R, K, ID, L]{
-		Name:    strings.Join(all, ", "),
-		members: all,
-		parts:   parts,
-		Register: func(env R, ctx context.Context) error {
-			for _, v := range views {
-				if err := v.Register(env, ctx); err != nil {
-					return fmt.Errorf("view %q: %w", v.Name, err)
-				}
-			}
-			return nil
-		},
-		Commit: commit,
-		Pending: func(log L) bool {
-			return slices.ContainsFunc(views, func(v LogView[R, K, ID, L]) bool { return v.Pending(log) })
-		},
-		Project: func(env R, ctx context.Context, key K, log L) (Projection[ID], error) {
-			left := Projection[ID]{}
-			var failed, behind error
-			for i, v := range views {
-				if !v.Pending(log) {
-					continue
-				}
-				of, err := v.projectAlone(env, ctx, key, log, len(views)-i)
-				switch {
-				case errors.Is(err, ErrBehind):
-					behind = fmt.Errorf("view %q: %w", v.Name, err)
-				case err != nil:
-					failed = errors.Join(failed, fmt.Errorf("view %q: %w", v.Name, err))
-				}
-				for id, cause := range of {
-					left[id] = errors.Join(left[id], fmt.Errorf("view %q: %w", v.Name, cause))
-				}
-			}
-			// A view that only needs more visits must not hide one that fails, which backs off.
-			if err := cmp.Or(failed, behind); err != nil {
-				return nil, err
-			}
-			return left, nil
-		},
-		Find: func(env R, ctx context.Context, key K, log L, id ID) (Status, error) {
-			for _, v := range views {
-				if status, err := v.Find(env, ctx, key, log, id); status != Projected || err != nil {
-					return status, err
-				}
-			}
-			return Projected, nil
-		},
-		PendingKeys: func(env R, ctx context.Context) iter.Seq2[K, error] {
-			return func(yield func(K, error) bool) {
-				for _, v := range views {
-					for key, err := range v.PendingKeys(env, ctx) {
-						if !yield(key, err) {
-							return
-						}
-					}
-				}
-			}
-		},
-		Lag: func(env R, ctx context.Context) (all backends.Lag, err error) {
-			for _, v := range views {
-				lag, failed := v.Lag(env, ctx)
-				all.Pending, all.Age, all.Parked = all.Pending+lag.Pending, max(all.Age, lag.Age), all.Parked+lag.Parked
-				all.Entries += lag.Entries
-				err = errors.Join(err, failed)
-			}
-			return all, err
-		},
-	}
-}
-
-// distinctNames returns the names of views, nested ones included. It panics if one occurs twice.
-func distinctNames[R any, K comparable, ID comparable, L any](views []LogView[R, K, ID, L]) (all []string) {
-	for _, v := range views {
-		if all = append(all, v.members...); v.members == nil {
-			all = append(all, v.Name)
+// pendingAmong returns the entries that a view lacks after a projection: the skipped ones, each with its own
+// cause, and those that the checkpoint has not passed, with stopCause.
+func pendingAmong[ID comparable, T any](entries []backends.At[ID, T], c *cursor, stopCause error) Projection[ID] {
+	pending := Projection[ID]{}
+	for _, entry := range entries {
+		if entry.Pos >= c.Shown {
+			pending[entry.ID] = stopCause
+		} else if skipCause := c.skipCauses[entry.Pos]; skipCause != nil {
+			pending[entry.ID] = skipCause
 		}
 	}
-	for i, name := range all {
-		if name != "" && slices.Contains(all[:i], name) {
-			panic(fmt.Sprintf("projected: Views: two views are named %q", name))
-		}
-	}
-	return all
+	return pending
 }
 
-// projectAlone is Project of the first of so many views that share the time of ctx: one that hangs
-// leaves the others theirs. If it panics, that is its error.
-func (v LogView[R, K, ID, L]) projectAlone(env R, ctx context.Context, key K, log L, sharing int) (left Projection[ID], err error) {
-	defer failure.Recover(&err)
-	if deadline, ok := ctx.Deadline(); ok {
-		share := time.Until(deadline) / time.Duration(sharing)
-		within, cancel := context.WithTimeout(ctx, share)
-		defer cancel()
-		ctx = within
+// find implements [LogView].Find. An entry is projected if it is below the checkpoint and was not skipped.
+func (v *singleView[R, K, S, ID, T]) find(
+	env R, ctx context.Context, key K, log backends.Log[S, ID, T], id ID,
+) (Status, error) {
+	entry, ok := log.Find(id)
+	if !ok {
+		return Unknown, nil
 	}
-	return v.Project(env, ctx, key, log)
+
+	mark, _ := log.Mark(v.name)
+	if entry.Pos >= mark.Shown {
+		return Committed, nil
+	}
+
+	if mark.Left > 0 {
+		skipped, err := env.Left(ctx, key, v.name)
+		isEntry := func(other backends.Left) bool { return other.Pos == entry.Pos }
+		if err != nil || slices.ContainsFunc(skipped, isEntry) {
+			return Committed, err
+		}
+	}
+	return Projected, nil
 }

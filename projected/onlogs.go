@@ -20,7 +20,9 @@ func OnLogs[R backends.LogStore[K, S, ID, T], K comparable, I any, ID comparable
 	view LogView[R, K, ID, backends.Log[S, ID, T]],
 ) ProjectedWrite[R, *backends.Error, K, I, ID, backends.Log[S, ID, T], O] {
 	commit := fold.New[*backends.Error](id, R.Read, backends.LogStep(id, step, replay), view.Commit, retry).For(R.ReadFor)
+
 	write := New(commit, view.Pending, view.Project)
-	write.Find, write.parking.lag = view.Find, view.Lag
+	write.Find = view.Find
+	write.parking.lag = view.Lag
 	return write
 }

@@ -2,16 +2,19 @@ package projected
 
 import "context"
 
-// inPace waits until what the visits have shown before has had its time, and counts so many entries
-// more. If that takes as long as the visit may, it returns ErrBehind at once. Calls never wait,
-// and neither does a visit that a call is waiting for.
-func inPace(ctx context.Context, entries int) error {
-	p := sweepingOf(ctx).pace
-	if p == nil {
+// waitForRate blocks until [Sweeper].Rate allows a visit to deliver another page, and counts the page's
+// entries against the rate. If the wait would outlast the visit's deadline, it returns [ErrBehind] at once.
+// Calls never wait, and neither does a visit that a call is waiting for.
+func waitForRate(ctx context.Context, entries int) error {
+	limiter := sweepValuesOf(ctx).pace
+	if limiter == nil {
 		return nil
 	}
-	if ok, _ := p.Wait(hurryOf(ctx), entries); ok {
-		return ctx.Err()
+
+	// The error is dropped because preemption only cuts the wait short. The page is still delivered.
+	inTime, _ := limiter.Wait(preemptionOf(ctx), entries)
+	if !inTime {
+		return ErrBehind
 	}
-	return ErrBehind
+	return ctx.Err()
 }

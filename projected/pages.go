@@ -10,8 +10,8 @@ import (
 // it advances if it can handle any page at all. The stall is in the store, which makes this work
 // across restarts and processes.
 type pager struct {
-	size    int  // of the next page
-	limit   int  // below the size of a page that has failed
+	size    int  // the number of entries in the next page
+	limit   int  // the most that size grows to; shrink lowers it below the size of a page that has failed
 	stalled bool // An earlier projection has failed at this checkpoint.
 }
 
@@ -22,24 +22,31 @@ func newPager(stalled bool) pager {
 	return pager{size: pageSize, limit: pageSize}
 }
 
+// grow doubles the page size, up to the limit.
 func (p *pager) grow() { p.size = min(2*p.size, p.limit) }
 
-// bisect reports whether a page was rejected as a whole, possibly because of a single row. If so,
-// the next page is its first half.
-func (p *pager) bisect(refused []error) bool {
-	if len(refused) < 2 || slices.ContainsFunc(refused, func(err error) bool { return !failure.IsPermanent(err) }) {
-		return false
-	}
-	p.size = len(refused) / 2
-	return true
+// shouldBisect reports whether a page of several rows was rejected as a whole, with a permanent error for
+// every row. A single row may be at fault.
+func shouldBisect(rowErrs []error) bool {
+	notRejected := func(err error) bool { return !failure.IsPermanent(err) }
+	return len(rowErrs) >= 2 && !slices.ContainsFunc(rowErrs, notRejected)
 }
 
-// shrink reports whether to continue with smaller pages after one of so many rows has failed. A
-// first failure is more likely an outage, which immediate retries would only add to.
-func (p *pager) shrink(rows int, cause error) bool {
-	if !p.stalled || rows == 1 || failure.IsPermanent(cause) || failure.After(cause) > 0 {
+// bisect makes the next page the first half of a rejected page of so many rows. Later pages may grow again.
+func (p *pager) bisect(rows int) { p.size = rows / 2 }
+
+// shouldShrink reports whether to continue with smaller pages after a page of so many rows has failed with
+// cause. Only a view that was already stalled does: a first failure is more likely an outage, which immediate
+// retries would only add to.
+func (p *pager) shouldShrink(rows int, cause error) bool {
+	if !p.stalled || rows == 1 {
 		return false
 	}
-	p.size, p.limit = rows/2, rows/2
-	return true
+	return !failure.IsPermanent(cause) && failure.After(cause) <= 0
+}
+
+// shrink limits all further pages to half of a failed page of so many rows.
+func (p *pager) shrink(rows int) {
+	p.size = rows / 2
+	p.limit = p.size
 }

@@ -36,23 +36,31 @@ type Park struct {
 	_ struct{}
 }
 
-// isOn reports whether p ever gives up.
-func (p Park) isOn() bool { return p.Tries > 0 || p.Age > 0 }
+// enabled reports whether p ever parks anything.
+func (p Park) enabled() bool { return p.Tries > 0 || p.Age > 0 }
 
-// counts reports whether a visit with this failure is a refusal.
+// counts reports whether a visit that failed with err counts towards parking.
 func (p Park) counts(ctx context.Context, err error) bool {
-	return err != nil && ctx.Err() == nil && !failure.IsConflict(err) && !errors.Is(err, ErrBehind) && p.Counts(err)
+	if err == nil || ctx.Err() != nil {
+		return false
+	}
+	// A lost race and the work limit say nothing about the view.
+	if failure.IsConflict(err) || errors.Is(err, ErrBehind) {
+		return false
+	}
+	return p.Counts(err)
 }
 
-// refused returns r after one more refusal, parked if that has used up the budget.
-func (p Park) refused(ctx context.Context, r backends.Refusal, err error) backends.Refusal {
-	r = refusedAgain(r, err)
-	r.Parked = p.isOn() && p.counts(ctx, err) && r.Tries >= p.Tries && time.Since(r.Since) >= p.Age
+// afterFailure returns the failure history r with err added, and parked if it has reached both limits of p.
+func (p Park) afterFailure(ctx context.Context, r backends.Refusal, err error) backends.Refusal {
+	r = addFailure(r, err)
+	mayPark := p.enabled() && p.counts(ctx, err)
+	r.Parked = mayPark && r.Tries >= p.Tries && time.Since(r.Since) >= p.Age
 	return r
 }
 
-// refusedAgain returns r after one more refusal.
-func refusedAgain(r backends.Refusal, err error) backends.Refusal {
+// addFailure returns the failure history r with err added as its latest failure.
+func addFailure(r backends.Refusal, err error) backends.Refusal {
 	if r.Since.IsZero() {
 		r.Since = time.Now()
 	}
@@ -61,13 +69,15 @@ func refusedAgain(r backends.Refusal, err error) backends.Refusal {
 	return r
 }
 
-func parkOf(ctx context.Context) Park { return sweepingOf(ctx).park }
-
-// parking is how a pipeline parks what it writes. Only lag is set for logs, whose views do the rest.
+// parking has the functions of the store that parking needs. For logs only lag is set, because their views
+// record the failures themselves.
 type parking[R any, K comparable, S any] struct {
+	// refusal returns the failure history that is stored in a record.
 	refusal func(record S) backends.Refusal
-	refuse  func(env R, ctx context.Context, key K, record S, next backends.Refusal) error
-	lag     func(env R, ctx context.Context) (backends.Lag, error)
+	// refuse replaces that history, if the store still holds record.
+	refuse func(env R, ctx context.Context, key K, record S, next backends.Refusal) error
+	// lag counts the parked keys, among other things.
+	lag func(env R, ctx context.Context) (backends.Lag, error)
 }
 
 // Parking returns w for a store that records permanent failures: see [backends.Parker]. The Park of
@@ -91,45 +101,53 @@ func (w ProjectedWrite[R, E, K, I, ID, S, O]) Parking(
 	case lag == nil:
 		panic("projected: ProjectedWrite.Parking: lag is nil")
 	}
-	w.parking = parking[R, K, S]{refusal, refuse, lag}
+
+	w.parking = parking[R, K, S]{refusal: refusal, refuse: refuse, lag: lag}
 	return w
 }
 
-// wasRefused reports whether the view of record was refused before. It was not if the function of
-// the user panics, because after the commit nothing may fail the call.
-func (b *bound[R, E, K, I, ID, S, O]) wasRefused(record *S) (refused bool) {
-	var err error
-	defer failure.Recover(&err)
+// hasStoredFailure reports whether a sweeper has recorded a failed projection in record. If the user's
+// function panics it returns false, because nothing may fail a call after its commit.
+func (b *bound[R, E, K, I, ID, S, O]) hasStoredFailure(record *S) bool {
+	var ignored error
+	defer failure.Recover(&ignored)
+
 	return b.w.parking.refusal != nil && b.w.parking.refusal(*record).Tries > 0
 }
 
-// counted returns the error of a visit that has left entries of record pending, or failed with err.
-// If it was a refusal, it is counted in the store.
-func (b *bound[R, E, K, I, ID, S, O]) counted(ctx context.Context, key K, record *S, left Projection[ID], err error) error {
-	park := parkOf(ctx)
-	if !park.isOn() || b.w.parking.refuse == nil {
-		return err
+// countFailure takes the results of a visit's projection, and stores the failure in the record if it counts
+// towards parking. It returns the error of the visit, which wraps [ErrParked] if it has parked the record.
+func (b *bound[R, E, K, I, ID, S, O]) countFailure(
+	ctx context.Context, key K, record *S, pending Projection[ID], projectErr error,
+) error {
+	park := sweepValuesOf(ctx).park
+	if !park.enabled() || b.w.parking.refuse == nil {
+		return projectErr
 	}
-	cause := err
-	for _, why := range left {
-		if !park.counts(ctx, why) {
-			return err
+
+	cause := projectErr
+	for _, entryCause := range pending {
+		if !park.counts(ctx, entryCause) {
+			return projectErr
 		}
-		if cause == nil || why.Error() < cause.Error() { // Any will do, but always the same.
-			cause = why
+		// Any cause will do, but the choice must not depend on the order of the map.
+		if cause == nil || entryCause.Error() < cause.Error() {
+			cause = entryCause
 		}
 	}
 	if !park.counts(ctx, cause) {
-		return err
+		return projectErr
 	}
-	next := park.refused(ctx, b.w.parking.refusal(*record), cause)
-	switch failed := b.w.parking.refuse(b.env, ctx, key, *record, next); {
-	case failure.IsConflict(failed): // Another write came first, and its view may not be refused.
-		return err
-	case failed != nil:
-		return errors.Join(err, failed)
-	case next.Parked:
-		return fmt.Errorf("%w: failed %d times since %s: %w", ErrParked, next.Tries, next.Since.Format(time.DateTime), cause)
+
+	history := park.afterFailure(ctx, b.w.parking.refusal(*record), cause)
+	writeErr := b.w.parking.refuse(b.env, ctx, key, *record, history)
+	switch {
+	case failure.IsConflict(writeErr): // The record has changed, and its new version may not fail.
+		return projectErr
+	case writeErr != nil:
+		return errors.Join(projectErr, writeErr)
+	case history.Parked:
+		return fmt.Errorf("%w: failed %d times since %s: %w", ErrParked, history.Tries, history.Since.Format(time.DateTime), cause)
 	}
-	return err
+	return projectErr
 }

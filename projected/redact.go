@@ -11,6 +11,7 @@ var (
 	// postgresError matches a server error as pgx or lib/pq formats it, and all that follows, which may
 	// be its detail. The severity may be translated, and a stored cause may end before its code.
 	postgresError = regexp.MustCompile(`(?s)(?:\p{Lu}{4,}|\p{Lo}+|\bpq): .*\(SQLSTATE (\w{5})\).*|\b(?:ERROR|pq): .*`)
+
 	// harmlessError matches the server errors that name database objects but no values. The code alone
 	// does not tell, because a trigger can raise any.
 	harmlessError = regexp.MustCompile(`^(?:FATAL: [^()]*|ERROR: (?:` + strings.Join([]string{
@@ -21,10 +22,11 @@ var (
 		`deadlock detected`,
 		`[a-z ]+; the message is in the server's log`, // Package postgres has redacted it.
 	}, "|") + `)) \(SQLSTATE \w{5}\)$`)
+
 	// driverErrors are the other messages that quote values, with their replacements.
 	driverErrors = []struct {
-		message *regexp.Regexp
-		safe    string
+		message     *regexp.Regexp
+		replacement string
 	}{
 		{regexp.MustCompile(`(?s)(?:(?:bulk )?write exception: |E11000 ).*`), "MongoDB rejected the write"},
 		{regexp.MustCompile(`(?s)\bError (\d{4})(?: \(\w{5}\))?: .*`), "database error $1"}, // MySQL.
@@ -38,19 +40,23 @@ var (
 // other text. The causes of stalls and of skipped or parked work are redacted before they are stored.
 // Use Redact for errors that you log, and for stored causes that may not have been redacted.
 func Redact(text string) string {
-	text = postgresError.ReplaceAllStringFunc(text, func(message string) string {
-		if harmlessError.MatchString(message) {
-			return message
-		}
-		if code := postgresError.FindStringSubmatch(message)[1]; code != "" {
-			return "database error, see the server log (SQLSTATE " + code + ")"
-		}
-		return "database error, see the server log"
-	})
-	for _, e := range driverErrors {
-		text = e.message.ReplaceAllString(text, e.safe)
+	text = postgresError.ReplaceAllStringFunc(text, redactPostgresError)
+	for _, driver := range driverErrors {
+		text = driver.message.ReplaceAllString(text, driver.replacement)
 	}
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
+
+// redactPostgresError returns the replacement for a match of postgresError. Of a message that may quote
+// values, it keeps only the SQLSTATE code.
+func redactPostgresError(message string) string {
+	if harmlessError.MatchString(message) {
+		return message
+	}
+	if code := postgresError.FindStringSubmatch(message)[1]; code != "" {
+		return "database error, see the server log (SQLSTATE " + code + ")"
+	}
+	return "database error, see the server log"
 }
 
 // sqlError is an error of an SQL driver.
@@ -59,17 +65,22 @@ type sqlError interface {
 	SQLState() string
 }
 
-// maxCause is how many bytes of a cause are stored.
-const maxCause = 200
+// maxCauseBytes is how much of a cause is stored.
+const maxCauseBytes = 200
 
-// causeText returns the text of err as it is stored.
+// causeText returns the text of err as it is stored: redacted, truncated, and valid UTF-8 without NUL bytes.
 func causeText(err error) string {
 	text := err.Error()
-	if e, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(e.Error()) {
-		if before, _, found := strings.Cut(text, e.Error()); found {
-			text = before + "SQLSTATE " + e.SQLState()
+
+	// A driver's error is recognized by its type, whatever its format. Its code replaces its message and all
+	// that follows.
+	if sqlErr, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(sqlErr.Error()) {
+		if before, _, found := strings.Cut(text, sqlErr.Error()); found {
+			text = before + "SQLSTATE " + sqlErr.SQLState()
 		}
 	}
+
 	text = Redact(strings.ReplaceAll(text, "\x00", ""))
-	return strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
+	text = text[:min(len(text), maxCauseBytes)]
+	return strings.ToValidUTF8(text, "")
 }

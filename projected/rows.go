@@ -14,7 +14,7 @@ import (
 type CountError struct {
 	// Key is the key of the record.
 	Key any
-	// Got is the number of errors, Want that of rows.
+	// Got is the number of errors, and Want the number of rows.
 	Got, Want int
 }
 
@@ -49,7 +49,7 @@ func Rows[R any, K comparable, S any, ID comparable, Row any](
 	put func(R, context.Context, K, []Row) []error,
 	clear func(R, context.Context, K, S) error,
 ) func(R, context.Context, K, S) (Projection[ID], error) {
-	return rows(0, of, missing, put, clear)
+	return projectRows(0, of, missing, put, clear)
 }
 
 // RowsChunked is [Rows] with at most size rows in each put. If the context ends, the rows that have
@@ -65,11 +65,11 @@ func RowsChunked[R any, K comparable, S any, ID comparable, Row any](
 	if size <= 0 {
 		panic("projected: RowsChunked: size is not positive")
 	}
-	return rows(size, of, missing, put, clear)
+	return projectRows(size, of, missing, put, clear)
 }
 
-// rows implements Rows and RowsChunked. A size of 0 means all rows in one put.
-func rows[R any, K comparable, S any, ID comparable, Row any](
+// projectRows implements [Rows] and [RowsChunked]. A size of 0 means all rows in one put.
+func projectRows[R any, K comparable, S any, ID comparable, Row any](
 	size int,
 	of func(S) iter.Seq2[ID, Row],
 	missing func(R, context.Context, K, S) ([]ID, error),
@@ -86,16 +86,19 @@ func rows[R any, K comparable, S any, ID comparable, Row any](
 	case clear == nil:
 		panic("projected: Rows: clear is nil")
 	}
+
 	return func(env R, ctx context.Context, key K, record S) (Projection[ID], error) {
 		absent, err := missing(env, ctx, key, record)
 		if err != nil {
 			return nil, err
 		}
-		ids, rows := pick(of(record), absent)
-		left, err := putAll(ctx, key, ids, rows, size, func(rows []Row) []error { return put(env, ctx, key, rows) })
-		if err != nil || len(left) > 0 {
-			return left, err
+
+		ids, rows := selectAbsent(of(record), absent)
+		pending, err := putAll(ctx, key, ids, rows, size, func(rows []Row) []error { return put(env, ctx, key, rows) })
+		if err != nil || len(pending) > 0 {
+			return pending, err
 		}
+
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -103,48 +106,58 @@ func rows[R any, K comparable, S any, ID comparable, Row any](
 	}
 }
 
-// pick returns those entries of all that are in absent, in the order of all, and their rows.
-func pick[ID comparable, Row any](all iter.Seq2[ID, Row], absent []ID) (ids []ID, rows []Row) {
+// selectAbsent returns the IDs and the rows of the entries that are in absent, in the order of entries.
+func selectAbsent[ID comparable, Row any](entries iter.Seq2[ID, Row], absent []ID) (ids []ID, rows []Row) {
 	if len(absent) == 0 {
 		return nil, nil
 	}
+
 	isAbsent := make(map[ID]bool, len(absent))
 	for _, id := range absent {
 		isAbsent[id] = true
 	}
-	for id, row := range all {
+
+	for id, row := range entries {
 		if isAbsent[id] {
-			ids, rows = append(ids, id), append(rows, row)
+			ids = append(ids, id)
+			rows = append(rows, row)
 		}
 	}
 	return ids, rows
 }
 
-// putAll writes rows, size at a time, and returns those that failed or were not reached.
-func putAll[K, ID comparable, Row any](ctx context.Context, key K, ids []ID, rows []Row, size int, put func([]Row) []error) (Projection[ID], error) {
+// putAll writes rows in chunks of size, or all at once if size is 0. ids has the ID of each row. It returns
+// the rows that failed, and the rows that it did not reach before ctx ended.
+func putAll[K, ID comparable, Row any](
+	ctx context.Context, key K, ids []ID, rows []Row, size int, put func([]Row) []error,
+) (Projection[ID], error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
 	if size == 0 {
 		size = len(rows)
 	}
-	var errs []error
+
+	var rowErrs []error
 	for chunk := range slices.Chunk(rows, size) {
 		if err := ctx.Err(); err != nil {
-			errs = append(errs, slices.Repeat([]error{err}, len(rows)-len(errs))...)
+			notReached := len(rows) - len(rowErrs)
+			rowErrs = append(rowErrs, slices.Repeat([]error{err}, notReached)...)
 			break
 		}
-		got := put(chunk)
-		if len(got) != len(chunk) {
-			return nil, &CountError{Key: key, Got: len(got), Want: len(chunk)}
+
+		chunkErrs := put(chunk)
+		if len(chunkErrs) != len(chunk) {
+			return nil, &CountError{Key: key, Got: len(chunkErrs), Want: len(chunk)}
 		}
-		errs = append(errs, got...)
+		rowErrs = append(rowErrs, chunkErrs...)
 	}
-	left := Projection[ID]{}
-	for i, err := range errs {
+
+	pending := Projection[ID]{}
+	for i, err := range rowErrs {
 		if err != nil {
-			left[ids[i]] = err
+			pending[ids[i]] = err
 		}
 	}
-	return left, nil
+	return pending, nil
 }

@@ -49,7 +49,7 @@ type Sweeper[K, ID comparable] struct {
 	// Isolate keeps hanging keys, failing keys and backlogs from delaying other keys:
 	//   - Woken keys, listed keys and retries each get Concurrency visits of their own.
 	//   - A visit that takes four times as long as is typical, and at least 50 ms, stops counting
-	//     towards them. Each of the three shares may have 2,048 such visits.
+	//     towards them. Each of the three groups may have 2,048 such visits.
 	//   - Rate does not apply to woken keys.
 	//   - While all retries fail, the view backs off as a whole: about ten keys a second are retried,
 	//     and each within ten minutes after its own backoff. One success ends this.
@@ -72,10 +72,9 @@ type Sweeper[K, ID comparable] struct {
 	// a backfill or a recovery leaves the store to the writers. The unused allowance of the last
 	// second may be delivered at once. Records are not bounded. Default 10,000.
 	Rate int
-	// Share, if it is not nil, reports whether a key is among those that this sweeper visits, so that
-	// several processes can divide the work, for example by a hash of the key. Every eighth round
-	// ignores it. So a key that no process takes for its own, because of a mistake or of a process that
-	// is gone, is only late.
+	// Share, if it is not nil, reports whether this sweeper visits a key, so that several processes
+	// can divide the work, for example by a hash of the key. Every eighth round ignores it. So a key
+	// that no process accepts, because of a mistake or of a process that is gone, is only late.
 	Share func(key K) bool
 	// Park says when a key whose view fails permanently is parked. By default it never is. It needs
 	// a store that records such failures: see [ProjectedWrite.Parking].
@@ -89,13 +88,14 @@ type Sweeper[K, ID comparable] struct {
 	// for it.
 	OnRound func(round Round, err error)
 
-	visit func(context.Context, K, *wiring) (Projection[ID], error)
-	list  func(context.Context) iter.Seq2[K, error]
-	lag   func(context.Context) (backends.Lag, error) // nil if the store keeps no refusals
+	// NewSweeper binds these functions to the pipeline and the store, whose types a Sweeper does not have.
+	visit          func(context.Context, K, *wiring) (Projection[ID], error)
+	list           func(context.Context) iter.Seq2[K, error]
+	lag            func(context.Context) (backends.Lag, error) // nil if the store does not support parking
+	shouldRetryNow func(ctx context.Context, key K, views []string, stalls []backends.Mark) (bool, error)
 
-	retryRequested func(ctx context.Context, key K, views []string, blocked []backends.Mark) (bool, error)
-
-	current *atomic.Pointer[sweep[K, ID]] // nil in it while Run is not running
+	// current holds the state of Run, and nil while Run is not running.
+	current *atomic.Pointer[sweep[K, ID]]
 }
 
 // Round describes a sweeper at the end of a listing, or in between.
@@ -113,8 +113,8 @@ type Round struct {
 	// Parked is the number of keys with work that any process has parked. It is 0
 	// unless the sweeper has a Park.
 	Parked int64
-	// Waiting is the number of keys that wait for their visit, and Running that of keys that are
-	// being visited.
+	// Waiting is the number of keys that wait for their visit, and Running the number of keys
+	// that are being visited.
 	Waiting, Running int
 	// Stuck are the visits that have taken longer than Timeout, and the listing if it has yielded
 	// no key for so long, the oldest first. Without Isolate, no other key is visited while
@@ -146,17 +146,18 @@ func NewSweeper[R any, E error, K comparable, I any, ID comparable, S, O any](
 	if pendingKeys == nil {
 		panic("projected: NewSweeper: pendingKeys is nil")
 	}
+
 	b := bind(write, env)
 	var lag func(context.Context) (backends.Lag, error)
 	if write.parking.lag != nil {
 		lag = func(ctx context.Context) (backends.Lag, error) { return write.parking.lag(env, ctx) }
 	}
-	return &Sweeper[K, ID]{
-		lag:   lag,
-		visit: b.visitInOrder,
-		list:  func(ctx context.Context) iter.Seq2[K, error] { return pendingKeys(env, ctx) },
 
-		retryRequested: b.retryRequested,
+	return &Sweeper[K, ID]{
+		visit:          b.visit,
+		list:           func(ctx context.Context) iter.Seq2[K, error] { return pendingKeys(env, ctx) },
+		lag:            lag,
+		shouldRetryNow: b.shouldRetryNow,
 		current:        &atomic.Pointer[sweep[K, ID]]{},
 	}
 }
@@ -167,9 +168,14 @@ func NewSweeper[R any, E error, K comparable, I any, ID comparable, S, O any](
 // Wake never blocks and may be called concurrently. It does nothing while the key backs off after a
 // failure, or while Run is not running: a later listing finds the key.
 func (s *Sweeper[K, ID]) Wake(key K) {
-	if r := s.current.Load(); r != nil && key == key {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.wake(key)
+	// A key that is not equal to itself, such as NaN, could never be found in r.keys again.
+	r := s.current.Load()
+	if r == nil || key != key {
+		return
 	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.wakeLocked(key)
 }

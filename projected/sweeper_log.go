@@ -21,77 +21,108 @@ func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 	if log == nil {
 		panic("projected: Sweeper.LogTo: log is nil")
 	}
-	var quota logQuota
-	s.OnVisit = func(key K, left Projection[ID], err error) {
-		switch {
-		case failure.IsConflict(err):
-			log.Debug("another write came before the sweep", "key", key)
-		case errors.Is(err, ErrParked):
-			log.Warn("parked a key", "key", key, "error", err)
-		case errors.Is(err, ErrBehind):
-			log.Debug("the view has come further", "key", key)
-		case (err != nil || len(left) > 0) && !quota.take():
-		case err != nil:
-			log.Warn("sweeping failed", "key", key, "error", err)
-		case len(left) > 0:
-			log.Info("still pending after a sweep", "key", key, "entries", len(left), "causes", fmt.Sprint(left))
-		default:
-			log.Debug("swept", "key", key)
+
+	l := &sweepLogger[K, ID]{log: log}
+	s.OnVisit = l.onVisit
+	s.OnRound = l.onRound
+}
+
+// sweepLogger implements the hooks that [Sweeper.LogTo] sets.
+type sweepLogger[K, ID comparable] struct {
+	log   *slog.Logger
+	quota logQuota
+
+	// wasStuck has what was stuck in the previous report. Only onRound uses it, and its calls do not overlap.
+	wasStuck map[Stuck]bool
+}
+
+// onVisit logs the result of one visit.
+func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
+	switch {
+	case failure.IsConflict(err):
+		l.log.Debug("another write came before the sweep", "key", key)
+	case errors.Is(err, ErrParked):
+		l.log.Warn("parked a key", "key", key, "error", err)
+	case errors.Is(err, ErrBehind):
+		l.log.Debug("the view has come further", "key", key)
+	case err != nil:
+		if l.quota.take() {
+			l.log.Warn("sweeping failed", "key", key, "error", err)
 		}
-	}
-	var told map[Stuck]bool
-	s.OnRound = func(round Round, err error) {
-		if omitted := quota.renew(); omitted > 0 {
-			log.Warn("more visits failed or were stuck than were logged", "omitted", omitted, "backing_off", round.BackingOff)
+	case len(pending) > 0:
+		if l.quota.take() {
+			l.log.Info("still pending after a sweep", "key", key, "entries", len(pending), "causes", fmt.Sprint(pending))
 		}
-		if err != nil {
-			log.Warn("listing pending keys failed", "listed", round.Listed, "error", err)
-		}
-		now := make(map[Stuck]bool, len(round.Stuck))
-		for _, stuck := range round.Stuck {
-			if now[stuck] = true; !told[stuck] && (stuck.Key == nil || quota.take()) {
-				stuck.log(log)
-			}
-		}
-		told = now
+	default:
+		l.log.Debug("swept", "key", key)
 	}
 }
 
-// log writes a warning about s.
-func (s Stuck) log(log *slog.Logger) {
-	took := slog.Duration("for", time.Since(s.Since))
-	if s.Key == nil {
-		log.Warn("listing pending keys is stuck", took)
-	} else {
-		log.Warn("a visit is stuck", "key", s.Key, took)
+// onRound logs the number of omitted lines, a failed listing, and whatever has become stuck since its last call.
+func (l *sweepLogger[K, ID]) onRound(round Round, err error) {
+	omitted := l.quota.renew()
+	if omitted > 0 {
+		l.log.Warn("more visits failed or were stuck than were logged", "omitted", omitted, "backing_off", round.BackingOff)
+	}
+	if err != nil {
+		l.log.Warn("listing pending keys failed", "listed", round.Listed, "error", err)
+	}
+
+	isStuck := make(map[Stuck]bool, len(round.Stuck))
+	for _, stuck := range round.Stuck {
+		isStuck[stuck] = true
+		if !l.wasStuck[stuck] {
+			l.warnStuck(stuck)
+		}
+	}
+	l.wasStuck = isStuck
+}
+
+// warnStuck logs a stuck listing, or a stuck visit if the quota allows.
+func (l *sweepLogger[K, ID]) warnStuck(stuck Stuck) {
+	took := slog.Duration("for", time.Since(stuck.Since))
+	if stuck.Key == nil {
+		l.log.Warn("listing pending keys is stuck", took)
+		return
+	}
+
+	if l.quota.take() {
+		l.log.Warn("a visit is stuck", "key", stuck.Key, took)
 	}
 }
 
 // linesPerMinute bounds the lines about single visits, so that an outage does not flood the log.
 const linesPerMinute = 20
 
-// logQuota counts the lines of the minute that began with the first of them.
+// logQuota enforces linesPerMinute. A minute begins with its first line, and lasts until renew finds it over.
 type logQuota struct {
 	mu    sync.Mutex
-	began time.Time // guarded by mu
-	lines int       // guarded by mu; including those that were omitted
+	began time.Time // guarded by mu; when the first line was counted
+	lines int       // guarded by mu; the lines counted since then, including the omitted ones
 }
 
+// take counts a line, and reports whether it may be logged.
 func (q *logQuota) take() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.lines++; q.lines == 1 {
+
+	q.lines++
+	if q.lines == 1 {
 		q.began = time.Now()
 	}
 	return q.lines <= linesPerMinute
 }
 
-// renew ends the minute if it is over, and returns the number of lines that it omitted.
+// renew resets the quota if its minute is over, and then returns the number of lines omitted in that minute.
 func (q *logQuota) renew() (omitted int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if time.Since(q.began) >= time.Minute {
-		omitted, q.lines = max(q.lines-linesPerMinute, 0), 0
+
+	if time.Since(q.began) < time.Minute {
+		return 0
 	}
+
+	omitted = max(q.lines-linesPerMinute, 0)
+	q.lines = 0
 	return omitted
 }

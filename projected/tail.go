@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
@@ -18,14 +17,15 @@ import (
 var ErrLeftOut = errors.New("projected: the view skipped an entry after a permanent error")
 
 const (
-	// pageSize is how many entries one put is given.
+	// pageSize is the most entries that one put is given.
 	pageSize = 256
-	// callPages is how many pages a call shows beside its own entries, and visitPages those of a
-	// sweeper's visit. After an outage a call would otherwise wait for everything that it left.
-	callPages, visitPages = 4, 64
-	// maxLeft is how many entries of a log a view leaves out at most. A view that refuses more has
-	// a fault, and stops there.
-	maxLeft = 1000
+	// callPages is how many pages of backlog a call projects besides its own entries. Without this limit,
+	// the first call after an outage would wait for the whole backlog.
+	callPages = 4
+	// visitPages is how many pages a sweeper's visit projects.
+	visitPages = 64
+	// maxConflictRetries is how often the checkpoint update for a skipped entry is retried after a conflict.
+	maxConflictRetries = 10
 )
 
 // Tail returns a view with one row per entry, delivered in log order and at least once. name
@@ -51,24 +51,30 @@ func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, 
 	if put == nil {
 		panic("projected: Tail: put is nil")
 	}
-	view := entryView(name, func(p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move) ([]error, error) {
-		own, _ := deepcopy.CopyAll(rows)
-		errs := put(p.env, ctx, p.key, own)
-		if len(errs) != len(rows) {
-			return nil, &CountError{Key: p.key, Got: len(errs), Want: len(rows)}
+
+	writePage := func(
+		p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move,
+	) ([]error, error) {
+		copies, _ := deepcopy.CopyAll(rows)
+		rowErrs := put(p.env, ctx, p.key, copies)
+		if len(rowErrs) != len(rows) {
+			return nil, &CountError{Key: p.key, Got: len(rowErrs), Want: len(rows)}
 		}
-		if slices.ContainsFunc(errs, func(err error) bool { return err != nil }) {
-			return errs, nil
+		if slices.ContainsFunc(rowErrs, func(err error) bool { return err != nil }) {
+			return rowErrs, nil
 		}
-		return nil, p.move(ctx, rows[0].Pos, next)
-	})
+		return nil, p.save(ctx, rows[0].Pos, next)
+	}
+
+	view := newEntryView(name, writePage)
 	view.Restore = func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID) (Projection[ID], error) {
-		return putAll(ctx, key, ids, entriesOf(log, ids), pageSize, func(rows []backends.At[ID, T]) []error { return put(env, ctx, key, copied(rows)) })
+		putCopies := func(rows []backends.At[ID, T]) []error { return put(env, ctx, key, copyForView(rows)) }
+		return putAll(ctx, key, ids, entriesOf(log, ids), pageSize, putCopies)
 	}
 	return view
 }
 
-// entriesOf returns the entries that log was read for.
+// entriesOf returns the entries with these IDs. log must have been read for them.
 func entriesOf[S any, ID comparable, T any](log backends.Log[S, ID, T], ids []ID) []backends.At[ID, T] {
 	entries := make([]backends.At[ID, T], len(ids))
 	for i, id := range ids {
@@ -77,80 +83,108 @@ func entriesOf[S any, ID comparable, T any](log backends.Log[S, ID, T], ids []ID
 	return entries
 }
 
-// entryProjection is one projection of a view that shows the entries of a log one by one.
-type entryProjection[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
-	env      R
-	key      K
-	log      backends.Log[S, ID, T]
-	at       *position
-	show     showRows[R, K, S, ID, T]
-	mayLeave int // how many entries of the log may be left out, 0 in strict order
-}
-
-// showRows writes the rows of some entries, and makes the move that says so. If the view refuses
-// one of them, showRows makes no move, and returns an error for each row.
-type showRows[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] = func(
+// writePageFunc writes the rows of one page, and then or in the same transaction the checkpoint update next.
+// It is the part in which [Tail] and [InTx] differ.
+//
+// If the view fails on any row, the checkpoint is not updated, and rowErrs has one element per row, which is
+// nil for a row that was written. Any other failure is returned as err.
+type writePageFunc[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] = func(
 	p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move,
-) (refused []error, err error)
+) (rowErrs []error, err error)
 
-func entryView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
-	name string, show showRows[R, K, S, ID, T],
+// newEntryView returns a view with one row per entry, which writes its pages through writePage.
+func newEntryView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
+	name string, writePage writePageFunc[R, K, S, ID, T],
 ) LogView[R, K, ID, backends.Log[S, ID, T]] {
-	leaving := func(most int) LogView[R, K, ID, backends.Log[S, ID, T]] {
-		return logView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], at *position) (cause, err error) {
-			return entryProjection[R, K, S, ID, T]{env, key, log, at, show, most}.run(ctx)
+	withSkipLimit := func(skipLimit int) LogView[R, K, ID, backends.Log[S, ID, T]] {
+		return newLogView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], c *cursor) (cause, err error) {
+			p := entryProjection[R, K, S, ID, T]{env: env, key: key, log: log, cursor: c, writePage: writePage, skipLimit: skipLimit}
+			return p.run(ctx)
 		})
 	}
-	view := leaving(maxLeft)
-	view.strict = leaving(0).Project
+
+	view := withSkipLimit(maxSkipped)
+	view.projectStrict = withSkipLimit(0).Project
 	return view
 }
 
-// run is the [showLog] of the view. Only visits retry entries that were left out.
-func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err error) {
-	budget := visitPages * pageSize
-	if p.at.inputs > 0 { // A call that has read the log again has to read its own entries too.
-		budget = callPages*pageSize + p.at.inputs - len(p.log.Added())
-	}
-	cause, err = p.at.attempt(ctx, func() (cause, err error) { return p.showPages(ctx, budget) })
-	if err != nil || p.at.inputs > 0 || p.at.Left == 0 {
-		return cause, err
-	}
-	return cmp.Or(cause, p.showLeft(ctx)), nil
+// entryProjection is one projection of one log to a view with one row per entry.
+type entryProjection[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
+	env       R
+	key       K
+	log       backends.Log[S, ID, T]
+	cursor    *cursor
+	writePage writePageFunc[R, K, S, ID, T]
+	skipLimit int // the most entries of the log that may be skipped; 0 in a strict view
 }
 
-// showPages writes the rows of the entries that the view does not show yet, page by page: those
-// that the call has added, and about budget others.
-func (p entryProjection[R, K, S, ID, T]) showPages(ctx context.Context, budget int) (cause, err error) {
-	for from, pages := p.at.Shown, newPager(p.at.Stall != ""); p.at.Shown < p.log.Len; {
-		if p.at.Shown > from && (ctx.Err() != nil || p.at.inputs == 0 && hurryOf(ctx).Err() != nil) {
+// run projects the entries from the checkpoint on, and in a visit then retries the skipped entries. The
+// results mean the same as those of a [projectLogFunc].
+func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err error) {
+	budget := visitPages * pageSize
+	if p.cursor.inCall() {
+		// A call that has read the log again no longer has its own entries in memory. Reading them must not
+		// use up the budget for the backlog.
+		ownToRead := p.cursor.callEntries - len(p.log.Added())
+		budget = callPages*pageSize + ownToRead
+	}
+
+	cause, err = p.cursor.attempt(ctx, func() (cause, err error) { return p.projectPages(ctx, budget) })
+	if err != nil || p.cursor.inCall() || p.cursor.Left == 0 {
+		return cause, err
+	}
+
+	skipCause := p.retrySkipped(ctx)
+	return cmp.Or(cause, skipCause), nil
+}
+
+// projectPages delivers the entries from the checkpoint on, page by page, and advances the checkpoint after
+// each page. It stops with [ErrBehind] when it has read about budget entries from the store. The entries that
+// the call has appended are in memory, and are delivered even if the budget is used up.
+func (p entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budget int) (cause, err error) {
+	start := p.cursor.Shown
+	pages := newPager(p.cursor.Stall != "")
+
+	for p.cursor.Shown < p.log.Len {
+		// Only a projection that has advanced stops early, or the calls of a busy key could starve its visits.
+		advanced := p.cursor.Shown > start
+		if advanced && p.shouldStop(ctx) {
 			return errors.Join(ErrBehind, ctx.Err()), nil
 		}
-		rows, own, err := p.page(ctx, p.at.Shown, pages.size)
+
+		rows, inMemory, err := p.readPage(ctx, p.cursor.Shown, pages.size)
 		switch {
 		case errors.Is(err, backends.ErrUndecodable):
 			return err, nil
 		case err != nil:
 			return nil, err
-		case !own && budget <= 0:
+		case !inMemory && budget <= 0:
 			return ErrBehind, nil
 		}
-		if err := inPace(ctx, len(rows)); err != nil {
+		if err := waitForRate(ctx, len(rows)); err != nil {
 			return err, nil
 		}
-		refused, err := p.show(p, ctx, rows, backends.Move{Shown: p.at.Shown + int64(len(rows))})
+
+		rowErrs, err := p.writePage(p, ctx, rows, backends.Move{Shown: p.cursor.Shown + int64(len(rows))})
 		switch {
 		case err != nil:
 			return nil, err
-		case refused == nil:
+		case rowErrs == nil:
 			budget -= len(rows)
-		case pages.bisect(refused):
+		case shouldBisect(rowErrs):
+			pages.bisect(len(rowErrs))
 			continue
 		default:
 			budget -= pageSize // Failures are expensive, however small the page.
-			cause, err := p.savePart(ctx, refused)
-			if err != nil || cause != nil && (ctx.Err() != nil || !pages.shrink(len(rows), cause)) {
+			cause, err := p.savePartialPage(ctx, rowErrs)
+			if err != nil {
 				return cause, err
+			}
+			if cause != nil {
+				if ctx.Err() != nil || !pages.shouldShrink(len(rows), cause) {
+					return cause, nil
+				}
+				pages.shrink(len(rows))
 			}
 		}
 		pages.grow()
@@ -158,151 +192,90 @@ func (p entryProjection[R, K, S, ID, T]) showPages(ctx context.Context, budget i
 	return nil, nil
 }
 
-// savePart advances the checkpoint as far as a page with failed rows allows.
-func (p entryProjection[R, K, S, ID, T]) savePart(ctx context.Context, refused []error) (cause, err error) {
-	next, cause := p.at.after(refused, p.mayLeave)
-	if next.Shown > p.at.Shown {
-		err = p.at.save(ctx, next)
+// shouldStop reports whether ctx has ended, or whether the projection is a visit that has been preempted.
+func (p entryProjection[R, K, S, ID, T]) shouldStop(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return true
 	}
-	return cause, err
+	return !p.cursor.inCall() && preemptionOf(ctx).Err() != nil
 }
 
-// after returns the move that a put allows which has returned errs for the next rows, and why it
-// does not go beyond them all. A row is left out only if others of the put succeeded, or if it was
-// alone: during an outage a store may refuse everything.
-func (p *position) after(errs []error, mayLeave int) (next backends.Move, cause error) {
-	next.Shown = p.Shown
-	works := len(errs) == 1 || slices.Contains(errs, nil)
-	for _, err := range errs {
-		if err != nil {
-			if !works || !failure.IsPermanent(err) || p.Left+len(next.Left) >= mayLeave {
-				return next, err
-			}
-			p.left[next.Shown] = err
-			next.Left = append(next.Left, backends.Left{Pos: next.Shown, Refusal: refusedAgain(backends.Refusal{}, err)})
-		}
-		next.Shown++
-	}
-	return next, nil
-}
-
-// findLeft returns and notes which entries the view has left out.
-func findLeft[K comparable, S any, ID comparable, T any](env backends.LogStore[K, S, ID, T], ctx context.Context, key K, at *position) ([]backends.Left, error) {
-	all, err := env.Left(ctx, key, at.View)
-	at.left = map[int64]error{}
-	for _, left := range all {
-		at.left[left.Pos] = fmt.Errorf("%w: %s", ErrLeftOut, left.Cause)
-	}
-	return all, err
-}
-
-// showLeft tries the rows again that were left out, if it is time, each by itself. It returns why
-// there still are some, apart from those that were parked before.
-func (p entryProjection[R, K, S, ID, T]) showLeft(ctx context.Context) (cause error) {
-	all, err := findLeft(p.env, ctx, p.key, p.at)
-	if err != nil {
-		return err
-	}
-	tried := false
-	for _, left := range all {
-		if left.Parked || p.at.left[left.Pos] == nil {
-			continue // Another sweeper may have shown it meanwhile.
-		}
-		done := false
-		if isDue(left) {
-			if tried && ctx.Err() == nil && hurryOf(ctx).Err() != nil { // A call is waiting for this visit.
-				return cmp.Or(cause, ErrBehind)
-			}
-			tried = true
-			if left, done, err = p.showAgain(ctx, left); err != nil {
-				return err
-			}
-		}
-		if done || cause != nil && !left.Parked {
-			continue
-		}
-		cause = fmt.Errorf("%w: the one at %d, since %s: %s", ErrLeftOut, left.Pos, left.Since.Format(time.DateTime), left.Cause)
-		if left.Parked {
-			cause = fmt.Errorf("%w: %w", ErrParked, cause)
-		}
-	}
-	return cause
-}
-
-// showAgain tries the row of one entry again. If it is refused for good once more, it returns what
-// is known of it now.
-func (p entryProjection[R, K, S, ID, T]) showAgain(ctx context.Context, left backends.Left) (now backends.Left, done bool, err error) {
-	row, _, err := p.page(ctx, left.Pos, 1)
-	if err != nil {
-		return left, false, err
-	}
-	refused, err := p.show(p, ctx, row, backends.Move{Shown: p.at.Shown, Done: []int64{left.Pos}})
-	if err != nil || refused == nil {
-		return left, err == nil, err
-	}
-	if !failure.IsPermanent(refused[0]) {
-		return left, false, refused[0]
-	}
-	left.Refusal = parkOf(ctx).refused(ctx, left.Refusal, refused[0])
-	return left, false, p.move(ctx, left.Pos, backends.Move{Shown: p.at.Shown, Left: []backends.Left{left}})
-}
-
-func (p entryProjection[R, K, S, ID, T]) move(ctx context.Context, pos int64, next backends.Move) error {
-	return p.moveBy(ctx, pos, next, func(next backends.Move) error { return p.at.save(ctx, next) })
-}
-
-// moveBy makes a move by do, which says what came of the entry at pos, and maybe of others after
-// it. If that was left out before, it stays true when others have moved the mark meanwhile, as the
-// calls of a busy key do all the time: then the move is made again, unless they have shown it.
-func (p entryProjection[R, K, S, ID, T]) moveBy(ctx context.Context, pos int64, next backends.Move, do func(backends.Move) error) error {
-	for tries := 10; ; tries-- {
-		err := do(next)
-		if tries == 0 || pos >= p.at.Shown || !failure.IsConflict(err) {
-			return err
-		}
-		log, err := p.env.Read(ctx, p.key)
-		if err != nil {
-			return err
-		}
-		p.at.Mark, _ = log.Mark(p.at.View)
-		// After the mark: if that is still the same when it is moved, so is this.
-		if _, err := findLeft(p.env, ctx, p.key, p.at); err != nil || p.at.left[pos] == nil {
-			return err
-		}
-		next.Shown = p.at.Shown
-	}
-}
-
-// isDue reports whether a row that was refused for good is to be tried again. The pauses double
-// until they are an hour.
-func isDue(left backends.Left) bool {
-	const doubled = 12
-	age := time.Second<<min(left.Tries, doubled) + time.Duration(max(left.Tries-doubled, 0))*time.Hour
-	return time.Since(left.Since) >= age
-}
-
-// page returns the entries from a place on, size at most, and reports whether the call has added
-// them itself: then they need not be read.
-func (p entryProjection[R, K, S, ID, T]) page(ctx context.Context, from int64, size int) (rows []backends.At[ID, T], own bool, err error) {
+// readPage returns up to size entries from the offset from on. inMemory reports that the call has appended
+// them itself, so that they were not read from the store. A page never mixes the two kinds.
+func (p entryProjection[R, K, S, ID, T]) readPage(
+	ctx context.Context, from int64, size int,
+) (rows []backends.At[ID, T], inMemory bool, err error) {
 	added := p.log.Added()
-	before := p.log.Len - int64(len(added))
-	if from >= before {
-		rest := added[from-before:]
+	firstAdded := p.log.Len - int64(len(added))
+	if from >= firstAdded {
+		rest := added[from-firstAdded:]
 		return rest[:min(len(rest), size)], true, nil
 	}
-	until := min(from+int64(size), before)
-	for at, err := range p.env.Entries(ctx, p.key, from, until) {
-		if len(rows) > 0 && rows[0].Pos == from && errors.Is(err, backends.ErrUndecodable) {
-			return rows, false, nil // The next page begins with that entry, and fails.
+
+	until := min(from+int64(size), firstAdded)
+	for entry, err := range p.env.Entries(ctx, p.key, from, until) {
+		// Deliver the entries before one that cannot be decoded. The next page begins with it, and fails.
+		hasValidPrefix := len(rows) > 0 && rows[0].Pos == from
+		if hasValidPrefix && errors.Is(err, backends.ErrUndecodable) {
+			return rows, false, nil
 		}
 		if err != nil {
 			return nil, false, err
 		}
-		rows = append(rows, at)
+		rows = append(rows, entry)
 	}
-	if int64(len(rows)) != until-from { // Others have shown them, and then they were trimmed or deleted.
+
+	// Entries are missing if another projection has passed them, and they were then trimmed or deleted.
+	if int64(len(rows)) != until-from {
 		err := fmt.Errorf("the store yielded %d entries from %d to %d", len(rows), from, until)
 		return nil, false, &backends.Error{Op: "entries", Key: p.key, Class: backends.ErrConflict, Err: err}
 	}
 	return rows, false, nil
+}
+
+// savePartialPage advances the checkpoint as far as a page with failed rows allows. cause is the error of the
+// row at which it stops, and nil if every failed row was skipped.
+func (p entryProjection[R, K, S, ID, T]) savePartialPage(ctx context.Context, rowErrs []error) (cause, err error) {
+	next, cause := p.cursor.advanceFor(rowErrs, p.skipLimit)
+	if next.Shown > p.cursor.Shown {
+		err = p.cursor.save(ctx, next)
+	}
+	return cause, err
+}
+
+// save writes the checkpoint update for the entries that begin at the offset pos, in a transaction of its own.
+func (p entryProjection[R, K, S, ID, T]) save(ctx context.Context, pos int64, next backends.Move) error {
+	return p.saveWithRetry(ctx, pos, next, func(next backends.Move) error { return p.cursor.save(ctx, next) })
+}
+
+// saveWithRetry writes, through save, the checkpoint update for the entries that begin at the offset pos.
+//
+// If the update concerns a skipped entry (pos is below the checkpoint), a conflict does not invalidate it: the
+// calls of a busy key advance the checkpoint all the time. So the checkpoint is read again and the update is
+// retried, unless the entry is no longer skipped.
+func (p entryProjection[R, K, S, ID, T]) saveWithRetry(
+	ctx context.Context, pos int64, next backends.Move, save func(backends.Move) error,
+) error {
+	for retries := 0; ; retries++ {
+		err := save(next)
+		wasSkipped := pos < p.cursor.Shown
+		if retries == maxConflictRetries || !wasSkipped || !failure.IsConflict(err) {
+			return err
+		}
+
+		log, err := p.env.Read(ctx, p.key)
+		if err != nil {
+			return err
+		}
+		p.cursor.Mark, _ = log.Mark(p.cursor.View)
+
+		// The skipped entries are read after the checkpoint, so that its fence covers them too.
+		if _, err := loadSkipped(p.env, ctx, p.key, p.cursor); err != nil {
+			return err
+		}
+		if p.cursor.skipCauses[pos] == nil {
+			return nil // Another sweeper has projected the entry meanwhile.
+		}
+		next.Shown = p.cursor.Shown
+	}
 }

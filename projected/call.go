@@ -1,0 +1,309 @@
+package projected
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/stable/lazy"
+	"github.com/goferry/goferry/schedule"
+)
+
+// bound is a [ProjectedWrite] together with its environment. It implements [Provided] and the visits of a
+// [Sweeper], which both hide some of its type parameters.
+//
+// It does not change after bind, and keeps nothing about a key between calls: the store has all progress.
+// w.awaiters and w.tickets are shared with the other environments of the same write, which is why they are
+// keyed by [storeKey].
+type bound[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
+	w        ProjectedWrite[R, E, K, I, ID, S, O]
+	env      R
+	boxedEnv any // env, converted once for use in every storeKey
+}
+
+// bind joins w and env. An environment that is not comparable cannot be part of a map key, so it works
+// without awaiters and tickets, which only save time and duplicate deliveries.
+func bind[R any, E error, K comparable, I any, ID comparable, S, O any](
+	w ProjectedWrite[R, E, K, I, ID, S, O], env R,
+) *bound[R, E, K, I, ID, S, O] {
+	if !reflect.ValueOf(env).Comparable() {
+		w.awaiters = nil
+		w.tickets = nil
+	}
+	return &bound[R, E, K, I, ID, S, O]{w: w, env: env, boxedEnv: env}
+}
+
+// storeKey identifies a key in one store. The key alone does not, because a ProjectedWrite may be provided
+// with several stores.
+type storeKey[K comparable] struct {
+	env any
+	key K
+}
+
+func (b *bound[R, E, K, I, ID, S, O]) storeKey(key K) storeKey[K] {
+	return storeKey[K]{env: b.boxedEnv, key: key}
+}
+
+// call implements [Provided.Call]. It commits the inputs, projects the record, and returns an outcome for
+// each input. Only the commit can fail the call.
+func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []I) ([]Outcome[E, O], error) {
+	earlier, releaseTicket := b.w.tickets.take(ctx, b.storeKey(key), nil)
+	defer func() { releaseTicket() }() // A closure, because releaseTicket may be replaced below.
+
+	var record S
+	results, err := b.commit(ctx, key, inputs, &record)
+	if err != nil {
+		return nil, err
+	}
+
+	// From here on a ferry may answer its callers without waiting for the view. schedule.Holding, which
+	// hides the slot, forbids that: the commit may be part of a transaction that can still roll back.
+	teller, inFerry := callctx.TellerOf(ctx)
+	mayAnswerEarly := inFerry && ctx.Value(schedule.SlotKey{}) != nil
+	if mayAnswerEarly {
+		teller.Tell(b.earlyOutcomes(inputs, results))
+		defer teller.Tell(nil)
+	}
+
+	var pending Projection[ID]
+	var cause error
+	if mayAnswerEarly && teller.CanDetach() && b.isPending(&record) {
+		// The ticket lasts as long as the projection, which may outlive this call.
+		releaseAfterProjection := releaseTicket
+		releaseTicket = releaseNothing
+		pending, cause = b.projectAsFollowUp(ctx, teller, key, inputs, record, earlier, releaseAfterProjection)
+	} else {
+		pending, cause = b.projectCommitted(ctx, key, inputs, &record, earlier, nil)
+	}
+
+	return b.outcomes(inputs, results, pending, cause), nil
+}
+
+// commit runs the fold, with a deadline that keeps [ProjectedWrite].Reserve for the projection. It stores
+// the committed record in *record.
+func (b *bound[R, E, K, I, ID, S, O]) commit(ctx context.Context, key K, inputs []I, record *S) ([]O, error) {
+	if deadline, ok := ctx.Deadline(); ok {
+		remaining := time.Until(deadline)
+		reserve := b.w.Reserve
+		if reserve == 0 {
+			reserve = remaining / 4
+		}
+		reserve = min(reserve, remaining/2)
+
+		commitCtx := lazy.WithDeadline(ctx, deadline.Add(-reserve))
+		defer commitCtx.Cancel()
+		ctx = commitCtx
+	}
+
+	return b.w.Fold.Run(b.env, ctx, key, inputs, record)
+}
+
+// earlyOutcomes returns the function with which a ferry answers an input if the projection does not return
+// in time: see [callctx.Teller]. The function finds the input by its ID, because a wrapper may have reordered
+// the inputs. Inputs that share an ID may have different results, so it answers none of them.
+func (b *bound[R, E, K, I, ID, S, O]) earlyOutcomes(inputs []I, results []O) func(I) (Outcome[E, O], bool) {
+	return func(input I) (outcome Outcome[E, O], known bool) {
+		id := b.w.Fold.ID(input)
+		hasID := func(other I) bool { return b.w.Fold.ID(other) == id }
+
+		i := slices.IndexFunc(inputs, hasID)
+		if i < 0 || slices.ContainsFunc(inputs[i+1:], hasID) {
+			return Outcome[E, O]{}, false
+		}
+		return Outcome[E, O]{Status: Committed, Result: results[i], Err: ErrStillProjecting}, true
+	}
+}
+
+// outcomes returns the outcome of each committed input. If the projection failed as a whole, with
+// projectErr, every input is [Committed]. Otherwise only the inputs in pending are.
+func (b *bound[R, E, K, I, ID, S, O]) outcomes(
+	inputs []I, results []O, pending Projection[ID], projectErr error,
+) []Outcome[E, O] {
+	outcomes := make([]Outcome[E, O], len(results))
+	for i, result := range results {
+		cause := projectErr
+		if cause == nil && len(pending) > 0 {
+			cause = b.causeOf(inputs[i], pending)
+		}
+
+		outcomes[i].Result = result
+		outcomes[i].Status = Projected
+		if cause != nil {
+			outcomes[i].Status = Committed
+			outcomes[i].Err = cause
+		}
+	}
+	return outcomes
+}
+
+// causeOf returns the reason why input is still pending, or nil if it is not. A panic of the user's ID
+// function is returned as the reason, because nothing may fail a call after its commit.
+func (b *bound[R, E, K, I, ID, S, O]) causeOf(input I, pending Projection[ID]) (cause error) {
+	defer failure.Recover(&cause)
+
+	cause, isPending := pending[b.w.Fold.ID(input)]
+	if isPending && cause == nil {
+		return ErrNoCause
+	}
+	return cause
+}
+
+// isPending reports whether record is pending. If the user's Pending function panics it returns false, and
+// the projection, which calls that function again, reports the panic.
+func (b *bound[R, E, K, I, ID, S, O]) isPending(record *S) bool {
+	var ignored error
+	defer failure.Recover(&ignored)
+
+	return b.w.Pending(*record)
+}
+
+// projectAsFollowUp hands the projection of a call to its ferry, which may stop waiting for it or not start
+// it at all. In both cases the error is [ErrStillProjecting]. releaseTicket is called when the projection has
+// ended, or at once if it is not started.
+func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
+	ctx context.Context, teller callctx.Teller, key K, inputs []I, record S, earlier []*ticket, releaseTicket func(),
+) (Projection[ID], error) {
+	inputs = slices.Clone(inputs) // The caller may reuse the slice after the call.
+
+	var pending Projection[ID]
+	cause := ErrGoexit // It is replaced unless the projection ends its goroutine.
+	progress := teller.FollowUp(ctx, func(ctx context.Context, onFailure func(conflict bool)) error {
+		defer releaseTicket()
+
+		// The ferry needs to hear of failed attempts only if later commits can defeat the projection. In a
+		// log they cannot, because commits do not change the fence of a checkpoint.
+		if _, isLog := any(&record).(checkpointed); isLog {
+			onFailure = nil
+		}
+		cause = runRecovered(func() (err error) {
+			pending, err = b.projectCommitted(ctx, key, inputs, &record, earlier, onFailure)
+			return err
+		})
+
+		// To the ferry, a projection that leaves any entry pending has failed.
+		for _, reason := range pending {
+			return cmp.Or(cause, reason, ErrNoCause)
+		}
+		return cause
+	})
+
+	if progress == callctx.Finished {
+		return pending, cause
+	}
+	if progress == callctx.Skipped {
+		releaseTicket()
+	}
+	return nil, ErrStillProjecting
+}
+
+// projectCommitted projects the record that a call has committed, and retries from a fresh read if that
+// fails. A record with a stored permanent failure gets only the first attempt. onFailure, unless it is nil,
+// is called after each attempt that fails.
+func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(
+	ctx context.Context, key K, inputs []I, record *S, earlier []*ticket, onFailure func(conflict bool),
+) (Projection[ID], error) {
+	pending, cause := b.projectAfterVisits(ctx, key, inputs, record, earlier)
+	reportFailure(ctx, onFailure, cause)
+
+	if isRetryable[E](ctx, cause) && !b.hasStoredFailure(record) {
+		pending, cause = b.resume(ctx, key, inputs, onFailure)
+	}
+	return pending, cause
+}
+
+// projectAfterVisits makes the first attempt to project the record of a call. earlier has the tickets of the
+// sweeper visits that were ahead of the call. It waits for them first, and returns [ErrBehind] if they take
+// too long. A panic is returned as an error.
+func (b *bound[R, E, K, I, ID, S, O]) projectAfterVisits(
+	ctx context.Context, key K, inputs []I, record *S, earlier []*ticket,
+) (pending Projection[ID], err error) {
+	defer failure.Recover(&err)
+
+	if len(earlier) == 0 || !b.w.Pending(*record) {
+		return b.project(ctx, key, record)
+	}
+
+	allVisitsCtx := withTimeLimit(ctx, maxVisitWait)
+	defer allVisitsCtx.Cancel()
+	for i, visit := range earlier {
+		visitCtx, cancel := context.WithDeadline(allVisitsCtx, visit.callsWaitUntil())
+		defer cancel()
+		if !waitForTickets(visitCtx, earlier[i:i+1]) {
+			return nil, ErrBehind
+		}
+	}
+
+	// The visits may have advanced the checkpoints, so the ones in record are stale.
+	return b.readAndProject(ctx, key, inputs)
+}
+
+// resume reads and projects the record of key, with retries. inputs are those of the call that it continues,
+// and nil for [Provided.Resume]. onFailure, unless it is nil, is called after each attempt that fails. A panic
+// is returned as an error.
+func (b *bound[R, E, K, I, ID, S, O]) resume(
+	ctx context.Context, key K, inputs []I, onFailure func(conflict bool),
+) (pending Projection[ID], err error) {
+	defer failure.Recover(&err)
+
+	retry := b.w.Retry
+	if retry.IsZero() {
+		retry = b.w.Fold.Retry
+	}
+
+	return schedule.RetryFailures[E](ctx, retry, func(ctx context.Context) (Projection[ID], error) {
+		pending, err := b.readAndProject(ctx, key, inputs)
+		reportFailure(ctx, onFailure, err)
+		return pending, err
+	})
+}
+
+// readAndProject reads the record of key as a call with these inputs does, and projects it once. It does not
+// recover from a panic in the read.
+func (b *bound[R, E, K, I, ID, S, O]) readAndProject(ctx context.Context, key K, inputs []I) (Projection[ID], error) {
+	var record S
+	if err := b.w.Fold.ReadAgain(b.env, ctx, key, inputs, &record); err != nil {
+		return nil, err
+	}
+	return b.project(ctx, key, &record)
+}
+
+// project projects record once if it is pending, and wakes the callers of [Provided.Await] for key. A panic
+// is returned as an error. record is a pointer because records may be large.
+func (b *bound[R, E, K, I, ID, S, O]) project(ctx context.Context, key K, record *S) (pending Projection[ID], err error) {
+	defer failure.Recover(&err)
+
+	if b.w.Pending(*record) {
+		err = ctx.Err()
+		if err == nil {
+			pending, err = b.w.Project(b.env, ctx, key, *record)
+		}
+	}
+
+	b.notifyAwaiters(key)
+	return pending, err
+}
+
+// reportFailure calls onFailure, unless it is nil, if an attempt has failed with err. An attempt whose
+// context has ended is not reported.
+func reportFailure(ctx context.Context, onFailure func(conflict bool), err error) {
+	if onFailure != nil && err != nil && ctx.Err() == nil {
+		onFailure(failure.IsConflict(err))
+	}
+}
+
+// isRetryable reports whether a projection that failed with err should be retried, which requires an error
+// of type E. E may be as wide as error, so the type alone excludes neither the end of the context nor a
+// panic, which is permanent.
+func isRetryable[E error](ctx context.Context, err error) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+
+	_, isE := errors.AsType[E](err)
+	return isE && !failure.IsPermanent(err)
+}

@@ -1,0 +1,173 @@
+package projected
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/schedule"
+)
+
+const (
+	// minPause is the shortest pause between two listings, in case [Sweeper].Every has shorter ones.
+	minPause = 50 * time.Millisecond
+	// ignoreShareEvery is the interval, in rounds, at which a sweeper also visits the keys that [Sweeper].Share
+	// assigns to other processes.
+	ignoreShareEvery = 8
+)
+
+// defaultPauses replaces a [Sweeper].Every that has no pauses.
+var defaultPauses = schedule.Spaced(time.Second).Jittered()
+
+// runRound lists the pending keys once, and returns the pause until the next round. Visits start while the
+// listing goes on, and runRound does not wait for them.
+func (r *sweep[K, ID]) runRound() time.Duration {
+	r.mu.Lock()
+	r.rounds++
+	r.counts = Round{}
+	r.listingProgress = time.Now()
+	r.listingAllowance = r.listTimeout + r.Timeout // Timeout is for countParked.
+	r.mu.Unlock()
+
+	var retryAfter time.Duration
+	var err error
+	r.reportDuring(func() {
+		err = runInGoroutine(func() error {
+			listErr := r.listKeys()
+			countErr := r.countParked()
+
+			err := errors.Join(listErr, countErr)
+			retryAfter = failure.After(err) // It calls methods of the store's error, which may panic too.
+			return err
+		})
+	})
+
+	r.mu.Lock()
+	r.listingProgress = time.Time{}
+	r.listingErr = err
+	r.forgetKeysLocked(err == nil)
+	r.mu.Unlock()
+
+	if r.ctx.Err() != nil {
+		return 0
+	}
+
+	pause, pauseErr := r.nextPause()
+	r.report(false, errors.Join(err, pauseErr))
+	return max(pause, retryAfter)
+}
+
+// listKeys reads the list of pending keys to its end, and returns the first error. It gives up when no key
+// has come for r.listTimeout. That is an error even if the store returns none, because the list may be
+// incomplete.
+func (r *sweep[K, ID]) listKeys() (firstErr error) {
+	ctx, cancel := context.WithCancelCause(r.ctx)
+	timeout := r.listTimeout
+	watchdog := time.AfterFunc(timeout, func() {
+		cancel(fmt.Errorf("projected: the listing yielded no key for %v: %w", timeout, context.DeadlineExceeded))
+	})
+
+	// Deferred, because the store may react to the end of ctx with a panic.
+	defer func() {
+		r.listTimeout = r.Timeout
+		if ctx.Err() != nil {
+			// The next listing gets twice the time, so that a page that is always slow cannot hide its keys.
+			r.listTimeout = 2 * timeout
+			firstErr = errors.Join(firstErr, context.Cause(ctx))
+		}
+		watchdog.Stop()
+		cancel(nil)
+	}()
+
+	listCtx := sweepValues{wiring: &r.wiring}.attachTo(ctx)
+	for key, err := range r.list(listCtx) {
+		if err == nil {
+			watchdog.Reset(timeout)
+			err = r.handleListedKey(key)
+		}
+		firstErr = cmp.Or(firstErr, err)
+
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return firstErr
+}
+
+// handleListedKey counts a key that the listing has yielded, and queues it if it is due for a visit or a poll.
+func (r *sweep[K, ID]) handleListedKey(key K) (err error) {
+	// Share may panic, and so does the map if a key of an interface type cannot be hashed.
+	defer failure.Recover(&err)
+
+	isMine := r.Share == nil || r.Share(key)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.listingProgress = time.Now()
+	r.counts.Listed++
+	if !isMine && r.rounds%ignoreShareEvery != 0 {
+		r.counts.Left++
+		return nil
+	}
+	if key != key { // Such a key, NaN for example, could never be found in r.keys again.
+		return fmt.Errorf("projected: pending key%s is not equal to itself", failure.Key(key, nil))
+	}
+
+	e := r.entryLocked(key)
+	e.listedIn = r.rounds
+	if e.state != keyIdle {
+		return nil
+	}
+
+	if r.inBackoffLocked(e) {
+		r.counts.BackingOff++
+		if !r.shouldPollLocked(e) {
+			return nil
+		}
+	}
+	r.enqueueLocked(key, e)
+	return nil
+}
+
+// countParked asks the store how many keys are parked, if the sweeper parks any.
+func (r *sweep[K, ID]) countParked() error {
+	if !r.Park.enabled() {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
+	defer cancel()
+	lag, err := r.lag(ctx)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.counts.Parked = lag.Parked
+	return err
+}
+
+// nextPause returns the next pause of [Sweeper].Every, and restarts that schedule when it has ended. If it has
+// no pause at all, or panics, the pause is about a second.
+func (r *sweep[K, ID]) nextPause() (pause time.Duration, err error) {
+	hasPause := false
+	err = runInGoroutine(func() error {
+		pause, hasPause = r.pauses.Next(nil)
+		if !hasPause {
+			r.pauses = r.Every.Start()
+			pause, hasPause = r.pauses.Next(nil)
+		}
+		return nil
+	})
+	if err != nil {
+		err = fmt.Errorf("projected: Sweeper.Every failed: %w", err)
+	}
+
+	if !hasPause {
+		pause, _ = defaultPauses.Start().Next(nil)
+	}
+	return max(pause, minPause), err
+}

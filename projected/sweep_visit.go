@@ -1,0 +1,137 @@
+package projected
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/fair"
+)
+
+// visitResult is what the sweep needs to know about a visit in order to schedule the key's next one.
+type visitResult struct {
+	done       bool            // Nothing is pending any more.
+	noBackoff  bool            // The visit lost a race or reached its work limit, which is not a failure of the key.
+	hasMore    bool            // The visit has asked to continue a backlog: see [fair.ErrMore].
+	retryAfter time.Duration   // the delay that the visit's errors have asked for
+	stalls     []backends.Mark // the checkpoints at which the key's views have stalled
+}
+
+// runVisit is the goroutine of one visit. It projects key, calls OnVisit, and releases slot, which is from queue.
+func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early bool) {
+	growStack(-1)
+
+	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
+	defer cancel()
+
+	values := sweepValues{pace: r.pace, park: r.Park, stalls: new(stalledMarks)}
+	if queue == wokenQueue {
+		values.pace = nil // Rate does not apply to woken keys.
+		ctx = context.WithValue(ctx, fair.FinishKey{}, r.slotFinisher(slot))
+	}
+	if early {
+		ctx = fair.WithAwaitSlot(ctx, r.slotAwaiter(slot))
+	}
+
+	var pending Projection[ID]
+	var result visitResult
+	err := ErrGoexit // It is replaced unless the visit ends its goroutine.
+
+	// The last two steps are deferred, so that they survive runtime.Goexit without a second goroutine. They are
+	// deferred separately, because OnVisit may call it too.
+	defer func() {
+		result.done = err == nil && len(pending) == 0
+		result.stalls = values.stalls.all()
+		r.endVisit(key, result)
+	}()
+	defer func() {
+		cancelled := err != nil && r.ctx.Err() != nil
+		if r.OnVisit != nil && !cancelled {
+			r.callHook(func() { r.OnVisit(key, pending, err) })
+		}
+	}()
+
+	err = runRecovered(func() (err error) {
+		pending, err = r.visit(values.attachTo(ctx), key, &r.wiring)
+
+		// This calls methods of the user's errors, which may panic too.
+		result = visitResult{
+			retryAfter: retryAfterOf(pending, err),
+			noBackoff:  failure.IsConflict(err) || errors.Is(err, ErrBehind),
+		}
+		result.hasMore = errors.Is(err, fair.ErrMore)
+		return err
+	})
+}
+
+// slotFinisher returns the function that the visit of a woken key calls when it only has to save its checkpoint.
+// The visit then stops counting towards Concurrency, so that more checkpoint writes can share a transaction.
+func (r *sweep[K, ID]) slotFinisher(slot *fair.Slot) func() {
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+
+		r.queues[wokenQueue].slots.Finish(slot)
+		r.fillSlotsLocked(wokenQueue)
+	}
+}
+
+// endVisit forgets key or sets its backoff, according to result, and releases its slot.
+func (r *sweep[K, ID]) endVisit(key K, result visitResult) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	e := r.keys[key]
+	e.pollAfter = time.Now().Add(result.retryAfter)
+	e.hasMore = result.hasMore && r.Isolate
+	if len(result.stalls) > 0 {
+		e.stalls = result.stalls
+	}
+
+	succeeded := result.done || e.hasMore
+	if succeeded && e.failures > 0 {
+		r.resetBackoffLocked(e)
+	}
+
+	switch {
+	case result.done:
+		delete(r.keys, key)
+	case result.noBackoff:
+		e.backoffUntil = time.Now().Add(result.retryAfter)
+	default:
+		r.backOffLocked(e, result.retryAfter)
+	}
+
+	r.releaseLocked(key, e, result.done || result.hasMore)
+}
+
+// retryAfterOf returns the delay that the errors of a visit ask for. If the visit left entries pending, it is
+// the shortest delay that any of them asks for, because the next visit can then finish that entry.
+func retryAfterOf[ID comparable](pending Projection[ID], err error) time.Duration {
+	if err != nil || len(pending) == 0 {
+		return failure.After(err)
+	}
+
+	shortest := time.Duration(math.MaxInt64)
+	for _, cause := range pending {
+		shortest = min(shortest, failure.After(cause))
+	}
+	return shortest
+}
+
+// growStack grows the stack of a new goroutine in one step, while there is little to copy. Growing it repeatedly
+// in the depths of a visit takes a fifth of the visit's time.
+//
+// Call it with a negative i. The stack then grows to hold the frame, but no time is spent on clearing that.
+//
+//go:noinline
+func growStack(i int) byte {
+	if i < 0 {
+		return 0
+	}
+	var frame [10 << 10]byte
+	return frame[i]
+}

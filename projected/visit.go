@@ -1,0 +1,70 @@
+package projected
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/undecoded"
+)
+
+// visit does the work of a sweeper's visit to key. It waits for the earlier calls of this process, reads the
+// record, projects it once, and counts a failure towards parking. The sweeper recovers from its panics.
+func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
+	preempted, preempt := context.WithCancel(ctx)
+	defer preempt()
+
+	earlier, releaseTicket := b.w.tickets.take(ctx, b.storeKey(key), preempt)
+	defer releaseTicket()
+	if !waitForTickets(ctx, earlier) {
+		return nil, ErrBehind
+	}
+
+	var record S
+	if err := b.w.Fold.ReadAgain(b.env, ctx, key, nil, &record); err != nil {
+		b.stallIfUndecodable(ctx, key, wired, err)
+		return nil, err
+	}
+
+	values := sweepValuesOf(ctx)
+	values.preempted = preempted
+	pending, err := b.project(values.attachTo(ctx), key, &record)
+
+	// If the pipeline had nothing to do for a log, the sweeper may be listing the keys of another view.
+	if log, isLog := any(&record).(checkpointed); isLog && !b.w.Pending(record) {
+		return nil, wired.check(log)
+	}
+	return pending, b.countFailure(ctx, key, &record, pending, err)
+}
+
+// checkpointWriter is the part of a log store that writes checkpoints.
+type checkpointWriter[K comparable] interface {
+	Move(ctx context.Context, key K, read backends.Mark, move backends.Move) (backends.Mark, error)
+}
+
+// stallIfUndecodable records a stall for the views that a sweeper lists, if readErr says that the state of
+// the log cannot be decoded. If the write fails, the next visit repeats it.
+func (b *bound[R, E, K, I, ID, S, O]) stallIfUndecodable(ctx context.Context, key K, wired *wiring, readErr error) {
+	log, isStateError := errors.AsType[*undecoded.StateError](readErr)
+	store, isLogStore := any(b.env).(checkpointWriter[K])
+	if !isStateError || !isLogStore {
+		return
+	}
+
+	for _, mark := range log.Marks {
+		// An existing stall is kept, because it may come from a build that can decode the state.
+		if mark.Shown == log.Len || mark.Stall != "" {
+			continue
+		}
+		if !slices.Contains(wired.listedViews(), mark.View) || wired.stallsIgnored.Load() {
+			continue
+		}
+
+		stall := backends.Move{Shown: mark.Shown, Stall: undecoded.Stall, Age: backends.KeepAge}
+		saved, err := store.Move(ctx, key, mark, stall)
+		if err == nil && saved.Stall == "" {
+			wired.stallsIgnored.Store(true)
+		}
+	}
+}
