@@ -7,28 +7,33 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 )
 
-// NewDeferred is [New] for a store whose codecs are set afterwards, by its With methods. A type that
-// the default codec does not support causes no panic: operations that need that codec fail instead.
+// NewDeferred returns a [Store] whose codecs are set afterwards, by its With methods. Unlike [New], it does
+// not panic on a type that the default codec does not support: operations that need that codec fail instead.
 //
 // Deprecated: Use [NewWith]. NewDeferred exists for the deprecated constructors of the databases.
 func NewDeferred[K comparable, B, V any](engine Engine, view func(body B) V) *Store[K, B, V] {
 	return NewWith(engine, view, Codecs[K, B, V]{
-		Keys: orFailing(codec.Text[K]), Bodies: orFailing(codec.JSON[B]), Views: orFailing(codec.JSON[V]),
+		Keys:   orFailing(codec.Text[K]),
+		Bodies: orFailing(codec.JSON[B]),
+		Views:  orFailing(codec.JSON[V]),
 	})
 }
 
-// NewRowsDeferred is [NewDeferred] for a [RowStore].
+// NewRowsDeferred returns a [RowStore] whose codecs are set afterwards, as [NewDeferred] describes.
 //
 // Deprecated: Use [NewRowsWith].
 func NewRowsDeferred[K comparable, B any, ID comparable, Row any](engine Engine, of func(body B) iter.Seq2[ID, Row], id func(row Row) ID) *RowStore[K, B, ID, Row] {
 	return NewRowsWith(engine, of, id, RowCodecs[K, B, ID, Row]{
-		Keys: orFailing(codec.Text[K]), IDs: orFailing(codec.Text[ID]),
-		Bodies: orFailing(codec.JSON[B]), Rows: orFailing(codec.JSON[Row]),
+		Keys:   orFailing(codec.Text[K]),
+		IDs:    orFailing(codec.Text[ID]),
+		Bodies: orFailing(codec.JSON[B]),
+		Rows:   orFailing(codec.JSON[Row]),
 	})
 }
 
-// orFailing returns the default codec or, if that rejects T, one that always fails with the reason.
-func orFailing[T, Stored any](byDefault func() codec.Codec[T, Stored]) (c codec.Codec[T, Stored]) {
+// orFailing returns the result of newDefault. If that panics because the default codec does not support T,
+// it returns a codec that always fails with the panic's message.
+func orFailing[T, Stored any](newDefault func() codec.Codec[T, Stored]) (c codec.Codec[T, Stored]) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err := fmt.Errorf("%v", reason)
@@ -36,7 +41,8 @@ func orFailing[T, Stored any](byDefault func() codec.Codec[T, Stored]) (c codec.
 			c.Decode = func(Stored) (none T, _ error) { return none, err }
 		}
 	}()
-	return byDefault()
+
+	return newDefault()
 }
 
 // WithKeys returns a copy of s that encodes keys with c.

@@ -8,8 +8,8 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// This file has every optional interface of an engine. Find them with As, never with a type
-// assertion, and add each new one to the list in package enginetest.
+// This file has every optional interface of an engine, in the order of the package comment. Find them with As,
+// never with a type assertion. Add each new one to the package comment and to the list in package enginetest.
 
 // Wrapper is an engine that wraps another, for example to add metrics. Embedding a [Kind] in a struct
 // hides the optional interfaces of the engine inside; an Unwrap method keeps them all.
@@ -29,10 +29,12 @@ func As[T any](engine any) (T, bool) {
 			return found, true
 		}
 	}
+
 	var none T
 	return none, false
 }
 
+// unwrap returns the engine that engine wraps, or nil if engine is not a [Wrapper].
 func unwrap(engine any) any {
 	if wrapper, ok := engine.(Wrapper); ok {
 		return wrapper.Unwrap()
@@ -51,13 +53,13 @@ func unwrap(engine any) any {
 type TxEngine interface {
 	LogEngine
 
-	// CommitLogWith is CommitLog. If view was up to date, the same transaction runs write and
+	// CommitLogWith commits as CommitLog does. If view was up to date, the same transaction runs write and
 	// advances the view's checkpoint to the end of the log.
 	CommitLogWith(ctx context.Context, key string, fence backends.Fence, state []byte, added []StoredEntry,
 		view string, write func(ctx context.Context, tx any) error) (backends.Fence, []backends.Mark, error)
 
-	// MoveMarkWith is MoveMark. If the checkpoint has the fence of read, the same transaction runs
-	// write, and keeps other writers from changing the checkpoint until it ends.
+	// MoveMarkWith updates a checkpoint as MoveMark does. If the checkpoint has the fence of read, the same
+	// transaction runs write, and keeps other writers from changing the checkpoint until it ends.
 	MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error) (backends.Mark, error)
 }
 
@@ -91,6 +93,84 @@ type ViewRepairer interface {
 	RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error
 }
 
+// Expirer is a [LogEngine] that can forget the IDs of trimmed entries, which leaves gaps before the
+// first offset of a log. If it is a [LogCopier], RestoreLog accepts such gaps, and extends a log that
+// ends before log.First to that offset.
+//
+// Without it, goferry.Open fails if the definition has a retention policy.
+type Expirer interface {
+	LogEngine
+
+	// Identities returns at most one page of the entries of key with offsets in [from, to), in order. It
+	// includes trimmed entries unless they are forgotten. An entry has a body only if ExpireLog has stored
+	// one, and other writes may remove that. An empty page means that the range has no entries.
+	Identities(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
+
+	// ExpireLog atomically trims the log through the last of entries, and replaces their bodies. If a
+	// Body is empty, it removes the entry with its ID, which may then be committed again. entries are
+	// at least one of a page, in order, and include all that are not yet trimmed. No fence changes.
+	//
+	// It changes nothing if TrimLog would stop early, and returns the view that lacks an entry. It
+	// fails with [backends.ErrConflict] unless the log has the offset and ID of the last of entries,
+	// and a later entry. Trimmed must be as it was read.
+	ExpireLog(ctx context.Context, key string, entries []StoredEntry) (lacking string, err error)
+}
+
+// SummaryLister is an [Expirer] that can list its logs with the ages of their entries.
+//
+// Without it, every pass of retention makes several calls for each idle key.
+type SummaryLister interface {
+	Expirer
+
+	// ListSummaries returns one page of summaries of all logs, with the same cursors as ListLogs. Logs keep
+	// their order from call to call. A page has about 1,000, and its cost does not depend on their lengths.
+	ListSummaries(ctx context.Context, from string) (logs []LogSummary, next string, err error)
+}
+
+// LogSummary describes both ends of a log at one moment.
+type LogSummary struct {
+	Key        string
+	First, Len int64
+	// Oldest is the first entry that Identities returns, if that is trimmed, and otherwise zero.
+	Oldest StoredEntry
+	// FirstBody and LastBody are the bodies at the offsets First and Len-1. They are empty if the log has
+	// only trimmed entries. All three bodies may be cut off after 32 bytes.
+	FirstBody, LastBody []byte
+
+	_ struct{}
+}
+
+// Clock is a [LogEngine] whose database has a clock of its own. Retention removes only what has expired
+// by both that clock and the process's.
+//
+// Without it, retention removes only what had already expired when its previous pass began.
+type Clock interface {
+	// Now returns the time of the database.
+	Now(ctx context.Context) (time.Time, error)
+}
+
+// Scrubber is a [LogEngine] whose own files keep copies of removed data for a while, as a write-ahead
+// log does. A service calls it after a deletion or an explicit trim.
+//
+// Without it, the copies remain until the database overwrites them.
+type Scrubber interface {
+	// Scrub removes the copies of everything that was removed or overwritten before the call. It does
+	// not keep other writes waiting for a long reader, but fails with [backends.ErrRefused].
+	Scrub(ctx context.Context) error
+}
+
+// TurnEngine is an [Engine] or [LogEngine] that can queue the processes that write one key. A fold
+// joins the queue after a conflict, or if its read is Contended. Turns only avoid conflicts: safety
+// rests on the fences.
+//
+// Without it, a process can starve while another writes the same key continuously.
+type TurnEngine interface {
+	// TakeTurn waits for the earlier turns of key, for about wait at most, and returns a function
+	// that ends this one. It returns nil if it cannot provide a turn. A turn that lasts much longer
+	// than hold belongs to a frozen or dead process, and must expire.
+	TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func())
+}
+
 // KeyRegistrar is a [LogEngine] that can create the checkpoint of a view for a single log.
 //
 // Without it, a call that finds no checkpoint waits until Register has visited every log.
@@ -112,20 +192,17 @@ type KeyRegistrar interface {
 //
 // Without it, the histories and background views of a service fetch states that they do not use.
 type MarkReader interface {
-	// ReadMarks is ReadLog without IDs. It may omit State.
+	// ReadMarks returns the log of key as ReadLog does for no IDs, but may omit State.
 	ReadMarks(ctx context.Context, key string) (StoredLog, error)
 }
 
-// TurnEngine is an [Engine] or [LogEngine] that can queue the processes that write one key. A fold
-// joins the queue after a conflict, or if its read is Contended. Turns only avoid conflicts: safety
-// rests on the fences.
+// LagPoller is a [LogEngine] that has a cheaper way than LagOf to read lag for monitoring.
 //
-// Without it, a process can starve while another writes the same key continuously.
-type TurnEngine interface {
-	// TakeTurn waits for the earlier turns of key, for about wait at most, and returns a function
-	// that ends this one. It returns nil if it cannot provide a turn. A turn that lasts much longer
-	// than hold belongs to a frozen or dead process, and must expire.
-	TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func())
+// Without it, the Health and Lag of a service call LagOf for each view.
+type LagPoller interface {
+	// PollLags returns the lag of each of views, as LagOf does. It need not read one snapshot, and during a
+	// failover may miss the writes of other processes. It fails if the database cannot be read.
+	PollLags(ctx context.Context, views []string) ([]backends.Lag, error)
 }
 
 // StopReporter is an [Engine] or [LogEngine] that can stop writing until it is reopened, for example
@@ -136,16 +213,6 @@ type StopReporter interface {
 	// Stopped returns why the engine has stopped writing, or nil. It does no I/O and does not block.
 	// An outage from which the engine recovers by itself is not a stop.
 	Stopped() error
-}
-
-// Scrubber is a [LogEngine] whose own files keep copies of removed data for a while, as a write-ahead
-// log does. A service calls it after a deletion or an explicit trim.
-//
-// Without it, the copies remain until the database overwrites them.
-type Scrubber interface {
-	// Scrub removes the copies of everything that was removed or overwritten before the call. It does
-	// not keep other writes waiting for a long reader, but fails with [backends.ErrRefused].
-	Scrub(ctx context.Context) error
 }
 
 // CongestionReporter is an [Engine] or [LogEngine] that knows when its calls wait for something that
@@ -177,15 +244,6 @@ type Sharing struct {
 	_ struct{}
 }
 
-// LagPoller is a [LogEngine] that has a cheaper way than LagOf to read lag for monitoring.
-//
-// Without it, the Health and Lag of a service call LagOf for each view.
-type LagPoller interface {
-	// PollLags is LagOf for each of views, but need not read one snapshot, and during a failover may
-	// miss the writes of other processes. It fails if the database cannot be read.
-	PollLags(ctx context.Context, views []string) ([]backends.Lag, error)
-}
-
 // Copier is an [Engine] that can import the records of another database. Read, View and Rows export
 // a record, Commit and Settle import most of it, and PutView imports a view that lags.
 //
@@ -208,69 +266,14 @@ type LogCopier interface {
 	// Views returns the names of the registered views, sorted.
 	Views(ctx context.Context) ([]string, error)
 
-	// Identities is like Entries, but includes trimmed entries and omits the bodies. See also [Expirer].
+	// Identities returns at most one page of the entries of key with offsets in [from, to), in order. It
+	// includes trimmed entries and omits the bodies. See also [Expirer].
 	Identities(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
 
-	// RestoreLog is CommitLog for a part of another database's log. log.Found are the entries to
-	// add, possibly none. Afterwards the log starts at log.First, and the checkpoint of each view in
-	// log.Marks starts where that one does. MoveMark restores the rest of a checkpoint.
+	// RestoreLog imports a part of another database's log, under the rules of CommitLog. log.Found are the
+	// entries to add, possibly none. Afterwards the log starts at log.First, and the checkpoint of each view
+	// in log.Marks starts where the one in log.Marks does. MoveMark restores the rest of a checkpoint.
 	//
 	// Between two calls, all entries of a log may be trimmed.
 	RestoreLog(ctx context.Context, key string, fence backends.Fence, log StoredLog) (backends.Fence, error)
-}
-
-// Expirer is a [LogEngine] that can forget the IDs of trimmed entries, which leaves gaps before the
-// first offset of a log. If it is a [LogCopier], RestoreLog accepts such gaps, and extends a log that
-// ends before log.First to that offset.
-//
-// Without it, goferry.Open fails if the definition has a retention policy.
-type Expirer interface {
-	LogEngine
-
-	// Identities is like Entries, but includes trimmed entries unless they are forgotten. The only
-	// bodies are those that ExpireLog has stored; other writes may remove them. An empty page means
-	// that the range has no entries.
-	Identities(ctx context.Context, key string, from, to int64) ([]StoredEntry, error)
-
-	// ExpireLog atomically trims the log through the last of entries, and replaces their bodies. If a
-	// Body is empty, it removes the entry with its ID, which may then be committed again. entries are
-	// at least one of a page, in order, and include all that are not yet trimmed. No fence changes.
-	//
-	// It changes nothing if TrimLog would stop early, and returns the view that lacks an entry. It
-	// fails with [backends.ErrConflict] unless the log has the offset and ID of the last of entries,
-	// and a later entry. Trimmed must be as it was read.
-	ExpireLog(ctx context.Context, key string, entries []StoredEntry) (lacking string, err error)
-}
-
-// SummaryLister is an [Expirer] that can list its logs with the ages of their entries.
-//
-// Without it, every pass of retention makes several calls for each idle key.
-type SummaryLister interface {
-	Expirer
-
-	// ListSummaries is ListLogs with a summary of each log, and with the same cursors. Logs keep their
-	// order from call to call. A page has about 1,000, and its cost does not depend on their lengths.
-	ListSummaries(ctx context.Context, from string) (logs []LogSummary, next string, err error)
-}
-
-// LogSummary describes both ends of a log at one moment.
-type LogSummary struct {
-	Key        string
-	First, Len int64
-	// Oldest is the first entry that Identities returns, if that is trimmed, and otherwise zero.
-	Oldest StoredEntry
-	// FirstBody and LastBody are the bodies at the offsets First and Len-1. They are empty if the log has
-	// only trimmed entries. All three bodies may be cut off after 32 bytes.
-	FirstBody, LastBody []byte
-
-	_ struct{}
-}
-
-// Clock is a [LogEngine] whose database has a clock of its own. Retention removes only what has expired
-// by both that clock and the process's.
-//
-// Without it, retention removes only what had already expired when its previous pass began.
-type Clock interface {
-	// Now returns the time of the database.
-	Now(ctx context.Context) (time.Time, error)
 }

@@ -17,13 +17,14 @@ var (
 	_ backends.Parker[string, int] = (*RowStore[string, int, string, int])(nil)
 )
 
-// refusal is a [backends.Refusal] as an engine keeps it: as JSON, so that people can read it. Whether
-// it is parked is the engine's to know, because a commit changes that.
-type refusal struct {
-	Since  time.Time `json:"since"`
-	Tries  int       `json:"tries"`
-	Cause  string    `json:"cause"`
-	Parked bool      `json:"-"`
+// storedRefusal is the stored form of a [backends.Refusal]. It is JSON, so that people can read it. The two types
+// are converted into each other, and so must have the same fields.
+type storedRefusal struct {
+	Since time.Time `json:"since"`
+	Tries int       `json:"tries"`
+	Cause string    `json:"cause"`
+	// Parked is stored separately by the engine, because a commit has to clear it.
+	Parked bool `json:"-"`
 }
 
 // Refused returns the recorded permanent failure of the record's view, or nil if there is none.
@@ -31,62 +32,78 @@ func (r StoredRecord) Refused() *backends.Refusal {
 	if r.Refusal == "" {
 		return nil
 	}
-	var held refusal
-	_ = json.Unmarshal([]byte(r.Refusal), &held) // What another program has written here must not hide the record.
-	held.Parked = r.Parked
-	return (*backends.Refusal)(&held)
+
+	// The error is ignored: invalid text that another program has written must not make the record unreadable.
+	var refusal storedRefusal
+	_ = json.Unmarshal([]byte(r.Refusal), &refusal)
+	refusal.Parked = r.Parked
+	return (*backends.Refusal)(&refusal)
 }
 
 // Refuse stores next as the refusal of record if the store still holds record. It fails with
 // [backends.ErrConflict] otherwise, or if record is not pending. The zero Refusal removes the
 // stored one. The record gets a new fence and stays pending.
-func (t *table[K, B]) Refuse(ctx context.Context, key K, record backends.Record[B], next backends.Refusal) error {
-	return t.fenced(ctx, "refuse", key, record.Fence, func(text string) error {
-		return t.refuse(ctx, text, record.Fence, next)
+func (s *recordStore[K, B]) Refuse(ctx context.Context, key K, record backends.Record[B], next backends.Refusal) error {
+	return s.writeExisting(ctx, "refuse", key, record.Fence, func(keyText string) error {
+		return s.writeRefusal(ctx, keyText, record.Fence, next)
 	})
 }
 
-func (t *table[K, B]) refuse(ctx context.Context, key string, fence backends.Fence, next backends.Refusal) error {
-	if next == (backends.Refusal{}) {
-		return t.engine.Refuse(ctx, key, fence, "", false)
+// writeRefusal encodes refusal and stores it in the record with this fence. The zero Refusal removes the stored one.
+func (s *recordStore[K, B]) writeRefusal(ctx context.Context, keyText string, fence backends.Fence, refusal backends.Refusal) error {
+	if refusal == (backends.Refusal{}) {
+		return s.engine.Refuse(ctx, keyText, fence, "", false)
 	}
-	next.Since = next.Since.UTC().Truncate(time.Millisecond)
-	stored, err := json.Marshal(refusal(next))
+
+	refusal.Since = refusal.Since.UTC().Truncate(time.Millisecond)
+	encoded, err := json.Marshal(storedRefusal(refusal))
 	if err != nil {
 		return &backends.Error{Class: backends.ErrRefused, Err: err}
 	}
-	return t.engine.Refuse(ctx, key, fence, string(stored), next.Parked)
+	return s.engine.Refuse(ctx, keyText, fence, string(encoded), refusal.Parked)
 }
 
 // Parked yields the keys of parked records, each with its refusal. It reads them page by page, and
 // holds no connection or lock of the database while it yields.
-func (t *table[K, B]) Parked(ctx context.Context) iter.Seq2[backends.Parked[K], error] {
-	return parked(t.list(ctx, ParkedKeys), func(key K) (*backends.Refusal, error) {
-		text, err := t.begin(ctx, "parked", key)
+func (s *recordStore[K, B]) Parked(ctx context.Context) iter.Seq2[backends.Parked[K], error] {
+	return withRefusals(s.list(ctx, ParkedKeys), func(key K) (*backends.Refusal, error) {
+		keyText, err := prepareKey(ctx, "parked", s.keys, key)
 		if err != nil {
 			return nil, err
 		}
-		stored, err := t.engine.Read(ctx, text)
-		if err != nil || !stored.Parked {
-			return nil, named(ctx, "parked", key, err)
+
+		stored, err := s.engine.Read(ctx, keyText)
+		if err != nil {
+			return nil, engineError(ctx, "parked", key, err)
+		}
+		if !stored.Parked {
+			return nil, nil
 		}
 		return stored.Refused(), nil
 	})
 }
 
-// parked yields keys with why each is parked. of returns nil for one that is not any more.
-func parked[K comparable](keys iter.Seq2[K, error], of func(K) (*backends.Refusal, error)) iter.Seq2[backends.Parked[K], error] {
+// withRefusals yields each key of a listing of parked keys with the reason why it is parked. refusalOf looks the
+// reason up, and returns nil for a key that was unparked after it was listed. Such a key is omitted. The errors of
+// the listing and of refusalOf are yielded, and do not end the sequence.
+func withRefusals[K comparable](
+	keys iter.Seq2[K, error], refusalOf func(K) (*backends.Refusal, error),
+) iter.Seq2[backends.Parked[K], error] {
 	return func(yield func(backends.Parked[K], error) bool) {
 		for key, err := range keys {
-			var why *backends.Refusal
+			var refusal *backends.Refusal
 			if err == nil {
-				why, err = of(key)
+				refusal, err = refusalOf(key)
 			}
-			found := backends.Parked[K]{Key: key}
-			if why != nil {
-				found.Refusal = *why
+			if refusal == nil && err == nil {
+				continue
 			}
-			if (why != nil || err != nil) && !yield(found, err) {
+
+			parked := backends.Parked[K]{Key: key}
+			if refusal != nil {
+				parked.Refusal = *refusal
+			}
+			if !yield(parked, err) {
 				return
 			}
 		}
@@ -96,25 +113,26 @@ func parked[K comparable](keys iter.Seq2[K, error], of func(K) (*backends.Refusa
 // Unpark makes sweepers retry a parked record with a new budget, as if its view had never rejected
 // it. It does not decode the body. If key does not exist or is not parked, it does nothing and
 // returns nil.
-func (t *table[K, B]) Unpark(ctx context.Context, key K) error {
+func (s *recordStore[K, B]) Unpark(ctx context.Context, key K) error {
 	return retryConflicts(ctx, func() error {
-		text, err := t.begin(ctx, "unpark", key)
+		keyText, err := prepareKey(ctx, "unpark", s.keys, key)
 		if err != nil {
 			return err
 		}
-		stored, err := t.engine.Read(ctx, text)
+
+		stored, err := s.engine.Read(ctx, keyText)
 		if err == nil && stored.Parked {
-			err = t.refuse(ctx, text, stored.Fence, backends.Refusal{})
+			err = s.writeRefusal(ctx, keyText, stored.Fence, backends.Refusal{})
 		}
-		return named(ctx, "unpark", key, err)
+		return engineError(ctx, "unpark", key, err)
 	})
 }
 
-// retryConflicts calls try until no other write comes between.
-func retryConflicts(ctx context.Context, try func() error) error {
-	err := try()
+// retryConflicts repeats attempt, without backoff, until it returns something other than a conflict or ctx ends.
+func retryConflicts(ctx context.Context, attempt func() error) error {
+	err := attempt()
 	for errors.Is(err, backends.ErrConflict) && ctx.Err() == nil {
-		err = try()
+		err = attempt()
 	}
 	return err
 }
@@ -123,13 +141,17 @@ func retryConflicts(ctx context.Context, try func() error) error {
 // such entry. [LogStore.Left] returns all of them. It reads page by page, and holds no connection
 // or lock while it yields.
 func (s *LogStore[K, S, ID, T]) Parked(ctx context.Context, view string) iter.Seq2[backends.Parked[K], error] {
-	keys := list(ctx, s.keys, func(from string) ([]string, string, error) { return s.engine.ListBehind(ctx, view, true, from) })
-	return parked(keys, func(key K) (*backends.Refusal, error) {
-		left, err := s.Left(ctx, key, view)
-		if i := slices.IndexFunc(left, func(l backends.Left) bool { return l.Parked }); i >= 0 {
-			return &left[i].Refusal, nil
+	keys := listKeys(ctx, s.keys, func(cursor string) ([]string, string, error) {
+		return s.engine.ListBehind(ctx, view, true, cursor)
+	})
+
+	return withRefusals(keys, func(key K) (*backends.Refusal, error) {
+		skipped, err := s.Left(ctx, key, view)
+		firstParked := slices.IndexFunc(skipped, func(entry backends.Left) bool { return entry.Parked })
+		if firstParked < 0 {
+			return nil, err
 		}
-		return nil, err
+		return &skipped[firstParked].Refusal, nil
 	})
 }
 
@@ -154,40 +176,54 @@ func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) e
 //
 // The store keeps no record of it: an audit reports the entry as missing, and a rebuild delivers it.
 func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string, pos int64) error {
-	return s.redrive(ctx, "discard", key, view, func(mark backends.Mark, left []backends.Left, _ int64) (*backends.Move, error) {
-		return redrive.Discard(mark, left, pos)
-	})
+	plan := func(checkpoint backends.Mark, skipped []backends.Left, _ int64) (*backends.Move, error) {
+		return redrive.Discard(checkpoint, skipped, pos)
+	}
+	return s.redrive(ctx, "discard", key, view, plan)
 }
 
-// redrive applies plan to the checkpoint of view, without decoding the state or any entry.
+// redrive carries out an operator's request about failed entries: it applies the update that plan computes to the
+// checkpoint of view, and starts again after a conflict. It decodes neither the state nor any entry, so it also works
+// on a log that this build cannot decode.
 func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrive.Plan) error {
 	return retryConflicts(ctx, func() error {
-		text, err := begin(ctx, op, s.keys, key)
+		keyText, err := prepareKey(ctx, op, s.keys, key)
 		if err != nil {
 			return err
 		}
-		return named(ctx, op, key, s.redriveOnce(ctx, text, view, plan))
+
+		err = s.redriveOnce(ctx, keyText, view, plan)
+		return engineError(ctx, op, key, err)
 	})
 }
 
-func (s *LogStore[K, S, ID, T]) redriveOnce(ctx context.Context, key, view string, plan redrive.Plan) error {
-	log, err := s.engine.ReadLog(ctx, key, nil)
+// redriveOnce reads the checkpoint of view and its skipped entries, and stores the update that plan computes from
+// them, if there is one. It fails with a conflict if the checkpoint changes in between.
+func (s *LogStore[K, S, ID, T]) redriveOnce(ctx context.Context, keyText, view string, plan redrive.Plan) error {
+	log, err := s.engine.ReadLog(ctx, keyText, nil)
 	if err != nil {
 		return err
 	}
-	mark, _ := backends.Log[S, ID, T]{Marks: log.Marks}.Mark(view)
-	var left []backends.Left
-	if mark.Left > 0 { // Read after the mark: if that is the same when it is moved, so are these.
-		if left, err = s.engine.Left(ctx, key, view); err != nil {
+	checkpoint, _ := backends.Log[S, ID, T]{Marks: log.Marks}.Mark(view)
+
+	// The skipped entries are read after the checkpoint, and change only together with it. So if MoveMark finds
+	// the checkpoint unchanged, they are unchanged too.
+	var skipped []backends.Left
+	if checkpoint.Left > 0 {
+		skipped, err = s.engine.Left(ctx, keyText, view)
+		if err != nil {
 			return err
 		}
 	}
-	move, err := plan(mark, left, log.Len)
+
+	move, err := plan(checkpoint, skipped, log.Len)
 	if err != nil {
 		return &backends.Error{Class: backends.ErrRefused, Err: err}
 	}
-	if move != nil {
-		_, err = s.engine.MoveMark(ctx, key, mark, *move)
+	if move == nil {
+		return nil
 	}
+
+	_, err = s.engine.MoveMark(ctx, keyText, checkpoint, *move)
 	return err
 }

@@ -7,19 +7,29 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// moveOrRepair is MoveMarkWith, unless the move changes nothing and ctx asks for a repair.
+// moveOrRepair runs write, the function of a transactional view, in a transaction of engine.
+//
+// Normally that transaction also updates the checkpoint by compare-and-swap. On a busy key the swap may never
+// succeed, so package audit can ask through ctx to restore rows while the checkpoint is locked instead. The request
+// is honoured if the engine is a [ViewRepairer] and move changes neither the offset nor the skipped entries.
 func moveOrRepair(
-	ctx context.Context, engine TxEngine, key string, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error,
+	ctx context.Context, engine TxEngine, keyText string, read backends.Mark, move backends.Move,
+	write func(ctx context.Context, tx any) error,
 ) (backends.Mark, error) {
-	locking, ok := As[ViewRepairer](engine)
-	check := callctx.RepairOf(ctx, read.View)
-	if !ok || check == nil || move.Shown != read.Shown || len(move.Left)+len(move.Done) > 0 {
-		return engine.MoveMarkWith(ctx, key, read, move, write)
+	repairer, canRepair := As[ViewRepairer](engine)
+	checkStillMissing := callctx.RepairOf(ctx, read.View)
+	wantsRepair := checkStillMissing != nil
+	changesProgress := move.Shown != read.Shown || len(move.Left)+len(move.Done) > 0
+	if !canRepair || !wantsRepair || changesProgress {
+		return engine.MoveMarkWith(ctx, keyText, read, move, write)
 	}
-	return read, locking.RepairView(ctx, key, read.View, func(ctx context.Context, tx any) error {
-		if err := check(ctx); err != nil {
+
+	err := repairer.RepairView(ctx, keyText, read.View, func(ctx context.Context, tx any) error {
+		// No fence is compared here, so only this check keeps two repairs from writing a row twice.
+		if err := checkStillMissing(ctx); err != nil {
 			return err
 		}
 		return write(ctx, tx)
 	})
+	return read, err
 }

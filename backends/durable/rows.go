@@ -18,11 +18,11 @@ var _ backends.RowStore[string, int, string, int] = (*RowStore[string, int, stri
 // by the entry's ID. Create one with [NewRows]; the zero value is not usable. It is safe for
 // concurrent use.
 type RowStore[K comparable, B any, ID comparable, Row any] struct {
-	table[K, B]
-	of   func(B) iter.Seq2[ID, Row]
-	id   func(Row) ID
-	ids  codec.Codec[ID, string]
-	rows codec.Codec[Row, []byte]
+	recordStore[K, B]
+	rowsOf func(B) iter.Seq2[ID, Row] // Derives the rows from a body, each with the ID of its entry.
+	idOf   func(Row) ID               // Returns the ID of the entry that a row belongs to.
+	ids    codec.Codec[ID, string]
+	rows   codec.Codec[Row, []byte]
 }
 
 // NewRows returns a store on the records of engine. Only the key type must be written out:
@@ -48,8 +48,8 @@ type RowCodecs[K comparable, B any, ID comparable, Row any] struct {
 	_ struct{}
 }
 
-// NewRowsWith is [NewRows] with codecs of your own. It panics if one has only one of its two
-// functions.
+// NewRowsWith returns a store on the records of engine that uses codecs in place of the defaults of
+// [NewRows]. It panics if a codec has only one of its two functions.
 func NewRowsWith[K comparable, B any, ID comparable, Row any](engine Engine, of func(body B) iter.Seq2[ID, Row], id func(row Row) ID, codecs RowCodecs[K, B, ID, Row]) *RowStore[K, B, ID, Row] {
 	switch {
 	case of == nil:
@@ -57,12 +57,13 @@ func NewRowsWith[K comparable, B any, ID comparable, Row any](engine Engine, of 
 	case id == nil:
 		panic("durable: NewRows: id is nil")
 	}
+
 	return &RowStore[K, B, ID, Row]{
-		table: newTable(engine, codecs.Keys, codecs.Bodies),
-		of:    of,
-		id:    id,
-		ids:   codec.Checked(orDefault("IDs", codecs.IDs, codec.Text[ID])),
-		rows:  orDefault("Rows", codecs.Rows, codec.JSON[Row]),
+		recordStore: newRecordStore(engine, codecs.Keys, codecs.Bodies),
+		rowsOf:      of,
+		idOf:        id,
+		ids:         codec.Checked(orDefault("IDs", codecs.IDs, codec.Text[ID])),
+		rows:        orDefault("Rows", codecs.Rows, codec.JSON[Row]),
 	}
 }
 
@@ -70,43 +71,48 @@ func NewRowsWith[K comparable, B any, ID comparable, Row any](engine Engine, of 
 // record yields them.
 func (s *RowStore[K, B, ID, Row]) Missing(ctx context.Context, key K, record backends.Record[B]) ([]ID, error) {
 	var ids []ID
-	var texts []string
-	for id := range s.of(record.Body) {
-		text, err := s.ids.Encode(id)
+	var idTexts []string
+	for id := range s.rowsOf(record.Body) {
+		idText, err := s.ids.Encode(id)
 		if err != nil {
-			return nil, refused("missing", key, err)
+			return nil, invalidError("missing", key, err)
 		}
-		ids, texts = append(ids, id), append(texts, text)
+		ids = append(ids, id)
+		idTexts = append(idTexts, idText)
 	}
-	present, err := s.present(ctx, "missing", key, texts)
+
+	hasRow, err := s.lookUpRows(ctx, "missing", key, idTexts)
 	if err != nil {
 		return nil, err
 	}
+
 	var missing []ID
 	for i, id := range ids {
-		if !present[texts[i]] {
+		if !hasRow[idTexts[i]] {
 			missing = append(missing, id)
 		}
 	}
 	return missing, nil
 }
 
-// present returns which of ids have a row. It does not read all rows of the view, because there may
-// be many more.
-func (s *RowStore[K, B, ID, Row]) present(ctx context.Context, op string, key K, ids []string) (map[string]bool, error) {
-	text, err := s.begin(ctx, op, key)
-	if err != nil || len(ids) == 0 {
+// lookUpRows returns the set of idTexts that have a row in the view of key. It asks the engine for these IDs only,
+// because the view may have many more rows.
+func (s *RowStore[K, B, ID, Row]) lookUpRows(ctx context.Context, op string, key K, idTexts []string) (map[string]bool, error) {
+	keyText, err := prepareKey(ctx, op, s.keys, key)
+	if err != nil || len(idTexts) == 0 {
 		return nil, err
 	}
-	found, err := s.engine.Present(ctx, text, ids)
+
+	found, err := s.engine.Present(ctx, keyText, idTexts)
 	if err != nil {
-		return nil, named(ctx, op, key, err)
+		return nil, engineError(ctx, op, key, err)
 	}
-	present := make(map[string]bool, len(found))
-	for _, id := range found {
-		present[id] = true
+
+	hasRow := make(map[string]bool, len(found))
+	for _, idText := range found {
+		hasRow[idText] = true
 	}
-	return present, nil
+	return hasRow, nil
 }
 
 // Put writes each row of added unless the view already has one with the same ID. It returns one
@@ -116,66 +122,74 @@ func (s *RowStore[K, B, ID, Row]) present(ctx context.Context, op string, key K,
 // database rejects permanently, fails alone. After such a rejection the other rows are written in
 // several transactions, some of which may fail.
 func (s *RowStore[K, B, ID, Row]) Put(ctx context.Context, key K, added []Row) []error {
-	text, err := s.begin(ctx, "put", key)
+	keyText, err := prepareKey(ctx, "put", s.keys, key)
 	if err != nil {
 		return slices.Repeat([]error{err}, len(added))
 	}
+
 	errs := make([]error, len(added))
 	var rows []StoredRow
-	var places []int // The index in added of each of rows.
-	for i, r := range added {
-		row, err := s.store(s.id(r), r)
+	var indexInAdded []int // rows[i] is the encoding of added[indexInAdded[i]].
+	for i, row := range added {
+		stored, err := s.encodeRow(s.idOf(row), row)
 		if err != nil {
-			errs[i] = refused("put", key, err)
+			errs[i] = invalidError("put", key, err)
 			continue
 		}
-		rows, places = append(rows, row), append(places, i)
+		rows = append(rows, stored)
+		indexInAdded = append(indexInAdded, i)
 	}
-	refused, err := s.put(ctx, text, rows)
-	for i, at := range places {
-		errs[at] = named(ctx, "put", key, cmp.Or(refused[i], err))
+
+	rejected, err := s.putOrBisect(ctx, keyText, rows)
+	for i, index := range indexInAdded {
+		errs[index] = engineError(ctx, "put", key, cmp.Or(rejected[i], err))
 	}
 	return errs
 }
 
-// put stores rows, in their order. If the database will never take some of them, it stores the
-// others, and returns the errors of these rows by their index. To find them it puts the rows in
-// halves.
-func (s *RowStore[K, B, ID, Row]) put(ctx context.Context, key string, rows []StoredRow) (refused map[int]error, err error) {
+// putOrBisect stores rows in order. If the database rejects them permanently, it bisects them to find the rows at
+// fault, stores the others, and returns the errors of the rejected rows by their index in rows.
+//
+// Any other failure ends it and is returned as err. Some rows may have been stored by then.
+func (s *RowStore[K, B, ID, Row]) putOrBisect(ctx context.Context, keyText string, rows []StoredRow) (rejected map[int]error, err error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	err = s.engine.Put(ctx, key, rows)
-	switch {
-	case !mayBeOfOne(err):
+
+	err = s.engine.Put(ctx, keyText, rows)
+	if !mayBeCausedByOneRow(err) {
 		return nil, err
-	case len(rows) == 1:
+	}
+	if len(rows) == 1 {
 		return map[int]error{0: err}, nil
 	}
-	refused, from := map[int]error{}, 0
-	for part := range slices.Chunk(rows, (len(rows)+1)/2) {
-		of, err := s.put(ctx, key, part)
+
+	rejected = map[int]error{}
+	start := 0 // The index in rows at which half begins.
+	for half := range slices.Chunk(rows, (len(rows)+1)/2) {
+		rejectedInHalf, err := s.putOrBisect(ctx, keyText, half)
 		if err != nil {
 			return nil, err
 		}
-		for i, cause := range of {
-			refused[from+i] = cause
+		for i, cause := range rejectedInHalf {
+			rejected[start+i] = cause
 		}
-		from += len(part)
+		start += len(half)
 	}
-	return refused, nil
+	return rejected, nil
 }
 
-// mayBeOfOne reports whether rows may have been refused because of a single one of them.
-func mayBeOfOne(err error) bool {
+// mayBeCausedByOneRow reports whether err, the result of writing several rows, is a permanent error that a single
+// row can cause, so that the others may succeed without it.
+func mayBeCausedByOneRow(err error) bool {
 	return errors.Is(err, backends.ErrTooLarge) || errors.Is(err, backends.ErrInvalid)
 }
 
 // Clear clears the marker of record if the store still holds record. It fails with
 // [backends.ErrConflict] otherwise.
 func (s *RowStore[K, B, ID, Row]) Clear(ctx context.Context, key K, record backends.Record[B]) error {
-	return s.fenced(ctx, "clear", key, record.Fence, func(text string) error {
-		return s.engine.Settle(ctx, text, record.Fence, nil, nil)
+	return s.writeExisting(ctx, "clear", key, record.Fence, func(keyText string) error {
+		return s.engine.Settle(ctx, keyText, record.Fence, nil, nil)
 	})
 }
 
@@ -192,80 +206,99 @@ func (s *RowStore[K, B, ID, Row]) Clear(ctx context.Context, key K, record backe
 // then writes the other rows without checking the fence, and the marker stays set.
 func (s *RowStore[K, B, ID, Row]) ProjectRows(ctx context.Context, key K, record backends.Record[B]) (map[ID]error, error) {
 	var rows []StoredRow
-	var ids []ID // The identity of each of rows.
-	left := map[ID]error{}
-	for id, r := range s.of(record.Body) {
-		row, err := s.store(id, r)
+	var ids []ID // ids[i] is the ID of rows[i].
+	failed := map[ID]error{}
+	for id, row := range s.rowsOf(record.Body) {
+		stored, err := s.encodeRow(id, row)
 		if err != nil {
-			left[id] = refused("project", key, err)
+			failed[id] = invalidError("project", key, err)
 			continue
 		}
-		rows, ids = append(rows, row), append(ids, id)
+		rows = append(rows, stored)
+		ids = append(ids, id)
 	}
-	if err := s.forgive(ctx, key, left); err != nil {
+	if err := s.dropFailuresWithRows(ctx, key, failed); err != nil {
 		return nil, err
 	}
-	err := s.fenced(ctx, "project", key, record.Fence, func(text string) error {
-		if len(left) == 0 {
-			if err := s.engine.Settle(ctx, text, record.Fence, nil, rows); !mayBeOfOne(err) {
+
+	err := s.writeExisting(ctx, "project", key, record.Fence, func(keyText string) error {
+		// In the usual case, one call writes the rows and clears the marker.
+		if len(failed) == 0 {
+			if err := s.engine.Settle(ctx, keyText, record.Fence, nil, rows); !mayBeCausedByOneRow(err) {
 				return err
 			}
 		}
-		refused, err := s.put(ctx, text, rows)
-		for i, cause := range refused {
-			left[ids[i]] = named(ctx, "project", key, cause)
+
+		// A row could not be encoded, or the database has rejected the rows together. Write as many as possible.
+		rejected, err := s.putOrBisect(ctx, keyText, rows)
+		for i, cause := range rejected {
+			failed[ids[i]] = engineError(ctx, "project", key, cause)
 		}
-		if err != nil || len(left) > 0 {
+		if err != nil || len(failed) > 0 {
 			return err
 		}
-		return s.engine.Settle(ctx, text, record.Fence, nil, nil) // The rows are all there now.
+
+		// Every row was stored after all, so the marker can be cleared.
+		return s.engine.Settle(ctx, keyText, record.Fence, nil, nil)
 	})
-	return left, err
+	return failed, err
 }
 
-// forgive removes from left the entries that have a row already.
-func (s *RowStore[K, B, ID, Row]) forgive(ctx context.Context, key K, left map[ID]error) error {
+// dropFailuresWithRows deletes from failed the entries that already have a row. An existing row is never rewritten,
+// so it does not matter that it cannot be encoded, and it must not keep the record pending.
+func (s *RowStore[K, B, ID, Row]) dropFailuresWithRows(ctx context.Context, key K, failed map[ID]error) error {
 	var ids []ID
-	var texts []string
-	for id := range left {
-		if text, err := s.ids.Encode(id); err == nil {
-			ids, texts = append(ids, id), append(texts, text)
+	var idTexts []string
+	for id := range failed {
+		idText, err := s.ids.Encode(id)
+		if err != nil {
+			continue // The row cannot be looked up, so the failure stays.
 		}
+		ids = append(ids, id)
+		idTexts = append(idTexts, idText)
 	}
-	present, err := s.present(ctx, "project", key, texts)
+
+	hasRow, err := s.lookUpRows(ctx, "project", key, idTexts)
+	if err != nil {
+		return err
+	}
+
 	for i, id := range ids {
-		if present[texts[i]] {
-			delete(left, id)
+		if hasRow[idTexts[i]] {
+			delete(failed, id)
 		}
 	}
-	return err
+	return nil
 }
 
-// store returns a row as an engine keeps it.
-func (s *RowStore[K, B, ID, Row]) store(id ID, r Row) (StoredRow, error) {
-	text, err := s.ids.Encode(id)
+// encodeRow returns the stored form of a row and its ID.
+func (s *RowStore[K, B, ID, Row]) encodeRow(id ID, row Row) (StoredRow, error) {
+	idText, err := s.ids.Encode(id)
 	if err != nil {
 		return StoredRow{}, err
 	}
-	body, err := blob(s.rows, func() Row { return r })
-	return StoredRow{ID: text, Body: body}, err
+
+	body, err := encodeBytes(s.rows, func() Row { return row })
+	return StoredRow{ID: idText, Body: body}, err
 }
 
 // Rows returns the rows of key in the order in which they were first written.
 func (s *RowStore[K, B, ID, Row]) Rows(ctx context.Context, key K) ([]Row, error) {
-	text, err := s.begin(ctx, "rows", key)
+	keyText, err := prepareKey(ctx, "rows", s.keys, key)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := s.engine.Rows(ctx, text)
+
+	storedRows, err := s.engine.Rows(ctx, keyText)
 	if err != nil {
-		return nil, named(ctx, "rows", key, err)
+		return nil, engineError(ctx, "rows", key, err)
 	}
+
 	var rows []Row
-	for _, held := range stored {
-		row, err := s.rows.Decode(held.Body)
+	for _, stored := range storedRows {
+		row, err := s.rows.Decode(stored.Body)
 		if err != nil {
-			return nil, undecodable("rows", key, err)
+			return nil, undecodableError("rows", key, err)
 		}
 		rows = append(rows, row)
 	}
@@ -275,25 +308,28 @@ func (s *RowStore[K, B, ID, Row]) Rows(ctx context.Context, key K) ([]Row, error
 // Compare returns how the stored rows of key differ from the rows of record, and writes nothing. It
 // reads all rows of key. It is for package audit, which accounts for concurrent writes.
 func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record backends.Record[B]) (c backends.Comparison[ID], err error) {
-	text, err := s.begin(ctx, "compare", key)
+	keyText, err := prepareKey(ctx, "compare", s.keys, key)
 	if err != nil {
 		return c, err
 	}
-	stored, err := s.engine.Rows(ctx, text)
+
+	storedRows, err := s.engine.Rows(ctx, keyText)
 	if err != nil {
-		return c, named(ctx, "compare", key, err)
+		return c, engineError(ctx, "compare", key, err)
 	}
-	held := make([]ID, len(stored))
-	for i, row := range stored {
-		if held[i], err = s.ids.Decode(row.ID); err != nil {
-			return c, undecodable("compare", key, err)
+	storedIDs := make([]ID, len(storedRows))
+	for i, stored := range storedRows {
+		storedIDs[i], err = s.ids.Decode(stored.ID)
+		if err != nil {
+			return c, undecodableError("compare", key, err)
 		}
 	}
-	c, err = compare.Rows(record.Behind, s.of(record.Body), held, func(row Row, i int) (bool, error) {
-		return isStoredAs(s.rows, func() Row { return row }, stored[i].Body)
+
+	c, err = compare.Rows(record.Behind, s.rowsOf(record.Body), storedIDs, func(row Row, i int) (bool, error) {
+		return isStoredAs(s.rows, func() Row { return row }, storedRows[i].Body)
 	})
 	if err != nil {
-		return c, refused("compare", key, err)
+		return c, invalidError("compare", key, err)
 	}
 	return c, nil
 }
@@ -303,14 +339,16 @@ func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record bac
 // being committed. Remove only rows that record does not yield: no marker records that others are
 // missing.
 func (s *RowStore[K, B, ID, Row]) RemoveRows(ctx context.Context, key K, record backends.Record[B], ids []ID) error {
-	texts := make([]string, len(ids))
+	idTexts := make([]string, len(ids))
 	for i, id := range ids {
-		var err error
-		if texts[i], err = s.ids.Encode(id); err != nil {
-			return refused("remove rows", key, err)
+		idText, err := s.ids.Encode(id)
+		if err != nil {
+			return invalidError("remove rows", key, err)
 		}
+		idTexts[i] = idText
 	}
-	return s.fenced(ctx, "remove rows", key, record.Fence, func(text string) error {
-		return s.engine.RemoveRows(ctx, text, record.Fence, texts)
+
+	return s.writeExisting(ctx, "remove rows", key, record.Fence, func(keyText string) error {
+		return s.engine.RemoveRows(ctx, keyText, record.Fence, idTexts)
 	})
 }

@@ -1,9 +1,7 @@
 package durable
 
 import (
-	"bytes"
 	"context"
-	"reflect"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
@@ -15,9 +13,9 @@ var _ backends.ViewStore[string, int] = (*Store[string, int, int])(nil)
 // Store keeps records with bodies B, and for each key the view V of its record as it was last
 // projected. Create one with [New]; the zero value is not usable. It is safe for concurrent use.
 type Store[K comparable, B, V any] struct {
-	table[K, B]
-	view  func(B) V
-	views codec.Codec[V, []byte]
+	recordStore[K, B]
+	viewOf func(B) V // Derives the view from a body.
+	views  codec.Codec[V, []byte]
 }
 
 // New returns a store on the records of engine. Only the key type must be written out:
@@ -42,43 +40,52 @@ type Codecs[K comparable, B, V any] struct {
 	_ struct{}
 }
 
-// NewWith is [New] with codecs of your own. It panics if one has only one of its two functions.
+// NewWith returns a store on the records of engine that uses codecs in place of the defaults of [New].
+// It panics if a codec has only one of its two functions.
 func NewWith[K comparable, B, V any](engine Engine, view func(body B) V, codecs Codecs[K, B, V]) *Store[K, B, V] {
 	if view == nil {
 		panic("durable: New: view is nil")
 	}
+
 	return &Store[K, B, V]{
-		table: newTable(engine, codecs.Keys, codecs.Bodies),
-		view:  view,
-		views: orDefault("Views", codecs.Views, codec.JSON[V]),
+		recordStore: newRecordStore(engine, codecs.Keys, codecs.Bodies),
+		viewOf:      view,
+		views:       orDefault("Views", codecs.Views, codec.JSON[V]),
 	}
 }
 
 // Project writes the view of record and clears its marker, in one transaction, if the store still
 // holds record. It fails with [backends.ErrConflict] otherwise.
 func (s *Store[K, B, V]) Project(ctx context.Context, key K, record backends.Record[B]) error {
-	view, err := blob(s.views, func() V { return s.view(record.Body) })
+	view, err := encodeBytes(s.views, func() V { return s.viewOf(record.Body) })
 	if err != nil {
-		return refused("project", key, err)
+		return invalidError("project", key, err)
 	}
-	return s.fenced(ctx, "project", key, record.Fence, func(text string) error {
-		return s.engine.Settle(ctx, text, record.Fence, view, nil)
+
+	return s.writeExisting(ctx, "project", key, record.Fence, func(keyText string) error {
+		return s.engine.Settle(ctx, keyText, record.Fence, view, nil)
 	})
 }
 
 // View returns the view of key, and whether there is one. There is none before the first projection
 // of its record.
 func (s *Store[K, B, V]) View(ctx context.Context, key K) (view V, ok bool, err error) {
-	text, err := s.begin(ctx, "view", key)
+	keyText, err := prepareKey(ctx, "view", s.keys, key)
 	if err != nil {
 		return view, false, err
 	}
-	stored, err := s.engine.View(ctx, text)
-	if err != nil || stored == nil {
-		return view, false, named(ctx, "view", key, err)
+
+	stored, err := s.engine.View(ctx, keyText)
+	if err != nil {
+		return view, false, engineError(ctx, "view", key, err)
 	}
-	if view, err = s.views.Decode(stored); err != nil {
-		return view, false, undecodable("view", key, err)
+	if stored == nil {
+		return view, false, nil
+	}
+
+	view, err = s.views.Decode(stored)
+	if err != nil {
+		return view, false, undecodableError("view", key, err)
 	}
 	return view, true, nil
 }
@@ -86,34 +93,21 @@ func (s *Store[K, B, V]) View(ctx context.Context, key K) (view V, ok bool, err 
 // Compare returns how the stored view of key differs from the view of record, and writes nothing.
 // It is for package audit, which accounts for concurrent writes.
 func (s *Store[K, B, V]) Compare(ctx context.Context, key K, record backends.Record[B]) (c backends.Comparison[K], err error) {
-	text, err := s.begin(ctx, "compare", key)
+	keyText, err := prepareKey(ctx, "compare", s.keys, key)
 	if err != nil {
 		return c, err
 	}
-	stored, err := s.engine.View(ctx, text)
+
+	stored, err := s.engine.View(ctx, keyText)
 	if err != nil {
-		return c, named(ctx, "compare", key, err)
+		return c, engineError(ctx, "compare", key, err)
 	}
+
 	c, err = compare.Object(key, record, stored != nil, func() (bool, error) {
-		return isStoredAs(s.views, func() V { return s.view(record.Body) }, stored)
+		return isStoredAs(s.views, func() V { return s.viewOf(record.Body) }, stored)
 	})
 	if err != nil {
-		return c, refused("compare", key, err)
+		return c, invalidError("compare", key, err)
 	}
 	return c, nil
-}
-
-// isStoredAs reports whether readers get from stored what they would get if the value was stored now. A
-// codec may encode one value in several ways.
-func isStoredAs[T any](c codec.Codec[T, []byte], value func() T, stored []byte) (bool, error) {
-	now, err := blob(c, value)
-	if err != nil || bytes.Equal(now, stored) {
-		return err == nil, err
-	}
-	want, err := c.Decode(now)
-	if err != nil {
-		return false, err
-	}
-	got, err := c.Decode(stored)
-	return err == nil && reflect.DeepEqual(got, want), nil
 }

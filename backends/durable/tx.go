@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// CommitWith is Commit that also projects the new entries into view, in the same transaction. It is
-// for [github.com/goferry/goferry/projected.InTx].
+// CommitWith commits next as [LogStore.Commit] does. If view was up to date, the same transaction projects
+// the new entries into it by calling write. It is for [github.com/goferry/goferry/projected.InTx].
 func (s *LogStore[K, S, ID, T]) CommitWith(
 	ctx context.Context, key K, read, next backends.Log[S, ID, T], view string, write func(ctx context.Context, tx any) error,
 ) (none backends.Log[S, ID, T], err error) {
@@ -18,29 +18,34 @@ func (s *LogStore[K, S, ID, T]) CommitWith(
 	if err != nil {
 		return none, err
 	}
-	return s.commit(ctx, key, read, next,
-		func(ctx context.Context, key string, fence backends.Fence, state []byte, added []StoredEntry) (backends.Fence, []backends.Mark, error) {
-			return engine.CommitLogWith(ctx, key, fence, state, added, view, func(ctx context.Context, tx any) error {
-				decode := func() ([]backends.At[ID, T], error) { return s.decodeCopies(added) }
-				return write(callctx.WithDecoder(ctx, decode), tx)
-			})
+
+	commitLog := func(
+		ctx context.Context, keyText string, fence backends.Fence, state []byte, added []StoredEntry,
+	) (backends.Fence, []backends.Mark, error) {
+		return engine.CommitLogWith(ctx, keyText, fence, state, added, view, func(ctx context.Context, tx any) error {
+			// The view gets its own copy of the entries. If it cannot copy them deeply, it decodes them instead.
+			decode := func() ([]backends.At[ID, T], error) { return s.decodeCopies(added) }
+			return write(callctx.WithDecoder(ctx, decode), tx)
 		})
+	}
+	return s.commit(ctx, key, read, next, commitLog)
 }
 
 // decodeCopies decodes entries that are about to be stored. A codec may keep the bytes that it is
 // given, so it gets a copy.
-func (s *LogStore[K, S, ID, T]) decodeCopies(added []StoredEntry) (rows []backends.At[ID, T], err error) {
-	rows = make([]backends.At[ID, T], len(added))
-	for i, entry := range added {
-		entry.Body = bytes.Clone(entry.Body)
-		if rows[i], err = s.decode(entry); err != nil {
+func (s *LogStore[K, S, ID, T]) decodeCopies(added []StoredEntry) (entries []backends.At[ID, T], err error) {
+	entries = make([]backends.At[ID, T], len(added))
+	for i, stored := range added {
+		stored.Body = bytes.Clone(stored.Body)
+		entries[i], err = s.decodeEntry(stored)
+		if err != nil {
 			return nil, err
 		}
 	}
-	return rows, nil
+	return entries, nil
 }
 
-// MoveWith is Move that also runs write, in the same transaction. It is for
+// MoveWith updates a checkpoint as [LogStore.Move] does, and runs write in the same transaction. It is for
 // [github.com/goferry/goferry/projected.InTx].
 func (s *LogStore[K, S, ID, T]) MoveWith(
 	ctx context.Context, key K, read backends.Mark, move backends.Move, write func(ctx context.Context, tx any) error,
@@ -49,12 +54,18 @@ func (s *LogStore[K, S, ID, T]) MoveWith(
 	if err != nil {
 		return none, err
 	}
-	return s.move(ctx, key, read, move, func(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
-		return moveOrRepair(ctx, engine, key, read, move, write)
-	})
+
+	moveMark := func(ctx context.Context, keyText string, read backends.Mark, move backends.Move) (backends.Mark, error) {
+		return moveOrRepair(ctx, engine, keyText, read, move, write)
+	}
+	return s.move(ctx, key, read, move, moveMark)
 }
 
-// txEngine returns the outermost engine that has transactions, for the type that ctx asks for.
+// txEngine returns the outermost engine that can run transactional views. If that is a [TxChooser], it
+// returns its engine for the transaction type that ctx asks for.
+//
+// It does not look for each interface with [As], because an inner TxChooser would then bypass a wrapper that
+// is a [TxEngine] itself.
 func (s *LogStore[K, S, ID, T]) txEngine(ctx context.Context, op string, key K) (TxEngine, error) {
 	for layer := any(s.engine); layer != nil; layer = unwrap(layer) {
 		switch engine := layer.(type) {
@@ -64,5 +75,7 @@ func (s *LogStore[K, S, ID, T]) txEngine(ctx context.Context, op string, key K) 
 			return engine, nil
 		}
 	}
-	return nil, refused(op, key, fmt.Errorf("a %T has no transactions for views: it is not a durable.TxEngine", s.engine))
+
+	cause := fmt.Errorf("a %T has no transactions for views: it is not a durable.TxEngine", s.engine)
+	return nil, invalidError(op, key, cause)
 }

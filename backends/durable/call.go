@@ -1,0 +1,115 @@
+package durable
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
+)
+
+// This file has the steps around a call of an engine that the stores of records and of logs share. An operation
+// begins with prepareKey, encodes its other arguments, calls the engine, and decodes the result. The last three
+// steps report their errors through invalidError, engineError and undecodableError.
+
+// prepareKey begins the operation op by returning the text under which the engine stores key. It fails if
+// ctx has ended or key cannot be encoded.
+func prepareKey[K comparable](ctx context.Context, op string, keys codec.Codec[K, string], key K) (string, error) {
+	// Ended checks ctx too, but passing key to it as an interface value would allocate on every call.
+	if ctx.Err() != nil {
+		return "", backends.Ended(ctx, op, key)
+	}
+
+	keyText, err := encode(keys, func() K { return key })
+	if err != nil {
+		return "", invalidError(op, key, err)
+	}
+	return keyText, nil
+}
+
+// invalidError returns the error of an operation that was not sent to the engine, because it was given
+// something that cannot be stored.
+func invalidError(op string, key any, err error) error {
+	cause := fmt.Errorf("%w: %w", backends.ErrInvalid, err)
+	return &backends.Error{Op: op, Key: key, Class: backends.ErrRefused, Err: cause}
+}
+
+// engineError adds the operation and the key to an engine's error, and returns nil if err is nil. An error that is
+// not a [*backends.Error] counts as an unknown outcome. If the outcome is unknown and ctx has ended, the error of
+// ctx replaces the cause.
+func engineError(ctx context.Context, op string, key any, err error) error {
+	if err == nil {
+		return nil
+	}
+
+	wrapped := &backends.Error{Op: op, Key: key, Class: backends.ErrUnknown, Err: err}
+	if classified, ok := errors.AsType[*backends.Error](err); ok {
+		wrapped.Class = classified.Class
+		wrapped.Err = classified.Err
+	}
+
+	if ended := backends.Ended(ctx, op, key); ended != nil && errors.Is(wrapped.Class, backends.ErrUnknown) {
+		return ended
+	}
+	return wrapped
+}
+
+// undecodableError returns the error for stored data that this build cannot decode.
+func undecodableError(op string, key any, err error) error {
+	cause := fmt.Errorf("%w: %w", backends.ErrUndecodable, err)
+	return &backends.Error{Op: op, Key: key, Class: backends.ErrRefused, Err: cause}
+}
+
+// readLag calls read, an engine's query for lag, unless ctx has ended.
+func readLag(ctx context.Context, read func(context.Context) (backends.Lag, error)) (backends.Lag, error) {
+	if err := backends.Ended(ctx, "lag", nil); err != nil {
+		return backends.Lag{}, err
+	}
+
+	lag, err := read(ctx)
+	return lag, engineError(ctx, "lag", nil, err)
+}
+
+// listKeys yields the decoded keys of all pages of a listing. readPage follows the rules of [Engine].List for
+// cursors.
+//
+// For a key that cannot be decoded, listKeys yields an error and continues with the next key. For a page that
+// cannot be read, it yields the error and stops.
+func listKeys[K comparable](
+	ctx context.Context, keys codec.Codec[K, string],
+	readPage func(cursor string) (keyTexts []string, next string, err error),
+) iter.Seq2[K, error] {
+	return func(yield func(K, error) bool) {
+		var none K
+		cursor := ""
+		for {
+			if err := backends.Ended(ctx, "list", nil); err != nil {
+				yield(none, engineError(ctx, "list", nil, err))
+				return
+			}
+			keyTexts, next, err := readPage(cursor)
+			if err != nil {
+				yield(none, engineError(ctx, "list", nil, err))
+				return
+			}
+
+			for _, keyText := range keyTexts {
+				key, err := keys.Decode(keyText)
+				if err != nil {
+					key = none
+					err = undecodableError("list", keyText, err)
+				}
+				if !yield(key, err) {
+					return
+				}
+			}
+
+			if next == "" {
+				return
+			}
+			cursor = next
+		}
+	}
+}
