@@ -42,21 +42,10 @@
 package audit
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"iter"
-	"slices"
-	"sync"
-	"time"
-
-	"github.com/sourcegraph/conc/pool"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/pace"
-	"github.com/goferry/goferry/schedule"
 )
 
 // View pairs a view with its source. This package's functions make one for the bundled stores. For
@@ -87,22 +76,24 @@ type View[K, ID comparable] struct {
 	// OnFinding, if not nil, is called for each finding. It is called concurrently.
 	OnFinding func(Finding[K, ID])
 
-	// ofService is set by [Service], and forgets if the definition lets retention remove IDs and whole keys.
-	ofService, forgets bool
+	// ofService says that the source is the logs of a service. [Service] sets it, and [Orphans] reads it.
+	ofService bool
+	// forgetsIDs says that the service's retention policy may remove IDs and whole keys.
+	forgetsIDs bool
 }
 
 // Verify compares the views of keys with their sources, and writes nothing. It blocks until it has
 // compared them all or ctx ends. An error means that the comparison is incomplete. It is the first
 // one that occurred; the other keys were still compared.
 func (v View[K, ID]) Verify(ctx context.Context, keys iter.Seq2[K, error]) (Summary, error) {
-	return v.walk(ctx, keys, false)
+	return v.audit(ctx, keys, verifyOnly)
 }
 
-// Rebuild is Verify that also repairs what it finds, as the package documentation describes. It
-// blocks as long as Rate requires. If it is interrupted, call it again: it writes only what is
-// still missing. An error may also say why an entry was not repaired.
+// Rebuild compares the views of keys as [View.Verify] does, and repairs what it finds, as the package
+// documentation describes. It blocks as long as Rate requires. If it is interrupted, call it again: it
+// writes only what is still missing. An error may also say why an entry was not repaired.
 func (v View[K, ID]) Rebuild(ctx context.Context, keys iter.Seq2[K, error]) (Summary, error) {
-	return v.walk(ctx, keys, true)
+	return v.audit(ctx, keys, verifyAndRepair)
 }
 
 // Keys yields keys, for [View.Verify] and [View.Rebuild].
@@ -114,130 +105,4 @@ func Keys[K any](keys ...K) iter.Seq2[K, error] {
 			}
 		}
 	}
-}
-
-// again is when to look again at a key that has changed meanwhile, or whose store has failed.
-var again = schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
-
-// walk is one run over all keys.
-type walk[K, ID comparable] struct {
-	View[K, ID]
-	mends bool
-	pace  *pace.Pace
-	mu    sync.Mutex
-	sum   Summary // guarded by mu
-	err   error   // guarded by mu; the first
-}
-
-func (v View[K, ID]) walk(ctx context.Context, keys iter.Seq2[K, error], mends bool) (Summary, error) {
-	if v.Compare == nil {
-		panic("audit: View.Compare is nil")
-	}
-	w := &walk[K, ID]{View: v, mends: mends, pace: pace.New(v.Rate)}
-	if !v.RemoveOrphans {
-		w.Remove = nil
-	}
-	w.each(ctx, keys)
-	if err := ctx.Err(); err != nil {
-		w.err = err
-	}
-	if w.err != nil {
-		return w.sum, fmt.Errorf("audit: incomplete, %d keys have failed: %w", w.sum.Failed, w.err)
-	}
-	return w.sum, nil
-}
-
-func (w *walk[K, ID]) each(ctx context.Context, keys iter.Seq2[K, error]) {
-	all := pool.New().WithMaxGoroutines(cmp.Or(w.Concurrency, 8))
-	defer all.Wait()
-	for key, err := range keys {
-		if ctx.Err() != nil {
-			return
-		}
-		if err != nil {
-			w.note(Summary{Failed: 1}, err)
-			continue
-		}
-		all.Go(func() {
-			if err := w.visit(ctx, key); err != nil {
-				w.note(Summary{Failed: 1}, err)
-			} else {
-				w.note(Summary{Keys: 1}, nil)
-			}
-		})
-	}
-}
-
-func (w *walk[K, ID]) note(more Summary, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.sum = w.sum.plus(more)
-	w.err = cmp.Or(w.err, err)
-}
-
-// visit compares one key, and mends it part by part, so that it holds no more than a part in memory.
-func (w *walk[K, ID]) visit(ctx context.Context, key K) error {
-	begun := false
-	return retry(ctx, again.While(func(error) bool { return !begun }), func(ctx context.Context) error {
-		for part, err := range w.Compare(ctx, key) {
-			if err != nil {
-				return err
-			}
-			begun = true
-			w.note(Summary{Entries: part.Entries, Trimmed: part.Trimmed}, nil)
-			w.settle(ctx, key, Late, part.Late, nil)
-			w.settle(ctx, key, Missing, part.Missing, w.Write)
-			w.settle(ctx, key, Different, part.Different, w.Replace)
-			w.settle(ctx, key, Orphaned, part.Orphaned, w.Remove)
-		}
-		return nil
-	})
-}
-
-// settle reports entries of which one thing is said, and mends them first if it may.
-func (w *walk[K, ID]) settle(ctx context.Context, key K, verdict Verdict, ids []ID, mend func(context.Context, K, []ID) (map[ID]error, error)) {
-	if len(ids) == 0 {
-		return
-	}
-	mends := w.mends && mend != nil
-	var left map[ID]error
-	var err error
-	if mends {
-		err = w.inPace(ctx, len(ids))
-	}
-	if mends && err == nil {
-		err = retry(ctx, again, func(ctx context.Context) (err error) {
-			left, err = mend(ctx, key, slices.Clone(ids))
-			return err
-		})
-	}
-	sum, first := Summary{}, err
-	for _, id := range ids {
-		f := Finding[K, ID]{Key: key, ID: id, Verdict: verdict, Err: cmp.Or(err, left[id])}
-		f.Mended = mends && f.Err == nil
-		if errors.Is(f.Err, errPending) {
-			f.Verdict, f.Err = Late, nil
-		}
-		first = cmp.Or(first, f.Err)
-		sum = sum.plus(f.count())
-		if w.OnFinding != nil {
-			w.OnFinding(f)
-		}
-	}
-	w.note(sum, first)
-}
-
-func (w *walk[K, ID]) inPace(ctx context.Context, entries int) error {
-	ok, err := w.pace.Wait(ctx, entries)
-	if err == nil && !ok {
-		err = context.DeadlineExceeded // It would come before their turn.
-	}
-	return err
-}
-
-// retry runs do as a schedule says. If a function of the user panics, that is the error.
-func retry(ctx context.Context, s schedule.Schedule, do func(context.Context) error) (err error) {
-	defer failure.Recover(&err)
-	_, err = schedule.Retry(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, do(ctx) })
-	return err
 }

@@ -44,7 +44,8 @@ func (f Finding[K, ID]) String() string {
 	return text
 }
 
-func (f Finding[K, ID]) count() (s Summary) {
+// summary returns a Summary that counts only this finding.
+func (f Finding[K, ID]) summary() (s Summary) {
 	switch f.Verdict {
 	case Late:
 		s.Late++
@@ -55,6 +56,7 @@ func (f Finding[K, ID]) count() (s Summary) {
 	case Orphaned:
 		s.Orphaned++
 	}
+
 	if f.Mended {
 		s.Mended++
 	}
@@ -78,17 +80,26 @@ type Summary struct {
 // Wrong returns how many entries are still damaged. It excludes Late ones.
 func (s Summary) Wrong() int { return s.Missing + s.Different + s.Orphaned - s.Mended }
 
-func (s Summary) plus(t Summary) Summary {
+// plus returns the sum of two summaries, field by field.
+func (s Summary) plus(other Summary) Summary {
 	return Summary{
-		s.Keys + t.Keys, s.Entries + t.Entries, s.Failed + t.Failed,
-		s.Late + t.Late, s.Missing + t.Missing, s.Different + t.Different, s.Orphaned + t.Orphaned,
-		s.Mended + t.Mended, s.Trimmed + t.Trimmed,
+		Keys:      s.Keys + other.Keys,
+		Entries:   s.Entries + other.Entries,
+		Failed:    s.Failed + other.Failed,
+		Late:      s.Late + other.Late,
+		Missing:   s.Missing + other.Missing,
+		Different: s.Different + other.Different,
+		Orphaned:  s.Orphaned + other.Orphaned,
+		Mended:    s.Mended + other.Mended,
+		Trimmed:   s.Trimmed + other.Trimmed,
 	}
 }
 
 // String returns the summary in one line.
 func (s Summary) String() string {
-	text := fmt.Sprintf("%d keys with %d entries: %d late, %d missing, %d different, %d orphaned", s.Keys, s.Entries, s.Late, s.Missing, s.Different, s.Orphaned)
+	text := fmt.Sprintf("%d keys with %d entries: %d late, %d missing, %d different, %d orphaned",
+		s.Keys, s.Entries, s.Late, s.Missing, s.Different, s.Orphaned)
+
 	if s.Mended > 0 {
 		text += fmt.Sprintf(", %d repaired", s.Mended)
 	}

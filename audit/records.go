@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -11,156 +10,208 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// ObjectStore is a [backends.ViewStore] that can compare. The stores of the durable and memory packages
-// do.
+// compareAttempts is the most times that a record or a state is compared with its view while it keeps changing.
+const compareAttempts = 5
+
+// ObjectStore is a [backends.ViewStore] that can compare a record with its view. The stores of the durable
+// and memory packages implement it.
 type ObjectStore[K comparable, B any] interface {
 	backends.ViewStore[K, B]
 	Compare(ctx context.Context, key K, record backends.Record[B]) (backends.Comparison[K], error)
 }
 
-// WholeRecord is for a store with a view of one object per record. Rebuild replaces an object only
-// while the store holds the record that it is made of.
+// WholeRecord audits a store with a view of one object per record. Rebuild replaces an object only
+// while the store holds the record that the new object is derived from.
 func WholeRecord[K comparable, B any](store ObjectStore[K, B]) View[K, K] {
-	objects := records[K, B, K]{store: store, compare: store.Compare, replaced: true}
-	project := func(ctx context.Context, key K) error {
-		record, err := store.Read(ctx, key)
-		if err != nil || record.Fence == 0 {
-			return err
-		}
-		return store.Project(ctx, key, record)
-	}
+	auditor := recordAuditor[K, B, K]{store: store, compareWithView: store.Compare, viewIsObject: true}
+
 	write := func(ctx context.Context, key K, _ []K) (map[K]error, error) {
-		err := project(ctx, key)
-		if failure.IsConflict(err) { // The writer that won the race replaces the object itself.
-			if now, err := objects.look(ctx, key); err == nil && now.IsRight() {
-				return pending(now.Late), nil
-			}
+		projectErr := projectRecord(ctx, store, key)
+		if !failure.IsConflict(projectErr) {
+			return nil, projectErr
 		}
-		return nil, err
+
+		// Another writer has won the race. If it has replaced the object or made the record pending, nothing
+		// remains to be repaired. Otherwise the conflict is returned, so that the repair is retried.
+		current, err := auditor.compareKey(ctx, key)
+		if err != nil || !current.IsRight() {
+			return nil, projectErr
+		}
+		return asPending(current.Late), nil
 	}
-	return View[K, K]{Compare: objects.parts, Write: write, Replace: write}
+	return View[K, K]{Compare: auditor.compare, Write: write, Replace: write}
 }
 
-// RowStore is a [backends.RowStore] that can compare, and remove rows while it holds a record. The
-// stores of the durable and memory packages do.
+// projectRecord replaces the object of key with the view of its current record, under that record's fence. It does
+// nothing if the key has no record.
+func projectRecord[K comparable, B any](ctx context.Context, store ObjectStore[K, B], key K) error {
+	record, err := store.Read(ctx, key)
+	if err != nil || record.Fence == 0 {
+		return err
+	}
+	return store.Project(ctx, key, record)
+}
+
+// RowStore is a [backends.RowStore] that can compare a record with its rows, and remove rows while it
+// holds that record. The stores of the durable and memory packages implement it.
 type RowStore[K comparable, B any, ID comparable, Row any] interface {
 	backends.RowStore[K, B, ID, Row]
 	Compare(ctx context.Context, key K, record backends.Record[B]) (backends.Comparison[ID], error)
 	RemoveRows(ctx context.Context, key K, record backends.Record[B], ids []ID) error
 }
 
-var errNoRecord = failure.New("audit: the key has no record, so its rows cannot be removed under a fence")
-
 // Rows audits a store with one view row per entry of a record. It reads all rows of a key at once.
 //
 // With [backends.StepForgetting], the row of every forgotten entry is reported as Orphaned, and is
 // that entry's only copy.
 func Rows[K comparable, B any, ID comparable, Row any](store RowStore[K, B, ID, Row]) View[K, ID] {
+	auditor := recordAuditor[K, B, ID]{store: store, compareWithView: store.Compare}
 	return View[K, ID]{
-		Compare: records[K, B, ID]{store: store, compare: store.Compare}.parts,
+		Compare: auditor.compare,
 		Write: func(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
 			return writeRows(ctx, store, key, ids)
 		},
 		Remove: func(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
-			record, err := store.Read(ctx, key)
-			if err != nil {
-				return nil, err
-			}
-			if record.Fence == 0 {
-				return nil, errNoRecord
-			}
-			now, err := store.Compare(ctx, key, record)
-			if err != nil {
-				return nil, err
-			}
-			return nil, store.RemoveRows(ctx, key, record, common(now.Orphaned, ids))
+			return nil, removeOrphanedRows(ctx, store, key, ids)
 		},
 	}
 }
 
-// writeRows projects the record of key. If a writer wins the race, its projection restores the rows.
-func writeRows[K comparable, B any, ID comparable, Row any](ctx context.Context, store RowStore[K, B, ID, Row], key K, ids []ID) (map[ID]error, error) {
+// writeRows restores the rows with these ids by projecting the current record of key. It returns an error for each
+// row that it has not written.
+func writeRows[K comparable, B any, ID comparable, Row any](
+	ctx context.Context, store RowStore[K, B, ID, Row], key K, ids []ID,
+) (map[ID]error, error) {
 	record, err := store.Read(ctx, key)
 	if err != nil || record.Fence == 0 {
 		return nil, err
 	}
-	left, conflict := store.ProjectRows(ctx, key, record)
-	if !failure.IsConflict(conflict) {
-		return left, conflict
+	rejected, projectErr := store.ProjectRows(ctx, key, record)
+	if !failure.IsConflict(projectErr) {
+		return rejected, projectErr
 	}
+
+	// Another writer has won the race, and its projection may have restored the rows already.
 	missing, err := store.Missing(ctx, key, record)
-	if missing = common(missing, ids); err != nil || len(missing) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	if now, err := store.Read(ctx, key); err != nil || !now.Behind {
-		return nil, cmp.Or(err, conflict)
+	missing = intersect(missing, ids)
+	if len(missing) == 0 {
+		return nil, nil
 	}
-	return pending(missing), nil
-}
 
-// errPending is the result of a repair that a concurrent commit has taken over. The entry is [Late].
-var errPending = errors.New("audit: the entry is pending")
-
-func pending[ID comparable](ids []ID) map[ID]error {
-	left := make(map[ID]error, len(ids))
-	for _, id := range ids {
-		left[id] = errPending
-	}
-	return left
-}
-
-// common returns the elements of ids that others has too. It modifies ids.
-func common[ID comparable](ids, others []ID) []ID {
-	has := make(map[ID]bool, len(others))
-	for _, id := range others {
-		has[id] = true
-	}
-	return slices.DeleteFunc(ids, func(id ID) bool { return !has[id] })
-}
-
-// records compares records with their views.
-type records[K comparable, B any, ID comparable] struct {
-	store    backends.Store[K, B]
-	compare  func(context.Context, K, backends.Record[B]) (backends.Comparison[ID], error)
-	replaced bool // Every projection replaces the view. Rows, in contrast, never change.
-}
-
-func (r records[K, B, ID]) parts(ctx context.Context, key K) iter.Seq2[backends.Comparison[ID], error] {
-	return func(yield func(backends.Comparison[ID], error) bool) { yield(r.look(ctx, key)) }
-}
-
-// look trusts a difference if the record is still the same after the view was read. If the record
-// keeps changing, it reports only what was wrong in every attempt: a row that is newer than one
-// version of the record has its entry in the next.
-func (r records[K, B, ID]) look(ctx context.Context, key K) (always backends.Comparison[ID], err error) {
-	record, err := r.store.Read(ctx, key)
+	// If the record is pending, its projection will restore them. Otherwise the conflict is returned, so that the
+	// repair is retried.
+	current, err := store.Read(ctx, key)
 	if err != nil {
-		return always, err
+		return nil, err
 	}
+	if !current.Behind {
+		return nil, projectErr
+	}
+	return asPending(missing), nil
+}
+
+// errNoRecord is the permanent error of removing the rows of a key that has no record.
+var errNoRecord = failure.New("audit: the key has no record, so its rows cannot be removed under a fence")
+
+// removeOrphanedRows removes the rows with these ids that are still orphans of the current record of key. The fence
+// of that record keeps it from removing the row of an entry that is committed concurrently.
+func removeOrphanedRows[K comparable, B any, ID comparable, Row any](
+	ctx context.Context, store RowStore[K, B, ID, Row], key K, ids []ID,
+) error {
+	record, err := store.Read(ctx, key)
+	if err != nil {
+		return err
+	}
+	if record.Fence == 0 {
+		return errNoRecord
+	}
+
+	current, err := store.Compare(ctx, key, record)
+	if err != nil {
+		return err
+	}
+	return store.RemoveRows(ctx, key, record, intersect(current.Orphaned, ids))
+}
+
+// asPending returns the result of a repair that leaves ids to a pending projection: errPending for each.
+func asPending[ID comparable](ids []ID) map[ID]error {
+	unrepaired := make(map[ID]error, len(ids))
+	for _, id := range ids {
+		unrepaired[id] = errPending
+	}
+	return unrepaired
+}
+
+// intersect returns the elements of ids that are also in others. It modifies ids.
+func intersect[ID comparable](ids, others []ID) []ID {
+	inOthers := make(map[ID]bool, len(others))
+	for _, id := range others {
+		inOthers[id] = true
+	}
+	return slices.DeleteFunc(ids, func(id ID) bool { return !inOthers[id] })
+}
+
+// recordAuditor compares records with their views, for [WholeRecord] and [Rows].
+type recordAuditor[K comparable, B any, ID comparable] struct {
+	store backends.Store[K, B]
+	// compareWithView is the store's Compare method. It reads the view, and knows nothing of concurrent writes.
+	compareWithView func(context.Context, K, backends.Record[B]) (backends.Comparison[ID], error)
+	// viewIsObject says that the view is one object, which every projection replaces. Rows, in contrast, never change.
+	viewIsObject bool
+}
+
+// compare implements View.Compare. It yields all differences of a record as a single page.
+func (a recordAuditor[K, B, ID]) compare(ctx context.Context, key K) iter.Seq2[backends.Comparison[ID], error] {
+	return func(yield func(backends.Comparison[ID], error) bool) { yield(a.compareKey(ctx, key)) }
+}
+
+// compareKey compares the record of key with its view, and leaves no difference in the result that a concurrent write
+// explains.
+//
+// A difference is real if the record still has the same fence after the view was read. Otherwise compareKey starts
+// again with the newer record. If the record changes during every attempt, it reports only what was wrong in all of
+// them: a row that is newer than one version of the record has its entry in the next.
+func (a recordAuditor[K, B, ID]) compareKey(ctx context.Context, key K) (backends.Comparison[ID], error) {
+	var persistent backends.Comparison[ID] // The damage that every attempt so far has found.
+	record, err := a.store.Read(ctx, key)
+	if err != nil {
+		return persistent, err
+	}
+
 	for attempt := range compareAttempts {
-		found, err := r.compare(ctx, key, record)
+		found, err := a.compareWithView(ctx, key, record)
 		if err != nil || found.IsRight() {
 			return found, err
 		}
-		now, err := r.store.Read(ctx, key)
-		if err != nil || now.Fence == record.Fence {
+		current, err := a.store.Read(ctx, key)
+		if err != nil || current.Fence == record.Fence {
 			return found, err
 		}
+
 		if attempt > 0 {
-			found.Missing = common(found.Missing, always.Missing)
-			found.Different = common(found.Different, always.Different)
-			found.Orphaned = common(found.Orphaned, always.Orphaned)
+			found.Missing = intersect(found.Missing, persistent.Missing)
+			found.Different = intersect(found.Different, persistent.Different)
+			found.Orphaned = intersect(found.Orphaned, persistent.Orphaned)
 		}
-		always, record = found, now
+		persistent = found
+		record = current
 	}
-	if r.replaced { // The object may have been newer than the record each time.
-		always.Late, always.Different = always.Different, nil
+
+	// An object may have been newer than the record in every attempt, so its difference proves no damage.
+	if a.viewIsObject {
+		persistent.Late = persistent.Different
+		persistent.Different = nil
 	}
-	return always, nil
+	return persistent, nil
 }
 
+// errChanged says that a concurrent write has invalidated a comparison. It is not permanent.
 var errChanged = errors.New("it has changed while it was compared")
 
-func changed(key any) error {
+// changedError returns errChanged as a conflict on key.
+func changedError(key any) error {
 	return &backends.Error{Op: "compare", Key: key, Class: backends.ErrConflict, Err: errChanged}
 }

@@ -12,134 +12,182 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
+// These are the permanent errors of entries that cannot be repaired.
 var (
-	errGone        = failure.New("audit: the log does not have the entry any more")
+	// errGone says that the entry was trimmed or deleted after it was compared.
+	errGone = failure.New("audit: the log does not have the entry any more")
+	// errNotRepaired says that a check after the write has found the same damage.
 	errNotRepaired = failure.New("audit: the view accepted the write but is still wrong: delete the conflicting row or object and rebuild again")
 )
 
 // lockedCheckTimeout bounds the reads that a repair makes while it blocks commits.
 const lockedCheckTimeout = 5 * time.Second
 
-// write has the view write the rows of these entries that are still missing. Skipped entries are left
-// to the sweepers.
-func (l entries[R, K, S, ID, T]) write(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
-	// Read before the rows: a transactional view writes nothing if its checkpoint has changed since.
-	log, err := l.store.ReadFor(ctx, key, ids)
+// write implements View.Write. It checks which of the entries still have no row, has the view write these rows, and
+// confirms that they exist. It leaves skipped entries to the sweepers. It returns an error for each entry that it
+// could not repair.
+func (a entryAuditor[R, K, S, ID, T]) write(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
+	// The log is read before the rows are looked up. A transactional view writes nothing if its checkpoint has changed
+	// since this read, so it cannot repeat a row that is written after the lookup.
+	log, err := a.store.ReadFor(ctx, key, ids)
 	if err != nil {
 		return nil, err
 	}
+
 	failed := map[ID]error{}
-	var held []ID
+	var retained []ID
 	for _, id := range ids {
 		if at, ok := log.Find(id); ok && !at.Trimmed {
-			held = append(held, id)
+			retained = append(retained, id)
 		} else {
 			failed[id] = errGone
 		}
 	}
-	missing, err := l.missing(ctx, key, log, held)
+
+	missing, err := a.stillMissing(ctx, key, log, retained)
 	if err != nil || len(missing) == 0 {
 		return failed, err
 	}
-	rejected, err := l.restore(ctx, key, log, missing)
+
+	rejected, err := a.restore(ctx, key, log, missing)
 	if len(missing) > 1 && failure.IsPermanent(err) {
-		return l.writeEach(ctx, key, missing, failed)
+		return a.writeOneByOne(ctx, key, missing, failed)
 	}
 	if err != nil {
 		return nil, err
 	}
 	maps.Copy(failed, rejected)
-	return failed, l.confirm(ctx, key, log, missing, failed)
+
+	err = a.confirmWritten(ctx, key, log, missing, failed)
+	return failed, err
 }
 
-// missing returns those of ids that have no row and are not skipped. It fails if the log or the view
-// was reset since read. It reads the entries again so that find cannot modify the ones to be written.
-func (l entries[R, K, S, ID, T]) missing(ctx context.Context, key K, read backends.Log[S, ID, T], ids []ID) ([]ID, error) {
-	log, err := l.store.ReadFor(ctx, key, ids)
+// stillMissing returns the ids whose entries have no row and are not skipped. It fails with a conflict if, since
+// earlier was read, one of the entries has left the log or the view was reset.
+//
+// It reads the entries again, so that find cannot modify the entries in earlier, which are about to be written.
+func (a entryAuditor[R, K, S, ID, T]) stillMissing(
+	ctx context.Context, key K, earlier backends.Log[S, ID, T], ids []ID,
+) ([]ID, error) {
+	log, err := a.store.ReadFor(ctx, key, ids)
 	if err != nil {
 		return nil, err
 	}
-	before, _ := read.Mark(l.view.Name)
-	mark, _ := log.Mark(l.view.Name)
-	skipped, err := l.left(ctx, key, mark)
+	earlierCheckpoint, _ := earlier.Mark(a.view.Name)
+	checkpoint, _ := log.Mark(a.view.Name)
+	skipped, err := a.skippedOffsets(ctx, key, checkpoint)
 	if err != nil {
 		return nil, err
 	}
+
+	viewWasReset := checkpoint.Shown < earlierCheckpoint.Shown
 	var expected []backends.At[ID, T]
 	for _, id := range ids {
-		at, ok := log.Find(id)
-		if !ok || at.Trimmed || mark.Shown < before.Shown {
-			return nil, changed(key)
+		at, inLog := log.Find(id)
+		if !inLog || at.Trimmed || viewWasReset {
+			return nil, changedError(key)
 		}
 		if !skipped[at.Pos] {
 			expected = append(expected, at)
 		}
 	}
-	return l.withoutRow(ctx, key, expected)
+	return a.idsWithoutRow(ctx, key, expected)
 }
 
-func (l entries[R, K, S, ID, T]) withoutRow(ctx context.Context, key K, expected []backends.At[ID, T]) (ids []ID, err error) {
-	if len(expected) == 0 {
+// idsWithoutRow looks up the rows of entries, and returns the IDs of the entries that have none.
+func (a entryAuditor[R, K, S, ID, T]) idsWithoutRow(ctx context.Context, key K, entries []backends.At[ID, T]) ([]ID, error) {
+	if len(entries) == 0 {
 		return nil, nil
 	}
-	rows, err := l.find(l.store, ctx, key, slices.Clone(expected))
+
+	rows, err := a.find(a.store, ctx, key, slices.Clone(entries))
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range expected {
-		if _, ok := rows[at.ID]; !ok {
+
+	var ids []ID
+	for _, at := range entries {
+		if _, hasRow := rows[at.ID]; !hasRow {
 			ids = append(ids, at.ID)
 		}
 	}
 	return ids, nil
 }
 
-// restore writes rows under the fence of the checkpoint and, after a conflict, under its lock.
-// Retrying the fenced write instead would starve next to a continuous writer.
-func (l entries[R, K, S, ID, T]) restore(ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID) (map[ID]error, error) {
-	rejected, err := l.view.Restore(l.store, ctx, key, log, ids)
+// restore has the view write the rows of ids, and returns the entries that the view has not written.
+//
+// A transactional view writes under the fence of its checkpoint. After a conflict, restore asks the store to lock the
+// checkpoint instead, because retries of the fenced write would starve next to a continuous writer.
+func (a entryAuditor[R, K, S, ID, T]) restore(
+	ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID,
+) (map[ID]error, error) {
+	rejected, err := a.view.Restore(a.store, ctx, key, log, ids)
 	if !failure.IsConflict(err) {
 		return rejected, err
 	}
-	locked := callctx.WithRepair(ctx, l.view.Name, func(ctx context.Context) (err error) {
-		defer failure.Recover(&err) // This may run in a goroutine of the store.
-		ctx, cancel := context.WithTimeout(ctx, lockedCheckTimeout)
-		defer cancel()
-		still, err := l.missing(ctx, key, log, ids)
-		if err == nil && len(still) < len(ids) {
-			return errChanged
-		}
-		return err
+
+	repairCtx := callctx.WithRepair(ctx, a.view.Name, func(ctx context.Context) error {
+		return a.checkAllMissing(ctx, key, log, ids)
 	})
-	return l.view.Restore(l.store, locked, key, log, ids)
+	return a.view.Restore(a.store, repairCtx, key, log, ids)
 }
 
-// confirm adds to failed the entries below the checkpoint that still have no row after their write.
-func (l entries[R, K, S, ID, T]) confirm(ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID, failed map[ID]error) error {
-	mark, _ := log.Mark(l.view.Name)
+// checkAllMissing fails unless the rows of all ids are still missing. The store calls it while it has locked the
+// view's checkpoint, just before it writes these rows.
+func (a entryAuditor[R, K, S, ID, T]) checkAllMissing(
+	ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID,
+) (err error) {
+	defer failure.Recover(&err) // find may panic, and this may be a goroutine of the store.
+	ctx, cancel := context.WithTimeout(ctx, lockedCheckTimeout)
+	defer cancel()
+
+	missing, err := a.stillMissing(ctx, key, log, ids)
+	if err != nil {
+		return err
+	}
+	if len(missing) < len(ids) {
+		return errChanged
+	}
+	return nil
+}
+
+// confirmWritten looks up the rows of ids after their write, and adds to failed the entries that still have none. It
+// checks only entries that are below the checkpoint in log and have not failed already.
+func (a entryAuditor[R, K, S, ID, T]) confirmWritten(
+	ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID, failed map[ID]error,
+) error {
+	checkpoint, _ := log.Mark(a.view.Name)
 	var written []backends.At[ID, T]
 	for _, id := range ids {
-		if at, _ := log.Find(id); failed[id] == nil && at.Pos < mark.Shown {
+		if at, _ := log.Find(id); failed[id] == nil && at.Pos < checkpoint.Shown {
 			written = append(written, at)
 		}
 	}
-	absent, err := l.withoutRow(ctx, key, written)
+
+	absent, err := a.idsWithoutRow(ctx, key, written)
+	if err != nil {
+		return err
+	}
+
 	for _, id := range absent {
 		failed[id] = errNotRepaired
 	}
-	return err
+	return nil
 }
 
-// writeEach writes rows that were refused together one by one, so that only the one at fault fails.
-func (l entries[R, K, S, ID, T]) writeEach(ctx context.Context, key K, ids []ID, left map[ID]error) (map[ID]error, error) {
+// writeOneByOne writes each of ids alone, after the view has permanently rejected them together, so that only the rows
+// at fault fail. It adds their errors to failed and returns that map. An error that is not permanent ends it.
+func (a entryAuditor[R, K, S, ID, T]) writeOneByOne(
+	ctx context.Context, key K, ids []ID, failed map[ID]error,
+) (map[ID]error, error) {
 	for _, id := range ids {
-		of, err := l.write(ctx, key, []ID{id})
+		unrepaired, err := a.write(ctx, key, []ID{id})
 		if err != nil && !failure.IsPermanent(err) {
 			return nil, err
 		}
-		if err = errors.Join(err, of[id]); err != nil {
-			left[id] = err
+		if cause := errors.Join(err, unrepaired[id]); cause != nil {
+			failed[id] = cause
 		}
 	}
-	return left, nil
+	return failed, nil
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// Service is [Entries] for the named view of a definition. engine is the Kind of the database with
-// the definition's name; the service need not be open. It also returns the listing of all keys, as
-// ctl.Logs of ferryctl expects.
+// Service audits the named view of a definition, as [Entries] describes. engine is the Kind of the
+// database with the definition's name; the service need not be open. It also returns the listing of all
+// keys, as ctl.Logs of ferryctl expects.
 //
 // find reports, by ID, whether the view's rows for an entry are correct, and omits entries whose
 // rows are missing. It must report true for an entry that needs no row, such as a rejection
@@ -23,19 +23,24 @@ func Service[S, C, E any](
 	engine durable.LogEngine, definition goferry.Definition[S, C, E], view string,
 	find func(ctx context.Context, entries []goferry.Entry[E]) (map[string]bool, error),
 ) (View[string, string], func(context.Context) iter.Seq2[string, error]) {
-	mustBeSingle("Service", view, false, find == nil)
+	mustHaveFind("Service", find != nil)
 	projection, decode, err := envelope.ViewOf[goferry.Entry[E]](definition, view)
 	if err != nil {
 		panic("audit: Service: " + err.Error())
 	}
-	store := durable.NewLogOf[envelope.Store](engine)
-	entries := Entries(envelope.Store(store), projection, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) (map[string]bool, error) {
-		decoded, err := decode(key, rows)
+
+	// Entries passes the stored form of a service's entries, and find takes them decoded.
+	findStored := func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) (map[string]bool, error) {
+		entries, err := decode(key, rows)
 		if err != nil {
 			return nil, err
 		}
-		return find(ctx, decoded)
-	})
-	entries.ofService, entries.forgets = true, definition.Retention.IDs > 0
-	return entries, store.Keys
+		return find(ctx, entries)
+	}
+
+	store := durable.NewLogOf[envelope.Store](engine)
+	audited := Entries(envelope.Store(store), projection, findStored)
+	audited.ofService = true
+	audited.forgetsIDs = definition.Retention.IDs > 0
+	return audited, store.Keys
 }

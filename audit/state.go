@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// State is for a view with one object for each log, made by [projected.StateView]. find returns the
+// State audits a view with one object for each log, made by [projected.StateView]. find returns the
 // version of the object, 0 if there is none, and whether it matches state. An object that projections
 // replace faster than it can be compared is reported as [Late].
 //
@@ -20,81 +20,101 @@ func State[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable,
 	store R, view projected.LogView[R, K, ID, backends.Log[S, ID, T]],
 	find func(env R, ctx context.Context, key K, state S) (version int64, same bool, err error),
 ) View[K, K] {
-	mustBeSingle("State", view.Name, view.Restore == nil, find == nil)
-	s := states[R, K, S, ID, T]{store, view, find}
-	return View[K, K]{
-		Compare: func(ctx context.Context, key K) iter.Seq2[backends.Comparison[K], error] {
-			return func(yield func(backends.Comparison[K], error) bool) { yield(s.compare(ctx, key)) }
-		},
-		Write: s.write, Replace: s.write,
-	}
+	mustBeSingleView("State", view.Name, view.Restore != nil)
+	mustHaveFind("State", find != nil)
+
+	auditor := stateAuditor[R, K, S, ID, T]{store: store, view: view, find: find}
+	return View[K, K]{Compare: auditor.compare, Write: auditor.write, Replace: auditor.write}
 }
 
-type states[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
+// stateAuditor compares and repairs a view with one object per log. Its fields are the arguments of [State].
+// The version of an object is the length that the log had when the object was derived from its state.
+type stateAuditor[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
 	store R
 	view  projected.LogView[R, K, ID, backends.Log[S, ID, T]]
 	find  func(env R, ctx context.Context, key K, state S) (version int64, same bool, err error)
 }
 
-func (s states[R, K, S, ID, T]) write(ctx context.Context, key K, _ []K) (map[K]error, error) {
-	log, err := s.store.Read(ctx, key)
+// write implements View.Write and View.Replace. It has the view write the object of the current state, and does
+// nothing if the key has no log.
+func (a stateAuditor[R, K, S, ID, T]) write(ctx context.Context, key K, _ []K) (map[K]error, error) {
+	log, err := a.store.Read(ctx, key)
 	if err != nil || log.Len == 0 {
 		return nil, err
 	}
-	if _, err := s.view.Restore(s.store, ctx, key, log, nil); err != nil {
+	if _, err := a.view.Restore(a.store, ctx, key, log, nil); err != nil {
 		return nil, err
 	}
-	if found, err := s.compare(ctx, key); err != nil || found.IsRight() {
+
+	// The view's put may have kept the wrong object because of its version, without reporting an error.
+	if found, err := a.compareKey(ctx, key); err != nil || found.IsRight() {
 		return nil, err
 	}
 	return map[K]error{key: errNotRepaired}, nil
 }
 
-// compareAttempts is how often a view is compared while its source keeps changing.
-const compareAttempts = 5
+// compare implements View.Compare. It yields a single page.
+func (a stateAuditor[R, K, S, ID, T]) compare(ctx context.Context, key K) iter.Seq2[backends.Comparison[K], error] {
+	return func(yield func(backends.Comparison[K], error) bool) { yield(a.compareKey(ctx, key)) }
+}
 
-func (s states[R, K, S, ID, T]) compare(ctx context.Context, key K) (none backends.Comparison[K], err error) {
-	log, err := s.store.Read(ctx, key)
+// compareKey compares the state of key with its object. If the object looks damaged, it reads the log again to see
+// whether a concurrent commit explains that, and if so starts again with the newer log. An object that is ahead of the
+// log in every attempt is reported as late.
+func (a stateAuditor[R, K, S, ID, T]) compareKey(ctx context.Context, key K) (none backends.Comparison[K], err error) {
+	log, err := a.store.Read(ctx, key)
 	if err != nil {
 		return none, err
 	}
+
 	for range compareAttempts {
-		version, same, err := s.find(s.store, ctx, key, log.State)
+		version, same, err := a.find(a.store, ctx, key, log.State)
 		if err != nil {
 			return none, err
 		}
-		mark, _ := log.Mark(s.view.Name)
-		found := judgeState(key, log.Len, mark.Shown, version, same)
+		checkpoint, _ := log.Mark(a.view.Name)
+		found := classifyObject(key, log.Len, checkpoint.Shown, version, same)
 		if found.IsRight() {
 			return found, nil
 		}
-		now, err := s.store.Read(ctx, key)
-		switch {
-		case err != nil || now.Fence == log.Fence:
+
+		current, err := a.store.Read(ctx, key)
+		if err != nil || current.Fence == log.Fence {
 			return found, err
-		case log.Len == 0 || now.Len <= log.Len: // The log was created or deleted.
-			return none, changed(key)
-		case version <= log.Len || version > now.Len: // The new entries do not explain this version.
+		}
+
+		// Every commit makes the log longer, so a new fence without new entries means that the log was deleted.
+		createdOrDeleted := log.Len == 0 || current.Len <= log.Len
+		if createdOrDeleted {
+			return none, changedError(key)
+		}
+		explainedByNewEntries := log.Len < version && version <= current.Len
+		if !explainedByNewEntries {
 			return found, nil
 		}
-		log = now
+		log = current
 	}
 	return backends.Comparison[K]{Entries: 1, Late: []K{key}}, nil
 }
 
-// judgeState classifies an object, given the length and checkpoint that were read before it.
-func judgeState[K comparable](key K, length, checkpoint, version int64, same bool) backends.Comparison[K] {
-	found := backends.Comparison[K]{Entries: int(min(length, 1))}
-	switch all := []K{key}; {
+// classifyObject compares an object with its log. length and checkpoint were read before the object. version and
+// same are the results of find, so version is 0 if there is no object.
+func classifyObject[K comparable](key K, length, checkpoint, version int64, same bool) backends.Comparison[K] {
+	found := backends.Comparison[K]{Entries: int(min(length, 1))} // A log counts as one entry, if it exists.
+	object := []K{key}
+
+	switch {
 	case length == 0 && version > 0:
-		found.Orphaned = all
+		found.Orphaned = object
 	case version == length && (same || version == 0):
-	case version < length && version >= checkpoint:
-		found.Late = all
+		// The object is up to date, or there is neither a log nor an object.
+	case checkpoint <= version && version < length:
+		// The object is old, but has everything that the checkpoint counts as projected.
+		found.Late = object
 	case version == 0:
-		found.Missing = all
+		found.Missing = object
 	default:
-		found.Different = all
+		found.Different = object
 	}
 	return found
 }
