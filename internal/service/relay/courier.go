@@ -14,18 +14,22 @@ import (
 )
 
 const (
-	// maxSending bounds the destinations that are sent to at once. It is the default number of lanes that
-	// commit at once: with fewer, the store's shared transactions are smaller.
+	// maxSending limits the parcels that are sent at once. It is the default number of lanes that commit at once:
+	// with fewer, the store's shared transactions are smaller.
 	maxSending = 256
-	// maxFanOut is the part of those for senders with several destinations, so that a fan-out leaves
+	// maxFanOut is the part of maxSending that senders with several destinations may use, so that a fan-out leaves
 	// lanes to callers.
 	maxFanOut = maxSending / 2
-	// maxSlow bounds the operations that only wait, and no longer count.
-	maxSlow = 4096
-	// minPatience is the shortest time for which an operation counts.
-	minPatience = 50 * time.Millisecond
-	// silence is the shortest time without an answer after which a destination gets no more messages.
-	silence = time.Second
+	// maxDetours limits the detours that run at once.
+	maxDetours = maxFanOut / 2
+
+	// A send or a detour that takes unusually long stops counting towards these limits, but not before minSlowAfter.
+	// Each pool allows maxSlow such operations.
+	minSlowAfter = 50 * time.Millisecond
+	maxSlow      = 4096
+
+	// minSilence is the shortest time without an answer after which a destination gets no more letters.
+	minSilence = time.Second
 )
 
 var errSilent = errors.New("the destination has not answered an earlier message")
@@ -34,161 +38,191 @@ var errSilent = errors.New("the destination has not answered an earlier message"
 // of a sender stops at its first undelivered letter, and a detour delivers the later ones of other queues:
 // see docs/adr/0087. Any process may repeat any delivery, because the destination removes duplicates.
 type Courier struct {
-	store   envelope.Store
-	mail    Mail
-	sending *fair.Pool
-	fanOut  *fair.Pool
-	detours *fair.Pool
-	work    sync.WaitGroup
+	store envelope.Store
+	mail  Mail
 
-	mu        sync.Mutex
-	life      context.Context       // guarded by mu; nil unless Run is running
-	senders   map[string]*sender    // guarded by mu
-	receivers map[address]*receiver // guarded by mu; those with letters in flight
-	began     time.Time             // guarded by mu; when a queued sender's delivery last began
-	transit   transit               // guarded by mu
+	sendSlots   *fair.Pool     // Every parcel needs one.
+	fanOutSlots *fair.Pool     // A parcel that is one of several needs one of these too.
+	detourSlots *fair.Pool     // Every detour needs one.
+	detourWork  sync.WaitGroup // the goroutines of detours
+
+	mu           sync.Mutex
+	detourCtx    context.Context          // guarded by mu; nil before Start, and after its context has ended
+	senders      map[string]*sender       // guarded by mu; by key
+	destinations map[address]*destination // guarded by mu; only while they have letters in flight
+	lastDequeue  time.Time                // guarded by mu; when the delivery of any queued sender last began
+	transit      transit                  // guarded by mu
 }
 
-type receiver struct {
-	inFlight int
-	heard    time.Time // its last answer, or the first letter in flight
+// destination tracks a key that has letters in flight, in order to notice that it hangs. Courier.mu guards it.
+type destination struct {
+	inFlight int       // the number of running sends
+	heardAt  time.Time // when it last applied a letter, or else when the first send began
 }
 
 // NewCourier returns a courier that reads the senders' logs from store.
 func NewCourier(store envelope.Store, mail Mail) *Courier {
 	return &Courier{
-		store: store, mail: mail,
-		sending: fair.NewPool(maxSending, maxSlow, minPatience), fanOut: fair.NewPool(maxFanOut, maxSlow, minPatience),
-		detours: fair.NewPool(maxFanOut/2, maxSlow, minPatience),
-		senders: map[string]*sender{}, receivers: map[address]*receiver{},
+		store:        store,
+		mail:         mail,
+		sendSlots:    fair.NewPool(maxSending, maxSlow, minSlowAfter),
+		fanOutSlots:  fair.NewPool(maxFanOut, maxSlow, minSlowAfter),
+		detourSlots:  fair.NewPool(maxDetours, maxSlow, minSlowAfter),
+		senders:      map[string]*sender{},
+		destinations: map[address]*destination{},
 	}
 }
 
-// Start allows detours until ctx ends. The result waits for that, and for their end.
+// Start allows detours until ctx ends. The returned function blocks until ctx has ended and all detours have returned.
 func (c *Courier) Start(ctx context.Context) (wait func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.life = ctx
+
+	c.detourCtx = ctx
 	return func() {
 		<-ctx.Done()
+
 		c.mu.Lock()
-		c.life = nil
+		c.detourCtx = nil
 		for key, s := range c.senders {
-			c.forget(key, s)
+			c.forgetSenderLocked(key, s)
 		}
 		c.mu.Unlock()
-		c.work.Wait()
+
+		c.detourWork.Wait()
 	}
 }
 
 // View returns the strict view that delivers the mail.
 func (c *Courier) View() envelope.View {
-	return projected.Tail(c.mail.View, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
+	put := func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
+		// The first done rows have succeeded, and all others get err.
 		done, err := c.deliver(ctx, key, rows)
 		return append(make([]error, done), slices.Repeat([]error{err}, len(rows)-done)...)
-	}).Strict()
+	}
+	return projected.Tail(c.mail.View, put).Strict()
 }
 
-// deliver returns the number of rows before the first with
-// an undelivered letter. It runs in a sweeper, and lanes never wait for it, so transfers in opposite
-// directions cannot deadlock.
+// deliver sends the letters of rows, which begin at the checkpoint of key. It returns the number of rows before the
+// first one with an undelivered letter, and that row's error.
+//
+// It runs in a sweeper, and lanes never wait for it, so transfers in opposite directions cannot deadlock.
 func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
 	lease, _ := ctx.Value(leaseKey{}).(Lease)
 	letters, readable, err := c.mail.lettersOf(key, rows, lease)
-	start, parcels := rows[0].Pos, parcelsOf(letters, func(string, int64) bool { return true })
+	parcels := parcelsOf(letters, func(string, int64) bool { return true })
+	start := rows[0].Pos
 	if len(parcels) > 0 {
-		c.watch(key, start)
+		c.deliveryBegan(key, start)
 	}
-	end, blocking := start+int64(readable), ""
+
 	var sends sync.WaitGroup
 	run := sends.Go
 	if len(parcels) == 1 { // The usual case needs no goroutine.
 		run = func(send func()) { send() }
 	}
-	c.sendAll(ctx, run, key, parcels, func(queue string, undelivered []Letter, cause error) {
+
+	// The failure with the lowest offset decides how far the checkpoint advances.
+	end := start + int64(readable)
+	blockedQueue := ""
+	c.sendParcels(ctx, run, key, parcels, func(queue string, undelivered []Letter, cause error) {
 		if cause != nil && undelivered[0].Offset < end {
-			end, blocking, err = undelivered[0].Offset, queue, undelivered[0].failed(cause)
+			end = undelivered[0].Offset
+			blockedQueue = queue
+			err = undelivered[0].wrapError(cause)
 		}
 	})
 	sends.Wait()
-	c.delivered(key, end, blocking)
+
+	c.deliveryEnded(key, end, blockedQueue)
 	return int(end - start), err
 }
 
-// sendAll passes the sending of each parcel to run, as slots become free. It calls report once
-// for each, with c.mu held.
-func (c *Courier) sendAll(ctx context.Context, run func(send func()), key string, parcels [][]Letter, report func(queue string, undelivered []Letter, err error)) {
+// sendParcels sends each parcel of the sender key, as concurrency slots become free. It passes each send to run, which
+// may start a goroutine for it. It calls report once for each parcel, with c.mu held.
+func (c *Courier) sendParcels(
+	ctx context.Context, run func(send func()), key string, parcels []parcel,
+	report func(queue string, undelivered []Letter, err error),
+) {
+	fansOut := len(parcels) > 1
 	for _, letters := range parcels {
-		release, err := c.acquire(ctx, len(parcels) > 1)
+		release, err := c.acquireSlots(ctx, fansOut)
 		run(func() {
 			applied := 0
 			if err == nil {
 				applied, err = Submit(c.send).WithReplies(ctx, letters)
 			}
 			release(err == nil)
+
 			c.mu.Lock()
 			defer c.mu.Unlock()
+
 			if s := c.senders[key]; s != nil && err == nil {
-				s.active = time.Now()
+				s.activeAt = time.Now()
 			}
 			report(letters[0].queue(), letters[applied:], err)
 		})
 	}
 }
 
-// acquire waits for the slots of one parcel.
-func (c *Courier) acquire(ctx context.Context, fansOut bool) (release func(succeeded bool), err error) {
-	var part, slot *fair.Slot
+// acquireSlots waits for the concurrency slots that one parcel needs. Call release even after an error.
+func (c *Courier) acquireSlots(ctx context.Context, fansOut bool) (release func(succeeded bool), err error) {
+	var fanOutSlot, sendSlot *fair.Slot
 	release = func(succeeded bool) {
-		if slot != nil {
-			c.sending.Release(slot, succeeded)
+		if sendSlot != nil {
+			c.sendSlots.Release(sendSlot, succeeded)
 		}
-		if part != nil {
-			c.fanOut.Release(part, succeeded)
+		if fanOutSlot != nil {
+			c.fanOutSlots.Release(fanOutSlot, succeeded)
 		}
 	}
+
 	if fansOut {
-		part, err = c.fanOut.Acquire(ctx)
+		fanOutSlot, err = c.fanOutSlots.Acquire(ctx)
 	}
 	if err == nil {
-		slot, err = c.sending.Acquire(ctx)
+		sendSlot, err = c.sendSlots.Acquire(ctx)
 	}
 	return release, err
 }
 
-// silent reports whether a destination has letters in flight, and has stopped answering. c.mu is held.
-func (c *Courier) silent(to address) bool {
-	r := c.receivers[to]
-	return r != nil && time.Since(r.heard) > max(silence, c.sending.Patience())
+// isSilentLocked reports whether a destination has letters in flight, and has stopped answering. The caller holds c.mu.
+func (c *Courier) isSilentLocked(to address) bool {
+	dest := c.destinations[to]
+	return dest != nil && time.Since(dest.heardAt) > max(minSilence, c.sendSlots.Patience())
 }
 
-// send fails at once for a destination that hangs. Otherwise every key that sends to it would hold
-// a goroutine and a slot until the deadline.
+// send submits letters to their destination, but fails at once if the destination hangs. Otherwise every key that
+// sends to it would hold a goroutine and a concurrency slot until the deadline.
 func (c *Courier) send(ctx context.Context, letters []Letter) (applied int, err error) {
 	to := letters[0].address()
+
 	c.mu.Lock()
-	if c.silent(to) {
+	if c.isSilentLocked(to) {
 		c.mu.Unlock()
 		return 0, errSilent
 	}
-	r := c.receivers[to]
-	if r == nil {
-		r = &receiver{heard: time.Now()}
-		c.receivers[to] = r
+	dest := c.destinations[to]
+	if dest == nil {
+		dest = &destination{heardAt: time.Now()}
+		c.destinations[to] = dest
 	}
-	r.inFlight++
+	dest.inFlight++
 	c.mu.Unlock()
 
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
+
 		if applied > 0 {
-			r.heard = time.Now()
+			dest.heardAt = time.Now()
 		}
-		if r.inFlight--; r.inFlight == 0 {
-			delete(c.receivers, to)
+		dest.inFlight--
+		if dest.inFlight == 0 {
+			delete(c.destinations, to)
 		}
 	}()
-	defer failure.Recover(&err) // Submit calls the tracer.
+	defer failure.Recover(&err) // Submit calls the user's tracer, which may panic.
+
 	return c.mail.Submit(ctx, letters)
 }

@@ -11,99 +11,125 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
-// delivery is the store as one projection of a relay sees it. It tracks the checkpoint, whose fence
-// the heartbeat changes without the projection's knowledge. Both write under lock, with the fence of the
-// previous write, so they do not conflict with each other. The heartbeat has ended when run returns.
+// delivery runs the view's projection for one key, and stands between that projection and the store. It serves
+// entries from memory where it can, and tracks the checkpoint, whose fence the heartbeat changes without the
+// projection's knowledge. The projection and the heartbeat both write under lock, with the fence of the previous
+// write, so they do not conflict with each other.
 type delivery struct {
 	envelope.Store
 	relay *Relay
 	key   string
-	read  record
+	log   visitedLog
 
-	lock chan struct{} // held across I/O, where a mutex would stop the clock of testing/synctest
-	mark backends.Mark // guarded by lock during run
+	// lock is a channel because it is held across I/O, where a mutex would stop the clock of testing/synctest.
+	lock chan struct{}
+	mark backends.Mark // guarded by lock during run; the checkpoint as last read or written
 }
 
-func (d *delivery) run(ctx context.Context, contested bool) error {
-	if contested {
-		if err := d.touch(ctx); err != nil {
+// run projects the view, with a heartbeat that has ended when run returns. With confirmOwnership it first rewrites
+// the checkpoint, which fails if another process has written it.
+func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
+	if confirmOwnership {
+		if err := d.renewFence(ctx); err != nil {
 			return err
 		}
 	}
-	from := d.mark.Shown
+
+	from := d.mark.Shown // Once the heartbeat runs, d.mark needs the lock.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	done, beaten := make(chan struct{}), make(chan struct{})
-	beating := time.AfterFunc(heartbeat, func() { // Most deliveries end earlier, and need no goroutine.
-		defer close(beaten)
-		d.beat(ctx, done, cancel)
+
+	// Most deliveries end before the first heartbeat, and then a timer saves them a goroutine.
+	done := make(chan struct{})
+	heartbeatEnded := make(chan struct{})
+	firstHeartbeat := time.AfterFunc(heartbeatInterval, func() {
+		defer close(heartbeatEnded)
+		d.heartbeat(ctx, done, cancel)
 	})
 	defer func() {
-		if close(done); !beating.Stop() {
-			<-beaten
+		close(done)
+		started := !firstHeartbeat.Stop()
+		if started {
+			<-heartbeatEnded
 		}
 	}()
+
 	if err := d.awaitSlot(ctx, from); err != nil {
 		return err
 	}
-	_, err := d.relay.view.Project(d, ctx, d.key, d.read.Log)
+	_, err := d.relay.view.Project(d, ctx, d.key, d.log.Log)
 	return err
 }
 
-// beat keeps the key until done is closed, and calls lost if another process has taken it.
-func (d *delivery) beat(ctx context.Context, done <-chan struct{}, lost func()) {
+// heartbeat keeps other processes from taking the key over until done is closed. If one has done so anyway, it calls
+// onTakeover and returns.
+func (d *delivery) heartbeat(ctx context.Context, done <-chan struct{}, onTakeover func()) {
 	for ctx.Err() == nil {
-		if failure.IsConflict(d.touch(ctx)) {
-			lost()
+		if err := d.renewFence(ctx); failure.IsConflict(err) {
+			onTakeover()
 			return
 		}
+
 		select {
 		case <-done:
 			return
-		case <-time.After(heartbeat):
+		case <-time.After(heartbeatInterval):
 		}
 	}
 }
 
-// touch changes the fence of a pending checkpoint, and nothing else.
-func (d *delivery) touch(ctx context.Context) error {
+// renewFence rewrites the checkpoint so that only its fence changes. It skips a checkpoint that has no owner,
+// because it has caught up or belongs to a failed bucket of timers.
+func (d *delivery) renewFence(ctx context.Context) error {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
-	if !d.mark.Behind || ownerless(d.mark) {
+
+	if !d.mark.Behind || isFailedBucket(d.mark) {
 		return nil
 	}
-	return d.move(ctx, backends.Move{Shown: d.mark.Shown, Age: backends.KeepAge})
+	return d.writeCheckpointLocked(ctx, backends.Move{Shown: d.mark.Shown, Age: backends.KeepAge})
 }
 
-// Entries is that of the store, unless the entries were handed over.
+// Entries yields the entries from memory if they are all there, and otherwise reads them from the store.
 func (d *delivery) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[envelope.Row, error] {
-	rows := d.read.handed
-	if len(rows) == 0 || from < rows[0].Pos || to > d.read.Len {
+	rows := d.log.lastRows
+	inMemory := len(rows) > 0 && from >= rows[0].Pos && to <= d.log.Len
+	if !inMemory {
 		return d.Store.Entries(ctx, key, from, to)
 	}
+
 	return func(yield func(envelope.Row, error) bool) {
-		for pos := from; pos < to && yield(rows[pos-rows[0].Pos], nil); pos++ {
+		for offset := from; offset < to; offset++ {
+			if !yield(rows[offset-rows[0].Pos], nil) {
+				return
+			}
 		}
 	}
 }
 
-// Move is that of the store, with the current fence.
+// Move writes the checkpoint for the projection. It ignores the checkpoint that the projection passes, whose fence
+// the heartbeat may have replaced.
 func (d *delivery) Move(ctx context.Context, _ string, _ backends.Mark, move backends.Move) (backends.Mark, error) {
-	if move.Shown == d.read.Len {
+	if move.Shown == d.log.Len {
+		// The handler is done, so the visit gives up its concurrency slot before this last write.
 		fair.Finishing(ctx)
 	}
+
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
-	err := d.move(ctx, move)
+
+	err := d.writeCheckpointLocked(ctx, move)
 	return d.mark, err
 }
 
-// move writes the checkpoint. d.lock is held.
-func (d *delivery) move(ctx context.Context, move backends.Move) error {
-	moved, err := d.Store.Move(ctx, d.key, d.mark, move)
-	if err == nil {
-		d.relay.moved(d.key, d.mark, moved)
-		d.mark = moved
+// writeCheckpointLocked writes the checkpoint with the latest fence, and updates the claim. The caller holds d.lock.
+func (d *delivery) writeCheckpointLocked(ctx context.Context, move backends.Move) error {
+	written, err := d.Store.Move(ctx, d.key, d.mark, move)
+	if err != nil {
+		return err
 	}
-	return err
+
+	d.relay.checkpointWritten(d.key, d.mark, written)
+	d.mark = written
+	return nil
 }

@@ -14,204 +14,289 @@ import (
 )
 
 const (
-	detourPage = 256
-	// maxHeld bounds the destinations that a detour holds. More than that is an outage.
-	// A slot has no bound: its timers are unrelated, and each has a queue of its own.
-	maxHeld = 4096
-	// timeout bounds each read and each delivery of a detour.
-	timeout = time.Minute
-	// A held destination is retried after minRetry, doubling up to maxRetry.
-	minRetry, maxRetry = 500 * time.Millisecond, time.Minute
+	// detourPageSize is the number of entries that a detour reads at once.
+	detourPageSize = 256
+	// detourTimeout limits a detour's read of the checkpoint, and its work on each page.
+	detourTimeout = time.Minute
+	// maxHeldQueues is the number of held queues at which a detour stops reading ahead, because so many mean an
+	// outage. A bucket of timers has no such limit: its timers are unrelated, and each has a queue of its own.
+	maxHeldQueues = 4096
+
+	// A queue that has failed is retried after minBackoff, which doubles up to maxBackoff.
+	minBackoff = 500 * time.Millisecond
+	maxBackoff = time.Minute
 )
 
 var errLogChanged = errors.New("the log was trimmed or replaced")
 
-// detour is the progress of a sender beyond its checkpoint: every message before next is applied,
-// except those that are held. It is only in memory. Without it, the messages are submitted again.
+// detour is the progress of a sender beyond its checkpoint: every letter before the offset next is applied, unless
+// its queue is held. It is only in memory. If it is lost, the letters are submitted again. Courier.mu guards it.
 type detour struct {
 	next int64
 	held map[string]*hold // by queue
 
-	// The entry before next, to notice that the key was deleted and used again.
+	// lastID and lastTime identify the entry before next, to notice that the key was deleted and used again.
 	lastID   string
 	lastTime int64
 
-	// witness is that of the first read, because a failover may undo what the detour has applied since.
+	// witness comes from the detour's first read of the sender, and not from the latest, because a failover may undo
+	// what the detour has applied since.
 	witness *hint.Witness
 }
 
-// hold says that the messages to a destination from an offset on are not known to be applied.
+// hold says that the letters of one queue are not known to be applied, from an offset on.
 type hold struct {
 	from     int64
-	inFlight bool
-	backoff  time.Duration
-	until    time.Time // of the backoff
+	inFlight bool          // A parcel of the queue is being sent.
+	backoff  time.Duration // zero unless the last send has failed
+	retryAt  time.Time     // when the backoff ends
 }
 
-func (h *hold) ready() bool { return !h.inFlight && !time.Now().Before(h.until) }
+// ready reports whether the queue may be sent to now.
+func (h *hold) ready() bool { return !h.inFlight && !time.Now().Before(h.retryAt) }
 
-// makeDetour delivers what it can of the messages beyond the checkpoint of key, unless that is
-// advancing. It returns when the next detour is due, or 0 if nothing is pending.
-func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (next time.Duration, err error) {
+// makeDetour delivers what it can of the letters beyond the checkpoint of key, unless the checkpoint is advancing by
+// itself. It returns the time until the next detour is due, or 0 if none is needed.
+func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (nextAfter time.Duration, err error) {
 	c.mu.Lock()
-	stuck, known := s.stuck, s.detour
-	s.stuck = false
+	knownStuck := s.needsDetour
+	s.needsDetour = false
+	previous := s.detour
 	c.mu.Unlock()
-	reading, cancel := context.WithTimeout(ctx, timeout)
+
+	readCtx, cancel := context.WithTimeout(ctx, detourTimeout)
 	defer cancel()
+
 	lease := NewLease()
-	log, err := envelope.ReadMarks(reading, c.store, key)
+	log, err := envelope.ReadMarks(readCtx, c.store, key)
 	if err != nil {
 		return 0, err
 	}
 	mark, _ := log.Mark(c.mail.View)
-	valid := mark.Behind && mark.Shown < known.next && known.next <= log.Len && !known.witness.Refuted()
-	if valid {
-		if valid, err = c.matches(reading, key, known); err != nil {
-			return 0, err // A new detour would forget the backoffs.
-		}
+	resume, err := c.canResume(readCtx, key, previous, mark, log.Len)
+	if err != nil {
+		return 0, err // Starting a new detour instead would forget the backoffs.
 	}
 
 	c.mu.Lock()
-	advanced := mark.Shown > s.checkpoint
-	if s.checkpoint = mark.Shown; advanced {
-		s.blocking = ""
-	}
-	c.settle(s, mark.Shown)
-	if !valid {
+	advanced := c.noteCheckpointLocked(s, mark, log.Len)
+	if !resume {
 		s.detour = detour{next: mark.Shown, held: map[string]*hold{}, witness: witnessOf(log, c.mail.View)}
 	}
 	lease.witness = s.detour.witness
-	if log.Len == 0 || len(s.sent) > 0 && !mark.Behind && !advanced { // The key or the view is gone.
-		c.settleAll(s)
-	}
 	c.mu.Unlock()
-	if !mark.Behind || advanced && !stuck && mark.Stall == "" {
+
+	advancesByItself := advanced && !knownStuck && mark.Stall == ""
+	if !mark.Behind || advancesByItself {
 		return 0, nil
 	}
+
 	for !lease.Expired() {
-		start, next := c.plan(s, mark, log.Len)
+		start, retryAfter := c.planPage(s, mark, log.Len)
 		if start >= log.Len {
-			return next, nil
+			return retryAfter, nil
 		}
-		if err := c.sendPage(ctx, key, s, lease, start, min(start+detourPage, log.Len)); err != nil {
+
+		end := min(start+detourPageSize, log.Len)
+		if err := c.sendPage(ctx, key, s, lease, start, end); err != nil {
 			return 0, err
 		}
 	}
-	return minRetry, nil
+	return minBackoff, nil // The next detour reads the checkpoint again, with a new lease.
 }
 
-// matches reports whether d was made from the log that key has now.
-func (c *Courier) matches(ctx context.Context, key string, d detour) (bool, error) {
+// canResume reports whether the progress in d still holds for the log of key, which now has the given checkpoint and
+// length.
+func (c *Courier) canResume(ctx context.Context, key string, d detour, mark backends.Mark, length int64) (bool, error) {
+	aheadOfCheckpoint := mark.Behind && mark.Shown < d.next
+	if !aheadOfCheckpoint || d.next > length || d.witness.Refuted() {
+		return false, nil
+	}
+
+	// The key may have been deleted and used again.
 	for row, err := range c.store.Entries(ctx, key, d.next-1, d.next) {
-		return err == nil && row.ID == d.lastID && row.Entry.Time == d.lastTime, err
+		if err != nil {
+			return false, err
+		}
+		return row.ID == d.lastID && row.Entry.Time == d.lastTime, nil
 	}
 	return false, nil
 }
 
-// plan returns the first offset with messages to send now, and when the first backoff ends. The
-// destination at the checkpoint is left to the sweeper, which retries it.
-func (c *Courier) plan(s *sender, mark backends.Mark, length int64) (start int64, next time.Duration) {
+// noteCheckpointLocked updates s with the checkpoint that a detour has read from a log of the given length. It reports
+// whether the checkpoint has advanced. The caller holds c.mu.
+func (c *Courier) noteCheckpointLocked(s *sender, mark backends.Mark, length int64) (advanced bool) {
+	advanced = mark.Shown > s.checkpoint
+	s.checkpoint = mark.Shown
+	if advanced {
+		s.blockedQueue = ""
+	}
+	c.uncountBeforeLocked(s, mark.Shown)
+
+	// Without the key or the view, no checkpoint will ever pass the letters that are still counted.
+	keyIsGone := length == 0
+	viewIsGone := len(s.inTransit) > 0 && !mark.Behind && !advanced
+	if keyIsGone || viewIsGone {
+		c.uncountAllLocked(s)
+	}
+	return advanced
+}
+
+// planPage returns the first offset that has letters to send now, or at least length if there is none. retryAfter is
+// the time until the first backoff ends.
+func (c *Courier) planPage(s *sender, mark backends.Mark, length int64) (start int64, retryAfter time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.settleDetour(s)
+
+	c.uncountDetouredLocked(s)
+
 	d := &s.detour
-	start, next = d.next, idleAfter
-	if c.mail.View == envelope.TimersView && start < length { // Each timer is tried before any is retried.
-		return start, next
+	start = d.next
+	retryAfter = forgetIdleAfter
+	if c.mail.View == envelope.TimersView && start < length {
+		return start, retryAfter // Each timer is tried before any is retried.
 	}
-	if len(d.held) >= maxHeld {
+	if len(d.held) >= maxHeldQueues {
+		// This is an outage. Only retry the held queues, and apply no backpressure for letters that cannot move.
 		start = length
-		c.settleAll(s)
+		c.uncountAllLocked(s)
 	}
-	for to, h := range d.held {
-		if h.from < mark.Shown && !h.inFlight {
-			*h = hold{from: mark.Shown}
+
+	for queue, h := range d.held {
+		if h.inFlight {
+			continue
 		}
+		if h.from < mark.Shown {
+			*h = hold{from: mark.Shown} // The checkpoint has passed the held letter, so its backoff is obsolete.
+		}
+
 		switch {
-		case h.inFlight || h.from == mark.Shown && to == s.blocking:
+		case h.from == mark.Shown && queue == s.blockedQueue:
+			// The sweeper retries the queue that blocks the checkpoint.
 		case h.ready():
 			start = min(start, h.from)
 		default:
-			next = min(next, time.Until(h.until))
+			retryAfter = min(retryAfter, time.Until(h.retryAt))
 		}
 	}
-	return start, max(next, time.Millisecond)
+	return start, max(retryAfter, time.Millisecond)
 }
 
-// sendPage sends what is due of the entries from start to end. It does not wait for slow destinations.
+// sendPage sends the letters that are due in the entries from start to end. It does not wait for slow destinations:
+// their sends go on in the background.
 func (c *Courier) sendPage(ctx context.Context, key string, s *sender, lease Lease, start, end int64) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	var rows []envelope.Row
-	var err error
-	for row, readErr := range c.store.Entries(ctx, key, start, end) {
-		rows, err = append(rows, row), readErr
-	}
-	if err != nil || int64(len(rows)) != end-start {
+	// The sends may outlast this call, so cancel is not deferred.
+	ctx, cancel := context.WithTimeout(ctx, detourTimeout)
+
+	rows, err := c.readPage(ctx, key, start, end)
+	if err != nil {
 		cancel()
-		return cmp.Or(err, errLogChanged)
+		return err
 	}
 	letters, readable, err := c.mail.lettersOf(key, rows, lease)
 	if readable == 0 {
 		cancel()
 		return err
 	}
-	rows, end = rows[:readable], start+int64(readable)
+
+	// If only a later row has failed, the page ends before it. The next page begins with that row, and fails.
+	rows = rows[:readable]
+	end = start + int64(readable)
+
 	c.mu.Lock()
-	parcels, held := s.detour.take(rows, letters), s.detour.held
+	parcels := s.detour.advance(rows, letters)
+	held := s.detour.held // A new detour may replace the map before a slow send returns.
 	c.mu.Unlock()
 
 	var sends sync.WaitGroup
-	c.sendAll(ctx, sends.Go, key, parcels, func(to string, undelivered []Letter, err error) {
-		if h := held[to]; err != nil {
-			h.backoff = min(max(2*h.backoff, minRetry), maxRetry)
-			h.inFlight, h.from, h.until = false, undelivered[0].Offset, time.Now().Add(h.backoff)
-		} else if *h = (hold{from: end}); end >= s.detour.next {
-			delete(held, to)
-			return
+	c.sendParcels(ctx, sends.Go, key, parcels, func(queue string, undelivered []Letter, err error) {
+		h := held[queue]
+		if err != nil {
+			h.backOff(undelivered[0].Offset)
+		} else {
+			*h = hold{from: end}
+			if end >= s.detour.next { // The queue has caught up with the detour.
+				delete(held, queue)
+				return
+			}
 		}
-		if s.stuck = true; c.senders[key] == s { // The detour may have ended meanwhile.
-			c.schedule(key, s, c.patience())
+
+		// The queue is still held, and the detour may have ended meanwhile. Ask for another.
+		s.needsDetour = true
+		if c.senders[key] == s {
+			c.scheduleCheckLocked(key, s, c.stuckAfter())
 		}
 	})
-	answered := make(chan struct{})
-	c.work.Go(func() {
+
+	allSent := make(chan struct{})
+	c.detourWork.Go(func() {
 		sends.Wait()
 		cancel()
-		close(answered)
+		close(allSent)
 	})
 	select {
-	case <-answered:
-	case <-time.After(c.patience()):
+	case <-allSent:
+	case <-time.After(c.stuckAfter()):
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.active = time.Now()
+
+	s.activeAt = time.Now()
 	return nil
 }
 
-// take advances d over rows, and returns those of their letters that are now in flight. A queue gets
-// none while an earlier one is in flight, in backoff or before rows.
-func (d *detour) take(rows []envelope.Row, letters []Letter) [][]Letter {
-	start, last := rows[0].Pos, rows[len(rows)-1]
+// readPage returns all entries of key from start to end, or an error.
+func (c *Courier) readPage(ctx context.Context, key string, start, end int64) (rows []envelope.Row, err error) {
+	for row, readErr := range c.store.Entries(ctx, key, start, end) {
+		rows = append(rows, row)
+		err = readErr
+	}
+
+	if err != nil || int64(len(rows)) != end-start {
+		return nil, cmp.Or(err, errLogChanged)
+	}
+	return rows, nil
+}
+
+// backOff records that the queue's letter at offset has failed, and doubles the backoff.
+func (h *hold) backOff(offset int64) {
+	h.from = offset
+	h.inFlight = false
+	h.backoff = min(max(2*h.backoff, minBackoff), maxBackoff)
+	h.retryAt = time.Now().Add(h.backoff)
+}
+
+// advance takes d past rows, whose letters are given. It returns the parcels to send, and marks their queues as in
+// flight. To keep its order, a queue gets no parcel while it is in flight, in backoff, or held at an offset before rows.
+func (d *detour) advance(rows []envelope.Row, letters []Letter) []parcel {
+	first, last := rows[0], rows[len(rows)-1]
+
+	// A queue is due if it is ready and held within this page, or if it is not held and has a new letter.
 	due := map[string]bool{}
-	for to, h := range d.held {
-		due[to] = h.ready() && start <= h.from && h.from <= last.Pos
+	for queue, h := range d.held {
+		due[queue] = h.ready() && first.Pos <= h.from && h.from <= last.Pos
 	}
-	parcels := parcelsOf(letters, func(to string, offset int64) bool {
-		if d.held[to] == nil && offset >= d.next {
-			d.held[to], due[to] = &hold{from: offset}, true
+	parcels := parcelsOf(letters, func(queue string, offset int64) bool {
+		if d.held[queue] == nil && offset >= d.next {
+			d.held[queue] = &hold{from: offset}
+			due[queue] = true
 		}
-		return due[to] && offset >= d.held[to].from
+		return due[queue] && offset >= d.held[queue].from
 	})
-	for _, parcel := range parcels {
-		d.held[parcel[0].queue()].inFlight = true
+	for _, p := range parcels {
+		d.held[p[0].queue()].inFlight = true
 	}
+
 	if last.Pos >= d.next {
-		d.next, d.lastID, d.lastTime = last.Pos+1, last.ID, last.Entry.Time
+		d.next = last.Pos + 1
+		d.lastID = last.ID
+		d.lastTime = last.Entry.Time
 	}
-	maps.DeleteFunc(d.held, func(to string, h *hold) bool {
-		if due[to] && !h.inFlight {
+
+	// A due queue without a letter in this page has passed the page. A queue that has caught up is no longer held.
+	maps.DeleteFunc(d.held, func(queue string, h *hold) bool {
+		if due[queue] && !h.inFlight {
 			h.from = last.Pos + 1
 		}
 		return !h.inFlight && h.from >= d.next

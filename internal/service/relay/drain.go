@@ -6,43 +6,85 @@ import (
 )
 
 const (
-	// maxAdopted bounds the pending keys that a closing process examines.
+	// maxAdopted limits the pending keys that a closing process adopts.
 	maxAdopted = 1024
-	// adoptedPoll is how often it visits one whose delivery is postponed.
-	adoptedPoll = 200 * time.Millisecond
+	// adoptedPollInterval is how often a closing process visits an adopted key whose delivery is postponed.
+	adoptedPollInterval = 200 * time.Millisecond
+)
+
+// drainState says what a closing service does about a pending key. [Relay.Adopt] takes a claim from notAdopted to
+// adoptedIdle. It then alternates between adoptedIdle and adoptedWoken.
+type drainState uint8
+
+const (
+	// notAdopted means that Close waits for the key only if this process owns it, and never wakes it.
+	notAdopted drainState = iota
+	// adoptedIdle means that Close waits until the key is delivered, fails, or is seen to have another owner.
+	// The key would wait for the sweeper's next scan, so [Relay.Busy] wakes it.
+	adoptedIdle
+	// adoptedWoken means that Close has woken the adopted key, and that no visit has postponed it since. Close still
+	// waits, but must not wake it again: that would keep sending a long backlog back to the sweeper's queue.
+	adoptedWoken
 )
 
 // Adopt makes [Relay.Busy] include the keys that are pending now, until another process is seen to
 // deliver them. Without it, a short-lived program would never finish what a crash has left.
 func (r *Relay) Adopt(ctx context.Context) {
-	n := 0
+	listed := 0
 	for key, err := range r.view.PendingKeys(r.store, ctx) {
-		if n++; err != nil || n > maxAdopted {
+		listed++
+		if err != nil || listed > maxAdopted {
 			return
 		}
+
 		r.mu.Lock()
-		if r.keys[key] == nil {
-			r.keys[key] = &claim{since: time.Now()} // The first visit fills it in.
+		c := r.claimOfLocked(key, 0, 0) // The first visit fills in the fence and the backlog of a new claim.
+		if c.drain == notAdopted {
+			c.drain = adoptedIdle
 		}
-		r.keys[key].adopted = true
 		r.mu.Unlock()
 	}
 }
 
 // Busy reports whether this process has deliveries left that are not failing. It wakes the adopted
-// keys among them that would otherwise wait for the next listing, so call it repeatedly.
+// keys among them that would otherwise wait for the next scan, so call it repeatedly.
 func (r *Relay) Busy() (busy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for key, c := range r.keys {
-		switch {
-		case c.failed:
-		case c.mine || c.adopted && (!c.taken || time.Since(c.since) >= takeover):
-			if busy = true; c.adopted && !c.resumed && time.Since(c.nudged) >= adoptedPoll {
-				c.nudged, c.urgent, c.resumed = time.Now(), true, true
-				r.Sweeper.Wake(key)
-			}
+
+	for key, c := range r.claims {
+		if !c.delaysClose() {
+			continue
+		}
+		busy = true
+
+		if c.drain == adoptedIdle && time.Since(c.expeditedAt) >= adoptedPollInterval {
+			c.drain = adoptedWoken
+			c.expedite()
+			r.Sweeper.Wake(key)
 		}
 	}
 	return busy
+}
+
+// delaysClose reports whether a closing service waits for the key.
+func (c *claim) delaysClose() bool {
+	switch {
+	case c.failed:
+		return false
+	case c.owner == ownerSelf:
+		return true
+	case c.drain == notAdopted:
+		return false
+	default:
+		return c.owner == ownerUnknown || c.abandoned()
+	}
+}
+
+// allowDrainWake notes that a visit has ended without asking for another, so that [Relay.Busy] may wake an adopted
+// key again.
+func (c *claim) allowDrainWake() {
+	if c.drain == adoptedWoken {
+		c.drain = adoptedIdle
+	}
 }

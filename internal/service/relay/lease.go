@@ -13,16 +13,16 @@ import (
 // longer before it forgets an ID that the checkpoint has passed: see docs/adr/0097.
 const LeaseTime = 5 * time.Minute
 
-// ErrExpired is the error for a letter that its destination lacks, if its [Lease] has expired. The next
-// delivery reads the checkpoint again.
+// ErrExpired is the error for a letter whose [Lease] has expired, and whose ID its destination does not have. The
+// next delivery reads the sender's checkpoint again.
 var ErrExpired = errors.New("the delivery has expired or the database has restarted, so the sender must be read again")
 
-// Lease proves that a letter whose ID is absent is new, and was not applied and then forgotten. It begins
-// before a read of the sender's checkpoint. Check it after the read of the destination, whose fence then
-// protects the commit. Every process does so, because another may have a retention policy.
+// Lease proves that a letter whose ID its destination lacks is new, and was not applied and then forgotten by
+// retention. The lease begins before a read of the sender's checkpoint. Check it after the read of the destination,
+// whose fence then protects the commit. Every process does so, because another may have a retention policy.
 //
-// Its witness proves that the sending entry has not been lost since that read. Pass it to the commit. If the
-// database refutes it, the lease expires at once.
+// The lease's witness proves that no failover has lost the sending entry since the sender was read. Pass the witness
+// to the commit. If the database refutes it, the lease expires at once.
 //
 // The zero value never expires.
 type Lease struct {
@@ -33,19 +33,26 @@ type Lease struct {
 // NewLease returns a lease that begins now.
 func NewLease() Lease { return Lease{began: time.Now()} }
 
-// Witness returns that of the read of the sender, or nil.
+// Witness returns the witness from the read of the sender, or nil if the lease has none.
 func (l Lease) Witness() *hint.Witness { return l.witness }
 
-// Expired uses both clocks, because the monotonic one stops while a machine sleeps.
+// Expired reports whether the lease is older than [LeaseTime], or the database has refuted its witness.
 func (l Lease) Expired() bool {
 	if l.witness.Refuted() {
 		return true
 	}
-	return !l.began.IsZero() && max(time.Since(l.began), time.Since(l.began.Round(0))) > LeaseTime
+	if l.began.IsZero() {
+		return false
+	}
+
+	// The monotonic clock stops while a machine sleeps, so the wall clock counts too.
+	monotonicAge := time.Since(l.began)
+	wallAge := time.Since(l.began.Round(0))
+	return max(monotonicAge, wallAge) > LeaseTime
 }
 
-// witnessOf returns the witness of a log that view delivers. One that was handed over has only the fence
-// of its checkpoint.
+// witnessOf returns the witness for the letters that view sends from log, which is the log's fence. A log that was
+// recalled from memory lacks that fence, so the fence of its checkpoint serves instead.
 func witnessOf(log envelope.Log, view string) *hint.Witness {
 	return hint.NewWitness(uint64(cmp.Or(log.Fence, fenceOf(log, view))))
 }

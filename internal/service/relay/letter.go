@@ -12,6 +12,7 @@ import (
 // Letter is a message, a routed command or a reply on its way.
 type Letter struct {
 	envelope.Message
+	// ID is the idempotency key under which the destination stores the letter, and From is the sending key.
 	ID, From string
 	// After is the ID of a letter that must be applied first, if any.
 	After string
@@ -22,21 +23,22 @@ type Letter struct {
 	Service string
 	// IfAccepted and IfRejected are the events of the reply to a routed command.
 	IfAccepted, IfRejected []envelope.Value
-	// Rejected is set by [Submit].
+	// Rejected reports that the destination has rejected the routed command. [Submit] sets it.
 	Rejected bool
 
-	// Offset is that of the sending entry. The courier sets it and Lease.
+	// Offset is the offset of the sending entry. The courier sets Offset and Lease.
 	Offset int64
 	Lease  Lease
 }
 
-// address is a key of a service.
+// address names a key of a service. The service is empty for a message or a reply, which stays in its own service.
 type address struct{ service, key string }
 
 func (l Letter) address() address { return address{l.Service, l.To} }
 func (l Letter) queue() string    { return cmp.Or(l.Queue, l.To) }
 
-func (l Letter) failed(cause error) error {
+// wrapError adds the letter's destination to the cause of its failed delivery.
+func (l Letter) wrapError(cause error) error {
 	if l.Service == "" {
 		return fmt.Errorf("message to %s: %w", failure.Quote(l.To), cause)
 	}
@@ -51,7 +53,7 @@ type Submit func(ctx context.Context, letters []Letter) (applied int, err error)
 type Mail struct {
 	// View is the name of the senders' checkpoint.
 	View string
-	// Letters returns those of a row, with the same IDs and queues on every call. After an error no
+	// Letters returns the letters that a row sends, with the same IDs and queues on every call. After an error no
 	// later row of key is delivered, because any queue could be affected.
 	Letters func(key string, row envelope.Row) ([]Letter, error)
 	// Submit gets the letters and their replies.
@@ -60,70 +62,97 @@ type Mail struct {
 
 // Messages returns the mail of the messages that are stored in entries.
 func Messages(submit Submit) Mail {
-	return Mail{View: envelope.MessagesView, Submit: submit, Letters: func(key string, row envelope.Row) ([]Letter, error) {
-		letters := make([]Letter, len(row.Entry.Messages))
-		for n, message := range row.Entry.Messages {
-			letters[n] = Letter{Message: message, ID: envelope.MessageID(key, row, n), From: key}
-		}
-		return letters, nil
-	}}
+	return Mail{View: envelope.MessagesView, Letters: messageLetters, Submit: submit}
 }
 
-// lettersOf returns the letters of the first n rows. With an error, the next row has failed.
-func (m Mail) lettersOf(key string, rows []envelope.Row, lease Lease) (all []Letter, n int, _ error) {
-	for n, row := range rows {
+// messageLetters returns a letter for each message that row stores.
+func messageLetters(key string, row envelope.Row) ([]Letter, error) {
+	letters := make([]Letter, len(row.Entry.Messages))
+	for n, message := range row.Entry.Messages {
+		letters[n] = Letter{Message: message, ID: envelope.MessageID(key, row, n), From: key}
+	}
+	return letters, nil
+}
+
+// lettersOf returns the letters of rows, each with lease and with its entry's offset and metadata. If m.Letters fails
+// for a row, lettersOf stops there. readable is the number of rows whose letters it returns.
+func (m Mail) lettersOf(key string, rows []envelope.Row, lease Lease) (all []Letter, readable int, _ error) {
+	for i, row := range rows {
 		letters, err := m.Letters(key, row)
 		if err != nil {
-			return all, n, err
+			return all, i, err
 		}
+
 		for _, letter := range letters {
-			letter.Offset, letter.Lease, letter.Metadata = row.Pos, lease, row.Entry.Metadata
+			letter.Offset = row.Pos
+			letter.Lease = lease
+			letter.Metadata = row.Entry.Metadata
 			all = append(all, letter)
 		}
 	}
 	return all, len(rows), nil
 }
 
-// parcelsOf returns the letters that are wanted, by queue and in order.
-func parcelsOf(letters []Letter, wanted func(queue string, offset int64) bool) (parcels [][]Letter) {
-	index := map[string]int{}
+// A parcel holds letters of one sender and one queue, in order. It is never empty, and is submitted in one call.
+type parcel = []Letter
+
+// parcelsOf groups the wanted letters by queue. It sets each letter's After to its predecessor in the parcel.
+func parcelsOf(letters []Letter, wanted func(queue string, offset int64) bool) (parcels []parcel) {
+	indexOfQueue := map[string]int{}
 	for _, letter := range letters {
 		queue := letter.queue()
 		if !wanted(queue, letter.Offset) {
 			continue
 		}
-		if i, ok := index[queue]; ok {
+
+		if i, ok := indexOfQueue[queue]; ok {
 			letter.After = parcels[i][len(parcels[i])-1].ID
 			parcels[i] = append(parcels[i], letter)
 		} else {
-			index[queue], parcels = len(parcels), append(parcels, []Letter{letter})
+			indexOfQueue[queue] = len(parcels)
+			parcels = append(parcels, parcel{letter})
 		}
 	}
 	return parcels
 }
 
-// WithReplies submits letters and then their replies, in order. done counts the letters before the
-// first that lacks either.
+// WithReplies submits letters, and then the replies to the letters that were applied, in order. done counts the
+// letters before the first one that was not applied, or whose reply was not.
 func (submit Submit) WithReplies(ctx context.Context, letters []Letter) (done int, err error) {
 	done, err = submit(ctx, letters)
-	var replies []Letter
-	var answers []int // the index of each reply's letter
-	after := ""
-	for i, l := range letters[:done] {
+
+	replies, letterIndex := repliesTo(letters[:done])
+	if len(replies) > 0 {
+		if applied, err := submit(ctx, replies); err != nil {
+			return letterIndex[applied], fmt.Errorf("append the reply: %w", err)
+		}
+	}
+	return done, err
+}
+
+// repliesTo returns the replies to applied letters, in order, and for each reply the index of its letter. A letter
+// gets no reply if it has no events for its outcome.
+func repliesTo(letters []Letter) (replies []Letter, letterIndex []int) {
+	previousID := ""
+	for i, l := range letters {
 		events := l.IfAccepted
 		if l.Rejected {
 			events = l.IfRejected
 		}
-		if len(events) > 0 {
-			answer := envelope.Message{To: l.From, Compensation: events, Cause: l.Cause, Metadata: l.Metadata}
-			reply := Letter{Message: answer, ID: l.ID + envelope.ReplySuffix, From: l.To, After: after, Lease: l.Lease}
-			replies, answers, after = append(replies, reply), append(answers, i), reply.ID
+		if len(events) == 0 {
+			continue
 		}
-	}
-	if len(replies) > 0 {
-		if n, err := submit(ctx, replies); err != nil {
-			return answers[n], fmt.Errorf("append the reply: %w", err)
+
+		reply := Letter{
+			Message: envelope.Message{To: l.From, Compensation: events, Cause: l.Cause, Metadata: l.Metadata},
+			ID:      l.ID + envelope.ReplySuffix,
+			From:    l.To,
+			After:   previousID,
+			Lease:   l.Lease,
 		}
+		replies = append(replies, reply)
+		letterIndex = append(letterIndex, i)
+		previousID = reply.ID
 	}
-	return done, err
+	return replies, letterIndex
 }

@@ -8,165 +8,219 @@ import (
 )
 
 const (
-	// stuckAfter is the shortest time without progress after which a sender gets a detour.
-	stuckAfter = 250 * time.Millisecond
-	// idleAfter is how long a detour is remembered. It outlasts the backoff of the checkpoint.
-	idleAfter = 15 * time.Minute
+	// minStuckAfter is the shortest time without progress after which a sender gets a detour.
+	minStuckAfter = 250 * time.Millisecond
+	// forgetIdleAfter is how long an idle sender and its detour are remembered. It outlasts the sweeper's backoff
+	// for the checkpoint.
+	forgetIdleAfter = 15 * time.Minute
 )
 
-// sender is a key with messages that this process has committed or is delivering. It runs at most one detour
-// at a time. Forgetting it loses no message, because the stored checkpoint is still before every undelivered
-// one. Courier.mu guards it.
+// sender is a key with letters that this process has committed or is delivering. A timer checks its progress, and
+// starts a detour when there is none. It runs at most one detour at a time.
+//
+// Forgetting a sender loses no letter, because the stored checkpoint is still before every undelivered one.
+// Courier.mu guards all fields.
 type sender struct {
-	checkpoint int64     // the highest that this process knows
-	blocking   string    // the queue at which the checkpoint has stopped, if this process retries it
-	active     time.Time // when it last made progress
-	queued     bool      // This process is going to deliver from the checkpoint, and has not begun.
-	sent       []sent    // committed here, and still counted as in transit
+	checkpoint   int64           // the offset of the checkpoint, as far as this process knows
+	blockedQueue string          // the queue at which the checkpoint has stopped, if this process retries it
+	activeAt     time.Time       // when the sender last made progress, or a delivery or detour began or ended
+	queued       bool            // This process is going to deliver from the checkpoint, and has not begun.
+	inTransit    []transitLetter // the letters that this process has committed and still counts, by offset
 
-	timer   *time.Timer
-	due     time.Time // of timer; zero once it has fired
-	stuck   bool      // A detour is needed, without waiting any longer.
-	running bool
-	detour  detour
+	checkTimer *time.Timer // calls checkSender
+	checkAt    time.Time   // when checkTimer fires; zero if the next check may be scheduled for any time
+
+	needsDetour   bool // The sender is known to be stuck, so its next detour begins without a wait.
+	detourRunning bool
+	detour        detour
 }
 
-// patience returns how long a sender may go without progress.
-func (c *Courier) patience() time.Duration { return max(stuckAfter, c.sending.Patience()) }
+// stuckAfter returns how long a sender may go without progress. It grows with the typical duration of a send.
+func (c *Courier) stuckAfter() time.Duration { return max(minStuckAfter, c.sendSlots.Patience()) }
 
-// senderOf returns the sender of key, which it adds if necessary. c.mu is held.
-func (c *Courier) senderOf(key string, checkpoint int64) *sender {
+// senderOfLocked returns the sender of key. If there is none, it adds one at the given checkpoint. The caller holds
+// c.mu.
+func (c *Courier) senderOfLocked(key string, checkpoint int64) *sender {
 	if c.senders[key] == nil {
-		c.senders[key] = &sender{checkpoint: checkpoint, active: time.Now()}
+		c.senders[key] = &sender{checkpoint: checkpoint, activeAt: time.Now()}
 	}
 	return c.senders[key]
 }
 
-// Committed is called after this process has appended to a log.
+// Committed counts the letters that this process has just appended to the log of key as in transit, and begins to
+// watch their progress. stored is the result of the commit.
 func (c *Courier) Committed(key string, stored envelope.Log) {
 	mark, _ := stored.Mark(c.mail.View)
 	for _, row := range stored.Added() {
-		letters, _ := c.mail.Letters(key, row) // The delivery reports an error.
+		letters, _ := c.mail.Letters(key, row) // The delivery meets the same error, and reports it.
 		if len(letters) == 0 {
 			continue
 		}
+
 		c.mu.Lock()
-		if c.life != nil {
-			s := c.senderOf(key, mark.Shown)
-			s.queued = s.queued || len(s.sent) == 0 && mark.Behind && mark.Shown == stored.Added()[0].Pos
-			c.count(s, row, letters)
-			s.stuck = s.stuck || mark.Stall != "" || s.detour.next > mark.Shown
-			c.schedule(key, s, c.patience())
+		if c.detourCtx != nil {
+			s := c.senderOfLocked(key, mark.Shown)
+
+			// After a commit that found the view caught up, the relay of this process delivers the key.
+			wasCaughtUp := mark.Behind && mark.Shown == stored.Added()[0].Pos
+			if wasCaughtUp && len(s.inTransit) == 0 {
+				s.queued = true
+			}
+			c.countLocked(s, row, letters)
+
+			checkpointBlocked := mark.Stall != "" || s.detour.next > mark.Shown
+			if checkpointBlocked {
+				s.needsDetour = true
+			}
+			c.scheduleCheckLocked(key, s, c.stuckAfter())
 		}
 		c.mu.Unlock()
 	}
 }
 
-// watch starts a detour if the delivery from this checkpoint takes too long.
-func (c *Courier) watch(key string, checkpoint int64) {
+// deliveryBegan notes that the sweeper has begun to deliver key from the given checkpoint. It schedules a check, which
+// starts a detour if that takes too long.
+func (c *Courier) deliveryBegan(key string, checkpoint int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.senderOf(key, checkpoint)
+
+	s := c.senderOfLocked(key, checkpoint)
 	if s.queued {
-		c.began = time.Now()
-		s.queued, s.active = false, c.began
+		c.lastDequeue = time.Now()
+		s.queued = false
+		s.activeAt = c.lastDequeue
 	}
-	c.schedule(key, s, c.patience())
+	c.scheduleCheckLocked(key, s, c.stuckAfter())
 }
 
-// delivered notes that the messages before offset are applied. blocking is the queue of the
-// next, if that has failed.
-func (c *Courier) delivered(key string, offset int64, blocking string) {
+// deliveryEnded notes that the letters of key before offset are applied. If a letter at offset has failed,
+// blockedQueue is its queue, and a detour begins at once.
+func (c *Courier) deliveryEnded(key string, offset int64, blockedQueue string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	s := c.senders[key]
 	if s == nil {
 		return
 	}
-	s.checkpoint, s.blocking, s.active = offset, blocking, time.Now()
-	c.settle(s, offset)
-	if blocking != "" {
-		s.stuck = true
-		c.schedule(key, s, 0)
-	} else if len(s.sent) == 0 && s.detour.next <= offset && !s.running {
-		c.forget(key, s)
+
+	s.checkpoint = offset
+	s.blockedQueue = blockedQueue
+	s.activeAt = time.Now()
+	c.uncountBeforeLocked(s, offset)
+
+	if blockedQueue != "" {
+		s.needsDetour = true
+		c.scheduleCheckLocked(key, s, 0)
+		return
+	}
+	detourInUse := s.detourRunning || s.detour.next > offset
+	if len(s.inTransit) == 0 && !detourInUse {
+		c.forgetSenderLocked(key, s)
 	}
 }
 
-// forget drops the sender of key. c.mu is held.
-func (c *Courier) forget(key string, s *sender) {
-	if s.timer != nil {
-		s.timer.Stop()
+// forgetSenderLocked drops s, the sender of key, with its timer and its letters in transit. The caller holds c.mu.
+func (c *Courier) forgetSenderLocked(key string, s *sender) {
+	if s.checkTimer != nil {
+		s.checkTimer.Stop()
 	}
-	c.settleAll(s)
+	c.uncountAllLocked(s)
 	delete(c.senders, key)
 }
 
-// schedule has s checked after wait at the latest. c.mu is held.
-func (c *Courier) schedule(key string, s *sender, wait time.Duration) {
-	if s.stuck && !s.running {
+// scheduleCheckLocked makes sure that checkSender runs after wait at the latest, or at once if s is ready for a detour
+// that it needs. The caller holds c.mu.
+func (c *Courier) scheduleCheckLocked(key string, s *sender, wait time.Duration) {
+	if s.needsDetour && !s.detourRunning {
 		wait = 0
 	}
-	due := time.Now().Add(wait)
+
+	checkAt := time.Now().Add(wait)
 	switch {
-	case s.timer == nil:
-		s.timer = time.AfterFunc(wait, func() { c.check(key, s) })
-	case s.due.IsZero() || due.Before(s.due):
-		s.timer.Reset(wait)
+	case s.checkTimer == nil:
+		s.checkTimer = time.AfterFunc(wait, func() { c.checkSender(key, s) })
+	case s.checkAt.IsZero() || checkAt.Before(s.checkAt):
+		s.checkTimer.Reset(wait)
 	default:
-		return
+		return // An earlier check is already scheduled.
 	}
-	s.due = due
+	s.checkAt = checkAt
 }
 
-// check starts a detour for a sender that has made no progress.
-func (c *Courier) check(key string, s *sender) {
+// checkSender runs when the timer of s fires. It starts a detour if s has made no progress, forgets s if it has long
+// been idle, and otherwise schedules the next check.
+func (c *Courier) checkSender(key string, s *sender) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.due = time.Time{}
-	switch idle, patience := time.Since(s.active), c.patience(); {
+
+	s.checkAt = time.Time{}
+	idle := time.Since(s.activeAt)
+	stuckAfter := c.stuckAfter()
+	hasWork := s.detourRunning || s.needsDetour || len(s.inTransit) > 0
+
+	switch {
 	case c.senders[key] != s:
-	case c.life == nil || idle >= idleAfter && !s.running && !s.stuck && len(s.sent) == 0:
-		c.forget(key, s)
-	case s.running:
-		if idle >= 2*patience { // The key itself hangs, and must not slow other senders.
-			c.settleAll(s)
+		// The sender was forgotten after its timer had fired.
+	case c.detourCtx == nil, idle >= forgetIdleAfter && !hasWork:
+		c.forgetSenderLocked(key, s)
+	case s.detourRunning:
+		if idle >= 2*stuckAfter {
+			// The sending key itself hangs. Its letters must not hold up other senders through backpressure.
+			c.uncountAllLocked(s)
 		}
-		c.schedule(key, s, patience)
-	case !s.stuck && idle < patience:
-		c.schedule(key, s, patience-idle)
-	case !s.stuck && s.queued && idle < takeover && time.Since(c.began) < patience: // Its turn will come.
-		c.schedule(key, s, patience)
+		c.scheduleCheckLocked(key, s, stuckAfter)
+	case s.needsDetour:
+		c.startDetourLocked(key, s, stuckAfter)
+	case idle < stuckAfter:
+		c.scheduleCheckLocked(key, s, stuckAfter-idle)
+	case s.queued && idle < takeoverAfter && time.Since(c.lastDequeue) < stuckAfter:
+		// The sender only waits in the sweeper's queue, which is moving. A detour would send its letters twice.
+		c.scheduleCheckLocked(key, s, stuckAfter)
 	default:
-		life := c.life
-		s.running, s.active = true, time.Now()
-		c.schedule(key, s, patience)
-		c.work.Go(func() { c.run(life, key, s) })
+		c.startDetourLocked(key, s, stuckAfter)
 	}
 }
 
-// run makes one detour, and decides when the next is due.
-func (c *Courier) run(ctx context.Context, key string, s *sender) {
-	slot, err := c.detours.Acquire(ctx)
+// startDetourLocked starts a detour for s in a new goroutine, and schedules a check of its progress after checkAfter.
+// The caller holds c.mu.
+func (c *Courier) startDetourLocked(key string, s *sender, checkAfter time.Duration) {
+	s.detourRunning = true
+	s.activeAt = time.Now()
+	c.scheduleCheckLocked(key, s, checkAfter)
+
+	ctx := c.detourCtx
+	c.detourWork.Go(func() { c.runDetour(ctx, key, s) })
+}
+
+// runDetour waits for a concurrency slot, makes one detour, and schedules the next check of s.
+func (c *Courier) runDetour(ctx context.Context, key string, s *sender) {
+	slot, err := c.detourSlots.Acquire(ctx)
 	if err != nil {
-		return
+		return // The courier is stopping, and forgets all senders.
 	}
-	next, err := c.makeDetour(ctx, key, s)
-	c.detours.Release(slot, err == nil)
+	nextAfter, err := c.makeDetour(ctx, key, s)
+	c.detourSlots.Release(slot, err == nil)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.running, s.due, s.active = false, time.Time{}, time.Now()
+
+	s.detourRunning = false
+	s.checkAt = time.Time{} // The check below replaces the one that watched this detour.
+	s.activeAt = time.Now()
+
 	switch {
 	case c.senders[key] != s:
-	case err != nil: // The checkpoint's delivery meets the same error, reports it, and asks again.
-		c.settleAll(s)
-		c.schedule(key, s, idleAfter)
-	case len(s.sent) > 0:
-		c.schedule(key, s, c.patience())
-	case next == 0 && !s.stuck:
-		c.forget(key, s)
+		// The sender was forgotten during the detour.
+	case err != nil:
+		// The delivery from the checkpoint meets the same error, reports it, and asks for another detour.
+		c.uncountAllLocked(s)
+		c.scheduleCheckLocked(key, s, forgetIdleAfter)
+	case len(s.inTransit) > 0:
+		c.scheduleCheckLocked(key, s, c.stuckAfter())
+	case nextAfter == 0 && !s.needsDetour:
+		c.forgetSenderLocked(key, s)
 	default:
-		c.schedule(key, s, next)
+		c.scheduleCheckLocked(key, s, nextAfter)
 	}
 }

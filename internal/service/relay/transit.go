@@ -9,99 +9,119 @@ import (
 )
 
 const (
-	// maxTransit is the number of undelivered messages at which senders wait, and maxTransitOfKey
-	// the same for one key. Messages that are held for a failing or hanging destination do not count.
-	maxTransit, maxTransitOfKey = 2048, 1024
-	// shareOfKey is the most that one key adds to the total, so that a fan-out delays only its key.
-	shareOfKey = 256
+	// maxTransit is the number of letters in transit at which all commands that send letters must wait. Letters that
+	// are held for a failing or hanging destination do not count.
+	maxTransit = 2048
+	// maxTransitPerKey is the number of one sender's letters in transit at which that sender's commands must wait.
+	maxTransitPerKey = 1024
+	// maxCountedPerKey is the most that one sender adds to the total, so that a fan-out delays only its own key.
+	maxCountedPerKey = 256
 )
 
-// transit applies backpressure to the commands that send messages. Its total is the sum of the senders' sent
-// messages, with at most shareOfKey for each. A command is checked before its commit and counted after it,
-// so concurrent commands may exceed the bounds. Courier.mu guards it.
+// transit applies backpressure to the commands that send letters. A command is checked before its commit and counted
+// after it, so concurrent commands may exceed the limits. Courier.mu guards it.
 type transit struct {
+	// total is the sum of len(sender.inTransit) over all senders, with at most maxCountedPerKey for each.
 	total int
-	room  chan struct{} // closed when there may be room again; nil unless a caller waits
+	// freed is closed when there may be capacity again. It is nil until a command finds none.
+	freed chan struct{}
 }
 
-// sent is a message in the entry at an offset.
-type sent struct {
-	offset int64
+// transitLetter stands for a letter that this process has committed, and that counts for backpressure.
+type transitLetter struct {
+	offset int64 // of the sending entry
 	queue  string
 	to     address
 }
 
-// full returns nil if there is room for the mail of a new entry of key, and otherwise a channel that is
-// closed when there may be.
-func (c *Courier) full(key string, entry *envelope.Entry) <-chan struct{} {
+// capacitySignal returns nil if there is capacity for the letters of a new entry of key. Otherwise it returns a
+// channel that is closed when there may be.
+func (c *Courier) capacitySignal(key string, entry *envelope.Entry) <-chan struct{} {
 	if !entry.HasMail(c.mail.View) {
 		return nil
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.senders[key]; c.transit.total < maxTransit && (s == nil || len(s.sent) < maxTransitOfKey) {
+
+	s := c.senders[key]
+	keyIsFull := s != nil && len(s.inTransit) >= maxTransitPerKey
+	if c.transit.total < maxTransit && !keyIsFull {
 		return nil
 	}
-	if c.transit.room == nil {
-		c.transit.room = make(chan struct{})
+
+	if c.transit.freed == nil {
+		c.transit.freed = make(chan struct{})
 	}
-	return c.transit.room
+	return c.transit.freed
 }
 
-// Busy reports whether messages that this process has committed are in transit.
+// Busy reports whether letters that this process has committed are in transit.
 func (c *Courier) Busy() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	return c.transit.total > 0
 }
 
-// count adds the letters of row. c.mu is held.
-func (c *Courier) count(s *sender, row envelope.Row, letters []Letter) {
-	before := len(s.sent)
+// countLocked counts the letters of row as in transit. The caller holds c.mu.
+func (c *Courier) countLocked(s *sender, row envelope.Row, letters []Letter) {
+	before := len(s.inTransit)
 	for _, letter := range letters {
-		s.sent = append(s.sent, sent{row.Pos, letter.queue(), letter.address()})
+		s.inTransit = append(s.inTransit, transitLetter{offset: row.Pos, queue: letter.queue(), to: letter.address()})
 	}
-	c.recount(s, before)
+	c.updateTotalLocked(s, before)
 }
 
-// settle stops counting the messages of s before offset. c.mu is held.
-func (c *Courier) settle(s *sender, offset int64) {
-	before := len(s.sent)
-	for len(s.sent) > 0 && s.sent[0].offset < offset {
-		s.sent = s.sent[1:]
+// uncountBeforeLocked stops counting the letters of s before offset. The caller holds c.mu.
+func (c *Courier) uncountBeforeLocked(s *sender, offset int64) {
+	before := len(s.inTransit)
+	for len(s.inTransit) > 0 && s.inTransit[0].offset < offset {
+		s.inTransit = s.inTransit[1:]
 	}
-	c.recount(s, before)
+	c.updateTotalLocked(s, before)
 }
 
-func (c *Courier) settleAll(s *sender) { c.settle(s, math.MaxInt64) }
+// uncountAllLocked stops counting the letters of s. The caller holds c.mu.
+func (c *Courier) uncountAllLocked(s *sender) { c.uncountBeforeLocked(s, math.MaxInt64) }
 
-// settleDetour stops counting the messages that the detour has passed, unless their destination is
-// merely busy: its senders must slow down. c.mu is held.
-func (c *Courier) settleDetour(s *sender) {
-	before := len(s.sent)
-	s.sent = slices.DeleteFunc(s.sent, func(m sent) bool {
-		h := s.detour.held[m.queue]
-		return m.offset < s.detour.next && (h == nil || m.offset < h.from || h.backoff > 0 || c.silent(m.to))
+// uncountDetouredLocked stops counting the letters that the detour of s has applied, or holds for a destination that
+// fails or hangs. The letters for a destination that is merely busy still count, because its senders must slow down.
+// The caller holds c.mu.
+func (c *Courier) uncountDetouredLocked(s *sender) {
+	before := len(s.inTransit)
+	s.inTransit = slices.DeleteFunc(s.inTransit, func(letter transitLetter) bool {
+		if letter.offset >= s.detour.next {
+			return false // The detour has not reached it.
+		}
+
+		h := s.detour.held[letter.queue]
+		applied := h == nil || letter.offset < h.from
+		return applied || h.backoff > 0 || c.isSilentLocked(letter.to)
 	})
-	c.recount(s, before)
+	c.updateTotalLocked(s, before)
 }
 
-// recount updates the total after s.sent has changed from the length before. c.mu is held.
-func (c *Courier) recount(s *sender, before int) {
+// updateTotalLocked updates the total after the length of s.inTransit has changed from before, and wakes the waiting
+// commands if that may have freed capacity. The caller holds c.mu.
+func (c *Courier) updateTotalLocked(s *sender, before int) {
 	t := &c.transit
-	full := t.total >= maxTransit || before >= maxTransitOfKey
-	t.total += min(len(s.sent), shareOfKey) - min(before, shareOfKey)
-	if full && t.room != nil && len(s.sent) < before && t.total < maxTransit {
-		close(t.room)
-		t.room = nil
+	after := len(s.inTransit)
+	wasFull := t.total >= maxTransit || before >= maxTransitPerKey
+	t.total += min(after, maxCountedPerKey) - min(before, maxCountedPerKey)
+
+	mayHaveCapacity := after < before && t.total < maxTransit
+	if wasFull && mayHaveCapacity && t.freed != nil {
+		close(t.freed)
+		t.freed = nil
 	}
 }
 
-// Couriers are those of one service's logs. Each has its own slots and its own bound on transit, so
-// that the destinations of one do not hold up another.
+// Couriers holds the couriers that deliver from one service's logs. Each has its own concurrency slots and its own
+// limit on letters in transit, so that the destinations of one do not hold up another.
 type Couriers []*Courier
 
-// Committed is [Courier.Committed] for all.
+// Committed calls [Courier.Committed] on every courier.
 func (all Couriers) Committed(key string, stored envelope.Log) {
 	for _, c := range all {
 		c.Committed(key, stored)
@@ -110,15 +130,20 @@ func (all Couriers) Committed(key string, stored envelope.Log) {
 
 // Full reports whether a new entry of key has mail for a courier with too much in transit.
 func (all Couriers) Full(key string, entry *envelope.Entry) bool {
-	return slices.ContainsFunc(all, func(c *Courier) bool { return c.full(key, entry) != nil })
+	return slices.ContainsFunc(all, func(c *Courier) bool { return c.capacitySignal(key, entry) != nil })
 }
 
-// Admit waits until each courier has had room for entry. It returns the error of ctx if that ends first.
+// Admit waits until each courier in turn has had capacity for entry. It returns the error of ctx if that ends first.
 func (all Couriers) Admit(ctx context.Context, key string, entry *envelope.Entry) error {
 	for _, c := range all {
-		for room := c.full(key, entry); room != nil; room = c.full(key, entry) {
+		for {
+			freed := c.capacitySignal(key, entry)
+			if freed == nil {
+				break
+			}
+
 			select {
-			case <-room:
+			case <-freed:
 			case <-ctx.Done():
 				return ctx.Err()
 			}
@@ -127,5 +152,5 @@ func (all Couriers) Admit(ctx context.Context, key string, entry *envelope.Entry
 	return nil
 }
 
-// Busy reports whether any of them is.
+// Busy reports whether any courier has letters in transit.
 func (all Couriers) Busy() bool { return slices.ContainsFunc(all, (*Courier).Busy) }

@@ -1,0 +1,173 @@
+package relay
+
+import (
+	"context"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+// owner says which process is believed to deliver a key. The package comment has the transitions.
+type owner uint8
+
+const (
+	// ownerUnknown means that the key was already pending when this process met it, and that no process has been seen
+	// to write its checkpoint since. A claim never returns to this state.
+	ownerUnknown owner = iota
+	// ownerSelf means that this process delivers the key.
+	ownerSelf
+	// ownerOther means that another process was seen to write the checkpoint.
+	ownerOther
+)
+
+// claim is what this process knows about the checkpoint of a pending key. It is a belief and not a lock: two
+// processes may both think that they own a key, and then the first to write the checkpoint makes the other's
+// write conflict. So a claim that is lost or wrong may delay or repeat a delivery, but never skips an entry.
+//
+// Relay.mu guards the claims in Relay.claims. A visit decides on a copy, which needs no lock.
+type claim struct {
+	owner owner
+	drain drainState
+
+	// fence is the checkpoint's latest known fence. It is zero from [Relay.Adopt] until the first visit.
+	fence backends.Fence
+	// fenceSeenAt is when this process first saw fence. The wait for a takeover counts from then.
+	fenceSeenAt time.Time
+
+	// These two fields are valid only in the state ownerSelf.
+	checkpoint    backends.Mark  // the checkpoint that has fence
+	previousFence backends.Fence // the fence that this process has replaced by fence, if any
+
+	// backlogEnd is the length of the log when this process found the key already pending. The entries before this
+	// offset are delivered at the sweeper's limited rate for backlogs.
+	backlogEnd int64
+
+	// expeditedAt is when a commit or Close last asked for a visit ahead of the sweeper's scans. It spaces these
+	// requests out.
+	expeditedAt time.Time
+
+	// These flags are independent of the states, and of each other.
+	expedited bool // The next visit may be the result of such a request, and then has no rate limit.
+	failed    bool // A read or a delivery has failed, and the checkpoint has not advanced since. Close does not wait.
+}
+
+// expedite notes that the caller is about to wake the key ahead of the sweeper's scans.
+func (c *claim) expedite() {
+	c.expeditedAt = time.Now()
+	c.expedited = true
+}
+
+// claimOfLocked returns the claim of key. If there is none, it adds one with an unknown owner, and with the given
+// fence and backlogEnd. The caller holds r.mu.
+func (r *Relay) claimOfLocked(key string, fence backends.Fence, backlogEnd int64) *claim {
+	if r.claims[key] == nil {
+		r.claims[key] = &claim{owner: ownerUnknown, fence: fence, fenceSeenAt: time.Now(), backlogEnd: backlogEnd}
+	}
+	return r.claims[key]
+}
+
+// updateClaim calls change, under r.mu, with the claim of key. It does nothing if there is none.
+func (r *Relay) updateClaim(key string, change func(*claim)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if c := r.claims[key]; c != nil {
+		change(c)
+	}
+}
+
+// checkpointWritten records that this process has replaced the checkpoint from by the checkpoint to. The process
+// owns the key if the view is still behind, and otherwise releases it.
+func (r *Relay) checkpointWritten(key string, from, to backends.Mark) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if !to.Behind {
+		// A claim with another fence comes from a newer commit, and stays.
+		if c := r.claims[key]; c != nil && c.fence == from.Fence {
+			delete(r.claims, key)
+		}
+		return
+	}
+
+	c := r.claimOfLocked(key, to.Fence, 0)
+	continuesClaim := c.owner == ownerSelf && c.fence == from.Fence
+	if !continuesClaim {
+		// The handed entries came with another checkpoint. A failover may have lost them, so the new fence must not
+		// vouch for them.
+		r.handed.take(key)
+	}
+
+	c.owner = ownerSelf
+	c.fence = to.Fence
+	c.fenceSeenAt = time.Now()
+	c.checkpoint = to
+	c.previousFence = from.Fence
+	if to.Shown != from.Shown {
+		c.failed = false
+	}
+}
+
+// observe updates the claim of key with the checkpoint that a visit has read, and returns a copy of the claim.
+func (r *Relay) observe(key string, stored visitedLog, mark backends.Mark) claim {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	c := r.claimOfLocked(key, mark.Fence, stored.Len)
+	switch {
+	case c.fence == mark.Fence:
+		// No process has written the checkpoint since this one last saw it.
+	case c.fence == 0:
+		// This is the first visit of an adopted key.
+		c.fence = mark.Fence
+		c.fenceSeenAt = time.Now()
+		c.backlogEnd = stored.Len
+	case c.fence != stored.claimedFence:
+		// The claim has changed during the read, and may be the newer of the two. Leave it alone, and return a
+		// claim that postpones the key. The next visit decides.
+		return claim{owner: ownerOther, fenceSeenAt: time.Now()}
+	default:
+		c.owner = ownerOther
+		c.fence = mark.Fence
+		c.fenceSeenAt = time.Now()
+	}
+	return *c
+}
+
+// mayDeliver reports whether this process may deliver key from the checkpoint mark. c is the result of observe.
+func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, c claim) bool {
+	if c.owner == ownerSelf || c.abandoned() || isFailedBucket(mark) {
+		return true
+	}
+	if c.owner == ownerOther {
+		return false
+	}
+
+	// No other process has been seen at work. Waiting for one is pointless where a duplicate is harmless or
+	// unavoidable.
+	switch {
+	case mark.Stall != "":
+		return true // A retry after a failure repeats entries anyway.
+	case r.view.Name == envelope.TimersView:
+		return true // No process owns a bucket that has just opened.
+	case envelope.Sends(r.view.Name):
+		// Destinations drop duplicate letters, so it is enough that the first undelivered entry is old.
+		for row, err := range r.store.Entries(ctx, key, mark.Shown, mark.Shown+1) {
+			return err == nil && ageOf(row) >= takeoverAfter
+		}
+	}
+	return false
+}
+
+// abandoned reports whether the checkpoint's fence has been unchanged for so long that the key may be taken over.
+func (c *claim) abandoned() bool { return time.Since(c.fenceSeenAt) >= takeoverAfter }
+
+// isFailedBucket reports whether mark belongs to a bucket of timers whose delivery has failed. Every process retries
+// such a bucket, and none claims it, because the first to do so may lack a destination that another process has.
+func isFailedBucket(mark backends.Mark) bool {
+	return mark.View == envelope.TimersView && mark.Stall != ""
+}
+
+// ageOf returns the time since the entry of row was created, which was before its commit.
+func ageOf(row envelope.Row) time.Duration { return time.Since(time.UnixMicro(row.Entry.Time)) }

@@ -1,0 +1,59 @@
+// Package relay delivers committed entries to a service's subscriptions, messages, routes and timers.
+//
+// Each of those is a background view with one checkpoint per key, and has its own [Relay]. The goal is that
+// every entry is delivered at least once and in order, whichever processes crash, and that without a fault a handler
+// gets it only once, although any number of processes write the key. There is no leader and no table of locks.
+//
+// # Invariants
+//
+//   - A checkpoint is written by compare-and-swap, and never passes an undelivered entry.
+//   - Everything in memory is a cache or a guess. Losing it may delay or repeat a delivery, but never skips one.
+//   - A [Letter] has the same ID in every delivery, and its destination ignores an ID that it already has.
+//   - A destination applies a letter only while the letter's [Lease] holds. So a frozen process cannot repeat a
+//     letter whose ID retention has forgotten (L112).
+//   - The lease carries a witness, which is a fence of the sending key. A store whose failover can lose writes
+//     checks it in the destination's commit, so no letter outlives a lost sending entry (L130).
+//
+// Safety rests on these alone. Ownership, described below, only avoids duplicates.
+//
+// # Steps of a delivery
+//
+//  1. After a commit that found the view caught up, [Relay.Committed] records that this process owns the key,
+//     keeps the new entries in memory, and wakes the view's [projected.Sweeper]. The sweeper's scans find all other
+//     pending keys. Its attempt to deliver one key is called a visit.
+//  2. The visit calls Relay.read, which takes the log from memory if it can, and otherwise reads the checkpoints.
+//  3. Relay.project postpones the key if another process may be delivering it.
+//  4. If the ownership is in doubt, delivery.run first rewrites the checkpoint. That changes only its fence, so one
+//     of several contenders wins. From then on a heartbeat rewrites it every second.
+//  5. A visit that has long been queued is started early, without a concurrency slot. It does steps 2 to 4, reads a
+//     short backlog, and only then waits for a slot. See early.go.
+//  6. A strict [projected.Tail] passes pages of entries to a handler, a [Batcher] or a [Courier], and advances the
+//     checkpoint after each page. The ownership ends when the view has caught up.
+//
+// # States of a key
+//
+// A process has a claim for each pending key that it knows. The claim says who is believed to own the key:
+//
+//	State          Entered when                             This process delivers
+//	ownerSelf      its commit found the view caught up,     at once
+//	               or it has written the checkpoint
+//	ownerUnknown   it found the key already pending         after 3 s without a new fence, or at once
+//	                                                        if a duplicate is harmless or unavoidable
+//	ownerOther     it read a fence that it has not written  after 3 s without a new fence
+//
+// A bucket of timers whose delivery has failed has no owner, and every process retries it. While the service closes,
+// a claim also has a drainState, which says whether Close waits for a key that this process does not own.
+//
+// # Messages, routes and timers
+//
+// The handler of these views is a [Courier]. It turns entries into letters, and submits each queue of letters to
+// its destination in order. The key whose log holds the entries is called the sender.
+//
+// A sender has one checkpoint for all destinations. If one of them blocks it, the courier makes a detour: it reads
+// ahead and serves the others. That progress is only in memory. The courier also counts the letters in transit, and
+// [Couriers.Admit] delays commands that would add to too many.
+//
+// [Followers] is independent of all this: it wakes the callers that follow a key's log.
+//
+// In docs/adr, 0066 explains ownership, 0087 detours, 0097 leases, 0101 witnesses and 0109 early starts.
+package relay

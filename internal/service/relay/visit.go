@@ -1,0 +1,160 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/projected"
+)
+
+// shortBacklog is the longest backlog that an expedited visit delivers without a rate limit.
+const shortBacklog = 64
+
+// errMore asks the sweeper to continue a key without waiting for the next scan. Unless the key is also woken, it
+// continues at the limited rate for backlogs.
+var errMore = fmt.Errorf("%w: %w", projected.ErrBehind, fair.ErrMore)
+
+// visitedLog is a key's log as one visit of the sweeper sees it: read from the store, or recalled from memory.
+type visitedLog struct {
+	envelope.Log
+
+	// claimedFence is the fence of the key's claim just before the read, or zero. It tells whether the claim has
+	// changed during the read.
+	claimedFence backends.Fence
+	// lease began before the read, and goes with every letter that the visit sends.
+	lease Lease
+	// lastRows holds the last entries of the log if they are in memory, because a commit has handed them over or the
+	// delivery has read ahead.
+	lastRows []envelope.Row
+}
+
+// stale reports whether the log was recalled from memory, and is so old that another process may have taken the key
+// over. A write of the checkpoint must then stand in for the read, also as the basis of the lease. The age counts
+// from before the commit, whose reply may have been late.
+func (l visitedLog) stale() bool {
+	return len(l.lastRows) > 0 && ageOf(l.lastRows[0]) >= heartbeatInterval
+}
+
+// read returns the log of key for a visit. It calls the store only if the log cannot be recalled from memory.
+func (r *Relay) read(store envelope.Store, ctx context.Context, key string) (stored visitedLog, err error) {
+	stored = r.recall(key)
+	if stored.lastRows != nil {
+		return stored, nil
+	}
+
+	stored.Log, err = envelope.ReadMarks(ctx, store, key)
+	r.updateClaim(key, func(c *claim) {
+		if err != nil {
+			c.failed = true
+			return
+		}
+		if r.view.Pending(stored.Log) {
+			return
+		}
+
+		// The view has caught up, so the claim can go, unless it is newer than the read. A commit that finds the
+		// view caught up leaves the checkpoint's fence as it is, so the fence alone does not reveal its claim.
+		changedDuringRead := c.fence != stored.claimedFence
+		claimedByCommit := c.owner == ownerSelf && c.fence == fenceOf(stored.Log, r.view.Name)
+		if !changedDuringRead && !claimedByCommit {
+			delete(r.claims, key)
+		}
+	})
+	return stored, err
+}
+
+// recall begins a visit's lease, and returns the log of key as this process has last written it. If the result has no
+// lastRows, the log must be read. A recalled log may be out of date, as may one that was read: the checkpoint's fence
+// decides.
+func (r *Relay) recall(key string) (stored visitedLog) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	handed := r.handed.take(key)
+	stored.lease = NewLease()
+	c := r.claims[key]
+	if c == nil {
+		return stored
+	}
+
+	stored.claimedFence = c.fence
+	hasUndelivered := handed.end() > c.checkpoint.Shown
+	if c.owner == ownerSelf && !c.failed && hasUndelivered {
+		stored.Log = envelope.Log{Len: handed.end(), Marks: []backends.Mark{c.checkpoint}}
+		stored.lastRows = handed.rows
+	}
+	return stored
+}
+
+// fenceOf returns the fence of view's checkpoint in log, or zero if there is none.
+func fenceOf(log envelope.Log, view string) backends.Fence {
+	mark, _ := log.Mark(view)
+	return mark.Fence
+}
+
+// project delivers the pending entries of key if this process may do so, and otherwise postpones the key. The
+// sweeper calls it with the result of read.
+func (r *Relay) project(
+	store envelope.Store, ctx context.Context, key string, stored visitedLog,
+) (projected.Projection[string], error) {
+	stored.lease.witness = witnessOf(stored.Log, r.view.Name)
+	ctx = context.WithValue(ctx, leaseKey{}, stored.lease)
+
+	mark, registered := stored.Mark(r.view.Name)
+	if !registered {
+		// The log has no checkpoint for the view, so there is nothing to claim yet.
+		await := fair.AwaitSlotOf(ctx)
+		if await != nil && !await(ctx) {
+			return nil, r.requeue(key)
+		}
+		return r.view.Project(store, ctx, key, stored.Log)
+	}
+
+	observed := r.observe(key, stored, mark)
+	if !r.mayDeliver(ctx, key, mark, observed) {
+		r.updateClaim(key, (*claim).allowDrainWake)
+		return nil, projected.ErrBehind
+	}
+
+	// Woken keys are not rate-limited. Requeue a long backlog, so that it is delivered at the rate for backlogs.
+	r.updateClaim(key, func(c *claim) { c.expedited = false })
+	longBacklog := observed.backlogEnd-mark.Shown > shortBacklog
+	if observed.expedited && !observed.failed && longBacklog {
+		return nil, errMore
+	}
+
+	// If another process may think that it can deliver too, a write of the checkpoint decides between the two.
+	// Messages and routes need no such write, because their IDs remove duplicates.
+	surelyOwned := observed.owner == ownerSelf && time.Since(observed.fenceSeenAt) < heartbeatInterval
+	contested := !surelyOwned && !envelope.Sends(r.view.Name)
+	d := &delivery{Store: store, relay: r, key: key, log: stored, lock: make(chan struct{}, 1), mark: mark}
+	err := d.run(ctx, contested || stored.stale())
+
+	return nil, r.endVisit(key, observed, mark, d.mark, err)
+}
+
+// endVisit decides how key continues after a delivery that took its checkpoint from before to after, and returned
+// err. observed is the claim from before the delivery. The result is the visit's error for the sweeper.
+func (r *Relay) endVisit(key string, observed claim, before, after backends.Mark, err error) error {
+	switch {
+	case errors.Is(err, errNoSlot):
+		return r.requeue(key)
+	case err != nil && !errors.Is(err, projected.ErrBehind):
+		r.updateClaim(key, func(c *claim) { c.failed = true })
+	case !after.Behind || after.Shown == before.Shown:
+		// The view has caught up, or has postponed the key without any progress.
+		r.updateClaim(key, (*claim).allowDrainWake)
+	case after.Shown < observed.backlogEnd || observed.failed:
+		// The rest is a backlog, which was there before the claim or has built up during a failure.
+		return errMore
+	default:
+		// The rest is new entries, which have no rate limit.
+		r.Sweeper.Wake(key)
+	}
+	return err
+}
