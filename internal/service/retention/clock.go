@@ -7,43 +7,57 @@ import (
 	"time"
 )
 
-// tolerance is how far two clocks may differ before that is reported.
-const tolerance = time.Minute
+// clockTolerance is how far two clocks may differ before that is reported.
+const clockTolerance = time.Minute
 
-// clock is the time that all processes share: that of the database if it has a clock, and otherwise
-// that of the host. It continues from one reading by the monotonic clock.
+// clock tells the time that all processes share: the database's if it has a clock, and otherwise the host's. It is
+// read once, and continues from that reading by the monotonic clock.
 type clock struct {
-	reading, taken time.Time
-	ofHost         bool
-	ahead          time.Duration // How far the process is certainly ahead. It is negative if that is behind.
+	reading time.Time // the shared time when it was read
+	readAt  time.Time // the time of this process when the reading arrived
+	ofHost  bool      // The database has no clock.
+
+	// processAhead is how far the clock of this process is certainly ahead of the shared clock. It is negative if the
+	// process is behind.
+	processAhead time.Duration
 }
 
+// readClock reads the shared clock, and compares it with the clock of this process.
 func (w *Worker) readClock(ctx context.Context) (c clock, err error) {
-	asked := time.Now()
-	if c.reading, c.ofHost = asked, w.Clock == nil; !c.ofHost {
+	askedAt := time.Now()
+	c.ofHost = w.Clock == nil
+	if c.ofHost {
+		c.reading = askedAt
+	} else {
 		c.reading, err = w.Clock.Now(ctx)
 	}
-	c.reading, c.taken = c.reading.Round(0), time.Now()
-	c.ahead = max(0, asked.Sub(c.reading)) + min(0, c.taken.Sub(c.reading))
+	c.reading = c.reading.Round(0) // Without a monotonic reading, comparisons use the wall clock.
+	c.readAt = time.Now()
+
+	// A reading between askedAt and readAt proves no difference.
+	c.processAhead = max(0, askedAt.Sub(c.reading)) + min(0, c.readAt.Sub(c.reading))
 	return c, err
 }
 
-func (c clock) now() time.Time { return c.reading.Add(time.Since(c.taken)) }
+func (c clock) now() time.Time { return c.reading.Add(time.Since(c.readAt)) }
 
-// check reports a clock that is wrong now, or was wrong when one of the last two passes began.
+// check returns an error if a clock is wrong now, or was wrong when one of the last two passes began.
 func (c clock) check(p progress) error {
-	if c.ahead.Abs() > tolerance {
-		return fmt.Errorf("the clock of this process differs from that of the database by %v", c.ahead.Round(time.Second))
+	if c.processAhead.Abs() > clockTolerance {
+		difference := c.processAhead.Round(time.Second)
+		return fmt.Errorf("the clock of this process differs from that of the database by %v", difference)
 	}
-	if ahead := max(p.Began.Sub(c.now()), p.Previous.Sub(c.now())); ahead > tolerance {
+
+	ahead := max(p.Began.Sub(c.now()), p.Previous.Sub(c.now()))
+	if ahead > clockTolerance {
 		return fmt.Errorf("a recent pass is dated %v in the future, so a clock is or was wrong", ahead.Round(time.Second))
 	}
 	return nil
 }
 
-// safe returns a time that two witnesses agree has passed: this process, and the database or, if
-// that has no clock, the previous pass.
-func (c clock) safe(p progress) time.Time {
+// safeNow returns the latest time that has passed according to two sources. One is the clock of this process. The other
+// is the clock of the database or, if it has none, the start of the previous pass.
+func (c clock) safeNow(p progress) time.Time {
 	times := []time.Time{time.Now(), c.now()}
 	if c.ofHost && !p.Previous.IsZero() {
 		times = append(times, p.Previous)

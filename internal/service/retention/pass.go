@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,105 +8,132 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
-// position is how far a pass has come: to the page at Cursor, and in that through the key After.
-type position struct {
-	Cursor string `json:"cursor"`
-	After  string `json:"after,omitempty"`
-}
+const (
+	// A pass runs one concurrent visit for each ratePerVisit of Worker.Rate, between minVisits and maxVisits. A visit
+	// makes one call at a time, so a high rate needs many. With few, the connections are left to commands.
+	ratePerVisit = 2500
+	minVisits    = 4
+	maxVisits    = 32
 
-// step is a position that is reached when a visit ends.
-type step struct {
+	// A visit that hangs stops counting towards that limit, but not before minSlowAfter. Up to maxSlowVisits do so.
+	minSlowAfter  = time.Second
+	maxSlowVisits = 64
+
+	// maxOvertaking is how many visits can overtake one that hangs.
+	maxOvertaking = 10_000
+)
+
+// milestone is a position that a pass reaches when a visit has ended, or when a page of keys begins.
+type milestone struct {
 	position
-	ended chan error // nil at the start of a page
+	visitEnded chan error // nil at the start of a page
 }
 
-// pass visits the keys that are due, from the position of p on. Those that hang soon stop counting
-// against the others.
-func (w *Worker) pass(ctx context.Context, c clock, p progress) error {
+// runPass advances the horizons, and then visits the keys that need it, from the position of p on. It returns when all
+// its visits have ended. Their failures are recorded in the progress, and are not returned.
+func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 	w.advanceHorizons(ctx, c, &p)
-	// A visit makes one call at a time, so a high rate needs many. Few leave the connections to commands.
-	slots := fair.NewPool(min(max(w.Rate/2500, 4), 32), 64, time.Second)
-	steps := make(chan step, 10_000) // So many visits can overtake one that hangs.
-	var following sync.WaitGroup
-	following.Go(func() { w.follow(ctx, steps) })
-	defer following.Wait()
-	defer close(steps)
-	for at := p.position; ; steps <- (step{position: at}) {
-		keys, next, err := w.listDue(ctx, c, p, at)
+
+	concurrency := min(max(w.Rate/ratePerVisit, minVisits), maxVisits)
+	slots := fair.NewPool(concurrency, maxSlowVisits, minSlowAfter)
+
+	milestones := make(chan milestone, maxOvertaking)
+	var tracking sync.WaitGroup
+	tracking.Go(func() { w.trackPosition(ctx, milestones) })
+	defer tracking.Wait()
+	defer close(milestones)
+
+	at := p.position
+	for {
+		keys, nextCursor, err := w.listKeysToVisit(ctx, c, p, at)
 		if err != nil {
 			return err
 		}
+
 		for _, key := range keys {
-			slot, err := slots.Acquire(ctx)
+			visitEnded, err := w.startVisit(ctx, slots, &p, key)
 			if err != nil {
 				return err
 			}
-			ended := make(chan error, 1)
-			go func() {
-				err := (&visit{Worker: w, Logs: w.Data, key: key, pass: &p}).run(ctx)
-				slots.Release(slot, err == nil)
-				ended <- err
-			}()
-			steps <- step{position{at.Cursor, key}, ended}
+			milestones <- milestone{position{Cursor: at.Cursor, After: key}, visitEnded}
 		}
-		if at = (position{Cursor: next}); next == "" {
+
+		if nextCursor == "" {
 			return nil
 		}
+		at = position{Cursor: nextCursor}
+		milestones <- milestone{position: at}
 	}
 }
 
-// follow waits for the visits in order, so that the stored position never passes one that is running or
-// was interrupted.
-func (w *Worker) follow(ctx context.Context, steps <-chan step) {
-	for s := range steps {
-		var err error
-		if s.ended != nil {
-			err = <-s.ended
-		}
-		if ctx.Err() == nil {
-			w.note(s.After, err)
-			w.update(func(p *progress) { p.position = s.position })
-		}
-	}
-}
-
-// listDue returns the keys of one page that need a visit. Without summaries that is all of them.
-func (w *Worker) listDue(ctx context.Context, c clock, p progress, at position) (keys []string, next string, err error) {
-	logs, err := call(ctx, w, func(ctx context.Context) (logs []durable.LogSummary, err error) {
-		if lister, ok := durable.As[durable.SummaryLister](w.Data.Engine); ok {
-			logs, next, err = lister.ListSummaries(ctx, at.Cursor)
-		} else {
-			keys, next, err = w.Data.Engine.ListLogs(ctx, at.Cursor)
-		}
-		return logs, err
-	})
-	future := c.now().Add(max(w.Entries, tolerance)).UnixMicro()
-	done := slices.IndexFunc(logs, func(log durable.LogSummary) bool { return at.After != "" && log.Key == at.After })
-	for _, log := range logs[done+1:] {
-		if w.due(&p, log) {
-			keys = append(keys, log.Key)
-		} else if at, _ := envelope.TimeOf(log.FirstBody); at > future && log.First < log.Len-1 {
-			w.note(log.Key, fmt.Errorf("its entry at offset %d is dated in the future, and holds up the later ones", log.First))
-		}
-	}
-	return keys, next, err
-}
-
-func (w *Worker) update(change func(*progress)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	change(&w.progress)
-}
-
-func (w *Worker) note(key string, err error) {
+// startVisit waits for a concurrency slot, and visits key in a new goroutine. The channel receives the visit's result.
+func (w *Worker) startVisit(ctx context.Context, slots *fair.Pool, p *progress, key string) (chan error, error) {
+	slot, err := slots.Acquire(ctx)
 	if err != nil {
-		w.update(func(p *progress) {
-			p.Failing = failures{p.Failing.Keys + 1, cmp.Or(p.Failing.First, fmt.Sprintf("%s: %.500v", failure.Quote(key), err))}
-		})
+		return nil, err
 	}
+
+	ended := make(chan error, 1)
+	go func() {
+		v := &visit{worker: w, logs: w.Data, key: key, pass: p}
+		err := v.run(ctx)
+		slots.Release(slot, err == nil)
+		ended <- err
+	}()
+	return ended, nil
+}
+
+// trackPosition advances the position of the pass through milestones. It waits for the visits in order, so that the
+// stored position never passes one that is running or was interrupted.
+func (w *Worker) trackPosition(ctx context.Context, milestones <-chan milestone) {
+	for m := range milestones {
+		var err error
+		if m.visitEnded != nil {
+			err = <-m.visitEnded
+		}
+
+		// Once ctx has ended, a visit may have been cut short. The process that resumes the pass repeats it.
+		if ctx.Err() == nil {
+			w.recordFailure(m.After, err)
+			w.updateProgress(func(p *progress) { p.position = m.position })
+		}
+	}
+}
+
+// listKeysToVisit returns the keys after the position at that need a visit, up to the end of its page, and the cursor
+// of the next page. If the engine cannot list summaries, it returns all keys of the page.
+func (w *Worker) listKeysToVisit(
+	ctx context.Context, c clock, p progress, at position,
+) (keys []string, nextCursor string, err error) {
+	summaries, err := call(ctx, w, func(ctx context.Context) (summaries []durable.LogSummary, err error) {
+		if lister, ok := durable.As[durable.SummaryLister](w.Data.Engine); ok {
+			summaries, nextCursor, err = lister.ListSummaries(ctx, at.Cursor)
+		} else {
+			keys, nextCursor, err = w.Data.Engine.ListLogs(ctx, at.Cursor)
+		}
+		return summaries, err
+	})
+
+	farFuture := c.now().Add(max(w.Entries, clockTolerance)).UnixMicro()
+	lastDone := slices.IndexFunc(summaries, func(log durable.LogSummary) bool {
+		return at.After != "" && log.Key == at.After
+	})
+	for _, log := range summaries[lastDone+1:] {
+		if w.needsVisit(&p, log) {
+			keys = append(keys, log.Key)
+			continue
+		}
+
+		firstTime, _ := envelope.TimeOf(log.FirstBody)
+		hasLaterEntries := log.First < log.Len-1
+		if firstTime > farFuture && hasLaterEntries {
+			heldUp := fmt.Errorf("its entry at offset %d is dated in the future, and holds up the later ones", log.First)
+			w.recordFailure(log.Key, heldUp)
+		}
+	}
+	return keys, nextCursor, err
 }

@@ -4,123 +4,138 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/schedule"
 )
 
 const (
-	page     = 256
-	callCost = 10 // in entries
-	timeout  = 30 * time.Second
+	// pageSize is the number of entries that a visit reads and trims at once.
+	pageSize = 256
+	// stampSize is the length of a stamp: the body of a trimmed entry, which is a big-endian time in Unix microseconds.
+	stampSize = 8
 )
-
-// call paces, bounds and retries one call to the store.
-func call[T any](ctx context.Context, w *Worker, do func(context.Context) (T, error)) (none T, err error) {
-	defer failure.Recover(&err)
-	if _, err := w.Pace.Wait(ctx, callCost); err != nil {
-		return none, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return schedule.RetryFailures[*backends.Error](ctx, w.Retry, do)
-}
 
 // visit applies the policy to one key.
 type visit struct {
-	*Worker
-	Logs
-	key     string
-	pass    *progress
-	secured bool
-	last    int64 // the time of the last expired entry that trim has read
+	worker *Worker
+	logs   Logs
+	key    string
+	pass   *progress // has the cutoffs and horizons; shared by the visits of a pass, which only read it
+
+	stateSecured    bool  // The key's state is known to be readable without its entries.
+	lastExpiredTime int64 // the time of the last expired entry that trim has read
 }
 
+// run forgets the key's expired IDs, trims its expired entries, drops an outdated state of the previous version, and
+// removes the key if it is finished.
 func (v *visit) run(ctx context.Context) error {
-	log, err := call(ctx, v.Worker, func(ctx context.Context) (envelope.Log, error) { return v.Store.Read(ctx, v.key) })
 	cutoffs := v.pass.Cutoffs
-	if err != nil || log.Len == 0 || log.Len == 1 && cutoffs.Keys == 0 {
-		return err
-	}
-	_, times, err := v.read(ctx, log.First, log.First+1)
-	if err == nil && len(times) > 0 && log.First > 0 && cutoffs.IDs > math.MinInt64 {
-		err = v.forget(ctx, log.First, times[0])
-	}
-	if err != nil || len(times) == 0 || times[0] >= cutoffs.Entries {
-		return err
-	}
-	expired, err := v.trim(ctx, log)
-	if previous := log.State.Previous; err == nil && previous.State != "" && previous.Offset < expired {
-		_, err = call(ctx, v.Worker, func(ctx context.Context) (bool, error) { return true, v.DropPrevious(ctx, v.key, expired) })
-	}
-	if err == nil && expired == log.Len && v.last < cutoffs.Keys {
-		return v.remove(ctx, log)
-	}
-	return err
-}
-
-// remove removes the key if it is finished, and the only ID that it has left may be forgotten.
-func (v *visit) remove(ctx context.Context, log envelope.Log) error {
-	rows, err := call(ctx, v.Worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
-		return v.Engine.Identities(ctx, v.key, 0, log.Len)
+	log, err := call(ctx, v.worker, func(ctx context.Context) (envelope.Log, error) {
+		return v.logs.Store.Read(ctx, v.key)
 	})
-	if err != nil || len(rows) == 0 {
+	if err != nil || log.Len == 0 {
 		return err
 	}
-	if rows[0].Pos < log.Len-1 || !v.forgets(v.pass, rows[0].ID, v.last) { // The next pass examines it again.
-		v.update(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, v.last) })
+	if log.Len == 1 && cutoffs.Keys == 0 {
+		return nil // The last entry goes only with its key.
+	}
+
+	_, times, err := v.readEntries(ctx, log.First, log.First+1)
+	if err != nil || len(times) == 0 {
+		return err
+	}
+	firstTime := times[0]
+
+	if log.First > 0 && cutoffs.IDs != keepIDs {
+		if err := v.forgetIDs(ctx, log.First, firstTime); err != nil {
+			return err
+		}
+	}
+	if firstTime >= cutoffs.Entries {
 		return nil
 	}
-	_, err = call(ctx, v.Worker, func(ctx context.Context) (bool, error) { return true, v.Remove(ctx, v.key, log) })
-	return err
+
+	expiredEnd, err := v.trim(ctx, log)
+	if err != nil {
+		return err
+	}
+	if err := v.dropPreviousState(ctx, log.State.Previous, expiredEnd); err != nil {
+		return err
+	}
+
+	keyExpired := expiredEnd == log.Len && v.lastExpiredTime < cutoffs.Keys
+	if !keyExpired {
+		return nil
+	}
+	return v.removeKey(ctx, log)
 }
 
-// read returns a page of entries with their times. It is empty if the first was trimmed meanwhile.
-func (v *visit) read(ctx context.Context, from, to int64) ([]durable.StoredEntry, []int64, error) {
-	rows, err := call(ctx, v.Worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
-		return v.Engine.Entries(ctx, v.key, from, to)
+// readEntries returns a page of entries with their times. The page is empty if the entry at from was trimmed meanwhile.
+func (v *visit) readEntries(ctx context.Context, from, to int64) ([]durable.StoredEntry, []int64, error) {
+	rows, err := call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
+		return v.logs.Engine.Entries(ctx, v.key, from, to)
 	})
 	if err != nil || len(rows) == 0 || rows[0].Pos != from {
 		return nil, nil, err
 	}
+
 	times := make([]int64, len(rows))
-	for i := 0; i < len(rows) && err == nil; i++ {
-		times[i], err = envelope.TimeOf(rows[i].Body)
+	for i, row := range rows {
+		times[i], err = envelope.TimeOf(row.Body)
+		if err != nil {
+			return nil, nil, err
+		}
 	}
-	return rows, times, err
+	return rows, times, nil
 }
 
-// forget removes the expired IDs before first. One without a time gets that of the entry at first. It stops
-// at a page of IDs that a horizon keeps, so that a pass does not read them all again.
-func (v *visit) forget(ctx context.Context, first, timeOfFirst int64) error {
+// readIDs returns a page of the entries whose IDs are not forgotten, whether they are trimmed or not. The only bodies
+// in it are stamps.
+func (v *visit) readIDs(ctx context.Context, from, to int64) ([]durable.StoredEntry, error) {
+	return call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
+		return v.logs.Engine.Identities(ctx, v.key, from, to)
+	})
+}
+
+// forgetIDs removes the expired IDs of the trimmed entries, which are before the offset first. An entry without a stamp
+// gets firstTime, the time of the entry at first.
+//
+// It stops at the first stamp that has not expired. It also stops at a page whose IDs a horizon keeps, so that every
+// pass does not read them all again.
+func (v *visit) forgetIDs(ctx context.Context, first, firstTime int64) error {
 	for next := int64(0); next < first; {
-		rows, err := call(ctx, v.Worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
-			return v.Engine.Identities(ctx, v.key, next, first)
-		})
-		if err != nil || len(rows) == 0 || !rows[len(rows)-1].Trimmed { // The last means another log.
+		rows, err := v.readIDs(ctx, next, first)
+		if err != nil || len(rows) == 0 {
 			return err
 		}
+		if !rows[len(rows)-1].Trimmed {
+			return nil // The key has been deleted and used again, so this is another log.
+		}
+
 		var changed []durable.StoredEntry
 		for _, row := range rows {
-			at, stamped := stampOf(row)
+			stamp, stamped := stampOf(row)
 			if !stamped {
-				at = timeOfFirst
+				stamp = firstTime
 			}
-			if row.Body = v.remains(row.ID, at, at); row.Body == nil || !stamped {
+			row.Body = v.trimmedBody(row.ID, stamp, stamp)
+			if row.Body == nil || !stamped {
 				changed = append(changed, row)
 			}
-			if next = row.Pos + 1; stamped && at >= v.pass.Cutoffs.IDs {
-				next = first
+
+			next = row.Pos + 1
+			if stamped && stamp >= v.pass.Cutoffs.IDs {
+				next = first // This page is the last.
 				break
 			}
 		}
-		if done, err := v.expire(ctx, changed, len(rows)); !done || len(changed) == 0 {
+
+		stored, err := v.expire(ctx, changed, len(rows))
+		if !stored || len(changed) == 0 {
 			return err
 		}
 	}
@@ -128,81 +143,155 @@ func (v *visit) forget(ctx context.Context, first, timeOfFirst int64) error {
 }
 
 // stampOf returns the time in the body of a trimmed entry, if there is one.
-func stampOf(row durable.StoredEntry) (at int64, stamped bool) {
-	if len(row.Body) != 8 {
+func stampOf(row durable.StoredEntry) (stamp int64, stamped bool) {
+	if len(row.Body) != stampSize {
 		return 0, false
 	}
 	return int64(binary.BigEndian.Uint64(row.Body)), true
 }
 
-// remains returns the body of a trimmed entry: nil to forget it, or else stamp, which is not before at.
-func (v *visit) remains(id string, at, stamp int64) []byte {
-	if v.forgets(v.pass, id, at) {
+// trimmedBody returns the new body for a trimmed entry with the given ID and time. That is nil if the ID may be
+// forgotten, and otherwise the encoding of stamp, which must not be before entryTime.
+func (v *visit) trimmedBody(id string, entryTime, stamp int64) []byte {
+	if v.worker.mayForget(v.pass, id, entryTime) {
 		return nil
 	}
 	return binary.BigEndian.AppendUint64(nil, uint64(stamp))
 }
 
-// trim removes the entries before the first that has not expired, and returns the offset of that. A
-// binary search would let one entry from a slow clock take all those before it along.
-func (v *visit) trim(ctx context.Context, log envelope.Log) (expired int64, err error) {
-	limit, lacking := log.Len-1, ""
-	for _, mark := range log.Marks {
-		if mark.Shown < limit {
-			limit, lacking = mark.Shown, mark.View
+// trim trims the entries before the first one that has not expired, as far as trimLimit allows. It returns the offset
+// after the last expired entry that it has found, and an error if a view's checkpoint holds such an entry.
+//
+// It reads every entry. With a binary search, one entry from a slow clock could take all entries before it along.
+func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, err error) {
+	limit, laggingView := trimLimit(log)
+
+	// The entry at limit stays, but it is read to find out whether it has expired too.
+	expiredEnd = log.First
+	for expiredEnd <= limit {
+		rows, times, err := v.readEntries(ctx, expiredEnd, min(expiredEnd+pageSize, limit+1))
+		if err != nil {
+			return expiredEnd, err
 		}
-	}
-	for expired = log.First; expired <= limit; {
-		rows, times, err := v.read(ctx, expired, min(expired+page, limit+1))
-		young := slices.IndexFunc(times, func(at int64) bool { return at >= v.pass.Cutoffs.Entries })
-		if young >= 0 {
-			rows, times = rows[:young], times[:young]
+
+		firstLive := slices.IndexFunc(times, func(at int64) bool { return at >= v.pass.Cutoffs.Entries })
+		reachedLive := firstLive >= 0
+		if reachedLive {
+			rows, times = rows[:firstLive], times[:firstLive]
 		}
-		if err != nil || len(rows) == 0 {
-			return expired, err
+		if len(rows) == 0 {
+			return expiredEnd, nil
 		}
-		v.last = times[len(times)-1]
-		rows, latest := rows[:min(int64(len(rows)), limit-expired)], slices.Max(times)
+		v.lastExpiredTime = times[len(times)-1]
+
+		// The whole page gets the same stamp, because engines write equal bodies together.
+		stamp := slices.Max(times)
+		rows = rows[:min(int64(len(rows)), limit-expiredEnd)]
 		for i, row := range rows {
-			rows[i].Body = v.remains(row.ID, times[i], latest) // Engines write equal bodies together.
+			rows[i].Body = v.trimmedBody(row.ID, times[i], stamp)
 		}
-		if len(rows) > 0 && !v.secured {
-			if v.secured, err = call(ctx, v.Worker, func(ctx context.Context) (bool, error) { return true, v.Secure(ctx, v.key, log) }); err != nil {
-				return expired, err
+
+		if len(rows) > 0 {
+			if err := v.secureState(ctx, log); err != nil {
+				return expiredEnd, err
 			}
 		}
-		if done, err := v.expire(ctx, rows, len(rows)); !done {
-			return expired, err
+		stored, err := v.expire(ctx, rows, len(rows))
+		if !stored {
+			return expiredEnd, err
 		}
-		if expired += int64(len(times)); young >= 0 {
-			return expired, nil
+
+		expiredEnd += int64(len(times))
+		if reachedLive {
+			return expiredEnd, nil
 		}
 	}
-	return expired, heldUp(lacking)
+	return expiredEnd, heldUpBy(laggingView)
 }
 
-// expire stores rows, of so many that were examined. done is false without an error if the log has
-// changed meanwhile.
-func (v *visit) expire(ctx context.Context, rows []durable.StoredEntry, examined int) (done bool, err error) {
-	if _, err := v.Pace.Wait(ctx, examined); err != nil || len(rows) == 0 {
-		return err == nil, err
+// trimLimit returns the offset of the first entry that must stay whatever its age. That is the last entry, or the
+// lowest checkpoint before it. In the second case laggingView names the checkpoint's view.
+func trimLimit(log envelope.Log) (limit int64, laggingView string) {
+	limit = log.Len - 1
+	for _, mark := range log.Marks {
+		if mark.Shown < limit {
+			limit = mark.Shown
+			laggingView = mark.View
+		}
 	}
-	var lacking string
-	done, err = call(ctx, v.Worker, func(ctx context.Context) (_ bool, err error) {
-		if lacking, err = v.Engine.ExpireLog(ctx, v.key, rows); failure.IsConflict(err) {
+	return limit, laggingView
+}
+
+// secureState makes sure, once in a visit, that the key's state can be read without the entries of log.
+func (v *visit) secureState(ctx context.Context, log envelope.Log) error {
+	if v.stateSecured {
+		return nil
+	}
+
+	err := callWithoutResult(ctx, v.worker, func(ctx context.Context) error { return v.worker.Secure(ctx, v.key, log) })
+	v.stateSecured = err == nil
+	return err
+}
+
+// expire trims rows, if there are any, and stores their new bodies. examined is the number of entries to count against
+// the rate limit. If the log has changed meanwhile, stored is false and there is no error.
+func (v *visit) expire(ctx context.Context, rows []durable.StoredEntry, examined int) (stored bool, err error) {
+	if _, err := v.worker.Pace.Wait(ctx, examined); err != nil {
+		return false, err
+	}
+	if len(rows) == 0 {
+		return true, nil
+	}
+
+	var laggingView string
+	stored, err = call(ctx, v.worker, func(ctx context.Context) (_ bool, err error) {
+		laggingView, err = v.logs.Engine.ExpireLog(ctx, v.key, rows)
+		if failure.IsConflict(err) {
 			return false, nil
 		}
 		return err == nil, err
 	})
-	if lacking != "" {
-		return false, heldUp(lacking)
+	if laggingView != "" {
+		return false, heldUpBy(laggingView)
 	}
-	return done, err
+	return stored, err
 }
 
-func heldUp(view string) error {
+// heldUpBy returns the error for a view whose checkpoint holds an expired entry, or nil if view is empty.
+func heldUpBy(view string) error {
 	if view == "" {
 		return nil
 	}
 	return fmt.Errorf("%w: the view %q lacks an expired entry", backends.ErrHeldUp, view)
+}
+
+// dropPreviousState removes the key's state of the previous version, if there is one and an entry that has outdated it
+// has expired. The entries before expiredEnd have expired.
+func (v *visit) dropPreviousState(ctx context.Context, previous envelope.Snapshot, expiredEnd int64) error {
+	if previous.State == "" || previous.Offset >= expiredEnd {
+		return nil
+	}
+
+	return callWithoutResult(ctx, v.worker, func(ctx context.Context) error {
+		return v.worker.DropPrevious(ctx, v.key, expiredEnd)
+	})
+}
+
+// removeKey removes an expired key if it is finished, has only the ID of its last entry left, and that ID may be
+// forgotten.
+func (v *visit) removeKey(ctx context.Context, log envelope.Log) error {
+	rows, err := v.readIDs(ctx, 0, log.Len)
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+
+	oldest := rows[0]
+	hasEarlierIDs := oldest.Pos < log.Len-1
+	if hasEarlierIDs || !v.worker.mayForget(v.pass, oldest.ID, v.lastExpiredTime) {
+		// The key must not count as examined, so that the next pass visits it again.
+		v.worker.updateProgress(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, v.lastExpiredTime) })
+		return nil
+	}
+
+	return callWithoutResult(ctx, v.worker, func(ctx context.Context) error { return v.worker.Remove(ctx, v.key, log) })
 }
