@@ -8,51 +8,62 @@ import (
 	"sync"
 )
 
-// directory holds the running services by the value of their database, the oldest first. Definitions
-// therefore name their destinations and hold no state, and any number of instances can share them.
+// directory holds the running services of this process by the value of their database, the oldest first. Thanks to it a
+// definition only names its destinations and holds no state, so any number of instances can share the definition.
 var directory = struct {
 	sync.RWMutex
-	byDB map[any][]*Router
+	byDB map[any][]*Router // Readers keep the slices after unlocking, so their elements are never overwritten.
 }{byDB: map[any][]*Router{}}
 
-// join makes the service a destination until leave is called.
+// join adds the service to the directory, which makes it a destination, until leave is called.
 func (r *Router) join() (leave func()) {
 	if !r.hasComparableDB() {
 		return func() {}
 	}
+
 	directory.Lock()
 	defer directory.Unlock()
+
 	directory.byDB[r.DB] = append(directory.byDB[r.DB], r)
-	return func() {
-		directory.Lock()
-		defer directory.Unlock()
-		rest := slices.DeleteFunc(slices.Clone(directory.byDB[r.DB]), func(other *Router) bool { return other == r })
-		if directory.byDB[r.DB] = rest; len(rest) == 0 {
-			delete(directory.byDB, r.DB)
-		}
+	return r.leave
+}
+
+// leave removes the service from the directory. The last service of a database removes that too.
+func (r *Router) leave() {
+	directory.Lock()
+	defer directory.Unlock()
+
+	remaining := slices.DeleteFunc(slices.Clone(directory.byDB[r.DB]), func(other *Router) bool { return other == r })
+	if len(remaining) == 0 {
+		delete(directory.byDB, r.DB)
+	} else {
+		directory.byDB[r.DB] = remaining
 	}
 }
 
+// hasComparableDB reports whether r.DB can be a key of the directory.
 func (r *Router) hasComparableDB() bool { return reflect.ValueOf(r.DB).Comparable() }
 
-// peers returns the services on the database of r. The caller must not modify them.
+// peers returns the running services on the database of r. The caller must not modify the result.
 func (r *Router) peers() []*Router {
 	directory.RLock()
 	defer directory.RUnlock()
+
 	return directory.byDB[r.DB]
 }
 
-// find returns an instance of service. Any will do, because they share their logs.
+// find returns a running instance of service: r itself, or else the newest. Any will do, because they share their logs.
 func (r *Router) find(service string) (*Router, error) {
 	if service == r.Name {
 		return r, nil
 	}
+
 	for _, peer := range slices.Backward(r.peers()) {
 		if peer.Name == service {
 			return peer, nil
 		}
 	}
-	return nil, r.notOpen(service)
+	return nil, r.notOpenError(service)
 }
 
 // Check returns an error if a route between the service and one that is running has the wrong type.
@@ -63,6 +74,7 @@ func (r *Router) Check() error {
 		}
 		return nil
 	}
+
 	err := r.checkRoutesTo(r)
 	for _, peer := range r.peers() {
 		if peer.Name != r.Name {
@@ -72,10 +84,12 @@ func (r *Router) Check() error {
 	return err
 }
 
+// checkRoutesTo returns an error if a route from r to the given service sends commands of a type that it does not take.
 func (r *Router) checkRoutesTo(to *Router) error {
 	for _, route := range r.Routes {
 		if route.Service == to.Name && !route.Commands.AssignableTo(to.Commands) {
-			return fmt.Errorf("the route %q of %q sends %v, but the commands of %q are %v", route.Name, r.Name, route.Commands, to.Name, to.Commands)
+			return fmt.Errorf("the route %q of %q sends %v, but the commands of %q are %v",
+				route.Name, r.Name, route.Commands, to.Name, to.Commands)
 		}
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/internal/service/relay"
@@ -18,54 +17,74 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// lastAttempt bounds the delivery that precedes the rejection of a command.
-const lastAttempt = 5 * time.Second
+// lastAttemptTimeout limits the delivery that precedes the rejection of a command.
+const lastAttemptTimeout = 5 * time.Second
 
-// Rejectable makes the view of mail carry out an operator's request to reject commands. ferryctl cannot
-// do that itself, because it can neither deliver one nor append a reply. If the request fails, the cause
-// replaces it.
+// Rejectable makes view, which delivers mail, carry out an operator's request to reject commands. ferryctl cannot do
+// that itself, because it can neither deliver a command nor append a reply. So it stores the request as the stall of
+// the sender's checkpoint. If carrying it out fails, the cause of the failure replaces the request.
+//
+// A request covers either the commands of the entry at the checkpoint, or all commands of the key that fail once more.
 func (r *Router) Rejectable(view envelope.View, mail relay.Mail) envelope.View {
 	project := view.Project
-	view.Project = func(store envelope.Store, ctx context.Context, key string, log envelope.Log) (projected.Projection[string], error) {
+	view.Project = func(
+		store envelope.Store, ctx context.Context, key string, log envelope.Log,
+	) (projected.Projection[string], error) {
 		mark, _ := log.Mark(view.Name)
 		reason, all, requested := operator.Rejection(mark.Stall)
 		if !requested {
 			return project(store, ctx, key, log)
-		} else if !all {
-			log.Len = mark.Shown + 1
 		}
-		rejecting := mail
-		rejecting.Submit = r.rejecting(store, mail.Submit, reason, all)
-		left, err := relay.NewCourier(store, rejecting).View().Project(store, ctx, key, log)
-		if failed, ok := errors.AsType[*backends.Error](err); ok && !failure.IsPermanent(failed) { // A store that is briefly away cancels nothing.
+		if !all {
+			log.Len = mark.Shown + 1 // The projection sees only the entry at the checkpoint.
+		}
+
+		rejectingMail := mail
+		rejectingMail.Submit = r.rejectingSubmit(store, mail.Submit, reason, all)
+		projection, err := relay.NewCourier(store, rejectingMail).View().Project(store, ctx, key, log)
+
+		// The projection may have stored its failure as the stall. A brief outage of the store must not cancel the
+		// request, so write the request back.
+		storeErr, fromStore := errors.AsType[*backends.Error](err)
+		if fromStore && !failure.IsPermanent(storeErr) {
 			_, _ = store.Move(ctx, key, mark, backends.Move{Shown: mark.Shown, Stall: mark.Stall, Age: backends.KeepAge})
 		}
-		return left, err
+		return projection, err
 	}
 	return view
 }
 
-// rejecting returns submit, except that it rejects commands: at once or, with try, after a last attempt.
-func (r *Router) rejecting(senders envelope.Store, submit relay.Submit, reason string, try bool) relay.Submit {
-	var hanging sync.Map // the destinations that have used up a last attempt, and get no other
+// rejectingSubmit returns a [relay.Submit] that rejects commands with the given reason: at once or, with tryFirst,
+// only if a last attempt through submit fails. senders holds the logs of the sending keys.
+func (r *Router) rejectingSubmit(senders envelope.Store, submit relay.Submit, reason string, tryFirst bool) relay.Submit {
+	var hanging sync.Map // the destinations at which a last attempt has timed out, and which get no other
+
 	return func(ctx context.Context, letters []relay.Letter) (int, error) {
 		if letters[0].Service == envelope.TimersView {
-			return submit(ctx, letters)
+			return submit(ctx, letters) // These timers are only on their way to a bucket.
 		}
+
 		for i := range letters {
-			l, to := &letters[i], letters[i].Service+"/"+letters[i].To
-			if _, hangs := hanging.Load(to); try && !hangs || l.Command.Data == "" {
-				attempt, cancel := context.WithTimeout(ctx, lastAttempt)
-				_, err := submit(attempt, letters[i:i+1])
-				if cancel(); err == nil {
+			letter := &letters[i]
+			destination := letter.Service + "/" + letter.To
+			_, hangs := hanging.Load(destination)
+			isReply := letter.Command.Data == ""
+
+			if isReply || tryFirst && !hangs {
+				timedOut, err := lastAttempt(ctx, submit, letters[i:i+1])
+				switch {
+				case err == nil:
 					continue
-				} else if l.Command.Data == "" || errors.Is(err, projected.ErrBehind) || errors.Is(err, ferry.ErrClosed) {
-					return i, err // A reply cannot be rejected, and a service that is opening or closing is not stuck.
-				} else if errors.Is(attempt.Err(), context.DeadlineExceeded) {
-					hanging.Store(to, nil)
+				case isReply:
+					return i, err // A reply cannot be rejected.
+				case errors.Is(err, projected.ErrBehind), errors.Is(err, ferry.ErrClosed):
+					return i, err // A service that is opening or closing is not stuck.
+				case timedOut:
+					hanging.Store(destination, nil)
 				}
 			}
-			if err := r.reject(ctx, senders, l, reason); err != nil {
+
+			if err := r.reject(ctx, senders, letter, reason); err != nil {
 				return i, err
 			}
 		}
@@ -73,55 +92,39 @@ func (r *Router) rejecting(senders envelope.Store, submit relay.Submit, reason s
 	}
 }
 
-// reject decides l, unless its destination has. It bypasses the lanes of the destination, which may
-// hang or be unable to read their state.
-func (r *Router) reject(ctx context.Context, senders envelope.Store, l *relay.Letter, reason string) error {
-	if l.Service == "" {
-		ctx = hint.With(ctx, hint.Commit{}.Witnessed(l.Lease.Witness()))
-		return stuck.Entry{Store: senders, Key: l.From, Offset: l.Offset}.RejectMessage(ctx, l.ID, l.Message, reason)
+// lastAttempt submits letters within lastAttemptTimeout.
+func lastAttempt(ctx context.Context, submit relay.Submit, letters []relay.Letter) (timedOut bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lastAttemptTimeout)
+	defer cancel()
+
+	_, err = submit(ctx, letters)
+	return errors.Is(ctx.Err(), context.DeadlineExceeded), err
+}
+
+// reject appends a rejection of letter to the log of its destination, unless the destination has already decided it.
+// For a routed command, it sets letter.Rejected to the stored outcome. It bypasses the lanes of the destination, which
+// may hang or be unable to read their state.
+func (r *Router) reject(ctx context.Context, senders envelope.Store, letter *relay.Letter, reason string) error {
+	isMessage := letter.Service == ""
+	if isMessage {
+		ctx = hint.With(ctx, hint.Commit{}.Witnessed(letter.Lease.Witness()))
+		sendingEntry := stuck.Entry{Store: senders, Key: letter.From, Offset: letter.Offset}
+		return sendingEntry.RejectMessage(ctx, letter.ID, letter.Message, reason)
 	}
-	store, _ := r.Open(l.Service)
-	entry := envelope.Rejected(time.Now().UnixMicro(), l.From, l.Message, reason)
-	ids, err := r.appending(store, envelope.Store.Commit).Call(ctx, l.To, []record{{l.To, l.ID, entry, l.Lease}})
-	if err == nil && ids[0] == "" {
+
+	store, _ := r.Open(letter.Service)
+	rejection := appendRequest{
+		key:   letter.To,
+		id:    letter.ID,
+		entry: envelope.Rejected(time.Now().UnixMicro(), letter.From, letter.Message, reason),
+		lease: letter.Lease,
+	}
+	storedIDs, err := r.newAppender(store, envelope.Store.Commit).Call(ctx, letter.To, []appendRequest{rejection})
+	if err == nil && storedIDs[0] == "" {
 		return relay.ErrExpired
 	}
-	l.Rejected = err == nil && ids[0] != l.ID
+
+	// The ID of a rejected command is stored with a suffix. Without one, the destination had already accepted it.
+	letter.Rejected = err == nil && storedIDs[0] != letter.ID
 	return err
-}
-
-// record is an entry without events for the log of key.
-type record struct {
-	key, id string
-	entry   envelope.Entry
-	lease   relay.Lease
-}
-
-type commit = func(store envelope.Store, ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error)
-
-// appending returns the write that appends each record unless its log has either form of its ID.
-// The result is the ID in the log, or empty if the lease has expired.
-func (r *Router) appending(store envelope.Store, commit commit) fold.Provided[string, record, string] {
-	step := func(log envelope.Log, rec record) (envelope.Log, string, bool) {
-		if row, found := envelope.FindRouted(log, rec.id); found || rec.lease.Expired() {
-			return log, row.ID, false
-		}
-		if rec.entry.Rejection != "" {
-			rec.id += envelope.RejectedSuffix
-		}
-		head := log.State
-		if log.Len == 0 {
-			head.State = envelope.ZeroState
-		} else if head.Deleted {
-			rec.entry.Command = envelope.Value{}
-		}
-		rec.entry.Witness = rec.lease.Witness()
-		return log.Append(rec.id, &rec.entry, head), rec.id, true
-	}
-	witnessed := func(store envelope.Store, ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
-		return commit(store, hint.With(ctx, envelope.Witnessed(hint.Commit{}, next)), key, read, next)
-	}
-	write := fold.New[*backends.Error](func(rec record) string { return rec.id }, envelope.Store.Read, step, witnessed, r.Retry).For(envelope.Store.ReadFor)
-	write.Refs = func(rec record) []string { return []string{rec.id + envelope.RejectedSuffix} }
-	return write.Provide(store)
 }

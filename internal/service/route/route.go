@@ -1,5 +1,11 @@
-// Package route delivers commands between services, at once or at a due time. It stores them in new
-// entries, turns them into letters for package relay, and finds their destinations. See docs/adr/0098.
+// Package route delivers commands between services, at once or at a due time.
+//
+// [Router.Stamp] stores the commands in the entry that sends them. Each route is a background view, which turns them
+// into letters for package relay. A command without a due time goes straight to its destination, which is found among
+// the services that are open on the same database. A command with a due time is a timer, and first waits in a bucket
+// of the sender's timing wheel. The stored format calls a bucket a slot: see [envelope.Slot].
+//
+// See docs/adr/0098.
 package route
 
 import (
@@ -15,7 +21,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Send is a goferry.Send with encoded events. Only the destination can encode the command.
+// Send is one command that a route's rule sends. It holds the fields of a goferry.Send, with the events of the reply
+// already encoded. The command is not, because only the destination can encode it.
 type Send struct {
 	To                     string
 	Command                any
@@ -23,61 +30,76 @@ type Send struct {
 	IfAccepted, IfRejected []envelope.Value
 }
 
-// Route is a goferry.Route without its types.
+// Route holds a goferry.Route without its type parameters.
 type Route struct {
+	// Name identifies the route, and Service is the name of its destination.
 	Name, Service string
-	Commands      reflect.Type
-	Rule          func(key string, row envelope.Row) ([]Send, error)
+	// Commands is the type of the commands that Rule returns.
+	Commands reflect.Type
+	// Rule returns the commands that a row of key sends.
+	Rule func(key string, row envelope.Row) ([]Send, error)
 }
 
 // View returns the name of the route's checkpoints.
 func (r Route) View() string { return envelope.RoutePrefix + r.Name }
 
-// Router is a service as the sender and the destination of routes. Its fields must not change.
+// Router represents one service as the sender and the destination of routes. Its fields must not change.
 type Router struct {
 	// DB identifies the database. Only services with equal values reach each other.
-	DB   any
+	DB any
+	// Name is the name of the service.
 	Name string
 	// Open returns the logs of a namespace of DB, with and without injected faults.
-	Open  func(namespace string) (envelope.Store, *Logs)
+	Open func(namespace string) (envelope.Store, *Logs)
+	// Retry is the schedule for the commits of timers and rejections.
 	Retry schedule.Schedule
 	// Starting reports whether destinations may still be about to open.
 	Starting func() bool
 
-	// Commands is the type that Encode takes, and Variants has the stored names of its variants.
+	// Commands is the type of the service's own commands.
 	Commands reflect.Type
-	Variants map[string]string // by TypeName
-	Encode   func(command any) (envelope.Value, error)
+	// Variants maps the [TypeName] of each variant of Commands to its stored name.
+	Variants map[string]string
+	// Encode encodes a command for this service.
+	Encode func(command any) (envelope.Value, error)
 	// EncodeAny encodes a command for a service that is not open, with its TypeName as Type.
 	EncodeAny func(command any) (envelope.Value, error)
-	Submit    relay.Submit
-	Routes    []Route
+	// Submit applies letters to the keys of this service.
+	Submit relay.Submit
+
+	// Routes lists the routes on which this service sends.
+	Routes []Route
 	// Cutoffs has, for each route that has returned after a drop, the time in Unix microseconds before which
 	// it sends nothing. It is complete before Start.
 	Cutoffs map[string]int64
 
-	wheel *wheel // nil without routes
+	wheel *wheel // nil unless Timers was called
 }
 
-// Logs are those of one namespace.
+// Logs is the store for the logs of one namespace.
 type Logs = durable.LogStore[string, envelope.Head, string, *envelope.Entry]
 
 // Start makes the service a destination, and runs its wheel, until ctx ends. Call run once: it blocks until then.
 func (r *Router) Start(ctx context.Context) (run func()) {
 	leave := r.join()
 	if r.wheel == nil {
-		return func() { <-ctx.Done(); leave() }
+		return func() {
+			<-ctx.Done()
+			leave()
+		}
 	}
-	detours := r.wheel.courier.Start(ctx)
+
+	waitForDetours := r.wheel.courier.Start(ctx)
 	return func() {
 		r.runWheel(ctx)
 		leave()
-		detours()
+		waitForDetours()
 	}
 }
 
-// notOpen is no failure while a program is still opening its services.
-func (r *Router) notOpen(service string) error {
+// notOpenError returns the error for a destination that is not open. While the program may still be opening its
+// services, the error only postpones the delivery, and does not count as a failure.
+func (r *Router) notOpenError(service string) error {
 	err := fmt.Errorf("the service %q is not open on the same DB in this process", service)
 	if r.Starting() {
 		return fmt.Errorf("%w: %w", projected.ErrBehind, err)
@@ -87,26 +109,33 @@ func (r *Router) notOpen(service string) error {
 
 // Deliver returns the courier and the view of a route whose senders are in store.
 func (r *Router) Deliver(store envelope.Store, route Route) (*relay.Courier, envelope.View) {
-	return r.deliver(store, route.View(), func(key string, row envelope.Row) ([]relay.Letter, error) { return r.letters(route, key, row) })
+	letters := func(key string, row envelope.Row) ([]relay.Letter, error) { return r.routeLetters(route, key, row) }
+	return r.newCourier(store, route.View(), letters)
 }
 
-func (r *Router) deliver(store envelope.Store, name string, letters func(string, envelope.Row) ([]relay.Letter, error)) (*relay.Courier, envelope.View) {
-	mail := relay.Mail{View: name, Letters: letters, Submit: r.submit}
+// newCourier returns a courier for the letters of the rows in store, and the view with the given name that runs it.
+func (r *Router) newCourier(
+	store envelope.Store, viewName string, letters func(key string, row envelope.Row) ([]relay.Letter, error),
+) (*relay.Courier, envelope.View) {
+	mail := relay.Mail{View: viewName, Letters: letters, Submit: r.dispatch}
 	courier := relay.NewCourier(store, mail)
 	return courier, r.Rejectable(courier.View(), mail)
 }
 
-// submit hands letters to their service, and replies to this one.
-func (r *Router) submit(ctx context.Context, letters []relay.Letter) (applied int, err error) {
-	to := r
-	switch service := letters[0].Service; service {
+// dispatch hands letters to their destination: a reply to this service, a waiting timer to the wheel, and a command to
+// the service that it names.
+func (r *Router) dispatch(ctx context.Context, letters []relay.Letter) (applied int, err error) {
+	service := letters[0].Service
+	switch service {
 	case "":
+		return r.Submit(ctx, letters)
 	case envelope.TimersView:
 		return r.wheel.add(ctx, letters)
-	default:
-		if to, err = r.find(service); err != nil {
-			return 0, err
-		}
+	}
+
+	to, err := r.find(service)
+	if err != nil {
+		return 0, err
 	}
 	return to.Submit(ctx, letters)
 }

@@ -10,107 +10,160 @@ import (
 	"github.com/goferry/goferry/internal/service/relay"
 )
 
-// Stamp runs the rules for a row that is about to be committed, and stores their result in its entry.
-// After an error the entry is unchanged.
+// Stamp runs the rules for a row that is about to be committed. It stores their commands in the row's entry, with the
+// names of all routes, even if they sent nothing. After an error the entry is unchanged.
 func (r *Router) Stamp(key string, row envelope.Row) error {
-	names, all := make([]string, len(r.Routes)), []envelope.Send(nil)
+	names := make([]string, len(r.Routes))
+	var all []envelope.Send
 	for i, route := range r.Routes {
-		sends, err := r.run(route, key, row)
+		sends, err := r.runRule(route, key, row)
 		if err != nil {
 			return err
 		}
-		names[i], all = route.Name, append(all, sends...)
+		names[i] = route.Name
+		all = append(all, sends...)
 	}
-	row.Entry.Routes, row.Entry.Sends = names, all
+
+	row.Entry.Routes = names
+	row.Entry.Sends = all
 	return nil
 }
 
-// run returns the encoded result of the rule of route.
-func (r *Router) run(route Route, key string, row envelope.Row) ([]envelope.Send, error) {
+// runRule runs the rule of route for a row of key, and returns its commands in their stored form.
+func (r *Router) runRule(route Route, key string, row envelope.Row) ([]envelope.Send, error) {
 	sends, err := route.Rule(key, row)
-	encoded := make([]envelope.Send, len(sends))
-	for n := 0; n < len(sends) && err == nil; n++ {
-		encoded[n], err = r.encode(route, sends[n], time.UnixMicro(row.Entry.Time))
-	}
 	if err != nil {
-		return nil, fmt.Errorf("the route %q: %w", route.Name, err)
+		return nil, route.wrapError(err)
+	}
+
+	encoded := make([]envelope.Send, len(sends))
+	for i, send := range sends {
+		encoded[i], err = r.encode(route, send, time.UnixMicro(row.Entry.Time))
+		if err != nil {
+			return nil, route.wrapError(err)
+		}
 	}
 	return encoded, nil
 }
 
-func (r *Router) encode(route Route, s Send, sent time.Time) (_ envelope.Send, err error) {
-	encoded := envelope.Send{Route: route.Name, Service: route.Service, To: s.To, IfAccepted: s.IfAccepted, IfRejected: s.IfRejected}
-	if !s.At.IsZero() { // It is rounded up, and not before the entry, so that lag is measured from there.
-		encoded.Due = max(s.At.Add(time.Second-1).Unix(), sent.Unix())
+func (r Route) wrapError(cause error) error { return fmt.Errorf("the route %q: %w", r.Name, cause) }
+
+// encode returns the stored form of s, which route sends for an entry with the time sentAt.
+func (r *Router) encode(route Route, s Send, sentAt time.Time) (_ envelope.Send, err error) {
+	encoded := envelope.Send{
+		Route:      route.Name,
+		Service:    route.Service,
+		To:         s.To,
+		IfAccepted: s.IfAccepted,
+		IfRejected: s.IfRejected,
 	}
-	encode := r.EncodeAny
+	if !s.At.IsZero() {
+		// The due time is rounded up to a second, so that no timer fires early. It is never before the entry, so that
+		// the lag of an overdue timer is measured from there.
+		roundedUp := s.At.Add(time.Second - 1).Unix()
+		encoded.Due = max(roundedUp, sentAt.Unix())
+	}
+
+	// Only the destination knows the stored names of its commands. If it is not open, the delivery resolves the name.
+	encodeCommand := r.EncodeAny
 	if to, err := r.find(route.Service); err == nil {
-		encode = to.Encode
+		encodeCommand = to.Encode
 	}
-	encoded.Command, err = encode(s.Command)
+	encoded.Command, err = encodeCommand(s.Command)
 	return encoded, err
 }
 
-// TypeName is the stored Type of a command of type t until its destination names the variant.
+// TypeName returns the Type under which a command of the Go type t is stored, until its destination names the variant.
 func TypeName(t reflect.Type) string {
-	if t != nil && t.Kind() == reflect.Pointer && t.Name() == "" {
+	switch {
+	case t != nil && t.Kind() == reflect.Pointer && t.Name() == "":
 		return TypeName(t.Elem()) + "*"
-	} else if t != nil && t.PkgPath() != "" {
+	case t != nil && t.PkgPath() != "":
 		return envelope.GoTypePrefix + t.PkgPath() + "." + t.Name()
 	}
 	return fmt.Sprint(envelope.GoTypePrefix, t)
 }
 
-// resolve returns the command of s with the name of its variant. An unknown one keeps its [TypeName],
-// and fails at its destination, where an operator can reject it.
-func (r *Router) resolve(s envelope.Send) (envelope.Value, error) {
+// resolveCommand returns the command of s under the name that its destination has for the variant. An unknown variant
+// keeps its [TypeName], and fails at its destination, where an operator can reject it.
+func (r *Router) resolveCommand(s envelope.Send) (envelope.Value, error) {
 	if !strings.HasPrefix(s.Command.Type, envelope.GoTypePrefix) {
 		return s.Command, nil
 	}
+
 	to, err := r.find(s.Service)
 	if err != nil {
 		return s.Command, err
 	}
-	if name, ok := to.Variants[s.Command.Type]; ok || to.Commands.Kind() != reflect.Interface {
+
+	// A service whose commands are not an interface has no variants, and stores them with an empty name.
+	name, known := to.Variants[s.Command.Type]
+	if known || to.Commands.Kind() != reflect.Interface {
 		return envelope.Value{Type: name, Data: s.Command.Data}, nil
 	}
 	return s.Command, nil
 }
 
-// letters returns those of the commands that row stores for route, or else those of its rule.
-func (r *Router) letters(route Route, key string, row envelope.Row) (_ []relay.Letter, err error) {
-	if row.Entry.Time < r.Cutoffs[route.Name] { // It may have been delivered, and its IDs forgotten.
+// routeLetters returns the letters for the commands that row stores for route. If the build that committed row did not
+// have the route, the rule runs now.
+func (r *Router) routeLetters(route Route, key string, row envelope.Row) (_ []relay.Letter, err error) {
+	if row.Entry.Time < r.Cutoffs[route.Name] {
+		// The row may have been delivered before the route was dropped, and its IDs may have been forgotten since.
 		return nil, nil
 	}
 
 	sends, stored := row.Entry.SendsOf(route.Name)
 	if !stored {
-		sends, err = r.run(route, key, row)
-	}
-	letters := make([]relay.Letter, len(sends))
-	for n := 0; n < len(sends) && err == nil; n++ {
-		c := command{ID: envelope.RoutedID(r.Name, route.Name, key, row, n, sends[n].Due != 0), From: key, Send: sends[n]}
-		c.Cause = envelope.Cause{Offset: row.Pos, Time: row.Entry.Time}
-		if c.Command, err = r.resolve(c.Send); err == nil && c.Due != 0 {
-			c.Cause.ID = row.ID
-			letters[n], err = c.scheduled()
-		} else {
-			letters[n] = c.letter()
+		sends, err = r.runRule(route, key, row)
+		if err != nil {
+			return nil, err
 		}
 	}
-	if err != nil {
-		return nil, err
+
+	letters := make([]relay.Letter, len(sends))
+	for n, send := range sends {
+		letters[n], err = r.letterOf(route, key, row, n, send)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return letters, nil
 }
 
-// command is a routed command or a timer on its way.
+// letterOf returns the letter for send, which is the nth command of route for a row of key. The letter of a timer goes
+// to the wheel, and any other to the command's destination.
+func (r *Router) letterOf(
+	route Route, key string, row envelope.Row, n int, send envelope.Send,
+) (_ relay.Letter, err error) {
+	isTimer := send.Due != 0
+	c := command{ID: envelope.RoutedID(r.Name, route.Name, key, row, n, isTimer), From: key, Send: send}
+	c.Cause = envelope.Cause{Offset: row.Pos, Time: row.Entry.Time}
+	c.Command, err = r.resolveCommand(send)
+	if err != nil {
+		return relay.Letter{}, err
+	}
+	if !isTimer {
+		return c.letterToDestination(), nil
+	}
+
+	// A timer may outlast a purge of its sender, after which offsets restart. So its reply needs the entry's ID too.
+	c.Cause.ID = row.ID
+	return c.letterToWheel()
+}
+
+// command is a routed command or a timer on its way. A bucket stores it as JSON.
 type command envelope.Timer
 
-func (c command) letter() relay.Letter {
+// letterToDestination returns the letter that submits c to its destination.
+func (c command) letterToDestination() relay.Letter {
 	return relay.Letter{
-		Message: envelope.Message{To: c.To, Command: c.Command, Cause: c.Cause},
-		ID:      c.ID, From: c.From, Service: c.Service, IfAccepted: c.IfAccepted, IfRejected: c.IfRejected,
-		Queue: c.Service + "/" + c.To, // Builds may differ in the service of a route.
+		Message:    envelope.Message{To: c.To, Command: c.Command, Cause: c.Cause},
+		ID:         c.ID,
+		From:       c.From,
+		Service:    c.Service,
+		IfAccepted: c.IfAccepted,
+		IfRejected: c.IfRejected,
+		// The queue names the service too, because builds may differ in the service of a route.
+		Queue: c.Service + "/" + c.To,
 	}
 }

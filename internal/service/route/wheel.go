@@ -19,40 +19,49 @@ import (
 )
 
 const (
-	// radix is the span of a slot in slots of the level below. Those of level 0 span a second.
+	// radix is how many buckets of the level below one bucket spans. A bucket of level 0 spans a second.
 	radix = 64
-	// collectEvery is how often delivered slots are deleted.
-	collectEvery = time.Minute
+	// collectInterval is how often delivered buckets are deleted. It also limits the time for one collection.
+	collectInterval = time.Minute
+	// maxDeletions limits the buckets that are deleted at once. Concurrent deletions share transactions.
+	maxDeletions = 32
 )
 
-// wheel holds the timers of a service in a hierarchical timing wheel whose slots are logs. A level
-// has about 128 slots however many timers wait, and their keys say when they open, so one listing of
-// pending keys finds all that is due. There is no cursor that a late write could fall behind.
+// wheel holds the timers of a service in a hierarchical timing wheel whose buckets are logs. When a bucket opens, a
+// relay delivers it like any other sender: at level 0 its timers fire, and at a higher level they move to a lower one.
+//
+// A level has about 128 buckets however many timers wait. Their keys say when they open, so one scan of the pending
+// keys finds all that is due. There is no cursor that a late write could fall behind.
 type wheel struct {
-	relay   *relay.Relay
-	store   envelope.Store
-	logs    *Logs
+	store envelope.Store // the buckets
+	logs  *Logs          // the same buckets without injected faults, for listing and deleting them
+
+	lanes   *ferry.Ferry[string, appendRequest, string] // append timers to buckets
+	relay   *relay.Relay                                // delivers the open buckets through courier
 	courier *relay.Courier
-	lanes   *ferry.Ferry[string, record, string]
 }
 
 // Timers creates the wheel, which a service with routes needs. The caller runs the sweeper of the
-// relay. The view only registers the slots' checkpoint and reports their lag, whatever store it gets.
+// relay. The view only registers the buckets' checkpoint and reports their lag, whatever store it gets.
 func (r *Router) Timers() (*relay.Relay, envelope.View) {
 	w := new(wheel)
 	w.store, w.logs = r.Open(envelope.TimersOf(r.Name))
-	courier, view := r.deliver(w.store, envelope.TimersView, slotLetters)
-	pending := view.PendingKeys
+
+	// A bucket is pending from its first timer on, but the sweeper must see it only once it has opened.
+	courier, view := r.newCourier(w.store, envelope.TimersView, bucketLetters)
+	allPending := view.PendingKeys
 	view.PendingKeys = func(store envelope.Store, ctx context.Context) iter.Seq2[string, error] {
-		return envelope.OpenSlots(pending(store, ctx))
+		return envelope.OpenSlots(allPending(store, ctx))
 	}
-	w.courier, w.relay = courier, relay.New(w.store, view)
-	w.relay.Sweeper.Every = schedule.Forever().Delayed(func(time.Duration) time.Duration { // Slots open on whole seconds.
-		return time.Until(time.Now().Truncate(time.Second).Add(time.Second))
-	})
-	lanes := ferry.Config{Overflow: ferry.Wait, Values: ferry.NoValues}
-	w.lanes = ferry.PerKey(lanes, func(rec record) string { return rec.key }, r.appending(w.store, w.commit).Call)
+	w.courier = courier
+	w.relay = relay.New(w.store, view)
+	w.relay.Sweeper.Every = schedule.Forever().Delayed(untilNextSecond) // Buckets open on whole seconds.
+
+	config := ferry.Config{Overflow: ferry.Wait, Values: ferry.NoValues}
+	bucketOf := func(req appendRequest) string { return req.key }
+	w.lanes = ferry.PerKey(config, bucketOf, r.newAppender(w.store, w.commit).Call)
 	r.wheel = w
+
 	return w.relay, envelope.View{
 		Name:     view.Name,
 		Register: func(_ envelope.Store, ctx context.Context) error { return view.Register(w.store, ctx) },
@@ -62,58 +71,81 @@ func (r *Router) Timers() (*relay.Relay, envelope.View) {
 	}
 }
 
-// runWheel deletes delivered slots until ctx ends. It begins with those that earlier processes have left.
-func (r *Router) runWheel(ctx context.Context) {
-	for pause := time.Duration(0); schedule.Sleep(ctx, pause) == nil; pause = collectEvery {
-		r.Collect(ctx)
-	}
-	_ = r.wheel.lanes.Close(ctx) // What it cancels is repeated, because no checkpoint has passed it.
+// untilNextSecond replaces a schedule's delay by the time until the next whole second.
+func untilNextSecond(time.Duration) time.Duration {
+	return time.Until(time.Now().Truncate(time.Second).Add(time.Second))
 }
 
-// Collect deletes the slots that are delivered. A timer that arrives meanwhile changes the fence, and
-// so keeps its slot. After an error the next call continues.
+// runWheel deletes delivered buckets until ctx ends, and then closes the wheel's lanes. It begins at once, with the
+// buckets that earlier processes have left.
+func (r *Router) runWheel(ctx context.Context) {
+	var wait time.Duration
+	for schedule.Sleep(ctx, wait) == nil {
+		r.Collect(ctx)
+		wait = collectInterval
+	}
+
+	// A timer whose append this cancels is sent again, because no checkpoint has passed it.
+	_ = r.wheel.lanes.Close(ctx)
+}
+
+// Collect deletes the buckets whose timers are all delivered. It ignores errors: the next call continues the work.
 func (r *Router) Collect(ctx context.Context) {
 	w := r.wheel
 	if w == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, collectEvery)
+
+	ctx, cancel := context.WithTimeout(ctx, collectInterval)
 	defer cancel()
-	var deleting sync.WaitGroup
-	defer deleting.Wait()
-	running := make(chan struct{}, 32) // Concurrent deletions share transactions.
+	var deletions sync.WaitGroup
+	defer deletions.Wait()
+
+	running := make(chan struct{}, maxDeletions)
 	for key, err := range envelope.OpenSlots(w.logs.Keys(ctx)) {
 		if err != nil {
 			return
 		}
+
 		running <- struct{}{}
-		deleting.Go(func() {
-			log, err := w.store.Read(ctx, key)
-			if mark, _ := log.Mark(envelope.TimersView); err == nil && log.Len > 0 && mark.Shown == log.Len {
-				_ = w.logs.Delete(ctx, key, log)
-			}
+		deletions.Go(func() {
+			w.deleteIfDelivered(ctx, key)
 			<-running
 		})
 	}
 }
 
-// add is the [relay.Submit] of letters to a slot.
-func (w *wheel) add(ctx context.Context, letters []relay.Letter) (int, error) {
-	records := make([]record, len(letters))
-	for i, l := range letters {
-		records[i] = record{l.To, l.ID, envelope.Entry{Time: time.Now().UnixMicro(), Command: l.Command, Metadata: l.Metadata}, l.Lease}
+// deleteIfDelivered deletes the bucket with the given key if its checkpoint has passed all its timers. A timer that
+// arrives after the read changes the fence, so the deletion fails and the bucket stays.
+func (w *wheel) deleteIfDelivered(ctx context.Context, key string) {
+	log, err := w.store.Read(ctx, key)
+	mark, _ := log.Mark(envelope.TimersView)
+	if err == nil && log.Len > 0 && mark.Shown == log.Len {
+		_ = w.logs.Delete(ctx, key, log)
 	}
-	ids, errs := w.lanes.SubmitAll(ctx, records)
+}
+
+// add appends timers to the buckets that their letters name. It is a [relay.Submit].
+func (w *wheel) add(ctx context.Context, letters []relay.Letter) (int, error) {
+	requests := make([]appendRequest, len(letters))
+	for i, l := range letters {
+		entry := envelope.Entry{Time: time.Now().UnixMicro(), Command: l.Command, Metadata: l.Metadata}
+		requests[i] = appendRequest{key: l.To, id: l.ID, entry: entry, lease: l.Lease}
+	}
+
+	storedIDs, errs := w.lanes.SubmitAll(ctx, requests)
 	for i, err := range errs {
-		if err != nil || ids[i] == "" {
+		if err != nil || storedIDs[i] == "" {
 			return i, cmp.Or(err, relay.ErrExpired)
 		}
 	}
 	return len(letters), nil
 }
 
-// commit starts the delivery of timers that are overdue when they are added.
-func (w *wheel) commit(store envelope.Store, ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
+// commit commits timers to a bucket. If the bucket is already open, they are overdue, and it starts their delivery.
+func (w *wheel) commit(
+	store envelope.Store, ctx context.Context, key string, read, next envelope.Log,
+) (envelope.Log, error) {
 	stored, err := store.Commit(ctx, key, read, next)
 	if err == nil && envelope.SlotOf(key).IsOpen() {
 		w.courier.Committed(key, stored)
@@ -122,43 +154,60 @@ func (w *wheel) commit(store envelope.Store, ctx context.Context, key string, re
 	return stored, err
 }
 
-// scheduled returns the letter that adds c to the wheel.
-func (c command) scheduled() (relay.Letter, error) {
+// letterToWheel returns the letter that adds the timer c to the wheel.
+func (c command) letterToWheel() (relay.Letter, error) {
 	data, err := json.Marshal(c)
-	return c.toSlot(envelope.Value{Data: envelope.JSON(data)}, envelope.TopLevel), err
+	return c.letterToBucket(envelope.Value{Data: envelope.JSON(data)}, envelope.TopLevel), err
 }
 
-// toSlot returns the letter that adds c, encoded as stored, to the lowest level that reaches its due
-// time, and at most to maxLevel. A slot above level 0 opens half its span early, which leaves time to
-// move its timers down.
-func (c command) toSlot(stored envelope.Value, maxLevel int) relay.Letter {
-	level, span := 0, int64(1)
-	for wait := c.Due - time.Now().Unix(); wait >= 2*radix*span && level < maxLevel; level++ {
+// letterToBucket returns the letter that adds the timer c, in its encoded form, to a bucket. The bucket is at the
+// lowest level that reaches the due time, and at most at maxLevel.
+func (c command) letterToBucket(encoded envelope.Value, maxLevel int) relay.Letter {
+	// All times are in seconds. A level reaches 2*radix of its buckets ahead.
+	wait := c.Due - time.Now().Unix()
+	level := 0
+	span := int64(1)
+	for wait >= 2*radix*span && level < maxLevel {
+		level++
 		span *= radix
 	}
-	slot := envelope.Slot{Opens: time.Unix(c.Due-c.Due%span-span/2, 0), Level: level}
+
+	// A bucket above level 0 opens half its span early, which leaves time to move its timers down.
+	start := c.Due - c.Due%span
+	bucket := envelope.Slot{Opens: time.Unix(start-span/2, 0), Level: level}
+
+	// A letter's queue must be the same on every call. The bucket depends on the clock, so the due time names the
+	// queue. No key contains NUL, so the name cannot be a destination's.
+	queue := "\x00" + strconv.FormatInt(c.Due, 10)
+
 	return relay.Letter{
-		Message: envelope.Message{To: slot.Key(), Command: stored},
-		ID:      c.ID, From: c.From, Service: envelope.TimersView,
-		Queue: "\x00" + strconv.FormatInt(c.Due, 10), // Unlike the slot it is the same on every call, and no key has NUL.
+		Message: envelope.Message{To: bucket.Key(), Command: encoded},
+		ID:      c.ID,
+		From:    c.From,
+		Service: envelope.TimersView,
+		Queue:   queue,
 	}
 }
 
-// slotLetters fires a timer of level 0, in a queue of its own. Any other moves down, whatever the
-// clock says: in its own slot it would be taken for a duplicate, and lost.
-func slotLetters(key string, row envelope.Row) ([]relay.Letter, error) {
-	slot := envelope.SlotOf(key)
-	if !slot.IsOpen() { // The clock was set back after the listing.
-		return nil, projected.ErrBehind
+// bucketLetters returns the letter for the timer in a row of the bucket with the given key. At level 0 the letter
+// fires the timer, and at a higher level it moves the timer down.
+func bucketLetters(key string, row envelope.Row) ([]relay.Letter, error) {
+	bucket := envelope.SlotOf(key)
+	if !bucket.IsOpen() {
+		return nil, projected.ErrBehind // The clock was set back after the scan.
 	}
+
 	var c command
 	if err := json.Unmarshal([]byte(row.Entry.Command.Data), &c); err != nil {
 		return nil, fmt.Errorf("%w: a timer: %w", backends.ErrUndecodable, err)
 	}
-	if slot.Level > 0 {
-		return []relay.Letter{c.toSlot(row.Entry.Command, slot.Level-1)}, nil
+
+	if bucket.Level > 0 {
+		// The timer moves down whatever the clock says. In its own bucket it would be taken for a duplicate, and lost.
+		return []relay.Letter{c.letterToBucket(row.Entry.Command, bucket.Level-1)}, nil
 	}
-	letter := c.letter()
-	letter.Queue = c.ID
+
+	letter := c.letterToDestination()
+	letter.Queue = c.ID // Timers are unrelated, so none waits for another.
 	return []relay.Letter{letter}, nil
 }
