@@ -1,5 +1,8 @@
-// Package heads remembers the logs that a process has committed, so that the next command for a key
-// need not begin with a read. A remembered head may be stale: see fold.FoldWrite.Guess.
+// Package heads caches the heads of the logs that a process has committed, so that the next command for a key
+// need not begin with a read. A head is a log's state, length, fence and checkpoints, without its entries.
+//
+// A cached head may be stale. It must only lead to a commit, which checks the fence and the IDs, and never directly
+// to a result: see fold.FoldWrite.Guess and docs/adr/0092.
 package heads
 
 import (
@@ -10,73 +13,100 @@ import (
 )
 
 const (
-	// maxBytes bounds each of the two generations, and so half of the cache.
+	// maxBytes bounds the heads in each of the two generations of a Cache.
 	maxBytes = 8 << 20
-	// maxHead keeps a few large states from displacing all others.
+	// maxHead is the size of the largest head that is cached. It keeps a few large states from displacing all others.
 	maxHead = maxBytes / 64
-	// overhead estimates the memory of a head and of a checkpoint, without their text.
-	overhead, markOverhead = 200, 80
+	// headOverhead estimates the memory of a head, without its key, its state and its checkpoints.
+	headOverhead = 200
+	// checkpointOverhead estimates the memory of one checkpoint.
+	checkpointOverhead = 80
 )
 
-// Cache is a bounded cache of heads. The zero value is empty. It is safe for concurrent use.
+// Cache is a bounded cache of heads, by key. The zero value is empty. It is safe for concurrent use.
+//
+// It evicts by generation. Put adds to the young generation. When that is full, it becomes the old one, and the
+// previous old generation is dropped. A key is in at most one of the two.
 type Cache struct {
 	mu         sync.Mutex
 	young, old map[string]*head // guarded by mu
-	bytes      int              // guarded by mu; of young
-	stateBytes int              // guarded by mu; of the decoded states in young
+	bytes      int              // guarded by mu; the size of the heads in young
+	stateBytes int              // guarded by mu; the size of the decoded states in young
 }
 
+// head is the last commit of this process to one key. Cache.mu guards usable and decoded, and the other fields
+// do not change.
 type head struct {
 	envelope.Head
 	first, length int64
 	fence         backends.Fence
 	marks         []backends.Mark
-	usable        bool
-	decoded       State // until it is taken
+
+	// usable says whether Take may return the head. An unusable head stays cached, because the next Put compares
+	// its fence to find out whether another process writes the key.
+	usable  bool
+	decoded State // zero if there is no copy of the decoded state, or if it has been taken
 }
 
+// size estimates the memory of h and its key, without the decoded state.
 func (h *head) size(key string) int {
-	return overhead + len(key) + len(h.State) + markOverhead*len(h.marks)
+	return headOverhead + len(key) + len(h.State) + checkpointOverhead*len(h.marks)
 }
 
-// Take returns the log of key as if it had none of ids. It returns each log only once, so the call
-// after a failed commit reads.
+// Take returns the cached log of key, as if a read had found none of ids. It returns each head only once, so that
+// the attempt after a failed commit reads the store.
 func (c *Cache) Take(key string, ids []string) (log envelope.Log, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h := c.find(key)
+
+	h := c.findLocked(key)
 	if h == nil || !h.usable {
 		return log, false
 	}
 	h.usable = false
+
 	log = backends.NewLog[envelope.Head, string, *envelope.Entry](h.Head, h.length, h.fence, h.marks, ids, nil)
 	log.First = h.first
 	return log, true
 }
 
-// Put remembers the result of a commit that replaced the fence read. If another process has written
-// the key since the last Put, it will probably do so again, and Take returns nothing. decoded may be zero.
+// Put caches stored, the result of a commit that has replaced the fence read. decoded is a private copy of its
+// state, or the zero value.
+//
+// If another process has written the key since the last Put, it will probably do so again. Take then does not
+// return this head.
 func (c *Cache) Put(key string, read backends.Fence, stored envelope.Log, decoded State) {
-	h := &head{stored.State, stored.First, stored.Len, stored.Fence, stored.Marks, true, State{}}
-	if h.size(key) > maxHead {
+	h := &head{
+		Head:   stored.State,
+		first:  stored.First,
+		length: stored.Len,
+		fence:  stored.Fence,
+		marks:  stored.Marks,
+		usable: true,
+	}
+	size := h.size(key)
+	if size > maxHead {
 		c.Forget(key)
 		return
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last := c.find(key); last != nil {
+
+	if last := c.findLocked(key); last != nil {
 		h.usable = last.fence == read
-		c.remove(key)
+		c.removeLocked(key)
 	}
-	if c.young == nil || c.bytes+h.size(key) > maxBytes {
-		c.old, c.young, c.bytes, c.stateBytes = c.young, map[string]*head{}, 0, 0
+	if c.young == nil || c.bytes+size > maxBytes {
+		c.startGenerationLocked()
 	}
+
 	if c.stateBytes+decoded.Bytes <= maxStateBytes {
 		h.decoded = decoded
 		c.stateBytes += decoded.Bytes
 	}
 	c.young[key] = h
-	c.bytes += h.size(key)
+	c.bytes += size
 }
 
 // Forget removes the head of key. c may be nil.
@@ -84,24 +114,38 @@ func (c *Cache) Forget(key string) {
 	if c == nil {
 		return
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.remove(key)
+
+	c.removeLocked(key)
 }
 
-func (c *Cache) find(key string) *head {
+// startGenerationLocked drops the old generation, and starts an empty young one. The caller must hold c.mu.
+func (c *Cache) startGenerationLocked() {
+	c.old = c.young
+	c.young = map[string]*head{}
+	c.bytes = 0
+	c.stateBytes = 0
+}
+
+// findLocked returns the head of key from either generation, or nil. The caller must hold c.mu.
+func (c *Cache) findLocked(key string) *head {
 	if h := c.young[key]; h != nil {
 		return h
 	}
 	return c.old[key]
 }
 
-func (c *Cache) remove(key string) {
-	if h := c.young[key]; h != nil {
-		c.bytes -= h.size(key)
-		c.stateBytes -= h.decoded.Bytes
-		delete(c.young, key)
-	} else {
+// removeLocked removes the head of key, if there is one. The caller must hold c.mu.
+func (c *Cache) removeLocked(key string) {
+	h := c.young[key]
+	if h == nil {
 		delete(c.old, key)
+		return
 	}
+
+	c.bytes -= h.size(key)
+	c.stateBytes -= h.decoded.Bytes
+	delete(c.young, key)
 }

@@ -4,20 +4,24 @@ import "github.com/goferry/goferry/internal/envelope"
 
 const (
 	// maxStateBytes bounds the decoded states of each generation. They have a budget of their own, so that
-	// they displace no heads.
+	// they displace no heads, which save a round trip each.
 	maxStateBytes = 8 << 20
-	// minJSON is the smallest state that is worth a copy.
+	// minJSON is the length of the shortest JSON whose decoding costs enough to be worth a copy.
 	minJSON = 256
+	// decodedSizeFactor is how many times larger than its JSON a decoded state is expected to be.
+	decodedSizeFactor = 4
 )
 
-// State is what the state of a head decodes to. Nothing else refers to its memory.
+// State is a decoded copy of the state of a head, which saves the next commit its decoding. Nothing else refers to
+// its memory: see docs/adr/0112.
 type State struct {
 	Value any
-	Bytes int // an estimate of that memory
+	Bytes int // an estimate of the memory of Value
 }
 
-// WantsState reports whether the next Put of key would probably keep a decoded state, and that would be
-// used. That is unlikely unless this process has written the key before, and recently. c may be nil.
+// WantsState reports whether it is worth copying the state that encodes to encoded, for the next Put of key. The
+// state must not be tiny, and must probably fit into the budget. The key must also be cached already: unless this
+// process has written it recently, the copy would hardly be used. c may be nil.
 func (c *Cache) WantsState(key string, encoded envelope.JSON) bool {
 	if c == nil || len(encoded) < minJSON {
 		return false
@@ -26,13 +30,13 @@ func (c *Cache) WantsState(key string, encoded envelope.JSON) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	const usualGrowth = 4
-
-	return c.find(key) != nil && c.stateBytes+usualGrowth*len(encoded) <= maxStateBytes
+	writtenRecently := c.findLocked(key) != nil
+	fits := c.stateBytes+decodedSizeFactor*len(encoded) <= maxStateBytes
+	return writtenRecently && fits
 }
 
-// TakeState returns what encoded decodes to, if that is the last state of key. It does so only once, so
-// the caller may modify the value. c may be nil.
+// TakeState returns the cached state of key, if its JSON is encoded. It removes the state from the cache, even if
+// the JSON differs, so the caller may modify the value. c may be nil.
 func (c *Cache) TakeState(key string, encoded envelope.JSON) (value any, ok bool) {
 	if c == nil || len(encoded) < minJSON {
 		return nil, false
@@ -41,15 +45,14 @@ func (c *Cache) TakeState(key string, encoded envelope.JSON) (value any, ok bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	h := c.find(key)
+	h := c.findLocked(key)
 	if h == nil {
 		return nil, false
 	}
 
 	taken := h.decoded
 	h.decoded = State{}
-
-	if c.young[key] == h {
+	if c.young[key] == h { // Only the young generation is counted.
 		c.stateBytes -= taken.Bytes
 	}
 
