@@ -1,4 +1,5 @@
-// Package introspect gives package servicesim the unexported parts of a goferry.Definition.
+// Package introspect gives package servicesim the unexported parts of a goferry.Definition, without adding them
+// to the API of package goferry.
 package introspect
 
 import (
@@ -6,14 +7,20 @@ import (
 	"github.com/goferry/goferry/internal/service/route"
 )
 
-// Definition is the inside of a goferry.Definition of type D, whose entries have the type Entry.
+// Definition has the unexported parts of a goferry.Definition. D is the type of that definition, and Entry is its
+// goferry.Entry type. S, C and E are the types of its state, commands and events.
 type Definition[D, Entry, S, C, E any] struct {
-	Name          string
-	Routes        []route.Route
-	Views         []string // the names of the checkpoints
-	Decide        func(S, C) ([]E, error)
-	Evolve        func(S, E) S
-	WithDecide    func(func(S, C) ([]E, error)) D
+	Name   string
+	Routes []route.Route
+	Views  []string // the checkpoint names of all views, including the routes
+
+	// Decide and Evolve are the functions that were passed to goferry.Define.
+	Decide func(S, C) ([]E, error)
+	Evolve func(S, E) S
+	// WithDecide returns a copy of the definition with another decide function.
+	WithDecide func(func(S, C) ([]E, error)) D
+
+	// These functions convert between values and their stored forms, as the service does.
 	EncodeCommand func(C) (envelope.Value, error)
 	EncodeEvent   func(E) (envelope.Value, error)
 	DecodeCommand func(envelope.Value) (C, error)
@@ -21,5 +28,6 @@ type Definition[D, Entry, S, C, E any] struct {
 	DecodeEntry   func(key string, row envelope.Row) (Entry, error)
 }
 
-// Of returns the [Definition] of a goferry.Definition, or why that is invalid. Package goferry sets it.
+// Of returns the [Definition] of a goferry.Definition, or an error if the definition is invalid. Package goferry sets
+// it when it is initialized. A variable cannot be generic, so the caller asserts the type of the result.
 var Of func(definition any) (any, error)
