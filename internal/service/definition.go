@@ -16,19 +16,26 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Definition is a goferry.Definition without its type parameters. Its functions get only values of the
-// types that it names.
+// Definition describes a service, as a goferry.Definition does, but without type parameters. Its functions get
+// only values of StateType, CommandType and EventType.
 type Definition struct {
-	Name                              string
+	// Name is the namespace of the service's logs, and the name by which routes reach it.
+	Name string
+	// StateType, CommandType and EventType are the type arguments of the goferry.Definition. The state type must
+	// not be an interface.
 	StateType, CommandType, EventType reflect.Type
-	CommandVariants, EventVariants    map[string]any // samples by name, if the type is an interface
+	// CommandVariants and EventVariants have a sample of each concrete type by its stored name, if CommandType
+	// or EventType is an interface.
+	CommandVariants, EventVariants map[string]any
 
+	// Decide returns the events of a command, or an error, which may be a rejection. It runs again on each retry.
 	Decide func(state, command any) (events []any, err error)
+	// Evolve applies one event to the state. It may modify the state in place.
 	Evolve func(state, event any) any
 	// RejectionOf returns the text of the goferry.Rejection in err, if there is one.
 	RejectionOf func(err error) (string, bool)
 
-	// The remaining fields are optional, and mean what those of goferry.Definition do.
+	// The remaining fields are optional. goferry.Definition documents them under the same names.
 
 	Messages                       func(key string, event any) []Message
 	Views                          []View
@@ -43,35 +50,48 @@ type Definition struct {
 	Instrument                     func(Pipeline) (stop func() error, err error)
 }
 
+// withDefaults returns d with the defaults of a service in its unset fields, and with lanes that report to
+// its logger.
 func (d Definition) withDefaults() Definition {
 	d.Logger = cmp.Or(d.Logger, slog.Default()).With("service", d.Name)
+
 	d.Lanes.Observer = ferry.Observers(d.Lanes.Observer, ferry.LogObserver(d.Logger))
 	if d.Lanes.MaxInFlight == 0 {
 		d.Lanes.MaxInFlight = 256 // Stores group the commits of many keys.
-		// A MaxInFlight of the user's may protect the store, so it stays strict unless StallAfter is set too.
+
+		// StallAfter lets batches exceed MaxInFlight. A MaxInFlight that the user has set may protect the
+		// store, so that one stays strict unless the user sets StallAfter too.
 		d.Lanes.StallAfter = cmp.Or(d.Lanes.StallAfter, 250*time.Millisecond)
 	}
 	if d.Lanes.Values == nil {
+		// A batch mixes the requests of many callers, so it gets the context values of none of them.
 		d.Lanes.Values = ferry.NoValues
 	}
+
 	if d.Retry.IsZero() {
-		d.Retry = schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(20))
+		// These are 20 retries in about three seconds.
+		backoff := schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).Jittered()
+		d.Retry = backoff.And(schedule.Recurs(20))
 	}
 	return d
 }
 
 // Model is a valid definition with its defaults and codecs. It does no I/O, and does not change once
 // its service is open.
+//
+// Packages audit and servicesim also use a Model without a service, to encode and decode as the service would.
 type Model struct {
 	Definition
+	// Commands and Events encode and decode the values of CommandType and EventType.
 	Commands, Events Variants
 
-	zero      any // the state of an unused key
+	zero      any // the state of a key without events
 	states    codec.Codec[any, []byte]
-	preserved func(state any) bool // reports whether states would decode the value unchanged
+	preserved func(state any) bool // reports whether encoding and decoding would leave a state unchanged
 	flat      bool                 // Copies of a state share no mutable memory.
-	tracer    Tracer
-	starts    starts // Open replaces those of the definition with the stored ones.
+
+	tracer Tracer // set through Pipeline.Trace
+	starts starts // at first from the definition; Open replaces them with the stored starts
 }
 
 // NewModel validates d. It panics where the lower packages do: on an invalid name, and on types that lose data.
@@ -87,14 +107,23 @@ func NewModel(d Definition) (*Model, error) {
 		return nil, fmt.Errorf("the state type %v is an interface", d.StateType)
 	}
 	durable.CheckKind(d.Name)
+
+	// These checks are independent, so report all their errors at once.
 	commands, commandsErr := newVariants("Definition.Commands", d.CommandType, d.CommandVariants, d.commandLimit())
 	events, eventsErr := newVariants("Definition.Events", d.EventType, d.EventVariants, eventLimit)
 	if err := errors.Join(commandsErr, eventsErr, checkViews(d.Views), d.Lanes.Validate()); err != nil {
 		return nil, err
 	}
+
 	zero := reflect.Zero(d.StateType).Interface()
 	return &Model{
-		Definition: d.withDefaults(), Commands: commands, Events: events, starts: startsOf(d.Views),
-		zero: zero, states: codec.JSONVariant(zero), preserved: jsonvalue.Preserved(d.StateType), flat: deepcopy.IsFlat(d.StateType),
+		Definition: d.withDefaults(),
+		Commands:   commands,
+		Events:     events,
+		zero:       zero,
+		states:     codec.JSONVariant(zero),
+		preserved:  jsonvalue.Preserved(d.StateType),
+		flat:       deepcopy.IsFlat(d.StateType),
+		starts:     startsOf(d.Views),
 	}, nil
 }

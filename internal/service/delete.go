@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/failure"
@@ -13,39 +12,52 @@ import (
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
-// Deleted is the text of goferry.ErrDeleted.
+// Deleted is the rejection that a deleted key stores for a delivery, and the text of goferry.ErrDeleted.
 const Deleted = "goferry: the key was deleted"
 
+// Delete erases the state and the entries of key, and leaves a tombstone: an empty entry that tells the views to
+// remove their rows. It returns nil only once the awaited views have applied that. See docs/adr/0096.
+//
+// The key's IDs stay and its offsets continue, so no request or message is applied twice. Every step can be
+// repeated, so after an error the caller can call Delete again.
 func (s *Service) Delete(ctx context.Context, key string) error {
 	if err := cmp.Or(checkKey("key", key), s.admit(ctx)); err != nil {
 		return err
 	}
-	id, err := s.tombstone(ctx, key)
+
+	id, err := s.writeTombstone(ctx, key)
 	if err != nil {
 		return fmt.Errorf("goferry: %w", err)
-	} else if id == "" {
+	}
+	if id == "" {
 		return nil
 	}
+
+	// The erased state must not stay in this process's memory either.
 	s.rebuilds.forget(key)
 	s.heads.Forget(key)
-	// As a duplicate, this waits for the awaited views. after keeps it from writing a purged key.
+
+	// A request with the tombstone's ID is a duplicate: it appends nothing, but waits for the awaited views.
+	// If the key is purged in the meantime, the ID is gone, and after keeps the request from recreating the key.
 	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id, after: id})
-	if err = cmp.Or(err, out.Err); err != nil {
+	if err := cmp.Or(err, out.Err); err != nil {
 		return fmt.Errorf("goferry: %s is deleted, but a view may still have its rows: %w", failure.Quote(key), err)
 	}
+
 	s.scrub(ctx)
 	return nil
 }
 
-// tombstone deletes key, and returns the ID of its tombstone. That is empty if the key has never been used.
-func (s *Service) tombstone(ctx context.Context, key string) (id string, err error) {
+// writeTombstone deletes key, and returns the ID of its tombstone. The ID is empty if the key has never been used.
+func (s *Service) writeTombstone(ctx context.Context, key string) (id string, err error) {
 	k := s.erasable(key)
 	id, err = k.Delete(ctx)
 	if err != nil || id != "" {
 		return id, err
 	}
 
-	// The key has no log. If retention has removed it, under any build, the views still have its rows.
+	// The key has no log. If the retention of any build may have removed it, the views can still have its rows,
+	// so they need a tombstone all the same.
 	err = s.retry(ctx, func(ctx context.Context) (err error) {
 		k.Removed, err = facts.Removes(ctx, s.factsOf(s.model.Name).Store)
 		return err
@@ -56,20 +68,27 @@ func (s *Service) tombstone(ctx context.Context, key string) (id string, err err
 	return k.Delete(ctx)
 }
 
+// erasable returns the handle with which package erase deletes, trims or purges key.
 func (s *Service) erasable(key string) erase.Key {
-	return erase.Key{Name: key, Engine: s.Engine, Store: announcing{s.Store, s.router, s.model.starts, s.committed}, Retry: s.model.Retry}
+	return erase.Key{Name: key, Engine: s.Engine, Store: s.operatorStore(), Retry: s.model.Retry}
 }
 
-// delivered reports whether r brings a command or events from the service itself, not from a caller.
-func (r request) delivered() bool {
-	return strings.HasPrefix(r.id, reserved) && (r.Command.Data != "" || len(r.Compensation) > 0)
+// targetsDeletedKey reports whether r must be rejected because of a deletion. That applies to any delivery while
+// the key is deleted. It also applies to a reply whose command was sent before a deletion, even if the key has
+// been used again since.
+func (r request) targetsDeletedKey(log envelope.Log) bool {
+	if log.State.Deleted && r.isDelivery() {
+		return true
+	}
+	return r.isReply() && r.Cause.Erased(log)
 }
 
-// prepareDeleted is prepare for what is delivered to a deleted key, or answers one that was. The entry
-// keeps none of its data.
-func (m *Model) prepareDeleted(_ any, r request) (envelope.Entry, []any, error) {
+// newEntryForDeletedKey returns the entry that rejects r with [Deleted], without calling decide. The entry keeps
+// neither the command, the events nor the metadata of r, but returns the compensation of a message to its sender.
+// It takes a state only so that it can stand in for [Model.newEntry].
+func (m *Model) newEntryForDeletedKey(_ any, r request) (envelope.Entry, []any, error) {
 	var returned envelope.Message
-	if r.Command.Data != "" { // Otherwise r is a compensation, which has nowhere to return to.
+	if r.Command.Data != "" { // Otherwise r is itself a compensation or a reply, which has nowhere to return to.
 		returned.Compensation = r.Compensation
 	}
 	return envelope.Rejected(time.Now().UnixMicro(), r.from, returned, Deleted), nil, nil

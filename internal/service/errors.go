@@ -6,10 +6,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 )
 
-// These are the errors of package goferry.
+// Package goferry exports and documents these errors. All but ErrSkipped are permanent.
 var (
 	ErrInvalid     = failure.New("goferry: invalid request")
 	ErrMismatch    = failure.New("goferry: the ID was used for a different command")
@@ -20,27 +21,44 @@ var (
 )
 
 const (
-	// maxName lets a key and an ID together fit into an index entry of every store.
-	maxName = 1000
-	// reserved starts the IDs and view names that this package generates.
-	reserved = "goferry:"
+	// maxNameBytes limits keys, IDs and view names, so that a key and an ID together fit into an index entry
+	// of every store.
+	maxNameBytes = 1000
+	// reservedPrefix starts the IDs and view names that goferry generates.
+	reservedPrefix = "goferry:"
 )
 
+// checkKey returns an [ErrInvalid] unless every store can hold key. It also serves for IDs and view names, so
+// what says how the error refers to the value.
 func checkKey(what, key string) error {
 	switch {
 	case key == "":
 		return fmt.Errorf("%w: the %s is empty", ErrInvalid, what)
-	case len(key) > maxName:
-		return fmt.Errorf("%w: the %s has %d bytes, and the limit is %d", ErrInvalid, what, len(key), maxName)
+	case len(key) > maxNameBytes:
+		return fmt.Errorf("%w: the %s has %d bytes, and the limit is %d", ErrInvalid, what, len(key), maxNameBytes)
 	case !utf8.ValidString(key) || strings.Contains(key, "\x00"):
 		return fmt.Errorf("%w: the %s contains NUL or invalid UTF-8", ErrInvalid, what)
 	}
 	return nil
 }
 
+// checkUnreserved validates an ID or a view name that the user has chosen. It must pass checkKey, and must not
+// be mistaken for a generated one.
 func checkUnreserved(what, name string) error {
-	if strings.HasPrefix(name, reserved) {
-		return fmt.Errorf("%w: the %s has the reserved prefix %q", ErrInvalid, what, reserved)
+	if strings.HasPrefix(name, reservedPrefix) {
+		return fmt.Errorf("%w: the %s has the reserved prefix %q", ErrInvalid, what, reservedPrefix)
 	}
 	return checkKey(what, name)
+}
+
+// operatorError wraps an error of the lower packages for the caller of a method such as Discard. An invalid
+// argument also becomes an [ErrInvalid]. err may be nil.
+func operatorError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, backends.ErrInvalid):
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return fmt.Errorf("goferry: %w", err)
 }

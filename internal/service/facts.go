@@ -4,38 +4,23 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/schedule"
 )
 
-// factsOf returns the namespace with the starts and the other facts of a service on the same database.
-func (s *Service) factsOf(service string) Storage { return s.namespace(erase.StartsOf(service)) }
-
-// namespace returns one that is not the service's own. A DB of the user's may have only a fixed set, and
-// panic for any other name. No build can have stored anything there, so an empty one stands in for it.
-func (s *Service) namespace(name string) (storage Storage) {
-	defer func() {
-		if recover() != nil {
-			storage = OpenStorage(&s.missing, name)
-		}
-	}()
-	return OpenStorage(s.db, name)
+// factsOf returns the namespace in which a service on the same database keeps its facts and the starts of its
+// views: see package facts.
+func (s *Service) factsOf(service string) Storage {
+	return s.namespace(erase.StartsOf(service))
 }
 
-// retry repeats do on the service's schedule for conflicts and transient errors.
-func (s *Service) retry(ctx context.Context, do func(context.Context) error) error {
-	_, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, do(ctx)
-	})
-	return err
-}
-
-// openFacts stores what other builds and services must know before this one acts, and reads the cutoffs
-// of its routes. The views must be registered.
+// openFacts stores what other builds and services must know before this service acts, and reads the cutoffs
+// of its routes. The views must be registered. See docs/adr/0117.
+//
+// A fact is written only if it changes, so an ordinary restart just reads them.
 func (s *Service) openFacts(ctx context.Context) error {
+	// From here on, Delete in any build must assume that a key without a log may have been removed.
 	if s.model.Finished != nil {
 		note := func(ctx context.Context) error { return facts.NoteRemovals(ctx, s.factsOf(s.model.Name).Store) }
 		if err := s.retry(ctx, note); err != nil {
@@ -43,9 +28,12 @@ func (s *Service) openFacts(ctx context.Context) error {
 		}
 	}
 
+	// Tell each receiver about this sender, so that its retention removes no key that a delivery is still on its way
+	// to.
 	noted := map[string]bool{}
 	for _, r := range s.router.Routes {
-		for _, receiver := range []string{r.Service, s.model.Name} { // The service itself receives the replies.
+		// A route delivers its commands to r.Service, and their replies to this service.
+		for _, receiver := range []string{r.Service, s.model.Name} {
 			if noted[receiver] {
 				continue
 			}
@@ -57,23 +45,28 @@ func (s *Service) openFacts(ctx context.Context) error {
 			}
 		}
 
-		err := s.retry(ctx, func(ctx context.Context) error { return s.resume(ctx, r) })
-		if err != nil {
+		resume := func(ctx context.Context) error { return s.resumeRoute(ctx, r) }
+		if err := s.retry(ctx, resume); err != nil {
 			return fmt.Errorf("check whether the route %q was dropped: %w", r.Name, err)
 		}
 	}
 	return nil
 }
 
-// resume keeps a route that was dropped from repeating its commands.
-func (s *Service) resume(ctx context.Context, r route.Route) error {
+// resumeRoute sets the cutoff of r if a route of its name was ever dropped. The checkpoints of such a route start
+// over, so without a cutoff it would repeat its old commands.
+func (s *Service) resumeRoute(ctx context.Context, r route.Route) error {
 	drop, err := facts.Resume(ctx, s.factsOf(s.model.Name).Store, r.View())
-	if err != nil || drop.At == 0 {
+	if err != nil {
 		return err
+	}
+	if drop.At == 0 {
+		return nil
 	}
 
 	s.router.Cutoffs[r.Name] = drop.Cutoff()
-	if _, hasStart := s.model.starts[r.View()]; !hasStart { // Its rule must not act on all that has happened meanwhile.
+	if _, hasStart := s.model.starts[r.View()]; !hasStart {
+		// Without Since, the rule would act on everything that happened while the route was gone.
 		s.model.starts[r.View()] = drop.Resumed
 	}
 	return nil

@@ -8,22 +8,29 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// This file decides which keys retention removes: those that Finished accepts, deleted ones, and unused ones.
+// This file decides which keys retention removes, if Definition.Finished is set: the keys that are finished,
+// deleted or unused.
 //
 // A key is unused if none of its entries has had an effect. A timer or a retry that arrives after a removal
-// is rejected, and leaves such a key behind. The zero state alone does not tell: a wallet that has scheduled
-// a payment of its whole balance has it too. Trims remove the earlier entries, so each entry records whether
-// its key was unused until then.
+// is rejected, and leaves such a key behind. The zero state alone does not show that a key is unused: a wallet that
+// has scheduled a payment of its whole balance is in the zero state too. Trims remove the earlier entries, so each
+// entry records whether its key was unused until then.
 
-// leavesUnused reports whether the key of row is unused after it.
+// leavesUnused reports whether the key of row is unused after that row. An entry has an effect if it has events, or
+// if it schedules a timer whose reply has events.
 func leavesUnused(row envelope.Row) bool {
-	awaitsReply := func(s envelope.Send) bool { return s.Due != 0 && len(s.IfAccepted)+len(s.IfRejected) > 0 }
-	hasEffect := len(row.Entry.Events) > 0 || slices.ContainsFunc(row.Entry.Sends, awaitsReply)
-	return !hasEffect && (row.Pos == 0 || row.Entry.Unused)
+	hasEffect := len(row.Entry.Events) > 0 || slices.ContainsFunc(row.Entry.Sends, isTimerWithReply)
+	wasUnused := row.Pos == 0 || row.Entry.Unused
+	return wasUnused && !hasEffect
 }
 
-// isUnused reads the last entry of cur, unless its state shows that the key was used. It is false for a
-// service that removes no keys.
+// isTimerWithReply reports whether send is a timer that may append events to its sender when it fires.
+func isTimerWithReply(send envelope.Send) bool {
+	return send.Due != 0 && len(send.IfAccepted)+len(send.IfRejected) > 0
+}
+
+// isUnused reports whether no entry of cur has had an effect. It reads the last entry, unless the state already
+// shows that the key was used. It always returns false for a service that removes no keys.
 func (s *Service) isUnused(ctx context.Context, store envelope.Store, key string, cur stream) (bool, error) {
 	if s.model.Finished == nil || cur.State.Deleted || !reflect.ValueOf(cur.state).IsZero() {
 		return false, nil
@@ -32,28 +39,40 @@ func (s *Service) isUnused(ctx context.Context, store envelope.Store, key string
 		return true, nil
 	}
 
-	for row, err := range store.Entries(ctx, key, cur.Len-1, cur.Len) { // If it is gone, the fence has changed too.
-		return err == nil && leavesUnused(row), err
+	for row, err := range store.Entries(ctx, key, cur.Len-1, cur.Len) {
+		if err != nil {
+			return false, err
+		}
+		return leavesUnused(row), nil
 	}
+
+	// The last entry is gone, so the fence has changed too, and no write that relies on this result can succeed.
 	return false, nil
 }
 
-// removeIfFinished removes the log of key, unless that is still needed or has changed since it was read.
+// removeIfFinished removes the log of key if it is finished, deleted or unused. It does nothing if the log has
+// changed since retention has read it.
 func (s *Service) removeIfFinished(ctx context.Context, key string, read envelope.Log) error {
 	cur, err := s.load(s.Store, ctx, key, nil)
-	if err != nil || cur.Fence != read.Fence {
+	if err != nil {
 		return err
+	}
+	if cur.Fence != read.Fence {
+		return nil
 	}
 
 	unused, err := s.isUnused(ctx, s.Store, key, cur)
 	if err != nil {
 		return err
 	}
-	if !unused && !cur.State.Deleted && !s.model.Finished(cur.state) {
+	removable := unused || cur.State.Deleted || s.model.Finished(cur.state)
+	if !removable {
 		return nil
 	}
 
-	cur.State.Deleted = true
 	s.heads.Forget(key)
-	return s.erasable(key).Purge(ctx, cur.Log) // After a conflict, the retry finds another fence.
+
+	// Purge accepts only a deleted log. If it conflicts, the retry finds another fence above, and leaves the key.
+	cur.State.Deleted = true
+	return s.erasable(key).Purge(ctx, cur.Log)
 }

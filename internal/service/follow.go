@@ -8,46 +8,76 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-const followPage = 256
+// followPageSize is the number of rows that Follow reads at once.
+const followPageSize = 256
 
-// Follow calls yield with the rows of key from next on, until that returns false or there is an error.
+// Follow calls yield with the rows of key from the offset next on, and then waits for new rows. It returns nil when
+// yield returns false, and an [ErrTrimmed] if a trim or a purge has removed rows that it has yet to yield.
+//
+// It keeps no checkpoint, and always gets its rows from the store. The signal from s.followers only says when to
+// read again: at once after a commit of this process, and after a poll for the commits of others.
 func (s *Service) Follow(ctx context.Context, key string, next int64, yield func(envelope.Row) bool) error {
+	// Join before the first read, so that no commit falls between a read and the wait.
 	committed, leave := s.followers.Join(key)
 	defer leave()
-	var last envelope.Row // the one before next, which is read again to notice a purge
+
+	var last envelope.Row // the row before next, once one has been yielded
 	for {
+		// Read the last row again, to notice a purge.
+		hasLast := last.Entry != nil
 		from := next
-		if last.Entry != nil {
+		if hasLast {
 			from--
 		}
-		rows, err := s.History(ctx, key, from, followPage)
+		rows, err := s.History(ctx, key, from, followPageSize)
 		if err != nil {
 			return err
 		}
-		if last.Entry != nil && (len(rows) == 0 || rows[0].Pos == from && (rows[0].ID != last.ID || rows[0].Entry.Time != last.Entry.Time)) {
+		if hasLast && wasPurged(last, rows) {
 			return fmt.Errorf("%w: cannot follow from offset %d, because the log was removed", ErrTrimmed, next)
 		}
+
 		for _, row := range rows {
+			// Skip the row that was read again.
 			if row.Pos < next {
 				continue
 			}
-			if row.Pos != next && !envelope.IsTombstone(row.ID) { // A deletion supersedes the entries that it has erased.
+			// Only a tombstone may follow a gap, because a deletion supersedes the entries that it has erased.
+			if row.Pos != next && !envelope.IsTombstone(row.ID) {
 				return fmt.Errorf("%w: cannot follow from offset %d, because the log starts at %d", ErrTrimmed, next, row.Pos)
 			}
-			if last = row; !yield(row) {
+
+			if !yield(row) {
 				return nil
 			}
+			last = row
 			next = row.Pos + 1
 		}
-		if len(rows) == followPage {
-			continue
+		if len(rows) == followPageSize {
+			continue // There may be more.
 		}
+
+		// Caught up: wait until there may be new rows.
 		select {
 		case <-committed:
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.life.Done():
+		case <-s.background.Done():
 			return ferry.ErrClosed
 		}
 	}
+}
+
+// wasPurged reports whether the log that had the row last has been removed, given the rows from last.Pos on. After
+// a purge the offsets start again, so the log is too short, or has another entry at that offset.
+func wasPurged(last envelope.Row, rows []envelope.Row) bool {
+	if len(rows) == 0 {
+		return true
+	}
+
+	first := rows[0]
+	if first.Pos != last.Pos {
+		return false // The row at that offset was trimmed, so there is nothing to compare.
+	}
+	return first.ID != last.ID || first.Entry.Time != last.Entry.Time
 }

@@ -14,65 +14,92 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// Pipeline is goferry.Pipeline.
+// Pipeline exposes the parts of a service to [Definition].Instrument. goferry.Pipeline documents its fields.
 type Pipeline struct {
-	Name     string
-	Observe  func(ferry.Observer)
-	Trace    func(Tracer)
+	Name string
+
+	// These functions change the configuration without a lock, so they may be called only during Instrument.
+	Observe func(ferry.Observer)
+	Trace   func(Tracer)
+
+	// These functions may be called at any time, and concurrently. Sharing is nil if the database cannot report it.
 	Stats    func() ferry.Stats[string]
 	Commands func() (accepted, rejected, duplicate uint64)
 	Lags     map[string]func(context.Context) (backends.Lag, error)
 	Sharing  func() durable.Sharing
+
+	// Sweepers has the sweepers by view name. They do not run yet, so Instrument may set their fields.
 	Sweepers map[string]*projected.Sweeper[string, string]
 }
 
-// openLanes calls Instrument, which may add observers, and then creates the lanes.
-func (s *Service) openLanes(w write) error {
-	var opened atomic.Bool
+// openLanes calls Definition.Instrument and then creates the lanes, in that order because Instrument may add
+// observers to their configuration.
+//
+// It is the last step of Open, so Instrument sees all views and sweepers, and no later failure can leave its work
+// running.
+func (s *Service) openLanes(write batchWrite) error {
+	var lanesExist atomic.Bool
+
 	s.uninstrument = func() error { return nil }
 	if s.model.Instrument != nil {
-		stop, err := s.model.Instrument(s.pipeline(&opened))
+		stop, err := s.model.Instrument(s.pipeline(&lanesExist))
 		if err != nil {
 			return fmt.Errorf("instrument: %w", err)
 		}
 		if stop != nil {
-			s.uninstrument = sync.OnceValue(stop)
+			s.uninstrument = sync.OnceValue(stop) // Close may be called repeatedly.
 		}
 	}
+
 	s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, logSlowKeys(s.model.Logger))
-	s.lanes = ferry.PerKeyWeighed(s.model.Lanes, request.key, s.model.weigher(), w.Provide(s.Store).Call)
-	opened.Store(true)
+	s.lanes = ferry.PerKeyWeighed(s.model.Lanes, request.key, s.model.weigher(), write.Provide(s.Store).Call)
+	lanesExist.Store(true)
 	return nil
 }
 
-// logSlowKeys logs the key of a batch that took more than a second. It writes one record in ten seconds at
-// most, because during an outage every key is slow.
+// logSlowKeys returns an observer that logs the key of a batch that took more than a second. It writes one record
+// in ten seconds at most, because during an outage every key is slow.
 func logSlowKeys(log *slog.Logger) ferry.Observer {
-	const slow, pause = time.Second, 10 * time.Second
-	write, next := ferry.LogSlow(log, slow).BatchEnded, new(atomic.Int64)
+	const (
+		slowAfter   = time.Second
+		minInterval = 10 * time.Second
+	)
+	logBatch := ferry.LogSlow(log, slowAfter).BatchEnded
+	quietUntil := new(atomic.Int64) // in Unix nanoseconds
+
 	return ferry.Observer{BatchEnded: func(ctx context.Context, b ferry.Batch, err error) {
-		now, due := time.Now(), next.Load()
-		if now.Sub(b.Start) > slow && now.UnixNano() >= due && next.CompareAndSwap(due, now.Add(pause).UnixNano()) {
-			write(ctx, b, err)
+		now := time.Now()
+		until := quietUntil.Load()
+		if now.Sub(b.Start) <= slowAfter || now.UnixNano() < until {
+			return
+		}
+
+		// Of the batches that get here together, only the first logs.
+		first := quietUntil.CompareAndSwap(until, now.Add(minInterval).UnixNano())
+		if first {
+			logBatch(ctx, b, err)
 		}
 	}}
 }
 
-func (s *Service) pipeline(opened *atomic.Bool) Pipeline {
+// pipeline returns the argument of Definition.Instrument. A metrics collector may call its Stats before there are
+// lanes, so Stats returns nothing until lanesExist is set.
+func (s *Service) pipeline(lanesExist *atomic.Bool) Pipeline {
 	p := Pipeline{
 		Name:    s.model.Name,
 		Observe: func(o ferry.Observer) { s.model.Lanes.Observer = ferry.Observers(s.model.Lanes.Observer, o) },
 		Trace:   func(t Tracer) { s.model.tracer = t },
 		Stats: func() ferry.Stats[string] {
-			if !opened.Load() {
+			if !lanesExist.Load() {
 				return ferry.Stats[string]{}
 			}
 			return s.lanes.Stats()
 		},
-		Commands: s.answers.totals,
+		Commands: s.commands.totals,
 		Lags:     map[string]func(context.Context) (backends.Lag, error){},
 		Sweepers: map[string]*projected.Sweeper[string, string]{},
 	}
+
 	if reporter, ok := durable.As[durable.SharingReporter](s.Engine); ok {
 		p.Sharing = reporter.Sharing
 	}

@@ -7,18 +7,19 @@ import (
 	"github.com/goferry/goferry/internal/stable/listing"
 )
 
-// keysAtOnce is how many keys are read concurrently, so that the store can group the reads.
-const keysAtOnce = 128
-
+// Keys yields every key that has entries and is not deleted, in no particular order. It stops after an error.
 func (s *Service) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return s.listing().All(ctx)
 }
 
+// ListKeys returns one page of [Service.Keys]: up to limit keys that start with prefix, and that follow after
+// unless after is empty.
 func (s *Service) ListKeys(ctx context.Context, prefix, after string, limit int) ([]string, error) {
 	keys, err := s.listing().Page(ctx, prefix, after, limit)
 	return keys, operatorError(err)
 }
 
+// listing returns the handle for package listing, which ferryctl uses too, so that both list the same keys.
 func (s *Service) listing() listing.Service {
 	return listing.Service{Engine: s.Engine, Store: s.Store, Retry: s.model.Retry}
 }

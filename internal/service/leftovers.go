@@ -16,115 +16,141 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// leftovers is the work of other builds for which this build has no view. A route's stored commands wait
-// for a build that has the route, so they are only reported. Timers need no route, so they are fired.
+// leftovers describes how the routes and timers in the store differ from this build's, as they do while a route
+// is being added or removed.
+//
+// The stored commands of a route wait for a build that has the route, so this build only reports them in Health.
+// Timers need no route, so this build fires them.
 type leftovers struct {
-	routes  []string // the checkpoint names of the routes that this build lacks
-	dropped []string // the checkpoint names of this build's routes that another process has dropped
-	timers  bool     // This build has no route, and another has scheduled timers.
-	found   time.Time
+	unknownRoutes []string // the checkpoint names of registered routes that this build lacks
+	droppedRoutes []string // the checkpoint names of this build's routes that another process has dropped
+	timers        bool     // This build has no route, and another build has scheduled timers.
+	searchedAt    time.Time
 }
 
-// leftoversEvery is how long the result of a search for leftovers is used.
-const leftoversEvery = time.Minute
+// leftoversMaxAge is how long the result of a search for leftovers is used.
+const leftoversMaxAge = time.Minute
 
-// findLeftovers returns the last result, unless that is too old.
+// findLeftovers searches the store for leftovers, unless the last result is recent enough.
+//
+// A search reads the checkpoints of one log, and in a build without routes those of one timer bucket. Concurrent
+// calls may each search, and the last one to finish sets the result.
 func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 	defer failure.Recover(&err)
-	if last := s.leftovers.Load(); last != nil && time.Since(last.found) < leftoversEvery {
+
+	if last := s.leftovers.Load(); last != nil && time.Since(last.searchedAt) < leftoversMaxAge {
 		return *last, nil
 	}
 
-	left := leftovers{found: time.Now()}
+	found := leftovers{searchedAt: time.Now()}
 	log, err := s.anyLog(ctx) // A registered view has a checkpoint in every log.
 	if err != nil {
-		return left, err
+		return found, err
 	}
+
 	for _, mark := range log.Marks {
-		if strings.HasPrefix(mark.View, envelope.RoutePrefix) && s.checkView(mark.View) != nil {
-			left.routes = append(left.routes, mark.View)
+		if strings.HasPrefix(mark.View, envelope.RoutePrefix) && !s.hasView(mark.View) {
+			found.unknownRoutes = append(found.unknownRoutes, mark.View)
 		}
 	}
 
+	// Open has registered this build's routes, so one without a checkpoint has been dropped since. If there is no
+	// log at all, nothing can be concluded.
 	for _, r := range s.router.Routes {
-		if _, registered := log.Mark(r.View()); log.Len > 0 && !registered {
-			left.dropped = append(left.dropped, r.View())
+		_, registered := log.Mark(r.View())
+		if log.Len > 0 && !registered {
+			found.droppedRoutes = append(found.droppedRoutes, r.View())
 		}
 	}
 
+	// A build with routes fires all timers anyway, so only a build without them has to look.
 	if len(s.router.Routes) == 0 {
-		slot, err := s.slots().anyLog(ctx)
+		bucket, err := s.timerBuckets().anyLog(ctx)
 		if err != nil {
-			return left, err
+			return found, err
 		}
-		_, left.timers = slot.Mark(envelope.TimersView)
+		_, found.timers = bucket.Mark(envelope.TimersView)
 	}
 
-	s.leftovers.Store(&left)
-	return left, nil
+	s.leftovers.Store(&found)
+	return found, nil
 }
 
-func (s *Service) slots() Storage { return s.namespace(envelope.TimersOf(s.model.Name)) }
+// timerBuckets returns the namespace in which the timers of the service wait. Each of its logs is a bucket with
+// the timers of one span of time: see [envelope.Slot].
+func (s *Service) timerBuckets() Storage {
+	return s.namespace(envelope.TimersOf(s.model.Name))
+}
 
-// activeViews returns the views of this build, and the timers that it fires for other builds.
+// activeViews returns the views whose lag this process reports: the views of this build, and the timers if it
+// fires them for other builds.
 func (s *Service) activeViews(ctx context.Context) ([]envelope.View, error) {
 	if len(s.router.Routes) > 0 {
-		return s.views, nil
+		return s.views, nil // They include the timers.
 	}
 
-	left, err := s.findLeftovers(ctx)
+	found, err := s.findLeftovers(ctx)
 	if err != nil {
 		return s.views, fmt.Errorf("goferry: look for timers: %w", err)
 	}
-	if !left.timers {
+	if !found.timers {
 		return s.views, nil
 	}
 
+	// Callers only read the lag of this view, so it needs no other functions.
 	lag := func(_ envelope.Store, ctx context.Context) (backends.Lag, error) {
-		return envelope.TimerLag(s.slots().Store, ctx)
+		return envelope.TimerLag(s.timerBuckets().Store, ctx)
 	}
 	return append([]envelope.View{{Name: envelope.TimersView, Lag: lag}}, s.views...), nil
 }
 
-// fireLeftTimers waits until there are timers, and then fires them until ctx ends. It is for a build
-// without routes, which would otherwise list the slots every second for nothing.
-func (s *Service) fireLeftTimers(ctx context.Context) {
-	for {
-		search, cancel := context.WithTimeout(ctx, leftoversEvery)
-		left, _ := s.findLeftovers(search) // Health reports an error.
-		cancel()
-
-		if left.timers {
-			break
-		}
-		if schedule.Sleep(ctx, leftoversEvery) != nil {
-			return
-		}
+// fireLeftoverTimers fires the timers of other builds until ctx ends. It is for a build without routes. It starts
+// the sweeper only once there are timers, because that lists the buckets every second.
+func (s *Service) fireLeftoverTimers(ctx context.Context) {
+	if err := s.waitForLeftoverTimers(ctx); err != nil {
+		return
 	}
 
-	router := *s.router // The fields of a running router must not change.
+	router := *s.router // Timers modifies its router, and s.router is already running.
 	timers, _ := router.Timers()
-	s.tuneSweeper(timers.Sweeper, envelope.TimersView)
+	s.configureSweeper(timers.Sweeper, envelope.TimersView)
 
 	var running sync.WaitGroup
 	running.Go(router.Start(ctx))
-	_ = timers.Sweeper.Run(ctx) // It ends only with its context.
+	_ = timers.Sweeper.Run(ctx) // Run ends only with its context.
 	running.Wait()
 }
 
-// checkLeftRoutes fails if a route that this build lacks is late, as it is when no process has it any more,
-// or if one that it has was dropped.
-func (s *Service) checkLeftRoutes(ctx context.Context, maxLag time.Duration) error {
-	left, err := s.findLeftovers(ctx)
+// waitForLeftoverTimers blocks until a search finds timers of other builds. It fails only if ctx ends.
+func (s *Service) waitForLeftoverTimers(ctx context.Context) error {
+	for {
+		searchCtx, cancel := context.WithTimeout(ctx, leftoversMaxAge)
+		found, _ := s.findLeftovers(searchCtx) // Health searches too, and reports any error.
+		cancel()
+
+		if found.timers {
+			return nil
+		}
+		if err := schedule.Sleep(ctx, leftoversMaxAge); err != nil {
+			return err
+		}
+	}
+}
+
+// checkLeftoverRoutes fails if one of this build's routes was dropped. It also fails if a route that this build
+// lacks lags by more than maxLag, as it does when no process has that route any more.
+func (s *Service) checkLeftoverRoutes(ctx context.Context, maxLag time.Duration) error {
+	found, err := s.findLeftovers(ctx)
 	if err != nil {
 		return fmt.Errorf("goferry: look for the routes of other builds: %w", err)
 	}
 
 	var errs []error
-	for _, view := range left.dropped {
+	for _, view := range found.droppedRoutes {
 		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, so its commands wait until this process is restarted", view))
 	}
-	for _, view := range left.routes {
+
+	for _, view := range found.unknownRoutes {
 		lag := func(ctx context.Context) (backends.Lag, error) { return s.Logs.Lag(ctx, view) }
 		if err := projected.Health(lag, maxLag)(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("goferry: view %q, which this build lacks (run a build that has it, or call DropView): %w", view, err))
@@ -133,11 +159,15 @@ func (s *Service) checkLeftRoutes(ctx context.Context, maxLag time.Duration) err
 	return errors.Join(errs...)
 }
 
-// checkDelivered fails with [backends.ErrHeldUp] if an entry stores a command that the route has not passed.
+// checkDelivered fails with [backends.ErrHeldUp] if an entry beyond the checkpoint of a route stores a command
+// for that route. view is the route's checkpoint name.
+//
+// DropView calls it, because without the checkpoint nothing would record that those commands are still to be sent.
 func (s *Service) checkDelivered(ctx context.Context, view string) error {
-	return stuck.Outbox{Store: s.Store, Namespace: s.model.Name, View: view}.Each(ctx, func(c stuck.Command) error {
-		if c.ID == "" { // The entry was committed without the route.
-			return nil
+	outbox := stuck.Outbox{Store: s.Store, Namespace: s.model.Name, View: view}
+	return outbox.Each(ctx, func(c stuck.Command) error {
+		if c.ID == "" {
+			return nil // A build without the route has committed the entry, so it stores no command.
 		}
 		return fmt.Errorf("%w: %q has not delivered the commands of %s at offset %d: run a build that has the route, even an empty one",
 			backends.ErrHeldUp, view, failure.Quote(c.Key), c.Offset)

@@ -10,15 +10,24 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
-// maxValueBytes is more than any bundled database stores in one row.
+// This file decides which values may be stored. A value that is too large or too deeply nested must fail before its
+// commit: once it is in a log, it could block every read of its key, or every delivery after it.
+//
+// The errors are permanent, so the fold does not retry them, and they fail only the request that is at fault.
+
+// maxValueBytes is the size limit of a value that has no lower one. It is more than any bundled database stores
+// in one row.
 const maxValueBytes = 1 << 30
 
 // limit bounds the JSON of one kind of value.
 type limit struct {
-	what         string // for errors
-	bytes, depth int
+	what  string // names the kind of value in errors
+	bytes int
+	depth int // of nested objects and arrays
 }
 
+// These limits need no setting. Their depths differ because the envelope nests each kind of value at another
+// level, and the whole must stay decodable.
 var (
 	stateLimit        = limit{"state", maxValueBytes, envelope.MaxStateDepth}
 	eventLimit        = limit{"event", maxValueBytes, envelope.MaxEventDepth}
@@ -26,8 +35,9 @@ var (
 	compensationLimit = limit{"compensation", maxValueBytes, envelope.MaxCompensationDepth}
 )
 
-// lowest returns the lowest of the settings that are positive, and at most maxValueBytes.
-func lowest(settings ...int) int {
+// strictest returns the lowest of the size settings, and at most maxValueBytes. A setting that is not positive
+// sets no limit.
+func strictest(settings ...int) int {
 	bytes := maxValueBytes
 	for _, setting := range settings {
 		if setting > 0 {
@@ -37,28 +47,33 @@ func lowest(settings ...int) int {
 	return bytes
 }
 
+// commandLimit returns the limit for commands. A command weighs the bytes of its JSON, so the weight limits of
+// the lanes apply too.
 func (d Definition) commandLimit() limit {
-	return limit{"command", lowest(d.MaxCommandBytes, d.Lanes.MaxWeight, d.Lanes.MaxQueuedWeight), envelope.MaxCommandDepth}
+	bytes := strictest(d.MaxCommandBytes, d.Lanes.MaxWeight, d.Lanes.MaxQueuedWeight)
+	return limit{"command", bytes, envelope.MaxCommandDepth}
 }
 
-// stateLimitAfter returns the limit for the state that replaces stored, which may be larger than
-// the setting allows.
+// stateLimitAfter returns the limit for the state that replaces stored. A key whose state already exceeds
+// MaxStateBytes stays usable, as long as the state does not grow.
 func (d Definition) stateLimitAfter(stored envelope.JSON) limit {
 	l := stateLimit
-	l.bytes = max(lowest(d.MaxStateBytes), len(stored))
+	l.bytes = max(strictest(d.MaxStateBytes), len(stored))
 	return l
 }
 
-// weigher returns the weight function of the lanes. It caps the weight, because a message that a
-// build with other limits has committed must still be delivered.
+// weigher returns the weight function of the lanes. It caps the weight at what the lanes accept, because a message
+// that a build with higher limits has committed must still be delivered.
 func (m *Model) weigher() func(request) int {
-	most := lowest(m.Lanes.MaxWeight, m.Lanes.MaxQueuedWeight)
-	return func(r request) int { return min(len(r.Command.Data), most) }
+	maxWeight := strictest(m.Lanes.MaxWeight, m.Lanes.MaxQueuedWeight)
+	return func(r request) int { return min(len(r.Command.Data), maxWeight) }
 }
 
-// checkValue refuses a value that is far beyond l, before encoding it takes memory or stack.
+// checkValue rejects a value that is far beyond l, before encoding it takes memory or stack. It only estimates
+// the size, so the encoding still needs checkEncoded.
 func (l limit) checkValue(value reflect.Value) error {
-	switch err := jsonvalue.CheckBounds(value, l.bytes); {
+	err := jsonvalue.CheckBounds(value, l.bytes)
+	switch {
 	case errors.Is(err, jsonvalue.ErrTooLong):
 		return l.tooLarge()
 	case err != nil:
@@ -67,6 +82,7 @@ func (l limit) checkValue(value reflect.Value) error {
 	return nil
 }
 
+// checkEncoded rejects JSON that is longer or more deeply nested than l allows.
 func (l limit) checkEncoded(encoded envelope.JSON) error {
 	switch {
 	case len(encoded) > l.bytes:
@@ -77,10 +93,12 @@ func (l limit) checkEncoded(encoded envelope.JSON) error {
 	return nil
 }
 
+// tooLarge returns the permanent error for a value whose JSON exceeds l.bytes.
 func (l limit) tooLarge() error {
 	return fmt.Errorf("%w: %s %w: its JSON has more than %d bytes", ErrInvalid, l.what, backends.ErrTooLarge, l.bytes)
 }
 
+// invalid returns the permanent error for a value that cannot be stored for any other cause.
 func (l limit) invalid(cause error) error {
 	return fmt.Errorf("%w: %s %w: %w", ErrInvalid, l.what, backends.ErrInvalid, cause)
 }

@@ -15,38 +15,59 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+// Live is the liveness probe. It fails if the service is closed, if the lanes or a sweeper hang, or if the database
+// has stopped writing. It does no I/O.
+//
+// An outage of the database does not fail it, because restarting the process would not help.
 func (s *Service) Live() error {
-	if s.life.Err() != nil {
+	if s.background.Err() != nil {
 		return ferry.ErrClosed
 	}
 	if err := s.lanes.Live(); err != nil {
 		return fmt.Errorf("goferry: %w", err)
 	}
+
 	for _, sw := range s.sweepers {
-		if err := sw.Live(); err != nil && !errors.Is(err, projected.ErrNotSweeping) { // It may still be starting.
+		// A sweeper that is not sweeping may still be starting.
+		if err := sw.Live(); err != nil && !errors.Is(err, projected.ErrNotSweeping) {
 			return fmt.Errorf("goferry: view %q: %w", sw.view, err)
 		}
 	}
 	return s.checkWriting()
 }
 
+// Health is the check for alerts. It returns all problems that it finds with the database, state versions, retention,
+// the routes of other builds, and views that lag by more than maxLag.
 func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
-	if s.poller == nil { // A poll is a read already.
-		if _, err := s.Store.Read(ctx, reserved+"health"); err != nil {
+	// Check that the database can be read. If it has a poller, the poll in Lag is such a read already.
+	if s.poller == nil {
+		if _, err := s.Store.Read(ctx, reservedPrefix+"health"); err != nil {
 			return fmt.Errorf("goferry: %w", err)
 		}
 	}
-	lags, err := s.Lag(ctx)
-	errs := []error{s.checkWriting(), s.checkVersions(ctx), s.checkRetention(ctx, maxLag), s.checkLeftRoutes(ctx, maxLag), err}
+
+	lags, lagErr := s.Lag(ctx)
+	errs := []error{
+		s.checkWriting(),
+		s.checkUnusableKey(ctx),
+		s.checkRetention(ctx, maxLag),
+		s.checkLeftoverRoutes(ctx, maxLag),
+		lagErr,
+	}
+
+	// Sort the views, so that the same problems always give the same text.
 	for _, view := range slices.Sorted(maps.Keys(lags)) {
-		known := func(context.Context) (backends.Lag, error) { return lags[view], nil }
-		if err := projected.Health(known, maxLag)(ctx); err != nil {
+		polledLag := func(context.Context) (backends.Lag, error) { return lags[view], nil }
+		if err := projected.Health(polledLag, maxLag)(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
+// Lag returns the backlog of each view across all processes, by name.
+//
+// Messages, routes and due timers are included under their checkpoint names, which start with "goferry:".
 func (s *Service) Lag(ctx context.Context) (map[string]backends.Lag, error) {
 	views, err := s.activeViews(ctx)
 	if err != nil {
@@ -55,6 +76,7 @@ func (s *Service) Lag(ctx context.Context) (map[string]backends.Lag, error) {
 	return s.pollLags(ctx, views...)
 }
 
+// lagOf returns a function that polls the lag of one view, for [Pipeline].Lags.
 func (s *Service) lagOf(view envelope.View) func(context.Context) (backends.Lag, error) {
 	return func(ctx context.Context) (backends.Lag, error) {
 		lags, err := s.pollLags(ctx, view)
@@ -62,22 +84,28 @@ func (s *Service) lagOf(view envelope.View) func(context.Context) (backends.Lag,
 	}
 }
 
-// pollLags is readLags in the cheapest way that the database has.
+// pollLags returns the lag of views by name, in the cheapest way that the database has. It is for monitoring,
+// because during a failover the result may miss the commits of other processes.
 func (s Storage) pollLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
 	if s.poller == nil {
 		return s.readLags(ctx, views...)
 	}
+
 	names := make([]string, len(views))
 	for i, view := range views {
 		names[i] = view.Name
 	}
+
 	polled, err := s.poller.PollLags(ctx, names)
-	if i := slices.Index(names, envelope.TimersView); i >= 0 && err == nil { // They are in another namespace.
-		polled[i], err = views[i].Lag(s.Store, ctx)
+	timers := slices.Index(names, envelope.TimersView)
+	if err == nil && timers >= 0 {
+		// The timers are in another namespace, which the poll does not cover.
+		polled[timers], err = views[timers].Lag(s.Store, ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("goferry: lag: %w", err)
 	}
+
 	lags := make(map[string]backends.Lag, len(views))
 	for i, name := range names {
 		lags[name] = polled[i]
@@ -85,7 +113,10 @@ func (s Storage) pollLags(ctx context.Context, views ...envelope.View) (map[stri
 	return lags, nil
 }
 
-// readLags includes every commit that any process had acknowledged before the call.
+// readLags returns the lag of views by name. It includes every commit that any process had acknowledged before
+// the call.
+//
+// It makes at least one call to the database for each view.
 func (s Storage) readLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
 	lags := make(map[string]backends.Lag, len(views))
 	for _, view := range views {
@@ -98,29 +129,43 @@ func (s Storage) readLags(ctx context.Context, views ...envelope.View) (map[stri
 	return lags, nil
 }
 
+// WaitIdle blocks until all messages are applied and all views have caught up, or ctx ends.
+//
+// It polls the store, so it also covers the work of other processes. It fails at once with a permanent error, and
+// treats any other error as a reason to poll again.
 func (s *Service) WaitIdle(ctx context.Context) error {
-	poll := schedule.Exponential(time.Millisecond).Capped(100 * time.Millisecond)
-	_, err := schedule.Retry(ctx, poll, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.checkIdle(ctx) })
+	backoff := schedule.Exponential(time.Millisecond).Capped(100 * time.Millisecond)
+	_, err := schedule.Retry(ctx, backoff, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, s.checkIdle(ctx)
+	})
 	return err
 }
 
+// checkIdle returns nil if no view has a pending key, and otherwise the reason to keep waiting.
 func (s *Service) checkIdle(ctx context.Context) error {
-	if s.life.Err() != nil {
+	if s.background.Err() != nil {
 		return ferry.ErrClosed
 	}
 	views, err := s.activeViews(ctx)
 	if err != nil {
 		return err
 	}
-	before := s.commits.Load()
+
+	// A poll would be cheaper, but could miss a commit, and so end the wait too early.
+	commitsBefore := s.commits.Load()
 	lags, err := s.readLags(ctx, views...)
+	if err != nil {
+		return err
+	}
 	for name, lag := range lags {
 		if lag.Pending > 0 {
 			return fmt.Errorf("goferry: view %q: %d keys are pending", name, lag.Pending)
 		}
 	}
-	if err == nil && s.commits.Load() != before {
+
+	// The views are read one after another, so a commit may have given work to a view that was already read.
+	if s.commits.Load() != commitsBefore {
 		return errors.New("goferry: commands are still being committed")
 	}
-	return err
+	return nil
 }

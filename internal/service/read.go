@@ -11,14 +11,19 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// EventsOf decodes the events of a row of key. E is their type, or any.
+// Reads go directly to the store, past the lanes and the cache of heads. So they include every command that any
+// process has acknowledged, and do not wait for the key's queued commands.
+
+// EventsOf decodes the events of a row of key, or fails with [ErrTrimmed] if its entry is gone. E is the event type
+// of the definition, or any.
 func EventsOf[E any](m *Model, key string, row envelope.Row) ([]E, error) {
 	if row.Entry == nil {
 		return nil, fmt.Errorf("%w: entry %d of %s", ErrTrimmed, row.Pos, failure.Quote(key))
 	}
+
 	events, err := convertAll(row.Entry.Events, func(stored envelope.Value) (E, error) {
 		decoded, err := m.Events.Decode(stored)
-		event, _ := decoded.(E)
+		event, _ := decoded.(E) // decoded may be nil with an error.
 		return event, err
 	})
 	if err != nil {
@@ -37,11 +42,13 @@ func (m *Model) EventNames(entry *envelope.Entry) []string {
 	for i, event := range entry.Events {
 		names[i] = event.Type
 	}
-
 	return names
 }
 
-// Lookup decodes no state, so it also works for a key that this build could not decide a command for.
+// Lookup returns the row of key with id. It decodes no state, so it also works for a key that this build could not
+// decide a command for.
+//
+// The row of a trimmed entry is found too, with a nil Entry.
 func (s *Service) Lookup(ctx context.Context, key, id string) (row envelope.Row, found bool, err error) {
 	if err := checkKey("ID", id); err != nil {
 		return row, false, err
@@ -55,10 +62,12 @@ func (s *Service) Lookup(ctx context.Context, key, id string) (row envelope.Row,
 	}
 
 	row, found = log.Find(id)
-
 	return row, found, nil
 }
 
+// State reads the state of key from the store, and returns it with the offset of the key's next entry.
+//
+// The state is decoded or rebuilt for this call alone, so the caller may modify it. A rebuilt state is not stored.
 func (s *Service) State(ctx context.Context, key string) (state any, next int64, err error) {
 	loaded, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (stream, error) {
 		return s.load(s.Store, ctx, key, nil)
@@ -66,54 +75,73 @@ func (s *Service) State(ctx context.Context, key string) (state any, next int64,
 	return loaded.state, loaded.Len, err
 }
 
+// History returns up to limit rows of key, oldest first. It starts at the offset from, or at the first row that
+// was not trimmed.
 func (s *Service) History(ctx context.Context, key string, from int64, limit int) ([]envelope.Row, error) {
-	return s.page(ctx, key, from, limit, func(log envelope.Log) (int64, int64) {
-		start := max(from, log.First)
-		return start, start + min(int64(limit), log.Len-start)
+	return s.readPage(ctx, key, from, limit, func(log envelope.Log) (start, end int64) {
+		start = max(from, log.First)
+		end = start + min(int64(limit), log.Len-start) // start+limit could overflow.
+		return start, end
 	})
 }
 
+// HistoryBefore returns up to limit rows of key with offsets below before, newest first.
 func (s *Service) HistoryBefore(ctx context.Context, key string, before int64, limit int) ([]envelope.Row, error) {
-	rows, err := s.page(ctx, key, before, limit, func(log envelope.Log) (int64, int64) {
-		end := min(before, log.Len)
-		return max(end-int64(limit), log.First), end
+	rows, err := s.readPage(ctx, key, before, limit, func(log envelope.Log) (start, end int64) {
+		end = min(before, log.Len)
+		start = max(end-int64(limit), log.First)
+		return start, end
 	})
 	slices.Reverse(rows)
 	return rows, err
 }
 
-func (s *Service) page(ctx context.Context, key string, offset int64, limit int, span func(envelope.Log) (start, end int64)) ([]envelope.Row, error) {
+// readPage returns the rows of key in the range that span chooses for the current log. It only validates offset and
+// limit, the arguments from which span computes that range.
+func (s *Service) readPage(
+	ctx context.Context, key string, offset int64, limit int, span func(envelope.Log) (start, end int64),
+) ([]envelope.Row, error) {
 	if offset < 0 || limit < 1 {
 		return nil, fmt.Errorf("%w: the offset %d is negative or the limit %d is not positive", ErrInvalid, offset, limit)
 	}
+
 	return retryRead(ctx, s.model.Retry, key, func(ctx context.Context) ([]envelope.Row, error) {
 		log, err := envelope.ReadMarks(ctx, s.Store, key)
 		if err != nil {
 			return nil, err
 		}
-		var rows []envelope.Row
 		start, end := span(log)
+
+		var rows []envelope.Row
 		for row, err := range s.Store.Entries(ctx, key, start, end) {
 			if err != nil {
 				return nil, err
 			}
 			rows = append(rows, row)
 		}
-		if int64(len(rows)) < end-start { // Trimmed meanwhile. A short page would look like the last.
+
+		if int64(len(rows)) < end-start {
+			// Rows were trimmed between the two reads. A short page would look like the last one, so retry.
 			return nil, &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict}
 		}
 		return rows, nil
 	})
 }
 
-func retryRead[T any](ctx context.Context, retry schedule.Schedule, key string, read func(context.Context) (T, error)) (none T, err error) {
+// retryRead validates key, and repeats read after conflicts and transient errors. With an error it returns the
+// zero value.
+func retryRead[T any](
+	ctx context.Context, retry schedule.Schedule, key string, read func(context.Context) (T, error),
+) (T, error) {
+	var zero T
 	if err := checkKey("key", key); err != nil {
-		return none, err
+		return zero, err
 	}
-	// A view that reads may hold a connection, so it must keep its lane's slot during backoff.
+
+	// The caller may be a view that holds a connection, so it must keep its lane's concurrency slot during backoff.
 	value, err := schedule.RetryFailures[*backends.Error](schedule.Holding(ctx), retry, read)
 	if err != nil {
-		return none, err
+		return zero, err
 	}
 	return value, nil
 }

@@ -10,150 +10,202 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
+// A rebuild computes a state from the events of a log. It is needed if the stored state has another version, or
+// cannot be decoded. The result is stored only by the key's next commit, because stores commit no state without an
+// entry.
+
 const (
-	// shortRebuild is the number of entries up to which a rebuild is cheap enough to repeat.
-	shortRebuild = 256
-	// maxRebuildBytes bounds the progress that is kept for idle keys, except the latest. Each key counts
-	// rebuildOverhead beyond its text.
-	maxRebuildBytes, rebuildOverhead = 32 << 20, 512
+	// maxShortRebuild is the number of entries up to which a rebuild is cheap enough to repeat, so that its
+	// progress is not kept.
+	maxShortRebuild = 256
+	// maxRebuildBytes bounds the progress that is kept for idle keys. The key that was rebuilt last may exceed it.
+	maxRebuildBytes = 32 << 20
+	// rebuildOverhead estimates the memory for the progress of one key, without its strings.
+	rebuildOverhead = 512
 )
 
 var errLogChanged = errors.New("the log changed during a rebuild")
 
-// rebuilds keeps the progress of long rebuilds until a commit stores their result. Without it, a
-// rebuild that outlasts a batch's deadline, or loses its commit to an older build, would never end.
-// Its zero value is empty.
-type rebuilds struct {
-	mu    sync.Mutex
-	keys  map[string]*rebuilt // guarded by mu
-	bytes int                 // guarded by mu; the sum of all keys
-}
-
-type rebuilt struct {
-	progress chan progress // empty while the key is being rebuilt
-	bytes    int           // guarded by the mu of its rebuilds
-}
-
-// progress is a rebuilt state, and the last entry in it.
-type progress struct {
-	envelope.Snapshot
-	lastID   string
-	lastTime int64
-}
-
-// acquire waits for the running rebuild of key, if there is one, and returns its progress. Call release once.
-func (r *rebuilds) acquire(ctx context.Context, key string) (p progress, release func(progress), err error) {
-	r.mu.Lock()
-	slot, known := r.keys[key]
-	if !known {
-		if r.keys == nil {
-			r.keys = map[string]*rebuilt{}
-		}
-		slot = &rebuilt{progress: make(chan progress, 1)}
-		r.keys[key] = slot
-	}
-	r.mu.Unlock()
-	if known {
-		select {
-		case p = <-slot.progress:
-		case <-ctx.Done():
-			return p, nil, ctx.Err()
-		}
-	}
-	return p, func(p progress) { r.release(key, slot, p) }, nil
-}
-
-// release evicts arbitrary idle keys. By age, keys that take turns could all lose their progress each time.
-func (r *rebuilds) release(key string, slot *rebuilt, p progress) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.keys[key] == slot {
-		size := rebuildOverhead + len(key) + len(p.lastID) + len(p.State)
-		r.bytes, slot.bytes = r.bytes-slot.bytes+size, size
-	}
-	for other, idle := range r.keys {
-		if r.bytes <= maxRebuildBytes {
-			break
-		}
-		if len(idle.progress) > 0 {
-			r.remove(other)
-		}
-	}
-	slot.progress <- p
-}
-
-func (r *rebuilds) forget(key string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.remove(key)
-}
-
-func (r *rebuilds) remove(key string) {
-	if slot := r.keys[key]; slot != nil {
-		r.bytes -= slot.bytes
-		delete(r.keys, key)
-	}
-}
-
-// rebuild returns the state after length entries, starting from base or from earlier progress.
+// rebuild computes the state of key after length entries, by applying their events. It starts from base, or from
+// the progress of an earlier call if that is further along.
 func (s *Service) rebuild(ctx context.Context, key string, base envelope.Snapshot, length int64) (_ any, err error) {
+	// A long rebuild takes over the progress of earlier calls, and hands its own on when it returns, even after an
+	// error or a panic. A short one starts from base every time.
 	var p progress
-	if length-base.Offset > shortRebuild {
+	if length-base.Offset > maxShortRebuild {
 		var release func(progress)
-		if p, release, err = s.rebuilds.acquire(ctx, key); err != nil {
+		p, release, err = s.rebuilds.acquire(ctx, key)
+		if err != nil {
 			return nil, err
 		}
 		defer func() { release(p) }()
 	}
-	switch valid, err := s.matchesLog(ctx, key, p); {
-	case err != nil:
+
+	// The progress is useless if the key has been purged since, or if base is further along, as after a deletion.
+	sameLog, err := s.matchesLog(ctx, key, p)
+	if err != nil {
 		return nil, err
-	case !valid || p.Offset < base.Offset:
+	}
+	if !sameLog || p.Offset < base.Offset {
 		p = progress{Snapshot: base}
 	}
+
 	state, reached, err := s.replay(ctx, key, &p, length)
-	if err == nil && reached != length { // It is also beyond length if a later read got here first.
+	if err == nil && reached != length {
+		// Either entries were removed meanwhile, or a call that has read a longer log got here first and left
+		// its progress beyond length. A conflict makes the caller read again.
 		err = &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict, Err: errLogChanged}
 	}
 	return state, err
 }
 
-// matchesLog reports whether p was made from this log, rather than a deleted one with the same key.
+// matchesLog reports whether p was made from the current log of key, rather than from a deleted log with the
+// same key. It returns false if p has no entries.
 func (s *Service) matchesLog(ctx context.Context, key string, p progress) (bool, error) {
 	if p.lastID == "" {
 		return false, nil
 	}
+
+	// An ID alone can occur again in a new log, so compare the time too.
 	for row, err := range s.Store.Entries(ctx, key, p.Offset-1, p.Offset) {
 		return row.ID == p.lastID && row.Entry.Time == p.lastTime, err
 	}
 	return false, nil
 }
 
-// replay applies the entries from p to length, stops at a gap, and returns the offset that it has
-// reached. It saves its progress in p, also if it fails on the way.
+// replay applies the entries from p.Offset up to length, and returns the state and the offset that it has reached.
+// It stops without an error at a missing entry. It saves its progress in p, even if it fails on the way, unless
+// the state that it has reached cannot be encoded.
 func (s *Service) replay(ctx context.Context, key string, p *progress, length int64) (state any, reached int64, err error) {
-	if state, err = s.model.DecodeState(p.State); err != nil {
+	state, err = s.model.DecodeState(p.State)
+	if err != nil {
 		return state, p.Offset, err
 	}
-	next := *p // A panic of evolve must leave p consistent.
-	var unstorable error
+
+	next := *p // Work on a copy, so that a panic of evolve leaves p consistent.
+	var encodeErr error
 	for row, readErr := range s.Store.Entries(ctx, key, p.Offset, length) {
-		if err = cmp.Or(readErr, ctx.Err()); err != nil || row.Pos != next.Offset {
+		err = cmp.Or(readErr, ctx.Err())
+		if err != nil || row.Pos != next.Offset {
 			break
 		}
+
 		var events []any
-		if events, err = EventsOf[any](s.model, key, row); err != nil {
+		events, err = EventsOf[any](s.model, key, row)
+		if err != nil {
 			break
 		}
+
 		// The entry is committed, so it counts even if the state after it could not be stored.
-		state, next.State, unstorable = s.model.apply(state, events)
-		next.Offset, next.lastID, next.lastTime = row.Pos+1, row.ID, row.Entry.Time
+		state, next.State, encodeErr = s.model.apply(state, events)
+		next.Offset = row.Pos + 1
+		next.lastID = row.ID
+		next.lastTime = row.Entry.Time
 	}
-	if next.State == "" && next.Offset > p.Offset && unstorable == nil {
-		next.State, unstorable = s.model.encodeState(state)
+
+	// apply does not encode a state that JSON preserves, but the progress needs its JSON.
+	advanced := next.Offset > p.Offset
+	if advanced && next.State == "" && encodeErr == nil {
+		next.State, encodeErr = s.model.encodeState(state)
 	}
-	if unstorable == nil {
+	if encodeErr == nil {
 		*p = next
 	}
 	return state, next.Offset, err
+}
+
+// progress is how far a rebuild has come: an encoded state with its offset, and the ID and the time of the last
+// entry that the state includes.
+type progress struct {
+	envelope.Snapshot
+	lastID   string
+	lastTime int64
+}
+
+// rebuilds keeps the progress of long rebuilds until a commit stores their result. Without it, a rebuild that
+// outlasts a batch's deadline, or loses its commit to an older build, would never end. It also makes the rebuilds
+// of one key run one after another. The zero value is empty.
+type rebuilds struct {
+	mu    sync.Mutex
+	keys  map[string]*keyRebuild // guarded by mu
+	bytes int                    // guarded by mu; the sum of keyRebuild.bytes over keys
+}
+
+// keyRebuild holds the progress of one key.
+type keyRebuild struct {
+	// progress has capacity one, and acts as a lock: it is empty while a call is rebuilding the key.
+	progress chan progress
+	bytes    int // guarded by rebuilds.mu; the estimated size of the progress
+}
+
+// acquire waits until no other call is rebuilding key, and returns the key's progress, which may be zero. Unless
+// it fails, the caller must pass its own progress to release, once.
+func (r *rebuilds) acquire(ctx context.Context, key string) (p progress, release func(progress), err error) {
+	r.mu.Lock()
+	kept, known := r.keys[key]
+	if !known {
+		if r.keys == nil {
+			r.keys = map[string]*keyRebuild{}
+		}
+		kept = &keyRebuild{progress: make(chan progress, 1)} // The channel is empty, so this call holds the key.
+		r.keys[key] = kept
+	}
+	r.mu.Unlock()
+
+	if known {
+		select {
+		case p = <-kept.progress:
+		case <-ctx.Done():
+			return p, nil, ctx.Err()
+		}
+	}
+	return p, func(p progress) { r.release(key, kept, p) }, nil
+}
+
+// release stores p as the progress of key, and lets the next rebuild of the key begin.
+func (r *rebuilds) release(key string, kept *keyRebuild, p progress) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.keys[key] == kept { // The key may have been removed from the map meanwhile.
+		size := rebuildOverhead + len(key) + len(p.lastID) + len(p.State)
+		r.bytes += size - kept.bytes
+		kept.bytes = size
+	}
+
+	// Evict first, while key still counts as running, so that its own progress stays.
+	r.evictLocked()
+	kept.progress <- p
+}
+
+// evictLocked removes idle keys until the progress fits into maxRebuildBytes. It picks arbitrary keys. If it picked
+// the oldest, keys that are rebuilt in rotation could each lose their progress before every attempt. The caller
+// must hold r.mu.
+func (r *rebuilds) evictLocked() {
+	for key, kept := range r.keys {
+		if r.bytes <= maxRebuildBytes {
+			return
+		}
+		if idle := len(kept.progress) > 0; idle {
+			r.removeLocked(key)
+		}
+	}
+}
+
+// forget drops the progress of key.
+//
+// A rebuild that is running is not disturbed, but later calls do not get its progress.
+func (r *rebuilds) forget(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.removeLocked(key)
+}
+
+// removeLocked drops the progress of key, if there is any. The caller must hold r.mu.
+func (r *rebuilds) removeLocked(key string) {
+	if kept := r.keys[key]; kept != nil {
+		r.bytes -= kept.bytes
+		delete(r.keys, key)
+	}
 }

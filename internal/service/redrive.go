@@ -3,16 +3,18 @@ package service
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
+// This file has an operator's remedies for a view that is blocked or no longer needed. They change only what is in
+// the store, so they take effect in every process, whichever of them is delivering the key.
+
+// Retry asks all processes to retry the entry of key that blocks view, without waiting for its backoff.
 func (s *Service) Retry(ctx context.Context, key, view string) error {
 	if err := cmp.Or(checkKey("key", key), s.checkView(view)); err != nil {
 		return err
@@ -20,6 +22,10 @@ func (s *Service) Retry(ctx context.Context, key, view string) error {
 	return operatorError(s.Logs.Retry(ctx, key, view))
 }
 
+// Discard gives up on the entry of key at offset, which must be blocking view, so that the view continues after it.
+//
+// The log and the other views keep the entry. Messages and routes cannot discard, because a sender relies on each of
+// its commands being either applied or compensated.
 func (s *Service) Discard(ctx context.Context, key, view string, offset int64) error {
 	if err := cmp.Or(checkKey("key", key), s.checkView(view)); err != nil {
 		return err
@@ -30,40 +36,48 @@ func (s *Service) Discard(ctx context.Context, key, view string, offset int64) e
 	return operatorError(s.Logs.Discard(ctx, key, view, offset))
 }
 
+// DropView deletes the start and the checkpoints of a view that this build does not have. It fails for a route
+// that still has stored commands to deliver.
+//
+// Until a view is dropped, its checkpoints hold up Trim and Delete. Dropping an unknown view succeeds, so the call
+// can be repeated after an error.
 func (s *Service) DropView(ctx context.Context, view string) error {
-	if err := checkUnreserved("view", strings.TrimPrefix(view, envelope.RoutePrefix)); err != nil {
+	// Of the generated names, only the checkpoint name of a route may be dropped.
+	name, isRoute := strings.CutPrefix(view, envelope.RoutePrefix)
+	if err := checkUnreserved("view", name); err != nil {
 		return err
 	}
-	if s.checkView(view) == nil {
+	if s.hasView(view) {
 		return fmt.Errorf("%w: the view %q is in use: remove it from Definition.Views first", ErrInvalid, view)
 	}
-	if strings.HasPrefix(view, envelope.RoutePrefix) {
-		if err := s.retry(ctx, func(ctx context.Context) error { return s.checkDelivered(ctx, view) }); err != nil {
+
+	if isRoute {
+		checkDelivered := func(ctx context.Context) error { return s.checkDelivered(ctx, view) }
+		if err := s.retry(ctx, checkDelivered); err != nil {
 			return operatorError(err)
 		}
 	}
-	if err := s.retry(ctx, func(ctx context.Context) error { return erase.DropStart(ctx, s.factsOf(s.model.Name).Engine, view) }); err != nil {
+
+	// DropStart also records the drop of a route, which must be stored before the checkpoints are gone.
+	dropStart := func(ctx context.Context) error { return erase.DropStart(ctx, s.factsOf(s.model.Name).Engine, view) }
+	if err := s.retry(ctx, dropStart); err != nil {
 		return operatorError(err)
 	}
 	return operatorError(s.Logs.Drop(ctx, view))
 }
 
+// checkView returns an [ErrInvalid] unless name is a view of this build with checkpoints in the logs of the keys.
 func (s *Service) checkView(name string) error {
 	if name == envelope.TimersView {
 		return fmt.Errorf("%w: timers are not stored under their keys: use ferryctl", ErrInvalid)
 	}
-	if !slices.ContainsFunc(s.views, func(view envelope.View) bool { return view.Name == name }) {
+	if !s.hasView(name) {
 		return fmt.Errorf("%w: the service has no view %q", ErrInvalid, name)
 	}
 	return nil
 }
 
-func operatorError(err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, backends.ErrInvalid):
-		return fmt.Errorf("%w: %w", ErrInvalid, err)
-	}
-	return fmt.Errorf("goferry: %w", err)
+// hasView reports whether this build has a view whose checkpoints have this name.
+func (s *Service) hasView(name string) bool {
+	return slices.ContainsFunc(s.views, func(view envelope.View) bool { return view.Name == name })
 }

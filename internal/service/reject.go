@@ -11,17 +11,26 @@ import (
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
+// RejectMessages rejects the undelivered messages of the entry of key at offset, on behalf of their destinations.
+// The sender then gets their compensations. It returns how many of the entry's messages are stored as
+// rejected, by this call or before.
+//
+// The rejection is an entry in the destination's log, with the ID of the message. So if the destination recovers
+// during the call, the message is still either applied or compensated, and never both.
 func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, reason string) (rejected int, err error) {
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
-	entry := stuck.Entry{Store: announcing{s.Store, s.router, s.model.starts, s.committed}, Key: key, Offset: offset}
+
+	entry := stuck.Entry{Store: s.operatorStore(), Key: key, Offset: offset}
 	messages, err := entry.Reject(ctx, reason, s.model.Retry)
 	if errors.Is(err, backends.ErrInvalid) {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return 0, fmt.Errorf("goferry: reject messages: %w", err)
 	}
+
 	for _, m := range messages {
 		if m.Status == stuck.Rejected {
 			rejected++
@@ -30,27 +39,38 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 	return rejected, nil
 }
 
-// announcing is a store that runs the routes for its commits and reports them, so that a compensation
-// need not wait for a scan.
-type announcing struct {
+// operatorStore is the store for the entries that bypass the lanes, such as tombstones and an operator's rejections.
+// Its Commit adds what a lane would do for them.
+type operatorStore struct {
 	envelope.Store
-	router    *route.Router
-	starts    starts
-	committed func(key string, before int64, stored envelope.Log)
+	router   *route.Router
+	starts   starts
+	announce func(key string, lenBefore int64, stored envelope.Log)
 }
 
-func (a announcing) Commit(ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
-	floor, err := a.starts.floor(ctx, a.Store, key, read)
+// operatorStore returns the store of s for commits that bypass the lanes.
+func (s *Service) operatorStore() operatorStore {
+	return operatorStore{Store: s.Store, router: s.router, starts: s.model.starts, announce: s.announceCommit}
+}
+
+// Commit raises the times of the new entries to the key's floor (see [starts]), runs the rules of the routes, and
+// commits. It then wakes the background work, so that a compensation need not wait for a scan.
+func (o operatorStore) Commit(ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
+	floor, err := o.starts.floor(ctx, o.Store, key, read)
 	if err != nil {
 		return envelope.Log{}, err
 	}
+
 	for _, row := range next.Added() {
 		row.Entry.Time = max(row.Entry.Time, floor)
-		_ = a.router.Stamp(key, row) // A broken rule must not prevent an erasure. Its delivery reports it.
+
+		// A broken rule must not prevent an erasure. The route's delivery runs the rule again, and reports the error.
+		_ = o.router.Stamp(key, row)
 	}
-	stored, err := a.Store.Commit(ctx, key, read, next)
+
+	stored, err := o.Store.Commit(ctx, key, read, next)
 	if err == nil {
-		a.committed(key, read.Len, stored)
+		o.announce(key, read.Len, stored)
 	}
 	return stored, err
 }

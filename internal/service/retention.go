@@ -13,15 +13,25 @@ import (
 	"github.com/goferry/goferry/internal/service/retention"
 )
 
-// Retention is goferry.Retention.
+// Package retention does the work of trimming entries and forgetting IDs, but knows nothing of states. This file
+// connects it to the service, which alone can decode a state, convert its version, and tell whether it is finished.
+
+// Retention is the policy for removing old entries and IDs. The zero value keeps everything: see
+// goferry.Retention.
 type Retention struct {
+	// Entries is the age at which an entry is trimmed, and IDs the age at which the ID of a trimmed entry is
+	// forgotten. If IDs is zero, all IDs are kept.
 	Entries, IDs time.Duration
-	Rate         int
+	// Rate limits the entries and IDs that are handled per second. Zero means the default.
+	Rate int
 }
 
+// check returns an error unless r is the zero value or a valid policy.
 func (r Retention) check() error {
 	switch {
-	case r != Retention{} && r.Entries < time.Second:
+	case r == Retention{}:
+		return nil
+	case r.Entries < time.Second:
 		return fmt.Errorf("Retention.Entries is %v, and must be at least a second", r.Entries)
 	case r.IDs != 0 && r.IDs < r.Entries:
 		return fmt.Errorf("Retention.IDs is %v, and must be zero or at least Entries (%v)", r.IDs, r.Entries)
@@ -31,45 +41,67 @@ func (r Retention) check() error {
 	return nil
 }
 
-// openRetention sets s.retention, if the definition has a policy.
-func (s *Service) openRetention(ctx context.Context, db DB) error {
+// openRetention validates the retention policy. If there is one, it creates the worker s.retention, which Start runs.
+//
+// It fails with errors.ErrUnsupported if the database cannot expire rows.
+func (s *Service) openRetention(ctx context.Context) error {
 	policy := s.model.Retention
 	if s.model.Finished != nil && policy.IDs == 0 {
 		return errors.New("Definition.Finished needs Retention.IDs, the age at which a finished key is removed")
 	}
-	if err := policy.check(); err != nil || policy.Entries == 0 {
+	if err := policy.check(); err != nil {
 		return err
 	}
-	control := OpenStorage(db, retention.Namespace)
-	data, expires := durable.As[durable.Expirer](s.Engine)
-	own, controls := durable.As[durable.Expirer](control.Engine)
-	if !expires || !controls {
+	if policy.Entries == 0 {
+		return nil
+	}
+
+	// The worker keeps its lease and its progress in a namespace of its own.
+	control := OpenStorage(s.db, retention.Namespace)
+	// Both engines must be able to expire rows, which is optional for a database.
+	dataEngine, dataExpires := durable.As[durable.Expirer](s.Engine)
+	controlEngine, controlExpires := durable.As[durable.Expirer](control.Engine)
+	if !dataExpires || !controlExpires {
 		return fmt.Errorf("Definition.Retention needs a durable.Expirer, which %T neither is nor wraps: %w", s.Engine, errors.ErrUnsupported)
 	}
+
 	s.retention = &retention.Worker{
-		Name: s.model.Name, Entries: policy.Entries, IDs: policy.IDs, Pace: pace.New(policy.Rate), Rate: policy.Rate,
-		Data: retention.Logs{Engine: data, Store: s.Store}, Control: retention.Logs{Engine: own, Store: control.Store},
-		Retry: s.model.Retry, Logger: s.model.Logger, Secure: s.secureState,
+		Name:    s.model.Name,
+		Entries: policy.Entries,
+		IDs:     policy.IDs,
+		Pace:    pace.New(policy.Rate),
+		Rate:    policy.Rate,
+		Data:    retention.Logs{Engine: dataEngine, Store: s.Store},
+		Control: retention.Logs{Engine: controlEngine, Store: control.Store},
+		Retry:   s.model.Retry,
+		Logger:  s.model.Logger,
+		Secure:  s.secureState,
 		DropPrevious: func(ctx context.Context, key string, before int64) error {
 			_, _, err := s.trim(ctx, key, before)
 			return err
 		},
-		Open: func(namespace string) envelope.Store { return OpenStorage(db, namespace).Store },
+		Open: func(namespace string) envelope.Store { return OpenStorage(s.db, namespace).Store },
 		AnyLog: func(ctx context.Context, namespace string) (envelope.Log, error) {
-			return OpenStorage(db, namespace).anyLog(ctx)
+			return OpenStorage(s.db, namespace).anyLog(ctx)
 		},
 	}
+
 	if s.model.Finished != nil {
-		s.retention.Remove, s.retention.Version = s.removeIfFinished, s.model.Version
+		// The worker also removes whole keys: see finished.go.
+		s.retention.Remove = s.removeIfFinished
+		s.retention.Version = s.model.Version
 		s.retention.Senders = func(ctx context.Context) ([]string, error) {
 			return facts.Senders(s.factsOf(s.model.Name).Logs.Keys(ctx))
 		}
 	}
+
+	// Both are optional. Only tests and benchmarks pass Hurry, and not every database has a clock.
 	s.retention.Hurry, _ = ctx.Value(retention.HurryKey{}).(int)
 	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
 	return nil
 }
 
+// checkRetention returns the problems of the retention worker for Health, if the service has one.
 func (s *Service) checkRetention(ctx context.Context, maxLag time.Duration) error {
 	if s.retention == nil {
 		return nil

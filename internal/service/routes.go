@@ -16,22 +16,39 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Send is a goferry.Send.
+// A route is a view whose rule turns entries into commands for a service, at once or at a due time. The rule runs in
+// the commit, and its commands are stored in the entry. Package route then delivers them in the background, as
+// package relay does messages, and appends their replies to the sender. See docs/adr/0098.
+//
+// This file gives package route what it needs from the service: the rules, the codecs and the storage.
+
+// Send is a command that the rule of a route sends, with its due time and the events of its replies: see
+// goferry.Send.
 type Send struct {
-	To                     string
-	Command                any
-	At                     time.Time
+	To      string // the destination key
+	Command any
+	// At, unless it is zero, makes the command a timer, which is applied no earlier.
+	At time.Time
+	// IfAccepted or IfRejected is appended to the sender's log, once the destination has decided the command.
 	IfAccepted, IfRejected []any
 }
 
-// Route is goferry.Route. commands is the type of what rule sends.
+// Route returns a view that sends commands to the named service: see goferry.Route. rule returns the commands for
+// one row, and commands is their type.
+//
+// An error or a panic of rule fails the command whose entry it was given. If the rule runs during a delivery
+// instead, for an entry that another build has committed, the route is blocked at that entry.
 func Route(name, service string, commands reflect.Type, rule func(m *Model, key string, row envelope.Row) ([]Send, error)) View {
-	return View{Name: name, Kind: Routed, route: func(m *Model) route.Route {
+	newRoute := func(m *Model) route.Route {
+		// This panics on an invalid name, which Open returns as an error.
 		durable.CheckKind(service)
-		view := envelope.RoutePrefix + name
-		encoded := func(key string, row envelope.Row) (_ []route.Send, err error) {
+		checkpoint := envelope.RoutePrefix + name
+
+		encodedRule := func(key string, row envelope.Row) (_ []route.Send, err error) {
 			defer failure.Recover(&err)
-			if !m.starts.due(view, row) {
+
+			// Read m.starts on each call, because Open replaces its values after the route is created.
+			if !m.starts.includes(checkpoint, row) {
 				return nil, nil
 			}
 			sends, err := rule(m, key, row)
@@ -40,15 +57,18 @@ func Route(name, service string, commands reflect.Type, rule func(m *Model, key 
 			}
 			return convertAll(sends, func(send Send) (route.Send, error) { return send.encode(m.Events) })
 		}
-		return route.Route{Name: name, Service: service, Commands: commands, Rule: encoded}
-	}}
+		return route.Route{Name: name, Service: service, Commands: commands, Rule: encodedRule}
+	}
+	return View{Name: name, Kind: Routed, newRoute: newRoute}
 }
 
-// encode validates s, and encodes all but its command.
+// encode validates s, and encodes the events of its replies. It leaves the command to the router, because only the
+// destination knows the stored names of its command variants.
 func (s Send) encode(events Variants) (route.Send, error) {
 	if s.At.Year() >= 9999 {
 		return route.Send{}, fmt.Errorf("%w: Send.At is not before the year 9999", ErrInvalid)
 	}
+
 	accepted, acceptedErr := events.encodeReplies(s.IfAccepted)
 	rejected, rejectedErr := events.encodeReplies(s.IfRejected)
 	send := route.Send{To: s.To, Command: s.Command, At: s.At, IfAccepted: accepted, IfRejected: rejected}
@@ -59,101 +79,127 @@ func (s Send) encode(events Variants) (route.Send, error) {
 func (m *Model) Routes() (routes []route.Route) {
 	for _, view := range m.Views {
 		if view.Kind == Routed {
-			routes = append(routes, view.route(m))
+			routes = append(routes, view.newRoute(m))
 		}
 	}
 	return routes
 }
 
-// startupTime is how long after Open a route waits for its destination without reporting a failure.
-const startupTime = 5 * time.Second
+// startupGrace is how long after Open a route waits for its destination to open, without reporting a failure.
+const startupGrace = 5 * time.Second
 
-func (s *Service) newRouter(db DB) *route.Router {
-	opened, names := time.Now(), map[string]string{}
+// newRouter returns the router through which s sends and receives routed commands. A service without routes needs
+// one too, because it can be a destination.
+func (s *Service) newRouter() *route.Router {
+	openedAt := time.Now()
+
+	// A sender that has committed while this service was not open has named its command after the Go type. With this
+	// map, the router translates that to the stored name of the variant.
+	variantNames := map[string]string{}
 	for t, variant := range s.model.Commands.byType {
-		names[route.TypeName(t)] = variant.name
+		variantNames[route.TypeName(t)] = variant.name
 	}
+
 	return &route.Router{
-		DB: db, Name: s.model.Name, Retry: s.model.Retry, Routes: s.model.Routes(), Cutoffs: map[string]int64{},
-		Commands: s.model.CommandType, Variants: names, Submit: s.SubmitLetters, EncodeAny: encodeAny,
-		Encode: func(command any) (_ envelope.Value, err error) {
-			defer failure.Recover(&err)
-			if t := s.model.CommandType; t.Kind() != reflect.Interface && reflect.TypeOf(command) != t { // Open has checked that it is assignable.
-				command = reflect.ValueOf(command).Convert(t).Interface()
-			}
-			return s.model.Commands.encodeMail(command, messageLimit)
-		},
+		DB:        s.db,
+		Name:      s.model.Name,
+		Retry:     s.model.Retry,
+		Routes:    s.model.Routes(),
+		Cutoffs:   map[string]int64{}, // openFacts fills them in.
+		Commands:  s.model.CommandType,
+		Variants:  variantNames,
+		Submit:    s.SubmitLetters,
+		Encode:    s.model.encodeRoutedCommand,
+		EncodeAny: encodeByTypeName,
 		Open: func(namespace string) (envelope.Store, *route.Logs) {
-			other := OpenStorage(db, namespace)
+			other := OpenStorage(s.db, namespace)
 			return other.Store, other.Logs
 		},
-		Starting: func() bool { return time.Since(opened) < startupTime && !s.closing.Load() },
+		Starting: func() bool { return time.Since(openedAt) < startupGrace && !s.closing.Load() },
 	}
 }
 
-// encodeAny encodes command as the only variant of an interface.
-func encodeAny(command any) (_ envelope.Value, err error) {
+// encodeRoutedCommand encodes a command that a route sends to the service of m.
+func (m *Model) encodeRoutedCommand(command any) (_ envelope.Value, err error) {
 	defer failure.Recover(&err)
-	only, _ := newVariants("Definition.Commands", reflect.TypeFor[any](), map[string]any{route.TypeName(reflect.TypeOf(command)): command}, messageLimit)
-	return only.encodeMail(command, messageLimit) // It fails for nil, as newVariants has.
+
+	// Open has checked that the route's type is assignable to the command type, but the two need not be identical.
+	if m.CommandType.Kind() != reflect.Interface && reflect.TypeOf(command) != m.CommandType {
+		command = reflect.ValueOf(command).Convert(m.CommandType).Interface()
+	}
+	return m.Commands.encodeForDelivery(command, messageLimit)
 }
 
-// wireRoutes returns the views of the routes, and adds their couriers.
+// encodeByTypeName encodes a routed command whose destination is not open. It treats the command as the only variant
+// of an interface, named after its Go type. The delivery translates that name.
+func encodeByTypeName(command any) (_ envelope.Value, err error) {
+	defer failure.Recover(&err)
+
+	// newVariants fails for a nil command. It then returns no variants, so the encoding reports an error too.
+	samples := map[string]any{route.TypeName(reflect.TypeOf(command)): command}
+	variants, _ := newVariants("Definition.Commands", reflect.TypeFor[any](), samples, messageLimit)
+	return variants.encodeForDelivery(command, messageLimit)
+}
+
+// wireRoutes returns the views of the routes, and adds their couriers to s.couriers.
 func (s *Service) wireRoutes() (views []envelope.View) {
 	for _, r := range s.router.Routes {
 		courier, view := s.router.Deliver(s.Store, r)
-		s.couriers, views = append(s.couriers, courier), append(views, view)
+		s.couriers = append(s.couriers, courier)
+		views = append(views, view)
 	}
 	return views
 }
 
-// wireTimers adds the timers as one more background view, if there are routes.
+// wireTimers adds the timers as one more background view, if there are routes. A build without routes runs
+// [Service.fireLeftoverTimers] instead.
 func (s *Service) wireTimers() {
-	if len(s.router.Routes) > 0 {
-		r, view := s.router.Timers()
-		s.views, s.relays = append(s.views, view), append(s.relays, r)
-		s.addSweeper(r.Sweeper, view.Name, Background)
+	if len(s.router.Routes) == 0 {
+		return
 	}
+
+	timers, view := s.router.Timers()
+	s.views = append(s.views, view)
+	s.relays = append(s.relays, timers)
+	s.addSweeper(timers.Sweeper, view.Name, Background)
 }
 
-// checkRoutes keeps a new route from acting on the whole history by accident. A registered view has a
-// checkpoint in every log, so one log tells. A route that was dropped is not new, and has a cutoff instead.
+// checkRoutes fails if a new route needs a start, or if a route to or from a running service has the wrong
+// command type.
 func (s *Service) checkRoutes(ctx context.Context) error {
 	for _, view := range s.model.Views {
 		if view.Kind != Routed || view.Since != nil {
 			continue
 		}
-		log, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)
-		if err != nil {
-			return fmt.Errorf("check the route %q: %w", view.Name, err)
-		}
-		if _, known := log.Mark(envelope.RoutePrefix + view.Name); log.Len == 0 || known {
-			continue
-		}
-
-		dropped, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (bool, error) {
-			return facts.WasDropped(ctx, s.factsOf(s.model.Name).Store, view.checkpoint())
-		})
-		if err != nil {
-			return fmt.Errorf("check the route %q: %w", view.Name, err)
-		}
-		if !dropped {
-			return fmt.Errorf("the route %q is new, and the service has entries: set its start with Since", view.Name)
+		if err := s.checkRouteWithoutStart(ctx, view); err != nil {
+			return err
 		}
 	}
 	return s.router.Check()
 }
 
-// anyLog returns the length and the checkpoints of some log, if there is one. It decodes nothing.
-func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
-	for key, err := range s.Logs.Keys(ctx) {
-		var log envelope.Log
-		if err == nil {
-			log, err = envelope.ReadMarks(ctx, s.Logs, key)
-		}
-		if err != nil || log.Len > 0 {
-			return log, err
-		}
+// checkRouteWithoutStart keeps a new route from acting on the whole history by accident. A route may omit Since
+// only if the service has no entries, if the route is already registered, or if it returns after a drop, in which
+// case it has a cutoff instead.
+func (s *Service) checkRouteWithoutStart(ctx context.Context, view View) error {
+	// A registered view has a checkpoint in every log, so one log tells.
+	log, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)
+	if err != nil {
+		return fmt.Errorf("check the route %q: %w", view.Name, err)
 	}
-	return envelope.Log{}, nil
+	_, registered := log.Mark(view.checkpointName())
+	if log.Len == 0 || registered {
+		return nil
+	}
+
+	dropped, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (bool, error) {
+		return facts.WasDropped(ctx, s.factsOf(s.model.Name).Store, view.checkpointName())
+	})
+	if err != nil {
+		return fmt.Errorf("check the route %q: %w", view.Name, err)
+	}
+	if !dropped {
+		return fmt.Errorf("the route %q is new, and the service has entries: set its start with Since", view.Name)
+	}
+	return nil
 }

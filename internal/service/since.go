@@ -12,75 +12,106 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// starts has the start of each view with Since, in Unix microseconds, by the name of its checkpoints.
+// starts has the start of each view with Since, in Unix microseconds, by the name of its checkpoints. The view
+// skips the entries whose time is before its start.
 //
-// A view judges each entry by its time alone. Writers never let the times of a key fall back across a
-// start, so the entries that it skips are a prefix of the log. See docs/adr/0106.
+// A view judges each entry by its time alone, and the clocks of writers differ. So writers give a new entry at least
+// the floor of its key as its time: the latest start that the key has reached. The times of a key then never fall
+// back across a start, and the entries that a view skips are a prefix of the log. See docs/adr/0106.
 type starts map[string]int64
 
+// startsOf returns the starts that the definition gives to views.
 func startsOf(views []View) starts {
 	s := starts{}
 	for _, view := range views {
 		if view.Since != nil {
-			s[view.checkpoint()] = view.Since.UnixMicro()
+			s[view.checkpointName()] = view.Since.UnixMicro()
 		}
 	}
 	return s
 }
 
-// due reports whether view gets row.
-func (s starts) due(view string, row envelope.Row) bool {
-	start, ok := s[view]
-	return !ok || row.Entry == nil || row.Entry.Time >= start
+// includes reports whether view gets row. A trimmed row has no time, and is not skipped.
+func (s starts) includes(view string, row envelope.Row) bool {
+	start, hasStart := s[view]
+	return !hasStart || row.Entry == nil || row.Entry.Time >= start
 }
 
-// openStarts replaces the definition's starts with the stored ones. It stores those that are new, and
-// changes one only while it is in the future, because until then no entry has been due.
-func (s *Service) openStarts(ctx context.Context, db DB) (err error) {
-	for view, given := range s.model.starts {
-		store, key := OpenStorage(db, erase.StartsOf(s.model.Name)).Store, erase.StartPrefix+view
-		s.model.starts[view], err = schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (stored int64, _ error) {
-			log, err := store.Read(ctx, key)
-			if err == nil && log.Len > 0 {
-				err = json.Unmarshal([]byte(log.State.State), &stored)
-			}
-			now := time.Now().UnixMicro()
-			if err != nil || log.Len > 0 && (stored <= now || stored == given) {
-				return stored, err
-			}
-			_, err = store.Commit(ctx, key, log, log.Append(fmt.Sprint(log.Len), &envelope.Entry{Time: now}, envelope.Head{State: envelope.JSON(fmt.Sprint(given))}))
-			return given, err
-		})
-		if err != nil {
-			return fmt.Errorf("store the start of the view %q: %w", view, err)
-		}
-	}
-	return nil
-}
-
-// floor returns the earliest time for a new entry of key: the latest start that the key has reached. It
-// reads the last entry of log, which no trim removes, only while a start is ahead of this process's clock.
+// floor returns the earliest time for a new entry of key: the latest start that this process's clock or the last
+// entry of log has reached. It reads that entry, which no trim removes, only while a start is ahead of the clock.
+//
+// The entry matters if another writer's clock is ahead, and has already taken the key past that start.
 func (s starts) floor(ctx context.Context, store envelope.Store, key string, log envelope.Log) (floor int64, err error) {
-	floor, final := s.floorAt(time.Now().UnixMicro())
-	if !final && log.Len > 0 {
-		for row, err := range store.Entries(ctx, key, log.Len-1, log.Len) { // If it is gone, the commit conflicts.
-			if err != nil {
-				return 0, err
-			}
-			last, _ := s.floorAt(row.Entry.Time)
-			floor = max(floor, last)
+	floor, allStarted := s.floorAt(time.Now().UnixMicro())
+	if allStarted || log.Len == 0 {
+		return floor, nil
+	}
+
+	// If the entry is gone, the log has changed, and the commit is going to conflict.
+	for row, err := range store.Entries(ctx, key, log.Len-1, log.Len) {
+		if err != nil {
+			return 0, err
 		}
+		entryFloor, _ := s.floorAt(row.Entry.Time)
+		floor = max(floor, entryFloor)
 	}
 	return floor, nil
 }
 
-// floorAt returns the latest start that is not after t, and whether that is the last of all.
-func (s starts) floorAt(t int64) (floor int64, final bool) {
-	final = true
+// floorAt returns the latest start that is not after t, or zero, and reports whether no start is after t.
+func (s starts) floorAt(t int64) (floor int64, allStarted bool) {
+	allStarted = true
 	for _, start := range s {
-		if final = final && start <= t; start <= t {
+		if start <= t {
 			floor = max(floor, start)
+		} else {
+			allStarted = false
 		}
 	}
-	return floor, final
+	return floor, allStarted
+}
+
+// openStarts replaces the definition's starts with the stored ones, after storing any that are new. Otherwise a
+// start that is computed from the current time would skip the pending entries at every restart.
+func (s *Service) openStarts(ctx context.Context) error {
+	for view, given := range s.model.starts {
+		store := OpenStorage(s.db, erase.StartsOf(s.model.Name)).Store
+		start, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (int64, error) {
+			return storeStart(ctx, store, erase.StartPrefix+view, given)
+		})
+		if err != nil {
+			return fmt.Errorf("store the start of the view %q: %w", view, err)
+		}
+		s.model.starts[view] = start
+	}
+	return nil
+}
+
+// storeStart returns the start that applies to a view, which is the state of the log with key. It stores given if
+// there is no start yet. It also replaces a start that is still in the future, because until then the view has had
+// no entry. The caller retries a conflict.
+//
+// Package facts stores its values in the same form, but takes a missing value for zero. Here zero is a start like
+// any other, and must be stored.
+func storeStart(ctx context.Context, store envelope.Store, key string, given int64) (int64, error) {
+	log, err := store.Read(ctx, key)
+	if err != nil {
+		return 0, err
+	}
+
+	now := time.Now().UnixMicro()
+	if log.Len > 0 {
+		var stored int64
+		if err := json.Unmarshal([]byte(log.State.State), &stored); err != nil {
+			return 0, err
+		}
+		if stored <= now || stored == given {
+			return stored, nil
+		}
+	}
+
+	head := envelope.Head{State: envelope.JSON(fmt.Sprint(given))}
+	next := log.Append(fmt.Sprint(log.Len), &envelope.Entry{Time: now}, head)
+	_, err = store.Commit(ctx, key, log, next)
+	return given, err
 }

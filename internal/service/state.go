@@ -13,67 +13,104 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// load reads a log with the entries of ids, and its state in this build's version.
+// load reads the log of key with the entries that have ids, and its state in this build's version. The fold calls
+// it with the IDs of a batch. Callers that are not going to commit pass none.
+//
+// Loading a state calls the user's code, such as UnmarshalJSON, Migrate and evolve. A panic there is returned as an
+// error.
 func (s *Service) load(store envelope.Store, ctx context.Context, key string, ids []string) (loaded stream, err error) {
 	defer failure.Recover(&err)
+
+	// Many replies may refer to one large entry, which should not be read once for each of them.
+	wanted := slices.Compact(slices.Clone(ids))
 	loaded.state = s.model.zero
-	loaded.Log, err = store.ReadFor(ctx, key, slices.Compact(slices.Clone(ids))) // Many replies may refer to one large entry.
-	switch {
-	case err != nil || loaded.Len == 0 || loaded.State.Deleted:
-	case loaded.State.State == "":
-		err = envelope.ErrForeign
-	case loaded.State.Version == s.model.Version:
-		if len(ids) > 0 {
-			loaded.state, err = s.takeState(key, loaded.State.State)
-		} else { // A reader leaves the cached state to the next commit.
-			loaded.state, err = s.model.DecodeState(loaded.State.State)
-		}
-		if err != nil {
-			loaded.state, err = s.salvage(ctx, key, loaded.Log, err)
-		}
-	default:
-		loaded.state, err = s.convert(ctx, key, loaded.Log)
+	loaded.Log, err = store.ReadFor(ctx, key, wanted)
+	if err != nil {
+		return loaded, err
 	}
-	if err == nil && len(ids) > 0 { // It is read for a commit.
-		loaded.floor, err = s.model.starts.floor(ctx, store, key, loaded.Log)
+
+	forCommit := len(ids) > 0
+	loaded.state, err = s.stateOf(ctx, key, loaded.Log, forCommit)
+	if err != nil || !forCommit {
+		return loaded, err
 	}
-	if err == nil && len(ids) > 0 {
-		loaded.unused, err = s.isUnused(ctx, store, key, loaded)
+
+	// Only new entries depend on these two fields, and each may cost another read.
+	loaded.floor, err = s.model.starts.floor(ctx, store, key, loaded.Log)
+	if err != nil {
+		return loaded, err
 	}
+	loaded.unused, err = s.isUnused(ctx, store, key, loaded)
 	return loaded, err
 }
 
-// salvage rebuilds a state that was stored although it cannot be decoded, or returns cause. The
-// result must encode to the stored bytes: otherwise a build with other types or rules wrote them.
-func (s *Service) salvage(ctx context.Context, key string, log envelope.Log, cause error) (_ any, err error) {
-	if log.First > log.State.Start {
-		return nil, cause
+// stateOf returns the state of log in this build's version. It decodes, converts or rebuilds the stored state,
+// whichever is needed.
+func (s *Service) stateOf(ctx context.Context, key string, log envelope.Log, forCommit bool) (state any, err error) {
+	head := log.State
+	switch {
+	case log.Len == 0 || head.Deleted:
+		return s.model.zero, nil
+	case head.State == "":
+		// A service stores a state with every commit, so something else has written this log.
+		return s.model.zero, envelope.ErrForeign
+	case head.Version != s.model.Version:
+		return s.convert(ctx, key, log)
 	}
-	state, err := s.rebuild(ctx, key, envelope.Snapshot{Offset: log.State.Start}, log.Len)
-	if failure.IsPermanent(err) {
-		return nil, cause
-	} else if err != nil {
-		return nil, err
+
+	if forCommit {
+		state, err = s.takeState(key, head.State)
+	} else {
+		// The cached state can be taken only once, so a reader leaves it to the next commit.
+		state, err = s.model.DecodeState(head.State)
 	}
-	pointer := reflect.New(s.model.StateType) // MarshalJSON may have a pointer receiver.
-	pointer.Elem().Set(reflect.ValueOf(state))
-	if encoded, err := json.Marshal(pointer.Interface()); err != nil || envelope.JSON(encoded) != log.State.State {
-		return nil, cause
+	if err != nil {
+		return s.salvage(ctx, key, log, err)
 	}
 	return state, nil
 }
 
-// DecodeState returns the zero state if nothing is stored.
+// salvage rebuilds a state that was stored although it cannot be decoded. It returns decodeErr if the entries
+// cannot be replayed, or if the result does not encode to the stored bytes. In that case a build with other
+// types or rules has written them, and this build must not replace them.
+func (s *Service) salvage(ctx context.Context, key string, log envelope.Log, decodeErr error) (any, error) {
+	if log.First > log.State.Start { // Entries that the rebuild needs were trimmed.
+		return nil, decodeErr
+	}
+
+	state, err := s.rebuild(ctx, key, envelope.Snapshot{Offset: log.State.Start}, log.Len)
+	if failure.IsPermanent(err) {
+		return nil, decodeErr
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	pointer := reflect.New(s.model.StateType) // MarshalJSON may have a pointer receiver.
+	pointer.Elem().Set(reflect.ValueOf(state))
+	encoded, err := json.Marshal(pointer.Interface())
+	if err != nil || envelope.JSON(encoded) != log.State.State {
+		return nil, decodeErr
+	}
+	return state, nil
+}
+
+// DecodeState decodes a state of this build's version. It returns the zero state if nothing is stored.
+//
+// The codec rejects unknown fields, so a state type that has lost a field fails here instead of dropping its data.
 func (m *Model) DecodeState(stored envelope.JSON) (state any, err error) {
 	if stored == "" {
 		return m.zero, nil
 	}
-	if state, err = m.states.Decode([]byte(stored)); err != nil {
+
+	state, err = m.states.Decode([]byte(stored))
+	if err != nil {
 		return state, fmt.Errorf("%w: if the state type has changed, raise Definition.Version: %w", backends.ErrUndecodable, err)
 	}
 	return state, nil
 }
 
+// encodeState returns the JSON of state, or an [ErrInvalid]. It checks no limits.
 func (m *Model) encodeState(state any) (envelope.JSON, error) {
 	encoded, err := m.states.Encode(state)
 	if err != nil {
@@ -82,79 +119,127 @@ func (m *Model) encodeState(state any) (envelope.JSON, error) {
 	return envelope.JSON(encoded), nil
 }
 
-// roundTrip returns the encoding of state and what that decodes to, or state itself with an error.
-func (m *Model) roundTrip(state any) (_ any, encoded envelope.JSON, err error) {
-	value := reflect.ValueOf(state)
-	if err = stateLimit.checkValue(value); err == nil {
-		encoded, err = m.encodeState(state)
-	}
+// roundTrip returns state as a later read would decode it, and its JSON. If state cannot be stored and read back,
+// it returns state itself with an error.
+//
+// The result can differ from state: a number in an any becomes a float64, and an empty map with omitempty becomes
+// nil.
+func (m *Model) roundTrip(state any) (any, envelope.JSON, error) {
+	decoded, encoded, err := m.encodeAndDecode(state)
 	if err == nil {
-		decoded, decodeErr := m.states.Decode([]byte(encoded))
-		if decodeErr == nil {
-			return decoded, encoded, nil
-		}
-		err = stateLimit.invalid(fmt.Errorf("it would not be read back: %w", decodeErr))
+		return decoded, encoded, nil
 	}
+
 	// A rejection on a new key stores the zero state, which a type such as an enum may not allow.
-	if zero, nullErr := m.DecodeState(envelope.ZeroState); nullErr == nil && value.IsZero() {
+	zero, zeroErr := m.DecodeState(envelope.ZeroState)
+	if zeroErr == nil && reflect.ValueOf(state).IsZero() {
 		return zero, envelope.ZeroState, nil
 	}
 	return state, "", err
 }
 
-// head returns what replaces the head of read when next is committed.
-func (m *Model) head(read envelope.Log, next stream) (head envelope.Head, err error) {
-	defer failure.Recover(&err)
-	head, err = envelope.Head{Version: m.Version, State: next.encoded, Start: next.State.Start, Deleted: next.State.Deleted}, next.invalid
-	if err == nil && head.State == "" {
-		head.State, err = m.encodeState(next.state)
+// encodeAndDecode encodes state and decodes the result. It fails with [ErrInvalid] if either is impossible.
+func (m *Model) encodeAndDecode(state any) (decoded any, encoded envelope.JSON, err error) {
+	if err := stateLimit.checkValue(reflect.ValueOf(state)); err != nil {
+		return nil, "", err
 	}
-	if err == nil {
-		err = m.stateLimitAfter(read.State.State).checkEncoded(head.State)
+
+	encoded, err = m.encodeState(state)
+	if err != nil {
+		return nil, "", err
 	}
-	if read.State.Deleted && !head.Deleted { // Any build may have trimmed what the key has rejected.
-		head.Start = read.Len
+
+	decoded, err = m.states.Decode([]byte(encoded))
+	if err != nil {
+		return nil, "", stateLimit.invalid(fmt.Errorf("it would not be read back: %w", err))
 	}
-	switch old := read.State; {
-	case read.Len > 0 && old.Version != m.Version && !old.Deleted:
-		head.Previous = envelope.Snapshot{Version: old.Version, Offset: read.Len, State: old.State}
-	case old.Previous.Offset >= read.First: // Otherwise no build can resume from it.
-		head.Previous = old.Previous
-	}
-	return head, err
+	return decoded, encoded, nil
 }
 
-// commit is the write of the fold.
+// nextHead returns the head that replaces the head of read when next is committed. It fails if the state of next
+// cannot be stored, or if encoding it panics.
+//
+// The head holds everything of a log but its entries and checkpoints. Besides the state with its version, that is
+// the offset at which rebuilds start, whether the key is deleted, and the last state of another version.
+func (m *Model) nextHead(read envelope.Log, next stream) (head envelope.Head, err error) {
+	defer failure.Recover(&err)
+
+	old := read.State
+	head = envelope.Head{Version: m.Version, State: next.encoded, Start: next.State.Start, Deleted: next.State.Deleted}
+
+	if old.Deleted && !head.Deleted {
+		// The key is used again. Rebuilds start here, and not at the tombstone, because any build may have
+		// trimmed the rejections in between.
+		head.Start = read.Len
+	}
+
+	// Keep the last state of another version, so that a build with that version can resume from it. It can do so
+	// only while the entries after that state exist. See docs/adr/0067.
+	changesVersion := read.Len > 0 && !old.Deleted && old.Version != m.Version
+	previousIsUsable := old.Previous.Offset >= read.First
+	switch {
+	case changesVersion:
+		head.Previous = envelope.Snapshot{Version: old.Version, Offset: read.Len, State: old.State}
+	case previousIsUsable:
+		head.Previous = old.Previous
+	}
+
+	if next.stateErr != nil {
+		return head, next.stateErr
+	}
+	if head.State == "" { // The last step did not have to encode the state.
+		head.State, err = m.encodeState(next.state)
+		if err != nil {
+			return head, err
+		}
+	}
+	return head, m.stateLimitAfter(old.State).checkEncoded(head.State)
+}
+
+// commit is the Write of the fold. It stores the new entries and the state of next, if the key still has the
+// fence of read. It then updates the caches, and wakes the background work.
+//
+// The fold handles its errors. It reads again and retries after a conflict or a transient error. After a permanent
+// error the ferry splits the batch, so that only the request that is at fault fails.
 func (s *Service) commit(store envelope.Store, ctx context.Context, key string, read, next stream) (_ stream, err error) {
-	if next.State, err = s.model.head(read.Log, next); err != nil {
-		if !errors.Is(err, ErrInvalid) { // A panic. Only a permanent error splits the batch.
+	next.State, err = s.model.nextHead(read.Log, next)
+	if err != nil {
+		if !errors.Is(err, ErrInvalid) {
+			// Encoding has panicked. Make the error permanent, because only then is the batch split.
 			err = stateLimit.invalid(err)
 		}
 		return next, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: err}
 	}
-	kept := s.keepState(key, next)
+
+	stateCopy := s.copyStateForCache(key, next)
 	ctx = s.withHints(ctx, key, next)
+
+	// The commit goes through the awaited views, so that TxViews can join its transaction.
 	stored, err := s.awaited.Commit(store, ctx, key, read.Log, next.Log)
-	if errors.Is(err, backends.ErrTooLarge) && next.State.Previous.State != "" { // It must not take the room of the state.
+	if errors.Is(err, backends.ErrTooLarge) && next.State.Previous.State != "" {
+		// The state of the previous version must not take the space that the current one needs.
 		next.State.Previous = envelope.Snapshot{}
 		stored, err = s.awaited.Commit(store, ctx, key, read.Log, next.Log)
 	}
-	if next.Log = stored; err != nil {
+	next.Log = stored
+	if err != nil {
 		return next, err
 	}
+
 	if read.State.Version != s.model.Version {
-		s.rebuilds.forget(key)
+		s.rebuilds.forget(key) // The result of any rebuild is stored.
 	}
-	s.remember(key, read.Log, next, kept)
-	s.committed(key, read.Len, next.Log)
+	s.cacheHead(key, read.Log, next, stateCopy)
+	s.announceCommit(key, read.Len, next.Log)
 	return next, nil
 }
 
-// committed starts the background work for what this process has appended to a log of length before.
-func (s *Service) committed(key string, before int64, stored envelope.Log) {
+// announceCommit tells the couriers, the relays and the followers of key that this process has appended entries,
+// from offset lenBefore on. Without it, they would find the entries only with their next scan or poll.
+func (s *Service) announceCommit(key string, lenBefore int64, stored envelope.Log) {
 	s.couriers.Committed(key, stored)
 	for _, r := range s.relays {
-		r.Committed(key, before, stored)
+		r.Committed(key, lenBefore, stored)
 	}
 	s.commits.Add(1)
 	s.followers.Notify(key, stored.Len)

@@ -13,183 +13,181 @@ import (
 	"github.com/goferry/goferry/internal/service/relay"
 )
 
-// request is the input of a lane: a caller's command, a message, a compensation, or with neither
-// command nor events, a request to store the state. The fold may step it several times, once per attempt, and
-// its ID makes sure that it is appended at most once. It is passed by value, so what must survive from one
-// attempt to the next, or reach the caller, is behind a pointer.
-type request struct {
-	envelope.Message
-	id    string
-	from  string // the sender of a message
-	after string // the ID of a message that must be applied first, if any
-	// routed is set for the command of a route, whose ID gets a suffix if it is rejected.
-	routed bool
-	lease  relay.Lease // of a delivery
+// stream is the record of the fold: the log of a key with its decoded state. Every attempt has its own state,
+// so evolve may modify it.
+type stream struct {
+	envelope.Log
+	state any
+	// encoded is the JSON from which state was decoded, if the last step had to encode it. It is empty if JSON
+	// preserves the state anyway: see [Model.apply].
+	encoded envelope.JSON
+	// stateErr says why the state after the last step cannot be stored. The commit then fails with a permanent
+	// error, which makes the ferry split the batch.
+	stateErr error
 
-	link   *link  // nil unless SubmitAll has queued it with others
-	offset *int64 // that its entry must get, if any
-
-	// staged is set once an attempt has made an entry of a caller's command. That attempt's write
-	// may still arrive after decide has failed in a later one.
-	staged *staging
-	// admitted is set once a caller's command has waited for room for its messages.
-	admitted bool
+	unread bool  // The log came from the cache of heads, and not from a read.
+	unused bool  // No entry has had an effect: see [leavesUnused]. It is false unless the service removes keys.
+	floor  int64 // the earliest time that the next entry may have: see [starts]
 }
 
-func (r request) key() string   { return r.To }
-func (r request) ident() string { return r.id }
-
-func (r request) refs() (ids []string) {
-	if r.routed {
-		ids = append(ids, r.id+envelope.RejectedSuffix)
-	}
-	if r.after != "" {
-		ids = append(ids, r.after)
-	}
-	if r.routed && r.after != "" {
-		ids = append(ids, r.after+envelope.RejectedSuffix)
-	}
-	if r.answers() && r.Cause.ID != "" {
-		ids = append(ids, r.Cause.ID)
-	}
-	return r.link.refs(ids)
-}
-
-// answers reports whether r is the reply to a routed command or a timer.
-func (r request) answers() bool {
-	return r.Command.Data == "" && strings.HasSuffix(r.id, envelope.ReplySuffix)
-}
-
-// find returns the entry with the ID of r or of its predecessor.
-func (r request) find(log envelope.Log, id string) (envelope.Row, bool) {
-	if r.routed {
-		return envelope.FindRouted(log, id)
-	}
-	return log.Find(id)
-}
-
-// reply is the entry with the ID of a request, or the reason why none was stored.
-type reply struct {
+// stepResult is the result of one request: the row with its ID, or the reason why none was stored.
+type stepResult struct {
 	row envelope.Row
 	err error
 }
 
-// stream is the record of the fold. Every attempt has its own state, so evolve may modify it.
-type stream struct {
-	envelope.Log
-	state   any
-	encoded envelope.JSON // what state was decoded from, if the last step had to encode it
-	invalid error         // why the last step's state cannot be stored; the commit then splits the batch
-	unread  bool          // The log came from the cache of heads.
-	unused  bool          // No entry has had an effect: see [leavesUnused]. It is false unless keys are removed.
-	floor   int64         // the earliest time for the next entry: see [starts]
-}
-
 var (
+	// errOutOfOrder is the error of a request whose predecessor, request.after, is not in the log.
 	errOutOfOrder = errors.New("goferry: an earlier message to this key has not been applied")
-	// errNoRoom comes with the entry that was not appended: see [Service.admitRequest]. A caller gets
-	// it only if an earlier request of its SubmitAll has failed.
-	errNoRoom = fmt.Errorf("%w, and too many messages are undelivered", ErrSkipped)
+	// errOutboxFull comes with the entry that was not appended: see [Service.waitForOutbox]. It reaches a caller
+	// only if an earlier request of the same SubmitAll has failed, which is why it wraps ErrSkipped.
+	errOutboxFull = fmt.Errorf("%w, and too many messages are undelivered", ErrSkipped)
 )
 
-// step folds one request into cur. A panic of evolve may have damaged the state, so it is left to
-// the fold, which runs the batch again without this request.
-func (s *Service) step(cur stream, r request) (stream, reply, bool) {
-	if cur.invalid != nil {
-		return cur, reply{err: cur.invalid}, false
+// step is the Step of the fold. It appends the entry for r to cur, unless r is a duplicate or fails, and reports
+// whether it did.
+//
+// step does not recover from a panic of evolve, which may have damaged the state. The fold recovers, and the
+// ferry runs the batch again without this request.
+//
+// A rejection by decide is an entry like any other. All other failures store nothing, and affect only r. They are
+// part of the result, so that the rest of the batch is still committed.
+func (s *Service) step(cur stream, r request) (stream, stepResult, bool) {
+	// The commit is going to fail, so deciding further requests on this state would be wasted.
+	if cur.stateErr != nil {
+		return cur, stepResult{err: cur.stateErr}, false
 	}
-	unmet := r.precondition(cur.Log)
-	if row, ok := r.find(cur.Log, r.id); ok || r.answers() && cur.Len == 0 { // A reply does not recreate a removed key.
-		return cur, reply{row: row}, false
+
+	// The check has effects that a duplicate needs too. Its error applies only to a new request.
+	preconditionErr := r.checkPreconditions(cur.Log)
+
+	if row, duplicate := r.find(cur.Log, r.id); duplicate {
+		return cur, stepResult{row: row}, false
 	}
+	if r.isReply() && cur.Len == 0 {
+		// The sender was removed after it sent the command. The reply must not recreate it.
+		return cur, stepResult{}, false
+	}
+
+	// A message must not overtake an earlier one from the same sender, whose batch may have failed.
 	if r.after != "" {
-		if _, ok := r.find(cur.Log, r.after); !ok {
-			return cur, reply{err: errOutOfOrder}, false
+		if _, applied := r.find(cur.Log, r.after); !applied {
+			return cur, stepResult{err: errOutOfOrder}, false
 		}
 	}
 	if r.lease.Expired() {
-		return cur, reply{err: relay.ErrExpired}, false
+		// The absent ID no longer proves that the delivery is new: retention may have forgotten it.
+		return cur, stepResult{err: relay.ErrExpired}, false
 	}
-	if unmet != nil {
-		return cur, reply{err: unmet}, false
+	if preconditionErr != nil {
+		return cur, stepResult{err: preconditionErr}, false
 	}
+
 	row, events, err := s.newRow(cur, r)
 	if err != nil {
-		return cur, reply{err: err}, false
+		return cur, stepResult{err: err}, false
 	}
-	if r.staged != nil { // It is a caller's. Once it may have been written, it must get its answer.
-		if !r.admitted && !r.staged.Load() && s.couriers.Full(r.To, row.Entry) {
-			return cur, reply{row, errNoRoom}, false
+
+	if r.staged != nil { // Only a caller's command is subject to backpressure.
+		// A command that may already have been written must get its result, so it is not sent back to wait.
+		mayWait := !r.waitedForOutbox && !r.staged.mayBeWritten.Load()
+		if mayWait && s.couriers.Full(r.To, row.Entry) {
+			return cur, stepResult{row: row, err: errOutboxFull}, false
 		}
-		r.staged.Store(true)
-		r.staged.note(row)
+		r.staged.record(row)
 	}
+
 	cur.unused = cur.unused && leavesUnused(row)
-	cur.State.Deleted = cur.State.Deleted && len(events) == 0
-	cur.Log, cur.floor = cur.Append(row.ID, row.Entry, cur.State), row.Entry.Time
-	cur.state, cur.encoded, cur.invalid = s.model.apply(cur.state, events)
-	return cur, reply{row: row}, true
+	cur.State.Deleted = cur.State.Deleted && len(events) == 0 // Events start a deleted key again.
+	cur.Log = cur.Append(row.ID, row.Entry, cur.State)
+	cur.floor = row.Entry.Time
+	cur.state, cur.encoded, cur.stateErr = s.model.apply(cur.state, events)
+	return cur, stepResult{row: row}, true
 }
 
-// newRow returns the row that r would add to cur, with all that it sends, and its events.
+// newRow returns the row that r would add to cur, and its decoded events. The entry includes the messages and
+// the routed commands that it sends.
 func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
-	prepare := s.model.prepare
-	if cur.State.Deleted && r.delivered() || r.answers() && r.Cause.Erased(cur.Log) {
-		prepare = s.model.prepareDeleted
+	newEntry := s.model.newEntry
+	if r.targetsDeletedKey(cur.Log) {
+		newEntry = s.model.newEntryForDeletedKey
 	}
-	entry, events, err := prepare(cur.state, r)
+	entry, events, err := newEntry(cur.state, r)
 	if err != nil {
 		return envelope.Row{}, nil, err
 	}
-	if r.routed && entry.Rejection != "" {
-		r.id += envelope.RejectedSuffix
-	}
+
+	// Add what depends on the log and on the delivery, and not on the command.
 	entry.Time = max(entry.Time, cur.floor)
 	entry.Unused = cur.unused && cur.Len > 0 && len(events) == 0
 	entry.Witness = r.lease.Witness()
+
 	row := envelope.Row{Pos: cur.Len, ID: r.id, Entry: &entry}
-	return row, events, s.router.Stamp(r.To, row)
+	if r.routed && entry.Rejection != "" {
+		// IDs outlast their entries, so the sender can learn of the rejection even after a trim.
+		row.ID += envelope.RejectedSuffix
+	}
+
+	// The rules of the routes run last, because they must see the final ID and time.
+	err = s.router.Stamp(r.To, row)
+	return row, events, err
 }
 
-// apply returns the state after an entry as it would be read from the store, so that it does not
-// matter which entries share a commit. encoded is empty if JSON preserves the state anyway. If the
-// state cannot be stored and read back, it is returned as evolve left it, with an error.
+// apply returns the state after the events of one entry, as it would be read from the store. That way it does
+// not matter which entries share a commit.
+//
+// encoded is empty if JSON preserves the state anyway, so that no encoding was needed. If the state cannot be
+// stored and read back, apply returns it as evolve left it, with an error.
 func (m *Model) apply(state any, events []any) (next any, encoded envelope.JSON, err error) {
 	for _, event := range events {
 		state = m.Evolve(state, event)
 	}
+
 	if m.preserved(state) {
 		return state, "", nil
 	}
 	return m.roundTrip(state)
 }
 
-// prepare returns the entry for r, and leaves state unchanged. The events are decoded from the
-// entry, so that evolve sees exactly what a rebuild will.
-func (m *Model) prepare(state any, r request) (entry envelope.Entry, events []any, err error) {
+// newEntry returns the entry for r with its messages, and leaves state unchanged. It decodes the returned events
+// from the entry, so that evolve sees exactly what it will see in a rebuild. A panic of decide or of Messages is
+// returned as an error.
+func (m *Model) newEntry(state any, r request) (entry envelope.Entry, events []any, err error) {
 	defer failure.Recover(&err)
+
 	entry = envelope.Entry{Time: time.Now().UnixMicro(), From: r.from, Command: r.Command, Metadata: r.Metadata}
 	if r.Command.Data == "" {
-		entry.Events = r.Compensation
-	} else if entry.Events, err = m.decideEncoded(state, r.Command); err != nil {
-		entry, err = m.rejected(entry, r, err)
+		entry.Events = r.Compensation // There is nothing to decide: the request brings its events, if any.
+	} else {
+		entry.Events, err = m.decideEncoded(state, r.Command)
+		if err != nil {
+			entry, err = m.recordRejection(entry, r, err)
+			return entry, nil, err
+		}
+	}
+
+	events, err = convertAll(entry.Events, m.Events.readBack)
+	if err != nil {
 		return entry, nil, err
 	}
-	if events, err = convertAll(entry.Events, m.Events.readBack); err != nil {
-		return entry, nil, err
-	}
-	entry.Messages, err = m.outgoing(r.To, events)
+
+	entry.Messages, err = m.encodeMessages(r.To, events)
 	return entry, events, err
 }
 
+// decideEncoded calls decide with an encoded command, and returns its events encoded.
 func (m *Model) decideEncoded(state any, encoded envelope.Value) ([]envelope.Value, error) {
 	command, err := m.Commands.readBack(encoded)
 	if err != nil {
 		return nil, err
 	}
-	if state, err = m.copyState(state); err != nil { // Only events may change the state.
+
+	// Only events may change the state, so decide gets a copy.
+	state, err = m.copyState(state)
+	if err != nil {
 		return nil, err
 	}
+
 	events, err := m.Decide(state, command)
 	if err != nil {
 		return nil, err
@@ -197,8 +195,7 @@ func (m *Model) decideEncoded(state any, encoded envelope.Value) ([]envelope.Val
 	return convertAll(events, m.Events.Encode)
 }
 
-// copyState returns a copy that shares nothing with state. Memory behind unexported fields, as in
-// a big.Int, can be copied only through the codec.
+// copyState returns a copy of state that shares no mutable memory with it.
 func (m *Model) copyState(state any) (any, error) {
 	if m.flat {
 		return state, nil
@@ -206,21 +203,25 @@ func (m *Model) copyState(state any) (any, error) {
 	if copied, complete := deepcopy.Copy(state); complete {
 		return copied, nil
 	}
+
+	// Memory behind unexported fields, as in a big.Int, can be copied only through the codec.
 	copied, _, err := m.roundTrip(state)
 	return copied, err
 }
 
-// rejected records err in entry if it is a rejection, together with the compensation of r.
-func (m *Model) rejected(entry envelope.Entry, r request, err error) (envelope.Entry, error) {
-	rejection, ok := m.RejectionOf(err)
-	if !ok {
+// recordRejection handles an error from deciding r. If err has a goferry.Rejection, it returns the entry that
+// stores the rejection and sends any compensation of r back to the sender. It returns any other error unchanged.
+func (m *Model) recordRejection(entry envelope.Entry, r request, err error) (envelope.Entry, error) {
+	rejection, isRejection := m.RejectionOf(err)
+	if !isRejection {
 		return entry, err
 	}
-	if rejection == "" {
+	if rejection == "" { // In an entry, the empty text means that the command was accepted.
 		return entry, fmt.Errorf("%w: decide returned an empty Rejection", backends.ErrInvalid)
 	}
+
 	entry = envelope.Rejected(entry.Time, r.from, r.Message, strings.ToValidUTF8(rejection, "\uFFFD"))
-	if text := err.Error(); text != rejection {
+	if text := err.Error(); text != rejection { // decide has wrapped the rejection.
 		entry.Detail = strings.ToValidUTF8(text, "\uFFFD")
 	}
 	return entry, nil

@@ -1,50 +1,67 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
 	"sync"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/schedule"
 )
 
-// DB is goferry.DB.
+// DB is a database with namespaces of logs: see goferry.DB.
+//
+// Besides the namespace with its keys, a service may use others for its timers, its facts and retention.
 type DB interface {
 	Kind(name string) durable.Kind
 }
 
-// Memory is goferry.Memory.
+// Memory returns an empty in-memory database: see goferry.Memory.
 func Memory() DB { return &memoryDB{} }
 
-type memoryDB struct{ engines sync.Map }
+// memoryDB is the DB of [Memory]. [OpenStorage] recognizes its type, and never calls its Kind. The zero value
+// is empty.
+type memoryDB struct {
+	engines sync.Map // a memengine.Engine for each namespace, by name
+}
 
+// Kind panics. It exists only to implement [DB], and is reached if other code is given the database.
 func (*memoryDB) Kind(string) durable.Kind {
 	panic("goferry: Memory has no Kind: pass it directly to Open or WithFaults, and use SQLite with other packages")
 }
 
-// WithFaults is goferry.WithFaults.
+// WithFaults returns db with the faults of f injected into the calls of its services: see goferry.WithFaults.
 func WithFaults(db DB, f *faults.Faults) DB { return faultyDB{db, f} }
 
+// faultyDB is the DB of [WithFaults]. [OpenStorage] recognizes its type, and injects the faults.
 type faultyDB struct {
 	DB
 	faults *faults.Faults
 }
 
-// Storage is the data of one service.
+// Storage is one namespace of logs, such as the data of a service, at each level of access.
 type Storage struct {
+	// Engine stores the logs as bytes, and has the optional interfaces of the database.
 	Engine durable.LogEngine
-	Logs   *durable.LogStore[string, envelope.Head, string, *envelope.Entry] // for maintenance
-	Store  envelope.Store                                                    // Logs, behind any injected faults
-	poller durable.LagPoller                                                 // nil if the engine is none, or if it would bypass injected faults
+	// Logs adds the codecs to Engine. It is for maintenance, such as listing keys or dropping a view.
+	Logs *durable.LogStore[string, envelope.Head, string, *envelope.Entry]
+	// Store reads and commits through Logs, behind any injected faults.
+	Store envelope.Store
+
+	poller durable.LagPoller // nil if Engine cannot poll, or if a poll would bypass injected faults
 }
 
 // OpenStorage returns the namespace of db with this name. It does no I/O.
+//
+// Two calls with the same db and name give access to the same logs, so callers need not keep the result.
 func OpenStorage(db DB, name string) Storage {
 	switch db := db.(type) {
 	case *memoryDB:
@@ -59,20 +76,63 @@ func OpenStorage(db DB, name string) Storage {
 	return newStorage(db.Kind(name))
 }
 
+// newStorage returns the storage for engine, without injected faults.
 func newStorage(engine durable.LogEngine) Storage {
 	logs := durable.NewLogWith(engine, envelope.Codecs())
 	poller, _ := durable.As[durable.LagPoller](engine)
-	return Storage{engine, logs, logs, poller}
+	return Storage{Engine: engine, Logs: logs, Store: logs, poller: poller}
 }
 
-// checkTx returns an error if the database is known to have no transactions of type t. checked is
-// false if it has transactions but cannot say of which types.
+// namespace returns another namespace of the service's database.
+//
+// A DB that the user has implemented may have only a fixed set of namespaces, and panic for any other name. No build
+// can have stored anything under such a name, so an in-memory namespace stands in for it.
+func (s *Service) namespace(name string) (storage Storage) {
+	defer func() {
+		if recover() != nil {
+			storage = OpenStorage(&s.fallbackDB, name)
+		}
+	}()
+
+	return OpenStorage(s.db, name)
+}
+
+// retry calls do, and repeats it on the service's schedule after conflicts and transient errors of the store.
+func (s *Service) retry(ctx context.Context, do func(context.Context) error) error {
+	_, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, do(ctx)
+	})
+	return err
+}
+
+// anyLog returns the length and the checkpoints of some log, which show what views are registered. It returns the
+// zero Log if the namespace is empty. It decodes no state and no entry.
+func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
+	for key, err := range s.Logs.Keys(ctx) {
+		if err != nil {
+			return envelope.Log{}, err
+		}
+
+		log, err := envelope.ReadMarks(ctx, s.Logs, key)
+		if err != nil || log.Len > 0 { // An empty log has been removed since it was listed.
+			return log, err
+		}
+	}
+	return envelope.Log{}, nil
+}
+
+// checkTx returns an error if the database is known to have no transactions of type t. Without an error, checked is
+// false if the database has transactions but cannot say of which types.
 func (s Storage) checkTx(t reflect.Type) (checked bool, err error) {
 	engine, hasTx := durable.As[durable.TxEngine](s.Engine)
-	_, chooses := engine.(durable.TxChooser)
-	if _, inner := durable.As[durable.TxChooser](engine); inner && !chooses {
+
+	// A wrapper that runs transactions itself must pass on the choice of their type.
+	_, isChooser := engine.(durable.TxChooser)
+	_, hasChooser := durable.As[durable.TxChooser](engine)
+	if hasChooser && !isChooser {
 		return false, fmt.Errorf("%T is a durable.TxEngine around a durable.TxChooser, so it needs a ForTx method", engine)
 	}
+
 	if checker, ok := durable.As[durable.TxChecker](s.Engine); ok {
 		return true, checker.CheckTx(t)
 	}
@@ -82,28 +142,33 @@ func (s Storage) checkTx(t reflect.Type) (checked bool, err error) {
 	return false, nil
 }
 
-// explain adds to a transient error of the lanes what the database is waiting for.
-func (s Storage) explain(err error) error {
-	failed, isFerry := errors.AsType[*ferry.Error](err)
-	reporter, reports := durable.As[durable.CongestionReporter](s.Engine)
-	if !isFerry || !reports || failure.IsPermanent(err) {
+// explainCongestion adds to a transient error of the lanes what the database is waiting for, if it reports that.
+// It returns any other error, and nil, unchanged.
+func (s Storage) explainCongestion(err error) error {
+	ferryErr, isFerryErr := errors.AsType[*ferry.Error](err)
+	reporter, canReport := durable.As[durable.CongestionReporter](s.Engine)
+	if !isFerryErr || !canReport || failure.IsPermanent(err) {
 		return err
 	}
 	cause := reporter.Congestion()
 	if cause == nil {
 		return err
 	}
-	explained := *failed
-	explained.Err = fmt.Errorf("%w (%s)", failed.Err, cause.Error()) // A second %w would change the class.
+
+	// Add only the text of the cause. Wrapping it would change the class of the error.
+	explained := *ferryErr
+	explained.Err = fmt.Errorf("%w (%s)", ferryErr.Err, cause.Error())
 	return &explained
 }
 
 // checkWriting returns an error if the database has stopped writing until it is reopened.
 func (s Storage) checkWriting() error {
-	if reporter, ok := durable.As[durable.StopReporter](s.Engine); ok {
-		if err := reporter.Stopped(); err != nil {
-			return fmt.Errorf("goferry: %w", err)
-		}
+	reporter, canReport := durable.As[durable.StopReporter](s.Engine)
+	if !canReport {
+		return nil
+	}
+	if err := reporter.Stopped(); err != nil {
+		return fmt.Errorf("goferry: %w", err)
 	}
 	return nil
 }

@@ -12,111 +12,139 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// Result is a goferry.Result whose entry is not decoded. A rejection is no error here.
+// Request is a caller's command with its options: see goferry.Request.
+type Request struct {
+	// Key selects the log. ID is the idempotency key, which is unique within Key.
+	Key, ID string
+	// Command is a value of the definition's command type.
+	Command any
+	// Metadata is stored with the entry. It may be nil.
+	Metadata map[string]string
+	// ExpectedOffset is the offset that the entry must get, or nil for any. A duplicate ignores it.
+	ExpectedOffset *int64
+}
+
+// Result is the stored entry of a request, still encoded, and how far the awaited views are with it: see
+// goferry.Result. A rejection is part of the entry here, and not an error.
 type Result struct {
-	Row     envelope.Row
+	// Row has the entry that is stored under the request's ID, by this submission or an earlier one.
+	Row envelope.Row
+	// Status is Projected if every awaited view has the entry. Otherwise it is Committed, and ViewErr says why.
 	Status  projected.Status
 	ViewErr error
 }
 
-type outcome = projected.Outcome[*backends.Error, reply]
+// outcome is what a lane returns for one request: the result of its step, and the status of the awaited views.
+type outcome = projected.Outcome[*backends.Error, stepResult]
 
-// Request is a goferry.Request.
-type Request struct {
-	Key, ID        string
-	Command        any
-	Metadata       map[string]string
-	ExpectedOffset *int64
-}
-
+// SubmitRequest queues r in the lane of its key, and blocks until its entry is durable or ctx ends.
+//
+// Errors come from three places: the validation and the admission before the request is queued, the lane if the
+// whole batch fails or ctx ends, and the step if this request alone fails. A [ferry.Error] says whether the entry
+// may have been written all the same.
 func (s *Service) SubmitRequest(ctx context.Context, r Request) (Result, error) {
 	input, err := s.newRequest(ctx, r)
-	if err == nil {
-		err = s.admitRequest(ctx, input, nil)
-	}
 	if err != nil {
 		return Result{}, err
 	}
+	if err := s.admitRequest(ctx, input); err != nil {
+		return Result{}, err
+	}
+
 	out, err := s.lanes.Submit(ctx, input)
-	if err == nil && errors.Is(out.Result.err, errNoRoom) {
-		if err := s.admitRequest(ctx, input, out.Result.row.Entry); err != nil {
+	// Backpressure: wait outside the lane, so that the deliveries to this key can still use it.
+	if err == nil && errors.Is(out.Result.err, errOutboxFull) {
+		if err := s.waitForOutbox(ctx, input, out.Result.row.Entry); err != nil {
 			return Result{}, err
 		}
-		input.admitted = true
+		input.waitedForOutbox = true
 		out, err = s.lanes.Submit(ctx, input)
 	}
 	if err != nil {
-		return Result{}, s.explain(err)
+		return Result{}, s.explainCongestion(err)
 	}
-	return s.answer(input, out)
+
+	return s.resultOf(input, out)
 }
 
-// newRequest validates r, and returns a request that shares no memory with it.
+// newRequest validates and encodes r. The result shares no mutable memory with r, because the lane may still
+// use it after the caller has returned.
 func (s *Service) newRequest(ctx context.Context, r Request) (request, error) {
-	encoded, err := s.model.Commands.Encode(r.Command)
+	command, commandErr := s.model.Commands.Encode(r.Command)
 	metadata, metadataErr := s.model.tracer.metadata(ctx, r.Metadata)
-	input := request{Message: envelope.Message{To: r.Key, Command: encoded, Metadata: metadata}, id: r.ID, staged: new(staging)}
+	input := request{
+		Message: envelope.Message{To: r.Key, Command: command, Metadata: metadata},
+		id:      r.ID,
+		staged:  new(staging),
+	}
+
+	var offsetErr error
 	if r.ExpectedOffset != nil {
-		if input.offset = new(*r.ExpectedOffset); *input.offset < 0 {
-			err = fmt.Errorf("%w: the expected offset is negative", ErrInvalid)
+		input.expectedOffset = new(*r.ExpectedOffset)
+		if *input.expectedOffset < 0 {
+			offsetErr = fmt.Errorf("%w: the expected offset is negative", ErrInvalid)
 		}
 	}
-	if err = cmp.Or(checkKey("key", r.Key), checkUnreserved("ID", r.ID), err, metadataErr); err != nil {
+
+	err := cmp.Or(checkKey("key", r.Key), checkUnreserved("ID", r.ID), offsetErr, commandErr, metadataErr)
+	if err != nil {
 		return input, &ferry.Error{Key: r.Key, Err: err}
 	}
 	return input, nil
 }
 
-// precondition returns why a caller's request may not be appended to log. Each attempt calls it,
-// also for a duplicate.
-func (r request) precondition(log envelope.Log) error {
-	switch {
-	case r.link != nil && !r.link.advance(log, r.id):
-		return ErrSkipped
-	case r.offset != nil && *r.offset != log.Len:
-		if *r.offset < log.Len-int64(len(log.Added())) { // The write of an earlier attempt can no longer arrive.
-			r.staged.Store(false)
-		}
-		return fmt.Errorf("%w: it is %d, not %d", ErrWrongOffset, log.Len, *r.offset)
+// resultOf turns the outcome of r into the result or the error for its caller, and counts it for the metrics.
+func (s *Service) resultOf(r request, out outcome) (Result, error) {
+	if err := out.Result.err; err != nil {
+		return Result{}, &ferry.Error{Key: r.To, Sent: true, Unknown: r.staged.mayBeWritten.Load(), Err: err}
 	}
-	return nil
-}
 
-// answer returns what the caller of r gets for the outcome of its batch.
-func (s *Service) answer(r request, out outcome) (Result, error) {
-	key, encoded, staged := r.To, r.Command, r.staged
-	switch row := out.Result.row; {
-	case out.Result.err != nil:
-		return Result{}, &ferry.Error{Key: key, Sent: true, Unknown: staged.Load(), Err: out.Result.err}
-	case row.Trimmed:
-		s.answers.count(r, row)
+	row := out.Result.row
+	if row.Trimmed {
+		s.commands.count(r, row)
 		return Result{}, fmt.Errorf("%w: the ID was used at offset %d, and its result is no longer stored", ErrTrimmed, row.Pos)
-	case !s.model.Commands.same(row.Entry.Command, encoded):
-		return Result{}, &ferry.Error{Key: key, Sent: true, Err: ErrMismatch}
 	}
-	s.answers.count(r, out.Result.row)
-	return Result{out.Result.row, out.Status, out.Err}, nil
+	if !s.model.Commands.same(row.Entry.Command, r.Command) {
+		// The ID may be another client's, so the error does not reveal the entry.
+		return Result{}, &ferry.Error{Key: r.To, Sent: true, Err: ErrMismatch}
+	}
+
+	s.commands.count(r, row)
+	return Result{Row: row, Status: out.Status, ViewErr: out.Err}, nil
 }
 
-// admitRequest is admit after the backpressure on refused, which is nil or came with errNoRoom. Only its
-// entry tells whether a command sends, so one that has to wait is decided before that, and again afterwards.
-func (s *Service) admitRequest(ctx context.Context, r request, refused *envelope.Entry) (err error) {
-	if refused != nil {
-		err = s.couriers.Admit(ctx, r.To, refused)
+// waitForOutbox blocks until the couriers have capacity for the messages and routed commands of entry. It then
+// admits r again, because Close may have begun in the meantime.
+//
+// Whether a command sends anything is known only after decide has run. So if too much is in transit, step discards
+// the entry and returns it with errOutboxFull. The caller waits here and submits the command again, which runs
+// decide a second time.
+func (s *Service) waitForOutbox(ctx context.Context, r request, entry *envelope.Entry) error {
+	if entry != nil { // It is nil if decide has passed on such an error from another call.
+		if err := s.couriers.Admit(ctx, r.To, entry); err != nil {
+			return &ferry.Error{Key: r.To, Err: err}
+		}
 	}
-	if err = cmp.Or(err, s.admit(ctx)); err != nil {
+	return s.admitRequest(ctx, r)
+}
+
+// admitRequest checks that the caller with ctx may submit r. Its error names the key, and says that nothing
+// was written.
+func (s *Service) admitRequest(ctx context.Context, r request) error {
+	if err := s.admit(ctx); err != nil {
 		return &ferry.Error{Key: r.To, Err: err}
 	}
 	return nil
 }
 
-// admit returns why the caller with ctx may not submit. An awaited view could deadlock on its own
-// lane, whereas subscriptions may finish their work during Close.
+// admit returns an error if the caller with ctx may not use the lanes.
 func (s *Service) admit(ctx context.Context) error {
 	switch caller := s.callingView(ctx); {
 	case caller == Awaited:
+		// The new request would wait for the view that is submitting it, which could deadlock.
 		return ferry.ErrReentrant
 	case caller != Background && s.closing.Load():
+		// Subscriptions are exempt, so that they can finish their work during Close.
 		return ferry.ErrClosed
 	}
 	return nil

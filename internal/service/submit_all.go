@@ -5,199 +5,171 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/schedule"
 )
 
+// submission is one request of SubmitAll, and what became of it.
+type submission struct {
+	request
+	out *outcome // nil unless the request was queued
+	err error    // from the validation, the admission or the lane; the error of the step is in out
+}
+
+// SubmitAll submits requests, and blocks until each has a result or an error at its index.
+//
+// Keys run concurrently, within the [bulkLimit]. The requests of one key are queued a batch at a time, and a [link]
+// keeps each of them from being stored without its predecessors.
+//
+// The call is not atomic. After a request has failed without an entry, the later requests of its key may fail with
+// [ErrSkipped], and other keys go on. A rejection has an entry, so its key goes on too.
 func (s *Service) SubmitAll(ctx context.Context, requests []Request) ([]Result, []error) {
+	// An invalid request keeps its position among the requests of its key, because it must stop the later ones.
 	all := make([]submission, len(requests))
-	var runs [][]*submission
-	index := map[string]int{}
 	for i, r := range requests {
 		all[i].request, all[i].err = s.newRequest(ctx, r)
-		if _, ok := index[r.Key]; !ok {
-			index[r.Key], runs = len(runs), append(runs, nil)
-		}
-		runs[index[r.Key]] = append(runs[index[r.Key]], &all[i])
 	}
+
 	var running sync.WaitGroup
-	spare := callctx.WithSpare(ctx, s.lanes)
-	for _, run := range runs {
-		release := s.bulk.acquire(ctx, len(run)) // Here, so that waiting keys take no goroutines.
-		running.Go(func() { s.submitKey(spare, run, release) })
+	spare := callctx.WithSpare(ctx, s.lanes) // This leaves half of the queue to other callers.
+	for _, ofKey := range groupByKey(all) {
+		// Wait before the goroutine starts, so that waiting keys take no goroutines.
+		release := s.bulk.acquire(ctx, len(ofKey))
+		running.Go(func() { s.submitKey(spare, ofKey, release) })
 	}
 	running.Wait()
 
-	results, errs := make([]Result, len(all)), make([]error, len(all))
-	for i, one := range all {
-		if errs[i] = one.err; one.err == nil {
-			results[i], errs[i] = s.answer(one.request, *one.out)
+	// Every submission has either an error or an outcome at this point.
+	results := make([]Result, len(all))
+	errs := make([]error, len(all))
+	for i, sub := range all {
+		if sub.err != nil {
+			errs[i] = sub.err
+			continue
 		}
+		results[i], errs[i] = s.resultOf(sub.request, *sub.out)
 	}
 	return results, errs
 }
 
-// submission is a request of SubmitAll, and what became of it.
-type submission struct {
-	request
-	out *outcome // nil unless it was queued
-	err error
+// groupByKey returns the submissions of each key in their order. Keys are ordered by their first submission.
+func groupByKey(all []submission) [][]*submission {
+	var groups [][]*submission
+	indexOf := map[string]int{}
+	for i := range all {
+		key := all[i].To
+		index, known := indexOf[key]
+		if !known {
+			index = len(groups)
+			indexOf[key] = index
+			groups = append(groups, nil)
+		}
+		groups[index] = append(groups[index], &all[i])
+	}
+	return groups
 }
 
-// submitKey submits the requests of one key, a batch at a time. It holds the slots for the first.
-func (s *Service) submitKey(ctx context.Context, run []*submission, release func(succeeded bool)) {
+// submitKey submits the requests of one key, a batch at a time, and stops at the first that fails. The caller has
+// acquired the bulk slots for the first batch, and passes the function that releases them.
+func (s *Service) submitKey(ctx context.Context, remaining []*submission, release func(succeeded bool)) {
 	for {
-		batch := run[:min(len(run), s.bulk.batch)]
+		batch := remaining[:min(len(remaining), s.bulk.maxBatch)]
 		stored := s.submitBatch(ctx, batch)
-		release(stored == len(batch))
-		if run = run[stored:]; stored < len(batch) || len(run) == 0 {
+		succeeded := stored == len(batch)
+		release(succeeded)
+
+		remaining = remaining[stored:]
+		if !succeeded || len(remaining) == 0 {
 			break
 		}
-		release = s.bulk.acquire(ctx, len(run))
+		release = s.bulk.acquire(ctx, len(remaining))
 	}
-	for _, rest := range run {
-		if rest.err == nil && rest.out == nil {
-			rest.err = &ferry.Error{Key: rest.To, Err: ErrSkipped}
+
+	// The requests that were never queued, and have no error of their own, are skipped.
+	for _, sub := range remaining {
+		if sub.err == nil && sub.out == nil {
+			sub.err = &ferry.Error{Key: sub.To, Err: ErrSkipped}
 		}
 	}
 }
 
-// submitBatch returns the number of requests before the first that failed.
+// submitBatch submits requests of one key, and records their outcomes in batch. If the outbox or the queue is full,
+// it waits and resubmits the rest. It returns the number of requests before the first that has failed.
 func (s *Service) submitBatch(ctx context.Context, batch []*submission) (stored int) {
-	var requests []request
-	for _, one := range batch {
-		if one.err == nil {
-			one.err = s.admitRequest(ctx, one.request, nil)
+	requests := s.admitBatch(ctx, batch)
+
+	for backoff := time.Millisecond; ; backoff = min(2*backoff, 50*time.Millisecond) {
+		remaining := batch[stored:]
+		// Each round queues its requests again, so they get new links. Earlier requests are known to be stored.
+		if len(requests) > 1 {
+			linkInOrder(requests[stored:])
 		}
-		if one.err != nil {
-			break
-		}
-		requests = append(requests, one.request)
-	}
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
-		rest, previous := batch[stored:], (*link)(nil)
-		for i := stored; i < len(requests) && len(requests) > 1; i++ {
-			requests[i].link = &link{previous: previous}
-			previous = requests[i].link
-		}
-		n, err := s.submitRun(ctx, requests[stored:], func(i int, out outcome, err error) {
-			if !errors.Is(err, callctx.ErrNoSpare) {
-				rest[i].out, rest[i].err = &out, err
+		n, err := s.submitTogether(ctx, requests[stored:], func(i int, out outcome, err error) {
+			if !errors.Is(err, callctx.ErrNoSpare) { // A request that did not fit into the queue has no outcome yet.
+				remaining[i].out = &out
+				remaining[i].err = err
 			}
 		})
-		switch stored += n; {
-		case errors.Is(err, errNoRoom):
-			if rest[n].err = s.admitRequest(ctx, rest[n].request, rest[n].out.Result.row.Entry); rest[n].err != nil {
+		stored += n
+
+		switch {
+		case errors.Is(err, errOutboxFull):
+			// The couriers are behind. The links have kept the later requests from overtaking the blocked one.
+			blocked := remaining[n]
+			blocked.err = s.waitForOutbox(ctx, blocked.request, blocked.out.Result.row.Entry)
+			if blocked.err != nil {
 				return stored
 			}
-			for i := range requests {
-				requests[i].admitted = true
+			for i := range requests { // One wait counts for the whole batch.
+				requests[i].waitedForOutbox = true
 			}
-		case !errors.Is(err, callctx.ErrNoSpare):
+
+		case errors.Is(err, callctx.ErrNoSpare):
+			// The half of the queue that SubmitAll may use is full. Back off, unless this round has made progress.
+			if n == 0 {
+				_ = schedule.Sleep(ctx, backoff) // If ctx ends, the lanes report that in the next round.
+			}
+
+		default: // All requests are stored, or one has failed.
 			return stored
-		case n == 0:
-			_ = schedule.Sleep(ctx, pause) // The lanes report the end of ctx.
 		}
 	}
 }
 
-// submitRun queues requests of one key together, and passes the outcome of each to report. It returns
-// the number of requests before the first that failed, and the error of that one.
-func (s *Service) submitRun(ctx context.Context, requests []request, report func(i int, out outcome, err error)) (stored int, first error) {
+// admitBatch returns the requests of batch up to the first that is invalid or not admitted, which keeps its error.
+func (s *Service) admitBatch(ctx context.Context, batch []*submission) []request {
+	var requests []request
+	for _, sub := range batch {
+		if sub.err == nil {
+			sub.err = s.admitRequest(ctx, sub.request)
+		}
+		if sub.err != nil {
+			break
+		}
+		requests = append(requests, sub.request)
+	}
+	return requests
+}
+
+// submitTogether queues requests of one key at once, so that they can share commits, and passes the outcome of each
+// to report. It returns the number of requests before the first that has failed, and the error of that request.
+//
+// report gets the error of the lane, and finds the error of the step in out. It is called for every request, also
+// after one has failed.
+func (s *Service) submitTogether(
+	ctx context.Context, requests []request, report func(i int, out outcome, err error),
+) (stored int, firstErr error) {
 	outs, errs := s.lanes.SubmitAll(ctx, requests)
 	for i, out := range outs {
-		if report(i, out, s.explain(errs[i])); first == nil {
-			if first = cmp.Or(errs[i], out.Result.err); first == nil {
-				stored++
-			}
+		report(i, out, s.explainCongestion(errs[i]))
+
+		firstErr = cmp.Or(firstErr, errs[i], out.Result.err)
+		if firstErr == nil {
+			stored++
 		}
 	}
-	return stored, first
-}
-
-// link keeps a request of SubmitAll behind its predecessors, which may be in a batch that fails. To
-// look up only the previous ID, as messages do, is not enough: that request may be an old duplicate.
-type link struct {
-	previous *link // nil for the first request
-	// proof is an ID whose presence in the log shows that this request and its predecessors are stored.
-	// It is "" if they were stored before, and nil if that is not known. Each attempt replaces it.
-	proof atomic.Pointer[string]
-}
-
-var proven = new("")
-
-// needs returns the proof of the predecessors. l may be nil.
-func (l *link) needs() *string {
-	if l == nil || l.previous == nil {
-		return proven
-	}
-	return l.previous.proof.Load()
-}
-
-// refs adds to ids what advance looks up beyond the IDs of its batch.
-func (l *link) refs(ids []string) []string {
-	if proof := l.needs(); proof != nil && proof != proven {
-		return append(ids, *proof)
-	}
-	return ids
-}
-
-// advance reports whether log holds the predecessors of the request with id, and sets its proof.
-func (l *link) advance(log envelope.Log, id string) (inOrder bool) {
-	proof := l.needs()
-	if inOrder = proof != nil; inOrder && proof != proven {
-		_, inOrder = log.Find(*proof)
-	}
-	if row, found := log.Find(id); !inOrder {
-		proof = nil
-	} else if !found || row.Pos >= log.Len-int64(len(log.Added())) {
-		proof = &id
-	}
-	l.proof.Store(proof)
-	return inOrder
-}
-
-// All calls of SubmitAll share bulkSlots, each for one key and up to perSlot requests. That bounds the
-// transactions that other callers wait for. Keys that hang stop counting after a second.
-const bulkSlots, perSlot = 256, 16
-
-type bulkLimit struct {
-	batch int // the most requests of a key that are queued at once
-	slots *fair.Pool
-	turn  chan struct{} // held while collecting slots, so that callers cannot each hold too few
-}
-
-func newBulkLimit(maxBatch int) bulkLimit {
-	if maxBatch <= 0 {
-		maxBatch = 256
-	}
-	return bulkLimit{maxBatch, fair.NewPool(bulkSlots, 16*bulkSlots, time.Second), make(chan struct{}, 1)}
-}
-
-// acquire waits for the slots of the next batch of so many requests, or until ctx ends.
-func (b bulkLimit) acquire(ctx context.Context, requests int) (release func(succeeded bool)) {
-	var held []*fair.Slot
-	select {
-	case b.turn <- struct{}{}:
-		for len(held)*perSlot < min(requests, b.batch, bulkSlots*perSlot) {
-			slot, err := b.slots.Acquire(ctx)
-			if err != nil {
-				break
-			}
-			held = append(held, slot)
-		}
-		<-b.turn
-	case <-ctx.Done():
-	}
-	return func(succeeded bool) {
-		for _, slot := range held {
-			b.slots.Release(slot, succeeded)
-		}
-	}
+	return stored, firstErr
 }

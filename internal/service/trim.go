@@ -11,51 +11,65 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+// Trim deletes the contents of the entries of key below the offset before, and returns the offset of the first entry
+// that remains. The state, all IDs and the last entry stay.
+//
+// It stops at an entry that a view or a message still needs. A trimmed key cannot be rebuilt, so Trim first makes
+// sure that this build can use the stored state: see [Service.secureState].
 func (s *Service) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
-	first, removed, err := s.trim(ctx, key, before)
-	if removed {
+	first, mayHaveRemoved, err := s.trim(ctx, key, before)
+	if mayHaveRemoved {
 		s.scrub(ctx)
 	}
 	return first, err
 }
 
-// scrub removes the copies of erased data from the database's files. A backup can prevent that for as long
-// as it runs, and must not make an erasure fail or wait.
+// scrub removes the copies of erased data from the database's files. It retries once and only logs a failure, because
+// a backup can prevent it for as long as the backup runs, and must not make an erasure fail or wait.
 func (s *Service) scrub(ctx context.Context) {
 	if err := erase.Scrub(ctx, s.Engine, schedule.Once()); err != nil {
 		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of erased data until a later Trim or Delete", "error", err)
 	}
 }
 
-// trim is Trim without the cost of a scrub. removed is false if it has certainly removed nothing.
-func (s *Service) trim(ctx context.Context, key string, before int64) (first int64, removed bool, err error) {
+// trim secures the state of key, and then removes its entries below before. It leaves the costly scrub to the
+// caller. mayHaveRemoved is false only if it has certainly removed nothing, and can be true with an error.
+func (s *Service) trim(ctx context.Context, key string, before int64) (first int64, mayHaveRemoved bool, err error) {
 	if err := checkKey("key", key); err != nil {
 		return 0, false, err
 	}
-	first, err = s.erasable(key).Trim(ctx, before, func(log envelope.Log) error {
+
+	// Package erase calls secure only if there is something to remove, and before it removes anything.
+	secure := func(log envelope.Log) error {
 		if err := s.secureState(ctx, key, log); err != nil {
 			return fmt.Errorf("goferry: trim %s: %w", failure.Quote(key), err)
 		}
-		removed = true
+		mayHaveRemoved = true
 		return nil
-	})
-	return first, removed, err
+	}
+	first, err = s.erasable(key).Trim(ctx, before, secure)
+	return first, mayHaveRemoved, err
 }
 
-// secureState makes sure that this build can get the state of key without the entries of log.
+// secureState makes sure that this build can get the state of key without the entries of log, which are about to be
+// trimmed. A state of this build's version must be decodable. A state of another version is converted and stored.
 func (s *Service) secureState(ctx context.Context, key string, log envelope.Log) (err error) {
 	defer failure.Recover(&err)
-	switch {
-	case log.State.Deleted:
+
+	if log.State.Deleted {
 		return nil
-	case log.State.Version == s.model.Version:
+	}
+	if log.State.Version == s.model.Version {
 		_, err := s.model.DecodeState(log.State.State)
 		return err
 	}
+
 	if err := s.admit(ctx); err != nil {
 		return err
 	}
-	// Stores commit a state only with an entry. The ID lets concurrent and repeated calls share one.
+
+	// Stores commit a state only with an entry, so submit an empty one. Its ID lets concurrent and repeated
+	// calls share that entry.
 	id := envelope.StateID(s.model.Version, log.Len)
 	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id})
 	return cmp.Or(err, out.Result.err)

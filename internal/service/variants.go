@@ -15,74 +15,103 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
-// Variants encodes commands or events. A concrete type is its own only variant, named "".
+// Variants encodes and decodes the commands or the events of a service. If their type is an interface, each concrete
+// type is a variant, whose name is stored with the value. Otherwise the type is its own only variant, named "".
+//
+// Callbacks must see a value exactly as it is stored, and must not be able to change it for others. So each gets a
+// freshly decoded value, unless the type makes it safe to share one: see [variant]. Variants does not change after
+// it is created, and is safe for concurrent use.
 type Variants struct {
 	limit
-	field  string // of Definition, for errors
+	field  string // the field of goferry.Definition that lists the variants, for errors
 	byType map[reflect.Type]*variant
 	byName map[string]*variant
 }
 
+// variant is one concrete type of command or event, with its codec.
 type variant struct {
 	codec.Codec[any, []byte]
 	typ      reflect.Type
 	name     string
-	flat     bool // Copies share no mutable memory, so one decoded value serves every reader.
-	lossless bool // The original value can stand in for the decoded one.
+	flat     bool // Copies share no mutable memory, so one decoded value can serve every reader.
+	lossless bool // JSON preserves every value, so the original can stand in for the decoded one.
 }
 
+// newVariants returns the variants of the type t. If t is an interface, samples must have a value of each variant
+// by its name. Otherwise samples must be empty.
+//
+// Like codec.JSONVariant, it panics for a type that JSON cannot store without losing data.
 func newVariants(field string, t reflect.Type, samples map[string]any, l limit) (Variants, error) {
-	v := Variants{l, field, map[reflect.Type]*variant{}, map[string]*variant{}}
+	v := Variants{limit: l, field: field, byType: map[reflect.Type]*variant{}, byName: map[string]*variant{}}
+
+	isInterface := t.Kind() == reflect.Interface
 	switch {
-	case t.Kind() == reflect.Interface && len(samples) == 0:
+	case isInterface && len(samples) == 0:
 		return v, fmt.Errorf("%v is an interface: list its variants in %s", t, field)
-	case t.Kind() != reflect.Interface && len(samples) > 0:
+	case !isInterface && len(samples) > 0:
 		return v, fmt.Errorf("%s is set, but %v is not an interface", field, t)
-	case len(samples) == 0:
+	case !isInterface:
 		samples = map[string]any{"": reflect.Zero(t).Interface()}
 	}
+
 	for name, sample := range samples {
-		t := reflect.TypeOf(sample)
-		if t == nil || !utf8.ValidString(name) {
+		typ := reflect.TypeOf(sample)
+		if typ == nil || !utf8.ValidString(name) {
 			return v, fmt.Errorf("%s[%q] is nil, or its name is not UTF-8", field, name)
 		}
-		if other, taken := v.byType[t]; taken {
-			return v, fmt.Errorf("%s names %v both %q and %q", field, t, other.name, name)
+		// Encode finds the name by the type, so a type can have only one.
+		if other, taken := v.byType[typ]; taken {
+			return v, fmt.Errorf("%s names %v both %q and %q", field, typ, other.name, name)
 		}
-		c := &variant{codec.JSONVariant(sample), t, name, deepcopy.IsFlat(t), jsonvalue.AlwaysPreserved(t)}
-		v.byType[t], v.byName[name] = c, c
+
+		variant := &variant{
+			Codec:    codec.JSONVariant(sample),
+			typ:      typ,
+			name:     name,
+			flat:     deepcopy.IsFlat(typ),
+			lossless: jsonvalue.AlwaysPreserved(typ),
+		}
+		v.byType[typ] = variant
+		v.byName[name] = variant
 	}
 	return v, nil
 }
 
-// Encode fails with [ErrInvalid] unless value is a variant and within the limits.
+// Encode returns the stored form of value. It fails with [ErrInvalid] unless value is one of the variants and
+// within the limits.
 func (v Variants) Encode(value any) (envelope.Value, error) {
 	t := reflect.TypeOf(value)
-	c, ok := v.byType[t]
+	variant, ok := v.byType[t]
 	if !ok {
 		return envelope.Value{}, v.invalid(fmt.Errorf("%v is not in %s", t, v.field))
 	}
 	if err := v.checkValue(reflect.ValueOf(value)); err != nil {
 		return envelope.Value{}, err
 	}
-	data, err := c.Encode(value)
+
+	data, err := variant.Encode(value)
 	if err != nil {
 		return envelope.Value{}, v.invalid(err)
 	}
-	encoded := envelope.Value{Type: c.name, Data: envelope.JSON(data)}
-	if c.lossless {
+	encoded := envelope.Value{Type: variant.name, Data: envelope.JSON(data)}
+
+	// Attach the decoded value if it is safe to share, so that Decode has nothing to do.
+	switch {
+	case variant.lossless:
 		encoded.Decoded = value
-	} else if c.flat {
-		if decoded, err := c.Decode(data); err == nil { // Otherwise readBack reports the error.
+	case variant.flat:
+		if decoded, err := variant.Decode(data); err == nil { // Otherwise readBack reports the error.
 			encoded.Decoded = decoded
 		}
 	}
+
 	return encoded, v.checkEncoded(encoded.Data)
 }
 
-// encodeMail encodes a value that is stored within l, and decoded only when it is delivered. It would
-// then be too late to find that it cannot be.
-func (v Variants) encodeMail(value any, l limit) (envelope.Value, error) {
+// encodeForDelivery encodes a value that an entry sends, such as the command of a message. The value must also be
+// within l, the limit for its position in that entry. Nothing else decodes it before its delivery, when an error
+// would come too late, so this function does.
+func (v Variants) encodeForDelivery(value any, l limit) (envelope.Value, error) {
 	encoded, err := v.Encode(value)
 	if err == nil {
 		_, err = v.readBack(encoded)
@@ -90,60 +119,82 @@ func (v Variants) encodeMail(value any, l limit) (envelope.Value, error) {
 	return encoded, cmp.Or(err, l.checkEncoded(encoded.Data))
 }
 
-// encodeReplies is encodeMail for the events of a compensation or a reply.
+// encodeReplies encodes the events of a compensation or a reply for their delivery.
 func (v Variants) encodeReplies(events []any) ([]envelope.Value, error) {
-	return convertAll(events, func(event any) (envelope.Value, error) { return v.encodeMail(event, compensationLimit) })
+	return convertAll(events, func(event any) (envelope.Value, error) {
+		return v.encodeForDelivery(event, compensationLimit)
+	})
 }
 
-// readBack is Decode for a value that is not stored yet, and must not be if this fails.
+// readBack decodes a value that is about to be stored. A failure is an [ErrInvalid], because a value that cannot be
+// decoded must not be stored.
 func (v Variants) readBack(encoded envelope.Value) (any, error) {
 	value, err := v.Decode(encoded)
 	if err != nil {
-		err = v.invalid(err)
-	}
-	return value, err
-}
-
-// Decode returns a value of the stored variant.
-func (v Variants) Decode(stored envelope.Value) (value any, err error) {
-	c, ok := v.byName[stored.Type]
-	if !ok {
-		return value, fmt.Errorf("%w: %q is not in %s", backends.ErrUndecodable, stored.Type, v.field)
-	}
-	if stored.Decoded != nil {
-		return stored.Decoded, nil
-	}
-	if value, err = c.Decode([]byte(stored.Data)); err != nil {
-		return value, fmt.Errorf("%w: a %v: %w", backends.ErrUndecodable, c.typ, err)
+		return value, v.invalid(err)
 	}
 	return value, nil
 }
 
-// DecodeOrRaw returns a variant, or the JSON of a value that this build cannot decode, or nil for no value.
+// Decode returns stored as a value of its variant. It fails with [backends.ErrUndecodable] if this build has no
+// variant of that name, or if the JSON does not fit the type.
+func (v Variants) Decode(stored envelope.Value) (value any, err error) {
+	variant, ok := v.byName[stored.Type]
+	if !ok {
+		return nil, fmt.Errorf("%w: %q is not in %s", backends.ErrUndecodable, stored.Type, v.field)
+	}
+	if stored.Decoded != nil {
+		return stored.Decoded, nil
+	}
+
+	value, err = variant.Decode([]byte(stored.Data))
+	if err != nil {
+		return value, fmt.Errorf("%w: a %v: %w", backends.ErrUndecodable, variant.typ, err)
+	}
+	return value, nil
+}
+
+// DecodeOrRaw returns stored as a value of its variant, or as a json.RawMessage if this build cannot decode it.
+// It returns nil if nothing is stored.
+//
+// It is for the command of an entry. Only events are needed to compute a state, so a build may have dropped a
+// command's variant, and that must not block its views.
 func (v Variants) DecodeOrRaw(stored envelope.Value) any {
 	if stored.Data == "" {
 		return nil
 	}
-	value, err := func() (_ any, err error) {
-		defer failure.Recover(&err)
-		return v.Decode(stored)
-	}()
+
+	value, err := v.decodeRecovering(stored)
 	if err != nil {
 		return json.RawMessage(stored.Data)
 	}
 	return value
 }
 
-// same reports whether stored is the value that this build has encoded. Another build may have stored it
-// with more or fewer fields, so it is compared as this build sees it. A hash would not allow that.
+// decodeRecovering decodes stored, and returns a panic of the type's UnmarshalJSON as an error.
+func (v Variants) decodeRecovering(stored envelope.Value) (_ any, err error) {
+	defer failure.Recover(&err)
+	return v.Decode(stored)
+}
+
+// same reports whether stored is the same value as encoded, which this build has encoded.
+//
+// Another build may have stored the value with more or fewer fields. So if the bytes differ, same compares the value
+// as this build sees it, by decoding and encoding it again. A stored hash would not allow that.
 func (v Variants) same(stored, encoded envelope.Value) bool {
 	if stored.Equal(encoded) {
 		return true
 	}
-	pointer := reflect.New(v.byName[encoded.Type].typ)
-	if stored.Type != encoded.Type || json.Unmarshal([]byte(stored.Data), pointer.Interface()) != nil {
+	if stored.Type != encoded.Type {
 		return false
 	}
+
+	// The variant's codec would reject the fields that this build lacks.
+	pointer := reflect.New(v.byName[encoded.Type].typ)
+	if err := json.Unmarshal([]byte(stored.Data), pointer.Interface()); err != nil {
+		return false
+	}
+
 	again, err := v.Encode(pointer.Elem().Interface())
 	return err == nil && again.Equal(encoded)
 }
@@ -152,7 +203,8 @@ func (v Variants) same(stored, encoded envelope.Value) bool {
 func convertAll[From, To any](values []From, convert func(From) (To, error)) (all []To, err error) {
 	all = make([]To, len(values))
 	for i, value := range values {
-		if all[i], err = convert(value); err != nil {
+		all[i], err = convert(value)
+		if err != nil {
 			return nil, err
 		}
 	}

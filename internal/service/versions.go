@@ -11,13 +11,30 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// convert returns the state of a log that was last written with another version.
+// This file handles keys whose state was stored by a build with another Definition.Version: see docs/adr/0067.
+//
+// During a rolling upgrade or a rollback, builds with different versions write the same key. A build that finds
+// another version computes its own state, and its next commit stores that. The commit also keeps the state that it
+// replaces, as Head.Previous, so that the other build can resume from there instead of replaying the whole log.
+// Migrate is needed only if the entries for a rebuild were trimmed.
+
+const (
+	// versionSampleSize is the most keys that Open checks for a missing Migrate. It reads them concurrently, so
+	// that the store can group the reads.
+	versionSampleSize = 128
+	// versionSampleTimeout bounds how long that check delays Open.
+	versionSampleTimeout = 5 * time.Second
+)
+
+// convert returns the state, in this build's version, of a log that was last written with another version. It picks
+// a base, migrates that if necessary, and applies the entries after it.
 func (s *Service) convert(ctx context.Context, key string, log envelope.Log) (any, error) {
 	base, err := s.model.baseOf(log)
 	if err != nil {
-		s.unusable.Store(new(key))
+		s.unusableKey.Store(new(key))
 		return nil, err
 	}
+
 	if base.Version != s.model.Version {
 		state, err := s.model.Migrate(base.Version, []byte(base.State))
 		if err != nil {
@@ -26,55 +43,85 @@ func (s *Service) convert(ctx context.Context, key string, log envelope.Log) (an
 		if base.Offset == log.Len {
 			return state, nil
 		}
-		if base.State, err = s.model.encodeState(state); err != nil {
+
+		base.State, err = s.model.encodeState(state)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	return s.rebuild(ctx, key, base, log.Len)
 }
 
-// baseOf returns the state from which this build continues a log of another version, or an [ErrVersion].
-// If that state has another version too, it is a lower one, and there is a Migrate.
+// baseOf returns the snapshot from which this build continues a log of another version, or an [ErrVersion] if there
+// is none. The snapshot has this build's version, or a lower one if the definition has a Migrate.
 func (m *Model) baseOf(log envelope.Log) (envelope.Snapshot, error) {
-	head, previous := log.State, log.State.Previous
+	head := log.State
+	previous := head.Previous
+
+	// The previous state must exist and be newer than the last deletion, and no entry after it may be trimmed.
 	resumable := previous.Offset > head.Start && previous.Offset >= log.First
+	hasAllEntries := head.Start >= log.First
+	canMigrate := m.Migrate != nil
+
 	switch {
 	case resumable && previous.Version == m.Version:
+		// Resume where this version left off.
 		return previous, nil
-	case head.Start >= log.First:
+	case hasAllEntries:
+		// Rebuild from the zero state.
 		return envelope.Snapshot{Version: m.Version, Offset: head.Start}, nil
-	case m.Migrate != nil && head.Version < m.Version:
+	case canMigrate && head.Version < m.Version:
+		// An upgrade: migrate the current state.
 		return envelope.Snapshot{Version: head.Version, Offset: log.Len, State: head.State}, nil
-	case m.Migrate != nil && resumable && previous.Version < m.Version: // A rollback, to a version that the key has skipped.
+	case canMigrate && resumable && previous.Version < m.Version:
+		// A rollback, to a version that the key has skipped: migrate the previous state.
 		return previous, nil
 	case head.Version > m.Version:
 		return envelope.Snapshot{}, fmt.Errorf("%w: %d is newer than this build's %d", ErrVersion, head.Version, m.Version)
 	}
-	return envelope.Snapshot{}, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d", ErrVersion, head.Version, m.Version)
+	return envelope.Snapshot{}, fmt.Errorf("%w: set Definition.Migrate to convert the state from version %d to %d",
+		ErrVersion, head.Version, m.Version)
 }
 
-// checkVersionOf returns an [ErrVersion] if this build cannot use key. It calls no function of the user.
+// checkVersionOf reads key, and returns an [ErrVersion] if this build cannot use it. It calls none of the user's
+// functions.
 func (s *Service) checkVersionOf(ctx context.Context, key string) error {
 	log, err := s.Store.Read(ctx, key)
-	if err == nil && log.Len > 0 && !log.State.Deleted && log.State.Version != s.model.Version {
-		_, err = s.model.baseOf(log)
+	if err != nil {
+		return err
 	}
+	if log.Len == 0 || log.State.Deleted || log.State.Version == s.model.Version {
+		return nil
+	}
+
+	_, err = s.model.baseOf(log)
 	return err
 }
 
-// sampleVersions logs an error if one of the first keys needs a Migrate that the definition lacks. That is
-// no reason to refuse the definition, because other keys may work. Nor is a failure to find out.
+// sampleVersions logs an error if one of the first keys needs a Migrate that the definition lacks. It does not make
+// Open fail, because other keys may work, and it ignores errors of the store.
 func (s *Service) sampleVersions(ctx context.Context) {
-	if s.model.Retention.Entries == 0 || s.model.Version == 0 || s.model.Migrate != nil {
+	// Without retention, keys are trimmed only on request. Version 0 has no lower version to migrate from.
+	mayLackMigrate := s.model.Retention.Entries != 0 && s.model.Version != 0 && s.model.Migrate == nil
+	if !mayLackMigrate {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+
+	ctx, cancel := context.WithTimeout(ctx, versionSampleTimeout)
 	defer cancel()
+
 	keys, _, _ := s.Engine.ListLogs(ctx, "")
 	var reads sync.WaitGroup
-	for _, key := range keys[:min(len(keys), keysAtOnce)] {
+	for _, key := range keys[:min(len(keys), versionSampleSize)] {
 		reads.Go(func() {
-			if err := s.checkVersionOf(ctx, key); errors.Is(err, ErrVersion) && s.unusable.CompareAndSwap(nil, &key) {
+			err := s.checkVersionOf(ctx, key)
+			if !errors.Is(err, ErrVersion) {
+				return
+			}
+
+			first := s.unusableKey.CompareAndSwap(nil, &key)
+			if first {
 				s.model.Logger.ErrorContext(ctx, "goferry: this build cannot use trimmed keys of another version", "key", key, "error", err)
 			}
 		})
@@ -82,15 +129,17 @@ func (s *Service) sampleVersions(ctx context.Context) {
 	reads.Wait()
 }
 
-// checkVersions fails for as long as the last key that has failed with [ErrVersion] would do so again.
-func (s *Service) checkVersions(ctx context.Context) error {
-	key := s.unusable.Load()
+// checkUnusableKey fails for as long as the last key that has failed with [ErrVersion] would do so again. Once that
+// key is usable, the service forgets it.
+func (s *Service) checkUnusableKey(ctx context.Context) error {
+	key := s.unusableKey.Load()
 	if key == nil {
 		return nil
 	}
 	if err := s.checkVersionOf(ctx, *key); err != nil {
 		return fmt.Errorf("goferry: key %s: %w", failure.Quote(*key), err)
 	}
-	s.unusable.CompareAndSwap(key, nil)
+
+	s.unusableKey.CompareAndSwap(key, nil) // Keep a key that has failed in the meantime.
 	return nil
 }

@@ -15,20 +15,39 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// View is a goferry.View.
+// View describes a view of a definition, as a goferry.View does, but without the type of the events. Each service
+// builds its own running view from it.
+//
+// A view gets the entries of each key in order, and its checkpoint in the key's log records how far it has come.
+// Views are called concurrently for different keys. After a failure the same entries are delivered again, so
+// delivery is at least once, except for a transactional view, whose checkpoint advances in the same transaction.
 type View struct {
-	Name  string
-	Kind  ViewKind     // zero without a function
-	Tx    reflect.Type // nil unless it is transactional
-	Since *time.Time   // nil unless Since was called
+	Name  string       // identifies the view's checkpoints, so a renamed view starts over
+	Kind  ViewKind     // zero if the user's function is nil, which NewModel reports
+	Tx    reflect.Type // the transaction type of a transactional view, and otherwise nil
+	Since *time.Time   // the start of the view, or nil if it gets the whole history
 
-	keysAtOnce int // of its sweeper, if more than the default
+	concurrency int // how many keys the sweeper may deliver at once, if that is more than the default
 
-	// One of these is set, according to Kind. Each service calls it once.
-	InTx    func(m *Model) envelope.View
-	deliver func(m *Model) deliverFunc
-	route   func(m *Model) route.Route
+	// One of these constructors is set, according to Kind. Each service calls it once.
+	InTx       func(m *Model) envelope.View // Transactional
+	newDeliver func(m *Model) deliverFunc   // Awaited and Background
+	newRoute   func(m *Model) route.Route   // Routed
 }
+
+// ViewKind says when a view runs, and who waits for it.
+type ViewKind int
+
+const (
+	// Transactional is a view that runs in the transaction of the commit.
+	Transactional ViewKind = iota + 1
+	// Awaited is a view that runs after the commit, before the caller gets its result.
+	Awaited
+	// Background is a view that runs after the commit, and that no caller waits for.
+	Background
+	// Routed is a route. Its rule runs in the commit, and its commands are delivered in the background.
+	Routed
+)
 
 // Part is some rows of one key, in order.
 type Part struct {
@@ -39,52 +58,55 @@ type Part struct {
 // Handler decodes the rows of parts, and passes their entries to the user's function in one call.
 type Handler func(ctx context.Context, m *Model, parts ...Part) error
 
-// deliverFunc hands rows of key to a view. With an error, it says how many it has finished.
+// deliverFunc hands rows of key to a view. With an error, done is the number of rows that the view has finished.
+// Without one, done has no meaning.
 type deliverFunc func(ctx context.Context, key string, rows []envelope.Row) (done int, err error)
 
-// ViewKind says when a view runs, and who waits for it.
-type ViewKind int
-
-const (
-	Transactional ViewKind = iota + 1 // in the commit
-	Awaited                           // between the commit and the reply
-	Background                        // after the commit
-	Routed                            // its rule in the commit, and its delivery in the background
-)
-
-// AwaitedView is goferry.AwaitedView.
+// AwaitedView returns a view that passes rows of one key to handle, while the caller of Submit waits: see
+// goferry.AwaitedView.
 func AwaitedView(name string, handle Handler) View {
-	return View{Name: name, Kind: Awaited, deliver: func(m *Model) deliverFunc {
+	newDeliver := func(m *Model) deliverFunc {
 		return func(ctx context.Context, key string, rows []envelope.Row) (int, error) {
 			return 0, handle(ctx, m, Part{key, rows})
 		}
-	}}
+	}
+	return View{Name: name, Kind: Awaited, newDeliver: newDeliver}
 }
 
-// checkpointEvery bounds the work that a slow subscription repeats after a crash.
+// checkpointEvery is how long a subscription handles rows before it stops to advance its checkpoint. That bounds
+// the work that a slow subscription repeats after a crash.
 const checkpointEvery = time.Second
 
-// Subscription is goferry.Subscription. handle gets one row at a time.
+// Subscription returns a background view that passes one row at a time to handle: see goferry.Subscription.
 func Subscription(name string, handle Handler) View {
-	return View{Name: name, Kind: Background, deliver: func(m *Model) deliverFunc {
+	newDeliver := func(m *Model) deliverFunc {
 		return func(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
-			defer failure.Recover(&err)
-			for began := time.Now(); done < len(rows); done++ {
+			defer failure.Recover(&err) // The rows before a panic still count as done.
+
+			began := time.Now()
+			for done < len(rows) {
 				if ctx.Err() != nil || time.Since(began) > checkpointEvery {
+					// This is not a failure: the checkpoint advances, and the key stays pending.
 					return done, projected.ErrBehind
 				}
 				if err := handle(ctx, m, Part{key, rows[done : done+1]}); err != nil {
 					return done, err
 				}
+				done++
 			}
 			return done, nil
 		}
-	}}
+	}
+	return View{Name: name, Kind: Background, newDeliver: newDeliver}
 }
 
-// BatchSubscription is goferry.BatchSubscription.
+// BatchSubscription returns a background view that passes the rows of several keys to one call of handle: see
+// goferry.BatchSubscription.
+//
+// The sweeper still delivers each key by itself, with its own checkpoint. A relay.Batcher joins the deliveries that
+// run at the same time.
 func BatchSubscription(name string, handle Handler) View {
-	return View{Name: name, Kind: Background, keysAtOnce: 256, deliver: func(m *Model) deliverFunc {
+	newDeliver := func(m *Model) deliverFunc {
 		batcher := relay.NewBatcher(func(ctx context.Context, batch []*relay.Part) error {
 			parts := make([]Part, len(batch))
 			for i, part := range batch {
@@ -92,12 +114,39 @@ func BatchSubscription(name string, handle Handler) View {
 			}
 			return handle(ctx, m, parts...)
 		})
+
 		return func(ctx context.Context, key string, rows []envelope.Row) (int, error) {
 			return 0, batcher.Deliver(ctx, key, rows)
 		}
-	}}
+	}
+
+	// A call can only join the keys that the sweeper delivers at the same time, so it gets a higher concurrency.
+	return View{Name: name, Kind: Background, concurrency: 256, newDeliver: newDeliver}
 }
 
+// checkViews validates the views of a definition.
+func checkViews(views []View) error {
+	for i, view := range views {
+		if err := checkUnreserved("name", view.Name); err != nil {
+			return fmt.Errorf("Definition.Views[%d]: %w", i, err)
+		}
+		if view.Kind == 0 {
+			return fmt.Errorf("the function of the view %q is nil", view.Name)
+		}
+
+		hasSameName := func(other View) bool { return other.Name == view.Name }
+		if slices.ContainsFunc(views[:i], hasSameName) {
+			return fmt.Errorf("two views are named %q", view.Name)
+		}
+		if err := view.checkSince(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSince validates the start of v. A view that Submit waits for cannot have one, because Submit would report
+// entries as projected that the view never got.
 func (v View) checkSince() error {
 	switch {
 	case v.Since == nil:
@@ -110,34 +159,83 @@ func (v View) checkSince() error {
 	return nil
 }
 
+// checkpointName returns the name under which the progress of v is stored.
+//
+// A route's name gets a prefix, by which other builds and ferryctl recognize it as a route.
+func (v View) checkpointName() string {
+	if v.Kind == Routed {
+		return envelope.RoutePrefix + v.Name
+	}
+	return v.Name
+}
+
+// build returns the running view for v, which must not be a route. The view is strict: it blocks at an entry that
+// fails, instead of skipping it.
 func (v View) build(m *Model) envelope.View {
 	if v.Kind == Transactional {
 		return v.InTx(m)
 	}
-	deliver := v.deliver(m)
-	return projected.Tail(v.Name, func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
+
+	deliver := v.newDeliver(m)
+	put := func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
 		errs := make([]error, len(rows))
-		if first := slices.IndexFunc(rows, func(row envelope.Row) bool { return m.starts.due(v.Name, row) }); first >= 0 {
-			done, err := deliver(ctx, key, rows[first:])
-			for i := first + done; i < len(errs); i++ {
-				errs[i] = err
-			}
+
+		// The rows before the view's start succeed without being delivered.
+		first := slices.IndexFunc(rows, func(row envelope.Row) bool { return m.starts.includes(v.Name, row) })
+		if first < 0 {
+			return errs
+		}
+
+		// A strict view returns the error for the row that has failed and for all rows after it.
+		done, err := deliver(ctx, key, rows[first:])
+		for i := first + done; i < len(errs); i++ {
+			errs[i] = err
 		}
 		return errs
-	}).Strict()
+	}
+	return projected.Tail(v.Name, put).Strict()
 }
 
-// warnOfTrimmed returns view with a warning for the first key whose beginning it can never get. It is no
-// error, because a view may need only the latest entries. A log that begins with a tombstone lacks nothing.
-func (m *Model) warnOfTrimmed(view envelope.View) envelope.View {
-	project, warned := view.Project, new(atomic.Bool)
+// viewsOf builds the views of one kind, in the order of the definition. kind must not be Routed.
+func (m *Model) viewsOf(kind ViewKind) (views []envelope.View) {
+	for _, view := range m.Views {
+		if view.Kind != kind {
+			continue
+		}
+
+		built := view.build(m)
+		if view.Since == nil { // A view with a start does not expect the whole history.
+			built = m.withTrimWarning(built)
+		}
+		views = append(views, built)
+	}
+	return views
+}
+
+// withTrimWarning returns view with a warning, which it logs once, if the first entries of a key were trimmed before
+// the view was added. That is not an error, because a view may need only the latest entries.
+func (m *Model) withTrimWarning(view envelope.View) envelope.View {
+	project := view.Project
+	warned := new(atomic.Bool)
+
 	view.Project = func(store envelope.Store, ctx context.Context, key string, log envelope.Log) (projected.Projection[string], error) {
-		if mark, _ := log.Mark(view.Name); mark.First > 0 && mark.Shown == mark.First && !warned.Load() {
-			for row, err := range store.Entries(ctx, key, mark.First, mark.First+1) {
-				if err == nil && !envelope.IsTombstone(row.ID) && !warned.Swap(true) {
-					m.Logger.WarnContext(ctx, "goferry: the view was added after a trim, and gets only part of the history: build it from the states, or set Since",
-						"view", view.Name, "key", key, "trimmed", mark.First)
-				}
+		mark, _ := log.Mark(view.Name)
+		// Check only until the view has projected its first entry of the key, because the check costs a read.
+		beginsAfterTrim := mark.First > 0 && mark.Shown == mark.First
+		if !beginsAfterTrim || warned.Load() {
+			return project(store, ctx, key, log)
+		}
+
+		for row, err := range store.Entries(ctx, key, mark.First, mark.First+1) {
+			if err != nil || envelope.IsTombstone(row.ID) {
+				continue // A log that begins with a tombstone lacks nothing.
+			}
+
+			alreadyWarned := warned.Swap(true)
+			if !alreadyWarned {
+				m.Logger.WarnContext(ctx,
+					"goferry: the view was added after a trim, and gets only part of the history: build it from the states, or set Since",
+					"view", view.Name, "key", key, "trimmed", mark.First)
 			}
 		}
 		return project(store, ctx, key, log)
@@ -145,35 +243,8 @@ func (m *Model) warnOfTrimmed(view envelope.View) envelope.View {
 	return view
 }
 
-func checkViews(views []View) error {
-	for i, view := range views {
-		switch err := checkUnreserved("name", view.Name); {
-		case err != nil:
-			return fmt.Errorf("Definition.Views[%d]: %w", i, err)
-		case view.Kind == 0:
-			return fmt.Errorf("the function of the view %q is nil", view.Name)
-		case slices.ContainsFunc(views[:i], func(other View) bool { return other.Name == view.Name }):
-			return fmt.Errorf("two views are named %q", view.Name)
-		}
-		if err := view.checkSince(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (m *Model) viewsOf(kind ViewKind) (views []envelope.View) {
-	for _, view := range m.Views {
-		if view.Kind == kind && view.Since == nil {
-			views = append(views, m.warnOfTrimmed(view.build(m)))
-		} else if view.Kind == kind {
-			views = append(views, view.build(m))
-		}
-	}
-	return views
-}
-
-// joinViews is [projected.Views] for any number of views.
+// joinViews returns one view that is up to date when all of views are. Without views, the result commits directly
+// to the store and is never pending.
 func joinViews(views []envelope.View) envelope.View {
 	switch len(views) {
 	case 0:
@@ -184,23 +255,15 @@ func joinViews(views []envelope.View) envelope.View {
 	return projected.Views(views...)
 }
 
-// checkpoint returns the name under which the progress of v is stored.
-func (v View) checkpoint() string {
-	if v.Kind == Routed {
-		return envelope.RoutePrefix + v.Name
-	}
-	return v.Name
-}
-
 // Checkpoints returns the names under which the progress of the views is stored.
 func (m *Model) Checkpoints() (names []string) {
 	for _, view := range m.Views {
-		names = append(names, view.checkpoint())
+		names = append(names, view.checkpointName())
 	}
 	return names
 }
 
-// ViewOf returns the named view for package audit, which cannot check routes.
+// ViewOf builds the named view for package audit. It fails for a route, which that package cannot check.
 func (m *Model) ViewOf(name string) (envelope.View, error) {
 	for _, view := range m.Views {
 		if view.Name == name && view.Kind != Routed {

@@ -1,6 +1,14 @@
-// Package facts stores what a service must know about its past and about other builds and services. Each
-// fact is the state of a log, in the namespace that also has the starts of the service's views. The keys
+// Package facts stores what a service must know about its past and about other builds and services, but cannot
+// see in its definition. There are three kinds of facts:
+//
+//   - A route was dropped. If it returns, it must not repeat its commands.
+//   - Another service delivers to this one. Retention must wait for its deliveries before it removes a key.
+//   - Some build removes finished keys. Delete must then write a tombstone even for a key without a log.
+//
+// Each fact is the state of a log, in the namespace that also has the starts of the service's views. The keys
 // and values are part of the stored format: see docs/adr/0117.
+//
+// No function retries. A conflict or a transient error of the store is returned to the caller.
 package facts
 
 import (
@@ -14,53 +22,61 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
+// These are the keys of the facts.
 const (
-	droppedPrefix = "goferry:dropped:" // and the name of a route's checkpoints
-	senderPrefix  = "goferry:sender:"  // and the name of a service
-	removesKey    = "goferry:removes"
+	droppedPrefix = "goferry:dropped:" // followed by the checkpoint name of a route; the value is a Drop
+	senderPrefix  = "goferry:sender:"  // followed by the name of a service; the value is true
+	removesKey    = "goferry:removes"  // The value is true.
 )
+
+// maxClockSkew is how far the clocks of two processes may differ.
+const maxClockSkew = 30 * time.Minute
 
 // Drop is the fact that a route was dropped. Its times are Unix microseconds.
 type Drop struct {
+	// At is the time of the last drop, or zero if there was none.
 	At int64 `json:"at"`
-	// Resumed is zero until the route returns, and then half an hour before that.
+	// Resumed is zero until the route returns. It is then set to half an hour before the return, so that the new
+	// entries of a writer whose clock is behind are still later than Resumed.
 	Resumed int64 `json:"resumed,omitempty"`
 }
 
-// Cutoff returns the time before which a route that has returned must ignore entries. It may have
-// delivered those from before the drop. The destinations still have the IDs of the ones since Resumed,
-// because retention keeps them for longer than twice the skew, and the route's new checkpoints hold them.
-func (d Drop) Cutoff() int64 { return min(d.At, d.Resumed) }
+// Cutoff returns the time before which a route that has returned must ignore entries, because it may have delivered
+// their commands before the drop.
+//
+// If the route returns quickly, Resumed is earlier than At, and the commands in between are delivered again. Their
+// destinations recognize them as duplicates: retention keeps IDs for longer than twice the clock skew, and from the
+// return on, the route's new checkpoints keep it from forgetting them.
+func (d Drop) Cutoff() int64 {
+	return min(d.At, d.Resumed)
+}
 
-// skew is how far the clocks of two processes may differ.
-const skew = 30 * time.Minute
-
-// NoteDrop records that the checkpoints of a route are about to be deleted.
+// NoteDrop records that the checkpoints of a route are about to be deleted. view is the name of those checkpoints.
 func NoteDrop(ctx context.Context, store envelope.Store, view string) error {
 	_, err := update(ctx, store, droppedPrefix+view, func(Drop) Drop { return Drop{At: time.Now().UnixMicro()} })
 	return err
 }
 
-// WasDropped reports whether the route has ever been dropped.
+// WasDropped reports whether the route with the checkpoint name view has ever been dropped.
 func WasDropped(ctx context.Context, store envelope.Store, view string) (bool, error) {
 	drop, _, err := read[Drop](ctx, store, droppedPrefix+view)
 	return drop.At != 0, err
 }
 
-// Resume returns the last drop of a route that is registered, or the zero value if there was none.
-// The first call after a drop sets Resumed.
+// Resume returns the last drop of a route, or the zero value if there was none. Call it once the route is
+// registered. The first call after a drop sets and stores Resumed.
 func Resume(ctx context.Context, store envelope.Store, view string) (Drop, error) {
 	return update(ctx, store, droppedPrefix+view, func(drop Drop) Drop {
 		if drop.At != 0 && drop.Resumed == 0 {
-			drop.Resumed = time.Now().Add(-skew).UnixMicro()
+			drop.Resumed = time.Now().Add(-maxClockSkew).UnixMicro()
 		}
 		return drop
 	})
 }
 
-// NoteSender records that service may deliver commands or replies to the service of store.
+// NoteSender records that service may deliver commands or replies to the service whose facts are in store.
 func NoteSender(ctx context.Context, store envelope.Store, service string) error {
-	return set(ctx, store, senderPrefix+service)
+	return setTrue(ctx, store, senderPrefix+service)
 }
 
 // Senders returns the services that [NoteSender] has recorded, given the keys of the namespace.
@@ -78,7 +94,7 @@ func Senders(keys iter.Seq2[string, error]) (services []string, _ error) {
 
 // NoteRemovals records that a build removes finished keys.
 func NoteRemovals(ctx context.Context, store envelope.Store) error {
-	return set(ctx, store, removesKey)
+	return setTrue(ctx, store, removesKey)
 }
 
 // Removes reports whether any build may have removed a key.
@@ -87,21 +103,25 @@ func Removes(ctx context.Context, store envelope.Store) (bool, error) {
 	return removes, err
 }
 
-func set(ctx context.Context, store envelope.Store, key string) error {
+// setTrue stores true as the fact with key, unless it is already stored.
+func setTrue(ctx context.Context, store envelope.Store, key string) error {
 	_, err := update(ctx, store, key, func(bool) bool { return true })
 	return err
 }
 
-// read returns the zero value for a fact that is not stored.
+// read returns the fact with key, and the log that holds it. A fact that is not stored has the zero value.
 func read[T any](ctx context.Context, store envelope.Store, key string) (value T, log envelope.Log, err error) {
 	log, err = store.Read(ctx, key)
-	if err == nil && log.Len > 0 {
-		err = json.Unmarshal([]byte(log.State.State), &value)
+	if err != nil || log.Len == 0 {
+		return value, log, err
 	}
+
+	err = json.Unmarshal([]byte(log.State.State), &value)
 	return value, log, err
 }
 
-// update stores the result of change, unless that is the stored value. The caller retries a conflict.
+// update replaces the fact with key by the result of change, with a compare-and-swap, and returns that result. It
+// writes nothing if the value stays the same.
 func update[T comparable](ctx context.Context, store envelope.Store, key string, change func(T) T) (T, error) {
 	old, log, err := read[T](ctx, store, key)
 	if err != nil {
@@ -112,12 +132,14 @@ func update[T comparable](ctx context.Context, store envelope.Store, key string,
 	if next == old {
 		return old, nil
 	}
-
 	state, err := json.Marshal(next)
 	if err != nil {
 		return old, err
 	}
+
+	// Stores commit a state only with an entry, so append an empty one, with its offset as its ID.
 	entry := &envelope.Entry{Time: time.Now().UnixMicro()}
-	_, err = store.Commit(ctx, key, log, log.Append(fmt.Sprint(log.Len), entry, envelope.Head{State: envelope.JSON(state)}))
+	appended := log.Append(fmt.Sprint(log.Len), entry, envelope.Head{State: envelope.JSON(state)})
+	_, err = store.Commit(ctx, key, log, appended)
 	return next, err
 }

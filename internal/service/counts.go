@@ -1,0 +1,32 @@
+package service
+
+import (
+	"sync/atomic"
+
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+// commandCounts counts the results that callers have received, for [Pipeline].Commands.
+//
+// Deliveries and requests that fail are not counted. The zero value is ready, and it is safe for concurrent use.
+type commandCounts struct {
+	accepted, rejected, duplicate atomic.Uint64
+}
+
+// count records that the caller of r has received row. A request that finds its own entry, because the
+// database's response to the commit was lost, is not a duplicate: its caller has sent it only once.
+func (c *commandCounts) count(r request, row envelope.Row) {
+	switch {
+	case row.Trimmed || !r.staged.isOwn(row):
+		c.duplicate.Add(1)
+	case row.Entry.Rejection != "":
+		c.rejected.Add(1)
+	default:
+		c.accepted.Add(1)
+	}
+}
+
+// totals returns the counts since Open.
+func (c *commandCounts) totals() (accepted, rejected, duplicate uint64) {
+	return c.accepted.Load(), c.rejected.Load(), c.duplicate.Load()
+}

@@ -1,0 +1,118 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/relay"
+	"github.com/goferry/goferry/projected"
+)
+
+// This file builds the pipeline of a service. Its views fall into two groups:
+//
+//   - Submit waits for transactional and awaited views. They are joined into one view, which each batch projects
+//     after its commit. One sweeper finishes what a batch has left pending.
+//   - Messages, routes, subscriptions and timers run in the background. Each has a relay, which is a sweeper that is
+//     woken by commits, and lets one process at a time deliver a key.
+
+// These are the numbers of keys that one sweeper projects at the same time.
+const (
+	// defaultConcurrency is high enough for stores to group the calls, and low enough for a backfill to leave
+	// capacity for commands.
+	defaultConcurrency = 64
+	// courierConcurrency applies to messages and routes, whose checkpoints must keep pace with the lanes.
+	courierConcurrency = 256
+)
+
+// batchWrite handles one batch of a lane: it commits the requests, and then projects the awaited views.
+type batchWrite = projected.ProjectedWrite[envelope.Store, *backends.Error, string, request, string, stream, stepResult]
+
+// sweeper is a sweeper that the service runs, with the name and the kind of its view.
+type sweeper struct {
+	*projected.Sweeper[string, string]
+	view string
+	kind ViewKind // Background for the sweeper of a relay, and otherwise Awaited
+}
+
+// wire creates the views and their sweepers, and returns the write that the lanes call.
+func (s *Service) wire() batchWrite {
+	s.followers = relay.NewFollowers(s.Store)
+	s.wireBackgroundViews()
+	s.wireTimers()
+	return s.wireAwaitedViews()
+}
+
+// wireBackgroundViews creates the views of the messages, the routes and the subscriptions, each with a relay.
+func (s *Service) wireBackgroundViews() {
+	s.couriers = relay.Couriers{relay.NewCourier(s.Store, relay.Messages(s.SubmitLetters))}
+	messages := s.messagesView()
+	routes := s.wireRoutes()
+	subscriptions := s.model.viewsOf(Background)
+	s.views = slices.Concat([]envelope.View{messages}, routes, subscriptions)
+
+	for _, view := range s.views {
+		r := relay.New(s.Store, view)
+		s.relays = append(s.relays, r)
+		s.addSweeper(r.Sweeper, view.Name, Background)
+	}
+
+	// The views that have a courier come first.
+	for _, r := range s.relays[:len(s.couriers)] {
+		r.Sweeper.Concurrency = courierConcurrency
+	}
+}
+
+// wireAwaitedViews joins the views that Submit waits for, and returns the write that commits and projects them.
+// They share one sweeper, which finishes the projections that a batch has left pending.
+func (s *Service) wireAwaitedViews() batchWrite {
+	// TxViews run in the transaction of a commit only if the first of the joined views is a TxView.
+	views := append(s.model.viewsOf(Transactional), s.model.viewsOf(Awaited)...)
+	s.views = append(s.views, views...)
+	s.awaited = joinViews(views)
+
+	write := s.newWrite(s.awaited)
+	if len(views) > 0 {
+		s.addSweeper(projected.NewSweeper(write, s.Store, s.awaited.PendingKeys), s.awaited.Name, Awaited)
+	}
+	return write
+}
+
+// newWrite returns the write that commits a batch with the fold of the service, and then projects view.
+func (s *Service) newWrite(view envelope.View) batchWrite {
+	// A batch reads with s.load. Only sweepers read without IDs, and they do not need the state.
+	readCheckpoints := func(store envelope.Store, ctx context.Context, key string) (stream, error) {
+		log, err := envelope.ReadMarks(ctx, store, key)
+		return stream{Log: log}, err
+	}
+	commit := fold.New[*backends.Error](request.idempotencyKey, readCheckpoints, s.step, s.commit, s.model.Retry).For(s.load)
+	commit.Refs = request.referencedIDs
+	commit.Guess = s.guess
+
+	pending := func(stored stream) bool { return view.Pending(stored.Log) }
+	project := func(store envelope.Store, ctx context.Context, key string, stored stream) (projected.Projection[string], error) {
+		return view.Project(store, ctx, key, stored.Log)
+	}
+	return projected.New(commit, pending, project)
+}
+
+// addSweeper configures the sweeper of a view, and adds it to the sweepers that Start runs.
+func (s *Service) addSweeper(sw *projected.Sweeper[string, string], view string, kind ViewKind) {
+	s.configureSweeper(sw, view)
+	s.sweepers = append(s.sweepers, sweeper{Sweeper: sw, view: view, kind: kind})
+}
+
+// configureSweeper gives the sweeper of a view the settings and the logger of the service.
+func (s *Service) configureSweeper(sw *projected.Sweeper[string, string], view string) {
+	sw.Isolate = true
+	sw.Concurrency = defaultConcurrency
+	for _, v := range s.model.Views {
+		if v.Name == view {
+			sw.Concurrency = max(sw.Concurrency, v.concurrency)
+		}
+	}
+
+	sw.LogTo(s.model.Logger.With("view", view))
+}
