@@ -10,180 +10,269 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// logCommit appends entries to a log.
+// logCommit is one commit to a log. In one write it compares the fence, replaces the state, appends the
+// entries, updates the checkpoints and runs the transactional views.
 type logCommit struct {
 	kind, key string
-	fence     backends.Fence
+	fence     backends.Fence // The fence that the log must have, or 0 to create the log.
 	state     []byte
 	added     []durable.StoredEntry
 	hints     hint.Commit
-	views     []guardedView                 // Each runs if its mark is at the end of the log.
-	restore   func(tx *tx, log int64) error // Optional. It may change the marks.
+
+	// views are the transactional views. Each runs only if its checkpoint is at the end of the log.
+	views []guardedView
+	// restore, if set, runs after the entries are appended, and may change the checkpoints. See RestoreLog.
+	restore func(tx *tx, logID int64) error
 }
 
-// markRow is a mark as the driver returns it. Other types than these are converted through text.
-type markRow struct {
-	name, stall                       string
-	fence, first, shown, missed, flag int64
-}
-
-func (r *markRow) columns() []any {
-	return []any{&r.name, &r.fence, &r.first, &r.shown, &r.missed, &r.flag, &r.stall}
-}
-
-// exists is false for a log without marks, and for the mark of a dropped view.
-func (r *markRow) exists() bool { return r.fence != 0 }
-
-func (r *markRow) mark() backends.Mark {
-	return backends.Mark{View: r.name, Fence: backends.Fence(r.fence), First: r.first, Shown: r.shown, Left: int(r.missed), Behind: r.flag != 0, Stall: r.stall}
-}
-
-// head is what a commit reads of a log.
-type head struct {
-	id, fence int64
-	marks     []backends.Mark
-	views     []int64 // The number of each mark's view.
+// logHead is what a commit reads of a log: its fence and its checkpoints.
+type logHead struct {
+	id      int64
+	fence   int64
+	marks   []backends.Mark
+	viewIDs []int64 // viewIDs[i] is the id of the view of marks[i].
 }
 
 // ChecksUnread implements [hint.Checker].
 func (engine) ChecksUnread() {}
 
-func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
-	return e.commitLog(ctx, &logCommit{kind: e.kind, key: key, fence: fence, state: state, added: added, hints: hint.Of(ctx)})
+// CommitLog implements [durable.LogEngine].
+func (e engine) CommitLog(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
+) (backends.Fence, []backends.Mark, error) {
+	c := &logCommit{kind: e.kind, key: key, fence: fence, state: state, added: added, hints: hint.Of(ctx)}
+	return e.commitLog(ctx, c)
 }
 
+// CommitLogWith implements [durable.TxEngine]. Besides view, it runs the views that the hints in ctx name.
 func (e engine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
 	view string, write func(ctx context.Context, tx any) error,
 ) (backends.Fence, []backends.Mark, error) {
 	c := &logCommit{kind: e.kind, key: key, fence: fence, state: state, added: added, hints: hint.Of(ctx)}
 	for i, name := range append([]string{view}, c.hints.Views...) {
-		c.views = append(c.views, e.guard(ctx, key, name, func(ctx context.Context, tx any) error { return c.hints.Run(ctx, i, write, tx) }))
+		writeView := func(ctx context.Context, tx any) error { return c.hints.Run(ctx, i, write, tx) }
+		c.views = append(c.views, e.guard(ctx, key, name, writeView))
 	}
 	return e.commitLog(ctx, c)
 }
 
+// commitLog submits c as a write, and returns the new fence and the checkpoints of the log.
 func (e engine) commitLog(ctx context.Context, c *logCommit) (backends.Fence, []backends.Mark, error) {
+	// A writer that skipped its read has not seen that others are queued for the key, and must not overtake them.
 	if c.hints.Unread && e.contended(c.key) {
 		return 0, nil, classify(errConflict)
 	}
+
 	size := len(c.state)
 	for _, entry := range c.added {
 		size = max(size, len(entry.ID)+len(entry.Body))
 	}
-	var stored head
-	err := e.do(ctx, c.key, size, func(tx *tx) (err error) {
-		if stored, err = c.store(tx); err == nil {
-			err = c.updateMarks(tx, stored)
+
+	var head logHead
+	err := e.submitWrite(ctx, c.key, size, func(tx *tx) (err error) {
+		head, err = c.store(tx)
+		if err != nil {
+			return err
 		}
-		return err
+		return c.updateViews(tx, head)
 	}, c.views...)
 	if err != nil {
-		return 0, nil, err // A write whose caller left may still be under way, and set stored.
+		return 0, nil, err // The write may still be running, and set head.
 	}
-	return backends.Fence(stored.fence), stored.marks, nil
+	return backends.Fence(head.fence), head.marks, nil
 }
 
-// store writes the state and the entries, and returns the new fence with the unchanged marks.
-func (c *logCommit) store(t *tx) (h head, err error) {
+// store writes the state and the entries. The head that it returns has the new fence, and checkpoints
+// that do not reflect the new entries yet.
+func (c *logCommit) store(t *tx) (head logHead, err error) {
 	if c.fence == 0 {
-		h, err = c.create(t)
+		head, err = c.create(t)
 	} else {
-		h, err = c.update(t)
+		head, err = c.update(t)
 	}
-	if err == nil {
-		err = t.append(h.id, c.added)
+	if err != nil {
+		return head, err
 	}
-	if err != nil || c.restore == nil {
-		return h, err
+
+	if err := t.appendEntries(head.id, c.added); err != nil {
+		return head, err
 	}
-	if err := c.restore(t, h.id); err != nil {
-		return h, err
+	if c.restore == nil {
+		return head, nil
 	}
-	return t.head(c.kind, c.key)
+
+	if err := c.restore(t, head.id); err != nil {
+		return head, err
+	}
+	return t.readHead(c.kind, c.key) // restore may have changed the checkpoints.
 }
 
-func (c *logCommit) create(t *tx) (head, error) {
-	if err := t.fenced(insertLog, c.kind, c.key, len(c.added), c.state, leastFence()); err != nil {
-		return head{}, err
+// create inserts the log, with a checkpoint for every registered view. It returns errConflict if the key
+// already has a log.
+func (c *logCommit) create(t *tx) (logHead, error) {
+	if err := t.execFenced(insertLog, c.kind, c.key, len(c.added), c.state, leastFence()); err != nil {
+		return logHead{}, err
 	}
-	if _, err := t.changed(makeMarks, c.kind, c.key, now()); err != nil {
-		return head{}, err
+	if _, err := t.execStmt(makeMarks, c.kind, c.key, nowMillis()); err != nil {
+		return logHead{}, err
 	}
-	return t.head(c.kind, c.key)
+	return t.readHead(c.kind, c.key)
 }
 
-func (c *logCommit) update(t *tx) (head, error) {
-	h, err := t.head(c.kind, c.key)
-	switch {
-	case err != nil:
-		return h, err
-	case h.fence != int64(c.fence):
-		return h, errConflict
+// update gives an existing log its new fence, length and state. It returns errConflict, before it has
+// changed anything, if the log does not have the fence c.fence.
+func (c *logCommit) update(t *tx) (logHead, error) {
+	head, err := t.readHead(c.kind, c.key)
+	if err != nil {
+		return head, err
 	}
-	for i := 0; c.hints.Unread && i < len(c.added); i++ {
-		switch err := t.answer(selectTaken, []any{h.id, c.added[i].ID}, new(int64)); {
-		case err == nil:
-			return h, errConflict
-		case !errors.Is(err, errConflict): // That is no row.
-			return h, err
+	if head.fence != int64(c.fence) {
+		return head, errConflict
+	}
+
+	if c.hints.Unread {
+		if err := c.checkIDsAreNew(t, head.id); err != nil {
+			return head, err
 		}
 	}
-	h.fence = max(h.fence+1, leastFence())
-	_, err = t.changed(updateLog, h.id, len(c.added), c.state, h.fence)
-	return h, err
+
+	head.fence = max(head.fence+1, leastFence())
+	_, err = t.execStmt(updateLog, head.id, len(c.added), c.state, head.fence)
+	return head, err
 }
 
-// head returns the zero value if there is no such log.
-func (t *tx) head(kind, key string) (h head, _ error) {
-	t.stats.statements.Add(1)
-	var view int64
-	var row markRow
-	err := t.each(selectHead, []any{kind, key}, append([]any{&h.id, &h.fence, &view}, row.columns()...), func() {
-		if row.exists() {
-			h.marks, h.views = append(h.marks, row.mark()), append(h.views, view)
+// checkIDsAreNew returns errConflict if the log has the ID of an added entry. It stands in for the read
+// that the writer skipped. appendEntries would find a duplicate too, but only after the log has changed,
+// and so would roll back the other writes of the transaction.
+func (c *logCommit) checkIDsAreNew(t *tx, logID int64) error {
+	for _, entry := range c.added {
+		err := t.scanRow(selectHasID, []any{logID, entry.ID}, new(int64))
+		if err == nil {
+			return errConflict
 		}
-	})
-	return h, err
-}
 
-// updateMarks advances the marks that it can, flags the others as behind, and runs the views.
-func (c *logCommit) updateMarks(t *tx, h head) error {
-	if len(c.added) == 0 { // RestoreLog may add none.
-		return nil
-	}
-	first, end, flag := c.added[0].Pos, c.added[len(c.added)-1].Pos+1, false
-	for i := range h.marks {
-		m := &h.marks[i]
-		if m.Shown != first || !c.advances(m.View) {
-			flag = flag || m.Shown < end && (!m.Behind || m.Left > 0) // With skipped entries it may be parked.
-			m.Behind = m.Behind || m.Shown < end
-			continue
-		}
-		show := showAll
-		if m.Behind {
-			show = showAdded
-		}
-		if _, err := t.changed(show, h.id, h.views[i], end); err != nil {
+		idIsNew := errors.Is(err, errConflict) // This is how scanRow reports that there is no row.
+		if !idIsNew {
 			return err
-		}
-		m.Fence, m.Shown, m.Behind, m.Stall = m.Fence+1, end, m.Left > 0, ""
-	}
-	if flag {
-		if _, err := t.changed(markBehind, h.id, now(), end-1); err != nil {
-			return err
-		}
-	}
-	for _, view := range c.views {
-		if slices.ContainsFunc(h.marks, func(m backends.Mark) bool { return m.View == view.name && m.Shown == end }) {
-			if err := view.run(t); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
-func (c *logCommit) advances(view string) bool {
-	return slices.Contains(c.hints.Idle, view) || slices.ContainsFunc(c.views, func(v guardedView) bool { return v.name == view })
+// appendEntries adds entries to a log. If the log already has one of their IDs, it returns
+// [backends.ErrCommitted], which rolls back the transaction and with it the other entries.
+func (t *tx) appendEntries(logID int64, added []durable.StoredEntry) error {
+	inserted, err := t.insertInBulk(append64, len(added), []any{logID}, func(i int) []any {
+		return []any{added[i].Pos, added[i].ID, added[i].Body}
+	})
+	if err != nil {
+		return err
+	}
+
+	if inserted < int64(len(added)) {
+		return backends.ErrCommitted
+	}
+	return nil
+}
+
+// readHead returns the head of a log, or the zero value if there is no such log.
+func (t *tx) readHead(kind, key string) (logHead, error) {
+	t.stats.statements.Add(1)
+
+	var head logHead
+	var viewID int64
+	var row markRow
+	columns := append([]any{&head.id, &head.fence, &viewID}, row.columns()...)
+	err := t.scanEach(selectHead, []any{kind, key}, columns, func() {
+		if row.exists() {
+			head.marks = append(head.marks, row.mark())
+			head.viewIDs = append(head.viewIDs, viewID)
+		}
+	})
+	return head, err
+}
+
+// updateViews updates the checkpoints for the added entries, and then runs each transactional view whose
+// checkpoint is at the new end of the log.
+func (c *logCommit) updateViews(t *tx, head logHead) error {
+	if len(c.added) == 0 { // RestoreLog may add no entries.
+		return nil
+	}
+
+	oldEnd := c.added[0].Pos
+	newEnd := c.added[len(c.added)-1].Pos + 1
+	if err := c.updateMarks(t, head, oldEnd, newEnd); err != nil {
+		return err
+	}
+
+	for _, view := range c.views {
+		atEnd := slices.ContainsFunc(head.marks, func(m backends.Mark) bool {
+			return m.View == view.name && m.Shown == newEnd
+		})
+		if !atEnd {
+			continue
+		}
+
+		if err := view.run(t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// updateMarks advances a checkpoint to newEnd if it was at oldEnd and this commit covers its view. It flags
+// the other checkpoints as behind. It makes the same changes in the table and in head.marks.
+func (c *logCommit) updateMarks(t *tx, head logHead, oldEnd, newEnd int64) error {
+	mustFlag := false
+	for i := range head.marks {
+		mark := &head.marks[i]
+		if mark.Shown == oldEnd && c.covers(mark.View) {
+			if err := t.advanceMark(head.id, head.viewIDs[i], mark, newEnd); err != nil {
+				return err
+			}
+			continue
+		}
+
+		if mark.Shown < newEnd {
+			// A parked checkpoint counts as Behind, but has behind = 0 in the table, so it needs the flag too.
+			mayBeParked := mark.Left > 0
+			if !mark.Behind || mayBeParked {
+				mustFlag = true
+			}
+			mark.Behind = true
+		}
+	}
+
+	if !mustFlag {
+		return nil
+	}
+	_, err := t.execStmt(markBehind, head.id, nowMillis(), newEnd-1)
+	return err
+}
+
+// covers reports whether view needs no delivery of the added entries after this commit: either it has
+// nothing to do for them, or it runs in the commit's transaction.
+func (c *logCommit) covers(view string) bool {
+	if slices.Contains(c.hints.Idle, view) {
+		return true
+	}
+	return slices.ContainsFunc(c.views, func(v guardedView) bool { return v.name == view })
+}
+
+// advanceMark advances a checkpoint to end, the new end of its log, in the table and in mark.
+func (t *tx) advanceMark(logID, viewID int64, mark *backends.Mark, end int64) error {
+	stmt := advanceCurrentMark
+	if mark.Behind {
+		stmt = advanceBehindMark
+	}
+	if _, err := t.execStmt(stmt, logID, viewID, end); err != nil {
+		return err
+	}
+
+	mark.Fence++
+	mark.Shown = end
+	mark.Behind = mark.Left > 0
+	mark.Stall = ""
+	return nil
 }

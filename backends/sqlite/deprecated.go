@@ -30,9 +30,10 @@ func NewRows[K comparable, B any, ID comparable, Row any](db *DB, of func(body B
 	return durable.NewRowsDeferred[K](legacyEngine(db), of, id)
 }
 
+// legacyEngine returns the engine of the kind Config.LegacyKind.
 func legacyEngine(db *DB) durable.Engine {
 	if db == nil {
-		return nil // The constructors of durable report it.
+		return nil // The constructors of package durable report the missing engine.
 	}
 	return db.Kind(db.legacyKind)
 }

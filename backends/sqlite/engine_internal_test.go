@@ -15,8 +15,8 @@ func TestBatches(t *testing.T) {
 	alone, _ := openFile(t)
 	together, _ := openFile(t)
 	storetest.Batches(t, engine{alone, "test"}, engine{together, "test"}, func() {
-		together.group.Close()
-		together.group = storetest.Gathered(together.commit)
+		together.sharedWrites.Close()
+		together.sharedWrites = storetest.Gathered(together.commit)
 	})
 }
 

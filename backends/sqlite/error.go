@@ -17,18 +17,19 @@ var (
 	// permanent.
 	ErrClosed = failure.New("sqlite: closed")
 	// ErrStopped is the cause of a write that is refused because the disk failed during an earlier
-	// COMMIT. It is permanent: the DB can still read, but writes no more. Close it, solve the
+	// COMMIT. It is permanent: the DB can still read, but not write. Close it, solve the
 	// problem with the disk, and open the file again.
 	ErrStopped = failure.New("sqlite: stopped writing because a commit failed")
 )
 
-// classify returns err with its class. Only errors that are known to be refusals get the class
-// ErrRefused. After all others the outcome is unknown.
+// classify wraps err in a [backends.Error] whose class says what happened to the write. The class is
+// ErrRefused only if it is certain that nothing was written. Apart from a conflict, any other error
+// leaves the outcome unknown.
 func classify(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case isDone(err):
+	case isClassified(err):
 		return err
 	case errors.Is(err, errConflict):
 		return &backends.Error{Class: backends.ErrConflict}
@@ -36,27 +37,37 @@ func classify(err error) error {
 		return &backends.Error{Class: backends.ErrRefused, Err: err}
 	case errors.Is(err, group.ErrClosed):
 		err = ErrClosed
-	case code(err) == codes.SQLITE_TOOBIG:
+	case resultCode(err) == codes.SQLITE_TOOBIG:
 		err = fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
 	}
 	return &backends.Error{Class: classOf(err), Err: err}
 }
 
+// isClassified reports whether err already has a class.
+func isClassified(err error) bool {
+	_, ok := errors.AsType[*backends.Error](err)
+	return ok
+}
+
+// classOf returns ErrRefused if err proves that nothing was written, and otherwise ErrUnknown.
 func classOf(err error) error {
 	if errors.Is(err, ErrClosed) || errors.Is(err, ErrStopped) {
 		return backends.ErrRefused
 	}
+
+	// After a failed COMMIT the writes may be in the file, whatever the result code is.
 	if _, committing := errors.AsType[*commitError](err); committing {
 		return backends.ErrUnknown
 	}
-	if refuses(code(err)) {
+
+	if writesNothing(resultCode(err)) {
 		return backends.ErrRefused
 	}
 	return backends.ErrUnknown
 }
 
-// refuses reports whether a statement that fails with this code certainly writes nothing.
-func refuses(code int) bool {
+// writesNothing reports whether a statement that fails with this result code certainly writes nothing.
+func writesNothing(code int) bool {
 	switch code {
 	case codes.SQLITE_BUSY, codes.SQLITE_LOCKED, codes.SQLITE_TOOBIG, codes.SQLITE_FULL, codes.SQLITE_READONLY:
 		return true
@@ -64,24 +75,25 @@ func refuses(code int) bool {
 	return false
 }
 
-// code returns SQLite's primary result code, or 0 if err is not an error of SQLite.
-func code(err error) int {
+// resultCode returns SQLite's primary result code, or 0 if err is not an error of SQLite.
+func resultCode(err error) int {
 	if e, ok := errors.AsType[*sqlite3.Error](err); ok {
 		return e.Code() & 0xff
 	}
 	return 0
 }
 
-func isBusy(err error) bool { return code(err) == codes.SQLITE_BUSY }
+// isBusy reports whether err means that another connection has the file locked.
+func isBusy(err error) bool { return resultCode(err) == codes.SQLITE_BUSY }
 
-// isFull reports whether the disk had no space for the log or for its index, the -shm file. The
-// index grows after the log is synced, so such a commit may still be recovered after a crash.
+// isFull reports whether the disk had no space for the WAL or for its index, the -shm file. The
+// index grows after the WAL is synced, so such a commit may still be recovered after a crash.
 func isFull(err error) bool {
 	e, ok := errors.AsType[*sqlite3.Error](err)
-	return ok && (code(e) == codes.SQLITE_FULL || e.Code() == codes.SQLITE_IOERR_SHMSIZE)
+	return ok && (resultCode(e) == codes.SQLITE_FULL || e.Code() == codes.SQLITE_IOERR_SHMSIZE)
 }
 
-// stopCause returns an [ErrStopped] if the DB writes no more.
+// stopCause returns an [ErrStopped] if the DB has stopped writing, and otherwise nil.
 func (d *DB) stopCause() error {
 	if err := d.stopped.Load(); err != nil {
 		return *err

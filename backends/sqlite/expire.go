@@ -9,56 +9,95 @@ import (
 
 var _ durable.SummaryLister = engine{}
 
-const summariesAtOnce = 1000
+// summariesPerPage is the number of logs in a page of ListSummaries.
+const summariesPerPage = 1000
 
+// ListSummaries implements [durable.SummaryLister].
 func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
-	logs, err = table(ctx, e, func(l *durable.LogSummary) []any {
+	columns := func(l *durable.LogSummary) []any {
 		return append(entryColumns(&l.Oldest), &l.Key, &l.First, &l.Len, &l.FirstBody, &l.LastBody)
-	}, selectSummaries, e.kind, from, summariesAtOnce)
-	if len(logs) == summariesAtOnce {
-		next = logs[len(logs)-1].Key + "\x00" // As in keys.
+	}
+
+	logs, err = queryAll(ctx, e, columns, selectSummaries, e.kind, from, summariesPerPage)
+	if len(logs) == summariesPerPage {
+		next = keyAfter(logs[len(logs)-1].Key)
 	}
 	return logs, next, err
 }
 
+// ExpireLog implements [durable.Expirer].
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (string, error) {
 	var lacking string
-	err := e.do(ctx, key, 0, func(tx *tx) (err error) {
+	err := e.submitWrite(ctx, key, 0, func(tx *tx) (err error) {
 		lacking, err = tx.expire(e.kind, key, entries)
 		return err
 	})
 	if err != nil {
-		return "", err // As in CommitLog.
+		return "", err // The write may still be running, and set lacking.
 	}
 	return lacking, nil
 }
 
+// expire trims a log through the last of entries, and replaces or deletes them. If a view has yet to
+// project an entry that would be trimmed, expire changes nothing and returns the name of that view.
 func (t *tx) expire(kind, key string, entries []durable.StoredEntry) (lacking string, err error) {
-	var log, first, before, until int64
 	last := entries[len(entries)-1]
-	if err = t.answer(selectCut, []any{kind, key, last.Pos + 1}, &log, &first, &before, &lacking, &until); err == nil {
-		err = t.answer(selectEntry, []any{log, last.Pos, last.ID}, new(bool))
-	}
-	switch {
-	case err != nil:
+	bounds, err := t.readTrimBounds(kind, key, last.Pos+1)
+	if err != nil {
 		return "", err
-	case before <= last.Pos:
+	}
+
+	// It is a conflict unless the log has the last of entries, with the same offset and ID, and a later entry.
+	if err := t.scanRow(selectEntry, []any{bounds.logID, last.Pos, last.ID}, new(bool)); err != nil {
+		return "", err
+	}
+	if bounds.wanted <= last.Pos {
 		return "", errConflict
-	case before > max(first, until):
-		return lacking, nil
-	case before > first:
-		_, err = t.changed(advanceLog, log, before)
 	}
-	for len(entries) > 0 && err == nil { // One statement for each run of entries that get the same body.
-		from, body, n := entries[0].Pos, entries[0].Body, 1
-		for n < len(entries) && entries[n].Pos == from+int64(n) && bytes.Equal(entries[n].Body, body) {
-			n++
+
+	if bounds.wanted > bounds.first {
+		if bounds.wanted > bounds.allowed {
+			return bounds.slowestView, nil
 		}
-		if entries = entries[n:]; len(body) == 0 {
-			_, err = t.changed(deleteEntries, log, from, from+int64(n))
+		if _, err := t.execStmt(advanceLog, bounds.logID, bounds.wanted); err != nil {
+			return "", err
+		}
+	}
+	return "", t.replaceEntries(bounds.logID, entries)
+}
+
+// replaceEntries stores the body of each of entries, or deletes the entry if that body is empty. It uses
+// one statement for each run of consecutive entries with the same body.
+func (t *tx) replaceEntries(logID int64, entries []durable.StoredEntry) error {
+	for len(entries) > 0 {
+		n := runLength(entries)
+		from := entries[0].Pos
+		to := from + int64(n)
+		body := entries[0].Body
+
+		var err error
+		if len(body) == 0 {
+			_, err = t.execStmt(deleteEntries, logID, from, to)
 		} else {
-			_, err = t.changed(replaceBodies, log, from, from+int64(n), body)
+			_, err = t.execStmt(replaceBodies, logID, from, to, body)
+		}
+		if err != nil {
+			return err
+		}
+
+		entries = entries[n:]
+	}
+	return nil
+}
+
+// runLength returns how many entries at the start of entries have consecutive offsets and the same body.
+func runLength(entries []durable.StoredEntry) int {
+	first := entries[0]
+	for n := 1; n < len(entries); n++ {
+		consecutive := entries[n].Pos == first.Pos+int64(n)
+		if !consecutive || !bytes.Equal(entries[n].Body, first.Body) {
+			return n
 		}
 	}
-	return "", err
+	return len(entries)
 }

@@ -36,9 +36,9 @@ func openFile(t *testing.T) (*DB, string) {
 
 // pool returns the pool of the writing connection, once the session has released that.
 func (d *DB) pool() *sql.DB {
-	d.writing <- struct{}{}
-	defer func() { <-d.writing }()
-	d.unpin()
+	d.writeLock <- struct{}{}
+	defer func() { <-d.writeLock }()
+	d.releaseSessionLocked()
 	return d.writer
 }
 
@@ -51,7 +51,7 @@ func put(key, body string) write {
 	return func(tx *tx) error {
 		var fence int64
 		var behind bool
-		return tx.answer(insertRecord, []any{"test", key, true, now(), []byte(body), 0}, &fence, &behind)
+		return tx.scanRow(insertRecord, []any{"test", key, true, nowMillis(), []byte(body), 0}, &fence, &behind)
 	}
 }
 
@@ -104,15 +104,15 @@ func TestPagesMissNoKey(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
 	var want []string
-	for n := range page {
+	for n := range pageSize {
 		want = append(want, fmt.Sprintf("%03d", n))
 	}
-	last := want[page-1]
+	last := want[pageSize-1]
 	want = append(want, last+"\x00", last+"\x00\x00", last+"\x00\x01", last+"\x01")
 	var group []write
 	for _, key := range want {
 		group = append(group, put(key, `""`), func(tx *tx) error {
-			return tx.fenced(insertLog, "test", key, 1, []byte{}, 0)
+			return tx.execFenced(insertLog, "test", key, 1, []byte{}, 0)
 		})
 	}
 	if err := errors.Join(db.commit(t.Context(), group)...); err != nil {
@@ -126,8 +126,8 @@ func TestPagesMissNoKey(t *testing.T) {
 	}
 	for name, list := range listings {
 		got, next, err := list("")
-		if len(got) != page || next == "" {
-			t.Errorf("%s: got a page of %d keys and the next from %q, want %d", name, len(got), next, page)
+		if len(got) != pageSize || next == "" {
+			t.Errorf("%s: got a page of %d keys and the next from %q, want %d", name, len(got), next, pageSize)
 		}
 		rest, end, restErr := list(next)
 		if got = append(got, rest...); !slices.Equal(got, want) || end != "" || err != nil || restErr != nil {
@@ -171,7 +171,7 @@ func TestTooLarge(t *testing.T) {
 	limit(t, db, 10_000)
 	db.maxRow = 10_000
 	e := db.Kind("test")
-	room := 10_000 - overhead - len("test") - len("k")
+	room := 10_000 - rowOverhead - len("test") - len("k")
 	fits, larger := make([]byte, room), make([]byte, room+1)
 	commit := func(key string, body []byte) error {
 		_, err := e.Commit(t.Context(), key, 0, durable.StoredRecord{Body: body})
@@ -247,7 +247,7 @@ func TestRefusals(t *testing.T) {
 	t.Parallel()
 	refusals := []int{codes.SQLITE_BUSY, codes.SQLITE_LOCKED, codes.SQLITE_READONLY, codes.SQLITE_FULL, codes.SQLITE_TOOBIG}
 	for code := range 0xff {
-		if got, want := refuses(code), slices.Contains(refusals, code); got != want {
+		if got, want := writesNothing(code), slices.Contains(refusals, code); got != want {
 			t.Errorf("code %d (%s): refused is %v, want %v", code, sqlite3.ErrorCodeString[code], got, want)
 		}
 	}
@@ -267,7 +267,7 @@ func TestFullFile(t *testing.T) {
 	for ; err == nil && n < 1000; n++ {
 		_, err = s.Commit(t.Context(), fmt.Sprint(n), backends.Record[string]{}, backends.Record[string]{Body: strings.Repeat("x", 2000)})
 	}
-	if !errors.Is(err, backends.ErrRefused) || code(err) != codes.SQLITE_FULL {
+	if !errors.Is(err, backends.ErrRefused) || resultCode(err) != codes.SQLITE_FULL {
 		t.Fatalf("after %d commits: got %v, want it refused", n, err)
 	}
 	if record, err := s.Read(t.Context(), fmt.Sprint(n-1)); record.Fence != 0 || err != nil {
@@ -391,35 +391,35 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		args []any
 		want string
 	}{
-		{selectBehind, []any{"test", "", page}, "SEARCH record USING COVERING INDEX record_behind (kind=? AND key>?)"},
-		{selectParked, []any{"test", "", page}, "SEARCH record USING INDEX record_parked (kind=? AND key>?)"},
+		{selectBehind, []any{"test", "", pageSize}, "SEARCH record USING COVERING INDEX record_behind (kind=? AND key>?)"},
+		{selectParked, []any{"test", "", pageSize}, "SEARCH record USING INDEX record_parked (kind=? AND key>?)"},
 		{selectLag, []any{"test"}, "SEARCH record USING INDEX record_parked (kind=?)"},
 		{selectLagOf, []any{"test", "view", 1}, "SEARCH mark USING INDEX mark_parked (view=?)"},
-		{selectParkedView, []any{"test", "view", 0, page}, "SEARCH mark USING INDEX mark_parked (view=? AND log>?); "},
-		{selectKeys, []any{"test", "", page}, "SEARCH record USING COVERING INDEX sqlite_autoindex_record_1 (kind=? AND key>?)"},
+		{selectParkedView, []any{"test", "view", 0, pageSize}, "SEARCH mark USING INDEX mark_parked (view=? AND log>?); "},
+		{selectKeys, []any{"test", "", pageSize}, "SEARCH record USING COVERING INDEX sqlite_autoindex_record_1 (kind=? AND key>?)"},
 		{selectRecord, []any{"test", "k"}, "SEARCH record USING INDEX sqlite_autoindex_record_1 (kind=? AND key=?)"},
-		{selectPresent, append([]any{"test", "k"}, slices.Repeat([]any{"a"}, presentAtOnce)...), "SEARCH row USING COVERING INDEX sqlite_autoindex_row_1 (kind=? AND key=? AND id=?)"},
+		{selectPresent, append([]any{"test", "k"}, slices.Repeat([]any{"a"}, idsPerLookup)...), "SEARCH row USING COVERING INDEX sqlite_autoindex_row_1 (kind=? AND key=? AND id=?)"},
 		{selectLog, []any{"test", "k", "a", false}, "SEARCH entry USING INDEX entry_id (log=? AND id=?) LEFT-JOIN"},
 		{selectLog, []any{"test", "k", "a", false}, "SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN"},
 		{selectLog, []any{"test", "k", "a", false}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},
 		{selectHead, []any{"test", "k"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?); SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN; SEARCH v USING INTEGER PRIMARY KEY (rowid=?) LEFT-JOIN"},
-		{selectFound, append([]any{1, 2}, slices.Repeat([]any{"a"}, presentAtOnce)...), "SEARCH entry USING INDEX entry_id (log=? AND id=? AND pos<?)"},
-		{selectEntries, []any{"test", "k", 1, 2, page}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
-		{selectBehindView, []any{"test", "view", 0, page}, "SEARCH mark USING COVERING INDEX mark_behind (view=? AND log>?); "},
+		{selectFound, append([]any{1, 2}, slices.Repeat([]any{"a"}, idsPerLookup)...), "SEARCH entry USING INDEX entry_id (log=? AND id=? AND pos<?)"},
+		{selectEntries, []any{"test", "k", 1, 2, pageSize}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
+		{selectBehindView, []any{"test", "view", 0, pageSize}, "SEARCH mark USING COVERING INDEX mark_behind (view=? AND log>?); "},
 		{updateLog, []any{1, 1, "", 1}, "SEARCH log USING INTEGER PRIMARY KEY (rowid=?)"},
-		{selectTaken, []any{1, "a"}, "SEARCH entry USING COVERING INDEX entry_id (log=? AND id=?"},
+		{selectHasID, []any{1, "a"}, "SEARCH entry USING COVERING INDEX entry_id (log=? AND id=?"},
 		{markBehind, []any{1, 2, 3}, "SEARCH mark USING PRIMARY KEY (log=?)"},
 		{moveMark, []any{1, "test", "k", "view", 1, 1}, "SEARCH mark USING PRIMARY KEY (log=? AND view=?)"},
 		{makeSomeMarks, []any{1, 1, 1}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
 		{deleteSomeMarks, []any{1, 1}, "SEARCH mark USING PRIMARY KEY (log=? AND view=?)"},
-		{countLeftOut, []any{1, 2}, "SEARCH left_out USING PRIMARY KEY (log=? AND view=?)"},
-		{selectLeftOut, []any{"test", "k", "view"}, "SEARCH left_out USING PRIMARY KEY (log=? AND view=?)"},
-		{selectLogKeys, []any{"test", "", page}, "SEARCH log USING COVERING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
-		{selectSummaries, []any{"test", "", page}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?); SEARCH oldest USING PRIMARY KEY (log=? AND pos=?)"},
-		{selectSummaries, []any{"test", "", page}, "SEARCH entry USING PRIMARY KEY (log=? AND pos<?)"},
+		{countSkipped, []any{1, 2}, "SEARCH left_out USING PRIMARY KEY (log=? AND view=?)"},
+		{selectSkipped, []any{"test", "k", "view"}, "SEARCH left_out USING PRIMARY KEY (log=? AND view=?)"},
+		{selectLogKeys, []any{"test", "", pageSize}, "SEARCH log USING COVERING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
+		{selectSummaries, []any{"test", "", pageSize}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?); SEARCH oldest USING PRIMARY KEY (log=? AND pos=?)"},
+		{selectSummaries, []any{"test", "", pageSize}, "SEARCH entry USING PRIMARY KEY (log=? AND pos<?)"},
 		{removeBodies, []any{1, 2, 3}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{deleteEntries, []any{1, 2, 3}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
-		{deletedLog, []any{"test"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},
+		{selectDetachedLog, []any{"test"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},
 		{selectLagOf, []any{"test", "view", 1}, "SEARCH mark USING INDEX mark_behind (view=?)"},
 		{selectLagOf, []any{"test", "view", 1}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key>?)"},
 		{selectLag, []any{"test"}, "SEARCH record USING COVERING INDEX record_behind (kind=?)"},

@@ -10,8 +10,8 @@ import (
 // unless Config.LegacyKind names another.
 const DefaultKind = "default"
 
-// legacyVersion stands for the schema of release 38d6b10. Its files record version 1, like those of
-// b655c3e, and are recognized by a record table without a kind column.
+// legacyVersion stands for the schema of release 38d6b10. That release and b655c3e both record version 1
+// in their files, so a legacy file is recognized by a record table without a kind column.
 const legacyVersion = -1
 
 // renameLegacy frees the names of the old tables. The pragma keeps SQLite from redirecting the
@@ -38,9 +38,9 @@ INSERT INTO deleted (kind, fence) SELECT ?1, fence + (1 << 47) FROM goferry_lega
 DROP TABLE goferry_legacy_deleted;
 `
 
-// migrateLegacy brings a file from legacyVersion to version 1.
+// migrateLegacy brings a file from legacyVersion to version 1, and puts its records into kind.
 func migrateLegacy(ctx context.Context, tx *sql.Tx, kind string) error {
-	if _, err := tx.ExecContext(ctx, renameLegacy+migrations[0]+copyLegacy, kind, now()); err != nil {
+	if _, err := tx.ExecContext(ctx, renameLegacy+migrations[0]+copyLegacy, kind, nowMillis()); err != nil {
 		return fmt.Errorf("migration from release 38d6b10: %w", err)
 	}
 	return nil

@@ -118,10 +118,10 @@ func TestRegisterGoesOn(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
 	e := db.Kind("test")
-	const logs = 3*marksAtOnce + 1
+	const logs = 3*marksPerPage + 1
 	insertLogs(t, db, logs)
 	stopped := func(tx *tx) error {
-		_, err := tx.registerSome("test", "view")
+		_, err := tx.registerPage("test", "view")
 		return err
 	}
 	if errs := db.commit(t.Context(), []write{stopped}); errs[0] != nil {
@@ -160,14 +160,14 @@ func TestDropGoesOn(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
 	e := db.Kind("test")
-	const logs = 2*marksAtOnce + 1
+	const logs = 2*marksPerPage + 1
 	insertLogs(t, db, logs)
 	if err := e.Register(t.Context(), "view"); err != nil {
 		t.Fatal(err)
 	}
 	stopped := func(tx *tx) error {
-		_, dropErr := tx.changed(dropView, "test", "view")
-		_, someErr := tx.dropSome("test")
+		_, dropErr := tx.execStmt(dropView, "test", "view")
+		_, someErr := tx.dropPage("test")
 		return errors.Join(dropErr, someErr)
 	}
 	if errs := db.commit(t.Context(), []write{stopped}); errs[0] != nil {
@@ -182,11 +182,11 @@ func TestDropGoesOn(t *testing.T) {
 			t.Errorf("%s: got %d marks, %d views, %d of %d logs behind, %v, want %d, %d, %d of %d", what, gotMarks, gotViews, gotBehind, gotLogs, err, marks, views, behind, logs)
 		}
 	}
-	want("stopped", logs-marksAtOnce, 1, logs)
+	want("stopped", logs-marksPerPage, 1, logs)
 	if err := e.Register(t.Context(), "view"); err != nil {
 		t.Fatal(err)
 	}
-	want("registered again", 2*logs-marksAtOnce, 2, logs)
+	want("registered again", 2*logs-marksPerPage, 2, logs)
 	log, err := e.ReadLog(t.Context(), "7", nil)
 	if err != nil || len(log.Marks) != 1 {
 		t.Fatalf("got %+v, %v, want the mark of the new view", log.Marks, err)

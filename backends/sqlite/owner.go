@@ -18,44 +18,54 @@ import (
 // never migrated. A shared file has the table goferry_schema instead.
 const applicationID = 0x676f6672
 
+// querier is a pool or a transaction.
 type querier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// schemaVersion returns 0 if this package's tables can be added to the file.
+// schemaVersion returns the version of this package's schema in the file, or 0 if the tables are missing
+// and may be added. shared is Config.Shared. It fails if the file was created with the other setting, or
+// belongs to another program and is not to be shared.
 func schemaVersion(ctx context.Context, db querier, shared bool) (int, error) {
 	var application, version, objects int
-	var hasKinds, isShared bool
+	var hasKinds, hasVersionTable bool
 	err := db.QueryRowContext(ctx, `SELECT a.application_id, v.user_version, (SELECT count(*) FROM sqlite_schema),
 			EXISTS (SELECT 1 FROM pragma_table_info('record') WHERE name = 'kind'),
 			EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'goferry_schema')
-		FROM pragma_application_id a, pragma_user_version v`).Scan(&application, &version, &objects, &hasKinds, &isShared)
-	switch ours := application == applicationID; {
-	case err != nil:
+		FROM pragma_application_id a, pragma_user_version v`).
+		Scan(&application, &version, &objects, &hasKinds, &hasVersionTable)
+	if err != nil {
 		return 0, err
+	}
+
+	ours := application == applicationID
+	empty := application == 0 && version == 0 && objects == 0
+	switch {
 	case ours && shared:
 		return 0, errors.New("the file was created without Config.Shared, so its user_version is goferry's: open it without")
 	case ours && version == 1 && !hasKinds:
 		return legacyVersion, nil
 	case ours && version >= 0:
 		return version, nil
-	case shared && isShared:
+	case shared && hasVersionTable:
 		return sharedVersion(ctx, db)
-	case shared, application == 0 && version == 0 && objects == 0:
+	case shared || empty:
 		return 0, nil
 	}
 	return 0, fmt.Errorf("%w: to share it, set Config.Shared", ErrForeignFile)
 }
 
+// sharedVersion returns the version of the schema in a shared file.
 func sharedVersion(ctx context.Context, db querier) (version int, err error) {
-	if err := db.QueryRowContext(ctx, "SELECT version FROM goferry_schema WHERE version > 0").Scan(&version); err != nil {
+	err = db.QueryRowContext(ctx, "SELECT version FROM goferry_schema WHERE version > 0").Scan(&version)
+	if err != nil {
 		return 0, fmt.Errorf("reading the version in the table goferry_schema: %w", err)
 	}
 	return version, nil
 }
 
-// setVersion returns the statements that record the version of the schema.
-func setVersion(version int, shared bool) string {
+// setVersionSQL returns the statements that record the version of the schema.
+func setVersionSQL(version int, shared bool) string {
 	if shared {
 		return fmt.Sprintf(`CREATE TABLE IF NOT EXISTS goferry_schema (version INTEGER NOT NULL) STRICT;
 			DELETE FROM goferry_schema; INSERT INTO goferry_schema VALUES (%d)`, version)
@@ -66,39 +76,52 @@ func setVersion(version int, shared bool) string {
 // inspect fails if config does not fit the file at path. It changes nothing, not even the journal
 // mode, which a [connector] would set in the file of another program.
 //
-// Its connection stays open until release. Closing the last one would checkpoint the log, and this one
-// has unverified settings.
+// Its connection stays open until the caller calls release. Closing the last connection to a file
+// checkpoints the WAL, which this connection must not do, because its settings are not verified.
 func inspect(ctx context.Context, path string, config Config) (release func() error, err error) {
-	if _, err := os.Stat(path); err != nil && config.Existing {
-		return nil, err
-	} else if err != nil {
-		return func() error { return nil }, nil
+	if _, err := os.Stat(path); err != nil {
+		if config.Existing {
+			return nil, err
+		}
+		return func() error { return nil }, nil // There is no file to inspect. Open will try to create it.
 	}
-	name, err := uri(path, url.Values{"mode": {"rw"}, "_query_only": {"1"}, "_busy_timeout": {strconv.FormatInt(config.BusyTimeout.Milliseconds(), 10)}})
+
+	name, err := fileURI(path, url.Values{
+		"mode":          {"rw"},
+		"_query_only":   {"1"},
+		"_busy_timeout": {strconv.FormatInt(config.BusyTimeout.Milliseconds(), 10)},
+	})
 	if err != nil {
 		return nil, err
 	}
-	plain, err := sqlite3.NewConnector(name)
+	unverified, err := sqlite3.NewConnector(name)
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(plain)
+
+	db := sql.OpenDB(unverified)
 	if err := retryBusy(ctx, config.BusyTimeout, func() error { return checkFile(ctx, db, config) }); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db.Close, nil
 }
 
+// checkFile fails if the file belongs to another program, if it needs a migration that Config.Existing
+// forbids, or if it is shared and a migration needs a name that the application uses.
 func checkFile(ctx context.Context, db *sql.DB, config Config) error {
-	tx, err := db.BeginTx(ctx, nil) // Another process may be migrating the file.
+	// All checks read one snapshot, because another process may be migrating the file.
+	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
+
 	version, err := schemaVersion(ctx, tx, config.Shared)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+
+	switch {
 	case config.Existing && version == legacyVersion:
 		return errors.New("it has the schema of release 38d6b10: to migrate it, open it once without Config.Existing")
 	case config.Existing && version == 0 && config.Shared:
@@ -111,19 +134,23 @@ func checkFile(ctx context.Context, db *sql.DB, config Config) error {
 	return nil
 }
 
+// createdName finds the names of the tables, indexes and triggers that a migration creates.
 var createdName = regexp.MustCompile(`CREATE (?:TABLE|(?:UNIQUE )?INDEX|TRIGGER) (\w+)`)
 
-// checkNames lists the application's objects whose names the steps need.
+// checkNames fails with [ErrForeignFile] if the application has objects with names that the migration
+// steps would create. The error lists them.
 func checkNames(ctx context.Context, db querier, steps []string) error {
 	var names []string
 	for _, match := range createdName.FindAllStringSubmatch(strings.Join(steps, ""), -1) {
 		names = append(names, "'"+match[1]+"'")
 	}
+
 	var taken string
 	err := db.QueryRowContext(ctx, `SELECT coalesce(group_concat(type || ' ' || name, ', ' ORDER BY name), '')
 		FROM sqlite_schema WHERE lower(name) IN (`+strings.Join(names, ", ")+")").Scan(&taken)
 	if err != nil || taken == "" {
 		return err
 	}
+
 	return fmt.Errorf("%w, and goferry needs the names of its %s: rename them, or give goferry a file of its own", ErrForeignFile, taken)
 }

@@ -7,16 +7,20 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// renewMark gives a checkpoint a new fence: kind, key, view, fence.
+// renewMark gives a checkpoint a new fence if it has the expected one. Its parameters are the kind, the
+// key, the view and the expected fence.
 const renewMark = `UPDATE mark SET fence = fence + 1
 	WHERE log = (SELECT id FROM log WHERE kind = ?1 AND key = ?2) AND view = (SELECT id FROM log_view WHERE kind = ?1 AND name = ?3) AND fence = ?4`
 
-// RepairView runs write while it holds the write lock. It compares the checkpoint's fence with the
-// one that readers see: an earlier write of the same group may have added rows that they cannot.
+// RepairView implements durable.ViewRepairer. It runs write while it holds the file's write lock.
+//
+// Readers must see every earlier write of the view, but an earlier write in the same transaction may have
+// added rows that are not committed yet. Such a write has also changed the checkpoint's fence. So
+// RepairView reports a conflict unless the fence in the transaction is the one that readers see.
 func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error {
 	guarded := e.guard(ctx, key, view, write)
-	return e.do(ctx, key, len(view), func(tx *tx) error {
-		visible, err := e.ReadLog(ctx, key, nil)
+	return e.submitWrite(ctx, key, len(view), func(tx *tx) error {
+		visible, err := e.ReadLog(ctx, key, nil) // This uses a reading connection.
 		if err != nil {
 			return &backends.Error{Class: backends.ErrRefused, Err: err}
 		}
@@ -24,13 +28,16 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 		if i < 0 {
 			return errConflict
 		}
+
 		result, err := tx.Exec(renewMark, e.kind, key, view, int64(visible.Marks[i].Fence))
 		if err != nil {
 			return err
 		}
-		if n, _ := result.RowsAffected(); n == 0 { // The driver always knows the count.
+		renewed, _ := result.RowsAffected() // The driver always knows the count.
+		if renewed == 0 {
 			return errConflict
 		}
+
 		return guarded.run(tx)
 	}, guarded)
 }

@@ -19,45 +19,61 @@ var (
 	ErrForeignFile = errors.New("the file belongs to another program")
 )
 
-// migrations make the schema. The n-th, counted from 0, brings a file from version n to n+1. A
-// released migration is never changed: new ones are added at the end.
+// migrations create the schema. migrations[n] brings a file from version n to n+1. A released migration
+// is never changed: new ones are added at the end.
 //
-// Each write of a record makes its fence greater: see [leastFence]. A new record begins with a fence
-// that is greater than those of all deleted records and logs of its kind. So a key never gets the
-// same fence twice, and both kinds of commit need only one statement.
+// # Fences
 //
-// Fences begin at 1<<47, from where on SQLite stores every integer in 8 bytes. When a row keeps its
-// size, only those of its pages are written that differ: so a write that leaves the body alone
-// writes as little beside a large one. A table of its own for the body would do that too, and make
-// every commit slower. The view changes its size, and has a table.
+// Each write of a record increases its fence: see [leastFence]. The table deleted keeps the highest fence
+// of the deleted records and logs of each kind, and a new record or log begins above it. So a key never
+// gets the same fence twice, and creating or updating a record takes only one statement.
 //
-// Since is when a marker was set, in unix milliseconds by the clock of the process that set it, and
-// for a mark that has moved since then, and leaves out no entries that are tried again, when it did.
-// It means nothing where behind is 0, and stays there as it was, so that the row keeps its size.
+// Fences begin at 1<<47, because SQLite stores every integer from there on in 8 bytes. When a row keeps
+// its size, SQLite writes only the pages that differ, so a write that leaves the body alone is cheap even
+// if the body is large. A separate table for the body would achieve that too, but make every commit
+// slower. The view of a record does change its size, so it has a separate table.
 //
-// A record has a refusal only while it is pending, and behind is 0 while it is parked. So behind
-// always says what a sweeper has to visit, and a commit or a projection needs no other statement for
-// such a record. A mark is parked while it has missed entries and behind is 0.
+// # Pending records and checkpoints
 //
-// The entries of a log lie side by side, and have the number of the log instead of its key. A mark
-// is how far a view has come with a log. It has a fence of its own: under that of the log, the mark
-// of a busy key would hardly ever move. It begins with the number of the view, which is never used
-// again, so that no mark of a view gets a fence that one of an earlier view of this name has had.
-// The rest begins with the fence of the log, for the sake of deleted ones, as above. The entries
-// that the view has left out are in left_out, and mark has their number.
+// In record and mark, behind = 1 means that a sweeper has to visit the row. A record has a refusal only
+// while it is pending, and is parked if it has a refusal and behind is 0. So a commit or a projection needs
+// no extra statement for a parked record. A checkpoint is parked if it has skipped entries and behind is 0.
 //
-// Entries before the first of a log have lost their bodies, and so had those before the first of a
-// mark when that was made. A log without a key has been deleted: its entries are being deleted,
-// from its first on. Its number is never used again, because reads look for the entries of a log
-// after they have looked for the log.
+// The column since is when behind was set, in Unix milliseconds by the clock of the process that set it.
+// Advancing a checkpoint moves since forward, unless the view has skipped entries that are still retried.
+// While behind is 0, since means nothing, but keeps its value so that the row keeps its size.
 //
-// A log_view without a name has been dropped: its marks are being deleted. Its next is the first
-// key of which a log may still lack the mark of a view that is being registered, or have that of a
-// dropped one, NULL when none does.
+// # Logs
 //
-// Version 2 adds when a view's registration began, and why a view cannot get past the offset pos.
-// A stall counts only while the checkpoint is at pos, so nothing has to clear it. It is not a column
-// of mark, because processes of version 1 keep running and insert marks without naming the columns.
+// The entries of a log are stored next to each other, under the log's id instead of its key. Entries
+// before log.first are trimmed: they have lost their bodies.
+//
+// A log whose key is NULL has been deleted, and its entries are being deleted from log.first on. Its id is
+// never reused, because a read looks up the log first and its entries afterwards.
+//
+// # Checkpoints
+//
+// A row of mark is the checkpoint of one view in one log, and mark.shown is the next offset to project.
+// The entries before mark.first were already trimmed when the checkpoint was created. The entries that the
+// view has skipped are in left_out, and mark.missed counts them.
+//
+// A checkpoint has its own fence: under the log's fence, the checkpoint of a busy key could hardly ever
+// advance. The fence begins at (view id << 40) + the log's fence. View ids are never reused, so the first
+// term avoids the fences of an earlier view with the same name. The second term avoids the fences that
+// the checkpoints of a deleted log had, because deleted covers those too.
+//
+// # Views
+//
+// A log_view whose name is NULL has been dropped, and its checkpoints are being deleted. log_view.next is
+// the cursor of an unfinished registration or drop: the first key whose checkpoint may still have to be
+// created or deleted. It is NULL when there is no such key.
+//
+// # Version 2
+//
+// log_view.registered is when the view's registration began. mark_stall says why a view cannot get past
+// the offset pos. A stall counts only while the checkpoint is at pos, so nothing has to clear it. It is not
+// a column of mark, because processes of version 1 keep running, and insert into mark without naming the
+// columns.
 var migrations = []string{`
 CREATE TABLE record (
 	id      INTEGER NOT NULL PRIMARY KEY,
@@ -168,24 +184,32 @@ UPDATE log_view SET registered = unixepoch() * 1000;
 // of the commits that a restore has lost. If the clock is behind, fences still grow by one.
 func leastFence() int64 { return time.Now().UnixNano() }
 
-// migrate brings the schema up to date in one transaction. If it is up to date already, migrate
-// takes no lock.
+// migrate applies the steps that the file lacks, in one transaction. If the schema is up to date already,
+// migrate takes no lock.
 func migrate(ctx context.Context, db *sql.DB, steps []string, config Config) error {
-	if version, err := schemaVersion(ctx, db, config.Shared); err != nil || version == len(steps) {
+	version, err := schemaVersion(ctx, db, config.Shared)
+	if err != nil {
 		return err
 	}
+	if version == len(steps) {
+		return nil
+	}
+
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback()                                   // Does nothing after Commit.
-	version, err := schemaVersion(ctx, tx, config.Shared) // Again, because another process may have migrated it.
+	defer tx.Rollback() // Does nothing after Commit.
+
+	// Another process may have migrated the file before this one got the lock.
+	version, err = schemaVersion(ctx, tx, config.Shared)
 	if err != nil {
 		return err
 	}
 	if version > len(steps) {
 		return fmt.Errorf("%w: version %d, not %d", ErrNewerSchema, version, len(steps))
 	}
+
 	if version == legacyVersion {
 		if err := migrateLegacy(ctx, tx, config.LegacyKind); err != nil {
 			return err
@@ -197,7 +221,8 @@ func migrate(ctx context.Context, db *sql.DB, steps []string, config Config) err
 			return fmt.Errorf("migration to version %d: %w", version+i+1, err)
 		}
 	}
-	if _, err := tx.ExecContext(ctx, setVersion(len(steps), config.Shared)); err != nil {
+
+	if _, err := tx.ExecContext(ctx, setVersionSQL(len(steps), config.Shared)); err != nil {
 		return err
 	}
 	return tx.Commit()
@@ -207,8 +232,8 @@ func migrate(ctx context.Context, db *sql.DB, steps []string, config Config) err
 // enough for that: if two processes open a new file at once, both change its journal mode, and one
 // of them fails at once.
 func retryBusy(ctx context.Context, timeout time.Duration, op func() error) error {
-	s := schedule.Exponential(time.Millisecond).Capped(50 * time.Millisecond).Jittered().UpTo(timeout)
-	_, err := schedule.Retry(ctx, schedule.WhileFailure(s, isBusy), func(context.Context) (struct{}, error) {
+	backoff := schedule.Exponential(time.Millisecond).Capped(50 * time.Millisecond).Jittered().UpTo(timeout)
+	_, err := schedule.Retry(ctx, schedule.WhileFailure(backoff, isBusy), func(context.Context) (struct{}, error) {
 		return struct{}{}, op()
 	})
 	return err

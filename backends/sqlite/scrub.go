@@ -12,50 +12,72 @@ import (
 
 var _ durable.Scrubber = engine{}
 
-// scrubPatience bounds how long a scrub keeps writes waiting for a reader, which may be a backup.
-const scrubPatience = 20 * time.Millisecond
+// scrubBusyTimeout bounds how long a scrub waits for a reader, which may be a long backup. Writes wait too.
+const scrubBusyTimeout = 20 * time.Millisecond
 
-var errLogInUse = errors.New("another connection is using the -wal file, which may still hold deleted data")
+var errWALInUse = errors.New("another connection is using the -wal file, which may still hold deleted data")
 
-// Scrub empties the write-ahead log. secure_delete has already zeroed the current pages.
+// Scrub implements [durable.Scrubber]. It empties the write-ahead log, which holds old versions of pages.
+// In the current pages, secure_delete has already zeroed the deleted data.
 func (e engine) Scrub(ctx context.Context) error {
 	select {
-	case e.writing <- struct{}{}:
-		defer func() { <-e.writing }()
+	case e.writeLock <- struct{}{}:
+		defer func() { <-e.writeLock }()
 	case <-ctx.Done():
 		return backends.Ended(ctx, "scrub", nil)
 	}
-	err := e.stopCause()
-	if e.closed.Load() {
-		err = ErrClosed
-	}
-	if err == nil {
-		err = e.truncateLog(context.WithoutCancel(ctx)) // The timeout must be restored.
-	}
-	if err != nil {
+
+	// Cancellation is ignored from here on, because the busy timeout must be restored.
+	if err := e.truncateWALLocked(context.WithoutCancel(ctx)); err != nil {
 		return &backends.Error{Op: "scrub", Class: backends.ErrRefused, Err: err}
 	}
 	return nil
 }
 
-func (d *DB) truncateLog(ctx context.Context) error {
-	conn, err := d.pinned(ctx)
+// truncateWALLocked moves the write-ahead log into the file and truncates it, unless the DB is closed or
+// stopped. Meanwhile it lowers the connection's busy timeout to scrubBusyTimeout. The caller holds
+// d.writeLock.
+func (d *DB) truncateWALLocked(ctx context.Context) error {
+	if d.closed.Load() {
+		return ErrClosed
+	}
+	if err := d.stopCause(); err != nil {
+		return err
+	}
+
+	s, err := d.sessionLocked(ctx)
 	if err != nil {
 		return err
 	}
-	setTimeout := func(milliseconds int64) error {
-		_, err := conn.ExecContext(ctx, fmt.Sprint("PRAGMA busy_timeout = ", milliseconds))
+
+	var usualTimeout int64
+	if err := s.QueryRowContext(ctx, "PRAGMA busy_timeout").Scan(&usualTimeout); err != nil {
 		return err
 	}
-	var timeout, busy, frames int64
-	if err := conn.QueryRowContext(ctx, "PRAGMA busy_timeout").Scan(&timeout); err != nil {
+
+	err = s.setBusyTimeout(ctx, scrubBusyTimeout.Milliseconds())
+	if err == nil {
+		err = s.checkpointWAL(ctx)
+	}
+	restoreErr := s.setBusyTimeout(ctx, usualTimeout)
+	return errors.Join(err, restoreErr)
+}
+
+// setBusyTimeout sets how long the connection waits for the locks of other connections.
+func (s *session) setBusyTimeout(ctx context.Context, milliseconds int64) error {
+	_, err := s.ExecContext(ctx, fmt.Sprint("PRAGMA busy_timeout = ", milliseconds))
+	return err
+}
+
+// checkpointWAL runs a truncating WAL checkpoint. It returns errWALInUse if another connection prevents that.
+func (s *session) checkpointWAL(ctx context.Context) error {
+	var busy, unused int64
+	if err := s.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &unused, &unused); err != nil {
 		return err
 	}
-	if err = setTimeout(scrubPatience.Milliseconds()); err == nil {
-		err = conn.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &frames)
+
+	if busy != 0 {
+		return errWALInUse
 	}
-	if err == nil && busy != 0 {
-		err = errLogInUse
-	}
-	return errors.Join(err, setTimeout(timeout))
+	return nil
 }

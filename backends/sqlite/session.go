@@ -11,67 +11,84 @@ import (
 	sqlite3 "modernc.org/sqlite"
 )
 
-// maxAdHoc bounds the compiled statements of views.
-const maxAdHoc = 64
+// maxViewStmts is the most statements of views that a session keeps compiled.
+const maxViewStmts = 64
 
-// session is the writing connection with its compiled statements. It stays out of its pool, because a
-// sql.Tx would compile BEGIN, COMMIT and the statements of views each time, and start a goroutine for
-// each query. DB.writing guards it.
+// session is the writing connection with its compiled statements. DB.writeLock guards it.
+//
+// The connection stays out of its pool, and its transactions are plain BEGIN and COMMIT statements. A sql.Tx
+// would compile BEGIN, COMMIT and the statements of views each time, and start a goroutine for each query.
 type session struct {
 	*sql.Conn
-	stmts statements
-	adHoc map[string]*sql.Stmt // The statements of views.
+	stmts     statements           // This package's statements.
+	viewStmts map[string]*sql.Stmt // The statements that views have executed, by their text.
 
 	// While a view runs, hooks veto a commit and notice a rollback. A COMMIT by the view would store
-	// writes that are then reported as rejected, including those of other callers.
-	inView, vetoed, rolledBack atomic.Bool
+	// writes that are then reported as rejected, including the writes of other callers.
+	inView     atomic.Bool // The function of a view is running.
+	vetoed     atomic.Bool // The view has tried to commit.
+	rolledBack atomic.Bool // The transaction was rolled back since the view began.
 }
 
-// pinned returns the session, which it opens if necessary.
-func (d *DB) pinned(ctx context.Context) (*session, error) {
+// sessionLocked returns the session. If there is none, it takes the writing connection out of its pool and
+// sets one up. The caller holds d.writeLock.
+func (d *DB) sessionLocked(ctx context.Context) (*session, error) {
 	if d.session != nil {
 		return d.session, nil
 	}
+
 	conn, err := d.writer.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Conn: conn, adHoc: map[string]*sql.Stmt{}}
-	d.session = s
-	queries := maps.Clone(writeSQL)
-	queries[selectLog] = readSQL[selectLog] // See readWhileIdle.
-	if err = s.stmts.prepare(ctx, conn, queries, d.version); err == nil {
-		err = s.setHooks(s.onCommit, s.onRollback)
+
+	d.session = &session{Conn: conn, viewStmts: map[string]*sql.Stmt{}}
+	if err := d.session.setUp(ctx, d.version); err != nil {
+		return nil, errors.Join(err, d.releaseSessionLocked())
 	}
-	if err != nil {
-		return nil, errors.Join(err, d.unpin())
-	}
-	return s, nil
+	return d.session, nil
 }
 
-// unpin returns the connection to its pool, which closes it if it was interrupted.
-func (d *DB) unpin() error {
+// setUp prepares the statements for the given version of the schema, and installs the hooks.
+func (s *session) setUp(ctx context.Context, version int) error {
+	queries := maps.Clone(writeSQL)
+	queries[selectLog] = readSQL[selectLog] // For readOnIdleWriter.
+	if err := s.stmts.prepare(ctx, s.Conn, queries, version); err != nil {
+		return err
+	}
+
+	return s.setHooks(s.onCommit, s.onRollback)
+}
+
+// releaseSessionLocked ends the session, if there is one, and returns the connection to its pool. The pool
+// closes a connection that was interrupted. The caller holds d.writeLock.
+func (d *DB) releaseSessionLocked() error {
 	s := d.session
 	if s == nil {
 		return nil
 	}
+
 	d.session = nil
-	s.forgetAdHoc()
-	if s.setHooks(nil, nil) != nil {
+	s.closeViewStmts()
+	if err := s.setHooks(nil, nil); err != nil {
 		return nil // The connection is closed already.
 	}
 	return errors.Join(s.stmts.close(), s.Close())
 }
 
-// rollBack ends a transaction that has failed, if SQLite has not. The error does not matter: without a
-// COMMIT nothing is written.
-func (d *DB) rollBack() {
+// rollBackLocked ends a transaction that has failed, unless SQLite has already done so. It returns no
+// error, because without a COMMIT nothing is written. If the ROLLBACK fails or the connection has become
+// unusable, it releases the session, and the next write sets up a new one. The caller holds d.writeLock.
+func (d *DB) rollBackLocked() {
 	d.session.inView.Store(false)
-	if _, err := d.session.stmts[rollback].Exec(); err != nil || !d.session.isValid() {
-		d.unpin()
+
+	_, err := d.session.stmts[rollback].Exec()
+	if err != nil || !d.session.isValid() {
+		d.releaseSessionLocked()
 	}
 }
 
+// isValid reports whether the driver considers the connection usable. An interrupted connection is not.
 func (s *session) isValid() (valid bool) {
 	s.Raw(func(conn any) error {
 		valid = conn.(driver.Validator).IsValid()
@@ -80,42 +97,52 @@ func (s *session) isValid() (valid bool) {
 	return valid
 }
 
+// setHooks replaces the connection's commit and rollback hooks. nil removes a hook.
 func (s *session) setHooks(commit sqlite3.CommitHookFn, rollback sqlite3.RollbackHookFn) error {
 	return s.Raw(func(conn any) error {
-		conn.(sqlite3.HookRegisterer).RegisterCommitHook(commit)
-		conn.(sqlite3.HookRegisterer).RegisterRollbackHook(rollback)
+		hooks := conn.(sqlite3.HookRegisterer)
+		hooks.RegisterCommitHook(commit)
+		hooks.RegisterRollbackHook(rollback)
 		return nil
 	})
 }
 
+// onCommit is the commit hook. While a view runs it returns 1, which makes SQLite roll back instead.
 func (s *session) onCommit() (veto int32) {
 	if !s.inView.Load() {
 		return 0
 	}
+
 	s.vetoed.Store(true)
 	return 1
 }
 
+// onRollback is the rollback hook.
 func (s *session) onRollback() { s.rolledBack.Store(true) }
 
-// exec is ExecContext that compiles a text only once, since every key's view repeats it.
-func (s *session) exec(ctx context.Context, query string, args ...any) (sql.Result, error) {
-	if s.adHoc[query] == nil {
-		if len(s.adHoc) == maxAdHoc {
-			s.forgetAdHoc()
-		}
-		stmt, err := s.PrepareContext(ctx, query)
-		if err != nil {
-			return nil, err
-		}
-		s.adHoc[query] = stmt
+// execCached executes a statement of a view. It keeps the compiled statement, because the view repeats the
+// same text for every key. A full cache is emptied.
+func (s *session) execCached(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	if stmt, ok := s.viewStmts[query]; ok {
+		return stmt.ExecContext(ctx, args...)
 	}
-	return s.adHoc[query].ExecContext(ctx, args...)
+
+	if len(s.viewStmts) == maxViewStmts {
+		s.closeViewStmts()
+	}
+	stmt, err := s.PrepareContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	s.viewStmts[query] = stmt
+
+	return stmt.ExecContext(ctx, args...)
 }
 
-func (s *session) forgetAdHoc() {
-	for _, stmt := range s.adHoc {
-		stmt.Close() // It can only repeat the error of the last run.
+// closeViewStmts empties the cache of execCached.
+func (s *session) closeViewStmts() {
+	for _, stmt := range s.viewStmts {
+		stmt.Close() // Its error could only repeat the error of the statement's last run.
 	}
-	clear(s.adHoc)
+	clear(s.viewStmts)
 }

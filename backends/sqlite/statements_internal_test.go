@@ -32,9 +32,9 @@ type breakable struct {
 
 // each calls f for all statements, with the map that has it and where it was prepared.
 func (b *breakable) each(f func(all statements, name statement, conn preparer)) {
-	b.db.writing <- struct{}{}
-	defer func() { <-b.db.writing }()
-	s, err := b.db.pinned(b.t.Context())
+	b.db.writeLock <- struct{}{}
+	defer func() { <-b.db.writeLock }()
+	s, err := b.db.sessionLocked(b.t.Context())
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func (b *breakable) each(f func(all statements, name statement, conn preparer)) 
 		}
 	}
 	for name := range readSQL {
-		f(b.db.read, name, b.db.readers)
+		f(b.db.readStmts, name, b.db.readers)
 	}
 }
 

@@ -14,28 +14,33 @@ import (
 
 var errViewTooSlow = fmt.Errorf("the view has exceeded its time (see Config.ViewTimeout): %w", context.DeadlineExceeded)
 
+// viewFunc is the function of a transactional view. Its argument tx is a *[Tx].
 type viewFunc = func(ctx context.Context, tx any) error
 
-// stuckViews bounds the time for which views that hang hold the only writing connection. It limits each
-// attempt, and pauses decides when the next may begin.
+// stuckViews bounds the time for which hanging views hold the only writing connection. It limits the length
+// of each attempt, and its pauses decide when the next may begin.
 type stuckViews struct {
-	timeout  time.Duration // Config.ViewTimeout
-	suspects *share.Gate   // Only its memory is used: the file has one slot, which all writes share.
-	pending  atomic.Int64  // The writes that wait or run.
-	pauses   *pauses
+	timeout time.Duration // Config.ViewTimeout
+	pending atomic.Int64  // The number of writes that are waiting or running.
+	pauses  *pauses
+
+	// suspects remembers the keys whose view has failed and not succeeded since, and how long a view that
+	// timed out took. The gate's concurrency slots are unused, because all writes share one connection.
+	suspects *share.Gate
 }
 
 // attempt is one run of a view for a key.
 type attempt struct {
 	key   share.Key
-	limit time.Duration
-	long  bool // The key has timed out before, so it gets the time to catch up.
+	limit time.Duration // After this time the view's context is cancelled.
+	long  bool          // The key has timed out before, so it gets a longer limit in which to catch up.
 }
 
-// admit returns the next attempt of key, and an error if that has to wait.
+// admit returns the next attempt of key, and an error if a pause forbids that attempt for now.
 func (s *stuckViews) admit(key share.Key) (attempt, error) {
 	next := attempt{key: key, limit: s.timeout}
-	if s.suspects.Took(key) > 0 {
+	timedOutBefore := s.suspects.Took(key) > 0
+	if timedOutBefore {
 		next.limit = hint.CatchUpFactor * s.timeout
 		next.long = true
 	}
@@ -46,41 +51,50 @@ func (s *stuckViews) admit(key share.Key) (attempt, error) {
 	return next, nil
 }
 
-// guardedView is the function of a view, with a time limit, as part of a write.
+// guardedView is a transactional view that is ready to run for one key, as part of a write.
 type guardedView struct {
 	name string
-	run  func(*tx) error
-	// apart keeps the write out of shared transactions, so that no other write has to run again if the view fails.
-	apart bool
-	// paused is the error of the write if it must not run at all, because it would only roll back the others.
-	paused error
+	// run runs the view's function in the given transaction, with a time limit.
+	run func(*tx) error
+	// isolated keeps the write out of shared transactions, so that no other write has to run again if the
+	// view fails. It is set if the key is a suspect.
+	isolated bool
+	// pauseErr is set if the view is paused. The write then fails with this error before it is queued,
+	// because inside a transaction it would only roll back the other writes.
+	pauseErr error
 }
 
+// viewKey returns the key under which stuckViews tracks one view of one key.
 func (e engine) viewKey(key, view string) share.Key {
 	return share.Key{Kind: e.kind, View: view, Key: key}
 }
 
-// guard returns write as the guardedView of key.
+// guard puts write, the function of view, under the time limits and pauses that apply to key.
 func (e engine) guard(ctx context.Context, key, view string, write viewFunc) guardedView {
 	id := e.viewKey(key, view)
 	run := func(t *tx) error {
-		return e.stuck.run(hint.WithViewTimeout(ctx, e.stuck.timeout), id, func(ctx context.Context) error { return t.run(ctx, write) })
+		viewCtx := hint.WithViewTimeout(ctx, e.stuck.timeout)
+		return e.stuck.run(viewCtx, id, func(ctx context.Context) error { return t.runView(ctx, write) })
 	}
-	_, paused := e.stuck.admit(id)
-	return guardedView{view, run, e.stuck.suspects.Suspects(id), paused}
+
+	_, pauseErr := e.stuck.admit(id)
+	return guardedView{name: view, run: run, isolated: e.stuck.suspects.Suspects(id), pauseErr: pauseErr}
 }
 
-// run calls view unless it is paused. A failure sets key apart, and a success ends that.
+// run calls view with a time limit, and records the outcome. A failure makes key a suspect, and a success
+// clears it. run checks the pauses again, because one may have begun while the write was queued.
 func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.Context) error) error {
 	attempt, err := s.admit(key)
 	if err != nil {
 		return err
 	}
 
+	// The limit is a timer and not a deadline, because projected.InTx gives a view only half of a deadline.
 	began := time.Now()
-	limited, cancel := context.WithCancel(ctx) // Not a deadline, of which projected.InTx would give the view half.
+	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer time.AfterFunc(attempt.limit, cancel).Stop()
+	timer := time.AfterFunc(attempt.limit, cancel)
+	defer timer.Stop()
 
 	err = view(limited)
 	if err == nil {

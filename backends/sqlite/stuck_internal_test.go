@@ -67,7 +67,7 @@ func commitOrLag(ctx context.Context, db *DB, key string, work time.Duration) (w
 	if !errors.Is(err, backends.ErrRefused) {
 		return true, err
 	}
-	return false, engine{db, "test"}.do(ctx, key, 0, func(*tx) error { time.Sleep(work); return nil })
+	return false, engine{db, "test"}.submitWrite(ctx, key, 0, func(*tx) error { time.Sleep(work); return nil })
 }
 
 // L84: views hang from the same moment, and are retried all the time. Four other writers commit with the

@@ -59,10 +59,10 @@ func TestTrimWhileAViewIsRegistered(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
 	e := db.Kind("test")
-	insertLogs(t, db, marksAtOnce)
+	insertLogs(t, db, marksPerPage)
 	commitEntries(t, e, 0, 0, 3) // The last key.
 	some := func(tx *tx) error {
-		_, err := tx.registerSome("test", "view")
+		_, err := tx.registerPage("test", "view")
 		return err
 	}
 	if errs := db.commit(t.Context(), []write{some}); errs[0] != nil {
@@ -82,10 +82,10 @@ func TestDeleteGoesOn(t *testing.T) {
 	if err := e.Register(t.Context(), "view"); err != nil {
 		t.Fatal(err)
 	}
-	fence := commitEntries(t, e, 0, 0, 2*entriesAtOnce+1)
+	fence := commitEntries(t, e, 0, 0, 2*entriesPerPage+1)
 	stopped := func(tx *tx) error {
-		takeErr := tx.fenced(deleteLog, "test", "k", int64(fence))
-		_, someErr := tx.deleteSome("test")
+		takeErr := tx.execFenced(detachLog, "test", "k", int64(fence))
+		_, someErr := tx.deletePage("test")
 		return errors.Join(takeErr, someErr)
 	}
 	if errs := db.commit(t.Context(), []write{stopped}); errs[0] != nil {
@@ -99,9 +99,9 @@ func TestDeleteGoesOn(t *testing.T) {
 			t.Errorf("%s: got %d entries, %d logs, %d marks, %v, want %d, %d, %d", what, gotEntries, gotLogs, gotMarks, err, entries, logs, marks)
 		}
 	}
-	want("stopped", entriesAtOnce+1, 1, 0)
+	want("stopped", entriesPerPage+1, 1, 0)
 	next := commitEntries(t, e, 0, 0, 3)
-	want("a new log", entriesAtOnce+4, 2, 1)
+	want("a new log", entriesPerPage+4, 2, 1)
 	if log, err := e.ReadLog(t.Context(), "k", []string{"000000002", "000001500"}); log.Len != 3 || len(log.Found) != 1 || err != nil {
 		t.Errorf("got %+v, %v, want nothing of the old log", log, err)
 	}

@@ -21,11 +21,34 @@ var (
 // skipped. Everything else, such as a missing table, a lock or a full disk, is an outage: the view
 // is retried and skips nothing.
 func classifyView(err error) error {
-	switch c, text := code(err), err.Error(); {
-	case c == codes.SQLITE_CONSTRAINT, c == codes.SQLITE_MISMATCH, c == codes.SQLITE_ERROR && badValue.MatchString(text), badArgument.MatchString(text):
+	code := resultCode(err)
+	message := err.Error()
+
+	switch {
+	case isInvalidData(code, message):
 		return fmt.Errorf("%w: %w", backends.ErrInvalid, err)
-	case c == codes.SQLITE_TOOBIG, c == codes.SQLITE_ERROR && overLimit.MatchString(text):
+	case exceedsLimit(code, message):
 		return fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
 	}
 	return err
+}
+
+// isInvalidData reports whether an error with this result code and message blames a value in the statement.
+func isInvalidData(code int, message string) bool {
+	if code == codes.SQLITE_CONSTRAINT || code == codes.SQLITE_MISMATCH {
+		return true
+	}
+	if code == codes.SQLITE_ERROR && badValue.MatchString(message) {
+		return true
+	}
+	return badArgument.MatchString(message)
+}
+
+// exceedsLimit reports whether an error with this result code and message says that a value or the
+// statement is too large for SQLite.
+func exceedsLimit(code int, message string) bool {
+	if code == codes.SQLITE_TOOBIG {
+		return true
+	}
+	return code == codes.SQLITE_ERROR && overLimit.MatchString(message)
 }

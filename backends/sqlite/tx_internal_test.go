@@ -32,7 +32,7 @@ type careless func(context.Context, *Tx)
 
 // write commits the key "own" together with the view.
 func (view careless) write(t *tx) error {
-	return errors.Join(put("own", "1")(t), t.run(context.Background(), func(ctx context.Context, tx any) error {
+	return errors.Join(put("own", "1")(t), t.runView(context.Background(), func(ctx context.Context, tx any) error {
 		view(ctx, tx.(*Tx))
 		return nil
 	}))
@@ -116,7 +116,7 @@ func TestViewLeavesNothingOpen(t *testing.T) {
 	var kept *Tx
 	alone := func(query string) write {
 		return func(t *tx) error {
-			return t.run(context.Background(), func(ctx context.Context, tx any) error {
+			return t.runView(context.Background(), func(ctx context.Context, tx any) error {
 				kept = tx.(*Tx)
 				_, err := kept.Exec(ctx, query)
 				return err
@@ -145,11 +145,11 @@ func TestForeignKeysAreOffByDefault(t *testing.T) {
 func TestConstraintAtCommit(t *testing.T) {
 	t.Parallel()
 	e := engine{openWithTables(t, true), "test"}
-	err := e.do(t.Context(), "", 0, func(tx *tx) error {
+	err := e.submitWrite(t.Context(), "", 0, func(tx *tx) error {
 		_, err := tx.Exec("INSERT INTO child (later) VALUES (1)")
 		return err
 	})
-	if next := e.do(t.Context(), "k", 0, put("k", "1")); !errors.Is(err, backends.ErrRefused) || next != nil {
+	if next := e.submitWrite(t.Context(), "k", 0, put("k", "1")); !errors.Is(err, backends.ErrRefused) || next != nil {
 		t.Errorf("got %v and then %v, want a rejection and then success", err, next)
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"reflect"
 )
 
-// CheckTx returns an error unless the function of a view may take a t.
+// CheckTx implements durable.TxChecker. The function of a view gets a *[Tx], so t, the type of its
+// parameter, must accept one.
 func (engine) CheckTx(t reflect.Type) error {
 	if reflect.TypeFor[*Tx]().AssignableTo(t) {
 		return nil

@@ -1,0 +1,123 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// entriesPerPage is how many entries are trimmed or deleted in one transaction, so that other writes need
+// not wait for all of them.
+const entriesPerPage = 1000
+
+// trimBounds says how far a log is to be trimmed, and how far its views allow that.
+type trimBounds struct {
+	logID       int64
+	first       int64  // The offset at which the log begins.
+	wanted      int64  // The requested new first offset, lowered so that the log keeps its last entry.
+	slowestView string // The view that lacks the entry at allowed, or "" if the log has no views.
+	allowed     int64  // The lowest offset that a view has yet to project, or the length if there are no views.
+}
+
+// readTrimBounds returns the bounds for trimming the entries of a log that precede the offset before. It
+// returns errConflict if there is no such log.
+func (t *tx) readTrimBounds(kind, key string, before int64) (trimBounds, error) {
+	var b trimBounds
+	err := t.scanRow(selectTrimBounds, []any{kind, key, before}, &b.logID, &b.first, &b.wanted, &b.slowestView, &b.allowed)
+	return b, err
+}
+
+// TrimLog implements durable.LogEngine.
+func (e engine) TrimLog(ctx context.Context, key string, before int64) (int64, string, error) {
+	var first int64
+	var lacking string
+	err := e.writeInPages(ctx, key, func(tx *tx) (done bool, err error) {
+		first, lacking, done, err = tx.trimPage(e.kind, key, before)
+		return done, err
+	})
+	if err != nil {
+		return 0, "", err // The write may still be running, and set first and lacking.
+	}
+	return first, lacking, nil
+}
+
+// trimPage removes the bodies of one page of the entries that precede the offset before. It returns the new
+// first offset of the log, the view that keeps the trim from reaching before, if there is one, and whether
+// nothing more can be trimmed.
+func (t *tx) trimPage(kind, key string, before int64) (first int64, lacking string, done bool, err error) {
+	bounds, err := t.readTrimBounds(kind, key, before)
+	if errors.Is(err, errConflict) { // There is no such log.
+		return 0, "", true, nil
+	}
+	if err != nil {
+		return 0, "", false, err
+	}
+	if bounds.wanted <= bounds.first {
+		return bounds.first, "", true, nil
+	}
+
+	end := bounds.wanted
+	if bounds.allowed < bounds.wanted {
+		end = bounds.allowed
+		lacking = bounds.slowestView
+	}
+
+	pageEnd := min(end, bounds.first+entriesPerPage)
+	if pageEnd <= bounds.first {
+		return bounds.first, lacking, true, nil
+	}
+
+	if _, err := t.execStmt(removeBodies, bounds.logID, bounds.first, pageEnd); err != nil {
+		return 0, "", false, err
+	}
+	_, err = t.execStmt(advanceLog, bounds.logID, pageEnd)
+	return pageEnd, lacking, pageEnd == end, err
+}
+
+// DeleteLog implements durable.LogEngine. It first detaches the log from its key, so that no read finds
+// the log and the key may get a new one at once. Then it deletes the entries of all detached logs of the
+// kind. It does so even after a conflict, which lets a retry finish the work of an interrupted call.
+func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
+	detachErr := e.submitWrite(ctx, key, 0, func(tx *tx) error {
+		return tx.execFenced(detachLog, e.kind, key, int64(fence))
+	})
+	if detachErr != nil && !errors.Is(detachErr, backends.ErrConflict) {
+		return detachErr
+	}
+
+	err := e.writeInPages(ctx, "", func(tx *tx) (bool, error) { return tx.deletePage(e.kind) })
+	if detachErr != nil {
+		return detachErr
+	}
+	if err != nil {
+		// The log is detached, so the error must not say that nothing was written.
+		return &backends.Error{Class: backends.ErrUnknown, Err: err}
+	}
+	return nil
+}
+
+// deletePage deletes one page of the entries of a detached log, and after the last page the log itself.
+// It reports done only when it finds no detached log, because there may be several.
+func (t *tx) deletePage(kind string) (done bool, err error) {
+	var logID, first, length int64
+	err = t.scanRow(selectDetachedLog, []any{kind}, &logID, &first, &length)
+	if errors.Is(err, errConflict) { // There is no detached log.
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	pageEnd := first + entriesPerPage
+	if _, err := t.execStmt(deleteEntries, logID, first, pageEnd); err != nil {
+		return false, err
+	}
+
+	if pageEnd < length {
+		_, err = t.execStmt(advanceLog, logID, pageEnd)
+	} else {
+		_, err = t.execStmt(deleteLogRow, logID)
+	}
+	return false, err
+}
