@@ -19,26 +19,35 @@ func (d *DB) knowsTypes() bool {
 
 // isBatchEncoding reports whether pgx could not encode an argument in a batch.
 func isBatchEncoding(err error) bool {
-	_, early := errors.AsType[pgx.ErrPreprocessingBatch](err)
+	_, beforeSending := errors.AsType[pgx.ErrPreprocessingBatch](err)
 	_, fromServer := errors.AsType[*pgconn.PgError](err)
-	return early && !fromServer
+	return beforeSending && !fromServer
 }
 
-// mayBeStaleTypes reports whether a batch was refused in a way that a cached type could explain.
+// mayBeStaleTypes reports whether a batch was rejected in a way that an outdated cached parameter type could explain.
 func mayBeStaleTypes(err error) bool {
-	said, ok := errors.AsType[*pgconn.PgError](err)
-	return errors.Is(err, backends.ErrRefused) && (isBatchEncoding(err) || ok && hasCode(said, "22") && !isRaised(said))
+	if !errors.Is(err, backends.ErrRefused) {
+		return false
+	}
+
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	badValue := ok && hasSQLClass(pgErr, "22") && !isRaised(pgErr)
+	return isBatchEncoding(err) || badValue
 }
 
 var (
 	errBytesAsText = errors.New("pgx's query modes exec and simple_protocol send a []byte as bytea: pass JSON and other text as a string")
-	quotedBytea    = regexp.MustCompile(`\\x[0-9a-f]*\W*$`)
+	// quotedBytea matches a message that ends by quoting the hex form of a []byte.
+	quotedBytea = regexp.MustCompile(`\\x[0-9a-f]*\W*$`)
 )
 
 // isBytesAsText reports whether the server could not parse the hex form of a []byte as another type.
 // That has the SQLSTATE of a bad value, but every row would fail. The JSON parser quotes its input
 // only up to the backslash.
 func isBytesAsText(err error) bool {
-	said, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && hasCode(said, "22") && (quotedBytea.MatchString(said.Message) || strings.Contains(said.Where, `1: \...`))
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || !hasSQLClass(pgErr, "22") {
+		return false
+	}
+	return quotedBytea.MatchString(pgErr.Message) || strings.Contains(pgErr.Where, `1: \...`)
 }

@@ -24,7 +24,7 @@ func TestMergeInserts(t *testing.T) {
 			b.Queue(sql, i, -i)
 			queued = append(queued, i, -i)
 		}
-		form, err := forms{}.of(b.queued[0])
+		form, err := formCache{}.formOf(b.queued[0])
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -44,7 +44,7 @@ func TestStatementsOfABatch(t *testing.T) {
 			t.Parallel()
 			var sent []string
 			d := &DB{}
-			errs := together(t.Context(), d, tt.batch, func(_ context.Context, batch []mebibytes, errs []error) error {
+			errs := runBatch(t.Context(), d, tt.batch, func(_ context.Context, batch []mebibytes, errs []error) error {
 				sent = append(sent, fmt.Sprint(batch))
 				if slices.Contains(batch, tt.poison) {
 					return tt.cause

@@ -15,37 +15,43 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// logOp is a commit of a log, and once it is done the fence and the marks as stored.
+// logOp is a commit to a log and, once it is done, its result.
 type logOp struct {
-	place
-	read  backends.Fence
-	state []byte
-	added []durable.StoredEntry
-	hints hint.Commit
-	views []string // That of CommitLogWith, and then those of hints.
+	storeKey
+	readFence backends.Fence // The fence that the log must still have, or 0 to create the log.
+	state     []byte
+	added     []durable.StoredEntry
+	hints     hint.Commit
+	views     []string // The transactional views: the view passed to CommitLogWith, followed by hints.Views.
 
-	compared bool // The server has compared the fence.
-	fence    backends.Fence
-	marks    []backends.Mark
+	// compared means that the server has compared the fence. It is set only on the first operation of a statement.
+	compared bool
+	fence    backends.Fence  // The new fence of the log.
+	marks    []backends.Mark // The checkpoints of all views after the commit.
 }
 
 // ChecksUnread implements [hint.Checker].
 func (engine) ChecksUnread() {}
 
-// newCommit returns the operation for a commit with the hints of ctx. view is empty without a function.
-func (e engine) newCommit(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string) *logOp {
-	op := &logOp{place: place{e.kind, key}, read: fence, state: state, added: added, hints: hint.Of(ctx)}
+// newCommit returns the operation for a commit with the hints of ctx. view is empty if no view runs in its transaction.
+func (e engine) newCommit(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string,
+) *logOp {
+	op := &logOp{storeKey: storeKey{e.kind, key}, readFence: fence, state: state, added: added, hints: hint.Of(ctx)}
 	if view != "" {
 		op.views = slices.Concat([]string{view}, op.hints.Views)
 	}
 	return op
 }
 
-// advanced reports whether the commit has advanced the checkpoint of view.
+// advanced reports whether the commit has advanced the checkpoint of view. It has not if the view has a backlog.
 func (op *logOp) advanced(view string) bool {
-	return slices.ContainsFunc(op.marks, func(m backends.Mark) bool { return m.View == view && m.Shown > op.added[0].Pos })
+	return slices.ContainsFunc(op.marks, func(m backends.Mark) bool {
+		return m.View == view && m.Shown > op.added[0].Pos
+	})
 }
 
+// ids returns the IDs of the new entries.
 func (op *logOp) ids() []string {
 	ids := make([]string, len(op.added))
 	for i, entry := range op.added {
@@ -62,15 +68,18 @@ func (op *logOp) size() int {
 	return size
 }
 
-func (d *DB) commitLogs(ctx context.Context, lock time.Duration, batch []*logOp) []error {
-	return together(ctx, d, batch, func(ctx context.Context, ops []*logOp, errs []error) error {
-		return committed(d.transactOnce(ctx, lock, d.storeLogs(ops, errs)...))
+// commitLogs is the writeFunc for commits that run no view in their transaction.
+func (d *DB) commitLogs(ctx context.Context, lockTimeout time.Duration, batch []*logOp) []error {
+	return runBatch(ctx, d, batch, func(ctx context.Context, ops []*logOp, errs []error) error {
+		err := d.transactOnce(ctx, lockTimeout, d.storeLogs(ops, errs)...)
+		return explainUniqueViolation(err)
 	})
 }
 
-// storeLogs returns the statements of commits, of which all create a log or none does. Others may come
-// before the last, which flags marks. Afterwards those of ops that were written have their fence, their
-// marks, and no error.
+// storeLogs returns the statements that check the witnesses of ops, write their entries, and update their checkpoints.
+// Other statements may run before the last one, which does that update. Either all of ops create a log, or none does.
+//
+// When the statements have run, each operation that was written has its fence and its marks, and nil in errs.
 func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 	check := d.checkWitnesses(ops)
 	if check == nil {
@@ -79,69 +88,108 @@ func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 	return append(check, d.writeLogs(ops, errs)...)
 }
 
-// writeLogs is storeLogs after the check of witnesses.
+// writeLogs returns the statements that write the entries of ops and update their checkpoints.
 func (d *DB) writeLogs(ops []*logOp, errs []error) []statement {
-	if op := ops[0]; len(ops) == 1 && len(op.added) == 1 && op.read != 0 {
-		return d.storeOne(op, errs)
+	creates := ops[0].readFence == 0
+	if !creates && len(ops) == 1 && len(ops[0].added) == 1 {
+		return d.appendOneEntry(ops[0], errs)
 	}
-	kinds, keys := placesOf(ops)
+
+	scanWritten := func(rows pgx.Rows) error {
+		var written, fences []int64 // The numbers of the operations that were written, and their new fences.
+		if err := rows.Scan(&written, &fences, nil); err != nil {
+			return err
+		}
+
+		ops[0].compared = true
+		for i, n := range written {
+			ops[n-1].fence = backends.Fence(fences[i])
+			ops[n-1].marks = nil // An attempt that was rolled back may have set them.
+			errs[n-1] = nil
+		}
+		return nil
+	}
+
+	kinds, keys := kindsAndKeys(ops)
+	store := statement{d.sql.appendToLogs, writeLogsArgs(ops, kinds, keys), scanWritten}
+	updateMarks := statement{d.sql.updateMarks, updateMarksArgs(ops, kinds), scanMarks(ops)}
+	if creates {
+		store.sql = d.sql.createLogs
+		return []statement{{sql: d.sql.lockViews}, store, updateMarks}
+	}
+	return []statement{store, updateMarks}
+}
+
+// writeLogsArgs returns the arguments of the statements createLogs and appendToLogs.
+func writeLogsArgs(ops []*logOp, kinds, keys []string) []any {
 	n := len(ops)
-	fences, states, unread := make([]int64, n), make([][]byte, n), make([]bool, n)
-	starts, ends := make([]int32, n), make([]int32, n)
-	places, ids, bodies := make([]int64, 0, n), make([]string, 0, n), make([][]byte, 0, n)
+	fences := make([]int64, n)
+	states := make([][]byte, n)
+	unread := make([]bool, n)
+
+	// The entries of all operations are concatenated. starts and ends are inclusive, and count from 1 as SQL does.
+	starts := make([]int32, n)
+	ends := make([]int32, n)
+	offsets := make([]int64, 0, n)
+	ids := make([]string, 0, n)
+	bodies := make([][]byte, 0, n)
+
 	for i, op := range ops {
-		fences[i], states[i], unread[i], starts[i] = int64(op.read), op.state, op.hints.Unread, int32(len(ids)+1)
+		fences[i] = int64(op.readFence)
+		states[i] = op.state
+		unread[i] = op.hints.Unread
+
+		starts[i] = int32(len(ids) + 1)
 		for _, entry := range op.added {
-			places, ids, bodies = append(places, entry.Pos), append(ids, entry.ID), append(bodies, entry.Body)
+			offsets = append(offsets, entry.Pos)
+			ids = append(ids, entry.ID)
+			bodies = append(bodies, entry.Body)
 		}
 		ends[i] = int32(len(ids))
 	}
-	store := statement{d.sql.appendToLogs, []any{kinds, keys, fences, states, starts, ends, places, ids, bodies, unread}, func(rows pgx.Rows) error {
-		var written, stored []int64
-		if err := rows.Scan(&written, &stored, nil); err != nil {
-			return err
-		}
-		ops[0].compared = true
-		for i, n := range written {
-			ops[n-1].fence, ops[n-1].marks, errs[n-1] = backends.Fence(stored[i]), nil, nil
-		}
-		return nil
-	}}
-	flag := statement{d.sql.updateMarks, advancing(ops, kinds), scanMarks(ops)}
-	if ops[0].read == 0 {
-		store.sql = d.sql.createLogs
-		return []statement{{sql: d.sql.lockViews}, store, flag}
-	}
-	return []statement{store, flag}
+	return []any{kinds, keys, fences, states, starts, ends, offsets, ids, bodies, unread}
 }
 
-// storeOne is writeLogs for one entry of an existing log.
-func (d *DB) storeOne(op *logOp, errs []error) []statement {
+// appendOneEntry returns faster statements for a batch that only appends one entry to an existing log.
+func (d *DB) appendOneEntry(op *logOp, errs []error) []statement {
 	entry := op.added[0]
-	args := []any{op.kind, op.key, int64(op.read), op.state, entry.Pos, entry.ID, entry.Body, op.hints.Unread}
+	args := []any{op.kind, op.key, int64(op.readFence), op.state, entry.Pos, entry.ID, entry.Body, op.hints.Unread}
 	store := statement{d.sql.appendOne, args, func(rows pgx.Rows) error {
-		var fence int64
+		var fence int64 // 0 for a conflict.
 		if err := rows.Scan(&fence, nil); err != nil {
 			return err
 		}
-		if op.compared = true; fence != 0 {
-			op.fence, op.marks, errs[0] = backends.Fence(fence), nil, nil
+
+		op.compared = true
+		if fence != 0 {
+			op.fence = backends.Fence(fence)
+			op.marks = nil // An attempt that was rolled back may have set them.
+			errs[0] = nil
 		}
 		return nil
 	}}
-	return []statement{store, {d.sql.updateMarksOfOne, []any{op.kind, append(orNone(op.views), op.hints.Idle...), entry.Pos}, scanMarks([]*logOp{op})}}
+
+	advancing := append(nonNilCopy(op.views), op.hints.Idle...)
+	updateMarks := statement{d.sql.updateMarksOfOne, []any{op.kind, advancing, entry.Pos}, scanMarks([]*logOp{op})}
+	return []statement{store, updateMarks}
 }
 
-// committed explains a unique violation in the store's tables. Only that of an entry's ID means
-// that the entry is committed.
-func committed(err error) error {
-	said, ok := errors.AsType[*pgconn.PgError](err)
-	switch {
-	case !ok || said.Code != "23505":
-	case said.ConstraintName == "entry_id":
+// explainUniqueViolation adds the reason to a unique violation in the store's tables, and returns other errors
+// unchanged. Only a duplicate entry ID means that the entry is already committed. A duplicate row number means that
+// its sequence is behind.
+func explainUniqueViolation(err error) error {
+	const uniqueViolation = "23505"
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || pgErr.Code != uniqueViolation {
+		return err
+	}
+
+	switch pgErr.ConstraintName {
+	case "entry_id":
 		return fmt.Errorf("%w: %w", backends.ErrCommitted, err)
-	case said.ConstraintName == "log_pkey", said.ConstraintName == "log_view_pkey":
-		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", sequenceError(said.TableName+"_id_seq"), err)}
+	case "log_pkey", "log_view_pkey":
+		behind := sequenceError(pgErr.TableName + "_id_seq")
+		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", behind, err)}
 	}
 	return err
 }

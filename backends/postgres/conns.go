@@ -11,21 +11,22 @@ import (
 )
 
 const (
-	// slowCall is how long a call may wait before others stop waiting for it.
+	// slowCall is how long a call may take before it counts as slow. Its group then lets another call begin.
 	slowCall = 250 * time.Millisecond
-	// silence is how long a call may go without a reply before its connection is suspected.
-	silence = time.Second
+	// silenceLimit is how long a call may go without a reply before its connection is suspected.
+	silenceLimit = time.Second
 	// pingLimit is how long a ping or a hook of the pool may take. pgx does not say which connection it is
 	// pinging, so the server cannot be asked about it.
 	pingLimit = 10 * time.Second
-	// stallTime is how long spare connections are used after the pool has stalled.
-	stallTime = 15 * time.Second
-	// probeEvery is how often stalls cause a probe of the idle connections. On a slow link every ping stalls.
-	probeEvery = 5 * time.Second
-	maxSpares  = 4
+	// spareTime is how long spare connections are used after a stall, in which the pool provided no connection in time.
+	spareTime = 15 * time.Second
+	// probeInterval limits how often stalls cause a probe of the idle connections. On a slow link every ping stalls.
+	probeInterval = 5 * time.Second
+	// maxSpares is the number of spare connections that a DB may open in addition to the pool.
+	maxSpares = 4
 )
 
-// conns hands out connections, and gets past those that drop packets, as after a failover.
+// conns hands out connections, and works around dead ones that silently drop packets, as after a failover.
 //
 // The pool is the application's, so conns never resets it, and a slow reply closes no connection. A sign
 // of trouble only makes it probe the idle connections, each of which is then judged by itself.
@@ -35,15 +36,16 @@ type conns struct {
 	hooked  bool          // The pool runs a function of the application before it provides a connection.
 	timeout time.Duration // Config.Timeout
 
-	stalled   atomic.Int64 // When the pool last failed to provide a connection in time, in Unix nanoseconds.
-	probed    atomic.Int64 // When that last caused a probe, in Unix nanoseconds.
-	exhausted atomic.Int64 // Until when the pool counts as exhausted, in Unix nanoseconds.
+	lastStall      atomic.Int64 // When the pool last failed to provide a connection in time, in Unix nanoseconds.
+	lastProbe      atomic.Int64 // When a stall last caused a probe, in Unix nanoseconds.
+	exhaustedUntil atomic.Int64 // Until when the pool counts as exhausted, in Unix nanoseconds.
 
-	mu             sync.Mutex
-	spawned        int           // guarded by mu; the goroutines of spawn that are running
-	spawnEnded     sync.Cond     // Signals a decrease of spawned.
-	spares, checks *pgxpool.Pool // guarded by mu; made on first use
-	closed         bool          // guarded by mu
+	mu         sync.Mutex
+	spawned    int           // guarded by mu; how many goroutines of spawn are running
+	spawnEnded sync.Cond     // Signals a decrease of spawned.
+	spares     *pgxpool.Pool // guarded by mu; the spare connections, or nil until first use
+	checks     *pgxpool.Pool // guarded by mu; the connection of ask, or nil until first use
+	closed     bool          // guarded by mu
 }
 
 func newConns(pool *pgxpool.Pool, pooled bool, timeout time.Duration) *conns {
@@ -56,18 +58,24 @@ func newConns(pool *pgxpool.Pool, pooled bool, timeout time.Duration) *conns {
 	return c
 }
 
-// extra returns one of the DB's own pools, which are empty unless there has just been trouble.
-func (c *conns) extra(pool **pgxpool.Pool, size int32) *pgxpool.Pool {
+// ownPool returns *pool, which is c.spares or c.checks, and creates it on first use. Such a pool is empty unless there
+// has just been trouble. After close, ownPool returns the application's pool.
+func (c *conns) ownPool(pool **pgxpool.Pool, size int32) *pgxpool.Pool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if *pool == nil && !c.closed {
 		config := c.pool.Config()
-		config.MaxConns, config.MinConns, config.MinIdleConns = min(size, config.MaxConns), 0, 0
-		config.MaxConnIdleTime, config.HealthCheckPeriod = time.Second, time.Second
+		config.MaxConns = min(size, config.MaxConns)
+		config.MinConns = 0
+		config.MinIdleConns = 0
+		config.MaxConnIdleTime = time.Second
+		config.HealthCheckPeriod = time.Second
 		config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
-		config.ConnConfig.ConnectTimeout = cmp.Or(config.ConnConfig.ConnectTimeout, stallTime)
+		config.ConnConfig.ConnectTimeout = cmp.Or(config.ConnConfig.ConnectTimeout, spareTime)
 		*pool, _ = pgxpool.NewWithConfig(context.Background(), config) // It fails only for a size below 1.
 	}
+
 	if *pool == nil {
 		return c.pool
 	}
@@ -90,33 +98,37 @@ func (c *conns) spawn(f func()) {
 	}()
 }
 
-// close waits for the probes instead of cancelling them, which would close their connections.
+// close closes the DB's own pools. It waits for running probes, because cancelling them would close their connections.
 func (c *conns) close() {
 	c.mu.Lock()
 	for c.spawned > 0 {
 		c.spawnEnded.Wait()
 	}
-	extra := []*pgxpool.Pool{c.spares, c.checks}
-	c.spares, c.checks, c.closed = nil, nil, true
+	ownPools := []*pgxpool.Pool{c.spares, c.checks}
+	c.spares = nil
+	c.checks = nil
+	c.closed = true
 	c.mu.Unlock()
-	for _, pool := range extra {
+
+	for _, pool := range ownPools {
 		if pool != nil {
 			pool.Close()
 		}
 	}
 }
 
-// acquire takes a spare connection if the pool is full and has recently stalled. Nothing else frees a
-// pool whose connections hang in its own pings.
+// acquire returns a connection. Each attempt has a time limit, so that a pool that stalls is noticed, and the next
+// attempt can take a spare connection.
 func (c *conns) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	for wait := 2 * slowCall; ; wait *= 2 {
-		pool, before := c.pool, c.pool.Stat()
-		if before.IdleConns() == 0 && before.TotalConns() >= before.MaxConns() && time.Since(time.Unix(0, c.stalled.Load())) < stallTime {
-			pool = c.extra(&c.spares, maxSpares)
+		pool := c.pool
+		before := c.pool.Stat()
+		if c.needsSpare(before) {
+			pool = c.ownPool(&c.spares, maxSpares)
 		}
 
 		limited, cancel := context.WithTimeout(ctx, wait)
-		conn, err := c.take(limited, pool, before, wait)
+		conn, err := c.acquireNotingExhaustion(limited, pool, before, wait)
 		timedOut := limited.Err() != nil
 		cancel()
 		if err == nil {
@@ -130,22 +142,32 @@ func (c *conns) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	}
 }
 
-// noteStall records that the pool has provided no connection in time. If it had an idle one, then that
-// was being pinged, and the other idle ones may be dead too.
+// needsSpare reports whether the application's pool is full and has recently stalled. Its connections may then hang in
+// the pool's own pings, and only a spare connection gets a call past them.
+func (c *conns) needsSpare(stat *pgxpool.Stat) bool {
+	full := stat.IdleConns() == 0 && stat.TotalConns() >= stat.MaxConns()
+	return full && time.Since(time.Unix(0, c.lastStall.Load())) < spareTime
+}
+
+// noteStall records that the pool has provided no connection in time. If it had an idle connection before the attempt,
+// then that was being pinged, and the other idle ones may be dead too.
 func (c *conns) noteStall(before *pgxpool.Stat) {
 	now := time.Now().UnixNano()
-	c.stalled.Store(now)
+	c.lastStall.Store(now)
 
-	last := c.probed.Load()
-	due := before.IdleConns() > 0 && time.Duration(now-last) >= probeEvery
-	if due && c.probed.CompareAndSwap(last, now) {
+	last := c.lastProbe.Load()
+	due := before.IdleConns() > 0 && time.Duration(now-last) >= probeInterval
+	if !due {
+		return
+	}
+	if won := c.lastProbe.CompareAndSwap(last, now); won {
 		c.probeIdle(isAlive)
 	}
 }
 
-// acquireGently is pool.Acquire, except that the end of ctx does not interrupt the pool's work on a
-// connection, because pgx would close that. ctx must have a deadline, and the work gets pingLimit more.
-func (c *conns) acquireGently(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+// acquireUninterrupted takes a connection from pool. When ctx ends it stops waiting, but does not interrupt the pool's
+// ping or hook, because pgx would close that connection. ctx must have a deadline, and they get pingLimit more.
+func (c *conns) acquireUninterrupted(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	deadline = deadline.Add(pingLimit)
 	if !c.hooked {
@@ -153,7 +175,7 @@ func (c *conns) acquireGently(ctx context.Context, pool *pgxpool.Pool) (*pgxpool
 		return pool.Acquire(laterDeadline{ctx, deadline})
 	}
 
-	// A hook runs in the goroutine of Acquire, and with its context.
+	// A hook runs in the goroutine of Acquire, and with its context, so both must be separate from the caller's.
 	var conn *pgxpool.Conn
 	result := make(chan error)
 	c.spawn(func() {

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,61 +16,79 @@ var (
 	_ durable.LogCopier = engine{}
 )
 
-// Kinds returns the names of the kinds in the schema, in their order.
+// Kinds returns the names of the kinds in the schema, in byte order.
 func (d *DB) Kinds(ctx context.Context) ([]string, error) {
 	var kinds []string
-	for last := ""; ; {
-		var next *string
-		err := engine{DB: d}.check()
-		if err == nil {
-			_, err = d.query(ctx, statement{d.sql.nextKind, []any{last}, func(rows pgx.Rows) error { return rows.Scan(&next) }})
-		}
+	last := ""
+	for {
+		next, err := d.kindAfter(ctx, last)
 		if err != nil {
-			return nil, fmt.Errorf("postgres: kinds: %w", classed(ctx, err))
+			return nil, fmt.Errorf("postgres: kinds: %w", classify(ctx, err))
 		}
 		if next == nil {
 			return kinds, nil
 		}
+
 		last = *next
 		kinds = append(kinds, last)
 	}
 }
 
+// kindAfter returns the first kind that sorts after last, or nil if there is none.
+func (d *DB) kindAfter(ctx context.Context, last string) (next *string, err error) {
+	if d.closed.Load() {
+		return nil, ErrClosed
+	}
+
+	_, err = d.query(ctx, statement{d.sql.nextKind, []any{last}, func(rows pgx.Rows) error { return rows.Scan(&next) }})
+	return next, err
+}
+
 func (e engine) PutView(ctx context.Context, key string, fence backends.Fence, view []byte) error {
 	if err := e.checkWrite(key, len(view), nil); err != nil {
-		return classed(ctx, err)
+		return classify(ctx, err)
 	}
-	return e.fenced(ctx, e.sql.putView, key, fence, view)
+	return e.writeFenced(ctx, e.sql.putView, key, fence, view)
 }
 
 func (e engine) Views(ctx context.Context) ([]string, error) {
-	return column[string](ctx, e, e.sql.views, "")
+	return queryColumn[string](ctx, e, e.sql.views, "")
 }
 
 func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	return table(ctx, e, func(entry *durable.StoredEntry) []any {
+	columns := func(entry *durable.StoredEntry) []any {
 		return []any{&entry.Pos, &entry.ID, &entry.Body, &entry.Trimmed}
-	},
-		e.sql.identities, key, from, to, page)
+	}
+	return queryRows(ctx, e, columns, e.sql.identities, key, from, to, pageSize)
 }
 
-func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence, log durable.StoredLog) (backends.Fence, error) {
-	op := &logOp{place: place{e.kind, key}, read: fence, state: log.State, added: log.Found}
+// RestoreLog commits the entries in log.Found, and sets the first offsets of the log and of its checkpoints in the
+// same transaction.
+func (e engine) RestoreLog(
+	ctx context.Context, key string, fence backends.Fence, log durable.StoredLog,
+) (backends.Fence, error) {
+	op := &logOp{storeKey: storeKey{e.kind, key}, readFence: fence, state: log.State, added: log.Found}
 	if err := e.checkWrite(key, op.size(), op.ids()); err != nil {
-		return 0, classed(ctx, err)
+		return 0, classify(ctx, err)
 	}
+
 	var views []string
 	var firsts []int64
 	for _, m := range log.Marks {
-		views, firsts = append(views, m.View), append(firsts, m.First)
+		views = append(views, m.View)
+		firsts = append(firsts, m.First)
 	}
-	err := e.alone(ctx, func(conn *pgx.Conn) error {
+
+	err := e.inOwnTx(ctx, func(conn *pgx.Conn) error {
 		errs := []error{&backends.Error{Class: backends.ErrConflict}}
 		store := slices.Concat(e.beginInteractive(), e.storeLogs([]*logOp{op}, errs))
-		err := committed(send(ctx, conn, store...))
-		if err = cmp.Or(err, errs[0]); err != nil {
-			return err
+		if err := send(ctx, conn, store...); err != nil {
+			return explainUniqueViolation(err)
 		}
+		if errs[0] != nil {
+			return errs[0]
+		}
+
 		return send(ctx, conn, statement{sql: e.sql.restore, args: []any{e.kind, key, log.First, views, firsts}})
 	})
 	return op.fence, err

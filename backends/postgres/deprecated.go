@@ -30,6 +30,7 @@ func NewRows[K comparable, B any, ID comparable, Row any](db *DB, of func(body B
 	return durable.NewRowsDeferred[K](legacyEngine(db), of, id)
 }
 
+// legacyEngine returns the engine of Config.LegacyKind.
 func legacyEngine(db *DB) durable.Engine {
 	if db == nil {
 		return nil // The constructor panics with a clear message.

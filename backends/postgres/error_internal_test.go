@@ -62,7 +62,7 @@ func TestClasses(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, tt := range tests {
-		err := classed(t.Context(), tt.err)
+		err := classify(t.Context(), tt.err)
 		if e, ok := errors.AsType[*backends.Error](err); !ok || !errors.Is(e.Class, tt.want) {
 			t.Errorf("%s: got %v, want %v", tt.name, e, tt.want)
 		}
@@ -73,11 +73,11 @@ func TestClasses(t *testing.T) {
 		if errors.Is(tt.want, backends.ErrConflict) {
 			want = backends.ErrConflict
 		}
-		if e, ok := errors.AsType[*backends.Error](classed(ended, tt.err)); !ok || !errors.Is(e.Class, want) {
+		if e, ok := errors.AsType[*backends.Error](classify(ended, tt.err)); !ok || !errors.Is(e.Class, want) {
 			t.Errorf("%s, ended: got %v, want %v", tt.name, e, want)
 		}
 	}
-	if err := classed(t.Context(), nil); err != nil {
+	if err := classify(t.Context(), nil); err != nil {
 		t.Errorf("got %v, want nil", err)
 	}
 }

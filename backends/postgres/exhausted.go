@@ -11,25 +11,33 @@ import (
 // briefWait is how long a wait for a full pool is normal.
 const briefWait = 50 * time.Millisecond
 
-// take is acquireGently for at most wait. before is the state of the application's pool. If that is
-// full and the call is slow or fails, the pool counts as exhausted until a second after the wait: the
-// application releases its connections as soon as its own calls time out, before their errors are made.
-func (c *conns) take(ctx context.Context, pool *pgxpool.Pool, before *pgxpool.Stat, wait time.Duration) (*pgxpool.Conn, error) {
+// acquireNotingExhaustion takes a connection from pool. ctx ends within wait, and before is the state of the
+// application's pool.
+//
+// If the application's pool is full and the call is slow or fails, the pool counts as exhausted until a second after
+// the wait. The state must outlast the wait, because the application releases its connections as soon as its own calls
+// time out, before their errors are made.
+func (c *conns) acquireNotingExhaustion(
+	ctx context.Context, pool *pgxpool.Pool, before *pgxpool.Stat, wait time.Duration,
+) (*pgxpool.Conn, error) {
 	if before.AcquiredConns() < before.MaxConns() {
-		return c.acquireGently(ctx, pool)
+		return c.acquireUninterrupted(ctx, pool)
 	}
-	note := func() { c.exhausted.Store(time.Now().Add(wait + time.Second).UnixNano()) }
-	defer time.AfterFunc(briefWait, note).Stop()
-	conn, err := c.acquireGently(ctx, pool)
+
+	noteExhausted := func() { c.exhaustedUntil.Store(time.Now().Add(wait + time.Second).UnixNano()) }
+	slow := time.AfterFunc(briefWait, noteExhausted)
+	defer slow.Stop()
+
+	conn, err := c.acquireUninterrupted(ctx, pool)
 	if err != nil {
-		note()
+		noteExhausted()
 	}
 	return conn, err
 }
 
 // Congestion implements durable.CongestionReporter.
 func (e engine) Congestion() error {
-	if time.Now().UnixNano() >= e.conns.exhausted.Load() {
+	if time.Now().UnixNano() >= e.conns.exhaustedUntil.Load() {
 		return nil
 	}
 	return fmt.Errorf("postgres: the connection pool is exhausted (MaxConns is %d): if callers hold its connections while they wait, give goferry a pool of its own",

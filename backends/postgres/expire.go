@@ -12,6 +12,7 @@ import (
 
 var _ durable.SummaryLister = engine{}
 
+// summariesAtOnce is the page size of ListSummaries.
 const summariesAtOnce = 1000
 
 // summariesSQL takes kind, the first key and the size of the page. Each ORDER BY selects the primary key.
@@ -23,19 +24,26 @@ FROM SCHEMA.log LEFT JOIN LATERAL (SELECT * FROM SCHEMA.entry WHERE entry.log = 
 WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`
 
 func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
-	logs, err = table(ctx, e, func(l *durable.LogSummary) []any {
-		return []any{&l.Key, &l.First, &l.Len, &l.Oldest.Pos, &l.Oldest.ID, &l.Oldest.Body, &l.Oldest.Trimmed, &l.FirstBody, &l.LastBody}
-	}, e.sql.summaries, from, summariesAtOnce)
+	columns := func(l *durable.LogSummary) []any {
+		return []any{
+			&l.Key, &l.First, &l.Len,
+			&l.Oldest.Pos, &l.Oldest.ID, &l.Oldest.Body, &l.Oldest.Trimmed,
+			&l.FirstBody, &l.LastBody,
+		}
+	}
+
+	logs, err = queryRows(ctx, e, columns, e.sql.summaries, from, summariesAtOnce)
 	if len(logs) == summariesAtOnce {
-		next = logs[len(logs)-1].Key + "\x01" // As in keys.
+		next = keyAfter(logs[len(logs)-1].Key)
 	}
 	return logs, next, err
 }
 
 // Now implements [durable.Clock].
 func (e engine) Now(ctx context.Context) (now time.Time, err error) {
-	_, err = e.query(ctx, statement{sql: "SELECT clock_timestamp()", each: func(rows pgx.Rows) error { return rows.Scan(&now) }})
-	return now, classed(ctx, err)
+	scanNow := func(rows pgx.Rows) error { return rows.Scan(&now) }
+	_, err = e.query(ctx, statement{sql: "SELECT clock_timestamp()", each: scanNow})
+	return now, classify(ctx, err)
 }
 
 // expireSQL takes kind, key, the offset and ID of the last entry, all offsets with their new bodies, and
@@ -60,27 +68,43 @@ WITH held AS MATERIALIZED (
 )
 SELECT coalesce(lacking, '') FROM cut`
 
-// ExpireLog takes the locks of TrimLog unless it only forgets IDs, which then delays no commit. Replacing
-// a body needs them too: a concurrent deletion of the log could miss the row's new version.
+// ExpireLog gives entries their new bodies, and deletes the ones whose new body is empty, which forgets their IDs.
+//
+// If it only deletes entries that are already trimmed, it takes no locks, and so delays no commit. Otherwise it takes
+// the locks of TrimLog. Replacing a body needs them too: a concurrent deletion of the log could miss the row's new
+// version.
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
-	offsets, bodies, locked := make([]int64, len(entries)), make([][]byte, len(entries)), false
-	for i, entry := range entries {
-		offsets[i], bodies[i], locked = entry.Pos, orNone(entry.Body), locked || !entry.Trimmed || len(entry.Body) > 0
+	last := entries[len(entries)-1]
+	if err := e.check(key, last.ID); err != nil {
+		return "", classify(ctx, err)
 	}
+
+	offsets := make([]int64, len(entries))
+	bodies := make([][]byte, len(entries))
+	needsLocks := false
+	for i, entry := range entries {
+		offsets[i] = entry.Pos
+		bodies[i] = nonNilCopy(entry.Body)
+		if !entry.Trimmed || len(entry.Body) > 0 {
+			needsLocks = true
+		}
+	}
+
 	var locks []statement
-	if locked {
+	if needsLocks {
 		locks = []statement{{sql: e.sql.lockViews}, {sql: e.sql.lockLog, args: []any{e.kind, key}}}
 	}
-	last, found := entries[len(entries)-1], false
-	expire := statement{e.sql.expire, []any{e.kind, key, last.Pos, last.ID, offsets, bodies, locked}, func(rows pgx.Rows) error {
+
+	found := false
+	args := []any{e.kind, key, last.Pos, last.ID, offsets, bodies, needsLocks}
+	expire := statement{e.sql.expire, args, func(rows pgx.Rows) error {
 		found = true
 		return rows.Scan(&lacking)
 	}}
-	if err = e.check(key, last.ID); err == nil {
-		err = e.transact(ctx, append(locks, expire)...)
-	}
+
+	err = e.transact(ctx, append(locks, expire)...)
 	if err == nil && !found {
 		return "", &backends.Error{Class: backends.ErrConflict}
 	}
-	return lacking, classed(ctx, err)
+	return lacking, classify(ctx, err)
 }

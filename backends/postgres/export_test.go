@@ -28,7 +28,7 @@ func (d *DB) CommitTogether(ctx context.Context, keys []string, fences []backend
 	if fences != nil {
 		w = d.updates
 	}
-	errs := aroundLocks(ctx, d, ops, w.run)
+	errs := runAroundLocks(ctx, d, ops, w.run)
 	for i, err := range errs {
 		if isBlocked(err) {
 			errs[i] = w.do(ctx, d, ops[i])
@@ -39,12 +39,12 @@ func (d *DB) CommitTogether(ctx context.Context, keys []string, fences []backend
 
 // UpdateAroundLocks is CommitTogether without the retries of the commits that are blocked.
 func (d *DB) UpdateAroundLocks(ctx context.Context, keys []string, fences []backends.Fence) []error {
-	return aroundLocks(ctx, d, commitOps(keys, fences), d.update)
+	return runAroundLocks(ctx, d, commitOps(keys, fences), d.update)
 }
 
 func commitOps(keys []string, fences []backends.Fence) (ops []*commitOp) {
 	for _, key := range keys {
-		ops = append(ops, &commitOp{place: place{"test", key}, record: durable.StoredRecord{Body: []byte("{}")}})
+		ops = append(ops, &commitOp{storeKey: storeKey{"test", key}, record: durable.StoredRecord{Body: []byte("{}")}})
 	}
 	for i, fence := range fences {
 		ops[i].fence = int64(fence)
@@ -54,7 +54,7 @@ func commitOps(keys []string, fences []backends.Fence) (ops []*commitOp) {
 
 // FindLocked reports whether the log and the record of key are locked.
 func (d *DB) FindLocked(ctx context.Context, key string) []error {
-	return d.findLocked(ctx, []row{{place{"test", key}, true, 0}, {place{"test", key}, false, 0}})
+	return d.findLockedRows(ctx, []lockTarget{{storeKey{"test", key}, true, 0}, {storeKey{"test", key}, false, 0}})
 }
 
 // Gather makes all groups of d those of storetest.Batches.
@@ -68,15 +68,15 @@ func (d *DB) Gather() {
 	gather(d.moves)
 }
 
-func gather[T rowWrite](w *writes[T]) {
+func gather[T rowWrite](w *writeGroup[T]) {
 	w.Close()
-	w.Group = storetest.Gathered(func(ctx context.Context, batch []T) []error { return w.run(ctx, asSession, batch) })
+	w.Group = storetest.Gathered(func(ctx context.Context, batch []T) []error { return w.run(ctx, sessionLockTimeout, batch) })
 }
 
 // AppendIn commits one more entry to the log of key, of which there are so many, in a transaction
 // that goes on.
 func (d *DB) AppendIn(ctx context.Context, tx pgx.Tx, key string, read backends.Fence, length int64) error {
-	op := &logOp{place: place{"test", key}, read: read, state: []byte("0"), added: []durable.StoredEntry{{Pos: length, ID: fmt.Sprint(length), Body: []byte("0")}}}
+	op := &logOp{storeKey: storeKey{"test", key}, readFence: read, state: []byte("0"), added: []durable.StoredEntry{{Pos: length, ID: fmt.Sprint(length), Body: []byte("0")}}}
 	return send(ctx, tx.Conn(), d.storeLogs([]*logOp{op}, make([]error, 1))...)
 }
 
@@ -92,9 +92,9 @@ func (d *DB) AppendTogether(ctx context.Context, all []Append) (marks [][]backen
 	var ops []*logOp
 	for _, a := range all {
 		added := []durable.StoredEntry{{Pos: 1, ID: "second", Body: []byte("0")}}
-		ops = append(ops, &logOp{place: place{a.Kind, a.Key}, read: a.Fence, state: []byte("0"), added: added, hints: hint.Commit{Idle: a.Idle}})
+		ops = append(ops, &logOp{storeKey: storeKey{a.Kind, a.Key}, readFence: a.Fence, state: []byte("0"), added: added, hints: hint.Commit{Idle: a.Idle}})
 	}
-	errs := d.commitLogs(ctx, briefLock, ops)
+	errs := d.commitLogs(ctx, briefLockTimeout, ops)
 	for _, op := range ops {
 		marks = append(marks, op.marks)
 	}
@@ -106,19 +106,19 @@ func (d *DB) CreateTogether(ctx context.Context, hints ...hint.Commit) []error {
 	var ops []*logOp
 	for i, h := range hints {
 		added := []durable.StoredEntry{{ID: "first", Body: []byte("0")}}
-		ops = append(ops, &logOp{place: place{"test", fmt.Sprint(i)}, state: []byte("0"), added: added, hints: h})
+		ops = append(ops, &logOp{storeKey: storeKey{"test", fmt.Sprint(i)}, state: []byte("0"), added: added, hints: h})
 	}
-	return d.commitLogs(ctx, briefLock, ops)
+	return d.commitLogs(ctx, briefLockTimeout, ops)
 }
 
 // ReadIn reads the log of key with those of ids that it holds, in a transaction that goes on.
 func (d *DB) ReadIn(ctx context.Context, tx pgx.Tx, key string, ids []string) error {
-	return send(ctx, tx.Conn(), pin, d.logsStatement([]*logRead{{place: place{"test", key}, ids: ids}}))
+	return send(ctx, tx.Conn(), pin, d.logsStatement([]*logRead{{storeKey: storeKey{"test", key}, ids: ids}}))
 }
 
 // MoveIn moves a mark in a transaction that goes on.
 func (d *DB) MoveIn(ctx context.Context, tx pgx.Tx, key string, read backends.Mark, shown int64) error {
-	op := &moveOp{place: place{"test", key}, read: read, mark: backends.Mark{View: read.View, Shown: shown}}
+	op := &moveOp{storeKey: storeKey{"test", key}, read: read, mark: backends.Mark{View: read.View, Shown: shown}}
 	return send(ctx, tx.Conn(), d.moveStatement(ctx, []*moveOp{op}, make([]error, 1)))
 }
 
@@ -162,19 +162,19 @@ var IsLockTimeout = isLockTimeout
 func (d *DB) SettleTogether(ctx context.Context, keys []string, fence backends.Fence) []error {
 	var ops []*settleOp
 	for _, key := range keys {
-		ops = append(ops, &settleOp{place: place{"test", key}, fence: int64(fence)})
+		ops = append(ops, &settleOp{storeKey: storeKey{"test", key}, fence: int64(fence)})
 	}
-	return d.settle(ctx, asSession, ops)
+	return d.settle(ctx, sessionLockTimeout, ops)
 }
 
 // ShareCommits makes the next n commits with the view "kit" share a transaction.
 func (d *DB) ShareCommits(n int) {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.creating.Close()
-	v.writing.Close()
-	v.writing = gatherOnce(n, (&sharing[*logOp]{sharedView: v, write: v.commitAll}).run)
-	v.creating = v.writing
-	d.slots = share.NewGate(d.config.MaxViewConns, 0) // No key is set apart.
+	v.appending.Close()
+	v.appending = gatherOnce(n, (&sharedRunner[*logOp]{sharedView: v, write: v.commitAll}).run)
+	v.creating = v.appending
+	d.gate = share.NewGate(d.config.MaxViewConns, 0) // No key is set apart.
 }
 
 // ShareMoves is ShareCommits for moves.
@@ -182,7 +182,7 @@ func (d *DB) ShareMoves(n int) {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.moving.Close()
 	v.movingApart.Close()
-	v.moving = gatherOnce(n, (&sharing[*moveOp]{sharedView: v, class: share.Apart, write: v.moveAll}).run)
+	v.moving = gatherOnce(n, (&sharedRunner[*moveOp]{sharedView: v, class: share.Apart, write: v.moveAll}).run)
 	v.movingApart = v.moving
 }
 
@@ -192,7 +192,7 @@ func (d *DB) BesideStuckKeys(ctx context.Context, f func() error) error {
 	v, _ := d.sharedView(viewName{"test", "kit"})
 	v.lastLockFailure.Store(time.Now().Unix())
 	defer engine{DB: d, kind: "test view"}.TakeTurn(ctx, "kit", storetest.Patience, storetest.Patience)()
-	return d.slots.Run(ctx, share.Apart, 0, f)
+	return d.gate.Run(ctx, share.Apart, 0, f)
 }
 
 // gatherOnce returns a group that runs its first n operations together, and later ones singly.

@@ -20,7 +20,7 @@ SELECT current_user::text, ARRAY(
 	ORDER BY 1
 )`
 
-// checkGrants fails if the role's commits would be denied, which otherwise shows only after their retries.
+// checkGrants fails if the role's commits would be denied, which callers would otherwise learn only after retries.
 func checkGrants(ctx context.Context, db Tx, schema string) error {
 	var role string
 	var missing []string
@@ -28,6 +28,7 @@ func checkGrants(ctx context.Context, db Tx, schema string) error {
 	if err != nil || len(missing) == 0 {
 		return err
 	}
+
 	return fmt.Errorf("permission denied: the role %s lacks %s: grant it SELECT, INSERT, UPDATE and DELETE on all tables of the schema, and USAGE on all sequences",
 		role, strings.Join(missing, ", "))
 }

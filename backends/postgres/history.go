@@ -6,8 +6,11 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// checkWitnessesSQL takes the numbers of operations and the fences of their witnesses, and returns the
-// positions of the fences from another history. A setting passes their operations on to [notRefuted].
+// checkWitnessesSQL finds the commits that depend on data which a failover or restore may have lost. A commit names
+// such data by a [hint.Witness]: a fence that was read with it, and that must be from the database's current history.
+//
+// The statement takes the numbers of operations and the fences of their witnesses, and returns the positions of the
+// fences from another history. A setting passes their operations on to [notRefuted].
 //
 // The salt turns a fence of this history into a number that the sequence has issued. It turns any other
 // into a random number of 62 bits, which is almost certainly greater.

@@ -18,19 +18,25 @@ var errDeadConn = errors.New("the connection stopped responding")
 // checkLimit is how long the server may take to answer a question about another connection.
 const checkLimit = 3 * time.Second
 
-// use runs f with a connection, and closes that if it is dead. The error is then errDeadConn. If patience is
-// zero, the server decides that. Otherwise f must have been silent for so long: see isDead. After answered
-// is set, f is left alone: the server may be idle while a large reply is still on its way.
-func (c *conns) use(ctx context.Context, patience time.Duration, answered *atomic.Bool, f func(*pgx.Conn) error) (err error) {
+// askServer, in place of a duration deadAfter, means that the server is asked whether a silent connection is dead.
+const askServer time.Duration = 0
+
+// use runs f with a connection. If the connection turns out to be dead, use closes it, which makes f fail, and wraps
+// that error in errDeadConn.
+//
+// deadAfter is askServer, or else how long the call must have been silent to count as dead: see isDead. Once f has set
+// answered, it is not interrupted, because the server may be idle while a large reply is still on its way.
+func (c *conns) use(
+	ctx context.Context, deadAfter time.Duration, answered *atomic.Bool, f func(*pgx.Conn) error,
+) (err error) {
 	conn, err := c.acquire(ctx)
 	if err != nil {
 		return err
 	}
 
-	w := c.watch(conn, patience, answered)
+	w := c.watch(conn, deadAfter, answered)
 	defer func() {
 		dead := w.stop()
-		readOnly := errors.Is(err, ErrStandby) || isState(err, "25006")
 		switch {
 		case dead:
 			discard(conn)
@@ -38,7 +44,7 @@ func (c *conns) use(ctx context.Context, patience time.Duration, answered *atomi
 			if err != nil {
 				err = fmt.Errorf("%w: %w", errDeadConn, err)
 			}
-		case readOnly: // After a failover, only new connections can find the primary.
+		case isReadOnly(err): // After a failover, only new connections can find the primary.
 			c.probeIdle(isWritable)
 			c.spawn(func() { c.probe(conn, isWritable) })
 		default:
@@ -48,10 +54,12 @@ func (c *conns) use(ctx context.Context, patience time.Duration, answered *atomi
 	return f(conn.Conn())
 }
 
-// discard closes conn and frees its place at once. The pool would keep that for 15 s if conn is dead.
+// discard closes conn and removes it from its pool at once. Otherwise a dead connection would count against the
+// pool's size for another 15 s.
 func discard(conn *pgxpool.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), silence)
+	ctx, cancel := context.WithTimeout(context.Background(), silenceLimit)
 	defer cancel()
+
 	conn.Hijack().Close(ctx)
 }
 
@@ -63,7 +71,8 @@ const (
 	isWritable probeQuery = `SELECT current_setting('transaction_read_only') = 'off'` // It is always on on a standby.
 )
 
-// probeIdle takes the idle connections, so that no call gets one before it has passed a probe.
+// probeIdle runs query on each idle connection, in the background. It acquires them all first, so that no call gets
+// one before it has passed its probe.
 func (c *conns) probeIdle(query probeQuery) {
 	c.mu.Lock()
 	spares := c.spares
@@ -85,14 +94,16 @@ func (c *conns) takeIdle(pool *pgxpool.Pool) []*pgxpool.Conn {
 	}
 
 	// AcquireAllIdle would hold all connections while it runs the hook for one after another.
-	ctx, cancel := context.WithTimeout(context.Background(), silence)
+	ctx, cancel := context.WithTimeout(context.Background(), silenceLimit)
 	defer cancel()
+
 	idle := make([]*pgxpool.Conn, pool.Stat().IdleConns())
 	var all sync.WaitGroup
 	for i := range idle {
-		all.Go(func() { idle[i], _ = c.acquireGently(ctx, pool) })
+		all.Go(func() { idle[i], _ = c.acquireUninterrupted(ctx, pool) })
 	}
 	all.Wait()
+
 	return slices.DeleteFunc(idle, func(conn *pgxpool.Conn) bool { return conn == nil })
 }
 
@@ -101,11 +112,12 @@ func (c *conns) probe(conn *pgxpool.Conn, query probeQuery) {
 	ctx, cancel := context.WithTimeout(context.Background(), max(pingLimit, c.timeout))
 	defer cancel()
 
-	var patience time.Duration
+	deadAfter := askServer
 	if c.pooled {
-		patience = silence
+		deadAfter = silenceLimit
 	}
-	w := c.watch(conn, patience, new(atomic.Bool))
+
+	w := c.watch(conn, deadAfter, new(atomic.Bool))
 	keep := true
 	_ = conn.QueryRow(ctx, string(query), pgx.QueryExecModeExec).Scan(&keep) // After a fatal error, pgx closes conn.
 	dead := w.stop()
@@ -119,29 +131,36 @@ func (c *conns) probe(conn *pgxpool.Conn, query probeQuery) {
 
 // watcher closes the socket of a call whose connection is dead, which ends the call.
 type watcher struct {
-	began    time.Time
-	patience time.Duration
-	pid      uint32
-	timer    *time.Timer
-	answered *atomic.Bool
-	settled  atomic.Bool // By the end of the call or by the verdict, whichever is first.
+	began     time.Time
+	deadAfter time.Duration // See conns.use.
+	pid       uint32        // The process ID of the connection's session.
+	timer     *time.Timer   // Starts the checks after silenceLimit.
+	answered  *atomic.Bool  // The reply has begun to arrive.
+	// settled is set when the call ends or the watcher finds it dead. Whichever sets it first decides the outcome.
+	settled atomic.Bool
 }
 
-// watch begins to watch a call on conn. The parameters are those of use.
-func (c *conns) watch(conn *pgxpool.Conn, patience time.Duration, answered *atomic.Bool) *watcher {
+// watch begins to watch a call on conn. conns.use explains deadAfter and answered.
+func (c *conns) watch(conn *pgxpool.Conn, deadAfter time.Duration, answered *atomic.Bool) *watcher {
 	socket := conn.Conn().PgConn().Conn()
-	w := &watcher{began: time.Now(), patience: patience, pid: conn.Conn().PgConn().PID(), answered: answered}
-	w.timer = time.AfterFunc(silence, func() {
-		for ; w.isSilent(); time.Sleep(slowCall) {
+	w := &watcher{began: time.Now(), deadAfter: deadAfter, pid: conn.Conn().PgConn().PID(), answered: answered}
+
+	w.timer = time.AfterFunc(silenceLimit, func() {
+		for w.isSilent() {
+			// isDead may take long, and the reply may arrive meanwhile.
 			dead := c.isDead(w) && w.isSilent()
-			if dead && w.settled.CompareAndSwap(false, true) {
-				socket.Close()
+			if dead {
+				if first := w.settled.CompareAndSwap(false, true); first {
+					socket.Close()
+				}
 			}
+			time.Sleep(slowCall)
 		}
 	})
 	return w
 }
 
+// isSilent reports whether the call is still waiting for the beginning of its reply.
 func (w *watcher) isSilent() bool { return !w.settled.Load() && !w.answered.Load() }
 
 // stop ends the watch, and reports whether it has closed the socket.
@@ -150,14 +169,14 @@ func (w *watcher) stop() (dead bool) {
 	return w.settled.Swap(true)
 }
 
-// isDead judges the connection of a silent call. Where the server cannot be asked about its session, the
-// time decides. Below Config.Timeout it does so only once a later request on another connection has
+// isDead reports whether the connection of a silent call is dead. If the server cannot be asked about its session, the
+// call must have been silent for w.deadAfter. Before Config.Timeout, a later ping on another connection must also have
 // overtaken the call, which rules out that the link or the whole server is slow.
 func (c *conns) isDead(w *watcher) bool {
 	switch {
-	case w.patience == 0:
+	case w.deadAfter == askServer:
 		return c.isAbandoned(w)
-	case time.Since(w.began) < w.patience:
+	case time.Since(w.began) < w.deadAfter:
 		return false
 	case time.Since(w.began) >= c.timeout:
 		return true
@@ -185,25 +204,30 @@ func (c *conns) isAbandoned(w *watcher) bool {
 
 	// Between two requests of one call, a session that works is idle for a round trip.
 	longestPause := roundTrip + 3*slowCall
-	return replied && !standby && (gone || idleSeconds > longestPause.Seconds())
+	idleTooLong := idleSeconds > longestPause.Seconds()
+	return replied && !standby && (gone || idleTooLong)
 }
 
-// ask runs question on the DB's own connection, unless the call of w has ended, and reports whether it did.
+// ask runs question on the DB's own connection, unless the call of w is no longer silent by then. It reports whether
+// the server has replied.
 func (c *conns) ask(w *watcher, question func(context.Context, *pgxpool.Conn) error) (replied bool) {
 	waiting, cancel := context.WithTimeout(context.Background(), pingLimit)
 	defer cancel()
-	conn, err := c.extra(&c.checks, 1).Acquire(waiting)
+
+	conn, err := c.ownPool(&c.checks, 1).Acquire(waiting)
 	if err != nil {
 		return false
 	}
 	defer conn.Release()
+
 	if !w.isSilent() {
 		return false
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), checkLimit)
 	defer cancel()
-	if question(ctx, conn) != nil {
+
+	if err := question(ctx, conn); err != nil {
 		discard(conn)
 		return false
 	}

@@ -17,69 +17,103 @@ import (
 )
 
 var (
+	// errRowLocked means that a write was not sent, because findLockedRows has found its row locked.
 	errRowLocked = errors.New("another transaction has locked the key")
-	// errLockWait marks a lock timeout that the store has set, as opposed to that of the session.
+	// errLockWait marks a lock timeout that the store has set, as opposed to the session's own lock_timeout.
 	errLockWait = errors.New("another transaction holds a lock")
 )
 
 const (
-	// briefLock is the lock timeout of a write that is likely to be blocked.
-	briefLock = 20 * time.Millisecond
-	// waryTime is how long writes look for locked rows first, after a lock timeout. Always looking
+	// briefLockTimeout is the lock timeout of a write that is likely to be blocked.
+	briefLockTimeout = 20 * time.Millisecond
+	// sessionLockTimeout, in place of a lock timeout, leaves the session's lock_timeout in effect.
+	sessionLockTimeout = -1
+	// lockCheckPeriod is for how long after a lock timeout writes look for locked rows first. Always looking
 	// would cost a round trip.
-	waryTime = 5 * time.Second
+	lockCheckPeriod = 5 * time.Second
 )
 
 // locks keeps writes from waiting for the locks of other sessions while they hold a connection, or
 // share a statement. One write at a time waits in the server, and the others poll.
 type locks struct {
 	waiter sync.Mutex // Held by the write that waits in the server.
-	polls  *share.Group[row]
-	tries  *share.Gate  // For the retries of writes without a group, which cannot poll.
-	found  atomic.Int64 // When a write was last blocked, in Unix nanoseconds.
+	// polls lets the writes that poll their rows share the calls of findLockedRows.
+	polls *share.Group[lockTarget]
+	// retryGate limits the concurrent retries of writes without a group, which have no single row to poll.
+	retryGate *share.Gate
+	// lastTimeout is when a write last timed out on a lock, in Unix nanoseconds.
+	lastTimeout atomic.Int64
 }
 
-func (l *locks) alarm()     { l.found.Store(time.Now().UnixNano()) }
-func (l *locks) wary() bool { return time.Since(time.Unix(0, l.found.Load())) < waryTime }
+// noteTimeout records that a write has timed out on a lock.
+func (l *locks) noteTimeout() { l.lastTimeout.Store(time.Now().UnixNano()) }
 
-// row is the record or log that a write locks. A write with another fence is a conflict at once,
-// without waiting. A fence of zero matches all.
-type row struct {
-	place
+// timedOutRecently reports whether writes should look for locked rows before they run.
+func (l *locks) timedOutRecently() bool {
+	return time.Since(time.Unix(0, l.lastTimeout.Load())) < lockCheckPeriod
+}
+
+// lockTarget is the row of the record or log that a write locks.
+type lockTarget struct {
+	storeKey
 	isLog bool
+	// fence is the fence that the write expects, or anyFence or neverLocked. A row with another fence does not count
+	// as locked, because the write is then a conflict at once, without waiting.
 	fence int64
 }
+
+// Special values of lockTarget.fence.
+const (
+	anyFence    = 0  // Matches every row.
+	neverLocked = -1 // Matches no row, for a write that does not lock the record or log.
+)
+
+// inView returns the key under which DB.gate remembers that t's key is set apart for view.
+func (t lockTarget) inView(view string) share.Key {
+	return share.Key{Kind: t.kind, View: view, Key: t.key}
+}
+
+// lockedKey returns the key under which DB.gate remembers that t's row was found locked.
+func (t lockTarget) lockedKey() share.Key { return t.inView("") }
 
 // rowWrite is a write that can share a statement.
 type rowWrite interface {
 	sized
-	row() row
+	target() lockTarget
 }
 
-func (op *commitOp) row() row { return row{op.place, false, op.fence} }
-func (op *settleOp) row() row { return row{op.place, false, op.fence} }
-func (op *putOp) row() row    { return row{op.place, false, -1} } // It does not lock the record.
-func (op *logOp) row() row    { return row{op.place, true, int64(op.read)} }
-func (op *moveOp) row() row   { return row{op.place, true, 0} }
+func (op *commitOp) target() lockTarget { return lockTarget{storeKey: op.storeKey, fence: op.fence} }
+func (op *settleOp) target() lockTarget { return lockTarget{storeKey: op.storeKey, fence: op.fence} }
+func (op *putOp) target() lockTarget    { return lockTarget{storeKey: op.storeKey, fence: neverLocked} }
 
-func (r row) in(view string) share.Key { return share.Key{Kind: r.kind, View: view, Key: r.key} }
+func (op *logOp) target() lockTarget {
+	return lockTarget{storeKey: op.storeKey, isLog: true, fence: int64(op.readFence)}
+}
 
-func rowsOf[T rowWrite](batch []T) []row {
-	rows := make([]row, len(batch))
+func (op *moveOp) target() lockTarget {
+	return lockTarget{storeKey: op.storeKey, isLog: true, fence: anyFence}
+}
+
+func targetsOf[T rowWrite](batch []T) []lockTarget {
+	targets := make([]lockTarget, len(batch))
 	for i, op := range batch {
-		rows[i] = op.row()
+		targets[i] = op.target()
 	}
-	return rows
+	return targets
 }
 
-// findLocked returns errRowLocked for the rows that are locked, without waiting, and sets their keys apart
-// until it finds them free. It ignores other errors, which the writes will meet themselves.
-func (d *DB) findLocked(ctx context.Context, all []row) []error {
-	kinds, keys := placesOf(all)
-	isLog, fences, errs := make([]bool, len(all)), make([]int64, len(all)), make([]error, len(all))
-	for i, r := range all {
-		isLog[i], fences[i] = r.isLog, r.fence
+// findLockedRows returns errRowLocked for each target that is locked, without waiting, and sets its key apart until a
+// later call finds it free. It ignores other errors, which the writes will meet themselves.
+func (d *DB) findLockedRows(ctx context.Context, targets []lockTarget) []error {
+	kinds, keys := kindsAndKeys(targets)
+	isLog := make([]bool, len(targets))
+	fences := make([]int64, len(targets))
+	for i, target := range targets {
+		isLog[i] = target.isLog
+		fences[i] = target.fence
 	}
+
+	errs := make([]error, len(targets))
 	find := statement{d.sql.locked, []any{kinds, keys, isLog, fences}, func(rows pgx.Rows) error {
 		var n int64
 		if err := rows.Scan(&n); err != nil {
@@ -88,145 +122,184 @@ func (d *DB) findLocked(ctx context.Context, all []row) []error {
 		errs[n-1] = errRowLocked
 		return nil
 	}}
-	err := d.session(ctx, func(conn *pgx.Conn) error {
-		return send(ctx, conn, statement{sql: begin}, pinWithin(briefLock), find, statement{sql: "ROLLBACK"})
+	err := d.withConn(ctx, func(conn *pgx.Conn) error {
+		return send(ctx, conn, statement{sql: begin}, pinWithin(briefLockTimeout), find, statement{sql: "ROLLBACK"})
 	})
 	if isLockTimeout(err) { // The whole table is locked.
-		errs = slices.Repeat([]error{errRowLocked}, len(all))
+		errs = slices.Repeat([]error{errRowLocked}, len(targets))
 	}
-	for i, r := range all {
+
+	for i, target := range targets {
 		if errs[i] != nil {
-			d.slots.Suspect(r.in(""), 0)
+			d.gate.Suspect(target.lockedKey(), 0)
 		} else {
-			d.slots.Clear(r.in(""))
+			d.gate.Clear(target.lockedKey())
 		}
 	}
 	return errs
 }
 
-// asSession leaves the lock timeout of a write to the session.
-const asSession = -1
+// writeFunc runs a batch of writes, which wait at most lockTimeout for a lock, and returns the error of each.
+type writeFunc[T any] = func(ctx context.Context, lockTimeout time.Duration, batch []T) []error
 
-// writeFunc runs a batch of writes, which wait for a lock for at most the given time.
-type writeFunc[T any] = func(ctx context.Context, lock time.Duration, batch []T) []error
-
-// pinWithin is pin with a lock timeout.
-func pinWithin(lock time.Duration) statement {
-	if lock == asSession {
+// pinWithin returns a statement that pins the plans and sets the lock timeout of the transaction.
+func pinWithin(lockTimeout time.Duration) statement {
+	if lockTimeout == sessionLockTimeout {
 		return pin
 	}
-	return statement{sql: fmt.Sprintf("%s, set_config('lock_timeout', '%d', true)", pin.sql, max(1, lock.Milliseconds()))}
+
+	millis := max(1, lockTimeout.Milliseconds()) // Zero would disable the timeout.
+	return statement{sql: fmt.Sprintf("%s, set_config('lock_timeout', '%d', true)", pin.sql, millis)}
 }
 
-// isBlocked reports whether a write has certainly failed, and only for the moment.
+// isBlocked reports whether a write has certainly applied nothing, and has failed only for want of a lock or a slot.
 func isBlocked(err error) bool {
-	return err != nil && !errors.Is(err, backends.ErrUnknown) && (isLockTimeout(err) || errors.Is(err, errRowLocked) || errors.Is(err, share.ErrBusy))
+	if err == nil || errors.Is(err, backends.ErrUnknown) {
+		return false
+	}
+	return isLockTimeout(err) || errors.Is(err, errRowLocked) || errors.Is(err, share.ErrBusy)
 }
 
-// aroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if the server names
-// its row, and errLockWait if it has timed out by itself.
-func aroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run writeFunc[T]) []error {
-	within := func(timeout time.Duration, some []T) []error {
-		errs := run(ctx, timeout, some)
-		for i, err := range errs {
-			if isBlocked(err) {
-				errs[i] = fmt.Errorf("%w: %w", errLockWait, err)
-			}
-		}
-		return errs
+// runAroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if the server names
+// its row as locked, and errLockWait if it has timed out by itself.
+func runAroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run writeFunc[T]) []error {
+	if d.locks.timedOutRecently() {
+		return runSkippingLocked(ctx, d, batch, run)
 	}
-	var warily func([]T) []error
-	warily = func(some []T) []error {
-		return share.Retry(some, d.findLocked(ctx, rowsOf(some)), nil, func(free []T) []error {
-			errs := within(briefLock, free)
-			if len(free) == 1 {
-				return errs
-			}
-			return share.Retry(free, errs, errLockWait, func(blocked []T) []error { return share.Halves(blocked, warily) })
-		})
-	}
-	if d.locks.wary() {
-		return warily(batch)
-	}
-	return share.Retry(batch, within(d.config.LockTimeout/4, batch), errLockWait, func(blocked []T) []error {
-		d.locks.alarm() // Only a timeout counts: under load, some row is always locked for a moment.
-		return warily(blocked)
+
+	errs := wrapLockWaits(run(ctx, d.config.LockTimeout/4, batch))
+	return share.Retry(batch, errs, errLockWait, func(blocked []T) []error {
+		d.locks.noteTimeout() // Only a timeout counts: under load, some row is always locked for a moment.
+		return runSkippingLocked(ctx, d, blocked, run)
 	})
 }
 
-// writes is the group of one type of write. Only the holder of locks.waiter waits for a lock as long as its
-// session allows. Any other write gives up soon, with nothing applied, and do repeats it.
-type writes[T rowWrite] struct {
+// runSkippingLocked looks for locked rows, and runs the other writes with a brief lock timeout. If these still time
+// out, on a lock that findLockedRows has not seen, it bisects them until the blocked write is alone.
+func runSkippingLocked[T rowWrite](ctx context.Context, d *DB, batch []T, run writeFunc[T]) []error {
+	locked := d.findLockedRows(ctx, targetsOf(batch))
+	return share.Retry(batch, locked, nil, func(free []T) []error {
+		errs := wrapLockWaits(run(ctx, briefLockTimeout, free))
+		if len(free) == 1 {
+			return errs
+		}
+
+		return share.Retry(free, errs, errLockWait, func(blocked []T) []error {
+			return share.Halves(blocked, func(half []T) []error { return runSkippingLocked(ctx, d, half, run) })
+		})
+	})
+}
+
+// wrapLockWaits adds errLockWait to the errors of the writes that were blocked, and returns errs.
+func wrapLockWaits(errs []error) []error {
+	for i, err := range errs {
+		if isBlocked(err) {
+			errs[i] = fmt.Errorf("%w: %w", errLockWait, err)
+		}
+	}
+	return errs
+}
+
+// writeGroup batches the writes of one type. Only the holder of locks.waiter waits for a lock as long as its
+// session allows. Any other write gives up soon, with nothing applied, and writeGroup.do retries it.
+type writeGroup[T rowWrite] struct {
 	*share.Group[T]
 	run writeFunc[T]
-	// retries has the writes that wait for a lock that findLocked does not see. They would block Group again.
+	// retries batches the writes that wait for a lock that findLockedRows does not see. They would block Group again.
 	retries *share.Group[T]
 }
 
-func newWrites[T rowWrite](d *DB, run writeFunc[T]) *writes[T] {
+// newWriteGroup starts a writeGroup that runs its batches with run.
+func newWriteGroup[T rowWrite](d *DB, run writeFunc[T]) *writeGroup[T] {
 	config := groupConfig(d, func(ctx context.Context, batch []T) []error {
-		if len(batch) == 1 && d.locks.waiter.TryLock() {
-			defer d.locks.waiter.Unlock()
-			return run(ctx, asSession, batch)
+		if len(batch) != 1 {
+			return runAroundLocks(ctx, d, batch, run)
 		}
-		return aroundLocks(ctx, d, batch, run)
+
+		// A single write has no others in its statement, so it may be the one that waits in the server.
+		isWaiter := d.locks.waiter.TryLock()
+		if !isWaiter {
+			return runAroundLocks(ctx, d, batch, run)
+		}
+		defer d.locks.waiter.Unlock()
+
+		return run(ctx, sessionLockTimeout, batch)
 	})
-	retries := config
-	retries.Workers, retries.Slow = 1, 0
-	return &writes[T]{share.New(config), run, share.New(retries)}
+
+	// Retries get a single worker, which is not replaced when it is slow.
+	retryConfig := config
+	retryConfig.Workers = 1
+	retryConfig.Slow = 0
+
+	return &writeGroup[T]{Group: share.New(config), run: run, retries: share.New(retryConfig)}
 }
 
-func (w *writes[T]) close() {
+func (w *writeGroup[T]) close() {
 	w.Close()
 	w.retries.Close()
 }
 
-// do runs op. If a lock blocks it, it waits outside the group until its row is free, and joins again.
-func (w *writes[T]) do(ctx context.Context, d *DB, op T) error {
-	key, last := op.row().in(""), errRowLocked
-	if !d.slots.Suspects(key) {
-		if last = w.Do(ctx, op); !errors.Is(last, errRowLocked) && !errors.Is(last, errLockWait) {
-			return last
+// do runs op. If a lock blocks it, it waits outside the group until its row is free, and then joins again.
+func (w *writeGroup[T]) do(ctx context.Context, d *DB, op T) error {
+	key := op.target().lockedKey()
+
+	// If the row was locked the last time, skip the first attempt, which could block the whole batch.
+	lastErr := errRowLocked
+	if !d.gate.Suspects(key) {
+		lastErr = w.Do(ctx, op)
+		blocked := errors.Is(lastErr, errRowLocked) || errors.Is(lastErr, errLockWait)
+		if !blocked {
+			return lastErr
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, d.config.Timeout)
 	defer cancel()
-	err := d.despiteLocks(ctx, func() error { return w.run(ctx, asSession, []T{op})[0] }, func() error {
-		if err := d.locks.polls.Do(ctx, op.row()); err != nil {
+
+	waitInServer := func() error { return w.run(ctx, sessionLockTimeout, []T{op})[0] }
+	rejoinIfFree := func() error {
+		if err := d.locks.polls.Do(ctx, op.target()); err != nil {
 			return err
 		}
+
 		group := w.Group
-		if errors.Is(last, errLockWait) {
+		if errors.Is(lastErr, errLockWait) {
 			group = w.retries
 		}
-		last = group.Do(ctx, op)
-		return last
-	})
+		lastErr = group.Do(ctx, op)
+		return lastErr
+	}
+
+	err := d.retryWhileBlocked(ctx, waitInServer, rejoinIfFree)
 	if err == nil {
-		d.slots.Clear(key)
+		d.gate.Clear(key)
 	}
 	return err
 }
 
-// despiteLocks repeats a write until no lock is in its way. One write at a time calls wait, which waits in
-// the server, and the others call try. That ends after half of Config.Timeout with a definite failure.
-func (d *DB) despiteLocks(ctx context.Context, wait, try func() error) error {
+// retryWhileBlocked repeats a write until no lock is in its way. The write that gets locks.waiter calls waitInServer,
+// whose result is final. The others call try, and give up after half of Config.Timeout with a definite failure.
+func (d *DB) retryWhileBlocked(ctx context.Context, waitInServer, try func() error) error {
 	return poll(ctx, d.config.Timeout/2, func() (blocked bool, err error) {
-		if d.locks.waiter.TryLock() {
+		if isWaiter := d.locks.waiter.TryLock(); isWaiter {
 			defer d.locks.waiter.Unlock()
-			return false, wait()
+
+			return false, waitInServer()
 		}
+
 		err = try()
 		return isBlocked(err), err
 	})
 }
 
-// whenFree calls try, and repeats it for about limit at most while r is locked. It looks for the lock first
-// if r was locked the last time, or if look is set.
-func (d *DB) whenFree(ctx context.Context, r row, look bool, limit time.Duration, try func() error) error {
+// whenRowIsFree calls try, and retries for at most about limit while the row of target is locked. It looks for the lock
+// before each call if checkFirst is set, or if the row was locked the last time.
+func (d *DB) whenRowIsFree(
+	ctx context.Context, target lockTarget, checkFirst bool, limit time.Duration, try func() error,
+) error {
 	return poll(ctx, limit, func() (blocked bool, err error) {
-		if look || d.slots.Suspects(r.in("")) {
-			err = d.locks.polls.Do(ctx, r)
+		if checkFirst || d.gate.Suspects(target.lockedKey()) {
+			err = d.locks.polls.Do(ctx, target)
 		}
 		if err == nil {
 			err = try()
@@ -235,18 +308,29 @@ func (d *DB) whenFree(ctx context.Context, r row, look bool, limit time.Duration
 	})
 }
 
-// poll repeats try while that is blocked, for about limit at most.
+// poll repeats try with exponential backoff while it is blocked, for at most about limit.
 func poll(ctx context.Context, limit time.Duration, try func() (blocked bool, err error)) error {
-	for began, backoff := time.Now(), 2*time.Millisecond; ; backoff = min(2*backoff, 2*slowCall) {
+	began := time.Now()
+	for backoff := 2 * time.Millisecond; ; backoff = min(2*backoff, 2*slowCall) {
 		blocked, err := try()
 		if !blocked {
 			return err
 		}
-		if time.Since(began) >= limit || schedule.Sleep(ctx, backoff) != nil {
-			if _, done := errors.AsType[*backends.Error](err); done {
-				return err
-			}
-			return &backends.Error{Class: backends.ErrRefused, Err: errors.Join(err, ctx.Err())}
+
+		if time.Since(began) >= limit {
+			return refuseBlocked(ctx, err)
+		}
+		if sleepErr := schedule.Sleep(ctx, backoff); sleepErr != nil {
+			return refuseBlocked(ctx, err)
 		}
 	}
+}
+
+// refuseBlocked returns the final error of a write whose last attempt was blocked with err. That attempt has applied
+// nothing, so the failure is definite even if ctx has ended.
+func refuseBlocked(ctx context.Context, err error) error {
+	if _, classified := errors.AsType[*backends.Error](err); classified {
+		return err
+	}
+	return &backends.Error{Class: backends.ErrRefused, Err: errors.Join(err, ctx.Err())}
 }

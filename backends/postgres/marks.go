@@ -12,23 +12,29 @@ import (
 // viewNames aggregates views into an object with their names by ID. For many marks that is faster than a join.
 const viewNames = `jsonb_object_agg(id, name)`
 
-// marksSQL returns a statement for the logs that were just written. It advances the marks of some views
-// if they were at the end, flags the others as behind, and returns them all. It is separate from the
-// write because only a statement that begins when the logs are locked sees their last moves.
+// marksSQL returns a statement that updates and returns the checkpoints of the logs that were just written. The
+// checkpoint of an advancing view, which is one that runs in the commit or has nothing to do for it, advances if it was
+// at the end of the log. The other checkpoints are flagged as behind. The statement is separate from the write, because
+// only a statement that begins after the logs are locked sees their latest checkpoints.
 //
-// with defines the table log. That has the number n of an operation; the id and the stored fence of its
-// log, with the lengths before and after it; and the IDs of the advancing views. An advanced mark takes
-// that fence, which no mark has had. The condition live excludes dropped views, and name is that of a view.
+// The parameters are pieces of SQL:
 //
-// One scan finds and updates the marks that change. Another returns the rest, where rescan holds. Those
-// are not locked, so a commit does not wait for a view that is catching up.
+//   - with defines the table log. Its columns are the number n of an operation, the id and the stored fence of its log,
+//     the log's lengths before and after the commit, and the IDs of the advancing views. A checkpoint that advances
+//     takes that fence, which no checkpoint has had.
+//   - live is a condition that excludes dropped views.
+//   - name is an expression for the name of a checkpoint's view.
+//   - rescan is a condition for the logs that may have checkpoints that do not change.
+//
+// One scan finds and updates the checkpoints that change. Another returns the rest without locking them, so a commit
+// does not wait for a view that is catching up.
 func marksSQL(with, live, name, rescan string) string {
 	const advances = `(shown = before AND view = ANY (advancing))`
 	const changes = `(` + advances + ` OR NOT behind AND shown < len)`
-	columns := `n, ` + name + `, fence # SALT, first, shown, missed, missed > 0 OR shown < len, ` + stall
+	columns := `n, ` + name + `, fence # SALT, first, shown, missed, missed > 0 OR shown < len, ` + currentStall
 	return `
 WITH ` + with + `, changed AS (
-	UPDATE SCHEMA.mark SET fence = CASE WHEN ` + advances + ` THEN stored ELSE fence END, behind = NOT ` + advances + ` OR ` + waits + `,
+	UPDATE SCHEMA.mark SET fence = CASE WHEN ` + advances + ` THEN stored ELSE fence END, behind = NOT ` + advances + ` OR ` + hasRetries + `,
 		shown = CASE WHEN ` + advances + ` THEN len ELSE shown END, since = CASE WHEN ` + advances + ` THEN since ELSE now() END
 	FROM log WHERE mark.log = ANY (ARRAY[id]) AND ` + live + ` AND ` + changes + `
 	RETURNING ` + columns + `
@@ -39,7 +45,7 @@ WHERE ` + rescan
 }
 
 // updateMarksSQL takes the distinct kinds, the kinds and names of the advancing views, and the bounds of
-// each operation's slice of those. It rescans a log that has fewer changed marks than there are views.
+// each operation's slice of these views. It rescans a log that has fewer changed checkpoints than there are views.
 var updateMarksSQL = marksSQL(`views AS MATERIALIZED (
 	SELECT `+viewNames+` AS names, count(name) AS named, coalesce(array_agg(id) FILTER (WHERE name IS NULL), '{}') AS dropped
 	FROM SCHEMA.log_view WHERE kind = ANY ($1::text[])
@@ -61,64 +67,82 @@ var updateMarksOfOneSQL = marksSQL(`log (n, id, stored, before, len, advancing, 
 	FROM SCHEMA.log_view WHERE kind = $1::text AND name IS NOT NULL
 )`, `view = ANY (ARRAY[of_view])`, `name`, `true`)
 
-// markRows collects the marks that a statement returns. Its logs mostly have the same views, so they
-// share the names, and each takes one allocation.
-type markRows struct {
-	names map[string]string
-	most  int // The most marks that a log has had.
+// markCollector collects the checkpoints that a statement returns. Its logs mostly have the same views, so they share
+// the strings of the names, and the checkpoints of each log take one allocation.
+type markCollector struct {
+	names    map[string]string // Interns the names of views.
+	maxMarks int               // The most checkpoints that a log has had so far.
 }
 
-// add appends mark with the name of its view, unless that is NULL because the view was dropped.
-func (r *markRows) add(marks []backends.Mark, name pgtype.DriverBytes, mark backends.Mark) []backends.Mark {
+// add appends mark to marks with the name of its view, unless the name is NULL because the view was dropped.
+func (c *markCollector) add(marks []backends.Mark, name pgtype.DriverBytes, mark backends.Mark) []backends.Mark {
 	if name == nil {
 		return marks
 	}
-	if r.names == nil {
-		r.names = map[string]string{}
+
+	if c.names == nil {
+		c.names = map[string]string{}
 	}
-	if mark.View = r.names[string(name)]; mark.View == "" {
+	mark.View = c.names[string(name)]
+	if mark.View == "" {
 		mark.View = string(name)
-		r.names[mark.View] = mark.View
+		c.names[mark.View] = mark.View
 	}
-	r.most = max(r.most, len(marks)+1)
-	return append(slices.Grow(marks, r.most-len(marks)), mark)
+
+	c.maxMarks = max(c.maxMarks, len(marks)+1)
+	marks = slices.Grow(marks, c.maxMarks-len(marks))
+	return append(marks, mark)
 }
 
-// scanMarks adds a row of updateMarks to its operation.
+// scanMarks returns a function that adds a row of updateMarks or updateMarksOfOne to the marks of its operation.
 func scanMarks(ops []*logOp) func(pgx.Rows) error {
-	var all markRows
+	var collector markCollector
 	var row struct {
 		n, fence int64
 		name     pgtype.DriverBytes
 		backends.Mark
 	}
 	columns := []any{&row.n, &row.name, &row.fence, &row.First, &row.Shown, &row.Left, &row.Behind, &row.Stall}
+
 	return func(rows pgx.Rows) error {
 		if err := rows.Scan(columns...); err != nil {
 			return err
 		}
+
 		op := ops[row.n-1]
 		row.Fence = backends.Fence(row.fence)
-		op.marks = all.add(op.marks, row.name, row.Mark)
+		op.marks = collector.add(op.marks, row.name, row.Mark)
 		return nil
 	}
 }
 
-// advancing returns the arguments of updateMarks. Neighbours with the same views share their slice.
-func advancing(ops []*logOp, kinds []string) []any {
-	owners, names, starts, ends := []string{}, []string{}, make([]int32, len(ops)), make([]int32, len(ops))
+// updateMarksArgs returns the arguments of updateMarks. The advancing views of all operations are concatenated, and
+// consecutive operations with the same views share one slice of that list.
+func updateMarksArgs(ops []*logOp, kinds []string) []any {
+	viewKinds := []string{}
+	names := []string{}
+	starts := make([]int32, len(ops))
+	ends := make([]int32, len(ops))
+
 	for i, op := range ops {
-		if i > 0 && op.kind == ops[i-1].kind && slices.Equal(op.views, ops[i-1].views) && slices.Equal(op.hints.Idle, ops[i-1].hints.Idle) {
+		if i > 0 && op.advancesSameViews(ops[i-1]) {
 			starts[i] = starts[i-1]
 		} else {
 			starts[i] = int32(len(names) + 1)
 			for _, name := range slices.Concat(op.views, op.hints.Idle) {
-				owners, names = append(owners, op.kind), append(names, name)
+				viewKinds = append(viewKinds, op.kind)
+				names = append(names, name)
 			}
 		}
 		ends[i] = int32(len(names))
 	}
-	return []any{distinct(kinds), owners, names, starts, ends}
+	return []any{distinct(kinds), viewKinds, names, starts, ends}
 }
 
+// advancesSameViews reports whether op and other have the same advancing views.
+func (op *logOp) advancesSameViews(other *logOp) bool {
+	return op.kind == other.kind && slices.Equal(op.views, other.views) && slices.Equal(op.hints.Idle, other.hints.Idle)
+}
+
+// distinct returns texts in sorted order, without duplicates.
 func distinct(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }

@@ -18,9 +18,9 @@ import (
 // that are incomplete or another program's, and of Open if there are no tables.
 var ErrSchema = errors.New("the schema is not the one this build needs")
 
-// Migrations has the files that make and change the tables. It is for those who do not use
-// [Migrate], but a tool of their own. The tool must apply each file once, in the order of their
-// names, each in a transaction, and with the schema as the first in search_path. The setting
+// Migrations has the files that create and change the tables. It is for applications that use their
+// own migration tool instead of [Migrate]. The tool must apply each file once, in the order of
+// their names, each in a transaction, and with the schema as the first in search_path. The setting
 // goferry.legacy_kind stands for Config.LegacyKind. [GooseFiles] and [GolangMigrateFiles] need none
 // of this.
 //
@@ -50,7 +50,9 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	config, err := config.withDefaults()
 	if err == nil {
 		files, _ := fs.Sub(Migrations, "migrations")
-		err = retryLocked(ctx, pool, config.Schema, func(wait time.Duration) error { return migrate(ctx, pool, config, files, wait) })
+		err = retryOnLockFailure(ctx, pool, config.Schema, func(wait time.Duration) error {
+			return migrate(ctx, pool, config, files, wait)
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("postgres: migrate schema %s: %w", config.Schema, err)
@@ -65,7 +67,8 @@ func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS
 	if err != nil {
 		return err
 	}
-	return maintain(ctx, pool, config, func(tx pgx.Tx) error {
+
+	return inMaintenanceTx(ctx, pool, config, func(tx pgx.Tx) error {
 		version, err := readVersion(ctx, tx, schema)
 		if err != nil {
 			return err
@@ -73,6 +76,7 @@ func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS
 		if version > len(names) {
 			return versionError(version, len(names))
 		}
+
 		if err := createSchema(ctx, tx, schema); err != nil {
 			return err
 		}
@@ -81,24 +85,31 @@ func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS
 		if err != nil {
 			return err
 		}
-		return apply(ctx, tx, files, names[version:], wait)
+
+		return applyMigrations(ctx, tx, files, names[version:], wait)
 	})
 }
 
-// maintain runs f in a transaction that only ctx limits, and in one process at a time.
-func maintain(ctx context.Context, pool *pgxpool.Pool, config Config, f func(pgx.Tx) error) error {
+// inMaintenanceTx runs f in a transaction without a lock or statement timeout, so only ctx limits its statements. An
+// advisory lock admits one such transaction per schema at a time.
+func inMaintenanceTx(ctx context.Context, pool *pgxpool.Pool, config Config, f func(pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		if err := checkServer(ctx, tx); err != nil {
+		if err := checkServerVersion(ctx, tx); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, setTimeouts(0, config.IdleTxTimeout)+", set_config('statement_timeout', '0', true)"); err != nil {
+
+		timeouts := setTimeouts(0, config.IdleTxTimeout) + ", set_config('statement_timeout', '0', true)"
+		if _, err := tx.Exec(ctx, timeouts); err != nil {
 			return err
 		}
+
 		// Without this lock, two processes that create the schema at once could fail because it
 		// exists, even with IF NOT EXISTS.
-		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended($1::text, 0))", "goferry "+config.Schema); err != nil {
+		const lockSchema = "SELECT pg_advisory_xact_lock(hashtextextended($1::text, 0))"
+		if _, err := tx.Exec(ctx, lockSchema, "goferry "+config.Schema); err != nil {
 			return err
 		}
+
 		return f(tx)
 	})
 }
@@ -114,7 +125,8 @@ func createSchema(ctx context.Context, tx pgx.Tx, schema string) error {
 	return err
 }
 
-func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string, wait time.Duration) error {
+// applyMigrations runs the named files in order. wait is the lock timeout for lockLogTables.
+func applyMigrations(ctx context.Context, tx pgx.Tx, files fs.FS, names []string, wait time.Duration) error {
 	for _, name := range names {
 		file, err := fs.ReadFile(files, name)
 		if err != nil {
@@ -123,6 +135,7 @@ func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string, wait tim
 		if slices.Contains(altersLogTables, name) {
 			file = append([]byte(lockLogTables(wait)), file...)
 		}
+
 		// The file has several statements, which only the simple protocol takes at once.
 		if _, err := tx.Conn().PgConn().Exec(ctx, string(file)).ReadAll(); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -131,6 +144,7 @@ func apply(ctx context.Context, tx pgx.Tx, files fs.FS, names []string, wait tim
 	return nil
 }
 
+// checkSchema fails with [ErrSchema] unless the tables have the version that this build needs.
 func checkSchema(ctx context.Context, db Tx, schema string) error {
 	version, err := readVersion(ctx, db, schema)
 	if err == nil && version != schemaVersion {
@@ -139,6 +153,7 @@ func checkSchema(ctx context.Context, db Tx, schema string) error {
 	return err
 }
 
+// versionError returns the error for tables that have another version than this build needs, with the remedy.
 func versionError(got, want int) error {
 	remedy := "call Migrate"
 	if got > want {
@@ -147,7 +162,8 @@ func versionError(got, want int) error {
 	return fmt.Errorf("%w: it has version %d, not %d: %s", ErrSchema, got, want, remedy)
 }
 
-func checkServer(ctx context.Context, db Tx) error {
+// checkServerVersion fails if the server is older than minServer.
+func checkServerVersion(ctx context.Context, db Tx) error {
 	var major int
 	err := db.QueryRow(ctx, `SELECT current_setting('server_version_num')::int / 10000`, pgx.QueryExecModeExec).Scan(&major)
 	if err == nil && major < minServer {
@@ -156,10 +172,11 @@ func checkServer(ctx context.Context, db Tx) error {
 	return err
 }
 
-// The tables and sequences of every release, and the tables that version 2 completes.
 var (
+	// recordRelations are the tables and sequences that every release has.
 	recordRelations = []string{"record", "view_row", "fence", "view_row_seq"}
-	logTables       = []string{"log", "entry", "log_view", "mark", "left_out"}
+	// logTables are the tables of logs, all of which exist from version 2 on.
+	logTables = []string{"log", "entry", "log_view", "mark", "left_out"}
 )
 
 // readVersion returns the version of the tables, or 0 if there are none. It reads the catalog with
@@ -174,16 +191,21 @@ func readVersion(ctx context.Context, db Tx, schema string) (version int, err er
 	if err := requireRelations(present, recordRelations); err != nil {
 		return 0, err // Other tools use the name schema_version too.
 	}
+
 	err = db.QueryRow(ctx, "SELECT version FROM "+quoted(schema)+".schema_version").Scan(&version)
-	switch {
-	case errors.Is(err, pgx.ErrNoRows), err == nil && version < 1:
+	noVersion := errors.Is(err, pgx.ErrNoRows) || (err == nil && version < 1)
+	if noVersion {
 		return 0, fmt.Errorf("%w: the table schema_version holds no version; if it is a copy, copy its row too", ErrSchema)
-	case err == nil && 2 <= version && version <= schemaVersion:
+	}
+
+	// A later version than this build knows may have other tables.
+	if err == nil && 2 <= version && version <= schemaVersion {
 		err = requireRelations(present, logTables)
 	}
 	return version, err
 }
 
+// requireRelations fails with [ErrSchema] unless present includes all of required.
 func requireRelations(present, required []string) error {
 	missing := slices.DeleteFunc(slices.Clone(required), func(name string) bool { return slices.Contains(present, name) })
 	if len(missing) == 0 {

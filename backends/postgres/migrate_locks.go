@@ -15,7 +15,10 @@ import (
 
 // Writers queue behind a migration that waits for a table. The first attempt waits minLockWait.
 // Each further one doubles that, so that transactions with slow views can finish.
-const minLockWait, maxLockWait = 500 * time.Millisecond, 4 * time.Second
+const (
+	minLockWait = 500 * time.Millisecond
+	maxLockWait = 4 * time.Second
+)
 
 // altersLogTables lists the migrations that need lockLogTables.
 var altersLogTables = []string{"0003_stalls.sql"}
@@ -36,15 +39,18 @@ SET LOCAL lock_timeout = %d; LOCK mark, log_view;
 `, wait.Milliseconds(), minLockWait.Milliseconds()/10)
 }
 
-// retryLocked calls attempt until it ends with neither a lock timeout nor a deadlock. Between
+// retryOnLockFailure calls attempt until it ends with neither a lock timeout nor a deadlock. Between
 // attempts, writers get at least as much time as they have lost.
-func retryLocked(ctx context.Context, pool *pgxpool.Pool, schema string, attempt func(wait time.Duration) error) error {
+func retryOnLockFailure(
+	ctx context.Context, pool *pgxpool.Pool, schema string, attempt func(wait time.Duration) error,
+) error {
 	for wait := minLockWait; ; wait = min(2*wait, maxLockWait) {
 		began := time.Now()
 		err := attempt(wait)
-		if !isLockTimeout(err) && !isState(err, "40P01") {
+		if !isLockTimeout(err) && !isDeadlock(err) {
 			return err
 		}
+
 		schedule.Sleep(ctx, min(2*time.Since(began), 2*maxLockWait))
 		if waitErr := awaitHolders(ctx, pool, schema); waitErr != nil {
 			return fmt.Errorf("%w: %w", waitErr, err)
@@ -56,24 +62,35 @@ func retryLocked(ctx context.Context, pool *pgxpool.Pool, schema string, attempt
 // Requesting a lock instead would stall writers again and again for as long as a backup runs.
 func awaitHolders(ctx context.Context, pool *pgxpool.Pool, schema string) error {
 	holders, err := lockHolders(ctx, pool, schema)
-	for err == nil && len(holders) > 0 {
-		schedule.Sleep(ctx, minLockWait/5)
-		var now map[string]int32
-		if now, err = lockHolders(ctx, pool, schema); err != nil {
-			return fmt.Errorf("waiting for the transactions of server processes %v: %w", slices.Sorted(maps.Values(holders)), err)
-		}
-		maps.DeleteFunc(holders, func(transaction string, _ int32) bool { _, held := now[transaction]; return !held })
+	if err != nil {
+		return err
 	}
-	return err
+
+	for len(holders) > 0 {
+		schedule.Sleep(ctx, minLockWait/5)
+
+		current, err := lockHolders(ctx, pool, schema)
+		if err != nil {
+			pids := slices.Sorted(maps.Values(holders))
+			return fmt.Errorf("waiting for the transactions of server processes %v: %w", pids, err)
+		}
+
+		maps.DeleteFunc(holders, func(transaction string, _ int32) bool {
+			_, stillHolds := current[transaction]
+			return !stillHolds
+		})
+	}
+	return nil
 }
 
-// lockHolders returns process IDs by transaction; a prepared transaction has 0. It omits vacuums,
-// which an attempt cancels or waits for.
+// lockHolders returns the transactions that hold a lock on the tables of lockLogTables, each with its process ID, which
+// is 0 for a prepared transaction. It omits vacuums, which an attempt cancels or waits for.
 func lockHolders(ctx context.Context, pool *pgxpool.Pool, schema string) (map[string]int32, error) {
 	rows, _ := pool.Query(ctx, `SELECT virtualtransaction, coalesce(pid, 0)
 		FROM pg_locks JOIN pg_class AS c ON c.oid = relation JOIN pg_namespace AS n ON n.oid = relnamespace
 		WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND nspname = $1::text
 		AND relname IN ('log', 'mark', 'log_view') AND granted AND mode <> 'ShareUpdateExclusiveLock'`, schema)
+
 	var transaction string
 	var pid int32
 	holders := map[string]int32{}

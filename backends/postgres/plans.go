@@ -5,28 +5,33 @@ import (
 	"strings"
 )
 
-// pinPlans, savePlanner and restorePlanner are select lists that change settings until the end of
-// the transaction. Every statement of the store runs under pinPlans, so it is planned once and uses
-// its index whatever the statistics say. Views run with the session's own settings.
+// These select lists and statements change the planner's settings until the end of the transaction.
 var (
-	pinPlans       = eachPlannerSetting(`set_config('%[1]s', '%[2]s', true)`)
+	// pinPlans makes the server plan a statement once and use its index, whatever the statistics say. Every statement
+	// of the store runs under it.
+	pinPlans = eachPlannerSetting(`set_config('%[1]s', '%[2]s', true)`)
+	// savePlanner copies the session's own values to custom settings, and restorePlanner copies them back.
 	savePlanner    = eachPlannerSetting(`set_config('goferry.%[1]s', current_setting('%[1]s'), true)`)
 	restorePlanner = eachPlannerSetting(`set_config('%[1]s', current_setting('goferry.%[1]s'), true)`)
 
+	// pin precedes the statements of the store. unpin precedes a view, which runs with the session's own settings.
 	pin   = statement{sql: "SELECT " + pinPlans}
 	unpin = statement{sql: "SELECT " + restorePlanner}
 )
 
+// eachPlannerSetting returns a select list with one item per setting. format gets its name and its pinned value.
 func eachPlannerSetting(format string) string {
-	var calls []string
-	for _, setting := range [][2]string{
+	settings := []struct{ name, pinned string }{
 		{"plan_cache_mode", "force_generic_plan"},
 		{"enable_seqscan", "off"},
 		{"enable_bitmapscan", "off"},
 		{"enable_sort", "off"}, // An ORDER BY then selects the index.
 		{"jit", "off"},         // The penalty for an unavoidable sort would trigger it.
-	} {
-		calls = append(calls, fmt.Sprintf(format, setting[0], setting[1]))
+	}
+
+	var calls []string
+	for _, setting := range settings {
+		calls = append(calls, fmt.Sprintf(format, setting.name, setting.pinned))
 	}
 	return strings.Join(calls, ", ")
 }

@@ -7,19 +7,29 @@ import "strings"
 // so that two statements never wait for each other. A write that is alone has a simpler statement,
 // which is a fifth faster.
 //
-// The arguments are arrays with one element per operation. Their types are written out, because the
-// simple protocol sends all arguments as text.
+// The arguments of a shared statement are arrays with one element per operation. Its result identifies an operation by
+// its number n, which counts from 1. The types of arguments are written out, because the simple protocol sends all
+// arguments as text. newQueries replaces SCHEMA with the quoted name of the schema, and SALT with [salt].
 //
 // No statement leaves the planner a join order or method to choose, because a plan made for a small
 // or evenly filled table is reused when it is neither. Rows are looked up by a subquery, in which
 // OFFSET 0 prevents flattening, or by = ANY (ARRAY[x]), which allows neither a hash nor a merge join.
 // Under [pinPlans] that leaves one index lookup per operation, in the order of the operations.
 type queries struct {
-	create, update, settle, put, remove             string
-	updateOne, settleOne                            string
-	refuse, removeRows                              string
-	read, view, rows, present, keys, behind, parked string
-	lag, putView, nextKind, takeTurn, locked        string
+	// Writes of records that keys share, and their variants for a single write.
+	create, update, settle, put string
+	updateOne, settleOne        string
+
+	// Writes of records that run alone.
+	remove, removeRows, refuse, putView string
+
+	// Reads and listings of records.
+	read, view, rows, present string
+	keys, behind, parked, lag string
+
+	// Statements for both records and logs.
+	nextKind, takeTurn, locked string
+
 	logQueries
 }
 
@@ -34,12 +44,13 @@ const salt = `(hashint8extended('SCHEMA.fence'::regclass::oid::bigint, (date_par
 // inKeyOrder sorts operations into the order in which all statements lock rows.
 const inKeyOrder = `ORDER BY kind COLLATE "C", key COLLATE "C", n`
 
-// lockedIn is a condition: another transaction has locked the row of op in table.
+// lockedIn returns a condition: another transaction has locked the row of op in table.
 func lockedIn(table string) string {
 	find := `SELECT FROM SCHEMA.` + table + ` WHERE kind = op.kind AND key = op.key AND op.fence IN (0, fence # SALT)`
 	return `EXISTS (` + find + ` OFFSET 0) AND NOT EXISTS (` + find + ` FOR NO KEY UPDATE SKIP LOCKED)`
 }
 
+// newQueries returns the statements for the tables in schema.
 func newQueries(schema string) queries {
 	r := strings.NewReplacer("SCHEMA", quoted(schema), "SALT", strings.ReplaceAll(salt, "SCHEMA", quoted(schema)))
 	return queries{
@@ -67,6 +78,7 @@ UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = record.behind
 FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence # SALT = op.fence
 RETURNING n, record.fence # SALT, record.behind`),
 
+		// Arguments: kind, key, fence, behind, body.
 		updateOne: r.Replace(`
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = behind OR $4::bool OR refusal IS NOT NULL,
 	since = CASE WHEN behind THEN since ELSE now() END, body = $5::bytea
@@ -127,6 +139,7 @@ SELECT kind, key, id, seq, body FROM (
 ) AS row ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C", seq
 ON CONFLICT (kind, key, id) DO NOTHING`),
 
+		// Arguments: kind, key, fence. It deletes the record and its rows.
 		remove: r.Replace(`
 WITH gone AS (
 	DELETE FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint RETURNING kind, key
@@ -135,7 +148,7 @@ WITH gone AS (
 )
 SELECT 1::bigint FROM gone`),
 
-		// The lock keeps commits away until the rows are gone.
+		// Arguments: kind, key, fence, ids. The record's row lock keeps commits away until the rows are gone.
 		removeRows: r.Replace(`
 WITH held AS MATERIALIZED (
 	SELECT kind, key FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint FOR UPDATE
@@ -145,7 +158,7 @@ WITH held AS MATERIALIZED (
 )
 SELECT 1::bigint FROM held`),
 
-		// Arguments: kinds, keys, whether they are logs, fences.
+		// Arguments: kinds, keys, whether they are logs, fences. It returns the operations whose rows are locked.
 		locked: r.Replace(`
 SELECT n FROM unnest($1::text[], $2::text[], $3::bool[], $4::bigint[]) WITH ORDINALITY AS op (kind, key, is_log, fence, n)
 WHERE CASE WHEN is_log THEN ` + lockedIn("log") + ` ELSE ` + lockedIn("record") + ` END`),
@@ -165,21 +178,26 @@ SELECT id, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text OR
 		present: r.Replace(`
 SELECT found.id FROM (SELECT DISTINCT unnest($3::text[])) AS asked (id),
 LATERAL (SELECT id FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = asked.id OFFSET 0) AS found`),
+
+		// Arguments of the three listings: kind, first key, page size.
 		keys: r.Replace(`
 SELECT key FROM SCHEMA.record WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		behind: r.Replace(`
 SELECT key FROM SCHEMA.record WHERE behind AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 		parked: r.Replace(`
 SELECT key FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
-		// kind
+
+		// Arguments: kind. It returns the pending records, the age of the oldest, the parked records, and 0 entries.
 		lag: r.Replace(`
 SELECT count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
 	(SELECT count(*) FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text), 0::bigint
 FROM SCHEMA.record WHERE behind AND kind = $1::text`),
-		// kind, key, fence, view
+
+		// Arguments: kind, key, fence, view.
 		putView: r.Replace(`
 UPDATE SCHEMA.record SET view = $4::bytea WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint RETURNING 1::bigint`),
-		// kind. It returns the next one. Each min looks at one entry of an index.
+
+		// Arguments: kind. It returns the next kind. Each min looks at one entry of an index.
 		nextKind: r.Replace(`
 SELECT min(kind) FROM (
 	SELECT min(kind) AS kind FROM SCHEMA.record WHERE kind > $1::text UNION ALL

@@ -30,32 +30,45 @@ func redact(err error) error {
 	if isUnsent(err) {
 		return err // It has no values, and may list the errors of several hosts.
 	}
-	var quoting, safe string
+
+	var quoting, safe string // The part of the text that may quote values, and its replacement.
 	if match := encodeFailure.FindStringSubmatch(err.Error()); match != nil {
-		quoting, safe = match[0], "unable to encode a value as "+match[1]
-	} else if scan, ok := errors.AsType[pgx.ScanArgError](err); ok {
-		quoting, safe = scan.Error(), fmt.Sprintf("unable to scan column %d", scan.ColumnIndex)
-	} else if said, ok := errors.AsType[*pgconn.PgError](err); ok {
-		quoting, safe = said.Error(), describe(said)
+		quoting = match[0]
+		safe = "unable to encode a value as " + match[1]
+	} else if scanErr, ok := errors.AsType[pgx.ScanArgError](err); ok {
+		quoting = scanErr.Error()
+		safe = fmt.Sprintf("unable to scan column %d", scanErr.ColumnIndex)
+	} else if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		quoting = pgErr.Error()
+		safe = describe(pgErr)
 	} else {
 		return err
 	}
+
 	if before, _, found := strings.Cut(err.Error(), quoting); found {
 		safe = before + safe
 	}
-	return &redactedError{safe, err}
+	return &redactedError{text: safe, err: err}
 }
 
-// describe returns the server's message if its class only names objects, and otherwise the name of
-// the condition. Constraint violations have their values in the detail, which is never printed.
-func describe(said *pgconn.PgError) string {
-	const syntaxError = "42601" // Quotes the statement, or a text search value.
-	if !isRaised(said) && said.Code != syntaxError &&
-		hasCode(said, "08", "0A", "21", "23", "25", "26", "28", "3D", "3F", "40", "42", "44", "53", "54", "55", "57", "58") {
-		return said.Error()
+// describe returns the server's message if it cannot quote values, and otherwise the name of the condition.
+func describe(pgErr *pgconn.PgError) string {
+	if namesOnlyObjects(pgErr) {
+		return pgErr.Error()
 	}
 	return fmt.Sprintf("%s: %s; the message is in the server's log (SQLSTATE %s)",
-		said.Severity, cmp.Or(conditions[said.Code], "statement failed"), said.Code)
+		pgErr.Severity, cmp.Or(conditions[pgErr.Code], "statement failed"), pgErr.Code)
+}
+
+// namesOnlyObjects reports whether the message of pgErr names only objects, such as tables, and no values. Constraint
+// violations have their values in the detail, which is never printed.
+func namesOnlyObjects(pgErr *pgconn.PgError) bool {
+	const syntaxError = "42601" // Quotes the statement, or a text search value.
+	if isRaised(pgErr) || pgErr.Code == syntaxError {
+		return false
+	}
+	return hasSQLClass(pgErr,
+		"08", "0A", "21", "23", "25", "26", "28", "3D", "3F", "40", "42", "44", "53", "54", "55", "57", "58")
 }
 
 // conditions names the common SQLSTATEs among those whose messages may quote values.

@@ -11,11 +11,13 @@ import (
 
 // RepairView runs write while the checkpoint of view is locked. It never locks the log, so it cannot
 // deadlock with a commit.
-func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error {
+func (e engine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
 	if err := e.check(key, view); err != nil {
-		return classed(ctx, err)
+		return classify(ctx, err)
 	}
-	return e.withView(ctx, row{place{e.kind, key}, true, -1}, view, share.Backlog, func(conn *pgx.Conn) error {
+
+	target := lockTarget{storeKey: storeKey{e.kind, key}, isLog: true, fence: neverLocked}
+	return e.inViewTx(ctx, target, view, share.Backlog, func(conn *pgx.Conn) error {
 		held := false
 		lock := statement{e.sql.renewMark, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
 		if err := send(ctx, conn, append(e.beginInteractive(), lock, unpin)...); err != nil {
@@ -24,6 +26,7 @@ func (e engine) RepairView(ctx context.Context, key, view string, write func(ctx
 		if !held {
 			return &backends.Error{Class: backends.ErrConflict}
 		}
-		return e.run(ctx, conn, write)
+
+		return e.runView(ctx, conn, write)
 	})
 }

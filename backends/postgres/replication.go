@@ -16,40 +16,45 @@ const synchronous = `(current_setting('synchronous_standby_names') <> '' AND cur
 // written to the WAL. Unlike a write to a table, a message needs no lock and no privilege.
 const barrier = `SELECT pg_logical_emit_message(true, 'goferry', ''::text)`
 
-// confirm waits until the synchronous standby has all that was visible before the call. A commit
+// awaitStandby waits until the synchronous standby has all that was visible before the call. A commit
 // whose wait for the standby was interrupted is visible, although a failover would lose it.
-func (d *DB) confirm(ctx context.Context) error { return d.barriers.Do(ctx, struct{}{}) }
+func (d *DB) awaitStandby(ctx context.Context) error { return d.barriers.Do(ctx, struct{}{}) }
 
+// commitBarrier commits one barrier for a whole batch of calls of awaitStandby.
 func (d *DB) commitBarrier(ctx context.Context, batch []struct{}) []error {
-	return slices.Repeat([]error{d.transactOnce(ctx, asSession, statement{sql: barrier})}, len(batch))
+	err := d.transactOnce(ctx, sessionLockTimeout, statement{sql: barrier})
+	return slices.Repeat([]error{err}, len(batch))
 }
 
-// unconfirmed counts the commits of records whose outcome was unknown, by a hash of the key. The
-// engine cannot see a duplicate inside a record's body, so the next read of such a key confirms it.
+// unconfirmed counts the commits of records whose outcome was unknown, by a hash of the key. The engine cannot see
+// whether a caller finds a duplicate inside a record's body, so the next read of such a key waits for the standby.
 type unconfirmed [1024]struct{ commits, confirmed atomic.Uint32 }
 
-func (u *unconfirmed) of(key string) (commits, confirmed *atomic.Uint32) {
+// countersOf returns the counters for the hash of key: the commits with an unknown outcome, and how many of them a
+// barrier has followed.
+func (u *unconfirmed) countersOf(key string) (commits, confirmed *atomic.Uint32) {
 	counts := &u[crc32.ChecksumIEEE([]byte(key))%uint32(len(u))]
 	return &counts.commits, &counts.confirmed
 }
 
-// confirmRecord calls confirm if a commit of key has had an unknown outcome since the last time.
+// confirmRecord waits for the standby if a commit of key has had an unknown outcome since the last such wait.
 func (d *DB) confirmRecord(ctx context.Context, key string) error {
-	commits, confirmed := d.unconfirmed.of(key)
+	commits, confirmed := d.unconfirmed.countersOf(key)
 	n := commits.Load()
 	if n == confirmed.Load() {
 		return nil
 	}
-	err := d.confirm(ctx)
-	if err == nil {
-		confirmed.Store(n)
+
+	if err := d.awaitStandby(ctx); err != nil {
+		return err
 	}
-	return err
+	confirmed.Store(n)
+	return nil
 }
 
-// leaveStandby closes the idle connections of pool that lead to a standby, so that the next Open may
+// closeStandbyConns closes the idle connections of pool that lead to a standby, so that the next Open may
 // find the primary.
-func leaveStandby(pool *pgxpool.Pool, pooled bool, config Config) {
+func closeStandbyConns(pool *pgxpool.Pool, pooled bool, config Config) {
 	c := newConns(pool, pooled, config.Timeout)
 	c.probeIdle(isWritable)
 	c.close()

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// sequence says where the values of a sequence are stored. Only the column id has an index.
+// sequence is one of the store's sequences, with the column and the tables that hold its values.
 type sequence struct {
 	name, column string
 	tables       []string
@@ -29,7 +29,7 @@ var sequences = []sequence{
 func RepairSequences(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	config, err := config.withDefaults()
 	if err == nil {
-		err = maintain(ctx, pool, config, func(tx pgx.Tx) error { return repairSequences(ctx, tx, config.Schema) })
+		err = inMaintenanceTx(ctx, pool, config, func(tx pgx.Tx) error { return repairSequences(ctx, tx, config.Schema) })
 	}
 	if err != nil {
 		return fmt.Errorf("postgres: repair the sequences of schema %s: %w", config.Schema, err)
@@ -37,12 +37,15 @@ func RepairSequences(ctx context.Context, pool *pgxpool.Pool, config Config) err
 	return nil
 }
 
+// repairSequences advances each sequence that is behind to beyond its highest stored value.
 func repairSequences(ctx context.Context, tx Tx, schema string) error {
 	// The margin covers values that writers draw between the comparison and setval.
 	const advance = `SELECT setval($1::text::regclass, $2::bigint + 1000000) WHERE nextval($1::text::regclass) <= $2::bigint`
+
 	if err := checkSchema(ctx, tx, schema); err != nil {
 		return err
 	}
+
 	for _, s := range sequences {
 		highest, err := s.highest(ctx, tx, schema, false)
 		if err == nil && highest > 0 {
@@ -55,25 +58,10 @@ func repairSequences(ctx context.Context, tx Tx, schema string) error {
 	return nil
 }
 
-// checkSequences fails if a sequence would return a value that is already stored. It skips what
-// the session may not read, and sessions that cannot write.
+// checkSequences fails if a sequence would return a value that is already stored.
 func checkSequences(ctx context.Context, db Tx, schema string) error {
-	const usable = `SELECT current_setting('transaction_read_only') = 'off' AND coalesce(has_sequence_privilege(to_regclass($1::text), 'USAGE'), false)
-		AND bool_and(has_table_privilege($2::text || '.' || name, 'SELECT')) FROM unnest($3::text[]) AS name`
-	// last_value is NULL until the first call, also after ALTER SEQUENCE RESTART.
-	const isBehind = `SELECT coalesce(last_value + 1, nextval($1::text::regclass)) <= $2::bigint FROM pg_sequences
-		WHERE schemaname = $3::text AND sequencename = $4::text`
 	for _, s := range sequences {
-		var ok, behind bool
-		var highest int64
-		name := quoted(schema) + "." + s.name
-		err := db.QueryRow(ctx, usable, name, quoted(schema), s.tables).Scan(&ok)
-		if err == nil && ok {
-			highest, err = s.highest(ctx, db, schema, s.column != "id")
-		}
-		if err == nil && highest > 0 {
-			err = db.QueryRow(ctx, isBehind, name, highest, schema, s.name).Scan(&behind)
-		}
+		behind, err := s.isBehind(ctx, db, schema)
 		if err != nil {
 			return fmt.Errorf("check the sequence %s: %w", s.name, err)
 		}
@@ -82,6 +70,32 @@ func checkSequences(ctx context.Context, db Tx, schema string) error {
 		}
 	}
 	return nil
+}
+
+// isBehind reports whether s would return a value that is already stored. It reports false if the session cannot
+// write, or may not use the sequence or read its tables.
+func (s sequence) isBehind(ctx context.Context, db Tx, schema string) (behind bool, err error) {
+	const usableSQL = `SELECT current_setting('transaction_read_only') = 'off' AND coalesce(has_sequence_privilege(to_regclass($1::text), 'USAGE'), false)
+		AND bool_and(has_table_privilege($2::text || '.' || name, 'SELECT')) FROM unnest($3::text[]) AS name`
+	// last_value is NULL until the first call, also after ALTER SEQUENCE RESTART.
+	const behindSQL = `SELECT coalesce(last_value + 1, nextval($1::text::regclass)) <= $2::bigint FROM pg_sequences
+		WHERE schemaname = $3::text AND sequencename = $4::text`
+
+	name := quoted(schema) + "." + s.name
+	var usable bool
+	err = db.QueryRow(ctx, usableSQL, name, quoted(schema), s.tables).Scan(&usable)
+	if err != nil || !usable {
+		return false, err
+	}
+
+	indexed := s.column == "id" // Without an index, only a sample is cheap enough.
+	highest, err := s.highest(ctx, db, schema, !indexed)
+	if err != nil || highest <= 0 {
+		return false, err
+	}
+
+	err = db.QueryRow(ctx, behindSQL, name, highest, schema, s.name).Scan(&behind)
+	return behind, err
 }
 
 // highest returns the highest stored value of s, or 0. With sample, it reads about a MiB of each
@@ -95,10 +109,12 @@ func (s sequence) highest(ctx context.Context, db Tx, schema string, sample bool
 		}
 		values = append(values, fmt.Sprintf("(SELECT max(%s) FROM %s)", s.column, from))
 	}
+
 	err = db.QueryRow(ctx, "SELECT greatest("+strings.Join(values, ", ")+")").Scan(&highest)
 	return highest, err
 }
 
+// sequenceError returns the error for a sequence that is behind the stored rows.
 func sequenceError(name string) error {
 	return fmt.Errorf("%w: the sequence %s is behind the stored rows, as after logical replication: call postgres.RepairSequences", ErrUnsafe, name)
 }

@@ -17,16 +17,18 @@ const sessionSettings = `'{session_authorization, role, synchronous_commit, sear
 	client_encoding, standard_conforming_strings, bytea_output, TimeZone, DateStyle, IntervalStyle, application_name, work_mem,
 	plan_cache_mode, enable_seqscan, enable_bitmapscan, enable_sort, jit}'::text[]`
 
-// savedSettings is the key of their values in the data of a connection. The server cannot keep
-// them, because RESET ALL would clear them.
+// savedSettings is the key under which a connection's custom data holds the values of sessionSettings. The server
+// cannot keep them, because RESET ALL would clear them.
 const savedSettings = "goferry.settings"
 
-// saveSettings returns a statement that saves the settings, and those of the planner. Then it pins
-// the plans and runs change, a SELECT without FROM. It is one statement because a lone commit's
-// time grows with their number.
+// saveSettings returns a statement that saves sessionSettings and the planner's settings. Then it pins the plans and
+// runs change, a SELECT without FROM. All this is one statement, because the time of a lone commit grows with the
+// number of its statements.
 func saveSettings(change string) statement {
 	const saved = "ARRAY(SELECT current_setting(unnest(" + sessionSettings + ")))::text"
-	sql := "SELECT saved, ARRAY[" + strings.TrimPrefix(change, "SELECT ") + ", " + pinPlans + "] IS NULL FROM (SELECT " + saved + " AS saved, " + savePlanner + " OFFSET 0) AS before"
+	sql := "SELECT saved, ARRAY[" + strings.TrimPrefix(change, "SELECT ") + ", " + pinPlans +
+		"] IS NULL FROM (SELECT " + saved + " AS saved, " + savePlanner + " OFFSET 0) AS before"
+
 	return statement{sql: sql, each: func(rows pgx.Rows) error {
 		var values string
 		err := rows.Scan(&values, nil)
@@ -35,11 +37,12 @@ func saveSettings(change string) statement {
 	}}
 }
 
-// restoring undoes both SET and SET LOCAL. It tries RESET first, so that a setting keeps following the
-// server's configuration.
+// restoring is the end of a SELECT that restores sessionSettings, and undoes both SET and SET LOCAL. It tries RESET
+// first, so that a setting keeps following the server's configuration.
 const restoring = `count(CASE WHEN set_config(name, NULL, false) <> saved THEN set_config(name, saved, false) END)
 FROM unnest(` + sessionSettings + `, $1::text::text[]) AS setting (name, saved) WHERE current_setting(name) <> saved`
 
+// restoreSettings returns the statement that restores the values that saveSettings has saved for conn.
 func restoreSettings(conn *pgx.Conn) statement {
 	return statement{sql: "SELECT " + restoring, args: []any{conn.PgConn().CustomData()[savedSettings]}}
 }
@@ -47,15 +50,18 @@ func restoreSettings(conn *pgx.Conn) statement {
 // hasHooks reports whether the application may prepare the sessions of a pool.
 func hasHooks(c *pgxpool.Config) bool {
 	//lint:ignore SA1019 Applications still set BeforeAcquire.
-	return c.BeforeAcquire != nil || c.PrepareConn != nil || c.AfterRelease != nil || c.AfterConnect != nil || c.ConnConfig.AfterConnect != nil
+	return c.BeforeAcquire != nil || c.PrepareConn != nil || c.AfterRelease != nil ||
+		c.AfterConnect != nil || c.ConnConfig.AfterConnect != nil
 }
 
+// resetAll resets every setting. It is only for DB.plainSessions: otherwise it could undo what the application has set.
 var resetAll = statement{sql: "RESET ALL"}
 
+// unlockAll releases the session's advisory locks, which outlive a transaction. It too is only for DB.plainSessions.
 const unlockAll = "SELECT pg_advisory_unlock_all()"
 
-// restoreAndCommit returns the end of a transaction that began with saveSettings. The server reads
-// synchronous_commit at the COMMIT, so a view's value has no effect.
+// restoreAndCommit returns the statements that end a transaction that began with saveSettings. The server reads
+// synchronous_commit at the COMMIT, after it is restored, so a view's value has no effect.
 func (d *DB) restoreAndCommit(conn *pgx.Conn) []statement {
 	end := []statement{restoreSettings(conn), {sql: commit}}
 	if d.plainSessions {
@@ -65,13 +71,13 @@ func (d *DB) restoreAndCommit(conn *pgx.Conn) []statement {
 	return end
 }
 
-// abandon cleans up what a ROLLBACK would leave of a view that failed with err.
-func (d *DB) abandon(ctx context.Context, conn *pgx.Conn, err error) {
+// cleanUpFailedView removes what a ROLLBACK would leave on conn after a view has failed with err.
+func (d *DB) cleanUpFailedView(ctx context.Context, conn *pgx.Conn, err error) {
 	switch {
 	case errors.Is(err, errEndedTx), // The view may have committed its settings.
 		isBatchEncoding(err): // pgx keeps the parameter types, even if ALTER TABLE has changed them.
 		conn.Close(ctx)
-	case d.plainSessions && conn.PgConn().TxStatus() != 'I':
+	case d.plainSessions && conn.PgConn().TxStatus() != txIdle:
 		conn.Exec(ctx, "ROLLBACK; "+unlockAll) // If it fails, the pool closes the connection.
 	}
 }

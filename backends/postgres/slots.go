@@ -13,55 +13,75 @@ import (
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
+// viewName identifies a view among all kinds.
 type viewName struct{ kind, view string }
 
-// inSlot runs call with one of the Config.MaxViewConns connections, so that the pool has others for commits
-// and reads, including the reads of view functions.
+// inSlot runs call in one of the Config.MaxViewConns concurrency slots, for which it waits at most wait. The limit
+// leaves connections of the pool for commits and reads, including the reads of view functions.
 func (d *DB) inSlot(ctx context.Context, class share.Class, wait time.Duration, call func() error) error {
-	err := d.slots.Run(ctx, class, wait, call)
+	err := d.gate.Run(ctx, class, wait, call)
 	if errors.Is(err, share.ErrBusy) {
 		return &notSentError{fmt.Errorf("Config.MaxViewConns: %w", err)}
 	}
 	return err
 }
 
-// viewLimits returns how long the transaction of a view may wait for a slot, and how long its statements
-// may take together. A commit leaves the caller time to commit without the view.
-func (d *DB) viewLimits(ctx context.Context, class share.Class) (wait, run time.Duration) {
-	wait, run = d.config.LockTimeout, d.config.ViewTimeout
+// viewLimits returns how long the transaction of a view may wait for a slot, and how long its statements may take
+// together. Both are only a part of the time that ctx has left, so that the caller can still commit without the view.
+func (d *DB) viewLimits(ctx context.Context, class share.Class) (slotWait, runLimit time.Duration) {
+	slotWait = d.config.LockTimeout
+	runLimit = d.config.ViewTimeout
 	if class != share.Current {
-		wait, run = max(wait, d.config.Timeout), hint.CatchUpFactor*run
+		slotWait = max(slotWait, d.config.Timeout)
+		runLimit *= hint.CatchUpFactor
 	}
-	return timeShare(ctx, 4, wait), timeShare(ctx, 2, run+d.config.LockTimeout)
+
+	slotWait = fractionOfDeadline(ctx, 4, slotWait)
+	runLimit = fractionOfDeadline(ctx, 2, runLimit+d.config.LockTimeout)
+	return slotWait, runLimit
 }
 
-// withView is alone for a transaction that runs a view function, in a commit (share.Current) or after it
-// (share.Backlog). A timeout sets the key apart, and a success ends that.
-func (e engine) withView(ctx context.Context, r row, view string, class share.Class, f func(*pgx.Conn) error) error {
-	key := r.in(view)
-	wait, _ := e.viewLimits(ctx, class)
-	if e.slots.Suspects(key) {
-		class = share.Apart
-	}
-	err := e.whenFree(ctx, r, class == share.Apart || e.locks.wary(), min(wait, e.config.LockTimeout), func() error {
-		return e.inSlot(ctx, class, wait, func() error { return e.alone(ctx, f) })
-	})
-	switch {
-	case err == nil:
-		e.slots.Clear(key)
-	case isLockTimeout(err):
-		e.locks.alarm()
-		fallthrough
-	case errors.Is(err, context.DeadlineExceeded) && errors.Is(err, backends.ErrRefused) && !isUnsent(err) && ctx.Err() == nil:
-		e.slots.Suspect(key, 0)
-	}
-	return classed(ctx, err)
-}
-
-// timeShare returns one of so many parts of the time that ctx has left, and at most limit.
-func timeShare(ctx context.Context, parts int, limit time.Duration) time.Duration {
+// fractionOfDeadline returns 1/parts of the time that ctx has left, and at most limit.
+func fractionOfDeadline(ctx context.Context, parts int, limit time.Duration) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return min(limit, time.Until(deadline)/time.Duration(parts))
 	}
 	return limit
+}
+
+// inViewTx runs f, which begins a transaction for one key and runs a view in it, and then commits. It first waits for
+// the row of target to be free, and for a slot. class is share.Current for a commit, and share.Backlog otherwise.
+//
+// A timeout sets the key apart, which limits it to the slots of share.Apart until it succeeds.
+func (e engine) inViewTx(
+	ctx context.Context, target lockTarget, view string, class share.Class, f func(*pgx.Conn) error,
+) error {
+	key := target.inView(view)
+	slotWait, _ := e.viewLimits(ctx, class)
+	if e.gate.Suspects(key) {
+		class = share.Apart
+	}
+
+	checkFirst := class == share.Apart || e.locks.timedOutRecently()
+	err := e.whenRowIsFree(ctx, target, checkFirst, min(slotWait, e.config.LockTimeout), func() error {
+		return e.inSlot(ctx, class, slotWait, func() error { return e.inOwnTx(ctx, f) })
+	})
+
+	switch {
+	case err == nil:
+		e.gate.Clear(key)
+	case isLockTimeout(err):
+		e.locks.noteTimeout()
+		e.gate.Suspect(key, 0)
+	case isViewTimeout(ctx, err):
+		e.gate.Suspect(key, 0)
+	}
+	return classify(ctx, err)
+}
+
+// isViewTimeout reports whether a view has exceeded its own time limit. The wait for a connection and the caller's
+// deadline do not count, because they say nothing about the key.
+func isViewTimeout(ctx context.Context, err error) bool {
+	timedOut := errors.Is(err, context.DeadlineExceeded) && errors.Is(err, backends.ErrRefused)
+	return timedOut && !isUnsent(err) && ctx.Err() == nil
 }

@@ -11,11 +11,12 @@ import (
 
 var _ durable.TurnEngine = engine{}
 
-// turnLock is the advisory lock of op.kind and op.key, and contended whether a session holds or
-// awaits it. Keys whose hashes collide merely share a queue. A read checks only 64 keys, its share
-// of the server's lock table by default; the others join their queue after a conflict.
 const (
-	turnLock  = `hashtextextended('SCHEMA' || op.kind || '/' || op.key, 0)`
+	// turnLock is the number of the advisory lock by which the writers of op.kind and op.key take turns. Keys whose
+	// hashes collide merely share a queue.
+	turnLock = `hashtextextended('SCHEMA' || op.kind || '/' || op.key, 0)`
+	// contended is an SQL condition: a session holds or awaits turnLock. A statement checks only 64 keys, which by
+	// default is one transaction's part of the server's lock table. The other keys join their queue after a conflict.
 	contended = `CASE WHEN n <= 64 THEN NOT pg_try_advisory_xact_lock_shared(` + turnLock + `) ELSE false END`
 )
 
@@ -24,54 +25,83 @@ const (
 // for its commit. The seats are half of PgBouncer's default pool.
 const takeSeat = `SELECT FROM generate_series(1, 10) AS seat WHERE pg_try_advisory_xact_lock(hashtext('goferry turns'), seat) LIMIT 1`
 
-// reserveTurn takes a free slot of views. Turns get at most half of them, because their holders need
-// another one to commit.
+// reserveTurn takes a free slot of Config.MaxViewConns for a turn, and returns nil if there is none. Turns get at most
+// half of the slots, because their holders need another one to commit.
 func (d *DB) reserveTurn() (release func()) {
-	if d.turns.Add(1) <= int64(d.config.MaxViewConns/2) {
-		if free := d.slots.Reserve(); free != nil {
-			return func() { free(); d.turns.Add(-1) }
-		}
+	turns := d.turnSlots.Add(1)
+	if turns > int64(d.config.MaxViewConns/2) {
+		d.turnSlots.Add(-1)
+		return nil
 	}
-	d.turns.Add(-1)
-	return nil
+
+	freeSlot := d.gate.Reserve()
+	if freeSlot == nil {
+		d.turnSlots.Add(-1)
+		return nil
+	}
+
+	return func() {
+		freeSlot()
+		d.turnSlots.Add(-1)
+	}
 }
 
-// TakeTurn holds an advisory lock, which the server grants in order of arrival. It belongs to a
-// transaction, so it works through a pooler and the server takes it from a frozen process.
+// TakeTurn waits for the key's advisory lock, which the server grants in order of arrival, and returns nil if it does
+// not get it. The lock belongs to a transaction, so it works through a pooler and the server takes it from a frozen
+// process.
 func (e engine) TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func()) {
 	if e.check(key) != nil {
 		return nil
 	}
-	free := e.reserveTurn()
-	if free == nil {
+	freeSlot := e.reserveTurn()
+	if freeSlot == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*wait) // Normally the server ends the wait, which keeps the connection.
+
+	// Normally the server's lock timeout ends the wait before this deadline does, which keeps the connection.
+	ctx, cancel := context.WithTimeout(ctx, 2*wait)
 	defer cancel()
+
 	conn, err := e.conns.acquire(ctx)
 	if err != nil {
-		free()
+		freeSlot()
 		return nil
 	}
 	release = func() {
 		ctx, cancel := context.WithTimeout(context.Background(), hold)
 		defer cancel()
+
 		conn.Exec(ctx, "ROLLBACK") // If it fails, the pool closes the connection.
 		conn.Release()
-		free()
+		freeSlot()
 	}
-	timeouts := statement{
-		sql:  "SELECT set_config('lock_timeout', $1::bigint::text, true), set_config('idle_in_transaction_session_timeout', $2::bigint::text, true)",
-		args: []any{wait.Milliseconds() + 1, 2 * hold.Milliseconds()},
-	}
-	take, seated := []statement{{sql: begin}, timeouts}, !e.conns.pooled
-	if !seated {
-		err = send(ctx, conn.Conn(), append(take, statement{sql: takeSeat, each: func(pgx.Rows) error { seated = true; return nil }})...)
-		take = nil
-	}
-	if err != nil || !seated || send(ctx, conn.Conn(), append(take, statement{sql: e.sql.takeTurn, args: []any{e.kind, key}})...) != nil {
+
+	if locked := e.lockTurn(ctx, conn.Conn(), key, wait, hold); !locked {
 		release()
 		return nil
 	}
 	return release
+}
+
+// lockTurn begins a transaction on conn, and reports whether it has got the advisory lock of key in it. The caller
+// must roll back in either case.
+func (e engine) lockTurn(ctx context.Context, conn *pgx.Conn, key string, wait, hold time.Duration) bool {
+	timeouts := statement{
+		sql:  "SELECT set_config('lock_timeout', $1::bigint::text, true), set_config('idle_in_transaction_session_timeout', $2::bigint::text, true)",
+		args: []any{wait.Milliseconds() + 1, 2 * hold.Milliseconds()},
+	}
+	unsent := []statement{{sql: begin}, timeouts}
+
+	if e.conns.pooled {
+		seated := false
+		seat := statement{sql: takeSeat, each: noteRow(&seated)}
+		if err := send(ctx, conn, append(unsent, seat)...); err != nil || !seated {
+			return false
+		}
+		unsent = nil
+	}
+
+	lock := statement{sql: e.sql.takeTurn, args: []any{e.kind, key}}
+	err := send(ctx, conn, append(unsent, lock)...)
+	return err == nil
 }

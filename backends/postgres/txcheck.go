@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// CheckTx returns an error unless the function of a view may take a t.
+// CheckTx returns an error unless the function of a view may take a parameter of type t.
 func (engine) CheckTx(t reflect.Type) error {
 	if t == reflect.TypeFor[*Batch]() || reflect.TypeFor[*pgx.Conn]().AssignableTo(t) {
 		return nil

@@ -1,0 +1,112 @@
+package postgres
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// Durability says which failures a write survives once it has returned without an error.
+type Durability int
+
+const (
+	// Full is the default: a write survives a crash of the server and a power cut.
+	Full Durability = iota
+	// Relaxed accepts a server with synchronous_commit or fsync off. With synchronous_commit off a
+	// crash may lose the last writes, and with fsync off all of them.
+	Relaxed
+)
+
+// Config says where the tables are and how they are used. In every field, the zero value stands for
+// the default.
+type Config struct {
+	// Schema is the name of the schema with the tables. It has at most 63 bytes. Default "goferry".
+	Schema string
+	// Durability is Full by default.
+	Durability Durability
+	// Writers is the number of connections that each type of grouped operation uses at once, such as
+	// reads of logs, commits that create a key, other commits, and projections. Default 2.
+	Writers int
+	// MaxGroup bounds the number of reads or writes that share one statement. Default 128.
+	MaxGroup int
+	// MaxViewConns bounds the connections that run functions of projected.InTx views at once. Keep
+	// it below the size of the pool; if several DBs share a pool, keep their sum below it. Default:
+	// three quarters of the pool, and at least 1. Up to half of them may hold the turn of a key that
+	// several processes write.
+	MaxViewConns int
+	// ViewTimeout is how long such a view may run inside a commit. After that the entries are committed
+	// without it, and it has five times as long to catch up. Default 1 s.
+	ViewTimeout time.Duration
+	// LockTimeout is how long the transaction of such a view waits for a lock, and a commit for one
+	// of those connections. After that the entries are committed without the view. A statement that
+	// keys share waits for a quarter of it. Default 1 s.
+	LockTimeout time.Duration
+	// IdleTxTimeout is how long the server waits for the next statement of a transaction before it
+	// ends the session, which releases the locks of a frozen process. Keep it above the time that a
+	// view may take to catch up. Default 10 s, or ten times ViewTimeout if that is longer.
+	IdleTxTimeout time.Duration
+	// Timeout bounds a read or write that keys share, so that callers without a deadline get past a
+	// frozen server. Default 20 s, or twenty times ViewTimeout if that is longer.
+	Timeout time.Duration
+	// LegacyKind is the kind that [Migrate] gives the records written before kinds
+	// existed, and the kind that [New] and [NewRows] use. Changing it after the migration moves
+	// nothing. Default [DefaultKind].
+	LegacyKind string
+
+	_ struct{}
+}
+
+// maxTimeout is the largest timeout that PostgreSQL accepts.
+const maxTimeout = math.MaxInt32 * time.Millisecond
+
+// kindOrEmpty matches the valid values of Config.LegacyKind.
+var kindOrEmpty = regexp.MustCompile(`^[\w.-]{0,64}$`)
+
+// validate returns an error for the first field of c that is invalid.
+func (c Config) validate() error {
+	switch {
+	case c.Durability != Full && c.Durability != Relaxed:
+		return fmt.Errorf("Config.Durability is neither Full nor Relaxed: %d", c.Durability)
+	case strings.ContainsAny(c.Schema, "'\x00"):
+		return fmt.Errorf("Config.Schema has a character that no schema should have: %q", c.Schema)
+	case len(c.Schema) > 63:
+		return fmt.Errorf("Config.Schema has more than 63 bytes, which PostgreSQL would cut: %q", c.Schema)
+	case c.Writers < 0:
+		return fmt.Errorf("Config.Writers is negative: %d", c.Writers)
+	case c.MaxGroup < 0:
+		return fmt.Errorf("Config.MaxGroup is negative: %d", c.MaxGroup)
+	case c.MaxViewConns < 0:
+		return fmt.Errorf("Config.MaxViewConns is negative: %d", c.MaxViewConns)
+	case c.ViewTimeout < 0 || c.ViewTimeout > time.Hour:
+		return fmt.Errorf("Config.ViewTimeout is not between 0 and an hour: %v", c.ViewTimeout)
+	case c.LockTimeout < 0 || c.LockTimeout > maxTimeout:
+		return fmt.Errorf("Config.LockTimeout is not between 0 and %v: %v", maxTimeout, c.LockTimeout)
+	case c.IdleTxTimeout < 0 || c.IdleTxTimeout > maxTimeout:
+		return fmt.Errorf("Config.IdleTxTimeout is not between 0 and %v: %v", maxTimeout, c.IdleTxTimeout)
+	case c.Timeout < 0:
+		return fmt.Errorf("Config.Timeout is negative: %v", c.Timeout)
+	case !kindOrEmpty.MatchString(c.LegacyKind):
+		return fmt.Errorf("Config.LegacyKind is not 1 to 64 ASCII letters, digits, dashes, dots and underscores: %q", c.LegacyKind)
+	}
+	return nil
+}
+
+// withDefaults validates c, and fills in the defaults. Open sets the default of MaxViewConns, which depends on the pool.
+func (c Config) withDefaults() (Config, error) {
+	if err := c.validate(); err != nil {
+		return c, err
+	}
+
+	c.ViewTimeout = cmp.Or(c.ViewTimeout, time.Second)
+	c.LockTimeout = cmp.Or(c.LockTimeout, time.Second)
+	c.IdleTxTimeout = cmp.Or(c.IdleTxTimeout, 10*max(time.Second, c.ViewTimeout))
+	c.Timeout = cmp.Or(c.Timeout, 20*max(time.Second, c.ViewTimeout))
+	c.LegacyKind = cmp.Or(c.LegacyKind, DefaultKind)
+	c.Schema = cmp.Or(c.Schema, "goferry")
+	c.Writers = cmp.Or(c.Writers, 2)
+	c.MaxGroup = cmp.Or(c.MaxGroup, 128)
+	return c, nil
+}

@@ -1,0 +1,129 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/share"
+)
+
+// statement is an SQL statement with its arguments.
+type statement struct {
+	sql  string
+	args []any
+	each func(pgx.Rows) error // Called for each row of the result, unless it is nil.
+}
+
+// noteRow returns a function for statement.each that sets found if the statement returns a row.
+func noteRow(found *bool) func(pgx.Rows) error {
+	return func(pgx.Rows) error {
+		*found = true
+		return nil
+	}
+}
+
+// nonNilCopy returns a copy of values that is not nil. pgx would send a nil slice as NULL.
+func nonNilCopy[T any](values []T) []T { return append([]T{}, values...) }
+
+const (
+	// begin sets the isolation level, because with a stricter default a conflict of one write would fail the whole
+	// statement that it shares.
+	begin  = "BEGIN ISOLATION LEVEL READ COMMITTED"
+	commit = "COMMIT"
+)
+
+// transactOnce runs statements in a transaction with this lock timeout, in one round trip.
+func (d *DB) transactOnce(ctx context.Context, lockTimeout time.Duration, statements ...statement) error {
+	all := slices.Concat([]statement{{sql: begin}, pinWithin(lockTimeout)}, statements, []statement{{sql: commit}})
+	return d.withTxConn(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
+}
+
+// transact runs the statements of a write that has no group in a transaction, and retries while a lock blocks them.
+func (d *DB) transact(ctx context.Context, statements ...statement) error {
+	waitInServer := func() error { return d.transactOnce(ctx, sessionLockTimeout, statements...) }
+	runBriefly := func() error { return d.transactOnce(ctx, briefLockTimeout, statements...) }
+
+	// Only retries go through the gate, which keeps blocked writes from occupying the whole pool.
+	firstTry := true
+	try := func() error {
+		if firstTry {
+			firstTry = false
+			return runBriefly()
+		}
+		return d.locks.retryGate.Run(ctx, share.Current, silenceLimit, runBriefly)
+	}
+	return d.retryWhileBlocked(ctx, waitInServer, try)
+}
+
+// withTxConn counts a transaction in the statistics, and gives f a connection for it.
+func (d *DB) withTxConn(ctx context.Context, f func(*pgx.Conn) error) error {
+	d.stats.transactions.Add(1)
+	return d.withConn(ctx, f)
+}
+
+// withConn gives f a connection. If f fails and leaves a transaction open, withConn rolls it back.
+func (d *DB) withConn(ctx context.Context, f func(*pgx.Conn) error) error {
+	// The server cannot say whether the connection is dead if a pooler hides the session, nor in the simple
+	// protocol, where the session is idle until the last byte of a large write has arrived.
+	deadAfter := askServer
+	if d.conns.pooled || d.queryMode == pgx.QueryExecModeSimpleProtocol {
+		deadAfter = d.config.Timeout
+	}
+
+	return d.conns.use(ctx, deadAfter, new(atomic.Bool), func(conn *pgx.Conn) error {
+		err := f(conn)
+
+		// The transaction must not be open when the pool gives the connection to another call. If the
+		// ROLLBACK fails, the pool closes the connection.
+		if err != nil && !conn.IsClosed() && conn.PgConn().TxStatus() != txIdle {
+			conn.Exec(ctx, "ROLLBACK")
+		}
+		return err
+	})
+}
+
+// send runs statements in one round trip. If the last is a COMMIT and the server got that far, the
+// outcome is unknown whatever the error says: a cancellation can be reported after the commit.
+func send(ctx context.Context, conn *pgx.Conn, statements ...statement) error {
+	_, err := sendCounting(ctx, conn, statements)
+	return err
+}
+
+// sendCounting implements send, and also returns the number of statements that have completed.
+func sendCounting(ctx context.Context, conn *pgx.Conn, statements []statement) (int, error) {
+	batch := &pgx.Batch{}
+	completed := 0
+	for _, s := range statements {
+		batch.Queue(s.sql, s.args...).Query(func(rows pgx.Rows) error {
+			for s.each != nil && rows.Next() {
+				if err := s.each(rows); err != nil {
+					return err
+				}
+			}
+
+			rows.Close()
+			if err := rows.Err(); err != nil {
+				return err
+			}
+			completed++
+			return nil
+		})
+	}
+
+	err := conn.SendBatch(ctx, batch).Close()
+	if err == nil {
+		return completed, nil
+	}
+
+	last := len(statements) - 1
+	reachedCommit := statements[last].sql == commit && completed >= last
+	if reachedCommit {
+		return completed, &backends.Error{Class: backends.ErrUnknown, Err: redact(err)}
+	}
+	return completed, err
+}

@@ -1,0 +1,78 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// entriesAtOnce is how many entries one transaction trims or deletes.
+const entriesAtOnce = 1000
+
+// TrimLog removes the bodies of the entries below before, a page per transaction, as far as the views allow.
+//
+// It holds the lock on view registration (lockViews) and the log's row lock while it reads the checkpoints, so none
+// of them can change. A view that is registered later therefore starts at the new first offset.
+func (e engine) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
+	if err := e.check(key); err != nil {
+		return 0, "", classify(ctx, err)
+	}
+
+	for {
+		done := true // It stays true if there is no such log.
+		err = e.transact(ctx, e.trimOnce(key, before, &first, &done, &lacking)...)
+		if err != nil || done {
+			return first, lacking, classify(ctx, err)
+		}
+	}
+}
+
+// trimOnce returns the statements that trim one page of a log. If the log exists, they set first to its new first
+// offset, done to whether no more can be trimmed, and lacking to the view that prevents trimming up to before, if any.
+func (e engine) trimOnce(key string, before int64, first *int64, done *bool, lacking *string) []statement {
+	scanResult := func(rows pgx.Rows) error { return rows.Scan(first, done, lacking) }
+	return []statement{
+		{sql: e.sql.lockViews},
+		{e.sql.lockLog, []any{e.kind, key}, func(pgx.Rows) error { return nil }},
+		{e.sql.trimSome, []any{e.kind, key, before, entriesAtOnce}, scanResult},
+	}
+}
+
+// DeleteLog first removes the key from the log's row, and then deletes the log's data. So from the first step on, no
+// call finds the log, and the key may get a new one. If the second step is interrupted, the next DeleteLog of the kind
+// finishes it.
+func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
+	if err := e.check(key); err != nil {
+		return classify(ctx, err)
+	}
+
+	deleted := false
+	removeKey := statement{e.sql.deleteLog, []any{e.kind, key, int64(fence)}, noteRow(&deleted)}
+	if err := e.transact(ctx, removeKey); err != nil {
+		return classify(ctx, err)
+	}
+
+	// The purge also runs after a conflict, because this call may be the retry of one that was interrupted.
+	err := e.purgeDeletedLogs(ctx)
+	switch {
+	case !deleted:
+		return &backends.Error{Class: backends.ErrConflict}
+	case err != nil:
+		return &backends.Error{Class: backends.ErrUnknown, Err: err}
+	}
+	return nil
+}
+
+// purgeDeletedLogs deletes the data of the kind's logs that have no key any more, a page per transaction.
+func (e engine) purgeDeletedLogs(ctx context.Context) error {
+	for {
+		more := false
+		deletePage := statement{e.sql.deleteSome, []any{e.kind, entriesAtOnce}, noteRow(&more)}
+		err := e.transact(ctx, statement{sql: e.sql.lockMarks}, deletePage)
+		if err != nil || !more {
+			return err
+		}
+	}
+}
