@@ -173,7 +173,7 @@ func (a entryAuditor[R, K, S, ID, T]) readEntries(ctx context.Context, key K, fr
 }
 
 // checkNotReset reads the view's checkpoint again, and fails with a conflict if it is lower than before. A checkpoint
-// goes back only when its log is deleted or its view is dropped.
+// goes back when its log is deleted, its view is dropped or a failover loses writes, but never through an update.
 func (a entryAuditor[R, K, S, ID, T]) checkNotReset(ctx context.Context, key K, before backends.Mark) error {
 	log, err := a.store.Read(ctx, key)
 	if err != nil {

@@ -31,8 +31,9 @@ type Ferry[K comparable, I, O any] struct {
 	// mu guards the fields below, and the fields of all lanes, waiters and batches unless their comments
 	// say otherwise. It is never held while user code runs, because that may block, panic or call the ferry.
 	//
-	// A function whose name ends in Locked must be called with mu held. So must every method of lane, rankHeap,
-	// dispatchQueue, hangUps and keyHistories. After changing lanes or slots, release mu with unlockAndWake.
+	// A function whose name ends in Locked must be called with mu held, unless its comment names another lock.
+	// So must every method of lane, rankHeap, dispatchQueue, hangUps and keyHistories. After changing lanes or
+	// slots, release mu with unlockAndWake.
 	mu             lock
 	lanes          map[K]*lane[K, I, O]      // one for each key with an input that is blocked, queued or in flight
 	peakLanes      int                       // the largest size of lanes since that map was allocated

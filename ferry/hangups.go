@@ -4,7 +4,8 @@ import "time"
 
 // hangUps estimates how long callers wait before they hang up, that is, cancel their context. The context of
 // an HTTP handler has no deadline, so this is the only sign that its client is about to give up. The estimate
-// only changes the order between keys, and never rejects an input. Ferry.mu guards it.
+// only changes the order between keys, or between the inputs of a keyless ferry. It never rejects an input.
+// Ferry.mu guards it.
 type hangUps struct {
 	expectedWait time.Duration // the estimate: how long the caller of the latest recorded hang-up had waited
 	evidence     int           // rises with each recorded hang-up, and falls with each dispatch in FIFO order

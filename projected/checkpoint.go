@@ -46,7 +46,8 @@ type cursor struct {
 	stallsIgnored *atomic.Bool
 }
 
-// inCall reports whether a call is waiting for the projection. Otherwise a sweeper or Resume runs it.
+// inCall reports whether a call with entries in the log is waiting for the projection. It is false for a
+// sweeper, for Resume, and for a call whose inputs were all rejected.
 func (c *cursor) inCall() bool { return c.callEntries > 0 }
 
 // withAge returns next with its Age set. The age of the backlog falls only if next reaches the end of the

@@ -19,7 +19,7 @@ import (
 const maxSkipped = 1000
 
 // advanceFor turns the per-row errors of a put into a checkpoint update, and returns the error that stopped
-// it. The rows begin at the checkpoint. The update leaves the log with at most skipLimit skipped entries.
+// it. The rows begin at the checkpoint. No further row is skipped once the log has skipLimit skipped entries.
 //
 // A failed row is skipped only if another row succeeded or it was the only row. Otherwise an outage, in
 // which every row fails, would skip them all.

@@ -32,7 +32,7 @@ package projected
 //	                                  idle, otherwise
 //
 // A key that is woken while it is running is queued again as soon as its visit ends, unless it then backs off. So
-// is a key whose visit asks to continue a backlog.
+// is, with Sweeper.Isolate, a key whose visit asks to continue a backlog.
 //
 // The invariants:
 //

@@ -140,7 +140,7 @@ func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err er
 
 // projectPages delivers the entries from the checkpoint on, page by page, and advances the checkpoint after
 // each page. It stops with [ErrBehind] when it has read about budget entries from the store. The entries that
-// the call has appended are in memory, and are delivered even if the budget is used up.
+// the call has appended are in memory, and need no budget once the checkpoint has reached them.
 func (p entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budget int) (cause, err error) {
 	start := p.cursor.Shown
 	pages := newPager(p.cursor.Stall != "")

@@ -85,7 +85,7 @@ func (s *recordStore[K, B]) Parked(ctx context.Context) iter.Seq2[backends.Parke
 
 // withRefusals yields each key of a listing of parked keys with the reason why it is parked. refusalOf looks the
 // reason up, and returns nil for a key that was unparked after it was listed. Such a key is omitted. The errors of
-// the listing and of refusalOf are yielded, and do not end the sequence.
+// the listing and of refusalOf are yielded, and the sequence goes on for as long as the listing does.
 func withRefusals[K comparable](
 	keys iter.Seq2[K, error], refusalOf func(K) (*backends.Refusal, error),
 ) iter.Seq2[backends.Parked[K], error] {

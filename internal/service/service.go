@@ -171,7 +171,7 @@ func (s *Service) registerViews(ctx context.Context) error {
 
 // Start starts the background work, which runs until [Service.Close]. Its contexts carry owner, for [OwnerOf].
 //
-// The work consists of the router, the couriers, a sweeper for each view, and retention. It also finishes what
+// The work consists of the router, the couriers, the sweepers of the views, and retention. It also finishes what
 // earlier processes have left pending in the store. Call Start once, before Close.
 func (s *Service) Start(owner any) {
 	workerContext := func(parent context.Context, kind ViewKind) context.Context {

@@ -159,8 +159,8 @@ func (m *Model) encodeAndDecode(state any) (decoded any, encoded envelope.JSON, 
 // nextHead returns the head that replaces the head of read when next is committed. It fails if the state of next
 // cannot be stored, or if encoding it panics.
 //
-// The head holds everything of a log but its entries and checkpoints. Besides the state with its version, that is
-// the offset at which rebuilds start, whether the key is deleted, and the last state of another version.
+// An [envelope.Head] has the state with its version, the offset at which rebuilds start, whether the key is deleted,
+// and the last state of another version.
 func (m *Model) nextHead(read envelope.Log, next stream) (head envelope.Head, err error) {
 	defer failure.Recover(&err)
 

@@ -50,8 +50,8 @@ var (
 // step does not recover from a panic of evolve, which may have damaged the state. The fold recovers, and the
 // ferry runs the batch again without this request.
 //
-// A rejection by decide is an entry like any other. All other failures store nothing, and affect only r. They are
-// part of the result, so that the rest of the batch is still committed.
+// A rejection by decide is an entry like any other. Any other failure of r stores nothing and is part of the result,
+// so that the rest of the batch can still be committed. Only a state that cannot be stored fails the commit.
 func (s *Service) step(cur stream, r request) (stream, stepResult, bool) {
 	// The commit is going to fail, so deciding further requests on this state would be wasted.
 	if cur.stateErr != nil {

@@ -49,7 +49,7 @@ type claim struct {
 
 	// These flags are independent of the states, and of each other.
 	expedited bool // The next visit may be the result of such a request, and then has no rate limit.
-	failed    bool // A read or a delivery has failed, and the checkpoint has not advanced since. Close does not wait.
+	failed    bool // A read or delivery has failed, and this process has not advanced since. Close does not wait.
 }
 
 // expedite notes that the caller is about to wake the key ahead of the sweeper's scans.

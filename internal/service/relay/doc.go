@@ -37,9 +37,9 @@
 //	State          Entered when                             This process delivers
 //	ownerSelf      its commit found the view caught up,     at once
 //	               or it has written the checkpoint
-//	ownerUnknown   it found the key already pending         after 3 s without a new fence, or at once
+//	ownerUnknown   it found the key already pending         after 3 s without a new fence, or sooner
 //	                                                        if a duplicate is harmless or unavoidable
-//	ownerOther     it read a fence that it has not written  after 3 s without a new fence
+//	ownerOther     it saw another process change the fence  after 3 s without a new fence
 //
 // A bucket of timers whose delivery has failed has no owner, and every process retries it. While the service closes,
 // a claim also has a drainState, which says whether Close waits for a key that this process does not own.

@@ -56,7 +56,7 @@ func (c clock) check(p progress) error {
 }
 
 // safeNow returns the latest time that has passed according to two sources. One is the clock of this process. The other
-// is the clock of the database or, if it has none, the start of the previous pass.
+// is the clock of the database or, if it has none, the start of the previous pass, once there is one.
 func (c clock) safeNow(p progress) time.Time {
 	times := []time.Time{time.Now(), c.now()}
 	if c.ofHost && !p.Previous.IsZero() {

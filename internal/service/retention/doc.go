@@ -11,7 +11,7 @@
 //   - An entry is trimmed only if it has expired, and so have all entries before it.
 //   - The ID of a delivery is forgotten only when its sender can no longer repeat it (L112).
 //   - Two clocks must agree that something has expired: the process's and the database's. If the database has no
-//     clock, the start of the previous pass takes its place (L126).
+//     clock, the start of the previous pass takes its place, once there is one (L126).
 //   - The stored position of a pass never moves past a key whose visit is running or was interrupted.
 //
 // The lease on a pass only avoids repeated work. Concurrent passes are safe.
