@@ -14,7 +14,7 @@ import (
 )
 
 // callContext is the context of one call. The layers inside the call also reach the ferry through it: it
-// implements [schedule.Slot] and [callctx.Teller]. It has the values of a caller but never a caller's
+// implements [schedule.Slot] and [callctx.CallProgress]. It has the values of a caller but never a caller's
 // cancellation, because the call works for the whole batch. Once Err has returned an error, it always
 // returns that error. It is never reused, so it stays valid after its batch and lane are recycled.
 //
@@ -156,7 +156,7 @@ func (f *Ferry[K, I, O]) isInsideCall(ctx context.Context) bool { return ctx.Val
 func (c *callContext[K, I, O]) Value(key any) any {
 	// Every call asks for these keys, and they need no lock.
 	switch key.(type) {
-	case schedule.SlotKey, callctx.TellerKey:
+	case schedule.SlotKey, callctx.CallProgressKey:
 		return c
 	}
 
@@ -207,7 +207,7 @@ func (c *callContext[K, I, O]) anyCallerInside(ferry ferryKey) any {
 	return nil
 }
 
-// Tell implements [callctx.Teller]. It stores the call's provisional answers: the outputs that callers get
+// Tell implements [callctx.CallProgress]. It stores the call's provisional answers: the outputs that callers get
 // if they cannot wait for the call to return.
 func (c *callContext[K, I, O]) Tell(answers any) {
 	if c.ferry.keyless {

@@ -48,8 +48,8 @@ type followUp struct {
 	minWait  time.Duration // It is not detached before it has run this long, unless its call is overdue.
 	probe    bool          // It is expected to hang, so its call waits only probeTimeout.
 	cancel   context.CancelFunc
-	released chan callctx.Progress // gets one message, when the follow-up has returned or is detached
-	returned chan struct{}         // nil unless a replacement waits for this follow-up; closed when it returns
+	released chan callctx.WorkState // gets one message, when the follow-up has returned or is detached
+	returned chan struct{}          // nil unless a replacement waits for this follow-up; closed when it returns
 }
 
 // followUpStage is the state of a running follow-up. It only advances, one step at a time.
@@ -62,21 +62,21 @@ const (
 	replaceable                      // An attempt has then failed without hanging. The key's next call replaces it.
 )
 
-// CanDetach implements [callctx.Teller]. The rules above rely on one call per key, which a keyless ferry lacks.
+// CanDetach implements [callctx.CallProgress]. The rules above rely on one call per key, which a keyless ferry lacks.
 func (c *callContext[K, I, O]) CanDetach() bool {
 	return c.ferry.cfg.StallAfter > 0 && !c.ferry.keyless
 }
 
-// FollowUp implements [callctx.Teller]. It starts work as the follow-up of c, and waits until that has
+// FollowUp implements [callctx.CallProgress]. It starts work as the follow-up of c, and waits until that has
 // returned or is detached. If ctx has ended or c cannot have a follow-up, work runs in this goroutine.
-func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) callctx.Progress {
+func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) callctx.WorkState {
 	f := c.ferry
 	if ctx.Err() != nil {
 		return runInline(ctx, work)
 	}
 
 	workCtx, cancel := followUpContext(ctx)
-	u := &followUp{began: f.clock.now(), cancel: cancel, released: make(chan callctx.Progress, 1)}
+	u := &followUp{began: f.clock.now(), cancel: cancel, released: make(chan callctx.WorkState, 1)}
 
 	key, previousReturned, started, skip := f.registerFollowUp(c, u)
 	if !started {
@@ -94,15 +94,15 @@ func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) 
 
 // runInline runs work in the calling goroutine. It drops the error, which the ferry needs only to track a
 // follow-up. The pipeline gets the outcome from work itself.
-func runInline(ctx context.Context, work callctx.Work) callctx.Progress {
+func runInline(ctx context.Context, work callctx.Work) callctx.WorkState {
 	_ = work(ctx, func(bool) {})
 	return callctx.Finished
 }
 
 // followUpContext returns a context with the values and the deadline of ctx that is not cancelled when the
-// call returns. It hides the [callctx.Teller], which a pipeline inside the view must not mistake for its own.
+// call returns. It hides the [callctx.CallProgress], which a pipeline inside the view must not mistake for its own.
 func followUpContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	values := context.WithValue(context.WithoutCancel(ctx), callctx.TellerKey{}, nil)
+	values := context.WithValue(context.WithoutCancel(ctx), callctx.CallProgressKey{}, nil)
 	if deadline, ok := ctx.Deadline(); ok {
 		return context.WithDeadline(values, deadline)
 	}
@@ -186,7 +186,7 @@ func (f *Ferry[K, I, O]) runFollowUp(
 }
 
 // awaitFollowUp blocks until u has returned or is detached. If ctx is cancelled meanwhile, it cancels u.
-func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I, O], u *followUp) callctx.Progress {
+func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I, O], u *followUp) callctx.WorkState {
 	var probeExpired <-chan time.Time
 	if u.probe {
 		probeExpired = time.After(probeTimeout)

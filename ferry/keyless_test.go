@@ -188,9 +188,9 @@ func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := ferry.Config{StallAfter: time.Second, BatchTimeout: time.Second}
 		f := ferry.Keyless(cfg, func(ctx context.Context, inputs []int) ([]int, error) {
-			teller, _ := callctx.TellerOf(ctx)
-			assert.Equal(t, teller.CanDetach(), false)
-			teller.Tell(func(int) (int, bool) { return 0, true })
+			callProgress, _ := callctx.CallProgressOf(ctx)
+			assert.Equal(t, callProgress.CanDetach(), false)
+			callProgress.Tell(func(int) (int, bool) { return 0, true })
 
 			time.Sleep(time.Minute)
 			return inputs, nil

@@ -24,9 +24,9 @@ func TestL10WhatACallHasToldIsTheAnswer(t *testing.T) {
 			p := open(t, ferry.Config{Linger: time.Second, BatchTimeout: time.Second, CancelGrace: time.Second})
 			tickets := []*ticket{p.submit("a1"), p.submit("a2")}
 			pass(time.Second)
-			teller := p.trip("a").ctx.Value(callctx.TellerKey{}).(callctx.Teller)
-			teller.Tell(func(string) (string, bool) { return "told earlier", true })
-			teller.Tell(tt.told)
+			callProgress := p.trip("a").ctx.Value(callctx.CallProgressKey{}).(callctx.CallProgress)
+			callProgress.Tell(func(string) (string, bool) { return "told earlier", true })
+			callProgress.Tell(tt.told)
 			pass(2 * time.Second)
 			for _, tk := range tickets {
 				if want, known := tt.want[tk.input]; !known {

@@ -96,7 +96,7 @@ func (c *callContext[K, I, O]) isStalledLocked() bool {
 // isStalled reports whether the inputs of l are queued behind a stalled call.
 func (l *lane[K, I, O]) isStalled() bool { return l.batch != nil && l.batch.context.isStalledLocked() }
 
-// HasRead implements [callctx.Teller]. It records a slow read for checkCommitLocked. In a burst all reads come
+// HasRead implements [callctx.CallProgress]. It records a slow read for checkCommitLocked. In a burst all reads come
 // before the first commit, so until a call succeeds, slow reads are the only sign of an overloaded store.
 func (c *callContext[K, I, O]) HasRead() {
 	f := c.ferry

@@ -57,7 +57,7 @@ func (w *waiter[K, I, O]) answer(err error) {
 }
 
 // answerOverdue answers w, whose call has not returned in time. w gets its provisional answer if the call has
-// reported one (see [callctx.Teller]), and otherwise ErrStillOut.
+// reported one (see [callctx.CallProgress]), and otherwise ErrStillOut.
 func (w *waiter[K, I, O]) answerOverdue(key K, answers func(I) (O, bool)) {
 	var err error = &Error{Key: key, Sent: true, Unknown: true, Err: ErrStillOut}
 	defer func() { w.answer(err) }() // Deferred, because user code may call runtime.Goexit.

@@ -34,7 +34,7 @@ func isThrottled(err error) (throttled bool) {
 	return throttled
 }
 
-// Retrying implements [callctx.Teller]. It counts the failed attempt if the store has throttled it.
+// Retrying implements [callctx.CallProgress]. It counts the failed attempt if the store has throttled it.
 func (c *callContext[K, I, O]) Retrying(err error) {
 	if !isThrottled(err) {
 		return

@@ -63,20 +63,20 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 
 	// From here on a ferry may answer its callers without waiting for the view. schedule.Holding, which
 	// hides the slot, forbids that: the commit may be part of a transaction that can still roll back.
-	teller, inFerry := callctx.TellerOf(ctx)
+	callProgress, inFerry := callctx.CallProgressOf(ctx)
 	mayAnswerEarly := inFerry && ctx.Value(schedule.SlotKey{}) != nil
 	if mayAnswerEarly {
-		teller.Tell(b.earlyOutcomes(inputs, results))
-		defer teller.Tell(nil)
+		callProgress.Tell(b.earlyOutcomes(inputs, results))
+		defer callProgress.Tell(nil)
 	}
 
 	var pending Projection[ID]
 	var cause error
-	if mayAnswerEarly && teller.CanDetach() && b.isPending(&record) {
+	if mayAnswerEarly && callProgress.CanDetach() && b.isPending(&record) {
 		// The ticket lasts as long as the projection, which may outlive this call.
 		releaseAfterProjection := releaseTicket
 		releaseTicket = releaseNothing
-		pending, cause = b.projectAsFollowUp(ctx, teller, key, inputs, record, earlier, releaseAfterProjection)
+		pending, cause = b.projectAsFollowUp(ctx, callProgress, key, inputs, record, earlier, releaseAfterProjection)
 	} else {
 		pending, cause = b.projectCommitted(ctx, key, inputs, &record, earlier, nil)
 	}
@@ -104,7 +104,7 @@ func (b *bound[R, E, K, I, ID, S, O]) commit(ctx context.Context, key K, inputs 
 }
 
 // earlyOutcomes returns the function with which a ferry answers an input if the projection does not return
-// in time: see [callctx.Teller]. The function finds the input by its ID, because a wrapper may have reordered
+// in time: see [callctx.CallProgress]. The function finds the input by its ID, because a wrapper may have reordered
 // the inputs. Inputs that share an ID may have different results, so it answers none of them.
 func (b *bound[R, E, K, I, ID, S, O]) earlyOutcomes(inputs []I, results []O) func(I) (Outcome[E, O], bool) {
 	return func(input I) (outcome Outcome[E, O], known bool) {
@@ -166,13 +166,14 @@ func (b *bound[R, E, K, I, ID, S, O]) isPending(record *S) bool {
 // it at all. In both cases the error is [ErrStillProjecting]. releaseTicket is called when the projection has
 // ended, or at once if it is not started.
 func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
-	ctx context.Context, teller callctx.Teller, key K, inputs []I, record S, earlier []*ticket, releaseTicket func(),
+	ctx context.Context, callProgress callctx.CallProgress, key K, inputs []I, record S,
+	earlier []*ticket, releaseTicket func(),
 ) (Projection[ID], error) {
 	inputs = slices.Clone(inputs) // The caller may reuse the slice after the call.
 
 	var pending Projection[ID]
 	cause := ErrGoexit // It is replaced unless the projection ends its goroutine.
-	progress := teller.FollowUp(ctx, func(ctx context.Context, onFailure func(conflict bool)) error {
+	progress := callProgress.FollowUp(ctx, func(ctx context.Context, onFailure func(conflict bool)) error {
 		defer releaseTicket()
 
 		// The ferry needs to hear of failed attempts only if later commits can defeat the projection. In a

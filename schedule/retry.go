@@ -66,8 +66,8 @@ func retry[E error, T any](ctx context.Context, s Schedule, wait func(context.Co
 		} else if refused != nil {
 			return value, fmt.Errorf("%w (not retried: %w)", err, refused)
 		}
-		if teller, ok := callctx.TellerOf(ctx); ok {
-			teller.Retrying(err)
+		if callProgress, ok := callctx.CallProgressOf(ctx); ok {
+			callProgress.Retrying(err)
 		}
 		last = err
 	}

@@ -14,8 +14,8 @@ import (
 // Jitter returns a random number in [0, 1). Package servicesim replaces it, to seed its own histories.
 var Jitter = rand.Float64
 
-// Teller is how a call tells its ferry how far it has come.
-type Teller interface {
+// CallProgress receives the reports of a call about its progress. The ferry that makes the call implements it.
+type CallProgress interface {
 	// HasRead says that the first read of the call has succeeded.
 	HasRead()
 	// Retrying says that an attempt has failed with err, and is going to be repeated.
@@ -28,32 +28,32 @@ type Teller interface {
 	CanDetach() bool
 	// FollowUp runs work, which the commit does not depend on, and waits for it for as long as the
 	// ferry can afford.
-	FollowUp(ctx context.Context, work Work) Progress
+	FollowUp(ctx context.Context, work Work) WorkState
 }
 
 // Work is a projection, which must not panic. If later commits of its key can defeat it, it calls failed
 // after each attempt that fails, and says whether the cause was a conflict.
 type Work func(ctx context.Context, failed func(conflict bool)) error
 
-// Progress is the state of the work when [Teller].FollowUp returns.
-type Progress int
+// WorkState is the state of the work when [CallProgress].FollowUp returns.
+type WorkState int
 
 const (
 	// Finished means that the work has returned.
-	Finished Progress = iota
+	Finished WorkState = iota
 	// Detached means that it continues in the background, until the deadline of the call.
 	Detached
 	// Skipped means that it was not started, because earlier work still hangs.
 	Skipped
 )
 
-// TellerKey is the key of the [Teller] in the context of a ferry's call.
-type TellerKey struct{}
+// CallProgressKey is the key of the [CallProgress] in the context of a ferry's call.
+type CallProgressKey struct{}
 
-// TellerOf returns the Teller of ctx, if it has one.
-func TellerOf(ctx context.Context) (Teller, bool) {
-	teller, ok := ctx.Value(TellerKey{}).(Teller)
-	return teller, ok
+// CallProgressOf returns the CallProgress of ctx, if it has one.
+func CallProgressOf(ctx context.Context) (CallProgress, bool) {
+	callProgress, ok := ctx.Value(CallProgressKey{}).(CallProgress)
+	return callProgress, ok
 }
 
 // NoStateKey is in the context of a log's Read if the caller does not need the state.
