@@ -70,9 +70,9 @@ SELECT coalesce(lacking, '') FROM cut`
 
 // ExpireLog gives entries their new bodies, and deletes the ones whose new body is empty, which forgets their IDs.
 //
-// If it only deletes entries that are already trimmed, it takes no locks, and so delays no commit. Otherwise it takes
-// the locks of TrimLog. Replacing a body needs them too: a concurrent deletion of the log could miss the row's new
-// version.
+// If it only deletes entries that are already trimmed, it does not lock the log, and so delays no commit. Otherwise it
+// takes the locks of TrimLog. Replacing a body needs them too: a concurrent deletion of the log could miss the row's
+// new version.
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
 	last := entries[len(entries)-1]
 	if err := e.check(key, last.ID); err != nil {
