@@ -15,6 +15,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/goferry/goferry/backends"
 )
@@ -156,7 +158,7 @@ func open(ctx context.Context, client clientv3.Config, config Config) (*DB, erro
 	d.client, err = clientv3.New(client)
 	if err != nil {
 		d.logins.wait()
-		return nil, fmt.Errorf("%v: %w", client.Endpoints, err)
+		return nil, fmt.Errorf("%v: %w", client.Endpoints, markDeadline(err))
 	}
 	if err := d.verify(ctx); err != nil {
 		return nil, errors.Join(err, d.Close())
@@ -165,6 +167,16 @@ func open(ctx context.Context, client clientv3.Config, config Config) (*DB, erro
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+// markDeadline makes gRPC's error for an expired deadline match [context.DeadlineExceeded]. The client does
+// that only if the caller's context has ended. A shared login and a server have their own timers for the
+// same deadline, and those may fire a moment earlier.
+func markDeadline(err error) error {
+	if status.Code(err) != codes.DeadlineExceeded {
+		return err
+	}
+	return fmt.Errorf("%w: %w", context.DeadlineExceeded, err)
 }
 
 // grace is how long verify waits for the other servers after one has replied.
@@ -185,7 +197,7 @@ func (d *DB) verify(ctx context.Context) error {
 			case errors.Is(err, rpctypes.ErrPermissionDenied):
 				hurry() // etcd 3.6 tells only root. The releases of 3.5 that are too old tell every user.
 			case err != nil:
-				silent[i] = fmt.Errorf("%s: %w", endpoint, err)
+				silent[i] = fmt.Errorf("%s: %w", endpoint, markDeadline(err))
 			case versionNumber(status.Version) < minVersion:
 				unsafe[i] = fmt.Errorf("%w: %s has version %q, before 3.5.5", ErrUnsafe, endpoint, status.Version)
 			default:

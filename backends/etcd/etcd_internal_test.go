@@ -130,6 +130,27 @@ func TestNobodyThere(t *testing.T) {
 	}
 }
 
+// gRPC may report the deadline before the context of Open has ended. The error is the same then.
+func TestDeadlineReportedEarly(t *testing.T) {
+	t.Parallel()
+	expired := func(context.Context, string, any, any, *grpc.ClientConn, grpc.UnaryInvoker, ...grpc.CallOption) error {
+		return status.Error(codes.DeadlineExceeded, "")
+	}
+
+	for name, client := range map[string]clientv3.Config{"anonymous": {}, "with a user": {Username: "root", Password: "secret"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			client.Endpoints = []string{"127.0.0.1:1"}
+			client.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(expired), Offline}
+
+			_, err := Open(t.Context(), client, Config{})
+			if !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("got %v, want an expired deadline", err)
+			}
+		})
+	}
+}
+
 func TestClosed(t *testing.T) {
 	t.Parallel()
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:1"}, DialOptions: []grpc.DialOption{Offline}})
