@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261227135311-358659831133
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261227124126-f8b325049704
+	github.com/goferry/goferry v0.0.0-20261228012326-e31a1488dfb5
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261228012326-e31a1488dfb5
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
