@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// markRow is a checkpoint as markColumns selects it. The fields have the types that the driver returns,
-// because database/sql converts to other types through text.
+// markRow is a checkpoint as markColumns selects it. The fields have the types that the driver returns, because
+// database/sql would convert a number to any other type by formatting and parsing it.
 type markRow struct {
 	view    string
 	fence   int64
@@ -26,8 +26,8 @@ func (r *markRow) columns() []any {
 	return []any{&r.view, &r.fence, &r.first, &r.shown, &r.skipped, &r.behind, &r.stall}
 }
 
-// exists reports whether r is a checkpoint. The query also yields a row for a log without checkpoints,
-// and for the leftover checkpoint of a dropped view.
+// exists reports whether r is a checkpoint. A query with markColumns also yields a row, with fence 0, for a log without
+// checkpoints and for the leftover checkpoint of a dropped view.
 func (r *markRow) exists() bool { return r.fence != 0 }
 
 // mark converts r to the type of the API.
@@ -62,8 +62,8 @@ func (e engine) MoveMarkWith(
 	return e.moveMark(ctx, key, read, move, view)
 }
 
-// moveMark applies move to the checkpoint if that still has the fence of read, and then runs view in the
-// same transaction. It returns the new checkpoint.
+// moveMark applies move to the stored checkpoint if its fence is still read.Fence, and then calls view.run in the same
+// transaction. It returns the new checkpoint.
 func (e engine) moveMark(
 	ctx context.Context, key string, read backends.Mark, move backends.Move, view guardedView,
 ) (backends.Mark, error) {
@@ -109,8 +109,8 @@ func (e engine) moveMark(
 	return moved, nil
 }
 
-// updateSkipped updates the list of a view's skipped entries. It removes the entries that move has
-// projected, and stores the ones that move has skipped.
+// updateSkipped updates the list of entries that a view has skipped after a permanent error. It removes those in
+// move.Done, which the view has projected since, and stores those in move.Left.
 func (t *tx) updateSkipped(logID, viewID int64, move backends.Move) error {
 	for _, pos := range move.Done {
 		if _, err := t.execStmt(deleteSkipped, logID, viewID, pos); err != nil {

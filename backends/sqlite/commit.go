@@ -19,7 +19,7 @@ type logCommit struct {
 	added     []durable.StoredEntry
 	hints     hint.Commit
 
-	// views are the transactional views. Each runs only if its checkpoint is at the end of the log.
+	// views are the transactional views. Each runs only if it has projected all entries before the added ones.
 	views []guardedView
 	// restore, if set, runs after the entries are appended, and may change the checkpoints. See RestoreLog.
 	restore func(tx *tx, logID int64) error
@@ -44,7 +44,8 @@ func (e engine) CommitLog(
 	return e.commitLog(ctx, c)
 }
 
-// CommitLogWith implements [durable.TxEngine]. Besides view, it runs the views that the hints in ctx name.
+// CommitLogWith implements [durable.TxEngine]. It runs the view that the parameter view names, and also those that ctx
+// lists in hint.Commit.Views.
 func (e engine) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
 	view string, write func(ctx context.Context, tx any) error,
@@ -59,7 +60,8 @@ func (e engine) CommitLogWith(
 
 // commitLog submits c as a write, and returns the new fence and the checkpoints of the log.
 func (e engine) commitLog(ctx context.Context, c *logCommit) (backends.Fence, []backends.Mark, error) {
-	// A writer that skipped its read has not seen that others are queued for the key, and must not overtake them.
+	// A read would have told the writer that others are taking turns on the key (see TakeTurn). A writer that skipped
+	// its read does not know that, so it gets a conflict instead of overtaking them.
 	if c.hints.Unread && e.contended(c.key) {
 		return 0, nil, classify(errConflict)
 	}
@@ -142,9 +144,9 @@ func (c *logCommit) update(t *tx) (logHead, error) {
 	return head, err
 }
 
-// checkIDsAreNew returns errConflict if the log has the ID of an added entry. It stands in for the read
-// that the writer skipped. appendEntries would find a duplicate too, but only after the log has changed,
-// and so would roll back the other writes of the transaction.
+// checkIDsAreNew returns errConflict if the log already has the ID of an added entry. The writer's read normally finds
+// such duplicates, but this writer has skipped it. appendEntries would find them too, but only after the log has
+// changed, when an error rolls back the other writes of the transaction as well.
 func (c *logCommit) checkIDsAreNew(t *tx, logID int64) error {
 	for _, entry := range c.added {
 		err := t.scanRow(selectHasID, []any{logID, entry.ID}, new(int64))
@@ -193,8 +195,8 @@ func (t *tx) readHead(kind, key string) (logHead, error) {
 	return head, err
 }
 
-// updateViews updates the checkpoints for the added entries, and then runs each transactional view whose
-// checkpoint is at the new end of the log.
+// updateViews updates the checkpoints for the added entries. That advances the checkpoint of each transactional view
+// that was caught up to the new end of the log. updateViews then runs those views.
 func (c *logCommit) updateViews(t *tx, head logHead) error {
 	if len(c.added) == 0 { // RestoreLog may add no entries.
 		return nil
@@ -221,8 +223,9 @@ func (c *logCommit) updateViews(t *tx, head logHead) error {
 	return nil
 }
 
-// updateMarks advances a checkpoint to newEnd if it was at oldEnd and this commit covers its view. It flags
-// the other checkpoints as behind. It makes the same changes in the table and in head.marks.
+// updateMarks advances a checkpoint to newEnd if it was at oldEnd and its view needs no later delivery of the added
+// entries (see covers). It flags the other checkpoints as behind. It makes the same changes in the table and in
+// head.marks.
 func (c *logCommit) updateMarks(t *tx, head logHead, oldEnd, newEnd int64) error {
 	mustFlag := false
 	for i := range head.marks {
@@ -235,7 +238,8 @@ func (c *logCommit) updateMarks(t *tx, head logHead, oldEnd, newEnd int64) error
 		}
 
 		if mark.Shown < newEnd {
-			// A parked checkpoint counts as Behind, but has behind = 0 in the table, so it needs the flag too.
+			// A checkpoint is parked if its view lacks only skipped entries that sweepers have stopped retrying. Then
+			// mark.Behind is true although the column behind is 0, so the column must still be set.
 			mayBeParked := mark.Left > 0
 			if !mark.Behind || mayBeParked {
 				mustFlag = true
@@ -260,7 +264,7 @@ func (c *logCommit) covers(view string) bool {
 	return slices.ContainsFunc(c.views, func(v guardedView) bool { return v.name == view })
 }
 
-// advanceMark advances a checkpoint to end, the new end of its log, in the table and in mark.
+// advanceMark advances a checkpoint to the new end of its log. It updates both the stored row and *mark.
 func (t *tx) advanceMark(logID, viewID int64, mark *backends.Mark, end int64) error {
 	stmt := advanceCurrentMark
 	if mark.Behind {

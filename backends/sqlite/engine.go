@@ -18,8 +18,8 @@ func (d *DB) Kind(name string) durable.Kind {
 	return engine{DB: d, kind: name}
 }
 
-// engine implements [durable.Kind], and many of that package's optional interfaces, for one kind of a DB.
-// The interfaces document what its methods promise.
+// engine implements [durable.Kind], and many of that package's optional interfaces, for one kind (a namespace of keys)
+// of a DB. The interfaces document what its methods promise.
 type engine struct {
 	*DB
 	kind string
@@ -60,9 +60,10 @@ func (e engine) submitWrite(ctx context.Context, key string, size int, w write, 
 	return classify(queue.Do(ctx, w))
 }
 
-// writeInPages submits writePage repeatedly, each time in a new transaction, until it reports that it is
-// done. After each page it sleeps for as long as the page took, which leaves half of the time to other
-// writes. name is the key or the view that writePage stores, and counts against the size limit.
+// writeInPages splits a long job into pages, that is, parts of bounded size. It submits writePage repeatedly, each time
+// in a new transaction, until writePage reports done. After each page it sleeps for as long as the page took, which
+// leaves half of the time to other writes. The parameter name is the key or the view name that writePage stores, and is
+// used only to check the size limit of a row.
 func (e engine) writeInPages(ctx context.Context, name string, writePage func(*tx) (done bool, err error)) error {
 	for {
 		began := time.Now()

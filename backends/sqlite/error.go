@@ -86,8 +86,9 @@ func resultCode(err error) int {
 // isBusy reports whether err means that another connection has the file locked.
 func isBusy(err error) bool { return resultCode(err) == codes.SQLITE_BUSY }
 
-// isFull reports whether the disk had no space for the WAL or for its index, the -shm file. The
-// index grows after the WAL is synced, so such a commit may still be recovered after a crash.
+// isFull reports whether the disk had no space for the WAL or for the WAL's index, the -shm file. SQLite grows the
+// index after it has synced the WAL. So a commit that failed for lack of space for the index is already in the WAL, and
+// may still be recovered after a crash.
 func isFull(err error) bool {
 	e, ok := errors.AsType[*sqlite3.Error](err)
 	return ok && (resultCode(e) == codes.SQLITE_FULL || e.Code() == codes.SQLITE_IOERR_SHMSIZE)

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// tx is an open transaction, on the writing connection or on a reading one. A DB has at most one writing
-// transaction at a time, because its goroutine holds DB.writeLock.
+// tx is an open transaction, on the writing connection or on a reading one. A DB has at most one writing transaction at
+// a time, because the goroutine that runs one holds DB.writeLock.
 type tx struct {
 	*session // The writing connection, or nil in a transaction on a reading one.
 
@@ -31,7 +31,7 @@ func (t *tx) stmt(name statement) *sql.Stmt {
 	return t.bound[name]
 }
 
-// Exec runs a statement that is too rare to be prepared.
+// Exec runs a statement that is used too rarely to be worth preparing.
 func (t *tx) Exec(query string, args ...any) (sql.Result, error) {
 	return t.ExecContext(context.Background(), query, args...)
 }
@@ -89,9 +89,9 @@ func (t *tx) scanEach(stmt statement, args, dest []any, onRow func()) error {
 	return rows.Err()
 }
 
-// insertInBulk inserts n rows with statements for 64, 8 and 1 rows, and returns how many rows were new.
-// stmt64 is the statement for 64 rows. The arguments of each statement are the values in shared, followed
-// by rowValues(i) for each of its rows.
+// insertInBulk inserts n rows with statements for 64, 8 and 1 rows, and returns how many rows were new. stmt64 is the
+// statement for 64 rows. Each statement gets the values of the parameter shared as its first arguments, followed by
+// rowValues(i) for each of its rows.
 func (t *tx) insertInBulk(stmt64 statement, n int, shared []any, rowValues func(i int) []any) (inserted int64, err error) {
 	for next := 0; next < n; {
 		stmt, size := bulkStatement(stmt64, n-next)

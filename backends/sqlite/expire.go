@@ -38,8 +38,9 @@ func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.Sto
 	return lacking, nil
 }
 
-// expire trims a log through the last of entries, and replaces or deletes them. If a view has yet to
-// project an entry that would be trimmed, expire changes nothing and returns the name of that view.
+// expire trims a log up to and including the last of the given entries, and then replaces their bodies or deletes them
+// (see replaceEntries). If a view has yet to project an entry that would be trimmed, expire changes nothing and returns
+// the name of that view.
 func (t *tx) expire(kind, key string, entries []durable.StoredEntry) (lacking string, err error) {
 	last := entries[len(entries)-1]
 	bounds, err := t.readTrimBounds(kind, key, last.Pos+1)
@@ -47,7 +48,8 @@ func (t *tx) expire(kind, key string, entries []durable.StoredEntry) (lacking st
 		return "", err
 	}
 
-	// It is a conflict unless the log has the last of entries, with the same offset and ID, and a later entry.
+	// Report a conflict unless the log has an entry with last.Pos and last.ID, and at least one entry after that.
+	// bounds.wanted stops at the log's final entry, so it exceeds last.Pos only if there is a later entry.
 	if err := t.scanRow(selectEntry, []any{bounds.logID, last.Pos, last.ID}, new(bool)); err != nil {
 		return "", err
 	}
@@ -66,7 +68,7 @@ func (t *tx) expire(kind, key string, entries []durable.StoredEntry) (lacking st
 	return "", t.replaceEntries(bounds.logID, entries)
 }
 
-// replaceEntries stores the body of each of entries, or deletes the entry if that body is empty. It uses
+// replaceEntries overwrites the stored body of each given entry, or deletes the entry if the new body is empty. It uses
 // one statement for each run of consecutive entries with the same body.
 func (t *tx) replaceEntries(logID int64, entries []durable.StoredEntry) error {
 	for len(entries) > 0 {

@@ -10,8 +10,9 @@ import (
 // unless Config.LegacyKind names another.
 const DefaultKind = "default"
 
-// legacyVersion stands for the schema of release 38d6b10. That release and b655c3e both record version 1
-// in their files, so a legacy file is recognized by a record table without a kind column.
+// legacyVersion stands for the schema of release 38d6b10, which has no kinds (namespaces). Its files say that they have
+// schema version 1, as do those of release b655c3e, whose schema differs. So a legacy file is recognized by its table
+// record, which lacks the column kind.
 const legacyVersion = -1
 
 // renameLegacy frees the names of the old tables. The pragma keeps SQLite from redirecting the
@@ -25,8 +26,9 @@ ALTER TABLE deleted RENAME TO goferry_legacy_deleted;
 PRAGMA legacy_alter_table = OFF;
 `
 
-// copyLegacy moves the data into the kind ?1, with markers pending since ?2. Old fences began at 1,
-// so adding the same offset to all of them keeps their order and repeats none.
+// copyLegacy moves the data of the old tables into the kind ?1. Pending records count as pending since the time ?2. Old
+// fences began at 1, and the new table requires at least 1<<47. Adding that amount to all of them keeps their order and
+// repeats none.
 const copyLegacy = `
 INSERT INTO record (id, kind, key, fence, behind, since, body)
 	SELECT rowid, ?1, key, fence + (1 << 47), behind, ?2, body FROM goferry_legacy_record;

@@ -23,9 +23,9 @@ type querier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// schemaVersion returns the version of this package's schema in the file, or 0 if the tables are missing
-// and may be added. shared is Config.Shared. It fails if the file was created with the other setting, or
-// belongs to another program and is not to be shared.
+// schemaVersion returns the version of this package's schema in the file, or 0 if the tables are missing and may be
+// added. The parameter shared is Config.Shared. schemaVersion fails if the file was created with the opposite
+// Config.Shared, or if it belongs to another program and Config.Shared is false.
 func schemaVersion(ctx context.Context, db querier, shared bool) (int, error) {
 	var application, version, objects int
 	var hasKinds, hasVersionTable bool
@@ -55,7 +55,7 @@ func schemaVersion(ctx context.Context, db querier, shared bool) (int, error) {
 	return 0, fmt.Errorf("%w: to share it, set Config.Shared", ErrForeignFile)
 }
 
-// sharedVersion returns the version of the schema in a shared file.
+// sharedVersion returns the version of this package's schema in a file that uses Config.Shared.
 func sharedVersion(ctx context.Context, db querier) (version int, err error) {
 	err = db.QueryRowContext(ctx, "SELECT version FROM goferry_schema WHERE version > 0").Scan(&version)
 	if err != nil {
@@ -73,11 +73,12 @@ func setVersionSQL(version int, shared bool) string {
 	return fmt.Sprintf("PRAGMA application_id = %d; PRAGMA user_version = %d", applicationID, version)
 }
 
-// inspect fails if config does not fit the file at path. It changes nothing, not even the journal
-// mode, which a [connector] would set in the file of another program.
+// inspect fails if the file at path must not be opened with config: see checkFile. It changes nothing in the file,
+// which may belong to another program. So it does not use a [connector], which sets the journal mode.
 //
-// Its connection stays open until the caller calls release. Closing the last connection to a file
-// checkpoints the WAL, which this connection must not do, because its settings are not verified.
+// The connection that inspect opens stays open until the caller calls release, so that it is not the file's last
+// connection when it closes. The last connection to close checkpoints the WAL. This one must not, because its
+// durability settings are not verified.
 func inspect(ctx context.Context, path string, config Config) (release func() error, err error) {
 	if _, err := os.Stat(path); err != nil {
 		if config.Existing {

@@ -15,42 +15,46 @@ var (
 )
 
 const (
-	// payback is the length of the pause after a timeout, as a multiple of the time that the view took.
+	// payback is how long a view must pause after a timeout, as a multiple of the time that the view took.
 	payback = 4
-	// grace is how many timeouts of first attempts a view may have in quick succession without a pause.
+	// grace is how many first attempts (see pauses) of a view may time out in quick succession without a pause.
 	grace = 2
-	// maxRest is the longest rest of a key. It bounds how long the key's view lags after it works again.
+	// maxRest is the longest that a hanging key goes without an attempt (see rest). It bounds how long the key's view
+	// stays behind once the cause of the hang is gone.
 	maxRest = 10 * time.Minute
 )
 
-// pauses decides when a view that has timed out may run again. It distinguishes first attempts, which get
-// Config.ViewTimeout, from the long attempts of keys that have timed out before. A timeout causes a pause
-// only if other writes were waiting. There are three rules:
+// pauses decides when a transactional view that has timed out may run again. An attempt is one run of a view for a key.
+// A first attempt is limited to Config.ViewTimeout. A key that has timed out before gets a long attempt instead, with
+// five times that limit. A timeout causes a pause only if other writes were waiting. There are three rules:
 //
 //   - A key that has used up a long attempt rests, that is, gets no attempt, for as long as it has been
 //     hanging, up to maxRest. So a few keys that never recover cost almost nothing.
-//   - After a long attempt of any key has timed out, the next long attempt waits for payback times its
-//     length. Rests alone do not protect the writer: 120 keys that each take 5 s in ten minutes would
-//     occupy it completely.
-//   - A view whose first attempts keep timing out is paused for all keys. Each such timeout adds payback
-//     times its length to the view's debt, which shrinks as time passes, and first attempts wait while the
-//     debt exceeds maxDebt. The hanging keys are not known yet, so no rule about keys can hold them back.
+//   - After a long attempt of any key has timed out, the next one waits for the failed attempt's length times
+//     payback. Rests alone are not enough: 120 keys that each hang for 5 s once every ten minutes would
+//     occupy the writing connection all the time.
+//   - A view whose first attempts keep timing out is paused for all keys. Each such timeout adds its length
+//     times payback to the view's debt, which shrinks as time passes. First attempts wait while the debt
+//     exceeds maxDebt. This rule covers the whole view, because a key is not known to hang until its first
+//     attempt has timed out.
 //
-// The last two rules are measured in free time, a clock that stands still during a timeout. Otherwise one
-// kind of timeout could fill the pauses of the other. All methods are safe for concurrent use.
+// The last two rules are measured in free time: the elapsed time minus the time spent in attempts that timed out.
+// Otherwise first attempts that time out could fill the pauses between long attempts, and vice versa, leaving no time
+// for other writes. All methods are safe for concurrent use.
 type pauses struct {
-	maxDebt time.Duration // The debt up to which the first attempts of a view run.
+	maxDebt time.Duration // A view whose debt exceeds this gets no first attempts.
 	start   time.Time     // When free time was zero.
 
 	mu            sync.Mutex                  // Guards the fields below.
-	blocked       time.Duration               // The sum of the timeouts, which free time excludes.
+	blocked       time.Duration               // The time in timed-out attempts, which free time excludes.
 	nextLong      time.Duration               // The free time at which a long attempt may begin.
 	nextRequested time.Duration               // Replaces nextLong for an attempt that an operator has requested.
 	paidOff       map[share.Key]time.Duration // For each view, the free time at which its debt is zero.
 	rests         map[share.Key]rest          // The keys that have used up a long attempt.
 }
 
-// rest is the backoff of a key that has used up a long attempt, and has not succeeded since.
+// rest is the backoff of a key whose view has timed out even with the longer time limit (see attempt.long), and has not
+// succeeded since.
 type rest struct {
 	since     time.Time // When the first such attempt began.
 	until     time.Time // When the key may run again.
@@ -70,7 +74,7 @@ func newPauses(viewTimeout time.Duration) *pauses {
 // viewOf returns the map key that all keys of the same kind and view share.
 func viewOf(key share.Key) share.Key { return share.Key{Kind: key.Kind, View: key.View} }
 
-// freeTimeLocked returns the time since p.start, without the timeouts. The caller holds p.mu.
+// freeTimeLocked returns the time since p.start, minus the time in timed-out attempts. The caller holds p.mu.
 func (p *pauses) freeTimeLocked() time.Duration { return time.Since(p.start) - p.blocked }
 
 // check returns nil if the attempt a may begin now, and otherwise the reason why it has to wait.
@@ -96,8 +100,8 @@ func (p *pauses) check(a attempt) error {
 	return nil
 }
 
-// timedOut records that the attempt a has timed out after took, at its own limit or at an earlier deadline
-// of its context.
+// timedOut records that the attempt a has timed out, either at a.limit or at an earlier deadline of its context. The
+// parameter took is how long the attempt ran.
 func (p *pauses) timedOut(a attempt, took time.Duration, othersWaited bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,7 +114,8 @@ func (p *pauses) timedOut(a attempt, took time.Duration, othersWaited bool) {
 		return
 	}
 
-	// Without the limit, a view that ignores its context would be paused long after it works again.
+	// A view that ignores its context can run far beyond a.limit. The pause is a multiple of took, so without this cap
+	// the view would stay paused long after it works again.
 	took = min(took, a.limit)
 	p.blocked += took
 
@@ -127,10 +132,11 @@ func (p *pauses) timedOut(a attempt, took time.Duration, othersWaited bool) {
 	p.paidOff[view] = max(now, p.paidOff[view]) + payback*took
 }
 
-// beginRestLocked begins the next rest of a's key. The rest has zero length if no other write has waited.
-// The caller holds p.mu.
+// beginRestLocked begins the next rest of a.key, a time in which the key gets no attempt. The rest has zero length if
+// no other write has waited. The caller holds p.mu.
 func (p *pauses) beginRestLocked(a attempt, othersWaited bool) {
-	// Each call follows a whole long attempt, so forgetting the keys that are not retried bounds the map.
+	// Forget the keys whose rest ended more than maxRest ago. That bounds the map, because it grows slowly:
+	// beginRestLocked adds at most one key, and runs only after an attempt has used up its whole time limit.
 	now := time.Now()
 	maps.DeleteFunc(p.rests, func(_ share.Key, r rest) bool { return now.Sub(r.until) > maxRest })
 
@@ -165,9 +171,10 @@ func (p *pauses) succeeded(key share.Key) {
 	}
 }
 
-// requestRetry ends the rest of key at an operator's request. If the key still hangs, its next rest is as
-// long as it would have been. The requested attempt waits only after the timeout of another requested
-// attempt, so that retrying many keys at once cannot occupy the writer.
+// requestRetry lets a hanging key run again at an operator's request, by ending its rest. If the key still hangs, its
+// next rest is as long as it would have been without the request. The requested attempt ignores the pause that follows
+// an ordinary timeout. It does wait after the timeout of another requested attempt, so that retrying many keys at once
+// cannot occupy the writing connection.
 func (p *pauses) requestRetry(key share.Key) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

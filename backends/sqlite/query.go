@@ -14,8 +14,8 @@ import (
 // pageSize is the number of keys or entries that a listing reads at a time.
 const pageSize = 256
 
-// listKeys returns one page of the keys that stmt lists in ascending order, beginning at from. next is
-// the cursor of the following page, or "" after the last.
+// listKeys returns one page of the keys that stmt lists in ascending order. The parameter from is the cursor: the
+// smallest key to list. next is the cursor of the following page, or "" after the last.
 func (e engine) listKeys(ctx context.Context, stmt statement, from string) (keys []string, next string, err error) {
 	keys, err = queryColumn[string](ctx, e, stmt, e.kind, from, pageSize)
 	if len(keys) == pageSize {
@@ -27,7 +27,8 @@ func (e engine) listKeys(ctx context.Context, stmt statement, from string) (keys
 // keyAfter returns the smallest string that sorts after key.
 func keyAfter(key string) string { return key + "\x00" }
 
-// queryLag runs selectLag or selectLagOf, and turns the time of the oldest pending key into an age.
+// queryLag runs selectLag or selectLagOf. Those return when the oldest pending key became pending, and queryLag
+// converts that time to lag.Age.
 func (e engine) queryLag(ctx context.Context, stmt statement, args ...any) (lag backends.Lag, err error) {
 	var since int64
 	err = e.readStmts[stmt].QueryRowContext(ctx, args...).Scan(&lag.Pending, &since, &lag.Parked, &lag.Entries)

@@ -15,7 +15,8 @@ func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, err
 	err := row.Scan(&fence, &record.Behind, &record.Refusal, &record.Body)
 	record.Fence = backends.Fence(fence)
 
-	// The table stores a parked record with behind = 0, so that sweepers skip it. Its view is still behind.
+	// A parked record is one whose view has failed permanently and is not retried. The table stores it with behind = 0,
+	// so that sweepers skip it, but its view is still stale and so Behind must be true.
 	record.Parked = !record.Behind && record.Refusal != ""
 	record.Behind = record.Behind || record.Parked
 

@@ -22,9 +22,9 @@ const (
 	selectRegistering = `SELECT next IS NOT NULL FROM log_view WHERE kind = ? AND name = ?`
 )
 
-// Register implements [durable.LogEngine]. The first page stores the view, and from then on every new log
-// is created with its checkpoint. The existing logs get theirs in the order of their keys. The cursor is
-// stored with the view, so a later call resumes where an interrupted one stopped.
+// Register implements [durable.LogEngine]. Its first transaction stores the view, and from then on every new log is
+// created with a checkpoint for the view. The existing logs get their checkpoints in key order, marksPerPage per
+// transaction. The next key is stored with the view, so a later Register resumes an interrupted one.
 func (e engine) Register(ctx context.Context, view string) error {
 	return e.writeInPages(ctx, view, func(tx *tx) (bool, error) { return tx.registerPage(e.kind, view) })
 }
@@ -64,9 +64,9 @@ func (e engine) Registering(ctx context.Context, view string) (unfinished bool, 
 	return unfinished, e.classifyLookup(err)
 }
 
-// Drop implements [durable.LogEngine]. It first removes the name from the view, so that the name can be
-// registered again at once, as a new view. Then it deletes the checkpoints of all nameless views of the
-// kind, which also finishes the work of an interrupted call.
+// Drop implements [durable.LogEngine]. It first removes the name from the view, so that the name can be registered
+// again at once, as a new view. Then it deletes the checkpoints of all nameless views of the kind, which also finishes
+// the work of an interrupted Drop.
 func (e engine) Drop(ctx context.Context, view string) error {
 	err := e.submitWrite(ctx, "", len(view), func(tx *tx) error {
 		_, err := tx.execStmt(dropView, e.kind, view)

@@ -28,28 +28,30 @@ var (
 // of the deleted records and logs of each kind, and a new record or log begins above it. So a key never
 // gets the same fence twice, and creating or updating a record takes only one statement.
 //
-// Fences begin at 1<<47, because SQLite stores every integer from there on in 8 bytes. When a row keeps
-// its size, SQLite writes only the pages that differ, so a write that leaves the body alone is cheap even
-// if the body is large. A separate table for the body would achieve that too, but make every commit
-// slower. The view of a record does change its size, so it has a separate table.
+// Fences begin at 1<<47, because SQLite stores every integer from there on in 8 bytes, so a new fence never changes the
+// size of its row. When a row keeps its size, SQLite writes only the pages that differ. So a write that leaves the body
+// alone is cheap even if the body is large. A separate table for the body would achieve that too, but make every commit
+// slower. A record's view does vary in size, so it has a separate table.
 //
 // # Pending records and checkpoints
 //
-// In record and mark, behind = 1 means that a sweeper has to visit the row. A record has a refusal only
-// while it is pending, and is parked if it has a refusal and behind is 0. So a commit or a projection needs
-// no extra statement for a parked record. A checkpoint is parked if it has skipped entries and behind is 0.
+// In the tables record and mark (the checkpoints), behind = 1 means that a sweeper has to visit the row. A parked row
+// is one whose view has failed permanently and that sweepers have stopped retrying, so it has behind = 0.
+// record.refusal describes such a permanent failure, and is set only while the record is pending. A record is parked if
+// it has a refusal and behind = 0. Both columns are in the record's own row, so a commit or a projection needs no extra
+// statement for a parked record. A checkpoint is parked if it has skipped entries and behind = 0.
 //
-// The column since is when behind was set, in Unix milliseconds by the clock of the process that set it.
-// Advancing a checkpoint moves since forward, unless the view has skipped entries that are still retried.
-// While behind is 0, since means nothing, but keeps its value so that the row keeps its size.
+// The column "since" holds the time at which "behind" was set, in Unix milliseconds by the clock of the process that
+// set it. Advancing a checkpoint moves that time forward, unless the view has skipped entries that are still retried.
+// While behind = 0 the time means nothing, but is kept so that the row keeps its size.
 //
 // # Logs
 //
 // The entries of a log are stored next to each other, under the log's id instead of its key. Entries
 // before log.first are trimmed: they have lost their bodies.
 //
-// A log whose key is NULL has been deleted, and its entries are being deleted from log.first on. Its id is
-// never reused, because a read looks up the log first and its entries afterwards.
+// A log whose key is NULL has been deleted, and its entries are being deleted from log.first on. Its id is never
+// reused: a read looks up the id first and the entries afterwards, and could otherwise get another log's entries.
 //
 // # Checkpoints
 //
@@ -57,10 +59,11 @@ var (
 // The entries before mark.first were already trimmed when the checkpoint was created. The entries that the
 // view has skipped are in left_out, and mark.missed counts them.
 //
-// A checkpoint has its own fence: under the log's fence, the checkpoint of a busy key could hardly ever
-// advance. The fence begins at (view id << 40) + the log's fence. View ids are never reused, so the first
-// term avoids the fences of an earlier view with the same name. The second term avoids the fences that
-// the checkpoints of a deleted log had, because deleted covers those too.
+// A checkpoint has its own fence. If it shared the log's fence, advancing it would nearly always conflict with the
+// commits of a busy key. Its fence begins at (view id << 40) + the log's fence. View ids are never reused, so the first
+// term avoids the fences of an earlier view with the same name. The second term avoids the checkpoint fences of a
+// deleted log with the same key: the trigger log_deleted counts those, without their first term, in the table deleted,
+// and a new log's fence begins above that.
 //
 // # Views
 //
@@ -70,10 +73,10 @@ var (
 //
 // # Version 2
 //
-// log_view.registered is when the view's registration began. mark_stall says why a view cannot get past
-// the offset pos. A stall counts only while the checkpoint is at pos, so nothing has to clear it. It is not
-// a column of mark, because processes of version 1 keep running, and insert into mark without naming the
-// columns.
+// log_view.registered is when the view's registration began. A row of mark_stall says why a view cannot get past the
+// offset pos. The row counts only while the checkpoint is at pos, so nothing has to clear it. The reason is not a
+// column of mark, because processes that know only schema version 1 keep running after the migration. They insert into
+// mark without naming the columns, so a new column would make their inserts fail.
 var migrations = []string{`
 CREATE TABLE record (
 	id      INTEGER NOT NULL PRIMARY KEY,
@@ -180,8 +183,9 @@ ALTER TABLE log_view ADD COLUMN registered INTEGER;
 UPDATE log_view SET registered = unixepoch() * 1000;
 `}
 
-// leastFence is the lower bound for the fence of a commit. A counter alone would repeat the fences
-// of the commits that a restore has lost. If the clock is behind, fences still grow by one.
+// leastFence is the lower bound for the fence of a commit: the current time. With a counter alone, restoring a backup
+// would set the fences back, and new commits would repeat the fences of the lost ones. If the clock is behind the
+// stored fence, the fence still grows by one.
 func leastFence() int64 { return time.Now().UnixNano() }
 
 // migrate applies the steps that the file lacks, in one transaction. If the schema is up to date already,

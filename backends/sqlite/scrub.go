@@ -12,7 +12,8 @@ import (
 
 var _ durable.Scrubber = engine{}
 
-// scrubBusyTimeout bounds how long a scrub waits for a reader, which may be a long backup. Writes wait too.
+// scrubBusyTimeout bounds how long Scrub waits for a reader, which may be a long backup. It is short because Scrub
+// holds DB.writeLock, so all writes wait for as long as Scrub does.
 const scrubBusyTimeout = 20 * time.Millisecond
 
 var errWALInUse = errors.New("another connection is using the -wal file, which may still hold deleted data")

@@ -11,20 +11,22 @@ import (
 	sqlite3 "modernc.org/sqlite"
 )
 
-// maxViewStmts is the most statements of views that a session keeps compiled.
+// maxViewStmts limits how many of the views' SQL statements a session keeps compiled.
 const maxViewStmts = 64
 
 // session is the writing connection with its compiled statements. DB.writeLock guards it.
 //
-// The connection stays out of its pool, and its transactions are plain BEGIN and COMMIT statements. A sql.Tx
-// would compile BEGIN, COMMIT and the statements of views each time, and start a goroutine for each query.
+// The session keeps the connection checked out of the pool DB.writer, and runs transactions with prepared BEGIN and
+// COMMIT statements instead of a sql.Tx. A sql.Tx would compile BEGIN, COMMIT and the statements of views each time,
+// and start a goroutine for each query.
 type session struct {
 	*sql.Conn
 	stmts     statements           // This package's statements.
 	viewStmts map[string]*sql.Stmt // The statements that views have executed, by their text.
 
-	// While a view runs, hooks veto a commit and notice a rollback. A COMMIT by the view would store
-	// writes that are then reported as rejected, including the writes of other callers.
+	// These flags serve the hooks onCommit and onRollback, which veto a COMMIT by a view and notice a rollback. Without
+	// the veto, the view would commit the shared transaction, including other callers' writes, and those writes would
+	// then be reported as rejected although they are stored.
 	inView     atomic.Bool // The function of a view is running.
 	vetoed     atomic.Bool // The view has tried to commit.
 	rolledBack atomic.Bool // The transaction was rolled back since the view began.
@@ -76,9 +78,9 @@ func (d *DB) releaseSessionLocked() error {
 	return errors.Join(s.stmts.close(), s.Close())
 }
 
-// rollBackLocked ends a transaction that has failed, unless SQLite has already done so. It returns no
-// error, because without a COMMIT nothing is written. If the ROLLBACK fails or the connection has become
-// unusable, it releases the session, and the next write sets up a new one. The caller holds d.writeLock.
+// rollBackLocked rolls back a transaction that has failed, unless SQLite has already done so. It returns no error,
+// because without a COMMIT nothing is written. If the ROLLBACK fails or the connection has become unusable,
+// rollBackLocked releases the session, and the next write sets up a new one. The caller holds d.writeLock.
 func (d *DB) rollBackLocked() {
 	d.session.inView.Store(false)
 

@@ -17,15 +17,16 @@ var errViewTooSlow = fmt.Errorf("the view has exceeded its time (see Config.View
 // viewFunc is the function of a transactional view. Its argument tx is a *[Tx].
 type viewFunc = func(ctx context.Context, tx any) error
 
-// stuckViews bounds the time for which hanging views hold the only writing connection. It limits the length
-// of each attempt, and its pauses decide when the next may begin.
+// stuckViews bounds the time for which hanging views hold the only writing connection. It limits the length of each
+// attempt (one run of a view for a key), and the field pauses decides when the next may begin.
 type stuckViews struct {
 	timeout time.Duration // Config.ViewTimeout
 	pending atomic.Int64  // The number of writes that are waiting or running.
 	pauses  *pauses
 
-	// suspects remembers the keys whose view has failed and not succeeded since, and how long a view that
-	// timed out took. The gate's concurrency slots are unused, because all writes share one connection.
+	// suspects remembers the keys whose view has failed and not succeeded since. If the failure was a timeout, it also
+	// remembers how long the view ran. A share.Gate can limit concurrency too, but that is unused here, because all
+	// writes share one connection.
 	suspects *share.Gate
 }
 
@@ -56,8 +57,8 @@ type guardedView struct {
 	name string
 	// run runs the view's function in the given transaction, with a time limit.
 	run func(*tx) error
-	// isolated keeps the write out of shared transactions, so that no other write has to run again if the
-	// view fails. It is set if the key is a suspect.
+	// isolated keeps the write out of shared transactions, so that no other write has to run again if the view fails.
+	// It is set if the view's last run for this key has failed (see stuckViews.suspects).
 	isolated bool
 	// pauseErr is set if the view is paused. The write then fails with this error before it is queued,
 	// because inside a transaction it would only roll back the other writes.
@@ -69,7 +70,7 @@ func (e engine) viewKey(key, view string) share.Key {
 	return share.Key{Kind: e.kind, View: view, Key: key}
 }
 
-// guard puts write, the function of view, under the time limits and pauses that apply to key.
+// guard wraps a view's function, the parameter write, in the time limits and pauses that apply to key.
 func (e engine) guard(ctx context.Context, key, view string, write viewFunc) guardedView {
 	id := e.viewKey(key, view)
 	run := func(t *tx) error {
@@ -81,15 +82,17 @@ func (e engine) guard(ctx context.Context, key, view string, write viewFunc) gua
 	return guardedView{name: view, run: run, isolated: e.stuck.suspects.Suspects(id), pauseErr: pauseErr}
 }
 
-// run calls view with a time limit, and records the outcome. A failure makes key a suspect, and a success
-// clears it. run checks the pauses again, because one may have begun while the write was queued.
+// run calls view with a time limit, and records the outcome: a failure adds key to s.suspects, and a success removes
+// it. Although guard has checked the pauses, run checks them again, because a pause may have begun while the write was
+// queued.
 func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.Context) error) error {
 	attempt, err := s.admit(key)
 	if err != nil {
 		return err
 	}
 
-	// The limit is a timer and not a deadline, because projected.InTx gives a view only half of a deadline.
+	// A timer enforces the limit. With a context deadline the view would get only half of the limit, because
+	// projected.InTx keeps half of a context's remaining time for the work that follows the view.
 	began := time.Now()
 	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -107,7 +110,7 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 	if took >= attempt.limit {
 		err = &backends.Error{Class: backends.ErrRefused, Err: errViewTooSlow}
 		s.suspects.Suspect(key, took)
-	} else if ctx.Err() == nil { // The end of the caller's context says nothing about the key.
+	} else if ctx.Err() == nil { // If the submitter's context has ended, the key is not to blame.
 		s.suspects.Suspect(key, 0)
 	}
 

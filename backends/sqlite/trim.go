@@ -16,11 +16,11 @@ type trimBounds struct {
 	logID       int64
 	first       int64  // The offset at which the log begins.
 	wanted      int64  // The requested new first offset, lowered so that the log keeps its last entry.
-	slowestView string // The view that lacks the entry at allowed, or "" if the log has no views.
+	slowestView string // The view that determines the field allowed, or "" if the log has no views.
 	allowed     int64  // The lowest offset that a view has yet to project, or the length if there are no views.
 }
 
-// readTrimBounds returns the bounds for trimming the entries of a log that precede the offset before. It
+// readTrimBounds returns the bounds for trimming a log's entries whose offsets are less than the parameter before. It
 // returns errConflict if there is no such log.
 func (t *tx) readTrimBounds(kind, key string, before int64) (trimBounds, error) {
 	var b trimBounds
@@ -42,9 +42,9 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (int64, s
 	return first, lacking, nil
 }
 
-// trimPage removes the bodies of one page of the entries that precede the offset before. It returns the new
-// first offset of the log, the view that keeps the trim from reaching before, if there is one, and whether
-// nothing more can be trimmed.
+// trimPage removes the bodies of up to entriesPerPage entries whose offsets are less than the parameter before. first
+// is the new first offset of the log. If a view still needs one of the entries to be trimmed, lacking is the name of
+// that view. done reports that nothing more can be trimmed.
 func (t *tx) trimPage(kind, key string, before int64) (first int64, lacking string, done bool, err error) {
 	bounds, err := t.readTrimBounds(kind, key, before)
 	if errors.Is(err, errConflict) { // There is no such log.
@@ -75,9 +75,9 @@ func (t *tx) trimPage(kind, key string, before int64) (first int64, lacking stri
 	return pageEnd, lacking, pageEnd == end, err
 }
 
-// DeleteLog implements durable.LogEngine. It first detaches the log from its key, so that no read finds
-// the log and the key may get a new one at once. Then it deletes the entries of all detached logs of the
-// kind. It does so even after a conflict, which lets a retry finish the work of an interrupted call.
+// DeleteLog implements durable.LogEngine. It first detaches the log from its key, so that no read finds the log and the
+// key may get a new one at once. Then it deletes the entries of all detached logs of the kind. It deletes those even if
+// detaching ended in a conflict, so that a retry finishes an interrupted DeleteLog.
 func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
 	detachErr := e.submitWrite(ctx, key, 0, func(tx *tx) error {
 		return tx.execFenced(detachLog, e.kind, key, int64(fence))
@@ -97,8 +97,8 @@ func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 	return nil
 }
 
-// deletePage deletes one page of the entries of a detached log, and after the last page the log itself.
-// It reports done only when it finds no detached log, because there may be several.
+// deletePage deletes up to entriesPerPage entries of a log that DeleteLog has detached from its key, and after the last
+// entries the log itself. It reports done only when it finds no detached log, because there may be several.
 func (t *tx) deletePage(kind string) (done bool, err error) {
 	var logID, first, length int64
 	err = t.scanRow(selectDetachedLog, []any{kind}, &logID, &first, &length)

@@ -18,9 +18,9 @@ var _ durable.TurnEngine = engine{}
 // ticketPollInterval is how often a waiting writer checks whether its turn has come.
 const ticketPollInterval = 500 * time.Microsecond
 
-// queueDir returns the folder in which the writers of key queue for their turns. Each has a ticket there:
-// an empty file that is named after the time of its creation. The folder exists only while writers are
-// queued. SQLite's own lock is of no use here: it covers all keys, and is not granted in order.
+// queueDir returns the folder in which the writers of key queue for their turns. Each writer has a ticket there: an
+// empty file that is named after the time of its creation. The folder exists only while writers are queued. SQLite's
+// own lock cannot serve as the queue: it covers all keys, and is not granted in order.
 func (e engine) queueDir(key string) string {
 	checksum := crc32.ChecksumIEEE([]byte(e.kind + "/" + key))
 	return e.path + "-turn-" + strconv.FormatUint(uint64(checksum), 16)

@@ -17,9 +17,9 @@ var (
 	overLimit   = regexp.MustCompile(`SQL logic error: (too many SQL variables|too many terms in compound SELECT|Expression tree is too large)`)
 )
 
-// classifyView makes the error of a view permanent if its entries caused it, so that they can be
-// skipped. Everything else, such as a missing table, a lock or a full disk, is an outage: the view
-// is retried and skips nothing.
+// classifyView makes the error of a view permanent if the entries being projected caused it, so that the view can skip
+// them. Everything else, such as a missing table, a lock or a full disk, is an outage: the view is retried and skips
+// nothing.
 func classifyView(err error) error {
 	code := resultCode(err)
 	message := err.Error()
