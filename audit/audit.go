@@ -78,7 +78,7 @@ type View[K, ID comparable] struct {
 
 	// ofService says that the source is the logs of a service. [Service] sets it, and [Orphans] reads it.
 	ofService bool
-	// forgetsIDs says that the service's retention policy may remove IDs and whole keys.
+	// forgetsIDs says that the service's retention policy may remove the IDs of old entries, and whole keys.
 	forgetsIDs bool
 }
 

@@ -38,15 +38,15 @@ func Entries[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparabl
 	return View[K, ID]{Compare: auditor.compare, Write: auditor.write}
 }
 
-// mustBeSingleView panics if the view that was passed to constructor has no Restore function, which means that
-// [projected.Views] has joined it from several views.
+// mustBeSingleView panics unless canRestore is set. A view without a Restore function is one that [projected.Views] has
+// joined from several views. The parameters constructor and view are names for the message.
 func mustBeSingleView(constructor, view string, canRestore bool) {
 	if !canRestore {
 		panic("audit: " + constructor + ": the view " + failure.Quote(view) + " cannot restore: take the views that were joined one by one")
 	}
 }
 
-// mustHaveFind panics if constructor was given no find function.
+// mustHaveFind panics unless hasFind is set. The parameter constructor names the function whose find argument is nil.
 func mustHaveFind(constructor string, hasFind bool) {
 	if !hasFind {
 		panic("audit: " + constructor + ": find is nil")
@@ -61,11 +61,12 @@ type entryAuditor[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comp
 	find  func(env R, ctx context.Context, key K, entries []backends.At[ID, T]) (map[ID]bool, error)
 }
 
-// compare implements View.Compare. It reads the checkpoint and the skipped entries first, and the rows afterwards.
+// compare implements View.Compare. It first reads the checkpoint and the entries that the view has skipped after a
+// permanent error, and looks up the rows afterwards.
 //
-// That order keeps a concurrent projection from looking like damage. A projection writes a row before the checkpoint
-// passes its entry, and before the entry stops being skipped. So an entry that was below the checkpoint and not
-// skipped must have a row by the time the rows are looked up.
+// That order keeps a concurrent projection from looking like damage. A projection writes an entry's row before it moves
+// the checkpoint past the entry, or takes the entry off the list of skipped ones. So an entry that was below the
+// checkpoint and not skipped must have a row by the time the rows are looked up.
 func (a entryAuditor[R, K, S, ID, T]) compare(ctx context.Context, key K) iter.Seq2[backends.Comparison[ID], error] {
 	return func(yield func(backends.Comparison[ID], error) bool) {
 		var none backends.Comparison[ID]
@@ -90,7 +91,8 @@ func (a entryAuditor[R, K, S, ID, T]) compare(ctx context.Context, key K) iter.S
 				return
 			}
 
-			// Every entry that was not compared is trimmed. The first page also counts the entries before log.First.
+			// An entry that was not compared has been trimmed (removed from the start of the log). The first page also
+			// counts the trimmed entries before log.First.
 			found.Trimmed = int(to-counted) - found.Entries
 			counted = to
 			if !yield(found, nil) {
@@ -119,8 +121,9 @@ func (a entryAuditor[R, K, S, ID, T]) skippedOffsets(ctx context.Context, key K,
 	return skipped, nil
 }
 
-// comparePage compares the retained entries with offsets in [from, to) with their rows. checkpoint and skipped were
-// read before the call, and tell a pending entry from one whose row is lost.
+// comparePage compares the retained entries with offsets in [from, to) with their rows. The caller has read the
+// parameters checkpoint and skipped beforehand. They show whether an entry without a row is still pending or has lost
+// its row.
 func (a entryAuditor[R, K, S, ID, T]) comparePage(
 	ctx context.Context, key K, from, to int64, checkpoint backends.Mark, skipped map[int64]bool,
 ) (found backends.Comparison[ID], err error) {
@@ -152,7 +155,8 @@ func (a entryAuditor[R, K, S, ID, T]) comparePage(
 		return found, nil
 	}
 
-	// An operator who deletes the log or drops the view deletes the rows first, and that is not damage.
+	// An operator who deletes the log or drops the view deletes the rows first. Rows that are missing for that reason
+	// are not damage, so check that neither has happened since the checkpoint was read.
 	return found, a.checkNotReset(ctx, key, checkpoint)
 }
 
@@ -161,7 +165,8 @@ func (a entryAuditor[R, K, S, ID, T]) readEntries(ctx context.Context, key K, fr
 	var entries []backends.At[ID, T]
 	for at, err := range a.store.Entries(ctx, key, from, to) {
 		if failure.IsConflict(err) {
-			// A trim has overtaken this read. The next one starts at the log's new first entry.
+			// A concurrent trim has removed the next entry. Start again: Entries then begins at the first retained
+			// entry of the range.
 			return a.readEntries(ctx, key, from, to)
 		}
 		if err != nil {
@@ -172,8 +177,9 @@ func (a entryAuditor[R, K, S, ID, T]) readEntries(ctx context.Context, key K, fr
 	return entries, nil
 }
 
-// checkNotReset reads the view's checkpoint again, and fails with a conflict if it is lower than before. A checkpoint
-// goes back when its log is deleted, its view is dropped or a failover loses writes, but never through an update.
+// checkNotReset reads the view's checkpoint again, and fails with a conflict if its offset is lower than that of the
+// parameter before. A checkpoint goes back when its log is deleted, its view is dropped or a failover loses writes, but
+// never through an update.
 func (a entryAuditor[R, K, S, ID, T]) checkNotReset(ctx context.Context, key K, before backends.Mark) error {
 	log, err := a.store.Read(ctx, key)
 	if err != nil {

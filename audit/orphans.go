@@ -10,7 +10,8 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// errForgotten is the permanent error of a removal that was not made, because the rows are not provably orphans.
+// errForgotten is the permanent error for rows that were not removed, because retention may have removed their entries
+// from the log. Such rows look like orphans (rows that never had an entry), but may be correct.
 var errForgotten = failure.New("audit: retention may have removed the entry, so its row is kept")
 
 // Orphans extends view, made by [Entries], to also find rows that have no log entry. rows yields
@@ -72,8 +73,8 @@ func (a orphanAuditor[R, K, S, ID, T]) compare(ctx context.Context, key K) iter.
 	}
 }
 
-// remove implements View.Remove. It checks again that the rows are orphans, and removes none if retention may explain
-// any of them.
+// remove implements View.Remove. It checks again that the rows have no log entry. If retention may have removed the
+// entry of any of the rows, it keeps them all.
 func (a orphanAuditor[R, K, S, ID, T]) remove(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
 	before, err := a.classify(ctx, key, ids)
 	if err != nil {
@@ -91,8 +92,8 @@ func (a orphanAuditor[R, K, S, ID, T]) remove(ctx context.Context, key K, ids []
 		}
 	}
 
-	// An entry with one of the IDs may have been committed meanwhile. If its projection found the old row just before
-	// the removal, it has written nothing, and the row must be written here.
+	// An entry with one of the IDs may have been committed meanwhile. If the projection of that entry found the old row
+	// just before the removal, the projection wrote nothing. The row must then be written here.
 	after, err := a.classify(ctx, key, ids)
 	if err != nil || len(after.inLog) == 0 {
 		return nil, err
@@ -115,10 +116,13 @@ func (a orphanAuditor[R, K, S, ID, T]) classify(ctx context.Context, key K, ids 
 		return rows, err
 	}
 
-	// Only a service has a checkpoint for messages. It identifies a service's log even if Service did not make the view.
+	// Only a service has a checkpoint for messages. So that checkpoint identifies a service's log even if a.base was
+	// not made by [Service], and does not have ofService set.
 	_, sendsMessages := log.Mark(envelope.MessagesView)
 	ofService := a.base.ofService || sendsMessages
-	// Retention forgets only trimmed IDs. But it may also remove a whole key, whose next log then looks untrimmed.
+	// Retention removes an ID only after it has trimmed the entry, so a log that starts at offset 0 should have every
+	// ID. But retention may also remove a whole key, and a new log of that key starts at 0 again. So the offset proves
+	// nothing if the policy is known to remove IDs.
 	trimmedByService := ofService && log.First != 0
 	hasEveryID := !a.base.forgetsIDs && !trimmedByService
 

@@ -42,8 +42,8 @@ func WholeRecord[K comparable, B any](store ObjectStore[K, B]) View[K, K] {
 	return View[K, K]{Compare: auditor.compare, Write: write, Replace: write}
 }
 
-// projectRecord replaces the object of key with the view of its current record, under that record's fence. It does
-// nothing if the key has no record.
+// projectRecord derives the view object of key from the current record, and stores it under that record's fence. It
+// does nothing if the key has no record.
 func projectRecord[K comparable, B any](ctx context.Context, store ObjectStore[K, B], key K) error {
 	record, err := store.Read(ctx, key)
 	if err != nil || record.Fence == 0 {
@@ -116,8 +116,8 @@ func writeRows[K comparable, B any, ID comparable, Row any](
 // errNoRecord is the permanent error of removing the rows of a key that has no record.
 var errNoRecord = failure.New("audit: the key has no record, so its rows cannot be removed under a fence")
 
-// removeOrphanedRows removes the rows with these ids that are still orphans of the current record of key. The fence
-// of that record keeps it from removing the row of an entry that is committed concurrently.
+// removeOrphanedRows removes the rows with these ids that still have no entry in the current record of key. The removal
+// checks the fence of that record, so it cannot remove the row of an entry that is committed concurrently.
 func removeOrphanedRows[K comparable, B any, ID comparable, Row any](
 	ctx context.Context, store RowStore[K, B, ID, Row], key K, ids []ID,
 ) error {
@@ -136,7 +136,7 @@ func removeOrphanedRows[K comparable, B any, ID comparable, Row any](
 	return store.RemoveRows(ctx, key, record, intersect(current.Orphaned, ids))
 }
 
-// asPending returns the result of a repair that leaves ids to a pending projection: errPending for each.
+// asPending maps each of ids to errPending. A repair returns this for entries that a pending projection will write.
 func asPending[ID comparable](ids []ID) map[ID]error {
 	unrepaired := make(map[ID]error, len(ids))
 	for _, id := range ids {
@@ -145,7 +145,7 @@ func asPending[ID comparable](ids []ID) map[ID]error {
 	return unrepaired
 }
 
-// intersect returns the elements of ids that are also in others. It modifies ids.
+// intersect returns the IDs that are in both slices. It modifies the first slice.
 func intersect[ID comparable](ids, others []ID) []ID {
 	inOthers := make(map[ID]bool, len(others))
 	for _, id := range others {
@@ -168,12 +168,12 @@ func (a recordAuditor[K, B, ID]) compare(ctx context.Context, key K) iter.Seq2[b
 	return func(yield func(backends.Comparison[ID], error) bool) { yield(a.compareKey(ctx, key)) }
 }
 
-// compareKey compares the record of key with its view, and leaves no difference in the result that a concurrent write
-// explains.
+// compareKey compares the record of key with its view, and omits any difference that a concurrent write explains.
 //
 // A difference is real if the record still has the same fence after the view was read. Otherwise compareKey starts
-// again with the newer record. If the record changes during every attempt, it reports only what was wrong in all of
-// them: a row that is newer than one version of the record has its entry in the next.
+// again with the newer record. If the record changes during every attempt, compareKey reports only what was wrong in
+// all attempts. A row that was written after the record was read looks like an orphan in that attempt, but not in the
+// next, because the newer record has the row's entry.
 func (a recordAuditor[K, B, ID]) compareKey(ctx context.Context, key K) (backends.Comparison[ID], error) {
 	var persistent backends.Comparison[ID] // The damage that every attempt so far has found.
 	record, err := a.store.Read(ctx, key)
@@ -200,7 +200,8 @@ func (a recordAuditor[K, B, ID]) compareKey(ctx context.Context, key K) (backend
 		record = current
 	}
 
-	// An object may have been newer than the record in every attempt, so its difference proves no damage.
+	// A view that is a single object may have been derived from a newer record in every attempt, so a difference proves
+	// no damage.
 	if a.viewIsObject {
 		persistent.Late = persistent.Different
 		persistent.Different = nil

@@ -24,11 +24,12 @@ var (
 const lockedCheckTimeout = 5 * time.Second
 
 // write implements View.Write. It checks which of the entries still have no row, has the view write these rows, and
-// confirms that they exist. It leaves skipped entries to the sweepers. It returns an error for each entry that it
-// could not repair.
+// confirms that the rows exist. Entries that the view has skipped after a permanent error are left to the sweepers. It
+// returns an error for each entry that it could not repair.
 func (a entryAuditor[R, K, S, ID, T]) write(ctx context.Context, key K, ids []ID) (map[ID]error, error) {
-	// The log is read before the rows are looked up. A transactional view writes nothing if its checkpoint has changed
-	// since this read, so it cannot repeat a row that is written after the lookup.
+	// The log, with its checkpoint, is read before the rows are looked up. If another writer adds a row to a
+	// transactional view after the lookup, it also changes the checkpoint. The restore below compares the checkpoint
+	// with the one read here, and so cannot write that row a second time.
 	log, err := a.store.ReadFor(ctx, key, ids)
 	if err != nil {
 		return nil, err
@@ -62,10 +63,12 @@ func (a entryAuditor[R, K, S, ID, T]) write(ctx context.Context, key K, ids []ID
 	return failed, err
 }
 
-// stillMissing returns the ids whose entries have no row and are not skipped. It fails with a conflict if, since
-// earlier was read, one of the entries has left the log or the view was reset.
+// stillMissing returns the ids whose entries have no row and were not skipped by the view. The parameter earlier is the
+// log as the caller has read it. stillMissing fails with a conflict if, since that read, one of the entries has left
+// the log or the view's checkpoint has gone back.
 //
-// It reads the entries again, so that find cannot modify the entries in earlier, which are about to be written.
+// It reads the entries again for the user's find function, which might modify them. The caller's own copies are about
+// to be written to the view, and must stay intact.
 func (a entryAuditor[R, K, S, ID, T]) stillMissing(
 	ctx context.Context, key K, earlier backends.Log[S, ID, T], ids []ID,
 ) ([]ID, error) {
@@ -151,8 +154,9 @@ func (a entryAuditor[R, K, S, ID, T]) checkAllMissing(
 	return nil
 }
 
-// confirmWritten looks up the rows of ids after their write, and adds to failed the entries that still have none. It
-// checks only entries that are below the checkpoint in log and have not failed already.
+// confirmWritten looks up the rows of ids after they were written, and adds an error to the map failed for each row
+// that is still absent. It checks only entries that are below the view's checkpoint in the given log, and that have no
+// error yet.
 func (a entryAuditor[R, K, S, ID, T]) confirmWritten(
 	ctx context.Context, key K, log backends.Log[S, ID, T], ids []ID, failed map[ID]error,
 ) error {
@@ -176,7 +180,8 @@ func (a entryAuditor[R, K, S, ID, T]) confirmWritten(
 }
 
 // writeOneByOne writes each of ids alone, after the view has permanently rejected them together, so that only the rows
-// at fault fail. It adds their errors to failed and returns that map. An error that is not permanent ends it.
+// at fault fail. It adds the errors of those rows to the map failed, and returns that map. It stops at an error that is
+// not permanent.
 func (a entryAuditor[R, K, S, ID, T]) writeOneByOne(
 	ctx context.Context, key K, ids []ID, failed map[ID]error,
 ) (map[ID]error, error) {

@@ -98,7 +98,8 @@ func (r *run[K, ID]) auditKeys(ctx context.Context, keys iter.Seq2[K, error]) {
 // auditKey compares one key. It reports and repairs each page of differences before it asks for the next, so that it
 // holds only one page in memory. It returns the error of the comparison; errors of repairs go to addResult.
 func (r *run[K, ID]) auditKey(ctx context.Context, key K) error {
-	// A retry starts at the first page. Once a page has been reported, that would count its findings twice.
+	// A retry starts again at the first page, and would count the findings of a reported page twice. So the comparison
+	// is retried only until its first page has been reported.
 	reported := false
 	untilReported := backoff.While(func(error) bool { return !reported })
 
@@ -194,7 +195,7 @@ func (r *run[K, ID]) addResult(counts Summary, err error) {
 	r.firstErr = cmp.Or(r.firstErr, err)
 }
 
-// retry calls attempt, and retries it on the schedule s. attempt runs the user's functions, so a panic is
+// retry calls the function attempt, and retries it on the schedule s. That function runs the user's code, so a panic is
 // returned as an error.
 func retry(ctx context.Context, s schedule.Schedule, attempt func(context.Context) error) (err error) {
 	defer failure.Recover(&err)

@@ -46,7 +46,8 @@ func (a stateAuditor[R, K, S, ID, T]) write(ctx context.Context, key K, _ []K) (
 		return nil, err
 	}
 
-	// The view's put may have kept the wrong object because of its version, without reporting an error.
+	// The view's put function keeps a stored object that has a higher version, and reports no error. So the wrong
+	// object may still be there.
 	if found, err := a.compareKey(ctx, key); err != nil || found.IsRight() {
 		return nil, err
 	}
@@ -58,9 +59,9 @@ func (a stateAuditor[R, K, S, ID, T]) compare(ctx context.Context, key K) iter.S
 	return func(yield func(backends.Comparison[K], error) bool) { yield(a.compareKey(ctx, key)) }
 }
 
-// compareKey compares the state of key with its object. If the object looks damaged, it reads the log again to see
-// whether a concurrent commit explains that, and if so starts again with the newer log. An object that is ahead of the
-// log in every attempt is reported as late.
+// compareKey compares the state of key with the view's object. If the object looks damaged, compareKey reads the log
+// again. If a concurrent commit explains the difference, it starts again with the newer log. An object that is ahead of
+// the log in every attempt is reported as [Late].
 func (a stateAuditor[R, K, S, ID, T]) compareKey(ctx context.Context, key K) (none backends.Comparison[K], err error) {
 	log, err := a.store.Read(ctx, key)
 	if err != nil {
@@ -97,8 +98,9 @@ func (a stateAuditor[R, K, S, ID, T]) compareKey(ctx context.Context, key K) (no
 	return backends.Comparison[K]{Entries: 1, Late: []K{key}}, nil
 }
 
-// classifyObject compares an object with its log. length and checkpoint were read before the object. version and
-// same are the results of find, so version is 0 if there is no object.
+// classifyObject compares a view's object with its log. length is the length of the log and checkpoint is the view's
+// offset, both read before the object. version is the number of entries that the object reflects, or 0 if there is no
+// object. The parameter same says whether the object matches the log's state.
 func classifyObject[K comparable](key K, length, checkpoint, version int64, same bool) backends.Comparison[K] {
 	found := backends.Comparison[K]{Entries: int(min(length, 1))} // A log counts as one entry, if it exists.
 	object := []K{key}

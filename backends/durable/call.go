@@ -10,14 +10,15 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 )
 
-// This file has the steps around a call of an engine that the stores of records and of logs share. An operation
-// begins with prepareKey, encodes its other arguments, calls the engine, and decodes the result. The last three
-// steps report their errors through invalidError, engineError and undecodableError.
+// This file has the steps that the record stores and the log store share around each call to their engine. An operation
+// begins with prepareKey. It then encodes its other arguments (errors go through invalidError), calls the engine
+// (engineError), and decodes the result (undecodableError).
 
 // prepareKey begins the operation op by returning the text under which the engine stores key. It fails if
 // ctx has ended or key cannot be encoded.
 func prepareKey[K comparable](ctx context.Context, op string, keys codec.Codec[K, string], key K) (string, error) {
-	// Ended checks ctx too, but passing key to it as an interface value would allocate on every call.
+	// backends.Ended checks ctx too, but it takes key as an interface value. Without this check, that conversion would
+	// allocate even when ctx has not ended.
 	if ctx.Err() != nil {
 		return "", backends.Ended(ctx, op, key)
 	}
@@ -62,7 +63,7 @@ func undecodableError(op string, key any, err error) error {
 	return &backends.Error{Op: op, Key: key, Class: backends.ErrRefused, Err: cause}
 }
 
-// readLag calls read, an engine's query for lag, unless ctx has ended.
+// readLag asks an engine how far a view is behind, by calling the function read. If ctx has ended, it fails instead.
 func readLag(ctx context.Context, read func(context.Context) (backends.Lag, error)) (backends.Lag, error) {
 	if err := backends.Ended(ctx, "lag", nil); err != nil {
 		return backends.Lag{}, err

@@ -17,7 +17,8 @@ func (s *LogStore[K, S, ID, T]) Move(ctx context.Context, key K, read backends.M
 // moveFunc stores a checkpoint update, under the contract of [LogEngine].MoveMark.
 type moveFunc func(ctx context.Context, keyText string, read backends.Mark, move backends.Move) (backends.Mark, error)
 
-// move validates an update of the checkpoint read and stores it through moveMark. It implements Move and MoveWith.
+// move implements Move and MoveWith. It checks that the update is valid for the checkpoint that the caller has read
+// (the parameter read), and stores the update through moveMark.
 func (s *LogStore[K, S, ID, T]) move(
 	ctx context.Context, key K, read backends.Mark, move backends.Move, moveMark moveFunc,
 ) (none backends.Mark, err error) {

@@ -25,8 +25,8 @@ func orDefault[T, Stored any](
 	return c
 }
 
-// textCodec returns the codec for the keys or IDs of a log: c or the default, wrapped in [codec.Checked].
-// The default for the type string is not wrapped, because it changes nothing and so needs no check.
+// textCodec returns the codec for the keys or IDs of a log: c or the default, wrapped in [codec.Checked]. If K is
+// string and c is the zero value, the result passes each string on unchanged, and so needs no such wrapper.
 func textCodec[K comparable](field string, c codec.Codec[K, string]) codec.Codec[K, string] {
 	unchanged := func(text string) (string, error) { return text, nil }
 	forStrings := codec.Codec[string, string]{Encode: unchanged, Decode: unchanged}
@@ -39,17 +39,18 @@ func textCodec[K comparable](field string, c codec.Codec[K, string]) codec.Codec
 	return codec.Checked(orDefault(field, c, codec.Text[K]))
 }
 
-// encode encodes the result of value, which is a function because it may run the user's code, such as a view.
+// encode encodes the result of calling value(). It takes a function because computing the value may run the
+// user's code, such as the function that derives a view.
 //
-// A panic in value or in the codec is returned as an error. Here it is certain that nothing has been sent to the
-// engine, whereas a caller that recovered the panic could not tell.
+// A panic in that function or in the codec is returned as an error. It is recovered here, where it is certain that
+// nothing has been sent to the engine. Code further up the stack could not tell whether a write had happened.
 func encode[T, Stored any](c codec.Codec[T, Stored], value func() T) (stored Stored, err error) {
 	defer failure.Recover(&err)
 	return c.Encode(value())
 }
 
-// encodeBytes encodes the result of value as bytes that are never nil, and returns a panic as an error. A codec
-// may encode an empty value as nil, but to an engine nil means that there is no value.
+// encodeBytes is like encode, but never returns nil bytes. A codec may encode an empty value as nil, and an engine
+// would take nil to mean that there is no value.
 func encodeBytes[T any](c codec.Codec[T, []byte], value func() T) ([]byte, error) {
 	encoded, err := encode(c, value)
 	if encoded == nil {
@@ -58,8 +59,8 @@ func encodeBytes[T any](c codec.Codec[T, []byte], value func() T) ([]byte, error
 	return encoded, err
 }
 
-// isStoredAs reports whether stored is an encoding of the result of value: whether readers decode from it what they
-// would decode if the value were stored again. It fails if the value cannot be encoded and decoded.
+// isStoredAs reports whether the bytes in stored are an encoding of what value() returns. They are if they
+// decode to the same thing as a fresh encoding of that result. It fails if the result cannot be encoded and decoded.
 func isStoredAs[T any](c codec.Codec[T, []byte], value func() T, stored []byte) (bool, error) {
 	encoded, err := encodeBytes(c, value)
 	if err != nil {

@@ -122,13 +122,15 @@ func readCheckpoints(ctx context.Context, engine LogEngine, keyText string) (Sto
 	return engine.ReadLog(ctx, keyText, nil)
 }
 
-// decodeLog decodes a log that was read for ids. With skipState, the state of the result is the zero value.
+// decodeLog decodes the result of a read that asked for the entries with these ids. If skipState is set, it leaves the
+// state at its zero value.
 func (s *LogStore[K, S, ID, T]) decodeLog(stored StoredLog, ids []ID, skipState bool) (none backends.Log[S, ID, T], err error) {
 	var state S
 	if !skipState {
 		state, err = s.states.Decode(stored.State)
 		if err != nil {
-			// The error carries the checkpoints, so that a sweeper can record why its view is stalled.
+			// The error carries the checkpoints, so that a sweeper can record in its view's checkpoint why the view is
+			// stalled.
 			return none, &undecoded.StateError{Err: err, Len: stored.Len, Marks: stored.Marks}
 		}
 	}
@@ -171,7 +173,8 @@ type commitFunc func(
 	ctx context.Context, keyText string, fence backends.Fence, state []byte, added []StoredEntry,
 ) (backends.Fence, []backends.Mark, error)
 
-// commit encodes the step from read to next and stores it through commitLog. It implements Commit and CommitWith.
+// commit implements Commit and CommitWith. The parameters read and next are the log before and after the change. commit
+// encodes the new state and the new entries, and stores them through commitLog.
 func (s *LogStore[K, S, ID, T]) commit(
 	ctx context.Context, key K, read, next backends.Log[S, ID, T], commitLog commitFunc,
 ) (none backends.Log[S, ID, T], err error) {
@@ -191,7 +194,8 @@ func (s *LogStore[K, S, ID, T]) commit(
 	return next.Stored(fence, checkpoints), nil
 }
 
-// encodeCommit encodes the state of next and the entries that next has added to read.
+// encodeCommit encodes the new state and the new entries of a commit. The parameters read and next are the log before
+// and after the change.
 func (s *LogStore[K, S, ID, T]) encodeCommit(read, next backends.Log[S, ID, T]) (state []byte, added []StoredEntry, err error) {
 	entries, err := next.AddedTo(read)
 	if err != nil {
@@ -215,7 +219,8 @@ func (s *LogStore[K, S, ID, T]) encodeCommit(read, next backends.Log[S, ID, T]) 
 	return state, added, err
 }
 
-// errTrimmed is the cause of the conflict that Entries yields when a trim has removed its next entry.
+// errTrimmed is the cause of the conflict that Entries yields when a concurrent [LogStore.Trim] has removed the entry
+// that was to be yielded next.
 var errTrimmed = errors.New("the log was trimmed meanwhile")
 
 // Entries yields the entries of key with offsets in [from, to), in order. It reads page by page,
@@ -229,8 +234,8 @@ func (s *LogStore[K, S, ID, T]) Entries(ctx context.Context, key K, from, to int
 		for next := from; next < to; {
 			page, err := s.readPage(ctx, key, next, to)
 
-			// The first page may start late, because from may be trimmed. A gap before any other page means
-			// that a trim has overtaken this reader.
+			// The first page may start after the requested offset, because the oldest entries may have been trimmed
+			// already. If a later page does, a concurrent trim has removed entries that were still to be yielded.
 			startsLate := len(page) > 0 && page[0].Pos > next
 			if startsLate && next > from {
 				yield(none, &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict, Err: errTrimmed})

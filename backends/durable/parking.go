@@ -23,7 +23,8 @@ type storedRefusal struct {
 	Since time.Time `json:"since"`
 	Tries int       `json:"tries"`
 	Cause string    `json:"cause"`
-	// Parked is stored separately by the engine, because a commit has to clear it.
+	// Parked says that sweepers have stopped retrying the record. The engine stores it outside this JSON, because a
+	// commit has to clear it and keep the other fields.
 	Parked bool `json:"-"`
 }
 
@@ -49,7 +50,8 @@ func (s *recordStore[K, B]) Refuse(ctx context.Context, key K, record backends.R
 	})
 }
 
-// writeRefusal encodes refusal and stores it in the record with this fence. The zero Refusal removes the stored one.
+// writeRefusal stores refusal, which describes the permanent failures of a view, in the record with this fence. The
+// zero Refusal removes the stored one.
 func (s *recordStore[K, B]) writeRefusal(ctx context.Context, keyText string, fence backends.Fence, refusal backends.Refusal) error {
 	if refusal == (backends.Refusal{}) {
 		return s.engine.Refuse(ctx, keyText, fence, "", false)
@@ -83,9 +85,9 @@ func (s *recordStore[K, B]) Parked(ctx context.Context) iter.Seq2[backends.Parke
 	})
 }
 
-// withRefusals yields each key of a listing of parked keys with the reason why it is parked. refusalOf looks the
-// reason up, and returns nil for a key that was unparked after it was listed. Such a key is omitted. The errors of
-// the listing and of refusalOf are yielded, and the sequence goes on for as long as the listing does.
+// withRefusals takes a listing of parked keys, which sweepers have stopped retrying, and yields each key with the
+// reason. refusalOf looks the reason up. It returns nil for a key that was unparked after it was listed, and such a key
+// is omitted. An error of the listing or of refusalOf is yielded, and does not itself end the sequence.
 func withRefusals[K comparable](
 	keys iter.Seq2[K, error], refusalOf func(K) (*backends.Refusal, error),
 ) iter.Seq2[backends.Parked[K], error] {
@@ -182,9 +184,9 @@ func (s *LogStore[K, S, ID, T]) Discard(ctx context.Context, key K, view string,
 	return s.redrive(ctx, "discard", key, view, plan)
 }
 
-// redrive carries out an operator's request about failed entries: it applies the update that plan computes to the
-// checkpoint of view, and starts again after a conflict. It decodes neither the state nor any entry, so it also works
-// on a log that this build cannot decode.
+// redrive implements Unpark, Retry and Discard, an operator's requests about entries that have failed in view. The
+// function plan computes an update of the view's checkpoint. redrive stores that update, and starts again after a
+// conflict. It decodes neither the state nor any entry, so it also works on a log that this build cannot decode.
 func (s *LogStore[K, S, ID, T]) redrive(ctx context.Context, op string, key K, view string, plan redrive.Plan) error {
 	return retryConflicts(ctx, func() error {
 		keyText, err := prepareKey(ctx, op, s.keys, key)
@@ -206,8 +208,8 @@ func (s *LogStore[K, S, ID, T]) redriveOnce(ctx context.Context, keyText, view s
 	}
 	checkpoint, _ := backends.Log[S, ID, T]{Marks: log.Marks}.Mark(view)
 
-	// The skipped entries are read after the checkpoint, and change only together with it. So if MoveMark finds
-	// the checkpoint unchanged, they are unchanged too.
+	// The entries that the view has skipped are read after the checkpoint, and every change to them also changes the
+	// checkpoint. So if MoveMark finds the checkpoint unchanged, the skipped entries are still current too.
 	var skipped []backends.Left
 	if checkpoint.Left > 0 {
 		skipped, err = s.engine.Left(ctx, keyText, view)

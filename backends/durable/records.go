@@ -83,7 +83,8 @@ func (s *recordStore[K, B]) Commit(ctx context.Context, key K, read, next backen
 		Body:   next.Body,
 		Fence:  stored.Fence,
 		Behind: stored.Behind,
-		// The engine does not return the refusal. A commit keeps it, and unparks the record.
+		// Engine.Commit does not return the refusal (the view's recorded permanent failures), so it is derived from the
+		// earlier record. A commit keeps the refusal, but clears its Parked flag.
 		Refused: read.Refused.Reopened(),
 	}, nil
 }
@@ -128,9 +129,9 @@ func (s *recordStore[K, B]) Delete(ctx context.Context, key K, read backends.Rec
 	})
 }
 
-// writeExisting runs a fenced write to a record that must exist. It passes the encoded key to write, and
-// adds op and key to the error. Fence 0 means that the caller has read no record, so it fails with a
-// conflict without calling write.
+// writeExisting runs a fenced write to a record that must exist. It calls the function write with the encoded key, and
+// adds op and key to the error. A fence of 0 means that the caller's read found no record. In that case writeExisting
+// fails with a conflict and does not call the function.
 func (s *recordStore[K, B]) writeExisting(
 	ctx context.Context, op string, key K, fence backends.Fence, write func(keyText string) error,
 ) error {

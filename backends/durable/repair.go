@@ -9,9 +9,10 @@ import (
 
 // moveOrRepair runs write, the function of a transactional view, in a transaction of engine.
 //
-// Normally that transaction also updates the checkpoint by compare-and-swap. On a busy key the swap may never
-// succeed, so package audit can ask through ctx to restore rows while the checkpoint is locked instead. The request
-// is honoured if the engine is a [ViewRepairer] and move changes neither the offset nor the skipped entries.
+// Normally that transaction also updates the view's checkpoint by compare-and-swap. On a busy key the swap may never
+// succeed. So package audit, when it restores lost rows, can ask through ctx for the checkpoint to be locked instead.
+// The request is honoured if the engine is a [ViewRepairer], and if the parameter move changes neither the checkpoint's
+// offset nor the list of entries that the view has skipped.
 func moveOrRepair(
 	ctx context.Context, engine TxEngine, keyText string, read backends.Mark, move backends.Move,
 	write func(ctx context.Context, tx any) error,

@@ -222,7 +222,7 @@ func (s *RowStore[K, B, ID, Row]) ProjectRows(ctx context.Context, key K, record
 	}
 
 	err := s.writeExisting(ctx, "project", key, record.Fence, func(keyText string) error {
-		// In the usual case, one call writes the rows and clears the marker.
+		// In the usual case, one call to the engine writes the rows and clears the record's dirty flag.
 		if len(failed) == 0 {
 			if err := s.engine.Settle(ctx, keyText, record.Fence, nil, rows); !mayBeCausedByOneRow(err) {
 				return err
@@ -238,14 +238,15 @@ func (s *RowStore[K, B, ID, Row]) ProjectRows(ctx context.Context, key K, record
 			return err
 		}
 
-		// Every row was stored after all, so the marker can be cleared.
+		// Every row was stored after all, so the record's dirty flag can be cleared.
 		return s.engine.Settle(ctx, keyText, record.Fence, nil, nil)
 	})
 	return failed, err
 }
 
-// dropFailuresWithRows deletes from failed the entries that already have a row. An existing row is never rewritten,
-// so it does not matter that it cannot be encoded, and it must not keep the record pending.
+// dropFailuresWithRows takes the map failed, which has the IDs whose rows could not be encoded, and deletes the IDs
+// that already have a stored row. A stored row is never rewritten, so such a failure does not matter, and must not keep
+// the record pending.
 func (s *RowStore[K, B, ID, Row]) dropFailuresWithRows(ctx context.Context, key K, failed map[ID]error) error {
 	var ids []ID
 	var idTexts []string

@@ -7,11 +7,12 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// readInTurn reads a key through read, which keeps its own result and reports whether the key is contended.
+// readInTurn reads a key by calling the function read. That function saves its result in its caller's variables, and
+// reports whether the key is contended, which means that processes are taking turns to write it.
 //
-// If the read belongs to a fold that competes with other processes, readInTurn first waits for the fold's turn in
-// the queue of the engine, so that no process starves (ADR 0069). It may call read twice, and the last result counts.
-// The fold ends the turn through its [callctx.Writer].
+// If a fold (a read-modify-write of package fold) is reading a contended key, readInTurn waits for the fold's turn in
+// the engine's queue of writers, so that no process starves (ADR 0069). It may therefore call the function twice,
+// before and after the wait, and the last result counts. The fold ends the turn through its [callctx.Writer].
 func readInTurn(ctx context.Context, engine any, keyText string, read func() (contended bool)) {
 	turnEngine, hasTurns := As[TurnEngine](engine)
 	writer := callctx.WriterOf(ctx) // Nil unless a fold is reading.

@@ -23,7 +23,8 @@ func (s *LogStore[K, S, ID, T]) CommitWith(
 		ctx context.Context, keyText string, fence backends.Fence, state []byte, added []StoredEntry,
 	) (backends.Fence, []backends.Mark, error) {
 		return engine.CommitLogWith(ctx, keyText, fence, state, added, view, func(ctx context.Context, tx any) error {
-			// The view gets its own copy of the entries. If it cannot copy them deeply, it decodes them instead.
+			// Package projected gives the view's function a deep copy of the new entries. For entries that cannot be
+			// copied deeply, it calls decode, which makes the copy from the encoded bytes.
 			decode := func() ([]backends.At[ID, T], error) { return s.decodeCopies(added) }
 			return write(callctx.WithDecoder(ctx, decode), tx)
 		})
@@ -31,8 +32,8 @@ func (s *LogStore[K, S, ID, T]) CommitWith(
 	return s.commit(ctx, key, read, next, commitLog)
 }
 
-// decodeCopies decodes entries that are about to be stored. A codec may keep the bytes that it is
-// given, so it gets a copy.
+// decodeCopies decodes entries that are about to be stored. The codec gets a copy of each body, because it may keep the
+// bytes that it is given.
 func (s *LogStore[K, S, ID, T]) decodeCopies(added []StoredEntry) (entries []backends.At[ID, T], err error) {
 	entries = make([]backends.At[ID, T], len(added))
 	for i, stored := range added {
@@ -61,11 +62,11 @@ func (s *LogStore[K, S, ID, T]) MoveWith(
 	return s.move(ctx, key, read, move, moveMark)
 }
 
-// txEngine returns the outermost engine that can run transactional views. If that is a [TxChooser], it
-// returns its engine for the transaction type that ctx asks for.
+// txEngine returns the outermost engine, in the chain of wrappers, that can run transactional views. If that engine is
+// a [TxChooser], txEngine returns the engine that it chooses for the transaction type that ctx asks for.
 //
-// It does not look for each interface with [As], because an inner TxChooser would then bypass a wrapper that
-// is a [TxEngine] itself.
+// The loop checks each layer for both interfaces. Two searches with [As] would not do: the search for a TxChooser could
+// find an inner engine, and so bypass a wrapper that is a [TxEngine] itself.
 func (s *LogStore[K, S, ID, T]) txEngine(ctx context.Context, op string, key K) (TxEngine, error) {
 	for layer := any(s.engine); layer != nil; layer = unwrap(layer) {
 		switch engine := layer.(type) {
