@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// knowsTypes reports whether pgx encodes arguments for the types of their parameters, which it asks
-// the server for and caches. Otherwise it goes by their Go types.
+// knowsTypes reports whether pgx asks the server for the types of a statement's parameters, caches them, and encodes
+// the arguments for these types. Otherwise pgx encodes each argument according to its Go type.
 func (d *DB) knowsTypes() bool {
 	return d.queryMode != pgx.QueryExecModeExec && d.queryMode != pgx.QueryExecModeSimpleProtocol
 }
@@ -41,9 +41,9 @@ var (
 	quotedBytea = regexp.MustCompile(`\\x[0-9a-f]*\W*$`)
 )
 
-// isBytesAsText reports whether the server could not parse the hex form of a []byte as another type.
-// That has the SQLSTATE of a bad value, but every row would fail. The JSON parser quotes its input
-// only up to the backslash.
+// isBytesAsText reports whether the server could not parse the hex form of a []byte (\x...) as another type. That error
+// has the SQLSTATE of one bad value, although every row would fail. The JSON parser's error quotes the input only up to
+// the backslash, so it needs a check of its own.
 func isBytesAsText(err error) bool {
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || !hasSQLClass(pgErr, "22") {

@@ -24,7 +24,8 @@ type logOp struct {
 	hints     hint.Commit
 	views     []string // The transactional views: the view passed to CommitLogWith, followed by hints.Views.
 
-	// compared means that the server has compared the fence. It is set only on the first operation of a statement.
+	// compared means that the statement which compares the fence has returned its result, whether or not the fence
+	// matched. If several operations share that statement, it is set only on the first.
 	compared bool
 	fence    backends.Fence  // The new fence of the log.
 	marks    []backends.Mark // The checkpoints of all views after the commit.
@@ -76,10 +77,11 @@ func (d *DB) commitLogs(ctx context.Context, lockTimeout time.Duration, batch []
 	})
 }
 
-// storeLogs returns the statements that check the witnesses of ops, write their entries, and update their checkpoints.
-// Other statements may run before the last one, which does that update. Either all of ops create a log, or none does.
+// storeLogs returns the statements that check the witnesses of ops (see checkWitnessesSQL), write their entries, and
+// update their checkpoints. The last statement updates the checkpoints, and the caller may run other statements before
+// it. Either all of ops create a log, or none does.
 //
-// When the statements have run, each operation that was written has its fence and its marks, and nil in errs.
+// When the statements have run, each operation that was written has its fields fence and marks set, and nil in errs.
 func (d *DB) storeLogs(ops []*logOp, errs []error) []statement {
 	check := d.checkWitnesses(ops)
 	if check == nil {
@@ -175,8 +177,8 @@ func (d *DB) appendOneEntry(op *logOp, errs []error) []statement {
 }
 
 // explainUniqueViolation adds the reason to a unique violation in the store's tables, and returns other errors
-// unchanged. Only a duplicate entry ID means that the entry is already committed. A duplicate row number means that
-// its sequence is behind.
+// unchanged. Only a duplicate entry ID means that the entry is already committed. A duplicate primary key in log or
+// log_view means that the sequence which generates it is behind the stored rows.
 func explainUniqueViolation(err error) error {
 	const uniqueViolation = "23505"
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)

@@ -11,16 +11,20 @@ import (
 )
 
 const (
-	// slowCall is how long a call may take before it counts as slow. Its group then lets another call begin.
+	// slowCall is how long a database call may take before it counts as slow. The share.Group that has made the call
+	// then lets another one begin.
 	slowCall = 250 * time.Millisecond
-	// silenceLimit is how long a call may go without a reply before its connection is suspected.
+	// silenceLimit is how long a database call may go without a reply before a watcher checks whether its connection is
+	// dead.
 	silenceLimit = time.Second
-	// pingLimit is how long a ping or a hook of the pool may take. pgx does not say which connection it is
-	// pinging, so the server cannot be asked about it.
+	// pingLimit is how long the pool's ping, or a hook such as PrepareConn, may take. It is a fixed limit because pgx
+	// does not say which connection it is pinging, so the server cannot be asked whether that connection is dead.
 	pingLimit = 10 * time.Second
-	// spareTime is how long spare connections are used after a stall, in which the pool provided no connection in time.
+	// spareTime is how long spare connections (conns.spares) are used after the pool has stalled, that is, has provided
+	// no connection in time.
 	spareTime = 15 * time.Second
-	// probeInterval limits how often stalls cause a probe of the idle connections. On a slow link every ping stalls.
+	// probeInterval is the least time between two probes of the idle connections that are caused by a stalled pool.
+	// Without it a slow link would cause constant probes, because there every ping stalls the pool.
 	probeInterval = 5 * time.Second
 	// maxSpares is the number of spare connections that a DB may open in addition to the pool.
 	maxSpares = 4
@@ -28,8 +32,8 @@ const (
 
 // conns hands out connections, and works around dead ones that silently drop packets, as after a failover.
 //
-// The pool is the application's, so conns never resets it, and a slow reply closes no connection. A sign
-// of trouble only makes it probe the idle connections, each of which is then judged by itself.
+// The pool is the application's, so conns never resets it, and a slow reply closes no connection. After a sign of
+// trouble, conns only sends a test query (a probe) on each idle connection, and closes those that fail their own probe.
 type conns struct {
 	pool    *pgxpool.Pool
 	pooled  bool          // A pooler hides which session of the server a connection has.
@@ -58,8 +62,9 @@ func newConns(pool *pgxpool.Pool, pooled bool, timeout time.Duration) *conns {
 	return c
 }
 
-// ownPool returns *pool, which is c.spares or c.checks, and creates it on first use. Such a pool is empty unless there
-// has just been trouble. After close, ownPool returns the application's pool.
+// ownPool returns *pool, which is c.spares or c.checks, and creates it on first use. These pools close a connection
+// that has been idle for a second, so they are empty unless there has just been trouble. After close, ownPool returns
+// the application's pool.
 func (c *conns) ownPool(pool **pgxpool.Pool, size int32) *pgxpool.Pool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,7 +87,8 @@ func (c *conns) ownPool(pool **pgxpool.Pool, size int32) *pgxpool.Pool {
 	return *pool
 }
 
-// spawn runs f in a goroutine that close waits for. A WaitGroup would not allow a call concurrently with close.
+// spawn runs f in a goroutine that close waits for. It does not use a WaitGroup, which would not allow spawn to be
+// called concurrently with close.
 func (c *conns) spawn(f func()) {
 	c.mu.Lock()
 	c.spawned++
@@ -142,15 +148,16 @@ func (c *conns) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	}
 }
 
-// needsSpare reports whether the application's pool is full and has recently stalled. Its connections may then hang in
-// the pool's own pings, and only a spare connection gets a call past them.
+// needsSpare reports whether the application's pool is full and has recently provided no connection in time. All its
+// connections may then be hanging in the pool's own pings, so that only a spare connection can reach the server.
 func (c *conns) needsSpare(stat *pgxpool.Stat) bool {
 	full := stat.IdleConns() == 0 && stat.TotalConns() >= stat.MaxConns()
 	return full && time.Since(time.Unix(0, c.lastStall.Load())) < spareTime
 }
 
-// noteStall records that the pool has provided no connection in time. If it had an idle connection before the attempt,
-// then that was being pinged, and the other idle ones may be dead too.
+// noteStall records that the pool has provided no connection in time. The parameter before is the pool's state before
+// that attempt. If the pool had an idle connection then, the attempt must have hung in the ping of that connection. The
+// other idle connections may be dead too, so noteStall probes them.
 func (c *conns) noteStall(before *pgxpool.Stat) {
 	now := time.Now().UnixNano()
 	c.lastStall.Store(now)
@@ -166,12 +173,14 @@ func (c *conns) noteStall(before *pgxpool.Stat) {
 }
 
 // acquireUninterrupted takes a connection from pool. When ctx ends it stops waiting, but does not interrupt the pool's
-// ping or hook, because pgx would close that connection. ctx must have a deadline, and they get pingLimit more.
+// ping or hook, because pgx would close that connection. ctx must have a deadline. The ping or hook may run until
+// pingLimit after that deadline.
 func (c *conns) acquireUninterrupted(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	deadline = deadline.Add(pingLimit)
 	if !c.hooked {
-		// pgx finishes a ping in the background if ctx is cancelled, so only the deadline has to move.
+		// If ctx ends, pgx lets a ping continue in the background until the deadline that ctx reports. So it is enough
+		// to report a later one.
 		return pool.Acquire(laterDeadline{ctx, deadline})
 	}
 

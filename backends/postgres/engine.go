@@ -24,7 +24,8 @@ func (d *DB) Kind(name string) durable.Kind {
 	return engine{d, name}
 }
 
-// engine implements the engine interfaces of package durable for the records and logs of one kind.
+// engine implements the engine interfaces of package durable for the records and logs of one kind, which is a namespace
+// of keys: see DB.Kind.
 type engine struct {
 	*DB
 	kind string
@@ -44,12 +45,12 @@ func (e engine) check(texts ...string) error {
 	return nil
 }
 
-// maxName bounds the bytes of a key and the ID of a row together. An entry of an index has at
-// most 2704 bytes, and also has the kind.
+// maxName bounds the bytes of a key and the ID of a row together. PostgreSQL limits an index tuple to 2704 bytes, and
+// the tuple must also hold the kind.
 const maxName = 2600
 
-// checkWrite returns an error if the DB is closed, or if PostgreSQL could not store a write to key that has size bytes
-// and these IDs or other names.
+// checkWrite returns an error if the DB is closed, or if PostgreSQL could not store a write to key. size is the write's
+// size in bytes, and ids has the IDs and other names, such as those of views, that it stores.
 func (e engine) checkWrite(key string, size int, ids []string) error {
 	if err := cmp.Or(e.check(key), e.check(ids...)); err != nil {
 		return err
@@ -107,7 +108,8 @@ func (e engine) Commit(
 	op := &commitOp{storeKey: storeKey{e.kind, key}, fence: int64(fence), record: next}
 	if err := submitWrite(ctx, e, group, op, key, nil); err != nil {
 		if errors.Is(err, backends.ErrUnknown) {
-			// The commit may be visible although the standby lacks it. The next read of the key waits for that.
+			// The commit may be visible although the synchronous standby lacks it. Counting it here makes the next read
+			// of the key wait for the standby: see confirmRecord.
 			commits, _ := e.unconfirmed.countersOf(key)
 			commits.Add(1)
 		}
@@ -152,8 +154,8 @@ func (e engine) Refuse(ctx context.Context, key string, fence backends.Fence, re
 	return e.writeFenced(ctx, e.sql.refuse, key, fence, refusal, parked)
 }
 
-// writeFenced runs a rare write to a record in a transaction of its own. The statement takes the kind, key, fence and
-// args. It must return a row if the record has this fence; otherwise the write is a conflict.
+// writeFenced runs a rare write to a record in a transaction of its own. The statement sql takes the kind, key, fence
+// and args. It must return a row if the record has this fence. If it returns none, the write is a conflict.
 func (e engine) writeFenced(ctx context.Context, sql, key string, fence backends.Fence, args ...any) error {
 	if err := e.check(key); err != nil {
 		return classify(ctx, err)

@@ -24,8 +24,8 @@ var (
 	ErrStandby = errors.New("postgres: a standby replied")
 )
 
-// Causes of writes that are refused without being sent, because the server would refuse their
-// statement or end the session, and the other writes in the statement would have to run again.
+// These errors reject a write before it is sent. The server would reject the whole statement or end the session, and
+// the other writes that share the statement would have to run again.
 var (
 	errText = fmt.Errorf("%w: a key or ID is not UTF-8 without NUL", backends.ErrInvalid)
 	errName = fmt.Errorf("%w: a key and the ID of a row have more than %d bytes", backends.ErrTooLarge, maxName)
@@ -72,8 +72,8 @@ func isRefusal(err error) bool {
 	return ok && isDefinite(pgErr)
 }
 
-// isDefinite reports whether the server has undone the statement. If it has ended the session, that
-// may have been after the COMMIT.
+// isDefinite reports whether pgErr proves that the server has undone the statement. An error that ends the session does
+// not, because the session may have ended after the COMMIT.
 func isDefinite(pgErr *pgconn.PgError) bool {
 	severity := cmp.Or(pgErr.SeverityUnlocalized, pgErr.Severity)
 	if severity == "FATAL" || severity == "PANIC" {
@@ -115,8 +115,8 @@ func isOutage(pgErr *pgconn.PgError) bool {
 		pgErr.File == "guc.c" // A SET with a wrong value, such as a role that does not exist.
 }
 
-// viewCause returns the cause of a view's failure, without the values that err quotes. It finds more errors permanent
-// than storeCause does, because the tables of a view have more ways to reject a row.
+// viewCause returns the cause of a view's failure, without the values that err quotes. It treats more errors as
+// permanent than storeCause does, because the tables of a view have more ways to reject a row.
 func viewCause(err error) error {
 	text := err.Error()
 	if strings.Contains(text, "cannot find encode plan") {
@@ -129,7 +129,7 @@ func viewCause(err error) error {
 	}
 
 	statementTimeout := fromServer && pgErr.Code == "57014" && pgErr.Routine == "ProcessInterrupts"
-	if statementTimeout { // As after a deadline, fewer rows may fit.
+	if statementTimeout { // Report it as an expired deadline: an attempt with fewer rows may finish in time.
 		return fmt.Errorf("%w: %w", context.DeadlineExceeded, redact(err))
 	}
 	return storeCause(err)
@@ -170,5 +170,5 @@ func isLockTimeout(err error) bool { return hasSQLState(err, "55P03") }
 
 func isDeadlock(err error) bool { return hasSQLState(err, "40P01") }
 
-// isReadOnly reports whether a call has reached a standby, or another session that cannot write.
+// isReadOnly reports whether err comes from a standby, or from another session that cannot write.
 func isReadOnly(err error) bool { return errors.Is(err, ErrStandby) || hasSQLState(err, "25006") }

@@ -11,12 +11,13 @@ import (
 // briefWait is how long a wait for a full pool is normal.
 const briefWait = 50 * time.Millisecond
 
-// acquireNotingExhaustion takes a connection from pool. ctx ends within wait, and before is the state of the
-// application's pool.
+// acquireNotingExhaustion takes a connection from pool. ctx must end within the duration wait. The parameter before is
+// the state of the application's pool before this attempt.
 //
-// If the application's pool is full and the call is slow or fails, the pool counts as exhausted until a second after
-// the wait. The state must outlast the wait, because the application releases its connections as soon as its own calls
-// time out, before their errors are made.
+// If the application's pool is full, and acquiring takes longer than briefWait or fails, Congestion reports the pool as
+// exhausted for the duration wait plus one second. That report must outlast the wait: when the application's own
+// requests time out, it releases their connections at once, so the pool may be free again by the time that Congestion
+// is asked to explain their errors.
 func (c *conns) acquireNotingExhaustion(
 	ctx context.Context, pool *pgxpool.Pool, before *pgxpool.Stat, wait time.Duration,
 ) (*pgxpool.Conn, error) {

@@ -15,7 +15,8 @@ var _ durable.SummaryLister = engine{}
 // summariesAtOnce is the page size of ListSummaries.
 const summariesAtOnce = 1000
 
-// summariesSQL takes kind, the first key and the size of the page. Each ORDER BY selects the primary key.
+// summariesSQL takes the kind, the first key and the size of the page. Each ORDER BY pos makes the planner use the
+// primary key of the table entry.
 const summariesSQL = `
 SELECT key, first, len, coalesce(oldest.pos, 0), coalesce(oldest.id, ''), oldest.body, oldest.pos IS NOT NULL,
 	(SELECT substr(body, 1, 32) FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= first ORDER BY pos LIMIT 1),
@@ -46,8 +47,9 @@ func (e engine) Now(ctx context.Context) (now time.Time, err error) {
 	return now, classify(ctx, err)
 }
 
-// expireSQL takes kind, key, the offset and ID of the last entry, all offsets with their new bodies, and
-// whether the log is locked. It returns no row for a conflict, and otherwise the view that lacks an entry.
+// expireSQL takes the kind, the key, the offset and ID of the last entry to expire, the offsets and the new bodies of
+// all entries to expire, and whether the transaction has locked the log. It returns no row for a conflict. Otherwise it
+// returns the name of a view that still needs one of these entries, in which case it changes nothing, or an empty name.
 const expireSQL = `
 WITH held AS MATERIALIZED (
 	SELECT id, first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text AND len - 1 > $3::bigint AND ($7::bool OR first > $3::bigint)
@@ -71,8 +73,8 @@ SELECT coalesce(lacking, '') FROM cut`
 // ExpireLog gives entries their new bodies, and deletes the ones whose new body is empty, which forgets their IDs.
 //
 // If it only deletes entries that are already trimmed, it does not lock the log, and so delays no commit. Otherwise it
-// takes the locks of TrimLog. Replacing a body needs them too: a concurrent deletion of the log could miss the row's
-// new version.
+// takes the same locks as TrimLog. Replacing the body of a trimmed entry needs these locks too: an UPDATE writes a new
+// version of the table row, which a concurrent deletion of the log could miss.
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
 	last := entries[len(entries)-1]
 	if err := e.check(key, last.ID); err != nil {

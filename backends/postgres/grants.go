@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// missingGrants lists what commits need and the role lacks. A role may be limited to reading, to
-// records or to logs, so INSERT on record or log says which commits it is meant for.
+// missingGrants lists the privileges that commits need and the role lacks. A role may be meant only for reading, only
+// for records or only for logs. So the privileges for records are required only if the role may INSERT into the table
+// record, and those for logs only if it may INSERT into the table log.
 const missingGrants = `
 SELECT current_user::text, ARRAY(
 	SELECT DISTINCT privilege || ' ON ' || CASE WHEN privilege = 'USAGE' THEN 'SEQUENCE ' ELSE '' END || name FROM (VALUES

@@ -38,16 +38,16 @@ func groupConfig[T any](d *DB, run func(context.Context, []T) []error) share.Con
 	}
 }
 
-// maxStatement bounds the bytes of a statement, and so of a write. PostgreSQL ends the session if a
-// message has 1 GB, and the outcome would be unknown. Some query modes of pgx send bodies as text,
-// which takes twice their size, and need a buffer of twice that.
+// maxStatement bounds the bytes of a statement, and so of a write. PostgreSQL ends the session if a message has 1 GB,
+// and the outcome would be unknown. The bound is an eighth of that, because some query modes of pgx send bodies as
+// text, which doubles their size, and need a buffer of twice the size of that text.
 const maxStatement = 128 << 20
 
 // sized is a read or write. size returns the number of bytes that it adds to a statement.
 type sized interface{ size() int }
 
-// statementFunc runs ops in one statement or transaction, and returns an error if that fails as a whole. errs starts
-// with a conflict for each operation, and the function must set errs[i] to nil if ops[i] has succeeded.
+// statementFunc runs ops in one statement or transaction, and returns an error if that fails as a whole. Initially errs
+// holds a conflict error for each operation. The function must set errs[i] to nil if ops[i] has succeeded.
 type statementFunc[T any] = func(ctx context.Context, ops []T, errs []error) error
 
 // runBatch counts a batch of writes in the statistics, runs it, and returns the error of each write.

@@ -18,14 +18,16 @@ var errDeadConn = errors.New("the connection stopped responding")
 // checkLimit is how long the server may take to answer a question about another connection.
 const checkLimit = 3 * time.Second
 
-// askServer, in place of a duration deadAfter, means that the server is asked whether a silent connection is dead.
+// askServer is a special value for the parameter deadAfter of conns.use. It means that the server is asked whether a
+// silent connection is dead, instead of judging by the length of the silence.
 const askServer time.Duration = 0
 
 // use runs f with a connection. If the connection turns out to be dead, use closes it, which makes f fail, and wraps
-// that error in errDeadConn.
+// the error of f in errDeadConn.
 //
-// deadAfter is askServer, or else how long the call must have been silent to count as dead: see isDead. Once f has set
-// answered, it is not interrupted, because the server may be idle while a large reply is still on its way.
+// deadAfter is how long f must have waited for a reply before the connection can count as dead, or else askServer: see
+// isDead. f may set the flag answered when the reply begins to arrive. From then on f is not interrupted, because the
+// server's session may be idle while a large reply is still on its way.
 func (c *conns) use(
 	ctx context.Context, deadAfter time.Duration, answered *atomic.Bool, f func(*pgx.Conn) error,
 ) (err error) {
@@ -71,8 +73,8 @@ const (
 	isWritable probeQuery = `SELECT current_setting('transaction_read_only') = 'off'` // It is always on on a standby.
 )
 
-// probeIdle runs query on each idle connection, in the background. It acquires them all first, so that no call gets
-// one before it has passed its probe.
+// probeIdle runs query on each idle connection, in the background. It acquires them all first, so that nobody else gets
+// a connection before it has passed its probe.
 func (c *conns) probeIdle(query probeQuery) {
 	c.mu.Lock()
 	spares := c.spares
@@ -129,7 +131,7 @@ func (c *conns) probe(conn *pgxpool.Conn, query probeQuery) {
 	conn.Release()
 }
 
-// watcher closes the socket of a call whose connection is dead, which ends the call.
+// watcher watches one database call. If the call's connection is dead, it closes the socket, which ends the call.
 type watcher struct {
 	began     time.Time
 	deadAfter time.Duration // See conns.use.
@@ -169,9 +171,10 @@ func (w *watcher) stop() (dead bool) {
 	return w.settled.Swap(true)
 }
 
-// isDead reports whether the connection of a silent call is dead. If the server cannot be asked about its session, the
-// call must have been silent for w.deadAfter. Before Config.Timeout, a later ping on another connection must also have
-// overtaken the call, which rules out that the link or the whole server is slow.
+// isDead reports whether the connection of a database call that has had no reply is dead. If possible, it asks the
+// server about the connection's session. Otherwise the call must have been silent for w.deadAfter. Unless it has been
+// silent for Config.Timeout, the server must also answer a ping on another connection, which rules out that the link or
+// the whole server is slow.
 func (c *conns) isDead(w *watcher) bool {
 	switch {
 	case w.deadAfter == askServer:
@@ -185,9 +188,9 @@ func (c *conns) isDead(w *watcher) bool {
 	}
 }
 
-// isAbandoned asks the server whether a session is gone or has nothing to do, although a call is
-// waiting for it. A call that is merely slow is left alone: interrupting a write makes its outcome
-// unknown. A session that is idle in a transaction ends after Config.IdleTxTimeout.
+// isAbandoned asks the server whether the session of w is gone or idle, although a database call is waiting for its
+// reply. A call that is merely slow is left alone: interrupting a write makes its outcome unknown. A session that is
+// idle in a transaction is left alone too, because the server ends it after Config.IdleTxTimeout.
 func (c *conns) isAbandoned(w *watcher) bool {
 	const sql = `SELECT pg_is_in_recovery(), count(*) = 0,
 		coalesce(max(extract(epoch FROM clock_timestamp() - state_change)) FILTER (WHERE state = 'idle'), 0)::float8
@@ -202,14 +205,14 @@ func (c *conns) isAbandoned(w *watcher) bool {
 		return err
 	})
 
-	// Between two requests of one call, a session that works is idle for a round trip.
+	// A database call may send several requests. Between two of them, a healthy session is idle for a round trip.
 	longestPause := roundTrip + 3*slowCall
 	idleTooLong := idleSeconds > longestPause.Seconds()
 	return replied && !standby && (gone || idleTooLong)
 }
 
-// ask runs question on the DB's own connection, unless the call of w is no longer silent by then. It reports whether
-// the server has replied.
+// ask runs the function question on the DB's own connection (conns.checks), and reports whether the server has replied.
+// It skips the question if the call that w watches has ended or got its reply by the time that connection is free.
 func (c *conns) ask(w *watcher, question func(context.Context, *pgxpool.Conn) error) (replied bool) {
 	waiting, cancel := context.WithTimeout(context.Background(), pingLimit)
 	defer cancel()

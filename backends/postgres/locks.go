@@ -28,18 +28,19 @@ const (
 	briefLockTimeout = 20 * time.Millisecond
 	// sessionLockTimeout, in place of a lock timeout, leaves the session's lock_timeout in effect.
 	sessionLockTimeout = -1
-	// lockCheckPeriod is for how long after a lock timeout writes look for locked rows first. Always looking
-	// would cost a round trip.
+	// lockCheckPeriod is the time after a lock timeout during which writes call findLockedRows before they run. Always
+	// calling it would cost a round trip.
 	lockCheckPeriod = 5 * time.Second
 )
 
-// locks keeps writes from waiting for the locks of other sessions while they hold a connection, or
-// share a statement. One write at a time waits in the server, and the others poll.
+// locks keeps writes from waiting for the locks of other sessions while they hold a connection or share a statement.
+// Only one blocked write at a time waits in the server. The others poll until their row is free.
 type locks struct {
 	waiter sync.Mutex // Held by the write that waits in the server.
 	// polls lets the writes that poll their rows share the calls of findLockedRows.
 	polls *share.Group[lockTarget]
-	// retryGate limits the concurrent retries of writes without a group, which have no single row to poll.
+	// retryGate limits the concurrent retries of the writes that go through DB.transact instead of a writeGroup. These
+	// have no single row to poll.
 	retryGate *share.Gate
 	// lastTimeout is when a write last timed out on a lock, in Unix nanoseconds.
 	lastTimeout atomic.Int64
@@ -68,7 +69,8 @@ const (
 	neverLocked = -1 // Matches no row, for a write that does not lock the record or log.
 )
 
-// inView returns the key under which DB.gate remembers that t's key is set apart for view.
+// inView returns the key under which DB.gate remembers that t's key is set apart for view, that is, kept out of the
+// transactions that the view's other keys share.
 func (t lockTarget) inView(view string) share.Key {
 	return share.Key{Kind: t.kind, View: view, Key: t.key}
 }
@@ -102,8 +104,9 @@ func targetsOf[T rowWrite](batch []T) []lockTarget {
 	return targets
 }
 
-// findLockedRows returns errRowLocked for each target that is locked, without waiting, and sets its key apart until a
-// later call finds it free. It ignores other errors, which the writes will meet themselves.
+// findLockedRows returns errRowLocked for each target that is locked, without waiting. It also records in DB.gate that
+// the row is locked, until a later findLockedRows finds it free. It ignores other errors, which the writes will meet
+// themselves.
 func (d *DB) findLockedRows(ctx context.Context, targets []lockTarget) []error {
 	kinds, keys := kindsAndKeys(targets)
 	isLog := make([]bool, len(targets))
@@ -142,7 +145,7 @@ func (d *DB) findLockedRows(ctx context.Context, targets []lockTarget) []error {
 // writeFunc runs a batch of writes, which wait at most lockTimeout for a lock, and returns the error of each.
 type writeFunc[T any] = func(ctx context.Context, lockTimeout time.Duration, batch []T) []error
 
-// pinWithin returns a statement that pins the plans and sets the lock timeout of the transaction.
+// pinWithin returns a statement that applies pinPlans and sets the lock timeout of the transaction.
 func pinWithin(lockTimeout time.Duration) statement {
 	if lockTimeout == sessionLockTimeout {
 		return pin
@@ -152,7 +155,8 @@ func pinWithin(lockTimeout time.Duration) statement {
 	return statement{sql: fmt.Sprintf("%s, set_config('lock_timeout', '%d', true)", pin.sql, millis)}
 }
 
-// isBlocked reports whether a write has certainly applied nothing, and has failed only for want of a lock or a slot.
+// isBlocked reports whether a write has certainly applied nothing, and has failed only because it did not get a lock or
+// a concurrency slot.
 func isBlocked(err error) bool {
 	if err == nil || errors.Is(err, backends.ErrUnknown) {
 		return false
@@ -160,8 +164,8 @@ func isBlocked(err error) bool {
 	return isLockTimeout(err) || errors.Is(err, errRowLocked) || errors.Is(err, share.ErrBusy)
 }
 
-// runAroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if the server names
-// its row as locked, and errLockWait if it has timed out by itself.
+// runAroundLocks runs the writes of batch that no lock blocks. A write gets errRowLocked if findLockedRows reports its
+// row as locked, and errLockWait if it has timed out on a lock even in a statement of its own.
 func runAroundLocks[T rowWrite](ctx context.Context, d *DB, batch []T, run writeFunc[T]) []error {
 	if d.locks.timedOutRecently() {
 		return runSkippingLocked(ctx, d, batch, run)
@@ -205,7 +209,8 @@ func wrapLockWaits(errs []error) []error {
 type writeGroup[T rowWrite] struct {
 	*share.Group[T]
 	run writeFunc[T]
-	// retries batches the writes that wait for a lock that findLockedRows does not see. They would block Group again.
+	// retries batches the writes that wait for a lock that findLockedRows does not see. In the embedded Group they
+	// would block other writes again.
 	retries *share.Group[T]
 }
 
@@ -239,7 +244,7 @@ func (w *writeGroup[T]) close() {
 	w.retries.Close()
 }
 
-// do runs op. If a lock blocks it, it waits outside the group until its row is free, and then joins again.
+// do runs op. If a lock blocks op, do waits outside the group until the row is free, and then submits op again.
 func (w *writeGroup[T]) do(ctx context.Context, d *DB, op T) error {
 	key := op.target().lockedKey()
 
@@ -277,8 +282,9 @@ func (w *writeGroup[T]) do(ctx context.Context, d *DB, op T) error {
 	return err
 }
 
-// retryWhileBlocked repeats a write until no lock is in its way. The write that gets locks.waiter calls waitInServer,
-// whose result is final. The others call try, and give up after half of Config.Timeout with a definite failure.
+// retryWhileBlocked repeats a write until no lock is in its way. If it gets the mutex locks.waiter, it calls
+// waitInServer, whose result is final. Otherwise it calls try, and gives up after half of Config.Timeout with an error
+// that says that nothing was written.
 func (d *DB) retryWhileBlocked(ctx context.Context, waitInServer, try func() error) error {
 	return poll(ctx, d.config.Timeout/2, func() (blocked bool, err error) {
 		if isWaiter := d.locks.waiter.TryLock(); isWaiter {
@@ -292,8 +298,8 @@ func (d *DB) retryWhileBlocked(ctx context.Context, waitInServer, try func() err
 	})
 }
 
-// whenRowIsFree calls try, and retries for at most about limit while the row of target is locked. It looks for the lock
-// before each call if checkFirst is set, or if the row was locked the last time.
+// whenRowIsFree calls try, and retries for at most about limit while the row of target is locked. If checkFirst is set,
+// or if the row was locked the last time, it calls try only after findLockedRows has found the row free.
 func (d *DB) whenRowIsFree(
 	ctx context.Context, target lockTarget, checkFirst bool, limit time.Duration, try func() error,
 ) error {

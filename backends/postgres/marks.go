@@ -9,22 +9,23 @@ import (
 	"github.com/goferry/goferry/backends"
 )
 
-// viewNames aggregates views into an object with their names by ID. For many marks that is faster than a join.
+// viewNames aggregates rows of log_view into a JSON object that maps each view's ID to its name. For many checkpoints,
+// looking the names up in that object is faster than a join.
 const viewNames = `jsonb_object_agg(id, name)`
 
-// marksSQL returns a statement that updates and returns the checkpoints of the logs that were just written. The
-// checkpoint of an advancing view, which is one that runs in the commit or has nothing to do for it, advances if it was
-// at the end of the log. The other checkpoints are flagged as behind. The statement is separate from the write, because
-// only a statement that begins after the logs are locked sees their latest checkpoints.
+// marksSQL returns a statement that updates and returns the checkpoints of the logs that were just written. A view is
+// called advancing if it runs in the commit, or has nothing to do for the new entries. The checkpoint of such a view
+// advances if it was at the end of the log. All other checkpoints are flagged as behind. The statement is separate from
+// the write, because only a statement that begins after the logs are locked sees their latest checkpoints.
 //
 // The parameters are pieces of SQL:
 //
-//   - with defines the table log. Its columns are the number n of an operation, the id and the stored fence of its log,
-//     the log's lengths before and after the commit, and the IDs of the advancing views. A checkpoint that advances
-//     takes that fence, which no checkpoint has had.
+//   - with is a WITH list that defines the table log. Its columns are the number n of an operation, the id and the new
+//     stored fence of its log, the log's lengths before and after the commit, and the IDs of the advancing views. A
+//     checkpoint that advances takes the log's new fence as its own, since no checkpoint has had that value.
 //   - live is a condition that excludes dropped views.
 //   - name is an expression for the name of a checkpoint's view.
-//   - rescan is a condition for the logs that may have checkpoints that do not change.
+//   - rescan is a condition that selects the logs for the second scan: those that may have unchanged checkpoints.
 //
 // One scan finds and updates the checkpoints that change. Another returns the rest without locking them, so a commit
 // does not wait for a view that is catching up.
@@ -44,8 +45,9 @@ SELECT ` + columns + ` FROM log, LATERAL (SELECT * FROM SCHEMA.mark WHERE mark.l
 WHERE ` + rescan
 }
 
-// updateMarksSQL takes the distinct kinds, the kinds and names of the advancing views, and the bounds of
-// each operation's slice of these views. It rescans a log that has fewer changed checkpoints than there are views.
+// updateMarksSQL takes the distinct kinds, the kinds and names of the advancing views (see marksSQL), and the bounds of
+// each operation's slice of these views. It looks for unchanged checkpoints only in the logs that have fewer changed
+// checkpoints than there are views.
 var updateMarksSQL = marksSQL(`views AS MATERIALIZED (
 	SELECT `+viewNames+` AS names, count(name) AS named, coalesce(array_agg(id) FILTER (WHERE name IS NULL), '{}') AS dropped
 	FROM SCHEMA.log_view WHERE kind = ANY ($1::text[])
@@ -59,16 +61,18 @@ var updateMarksSQL = marksSQL(`views AS MATERIALIZED (
 	`view <> ALL ((SELECT dropped FROM views)::bigint[])`, `(SELECT names FROM views) ->> view::text`,
 	`n <> ALL (ARRAY(SELECT n FROM changed GROUP BY n HAVING count(*) = (SELECT named FROM views)))`)
 
-// updateMarksOfOneSQL follows appendOne, and takes the kind, the names of the advancing views, and the
-// offset of the entry. Its table log has a row for each view, which is quicker to start.
+// updateMarksOfOneSQL runs after appendOne. It takes the kind, the names of the advancing views (see marksSQL), and the
+// offset of the entry. Its WITH query log has a row for each view instead of each operation, which makes the statement
+// quicker to start.
 var updateMarksOfOneSQL = marksSQL(`log (n, id, stored, before, len, advancing, of_view, name) AS MATERIALIZED (
 	SELECT 1::bigint, (current_setting('goferry.stored')::bigint[])[1], (current_setting('goferry.stored')::bigint[])[2], $3::bigint, $3::bigint + 1,
 		CASE WHEN name = ANY ($2::text[]) THEN ARRAY[id] ELSE '{}' END, id, name
 	FROM SCHEMA.log_view WHERE kind = $1::text AND name IS NOT NULL
 )`, `view = ANY (ARRAY[of_view])`, `name`, `true`)
 
-// markCollector collects the checkpoints that a statement returns. Its logs mostly have the same views, so they share
-// the strings of the names, and the checkpoints of each log take one allocation.
+// markCollector collects the checkpoints that a statement returns, with few allocations. The statement's logs mostly
+// have the same views. So their checkpoints share one string per view name, and each log's slice is allocated at the
+// largest size seen so far.
 type markCollector struct {
 	names    map[string]string // Interns the names of views.
 	maxMarks int               // The most checkpoints that a log has had so far.
@@ -116,8 +120,8 @@ func scanMarks(ops []*logOp) func(pgx.Rows) error {
 	}
 }
 
-// updateMarksArgs returns the arguments of updateMarks. The advancing views of all operations are concatenated, and
-// consecutive operations with the same views share one slice of that list.
+// updateMarksArgs returns the arguments of updateMarks. The advancing views (see marksSQL) of all operations are
+// concatenated, and consecutive operations with the same views share one slice of that list.
 func updateMarksArgs(ops []*logOp, kinds []string) []any {
 	viewKinds := []string{}
 	names := []string{}
@@ -139,7 +143,7 @@ func updateMarksArgs(ops []*logOp, kinds []string) []any {
 	return []any{distinct(kinds), viewKinds, names, starts, ends}
 }
 
-// advancesSameViews reports whether op and other have the same advancing views.
+// advancesSameViews reports whether op and other may advance the checkpoints of the same views.
 func (op *logOp) advancesSameViews(other *logOp) bool {
 	return op.kind == other.kind && slices.Equal(op.views, other.views) && slices.Equal(op.hints.Idle, other.hints.Idle)
 }

@@ -60,7 +60,8 @@ func Migrate(ctx context.Context, pool *pgxpool.Pool, config Config) error {
 	return nil
 }
 
-// migrate makes one attempt, in which writers queue behind each lock request for at most wait.
+// migrate makes one attempt at the migration. The parameter wait is its lock timeout, and so the longest that writers
+// queue behind each of its lock requests.
 func migrate(ctx context.Context, pool *pgxpool.Pool, config Config, files fs.FS, wait time.Duration) error {
 	schema := config.Schema
 	names, err := fs.Glob(files, "*.sql")
@@ -179,8 +180,8 @@ var (
 	logTables = []string{"log", "entry", "log_view", "mark", "left_out"}
 )
 
-// readVersion returns the version of the tables, or 0 if there are none. It reads the catalog with
-// a query, because the result of to_regclass may be from before the wait for the lock.
+// readVersion returns the schema version of the tables, or 0 if there are no tables. It queries pg_class instead of
+// calling to_regclass, whose result may date from before inMaintenanceTx waited for its advisory lock.
 func readVersion(ctx context.Context, db Tx, schema string) (version int, err error) {
 	var present []string
 	err = db.QueryRow(ctx, `SELECT ARRAY(SELECT relname::text FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace

@@ -13,8 +13,9 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Writers queue behind a migration that waits for a table. The first attempt waits minLockWait.
-// Each further one doubles that, so that transactions with slow views can finish.
+// These bound the lock timeout of a migration, because writers queue behind a migration that waits for a table. The
+// first attempt waits minLockWait. Each further one doubles that up to maxLockWait, so that transactions with slow
+// views can finish.
 const (
 	minLockWait = 500 * time.Millisecond
 	maxLockWait = 4 * time.Second
@@ -23,9 +24,9 @@ const (
 // altersLogTables lists the migrations that need lockLogTables.
 var altersLogTables = []string{"0003_stalls.sql"}
 
-// lockLogTables returns statements that lock log, mark and log_view without deadlocking with
-// writers. Those lock the tables in several orders, so each is stopped at its first table, while it
-// holds no other:
+// lockLogTables returns statements that lock the tables log, mark and log_view without deadlocking with writers.
+// Writers lock these tables in several orders, so the statements stop each writer at its first table, while it holds no
+// other:
 //
 //  1. The first locks block no writer, so they can wait until the server cancels an autovacuum,
 //     which it does after deadlock_timeout.
@@ -39,8 +40,8 @@ SET LOCAL lock_timeout = %d; LOCK mark, log_view;
 `, wait.Milliseconds(), minLockWait.Milliseconds()/10)
 }
 
-// retryOnLockFailure calls attempt until it ends with neither a lock timeout nor a deadlock. Between
-// attempts, writers get at least as much time as they have lost.
+// retryOnLockFailure calls attempt until it ends with neither a lock timeout nor a deadlock. Between attempts it
+// pauses, so that writers can run for at least as long as the failed attempt has blocked them.
 func retryOnLockFailure(
 	ctx context.Context, pool *pgxpool.Pool, schema string, attempt func(wait time.Duration) error,
 ) error {
@@ -84,7 +85,8 @@ func awaitHolders(ctx context.Context, pool *pgxpool.Pool, schema string) error 
 }
 
 // lockHolders returns the transactions that hold a lock on the tables of lockLogTables, each with its process ID, which
-// is 0 for a prepared transaction. It omits vacuums, which an attempt cancels or waits for.
+// is 0 for a prepared transaction. It omits vacuums, because the next attempt to migrate cancels them or waits for
+// them.
 func lockHolders(ctx context.Context, pool *pgxpool.Pool, schema string) (map[string]int32, error) {
 	rows, _ := pool.Query(ctx, `SELECT virtualtransaction, coalesce(pid, 0)
 		FROM pg_locks JOIN pg_class AS c ON c.oid = relation JOIN pg_namespace AS n ON n.oid = relnamespace

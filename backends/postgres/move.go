@@ -46,12 +46,13 @@ func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 	return op.mark, nil
 }
 
-// onlyAdvances reports whether move changes neither the skipped entries nor the stall, and so can share a statement.
+// onlyAdvances reports whether move changes neither the skipped entries nor Stall, the stored reason why the view is
+// stuck at an entry. Only such a move can share a statement.
 func onlyAdvances(move backends.Move) bool {
 	return len(move.Left) == 0 && len(move.Done) == 0 && move.Stall == ""
 }
 
-// moveAlone runs an update that changes the skipped entries or the stall. Such updates are rare, so each gets its own
+// moveAlone runs a checkpoint update for which onlyAdvances is false. Such updates are rare, so each gets its own
 // transaction.
 func (e engine) moveAlone(ctx context.Context, op *moveOp, move backends.Move) error {
 	errs := []error{&backends.Error{Class: backends.ErrConflict}}
@@ -105,7 +106,7 @@ func (d *DB) moveMarks(ctx context.Context, lockTimeout time.Duration, batch []*
 }
 
 // moveStatement returns the statement that advances the checkpoints of ops. When it has run, each operation that was
-// written has its mark, and nil in errs.
+// written has its new checkpoint in the field mark, and nil in errs.
 func (d *DB) moveStatement(ctx context.Context, ops []*moveOp, errs []error) statement {
 	var offsets []int64
 	var ages []float64
@@ -138,8 +139,8 @@ func (d *DB) moveStatement(ctx context.Context, ops []*moveOp, errs []error) sta
 	}}
 }
 
-// lockStatement returns the statement that locks the checkpoints of ops. It sets held[i] if it has locked the
-// checkpoint of ops[i], which it does only if that still has the fence that was read.
+// lockStatement returns the statement that locks the checkpoints of ops. The statement locks a checkpoint only if that
+// still has the fence that was read, and sets held[i] if it has locked the checkpoint of ops[i].
 func (d *DB) lockStatement(ops []*moveOp, held []bool) statement {
 	return statement{d.sql.lockMark, markArgs(ops), func(rows pgx.Rows) error {
 		var n int64

@@ -26,7 +26,7 @@ func eachPlannerSetting(format string) string {
 		{"enable_seqscan", "off"},
 		{"enable_bitmapscan", "off"},
 		{"enable_sort", "off"}, // An ORDER BY then selects the index.
-		{"jit", "off"},         // The penalty for an unavoidable sort would trigger it.
+		{"jit", "off"},         // The cost that enable_sort=off adds to an unavoidable sort would trigger JIT.
 	}
 
 	var calls []string

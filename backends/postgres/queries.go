@@ -11,10 +11,11 @@ import "strings"
 // its number n, which counts from 1. The types of arguments are written out, because the simple protocol sends all
 // arguments as text. newQueries replaces SCHEMA with the quoted name of the schema, and SALT with [salt].
 //
-// No statement leaves the planner a join order or method to choose, because a plan made for a small
-// or evenly filled table is reused when it is neither. Rows are looked up by a subquery, in which
-// OFFSET 0 prevents flattening, or by = ANY (ARRAY[x]), which allows neither a hash nor a merge join.
-// Under [pinPlans] that leaves one index lookup per operation, in the order of the operations.
+// No statement leaves the planner a join order or method to choose, because a plan that was made for a small or evenly
+// filled table is reused after the table has become large or skewed. Rows are looked up in one of two ways: by a
+// subquery with OFFSET 0, which keeps the planner from flattening it into a join, or by = ANY (ARRAY[x]), which allows
+// neither a hash nor a merge join. Under [pinPlans] that leaves one index lookup per operation, in the order of the
+// operations.
 type queries struct {
 	// Writes of records that keys share, and their variants for a single write.
 	create, update, settle, put string
@@ -33,11 +34,12 @@ type queries struct {
 	logQueries
 }
 
-// salt identifies this run of the server and this copy of the tables. A failover or a restore takes the
-// sequence of fences back, so callers never see a stored fence: statements return and compare
-// fence # SALT. A fence of another history then matches nothing, even if the row has not changed.
+// salt is an SQL expression for a number that identifies the database's history: this run of the server and this copy
+// of the tables. A failover or a restore can set the sequence of fences back, so that it issues a fence twice. Callers
+// therefore never see a stored fence: statements return and compare fence # SALT, where # is XOR. A fence of another
+// history then matches nothing, even if the row has not changed.
 //
-// The result is positive, and bit 62, which no stored fence has, keeps it from being zero.
+// fence # SALT is positive. It is never zero, because the salt has bit 62 set, and no stored fence has.
 const salt = `(hashint8extended('SCHEMA.fence'::regclass::oid::bigint, (date_part('epoch', pg_postmaster_start_time()) * 1e6)::bigint)
 	& 9223372036854775807 | 4611686018427387904)`
 
@@ -56,8 +58,8 @@ func newQueries(schema string) queries {
 	return queries{
 		logQueries: newLogQueries(r),
 
-		// Arguments: kinds, keys, behind, bodies. If there are several for one key, the first is
-		// inserted.
+		// Arguments: kinds, keys, dirty flags (the column behind), bodies. If there are several operations for one key,
+		// the first is inserted.
 		create: r.Replace(`
 INSERT INTO SCHEMA.record (kind, key, fence, behind, body)
 SELECT kind, key, nextval('SCHEMA.fence'), behind, body
@@ -66,8 +68,8 @@ ORDER BY kind COLLATE "C", key COLLATE "C", n
 ON CONFLICT (kind, key) DO NOTHING
 RETURNING kind, key, fence # SALT, behind`),
 
-		// Arguments: kinds, keys, fences, behind, bodies. The result has the number of the
-		// operation, because several may be for one key.
+		// Arguments: kinds, keys, fences, dirty flags, bodies. The result identifies each operation by its number
+		// instead of its key, because several operations may be for one key.
 		update: r.Replace(`
 WITH op AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bool[], $5::bytea[])
@@ -78,7 +80,7 @@ UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = record.behind
 FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = ANY (ARRAY[op.key]) AND record.fence # SALT = op.fence
 RETURNING n, record.fence # SALT, record.behind`),
 
-		// Arguments: kind, key, fence, behind, body.
+		// Arguments: kind, key, fence, dirty flag, body.
 		updateOne: r.Replace(`
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = behind OR $4::bool OR refusal IS NOT NULL,
 	since = CASE WHEN behind THEN since ELSE now() END, body = $5::bytea
@@ -105,9 +107,8 @@ WITH op AS MATERIALIZED (
 )
 SELECT n FROM settled`),
 
-		// Arguments: kind, key, fence, whether there is a view, view; and for the rows: ids,
-		// bodies. The rows are inserted in the order of their ids, as a put does, so that the two
-		// never wait for each other.
+		// Arguments: kind, key, fence, whether there is a view, view; and for the rows: ids, bodies. The rows are
+		// inserted in the order of their ids, as in the statement put, so that the two statements cannot deadlock.
 		settleOne: r.Replace(`
 WITH settled AS (
 	UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = false, refusal = NULL, view = CASE WHEN $4::bool THEN $5::bytea ELSE view END
@@ -122,7 +123,7 @@ WITH settled AS (
 )
 SELECT 1::bigint FROM settled`),
 
-		// Arguments: kind, key, fence, refusal, parked.
+		// Arguments: kind, key, fence, why the view has rejected the record, and whether sweepers should stop retrying it.
 		refuse: r.Replace(`
 UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = NOT $5::bool, refusal = nullif($4::text, ''),
 	since = CASE WHEN behind THEN since ELSE now() END
@@ -187,7 +188,8 @@ SELECT key FROM SCHEMA.record WHERE behind AND kind = $1::text AND key >= $2::te
 		parked: r.Replace(`
 SELECT key FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`),
 
-		// Arguments: kind. It returns the pending records, the age of the oldest, the parked records, and 0 entries.
+		// Arguments: kind. It returns the number of pending records, the age of the oldest, the number of parked
+		// records (which are no longer retried), and 0 as the number of entries.
 		lag: r.Replace(`
 SELECT count(*), coalesce(extract(epoch FROM now() - min(since)), 0)::float8,
 	(SELECT count(*) FROM SCHEMA.record WHERE NOT behind AND refusal IS NOT NULL AND kind = $1::text), 0::bigint
@@ -197,7 +199,7 @@ FROM SCHEMA.record WHERE behind AND kind = $1::text`),
 		putView: r.Replace(`
 UPDATE SCHEMA.record SET view = $4::bytea WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint RETURNING 1::bigint`),
 
-		// Arguments: kind. It returns the next kind. Each min looks at one entry of an index.
+		// Arguments: kind. It returns the next kind in byte order. Each min reads a single index tuple.
 		nextKind: r.Replace(`
 SELECT min(kind) FROM (
 	SELECT min(kind) AS kind FROM SCHEMA.record WHERE kind > $1::text UNION ALL

@@ -20,8 +20,8 @@ type redactedError struct {
 func (e *redactedError) Error() string { return e.text }
 func (e *redactedError) Unwrap() error { return e.err }
 
-// encodeFailure matches pgx's error for a value that does not fit its column, which has no type.
-// In a CopyFrom it even comes back from the server, as the reason for a cancellation.
+// encodeFailure matches the text of pgx's error for a value that does not fit its column. That error has no Go type to
+// test for. In a CopyFrom the text even comes back from the server, as the reason for a cancellation.
 var encodeFailure = regexp.MustCompile(`(?s)unable to encode .* into (?:text|binary) format for ([\w ]+) \(OID \d+\)`)
 
 // redact removes the values that PostgreSQL and pgx quote in their errors, because the text is

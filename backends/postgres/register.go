@@ -45,7 +45,7 @@ func (e engine) Register(ctx context.Context, view string) error {
 }
 
 // RegisterKey gives the log of one key a checkpoint for view. It blocks the creation of logs only if the view is new.
-// lockViews keeps a Drop from beginning before the checkpoint is visible to it.
+// The statement lockViews makes a concurrent Drop wait until the new checkpoint is committed, so that Drop sees it.
 func (e engine) RegisterKey(ctx context.Context, key, view string) error {
 	if err := e.checkWrite(key, 0, []string{view}); err != nil {
 		return classify(ctx, err)

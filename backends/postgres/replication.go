@@ -12,12 +12,13 @@ import (
 // synchronous is an SQL condition: commits of this session wait for a standby.
 const synchronous = `(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('off', 'local'))`
 
-// barrier makes a transaction wait for the synchronous standby, which it does only if it has
-// written to the WAL. Unlike a write to a table, a message needs no lock and no privilege.
+// barrier makes the commit of its transaction wait for the synchronous standby. A commit waits only if the transaction
+// has written to the WAL, so barrier writes a logical decoding message. Unlike a write to a table, that needs no lock
+// and no privilege.
 const barrier = `SELECT pg_logical_emit_message(true, 'goferry', ''::text)`
 
-// awaitStandby waits until the synchronous standby has all that was visible before the call. A commit
-// whose wait for the standby was interrupted is visible, although a failover would lose it.
+// awaitStandby waits until the synchronous standby has everything that was visible when awaitStandby was called. That
+// is needed because a commit whose wait for the standby was interrupted is visible, although a failover would lose it.
 func (d *DB) awaitStandby(ctx context.Context) error { return d.barriers.Do(ctx, struct{}{}) }
 
 // commitBarrier commits one barrier for a whole batch of calls of awaitStandby.
@@ -26,12 +27,14 @@ func (d *DB) commitBarrier(ctx context.Context, batch []struct{}) []error {
 	return slices.Repeat([]error{err}, len(batch))
 }
 
-// unconfirmed counts the commits of records whose outcome was unknown, by a hash of the key. The engine cannot see
-// whether a caller finds a duplicate inside a record's body, so the next read of such a key waits for the standby.
+// unconfirmed counts the commits of records whose outcome was unknown, by a hash of the key. The standby may lack such
+// a commit, and a caller that finds its input in the record would acknowledge it as a duplicate. The engine cannot see
+// that happen, because it does not interpret a record's body. So the next read of such a key always waits for the
+// standby.
 type unconfirmed [1024]struct{ commits, confirmed atomic.Uint32 }
 
-// countersOf returns the counters for the hash of key: the commits with an unknown outcome, and how many of them a
-// barrier has followed.
+// countersOf returns the counters for the hash of key: the commits with an unknown outcome, and how many of them were
+// followed by a successful awaitStandby.
 func (u *unconfirmed) countersOf(key string) (commits, confirmed *atomic.Uint32) {
 	counts := &u[crc32.ChecksumIEEE([]byte(key))%uint32(len(u))]
 	return &counts.commits, &counts.confirmed

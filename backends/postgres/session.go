@@ -9,21 +9,21 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// sessionSettings are saved before a view runs and restored before the commit. The roles come
-// first, because changing the others may need their privileges. Saving every setting would take
-// longer than the commit, and pg_settings omits custom ones.
+// sessionSettings are saved before a view runs and restored before the commit. The roles come first, because restoring
+// the other settings may need the privileges of the original role. The list is fixed, because saving every setting
+// would take longer than the commit, and pg_settings omits custom settings.
 const sessionSettings = `'{session_authorization, role, synchronous_commit, search_path, session_replication_role, row_security,
 	statement_timeout, lock_timeout, idle_in_transaction_session_timeout, default_transaction_read_only, default_transaction_isolation,
 	client_encoding, standard_conforming_strings, bytea_output, TimeZone, DateStyle, IntervalStyle, application_name, work_mem,
 	plan_cache_mode, enable_seqscan, enable_bitmapscan, enable_sort, jit}'::text[]`
 
-// savedSettings is the key under which a connection's custom data holds the values of sessionSettings. The server
-// cannot keep them, because RESET ALL would clear them.
+// savedSettings is the key in PgConn.CustomData under which a connection holds the saved values of sessionSettings.
+// They cannot be kept in settings on the server, because RESET ALL would clear them.
 const savedSettings = "goferry.settings"
 
-// saveSettings returns a statement that saves sessionSettings and the planner's settings. Then it pins the plans and
-// runs change, a SELECT without FROM. All this is one statement, because the time of a lone commit grows with the
-// number of its statements.
+// saveSettings returns a statement that saves sessionSettings and the planner's settings. The statement then applies
+// pinPlans and runs the parameter change, a SELECT without FROM. All this is one statement, because the time of a lone
+// commit grows with the number of its statements.
 func saveSettings(change string) statement {
 	const saved = "ARRAY(SELECT current_setting(unnest(" + sessionSettings + ")))::text"
 	sql := "SELECT saved, ARRAY[" + strings.TrimPrefix(change, "SELECT ") + ", " + pinPlans +
@@ -37,8 +37,9 @@ func saveSettings(change string) statement {
 	}}
 }
 
-// restoring is the end of a SELECT that restores sessionSettings, and undoes both SET and SET LOCAL. It tries RESET
-// first, so that a setting keeps following the server's configuration.
+// restoring is a SELECT without its keyword, which restores sessionSettings and undoes both SET and SET LOCAL. It first
+// resets a changed setting to its default, and sets the saved value only if that differs from the default. So a setting
+// that followed the server's configuration keeps following it.
 const restoring = `count(CASE WHEN set_config(name, NULL, false) <> saved THEN set_config(name, saved, false) END)
 FROM unnest(` + sessionSettings + `, $1::text::text[]) AS setting (name, saved) WHERE current_setting(name) <> saved`
 
@@ -61,7 +62,7 @@ var resetAll = statement{sql: "RESET ALL"}
 const unlockAll = "SELECT pg_advisory_unlock_all()"
 
 // restoreAndCommit returns the statements that end a transaction that began with saveSettings. The server reads
-// synchronous_commit at the COMMIT, after it is restored, so a view's value has no effect.
+// synchronous_commit at the COMMIT, when the setting has already been restored, so a view's value has no effect.
 func (d *DB) restoreAndCommit(conn *pgx.Conn) []statement {
 	end := []statement{restoreSettings(conn), {sql: commit}}
 	if d.plainSessions {

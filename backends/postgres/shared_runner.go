@@ -21,8 +21,9 @@ type sharedTx struct {
 	retry bool // An earlier transaction with these writes was rolled back.
 }
 
-// sections turns the statements of each write into sections for sendQueued. A first attempt has a single section, so
-// that the inserts of different keys are merged. A retry has one per write, so that a queuedError names the write.
+// sections groups the statements of the writes into the sections of sendQueued, the lists within which inserts are
+// merged. A first attempt has a single section, so that the inserts of different keys are merged. A retry has one
+// section per write, so that the section of a queuedError identifies the write.
 func (tx sharedTx) sections(byWrite [][]statement) [][]statement {
 	if tx.retry {
 		return byWrite
@@ -42,20 +43,21 @@ type sharedRunner[T rowWrite] struct {
 	failing atomic.Bool // The last transaction was rolled back because of a failure.
 }
 
-// errViewBlocked is the result of a write that has expired while transactions were failing.
+// errViewBlocked is the result of a write whose time (sharedOp.expires) has run out while transactions were failing.
 var errViewBlocked = &backends.Error{
 	Class: backends.ErrRefused,
 	Err:   errors.New("the transactions that the keys of the view share keep failing or timing out"),
 }
 
-// run runs batch, in several parts if it is too large, and returns the error of each write. A part holds one slot for
-// all its attempts.
+// run runs batch, in several parts if it is too large, and returns the error of each write. A part holds one
+// concurrency slot for all its attempts.
 func (s *sharedRunner[T]) run(ctx context.Context, batch []sharedOp[T]) []error {
 	return runBatch(ctx, s.DB, batch, func(ctx context.Context, part []sharedOp[T], errs []error) error {
 		mostUrgent := slices.MinFunc(part, func(a, b sharedOp[T]) int { return cmp.Compare(a.slotWait, b.slotWait) })
 
 		return s.inSlot(ctx, s.class, mostUrgent.slotWait, func() error {
-			// While transactions fail, running a write that has queued for long would only queue up more behind it.
+			// While transactions are failing, reject the writes that have expired in the queue. Running them would only
+			// make more writes queue up behind them.
 			results := rejectExpired(part, s.failing.Load())
 			results = share.Retry(part, results, nil, func(fresh []sharedOp[T]) []error {
 				return s.runFreeRows(ctx, fresh, false)
@@ -98,8 +100,9 @@ func (s *sharedRunner[T]) runAndRetry(ctx context.Context, batch []sharedOp[T], 
 	}
 	s.noteLockFailure(cause)
 
-	// A commit may expire after any attempt. A catch-up always gets the retry that names the culprit. If it merely
-	// takes too long, it is halved until it fits, or a slow view would make no progress.
+	// A commit may be rejected as expired after any attempt. A catch-up (a projection of committed entries) always gets
+	// one retry first, which identifies the failing write. A batch of catch-ups that merely takes too long never
+	// expires here, and is halved until it finishes in time. Otherwise a slow view would make no progress.
 	isCommit := s.class == share.Current
 	tooLong := !isCommit && errors.Is(cause, context.DeadlineExceeded)
 	mayExpire := isCommit || (retry && !tooLong)
@@ -133,20 +136,24 @@ func (s *sharedRunner[T]) noteLockFailure(cause error) {
 	}
 }
 
-// findCulprit returns the index of the write that is to blame for the rollback of a transaction with so many writes.
+// findCulprit returns the index of the write that is to blame for a rollback. The parameter writes is the number of
+// writes in the transaction.
 func findCulprit(cause error, writes int, retry bool) (index int, identified bool) {
 	if queued, inView := errors.AsType[*queuedError](cause); inView && retry {
-		// In a retry, each view has one section per write.
+		// In a retry the statements are ordered by view, and each view has one section per write: see
+		// sharedTx.sections.
 		return queued.section % writes, true
 	}
 
-	// A single write is to blame, unless its row may be locked. Then it gets a retry, which looks for that lock.
+	// If the transaction had only one write, that write is to blame. The exception is a first attempt that timed out on
+	// a lock outside the view: the write's row may be locked, so it gets a retry, which looks for that lock.
 	return 0, writes == 1 && (retry || !isLockTimeoutOutsideView(cause))
 }
 
-// isFaultOfKey reports whether cause is a reason to set the culprit's key apart. A lock timeout outside the view is
-// not: it may be the wait for the lock of beforeView, which says nothing about this key. Nor is errRunAlone, with
-// which a sharedWrite asks for the rollback although no statement has failed.
+// isFaultOfKey reports whether cause is a reason to set the failing write's key apart, that is, to keep it out of the
+// transactions of healthy keys. A lock timeout outside the view is not: it may be the wait for the lock of beforeView,
+// which says nothing about this key. Nor is errRunAlone, with which a sharedWrite asks for the rollback although no
+// statement has failed.
 func isFaultOfKey(cause error) bool {
 	return !isLockTimeoutOutsideView(cause) && !errors.Is(cause, errRunAlone)
 }
@@ -160,8 +167,8 @@ func isLockTimeoutOutsideView(err error) bool {
 // attempt runs one transaction, and returns the errors of its writes. If rolledBack is not nil, it is why the
 // transaction failed before its COMMIT was sent, and the writes may run again.
 //
-// The COMMIT has its own round trip, so nothing is written whatever a view's statements do, including hanging or
-// ending the session.
+// The COMMIT has its own round trip, and is sent only after the views' statements have succeeded. So if one of these
+// fails, hangs or ends the session, it is certain that nothing was written.
 func (s *sharedRunner[T]) attempt(ctx context.Context, batch []sharedOp[T], retry bool) (errs []error, rolledBack error) {
 	ops := make([]T, len(batch))
 	batches := make([][]Batch, len(batch))

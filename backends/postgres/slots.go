@@ -16,8 +16,9 @@ import (
 // viewName identifies a view among all kinds.
 type viewName struct{ kind, view string }
 
-// inSlot runs call in one of the Config.MaxViewConns concurrency slots, for which it waits at most wait. The limit
-// leaves connections of the pool for commits and reads, including the reads of view functions.
+// inSlot runs the function call in one of the Config.MaxViewConns concurrency slots. It waits for a slot for at most
+// the duration wait. Limiting the slots leaves connections of the pool for commits and reads, including the reads of
+// view functions.
 func (d *DB) inSlot(ctx context.Context, class share.Class, wait time.Duration, call func() error) error {
 	err := d.gate.Run(ctx, class, wait, call)
 	if errors.Is(err, share.ErrBusy) {
@@ -52,7 +53,8 @@ func fractionOfDeadline(ctx context.Context, parts int, limit time.Duration) tim
 // inViewTx runs f, which begins a transaction for one key and runs a view in it, and then commits. It first waits for
 // the row of target to be free, and for a slot. class is share.Current for a commit, and share.Backlog otherwise.
 //
-// A timeout sets the key apart, which limits it to the slots of share.Apart until it succeeds.
+// After a timeout, DB.gate remembers the key. Until it succeeds, the key may use only the third of the slots that the
+// class share.Apart gets.
 func (e engine) inViewTx(
 	ctx context.Context, target lockTarget, view string, class share.Class, f func(*pgx.Conn) error,
 ) error {

@@ -43,7 +43,8 @@ func (d *DB) transactOnce(ctx context.Context, lockTimeout time.Duration, statem
 	return d.withTxConn(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
 }
 
-// transact runs the statements of a write that has no group in a transaction, and retries while a lock blocks them.
+// transact runs the statements of a write that is not batched by a writeGroup. It runs them in one transaction, and
+// retries while a lock blocks them.
 func (d *DB) transact(ctx context.Context, statements ...statement) error {
 	waitInServer := func() error { return d.transactOnce(ctx, sessionLockTimeout, statements...) }
 	runBriefly := func() error { return d.transactOnce(ctx, briefLockTimeout, statements...) }

@@ -11,10 +11,11 @@ import (
 // entriesAtOnce is how many entries one transaction trims or deletes.
 const entriesAtOnce = 1000
 
-// TrimLog removes the bodies of the entries below before, a page per transaction, as far as the views allow.
+// TrimLog removes the bodies of the entries whose offset is less than the parameter before, as far as the views allow.
+// It trims one page per transaction.
 //
-// It holds the lock on view registration (lockViews) and the log's row lock while it reads the checkpoints, so none
-// of them can change. A view that is registered later therefore starts at the new first offset.
+// It holds the lock on view registration (lockViews) and the log's row lock while it reads the checkpoints, so no
+// checkpoint can change meanwhile. A view that is registered later therefore starts at the new first offset.
 func (e engine) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
 	if err := e.check(key); err != nil {
 		return 0, "", classify(ctx, err)
@@ -29,8 +30,9 @@ func (e engine) TrimLog(ctx context.Context, key string, before int64) (first in
 	}
 }
 
-// trimOnce returns the statements that trim one page of a log. If the log exists, they set first to its new first
-// offset, done to whether no more can be trimmed, and lacking to the view that prevents trimming up to before, if any.
+// trimOnce returns the statements that trim one page of a log. If the log exists, they set *first to its new first
+// offset, *done to whether no more can be trimmed, and *lacking to the view, if any, that prevents trimming up to the
+// requested offset.
 func (e engine) trimOnce(key string, before int64, first *int64, done *bool, lacking *string) []statement {
 	scanResult := func(rows pgx.Rows) error { return rows.Scan(first, done, lacking) }
 	return []statement{
@@ -41,8 +43,8 @@ func (e engine) trimOnce(key string, before int64, first *int64, done *bool, lac
 }
 
 // DeleteLog first removes the key from the log's row, and then deletes the log's data. So from the first step on, no
-// call finds the log, and the key may get a new one. If the second step is interrupted, the next DeleteLog of the kind
-// finishes it.
+// read or write finds the log, and the key may get a new log. If the second step is interrupted, the next DeleteLog of
+// any key of the same kind finishes it.
 func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
 	if err := e.check(key); err != nil {
 		return classify(ctx, err)
@@ -54,7 +56,8 @@ func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 		return classify(ctx, err)
 	}
 
-	// The purge also runs after a conflict, because this call may be the retry of one that was interrupted.
+	// The purge also runs after a conflict, because this DeleteLog may be the retry of one that was interrupted after
+	// it had removed the key.
 	err := e.purgeDeletedLogs(ctx)
 	switch {
 	case !deleted:

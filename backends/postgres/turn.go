@@ -15,18 +15,20 @@ const (
 	// turnLock is the number of the advisory lock by which the writers of op.kind and op.key take turns. Keys whose
 	// hashes collide merely share a queue.
 	turnLock = `hashtextextended('SCHEMA' || op.kind || '/' || op.key, 0)`
-	// contended is an SQL condition: a session holds or awaits turnLock. A statement checks only 64 keys, which by
-	// default is one transaction's part of the server's lock table. The other keys join their queue after a conflict.
+	// contended is an SQL condition: a session holds or awaits turnLock. Checking a key takes a lock, so a statement
+	// checks only its first 64 keys, which is the default of max_locks_per_transaction. The other keys count as not
+	// contended, so their writers queue for a turn only after a conflict.
 	contended = `CASE WHEN n <= 64 THEN NOT pg_try_advisory_xact_lock_shared(` + turnLock + `) ELSE false END`
 )
 
-// takeSeat returns a row if it has locked one of the seats that all processes share. Behind a pooler,
-// each turn that is held or awaited takes one, because it occupies a connection that a holder may need
-// for its commit. The seats are half of PgBouncer's default pool.
+// takeSeat tries to lock one of ten advisory locks, the seats, which all processes share. It returns a row if it has
+// got one. Behind a pooler, a process needs a seat to hold or await a turn. Each such turn occupies one of the pooler's
+// server connections, and the limit leaves some for the commits of the turns' holders. Ten is half of PgBouncer's
+// default pool size.
 const takeSeat = `SELECT FROM generate_series(1, 10) AS seat WHERE pg_try_advisory_xact_lock(hashtext('goferry turns'), seat) LIMIT 1`
 
 // reserveTurn takes a free slot of Config.MaxViewConns for a turn, and returns nil if there is none. Turns get at most
-// half of the slots, because their holders need another one to commit.
+// half of the slots, because the holder of a turn needs a second slot to commit.
 func (d *DB) reserveTurn() (release func()) {
 	turns := d.turnSlots.Add(1)
 	if turns > int64(d.config.MaxViewConns/2) {
@@ -46,9 +48,9 @@ func (d *DB) reserveTurn() (release func()) {
 	}
 }
 
-// TakeTurn waits for the key's advisory lock, which the server grants in order of arrival, and returns nil if it does
-// not get it. The lock belongs to a transaction, so it works through a pooler and the server takes it from a frozen
-// process.
+// TakeTurn waits for the key's advisory lock, which the server grants in order of arrival. It returns nil if it does
+// not get the lock. The lock belongs to a transaction, so it works through a pooler. If the process freezes, the server
+// ends the idle transaction, which releases the lock.
 func (e engine) TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func()) {
 	if e.check(key) != nil {
 		return nil
@@ -58,7 +60,8 @@ func (e engine) TakeTurn(ctx context.Context, key string, wait, hold time.Durati
 		return nil
 	}
 
-	// Normally the server's lock timeout ends the wait before this deadline does, which keeps the connection.
+	// Normally the server's lock timeout ends the wait before this deadline does. That keeps the connection open,
+	// whereas pgx would close it if the context expired.
 	ctx, cancel := context.WithTimeout(ctx, 2*wait)
 	defer cancel()
 
