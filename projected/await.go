@@ -13,7 +13,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// awaitBackoff spaces the reads of [Provided.Await] while this process does not project the key.
+// awaitBackoff spaces the store reads of [Provided.Await]. A projection of the key in this process cuts the wait
+// short.
 var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
 
 // Await blocks until the view of key includes the entry with this ID, and returns [Projected]. If
@@ -94,8 +95,8 @@ func (b *bound[R, E, K, I, ID, S, O]) readStatus(ctx context.Context, key K, id 
 	return b.w.Find(b.env, ctx, key, record, id)
 }
 
-// awaiters has the callers of [Provided.Await], who are signalled when this process has projected their key.
-// A signal only means "read the store again", so it may be spurious, and sending it never blocks. A nil
+// awaiters has the goroutines that are blocked in [Provided.Await]. Each is signalled when this process has projected
+// its key. A signal only means "read the store again", so it may be spurious, and sending it never blocks. A nil
 // *awaiters sends no signals.
 type awaiters[K comparable] struct {
 	// count is the number of waiting callers. While it is 0, projections do not take mu.

@@ -14,20 +14,21 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// bound is a [ProjectedWrite] together with its environment. It implements [Provided] and the visits of a
-// [Sweeper], which both hide some of its type parameters.
+// bound is a [ProjectedWrite] together with its environment: the value, usually a store, that the user's functions
+// take as their first argument. It implements [Provided] and the visits of a [Sweeper], which both hide some of its
+// type parameters.
 //
-// It does not change after bind, and keeps nothing about a key between calls: the store has all progress.
-// w.awaiters and w.tickets are shared with the other environments of the same write, which is why they are
-// keyed by [storeKey].
+// A bound does not change after bind, and keeps nothing about a key from one operation to the next: the store has all
+// progress. w.awaiters and w.tickets are shared by all environments that the same ProjectedWrite is bound to, which
+// is why they are keyed by [storeKey].
 type bound[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
 	w        ProjectedWrite[R, E, K, I, ID, S, O]
 	env      R
 	boxedEnv any // env, converted once for use in every storeKey
 }
 
-// bind joins w and env. An environment that is not comparable cannot be part of a map key, so it works
-// without awaiters and tickets, which only save time and duplicate deliveries.
+// bind joins w and env. An env that is not comparable cannot be part of a map key, so the result then has no
+// [awaiters] and no [tickets]. It still works, because those only shorten waits and avoid duplicate deliveries.
 func bind[R any, E error, K comparable, I any, ID comparable, S, O any](
 	w ProjectedWrite[R, E, K, I, ID, S, O], env R,
 ) *bound[R, E, K, I, ID, S, O] {
@@ -61,8 +62,9 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 		return nil, err
 	}
 
-	// From here on a ferry may answer its callers without waiting for the view. schedule.Holding, which
-	// hides the slot, forbids that: the commit may be part of a transaction that can still roll back.
+	// The inputs are committed, so from here on a ferry may answer its callers without waiting for the view.
+	// schedule.Holding forbids that, because the commit may be part of a transaction that can still roll back.
+	// Holding shows as a nil value for schedule.SlotKey.
 	callProgress, inFerry := callctx.CallProgressOf(ctx)
 	mayAnswerEarly := inFerry && ctx.Value(schedule.SlotKey{}) != nil
 	if mayAnswerEarly {
@@ -73,7 +75,8 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 	var pending Projection[ID]
 	var cause error
 	if mayAnswerEarly && callProgress.CanDetach() && b.isPending(&record) {
-		// The ticket lasts as long as the projection, which may outlive this call.
+		// The projection may outlive this call. So the projection releases the [ticket] that makes a sweeper's visits
+		// to the key wait.
 		releaseAfterProjection := releaseTicket
 		releaseTicket = releaseNothing
 		pending, cause = b.projectAsFollowUp(ctx, callProgress, key, inputs, record, earlier, releaseAfterProjection)
@@ -84,8 +87,8 @@ func (b *bound[R, E, K, I, ID, S, O]) call(ctx context.Context, key K, inputs []
 	return b.outcomes(inputs, results, pending, cause), nil
 }
 
-// commit runs the fold, with a deadline that keeps [ProjectedWrite].Reserve for the projection. It stores
-// the committed record in *record.
+// commit runs the fold, and stores the committed record in *record. If ctx has a deadline, the fold gets an earlier
+// one, which leaves [ProjectedWrite].Reserve for the projection.
 func (b *bound[R, E, K, I, ID, S, O]) commit(ctx context.Context, key K, inputs []I, record *S) ([]O, error) {
 	if deadline, ok := ctx.Deadline(); ok {
 		remaining := time.Until(deadline)
@@ -103,9 +106,10 @@ func (b *bound[R, E, K, I, ID, S, O]) commit(ctx context.Context, key K, inputs 
 	return b.w.Fold.Run(b.env, ctx, key, inputs, record)
 }
 
-// earlyOutcomes returns the function with which a ferry answers an input if the projection does not return
-// in time: see [callctx.CallProgress]. The function finds the input by its ID, because a wrapper may have reordered
-// the inputs. Inputs that share an ID may have different results, so it answers none of them.
+// earlyOutcomes returns the function with which a ferry answers an input if the projection does not return in time:
+// see [callctx.CallProgress]. The function finds the input by its ID, because a wrapper between the ferry and
+// [Provided.Call] may have reordered the inputs. Inputs that share an ID may have different results, so the function
+// answers none of those.
 func (b *bound[R, E, K, I, ID, S, O]) earlyOutcomes(inputs []I, results []O) func(I) (Outcome[E, O], bool) {
 	return func(input I) (outcome Outcome[E, O], known bool) {
 		id := b.w.Fold.ID(input)
@@ -119,8 +123,9 @@ func (b *bound[R, E, K, I, ID, S, O]) earlyOutcomes(inputs []I, results []O) fun
 	}
 }
 
-// outcomes returns the outcome of each committed input. If the projection failed as a whole, with
-// projectErr, every input is [Committed]. Otherwise only the inputs in pending are.
+// outcomes returns the outcome of each committed input. If projectErr is not nil, the projection failed as a whole,
+// and every input is [Committed]. Otherwise an input is Committed if the map pending has its ID, and [Projected] if
+// not.
 func (b *bound[R, E, K, I, ID, S, O]) outcomes(
 	inputs []I, results []O, pending Projection[ID], projectErr error,
 ) []Outcome[E, O] {
@@ -141,8 +146,8 @@ func (b *bound[R, E, K, I, ID, S, O]) outcomes(
 	return outcomes
 }
 
-// causeOf returns the reason why input is still pending, or nil if it is not. A panic of the user's ID
-// function is returned as the reason, because nothing may fail a call after its commit.
+// causeOf returns the reason why input is still pending, or nil if it is not. A panic of the user's ID function is
+// returned as the reason, because nothing may fail a [Provided.Call] after its commit.
 func (b *bound[R, E, K, I, ID, S, O]) causeOf(input I, pending Projection[ID]) (cause error) {
 	defer failure.Recover(&cause)
 
@@ -162,22 +167,23 @@ func (b *bound[R, E, K, I, ID, S, O]) isPending(record *S) bool {
 	return b.w.Pending(*record)
 }
 
-// projectAsFollowUp hands the projection of a call to its ferry, which may stop waiting for it or not start
-// it at all. In both cases the error is [ErrStillProjecting]. releaseTicket is called when the projection has
-// ended, or at once if it is not started.
+// projectAsFollowUp has the ferry run the projection of a [Provided.Call]. The ferry may stop waiting for the
+// projection, or not start it at all. In both cases the error is [ErrStillProjecting]. releaseTicket is called when
+// the projection has ended, or at once if it is not started.
 func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
 	ctx context.Context, callProgress callctx.CallProgress, key K, inputs []I, record S,
 	earlier []*ticket, releaseTicket func(),
 ) (Projection[ID], error) {
-	inputs = slices.Clone(inputs) // The caller may reuse the slice after the call.
+	inputs = slices.Clone(inputs) // The caller may reuse the slice once Provided.Call has returned.
 
 	var pending Projection[ID]
 	cause := ErrGoexit // It is replaced unless the projection ends its goroutine.
 	progress := callProgress.FollowUp(ctx, func(ctx context.Context, onFailure func(conflict bool)) error {
 		defer releaseTicket()
 
-		// The ferry needs to hear of failed attempts only if later commits can defeat the projection. In a
-		// log they cannot, because commits do not change the fence of a checkpoint.
+		// The ferry needs to hear of failed attempts only if later commits of the key can make the projection fail,
+		// by changing the fence of the record. In a log they cannot, because a checkpoint has a fence of its own,
+		// which commits do not change.
 		if _, isLog := any(&record).(checkpointed); isLog {
 			onFailure = nil
 		}
@@ -202,9 +208,9 @@ func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
 	return nil, ErrStillProjecting
 }
 
-// projectCommitted projects the record that a call has committed, and retries from a fresh read if that
-// fails. A record with a stored permanent failure gets only the first attempt. onFailure, unless it is nil,
-// is called after each attempt that fails.
+// projectCommitted projects the record that a [Provided.Call] has committed, and retries from a fresh read if that
+// fails. It does not retry if a sweeper has stored a permanent failure in the record: see [ProjectedWrite.Parking].
+// onFailure, unless it is nil, is called after each attempt that fails.
 func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(
 	ctx context.Context, key K, inputs []I, record *S, earlier []*ticket, onFailure func(conflict bool),
 ) (Projection[ID], error) {
@@ -217,9 +223,10 @@ func (b *bound[R, E, K, I, ID, S, O]) projectCommitted(
 	return pending, cause
 }
 
-// projectAfterVisits makes the first attempt to project the record of a call. earlier has the tickets of the
-// sweeper visits that were ahead of the call. It waits for them first, and returns [ErrBehind] if they take
-// too long. A panic is returned as an error.
+// projectAfterVisits makes the first attempt to project the record that a [Provided.Call] has committed. The
+// parameter earlier has a [ticket] for each sweeper visit to key that was in progress when the Call began.
+// projectAfterVisits first waits for those visits, and returns [ErrBehind] if they take too long. A panic is returned
+// as an error.
 func (b *bound[R, E, K, I, ID, S, O]) projectAfterVisits(
 	ctx context.Context, key K, inputs []I, record *S, earlier []*ticket,
 ) (pending Projection[ID], err error) {
@@ -243,9 +250,9 @@ func (b *bound[R, E, K, I, ID, S, O]) projectAfterVisits(
 	return b.readAndProject(ctx, key, inputs)
 }
 
-// resume reads and projects the record of key, with retries. inputs are those of the call that it continues,
-// and nil for [Provided.Resume]. onFailure, unless it is nil, is called after each attempt that fails. A panic
-// is returned as an error.
+// resume reads and projects the record of key, with retries. If it retries the projection of a [Provided.Call],
+// inputs is the batch of that Call. For [Provided.Resume], inputs is nil. onFailure, unless it is nil, is called
+// after each attempt that fails. A panic is returned as an error.
 func (b *bound[R, E, K, I, ID, S, O]) resume(
 	ctx context.Context, key K, inputs []I, onFailure func(conflict bool),
 ) (pending Projection[ID], err error) {
@@ -263,8 +270,8 @@ func (b *bound[R, E, K, I, ID, S, O]) resume(
 	})
 }
 
-// readAndProject reads the record of key as a call with these inputs does, and projects it once. It does not
-// recover from a panic in the read.
+// readAndProject reads the record of key in the same way as a [Provided.Call] with these inputs, and projects the
+// record once. It does not recover from a panic in the read.
 func (b *bound[R, E, K, I, ID, S, O]) readAndProject(ctx context.Context, key K, inputs []I) (Projection[ID], error) {
 	var record S
 	if err := b.w.Fold.ReadAgain(b.env, ctx, key, inputs, &record); err != nil {
@@ -297,9 +304,9 @@ func reportFailure(ctx context.Context, onFailure func(conflict bool), err error
 	}
 }
 
-// isRetryable reports whether a projection that failed with err should be retried, which requires an error
-// of type E. E may be as wide as error, so the type alone excludes neither the end of the context nor a
-// panic, which is permanent.
+// isRetryable reports whether a projection that failed with err should be retried, which requires an error of type E.
+// The type alone is not enough, because E may be the interface error, which matches everything. So the end of ctx and
+// permanent errors, which include panics, are excluded separately.
 func isRetryable[E error](ctx context.Context, err error) bool {
 	if ctx.Err() != nil {
 		return false

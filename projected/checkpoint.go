@@ -22,14 +22,17 @@ type checkpointed interface {
 
 // cursor tracks the checkpoint of one view in one log, during one projection.
 //
-// Its Mark is only ever replaced by one that the store has returned, from a read or from a successful update,
-// and it fences the next update. So a projection that another has overtaken gets a conflict instead of moving
-// the checkpoint back.
+// The embedded Mark is the checkpoint. It is only ever replaced by one that the store has returned, from a read or
+// from a successful update, and the next update is a compare-and-swap against it. So a projection that another has
+// overtaken gets a conflict instead of moving the checkpoint back.
+//
+// In the fields, "the call" is the [Provided.Call] that waits for the projection, if there is one. A stall is the
+// reason, stored in the checkpoint, why the view cannot advance: see [backends.Mark].
 type cursor struct {
 	backends.Mark
 
-	// skipCauses says, by offset, why entries below the checkpoint are not in the view. It covers at least
-	// the entries of the waiting call.
+	// skipCauses has, by offset, the errors for which the view has skipped entries below the checkpoint. It may be
+	// incomplete, but covers the skipped entries that belong to the waiting call.
 	skipCauses map[int64]error
 
 	logLen      int64     // the length of the log that the projection was given
@@ -38,20 +41,23 @@ type cursor struct {
 	hadBacklog  bool      // The view was already behind before the commit of that call.
 	saveFailed  bool      // The last save failed, so there is no point in trying to record a stall.
 
-	// move is the store's Move for the key.
+	// move calls the store's Move, which updates the checkpoint, for the key of the log.
 	move func(context.Context, backends.Mark, backends.Move) (backends.Mark, error)
 
-	// stallsIgnored is set once the store has ignored Move.Stall. Such a store would mistake an update that
-	// only records a stall for progress. All projections of the view share the flag.
+	// stallsIgnored is set once the store has ignored Move.Stall, the reason why a view cannot advance. No stall is
+	// written after that, because such a store would mistake an update that only records one for progress. All
+	// projections of the view share the flag.
 	stallsIgnored *atomic.Bool
 }
 
-// inCall reports whether a call with entries in the log is waiting for the projection. It is false for a
-// sweeper, for Resume, and for a call whose inputs were all rejected.
+// inCall reports whether a [Provided.Call] that has entries in the log is waiting for the projection. It is false for
+// a sweeper, for Resume, and for a Call whose inputs were all rejected.
 func (c *cursor) inCall() bool { return c.callEntries > 0 }
 
-// withAge returns next with its Age set. The age of the backlog falls only if next reaches the end of the
-// log as it was read, because only the entries beyond that are known to be recent.
+// withAge returns the checkpoint update next with its Age set, which tells the store how long the remaining backlog
+// can have waited. If the update reaches the end of the log as it was read, any remaining entries were committed
+// after that read, so the age is the time since c.began. Otherwise the age of the remaining entries is unknown, and
+// the stored age is kept.
 func (c *cursor) withAge(next backends.Move) backends.Move {
 	next.Age = backends.KeepAge
 	if next.Shown >= c.logLen {
@@ -77,9 +83,10 @@ func (c *cursor) save(ctx context.Context, next backends.Move) error {
 	return err
 }
 
-// needsExtraTime reports whether ctx has ended in a way that must not keep progress from being saved.
+// needsExtraTime reports whether ctx has ended, and the checkpoint should be saved nevertheless.
 func (c *cursor) needsExtraTime(ctx context.Context) bool {
-	// A slow view that always uses up its deadline would get the same entries forever.
+	// Without extra time, a slow view that always uses up its deadline would never save its checkpoint, and would get
+	// the same entries forever.
 	if deadlinePassed(ctx) {
 		return true
 	}
@@ -93,8 +100,8 @@ func deadlinePassed(ctx context.Context) bool {
 	return ok && !time.Now().Before(deadline)
 }
 
-// attempt runs deliver, and records its failure as the stall of the checkpoint. The results mean the same as
-// those of a [projectLogFunc]. A panic is returned as err.
+// attempt runs the function deliver. If that fails, attempt records the reason in the checkpoint: see recordStall.
+// The results mean the same as those of a [projectLogFunc]. A panic is returned as err.
 func (c *cursor) attempt(ctx context.Context, deliver func() (cause, err error)) (cause, err error) {
 	start := c.Shown
 	err = runRecovered(func() (err error) {
@@ -106,7 +113,8 @@ func (c *cursor) attempt(ctx context.Context, deliver func() (cause, err error))
 	if failed == nil || c.saveFailed {
 		return cause, err
 	}
-	// A lost race, the work limit and cancellation do not mean that the view is stalled.
+	// A conflict with another projection, the limit on the work of one projection (ErrBehind) and cancellation do not
+	// mean that the view is stalled.
 	if failure.IsConflict(err) || errors.Is(failed, ErrBehind) || errors.Is(ctx.Err(), context.Canceled) {
 		return cause, err
 	}
@@ -114,7 +122,8 @@ func (c *cursor) attempt(ctx context.Context, deliver func() (cause, err error))
 	c.recordStall(ctx, cmp.Or(causeText(failed), "an error without a message"))
 	sweepValuesOf(ctx).stalls.add(c.Mark)
 
-	// A view that advanced until its time ran out is merely slow. ErrBehind keeps its key from backing off.
+	// A view that advanced until its time ran out is merely slow. With ErrBehind, the sweeper does not put the key in
+	// backoff.
 	advanced := c.Shown > start
 	if err == nil && advanced && deadlinePassed(ctx) {
 		cause = fmt.Errorf("%w: %w", ErrBehind, cause)
@@ -128,8 +137,9 @@ func (c *cursor) recordStall(ctx context.Context, reason string) {
 	if reason == c.Stall || c.stallsIgnored.Load() {
 		return
 	}
-	// A call records only a repeated failure, and only if no stall is stored, so that an outage does not
-	// add a write to every call.
+	// During an outage of the view, recording the failure must not add a write to every Provided.Call. So a Call
+	// records it only if no stall is stored yet, and if the failure is a repeated one: the view was already behind
+	// before the Call's commit.
 	callMayRecord := c.hadBacklog && c.Stall == ""
 	if c.inCall() && !callMayRecord {
 		return
@@ -141,7 +151,8 @@ func (c *cursor) recordStall(ctx context.Context, reason string) {
 	}
 }
 
-// keyRegistrar is a store that can register a view for a single key. Its Behind covers the other keys.
+// keyRegistrar is a store that can register a view for a single key. The store registers the view for the other keys
+// later, when its Behind method lists the pending keys.
 type keyRegistrar[K comparable] interface {
 	RegisterKey(ctx context.Context, key K, view string) error
 }
@@ -163,8 +174,8 @@ func checkpointOf[K comparable, S any, ID comparable, T any](
 		if mark, ok := log.Mark(view); ok || err != nil {
 			return mark, err
 		}
-		// RegisterKey had no effect on this key, so fall back to Register. A wrapper that maps keys or views
-		// may have inherited RegisterKey from the store that it embeds.
+		// RegisterKey had no effect on this key, so fall back to Register. This can happen if env wraps a store and
+		// renames keys or views: it may inherit RegisterKey, without the renaming, from the store that it embeds.
 	}
 
 	if err := env.Register(ctx, view); err != nil {

@@ -9,16 +9,18 @@ import (
 // sweepValues is what a sweeper passes to this package's views. It travels in the context, because the
 // user's functions lie between the two. Outside a sweeper all fields are zero.
 type sweepValues struct {
-	// wiring is set in a listing, which reports the names of its views there.
+	// wiring is set while the sweeper lists the pending keys. The PendingKeys function of each view records the
+	// view's name in it.
 	wiring *wiring
 
 	// These fields are set in a visit.
 	pace   *pace.Pace    // enforces Sweeper.Rate; nil if the visit is not limited
 	park   Park          // Sweeper.Park
-	stalls *stalledMarks // collects the checkpoints at which the visit's views have stalled
+	stalls *stalledMarks // collects the checkpoints at which the visit's views have failed to advance
 
-	// preempted is set in the projection of a visit. It ends with the visit's context, or earlier if a call
-	// or another visit waits for the key: see [ticket].
+	// preempted is set in the projection of a visit, and ends when the visit should stop after its current page. That
+	// is when the visit's context ends, or earlier if a [Provided.Call] or another visit waits for the key: see
+	// [ticket].
 	preempted context.Context
 }
 

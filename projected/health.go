@@ -20,8 +20,8 @@ var (
 // errNoRound is the error of [Sweeper.Health] until the first listing has ended.
 var errNoRound = errors.New("projected: the sweeper has not finished a listing yet")
 
-// hungAfter is how long a function may outlive its context before [Sweeper.Live] fails. It is also about how long
-// others wait for the [ticket] of a call without a deadline.
+// hungAfter is how long a visit or a listing may keep running after the end of its context before [Sweeper.Live]
+// fails. It is also about how long a visit waits for an earlier [Provided.Call] that has no deadline: see [ticket].
 const hungAfter = time.Minute
 
 // Health returns a check for the alerts of a service. lag asks the store how far a view is behind,

@@ -11,22 +11,22 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// txPart is the part that a view made by [InTx] plays in the transaction of a commit. Several parts can share
-// one transaction.
+// txPart is what a view made by [InTx] needs in order to run in the transaction of a commit. The parts of several
+// views can share one transaction.
 type txPart[R any, K comparable, L any] struct {
 	name   string       // the name of the view
 	txType reflect.Type // the type of transaction that the view's function takes
 
-	// write projects, in tx, the entries that next adds to read.
+	// write projects, in tx, the entries that the commit appends: those that the log next has beyond the log read.
 	write func(env R, ctx context.Context, tx any, key K, read, next L) error
 }
 
-// partsKey is the context key under which [Views] passes the parts of all its members to the Commit function
-// of the first member.
+// partsKey is the context key under which a view made by [Views] passes the [txPart] values of all the joined views
+// to the Commit function of the first of them.
 type partsKey struct{}
 
-// joinCommits returns the parts and the Commit function for the view that joins views. It commits through
-// the first view. If that view is transactional, the parts of the others join its transaction.
+// joinCommits returns the [txPart] values and the Commit function for the result of [Views]. The function calls the
+// Commit of views[0]. If that view is transactional, the other transactional views join its transaction.
 func joinCommits[R any, K comparable, ID comparable, L any](
 	views []LogView[R, K, ID, L],
 ) ([]*txPart[R, K, L], func(R, context.Context, K, L, L) (L, error)) {
@@ -42,7 +42,8 @@ func joinCommits[R any, K comparable, ID comparable, L any](
 
 	boxedParts := any(parts) // Converted once, so that commits do not allocate for it.
 	return parts, func(env R, ctx context.Context, key K, read, next L) (L, error) {
-		// If these views are nested in another call of Views, that has already passed a longer list.
+		// If this result of Views is itself joined by an outer Views, ctx already has the outer list of parts. That
+		// list includes these parts, and must be kept.
 		outerParts, _ := ctx.Value(partsKey{}).([]*txPart[R, K, L])
 		if !slices.Contains(outerParts, parts[0]) {
 			ctx = context.WithValue(ctx, partsKey{}, boxedParts)
@@ -51,9 +52,10 @@ func joinCommits[R any, K comparable, ID comparable, L any](
 	}
 }
 
-// commitWithViews implements Commit for a view made by [InTx], whose part is the only element of own. The
-// transaction runs that view and the views joined with it, as far as they can take part. If one of them fails,
-// the entries are committed without any view, and each view is projected separately afterwards.
+// commitWithViews implements Commit for a view made by [InTx]. The parameter own has one element, the [txPart] of
+// that view. The transaction runs that view and the views that [Views] has joined with it, as far as eligibleParts
+// admits them. If one of them fails, the entries are committed without any view, and each view is projected
+// separately afterwards.
 func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	own []*txPart[R, K, backends.Log[S, ID, T]], env R, ctx context.Context, key K, read, next backends.Log[S, ID, T],
 ) (backends.Log[S, ID, T], error) {
@@ -62,8 +64,9 @@ func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID com
 		return env.Commit(ctx, key, read, next) // The store itself rejects an invalid commit.
 	}
 
-	// CommitWith takes one view. The others are named in a hint, and the engine sets running to the index of
-	// the part that it wants written.
+	// CommitWith takes one view and one write function, so the other views are named in a hint in the context. The
+	// engine calls the function once for each view that it wants written, and first stores the index of that view in
+	// the variable running.
 	txCtx := callctx.WithTx[Tx](ctx)
 	running := new(atomic.Int32)
 	if len(parts) > 1 {
@@ -85,8 +88,9 @@ func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID com
 	return log, err
 }
 
-// eligibleParts returns the parts that can run in the transaction that commits to read. Among own and the parts
-// joined with it, those are the ones whose view is up to date and takes the same type of transaction as own.
+// eligibleParts returns the parts that can run in the transaction of a commit. The candidates are own[0] and the
+// parts that [Views] has joined with it. A candidate is eligible if it takes the same type of transaction as own[0],
+// and if its view is up to date with the parameter read, the log before the commit.
 func eligibleParts[R any, K comparable, S any, ID comparable, T any](
 	ctx context.Context, own []*txPart[R, K, backends.Log[S, ID, T]], read backends.Log[S, ID, T],
 ) []*txPart[R, K, backends.Log[S, ID, T]] {

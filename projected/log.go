@@ -122,8 +122,8 @@ func StateView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID compara
 // projectLogFunc brings a view up to date with log, and advances c as it goes. It is the part in which the
 // kinds of view differ.
 //
-// It has two ways to fail. With cause, c is accurate, and cause says why the view still lacks entries. With
-// err, it is unknown how far the view has come.
+// It has two ways to fail. If it returns the error cause, c says accurately how far the view has come, and cause says
+// why the view still lacks entries. If it returns the error err, it is unknown how far the view has come.
 type projectLogFunc[R any, K comparable, L any] = func(env R, ctx context.Context, key K, log L, c *cursor) (cause, err error)
 
 // singleView implements the functions of a [LogView] that has one checkpoint per log.
@@ -163,8 +163,9 @@ func (v *singleView[R, K, S, ID, T]) isPending(log backends.Log[S, ID, T]) bool 
 	return log.Len > 0 && (mark.Behind || !registered)
 }
 
-// project implements [LogView].Project. In a call, it returns the call's own entries that are still pending.
-// In a visit, which has no entries of its own, it returns any reason why the view is still behind as the error.
+// project implements [LogView].Project. In a [Provided.Call], it returns those entries of the Call's inputs that are
+// still pending. A sweeper's visit has no inputs, so there any reason why the view is still behind is returned as the
+// error.
 func (v *singleView[R, K, S, ID, T]) project(
 	env R, ctx context.Context, key K, log backends.Log[S, ID, T],
 ) (Projection[ID], error) {
@@ -207,8 +208,8 @@ func (v *singleView[R, K, S, ID, T]) project(
 	return pendingAmong(own, &c, cause), nil
 }
 
-// pendingAmong returns the entries that a view lacks after a projection: the skipped ones, each with its own
-// cause, and those that the checkpoint has not passed, with stopCause.
+// pendingAmong returns those of the given entries that a view lacks after a projection. A skipped entry is returned
+// with the error for which it was skipped. An entry that the checkpoint has not passed is returned with stopCause.
 func pendingAmong[ID comparable, T any](entries []backends.At[ID, T], c *cursor, stopCause error) Projection[ID] {
 	pending := Projection[ID]{}
 	for _, entry := range entries {

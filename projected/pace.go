@@ -2,16 +2,17 @@ package projected
 
 import "context"
 
-// waitForRate blocks until [Sweeper].Rate allows a visit to deliver another page, and counts the page's
-// entries against the rate. If the wait would outlast the visit's deadline, it returns [ErrBehind] at once.
-// Calls never wait, and neither does a visit that a call is waiting for.
+// waitForRate blocks until [Sweeper].Rate allows a visit to deliver another page, and counts the page's entries
+// against the rate. If the wait would outlast the visit's deadline, it returns [ErrBehind] at once. A [Provided.Call]
+// never waits here, and neither does a visit that a Call is waiting for.
 func waitForRate(ctx context.Context, entries int) error {
 	limiter := sweepValuesOf(ctx).pace
 	if limiter == nil {
 		return nil
 	}
 
-	// The error is dropped because preemption only cuts the wait short. The page is still delivered.
+	// Wait fails if the visit is preempted, because a Provided.Call or another visit waits for the key. That error is
+	// dropped: preemption only cuts the wait short, and the page is still delivered.
 	inTime, _ := limiter.Wait(preemptionOf(ctx), entries)
 	if !inTime {
 		return ErrBehind

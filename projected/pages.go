@@ -6,9 +6,9 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// pager chooses the page sizes of one projection. A view that has stalled starts with one entry, so
-// it advances if it can handle any page at all. The stall is in the store, which makes this work
-// across restarts and processes.
+// pager chooses the page sizes of one projection. If the checkpoint records that an earlier projection has failed
+// there (a stall), the first page has one entry, so that the view advances if it can handle any page at all. The
+// stall is in the store, which makes this work across restarts and processes.
 type pager struct {
 	size    int  // the number of entries in the next page
 	limit   int  // the most that size grows to; shrink lowers it below the size of a page that has failed
@@ -25,19 +25,19 @@ func newPager(stalled bool) pager {
 // grow doubles the page size, up to the limit.
 func (p *pager) grow() { p.size = min(2*p.size, p.limit) }
 
-// shouldBisect reports whether a page of several rows was rejected as a whole, with a permanent error for
-// every row. A single row may be at fault.
+// shouldBisect reports whether a page of several rows was rejected as a whole, with a permanent error for every row.
+// A single bad row may have caused that, and halving the page finds it.
 func shouldBisect(rowErrs []error) bool {
 	notRejected := func(err error) bool { return !failure.IsPermanent(err) }
 	return len(rowErrs) >= 2 && !slices.ContainsFunc(rowErrs, notRejected)
 }
 
-// bisect makes the next page the first half of a rejected page of so many rows. Later pages may grow again.
+// bisect makes the next page the first half of a rejected page, whose size was rows. Later pages may grow again.
 func (p *pager) bisect(rows int) { p.size = rows / 2 }
 
-// shouldShrink reports whether to continue with smaller pages after a page of so many rows has failed with
-// cause. Only a view that was already stalled does: a first failure is more likely an outage, which immediate
-// retries would only add to.
+// shouldShrink reports whether to continue with smaller pages after a page of size rows has failed with the error
+// cause. That requires an earlier projection to have failed at this checkpoint too. A first failure is more likely an
+// outage, and immediate retries would only add to the load.
 func (p *pager) shouldShrink(rows int, cause error) bool {
 	if !p.stalled || rows == 1 {
 		return false
@@ -45,7 +45,7 @@ func (p *pager) shouldShrink(rows int, cause error) bool {
 	return !failure.IsPermanent(cause) && failure.After(cause) <= 0
 }
 
-// shrink limits all further pages to half of a failed page of so many rows.
+// shrink limits all further pages to half of a failed page, whose size was rows.
 func (p *pager) shrink(rows int) {
 	p.size = rows / 2
 	p.limit = p.size

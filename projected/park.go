@@ -44,14 +44,15 @@ func (p Park) counts(ctx context.Context, err error) bool {
 	if err == nil || ctx.Err() != nil {
 		return false
 	}
-	// A lost race and the work limit say nothing about the view.
+	// A conflict with another write and the limit on the work of one visit (ErrBehind) say nothing about the view.
 	if failure.IsConflict(err) || errors.Is(err, ErrBehind) {
 		return false
 	}
 	return p.Counts(err)
 }
 
-// afterFailure returns the failure history r with err added, and parked if it has reached both limits of p.
+// afterFailure returns the failure history r with err added. It marks the result as parked if err counts towards
+// parking and the history has reached both p.Tries and p.Age.
 func (p Park) afterFailure(ctx context.Context, r backends.Refusal, err error) backends.Refusal {
 	r = addFailure(r, err)
 	mayPark := p.enabled() && p.counts(ctx, err)
@@ -69,8 +70,8 @@ func addFailure(r backends.Refusal, err error) backends.Refusal {
 	return r
 }
 
-// parking has the functions of the store that parking needs. For logs only lag is set, because their views
-// record the failures themselves.
+// parking has the functions of the store that are needed to park a key, which is to stop retrying it: see [Park]. For
+// logs only the field lag is set, because the views of logs record their failures themselves.
 type parking[R any, K comparable, S any] struct {
 	// refusal returns the failure history that is stored in a record.
 	refusal func(record S) backends.Refusal
@@ -106,8 +107,8 @@ func (w ProjectedWrite[R, E, K, I, ID, S, O]) Parking(
 	return w
 }
 
-// hasStoredFailure reports whether a sweeper has recorded a failed projection in record. If the user's
-// function panics it returns false, because nothing may fail a call after its commit.
+// hasStoredFailure reports whether a sweeper has recorded a failed projection in record. If the user's function
+// panics it returns false, because nothing may fail a [Provided.Call] after its commit.
 func (b *bound[R, E, K, I, ID, S, O]) hasStoredFailure(record *S) bool {
 	var ignored error
 	defer failure.Recover(&ignored)
@@ -115,8 +116,9 @@ func (b *bound[R, E, K, I, ID, S, O]) hasStoredFailure(record *S) bool {
 	return b.w.parking.refusal != nil && b.w.parking.refusal(*record).Tries > 0
 }
 
-// countFailure takes the results of a visit's projection, and stores the failure in the record if it counts
-// towards parking. It returns the error of the visit, which wraps [ErrParked] if it has parked the record.
+// countFailure takes the results of a visit's projection, and stores the failure in the record if it counts towards
+// parking: see [Park]. It returns the error of the visit. That error wraps [ErrParked] if this failure has parked the
+// record.
 func (b *bound[R, E, K, I, ID, S, O]) countFailure(
 	ctx context.Context, key K, record *S, pending Projection[ID], projectErr error,
 ) error {

@@ -8,12 +8,13 @@ import (
 )
 
 var (
-	// postgresError matches a server error as pgx or lib/pq formats it, and all that follows, which may
-	// be its detail. The severity may be translated, and a stored cause may end before its code.
+	// postgresError matches a server error as pgx or lib/pq formats it, and all text after it, which may be the
+	// error's detail. The severity, such as ERROR, may be in another language. The SQLSTATE code may be missing,
+	// because stored error texts are truncated.
 	postgresError = regexp.MustCompile(`(?s)(?:\p{Lu}{4,}|\p{Lo}+|\bpq): .*\(SQLSTATE (\w{5})\).*|\b(?:ERROR|pq): .*`)
 
-	// harmlessError matches the server errors that name database objects but no values. The code alone
-	// does not tell, because a trigger can raise any.
+	// harmlessError matches the server errors that name database objects but no values. It looks at the message and
+	// not just at the SQLSTATE code, because a trigger can raise an error with any code.
 	harmlessError = regexp.MustCompile(`^(?:FATAL: [^()]*|ERROR: (?:` + strings.Join([]string{
 		`(?:relation|column|schema) "[\w.]+"(?: of relation "\w+")? does not exist`,
 		`(?:duplicate key value|[a-z ]+ "\w+"(?: of relation "\w+")?) violates [a-z -]+ constraint(?: "\w+")?`,
@@ -65,15 +66,15 @@ type sqlError interface {
 	SQLState() string
 }
 
-// maxCauseBytes is how much of a cause is stored.
+// maxCauseBytes is how much of the text of a view's error is stored.
 const maxCauseBytes = 200
 
 // causeText returns the text of err as it is stored: redacted, truncated, and valid UTF-8 without NUL bytes.
 func causeText(err error) string {
 	text := err.Error()
 
-	// A driver's error is recognized by its type, whatever its format. Its code replaces its message and all
-	// that follows.
+	// An SQL driver's error is recognized by its type, whatever the format of its message. That message and all text
+	// after it are replaced by the SQLSTATE code.
 	if sqlErr, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(sqlErr.Error()) {
 		if before, _, found := strings.Cut(text, sqlErr.Error()); found {
 			text = before + "SQLSTATE " + sqlErr.SQLState()

@@ -106,7 +106,8 @@ func projectRows[R any, K comparable, S any, ID comparable, Row any](
 	}
 }
 
-// selectAbsent returns the IDs and the rows of the entries that are in absent, in the order of entries.
+// selectAbsent returns the IDs and the rows of those entries whose ID is in the slice absent. It keeps the order in
+// which the iterator yields them.
 func selectAbsent[ID comparable, Row any](entries iter.Seq2[ID, Row], absent []ID) (ids []ID, rows []Row) {
 	if len(absent) == 0 {
 		return nil, nil

@@ -18,8 +18,10 @@ import (
 // and stops at the next failure.
 const maxSkipped = 1000
 
-// advanceFor turns the per-row errors of a put into a checkpoint update, and returns the error that stopped
-// it. The rows begin at the checkpoint. No further row is skipped once the log has skipLimit skipped entries.
+// advanceFor turns the per-row errors of one page, which begins at the checkpoint, into a checkpoint update. The
+// update advances over written and skipped rows, and stops at the first failed row that cannot be skipped. The result
+// cause is the error of that row, or nil if there is none. No further row is skipped once the log has skipLimit
+// skipped entries.
 //
 // A failed row is skipped only if another row succeeded or it was the only row. Otherwise an outage, in
 // which every row fails, would skip them all.
@@ -67,13 +69,15 @@ func (p entryProjection[R, K, S, ID, T]) retrySkipped(ctx context.Context) (caus
 
 	retriedAny := false
 	for _, entry := range skipped {
-		// saveWithRetry reloads skipCauses, so an entry is missing there if another sweeper has projected it.
+		// The retry of an earlier entry may have reloaded skipCauses, in saveWithRetry. If this entry is then missing
+		// from skipCauses, another sweeper has projected it.
 		if entry.Parked || p.cursor.skipCauses[entry.Pos] == nil {
 			continue
 		}
 
 		if isRetryDue(entry) {
-			// Give way to a waiting call, but only after one retry, or a busy key would never get any.
+			// Stop if a Provided.Call or another visit waits for the key, but only after one retry. Otherwise the
+			// skipped entries of a busy key would never be retried.
 			if retriedAny && ctx.Err() == nil && preemptionOf(ctx).Err() != nil {
 				return cmp.Or(cause, ErrBehind)
 			}
@@ -98,7 +102,8 @@ func (p entryProjection[R, K, S, ID, T]) retrySkipped(ctx context.Context) (caus
 }
 
 // retryEntry delivers one skipped entry again, and reports whether it is projected. If the view rejects it
-// permanently once more, the failure is counted in the store and in updated, which may then be parked.
+// permanently once more, the failure is counted, which may park the entry (see [Park]). The new failure history is
+// saved in the store, and returned in the result updated.
 func (p entryProjection[R, K, S, ID, T]) retryEntry(
 	ctx context.Context, entry backends.Left,
 ) (updated backends.Left, projected bool, err error) {
@@ -122,9 +127,9 @@ func (p entryProjection[R, K, S, ID, T]) retryEntry(
 	return entry, false, err
 }
 
-// isRetryDue reports whether the backoff of a skipped entry has ended. Only the time of the first failure is
-// stored, so it computes the age at which the next retry is due. That age doubles with each failure until it
-// is about an hour, and then grows by an hour.
+// isRetryDue reports whether the backoff of a skipped entry has ended. The store has the number of failures and the
+// time of the first, but not the time of the last. So the next retry is due at a certain time after the first
+// failure. That time doubles with each failure until it is about an hour, and then grows by an hour with each.
 func isRetryDue(entry backends.Left) bool {
 	const maxDoublings = 12
 

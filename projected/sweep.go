@@ -15,7 +15,7 @@ package projected
 //     key of a service that has waited long may start before it has its slot (sweep_early.go).
 //  3. The visit reads the key and projects it once, in a goroutine of its own (sweep_visit.go, visit.go).
 //  4. After a success the key is forgotten. After a failure it backs off, and the first listing or Wake after
-//     the backoff queues it again. A lost race and the work limit (ErrBehind) are not failures.
+//     the backoff queues it again. A conflict and the limit on one visit's work (ErrBehind) are not failures.
 //  5. Each round also polls a few logs that are in backoff, to notice an operator's repair (sweep_poll.go).
 //  6. When the listing ends, the round forgets the keys that are no longer pending, calls OnRound
 //     (sweep_report.go) and pauses. It does not wait for its visits.
@@ -31,15 +31,15 @@ package projected
 //	running  is visited or polled     unknown, when the visit leaves nothing pending
 //	                                  idle, otherwise
 //
-// A key that is woken while it is running is queued again as soon as its visit ends, unless it then backs off. So
-// is, with Sweeper.Isolate, a key whose visit asks to continue a backlog.
+// A key that is woken while it is running is queued again as soon as its visit ends, unless it then backs off. With
+// Sweeper.Isolate, a key is also queued again if its visit asks to continue a backlog.
 //
 // The invariants:
 //
 //   - A key never has two visits at once, because only a queued key is started.
 //   - A key is in sweep.running exactly while its state is running, and it is not forgotten during that time.
 //   - sweep.mu is never held while the store, a view or a hook runs, so one that hangs does not block Wake,
-//     Health or the other visits. Their panics and calls of runtime.Goexit become errors.
+//     Health or the other visits. A panic or a call of runtime.Goexit in any of the three becomes an error.
 //   - No visit starts once the context of Run has ended, which lets Run wait for all of them.
 
 import (
@@ -89,13 +89,13 @@ type sweep[K, ID comparable] struct {
 	pace           *pace.Pace        // enforces Rate
 	visits         sync.WaitGroup    // the goroutines of visits and polls
 	wiring         wiring
-	startsEarly    bool // Late visits may start without a slot: see sweep_early.go.
+	startsEarly    bool // A visit that has been queued for long may start without a slot: see sweep_early.go.
 
 	// Only the rounds use these fields, and rounds do not overlap.
-	pauses      *schedule.Run // the position in Every
+	pauses      *schedule.Run // yields the next pause of Sweeper.Every
 	listTimeout time.Duration // how long the next listing may go without yielding a key
 
-	// mu guards all fields below, and the entries and queues in them.
+	// mu guards all fields below, including each keyEntry and visitQueue in them.
 	mu sync.Mutex
 
 	keys    map[K]*keyEntry // each key from when it is listed or woken until it is forgotten
@@ -108,8 +108,9 @@ type sweep[K, ID comparable] struct {
 	listingErr error // the error of the latest listing that has ended; errNoRound before the first
 	hookErr    error // the last failure of OnVisit or OnRound, until it is reported
 
-	// listingProgress is when the current listing began or last yielded a key, and zero between listings.
-	// Unless it advances, all contexts of the round have ended listingAllowance later.
+	// listingProgress is when the current listing began or last yielded a key, and zero between listings. If no
+	// further key is yielded, the contexts of the listing and of countParked will both have ended by listingProgress
+	// + listingAllowance. Sweeper.Live uses that to detect a store that ignores its context.
 	listingProgress  time.Time
 	listingAllowance time.Duration
 

@@ -7,19 +7,21 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
-// A visit of a service's subscription needs more store calls when it is late. Those calls must not take up
-// slots, so a late visit starts early and waits for its slot afterwards: see [fair.Slots.StartEarly].
+// If a visit for a service's subscription has been queued for long, it needs extra store calls before it can call the
+// handler, such as a rewrite of the checkpoint. Those store calls must not take up concurrency slots. So such a visit
+// "starts early": it begins without a slot, and waits for one after those store calls. See [fair.Slots.StartEarly].
 const (
-	// lateAfter is how long a woken key waits in its queue before it may start early. While it is queued, more
-	// of its entries can join the same visit.
+	// lateAfter is how long a woken key waits in its queue before its visit may start early. The wait lets more of
+	// the key's entries join the same visit.
 	lateAfter = 500 * time.Millisecond
-	// maxSlotWait bounds the part of its Timeout that an early visit spends waiting for its slot. It is reached
-	// only if the running visits take far longer than earlier ones did.
+	// maxSlotWait is the most of Sweeper.Timeout that a visit which has started early spends waiting for its slot.
+	// The wait is that long only if the running visits take far longer than earlier ones did.
 	maxSlotWait = 2 * time.Second
 )
 
-// admitLocked returns the slot for the visit of e, and whether the visit starts early. If the visit cannot start
-// yet, slot is nil, and wait says when to try again: see [fair.Slots.Take].
+// admitLocked returns the concurrency slot for the visit to the key of e, and whether the visit starts early, in
+// which case the slot has yet to be granted. If the visit cannot start yet, slot is nil, and the result wait says
+// when to try again: see [fair.Slots.Take].
 func (r *sweep[K, ID]) admitLocked(e *keyEntry) (slot *fair.Slot, early bool, wait time.Duration) {
 	slots := &r.queues[e.queue].slots
 

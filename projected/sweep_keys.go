@@ -13,8 +13,9 @@ import (
 const (
 	// viewDownAfter is the number of retries that must fail in a row before the view backs off.
 	viewDownAfter = 16
-	// viewBackoffPerKey is what each failing key adds to the backoff of the view. Half of that backoff applies
-	// to a key on average, so about ten keys a second are retried.
+	// viewBackoffPerKey is what each failing key adds to the backoff of the view. A key waits for a random fraction
+	// of that backoff, half on average. So each of n failing keys waits for n × 100 ms, and about ten keys a second
+	// are retried.
 	viewBackoffPerKey = 200 * time.Millisecond
 	// maxViewBackoff caps the backoff of the view.
 	maxViewBackoff = 10 * time.Minute
@@ -39,21 +40,21 @@ type keyEntry struct {
 	hasMore  bool // The last visit has asked for the next, to continue a backlog: see [fair.ErrMore].
 	listedIn int  // the number of the last round in which the key was listed or woken
 
-	queue    queueID    // the queue that the key waits in or has its slot from, unless it is idle
+	queue    queueID    // the queue that the key waits in or has its slot from; meaningless while the key is idle
 	queuedAt time.Time  // when the key began to wait
 	slot     *fair.Slot // nil unless the key is running
 
 	failures     int           // the number of failed visits since the last success
-	backoff      *schedule.Run // the position in sweep.backoff; nil while failures is 0
+	backoff      *schedule.Run // yields the key's next delay from sweep.backoff; nil while failures is 0
 	backoffUntil time.Time     // the end of the key's own backoff
 	viewJitter   float64       // the fraction of the view's backoff that applies to the key
 
-	pollPhase int             // spreads the polls of different keys over the rounds
-	pollAfter time.Time       // The last visit's error has asked for no call before then, not even a poll.
-	stalls    []backends.Mark // where the key's views were stalled when a visit last failed
+	pollPhase int             // spreads the polls of different keys over the rounds: see sweep_poll.go
+	pollAfter time.Time       // No poll before this time, because the last visit's error has asked for a delay.
+	stalls    []backends.Mark // the checkpoints at which the key's views were stuck when a visit last failed
 }
 
-// entryLocked returns the entry of key, and adds an idle one if there is none.
+// entryLocked returns the keyEntry of key, and adds an idle one to r.keys if there is none.
 func (r *sweep[K, ID]) entryLocked(key K) *keyEntry {
 	e := r.keys[key]
 	if e == nil {
@@ -69,7 +70,8 @@ func (r *sweep[K, ID]) wakeLocked(key K) {
 		return
 	}
 
-	// A listing in progress may have passed the key before its commit, and must not cause it to be forgotten.
+	// Count the key as listed in this round. A listing in progress may have passed the key before the commit made it
+	// pending, and forgetKeysLocked drops the keys that a listing has omitted.
 	e := r.entryLocked(key)
 	e.listedIn = r.rounds
 
@@ -85,12 +87,12 @@ func (r *sweep[K, ID]) wakeLocked(key K) {
 	}
 }
 
-// forgetKeysLocked drops the keys that are no longer pending, because a call or another process has projected
-// them. It also updates r.failingKeys.
+// forgetKeysLocked drops the keys that are no longer pending, because a [Provided.Call] or another process has
+// projected them. It also updates r.failingKeys.
 //
-// listingComplete says that a listing has just ended without an error, so that a key which it did not yield is
-// not pending. Listings may never be complete, so a key is also dropped if it is still idle MaxBackoff after the
-// end of its backoff.
+// listingComplete says that a listing has just ended without an error, so that a key which it did not yield is not
+// pending. It is possible that no listing ever ends that way. So a key is also dropped if it is still idle when
+// MaxBackoff has passed since the end of its backoff.
 func (r *sweep[K, ID]) forgetKeysLocked(listingComplete bool) {
 	r.failingKeys = 0
 	for key, e := range r.keys {

@@ -40,7 +40,7 @@ func (r *sweep[K, ID]) runRound() time.Duration {
 			countErr := r.countParked()
 
 			err := errors.Join(listErr, countErr)
-			retryAfter = failure.After(err) // It calls methods of the store's error, which may panic too.
+			retryAfter = failure.After(err) // After calls methods of the store's error, which may panic too.
 			return err
 		})
 	})
@@ -60,9 +60,8 @@ func (r *sweep[K, ID]) runRound() time.Duration {
 	return max(pause, retryAfter)
 }
 
-// listKeys reads the list of pending keys to its end, and returns the first error. It gives up when no key
-// has come for r.listTimeout. That is an error even if the store returns none, because the list may be
-// incomplete.
+// listKeys reads the list of pending keys to its end, and returns the first error. It gives up when no key has come
+// for r.listTimeout. It then returns an error even if the store yields none, because the list may be incomplete.
 func (r *sweep[K, ID]) listKeys() (firstErr error) {
 	ctx, cancel := context.WithCancelCause(r.ctx)
 	timeout := r.listTimeout

@@ -14,8 +14,8 @@ import (
 // the logs that are in backoff: it reads their checkpoints, without running the view, to see whether an operator
 // has requested a retry or discarded the entry that failed.
 
-// pollsPerRound is about how many keys in backoff one round polls. More keys are polled in rotation, so that the
-// outage of a view does not add a read per key to every round.
+// pollsPerRound is about how many keys in backoff one round polls. If there are more, they take turns over several
+// rounds, so that the outage of a view does not add a read per key to every round.
 const pollsPerRound = 8
 
 // shouldPollLocked reports whether this round polls the key of e, which is in backoff.
@@ -28,7 +28,7 @@ func (r *sweep[K, ID]) shouldPollLocked(e *keyEntry) bool {
 		return false
 	}
 
-	// Without a listed log view there are no checkpoints to read.
+	// Only views of logs have checkpoints to read, and listedViews is empty if the sweeper lists none.
 	return len(r.wiring.listedViews()) > 0
 }
 
@@ -42,7 +42,7 @@ func (r *sweep[K, ID]) poll(key K) {
 	stalls := r.keys[key].stalls
 	r.mu.Unlock()
 
-	// A failed read is not reported, because the visit after the backoff repeats it.
+	// A failed read is not reported, because the visit after the backoff reads the log again.
 	retryNow := false
 	_ = runInGoroutine(func() (err error) {
 		retryNow, err = r.shouldRetryNow(ctx, key, r.wiring.listedViews(), stalls)
@@ -62,8 +62,9 @@ func (r *sweep[K, ID]) poll(key K) {
 	r.releaseLocked(key, e, false)
 }
 
-// shouldRetryNow reads the log of key. It reports whether a checkpoint has advanced beyond its offset in stalls,
-// or the checkpoint of one of views has a retry request.
+// shouldRetryNow reads the log of key, and reports whether the key's backoff should end. The parameter stalls has the
+// checkpoints at which the key's views last failed. The backoff ends if one of those has advanced since, or if an
+// operator has stored a retry request in the checkpoint of a view that the parameter views names.
 func (b *bound[R, E, K, I, ID, S, O]) shouldRetryNow(
 	ctx context.Context, key K, views []string, stalls []backends.Mark,
 ) (bool, error) {
@@ -87,14 +88,16 @@ func (b *bound[R, E, K, I, ID, S, O]) shouldRetryNow(
 	return slices.ContainsFunc(stalls, hasAdvanced) || slices.ContainsFunc(views, hasRetryRequest), nil
 }
 
-// stalledMarks collects the checkpoints at which the views of one visit have stalled, for later polls to compare.
-// It has a lock because the user's Project function may run several views concurrently.
+// stalledMarks collects the checkpoints at which the views of one visit have failed, so that later polls can tell
+// whether a view has advanced since. It has a lock because the user's Project function may run several views
+// concurrently.
 type stalledMarks struct {
 	mu    sync.Mutex
 	marks []backends.Mark // guarded by mu; only View and Shown are set
 }
 
-// add records mark if it is stalled. Outside a visit s is nil, and add does nothing.
+// add records the checkpoint mark if it has a Stall, a stored reason why its view cannot advance. Outside a visit s
+// is nil, and add does nothing.
 func (s *stalledMarks) add(mark backends.Mark) {
 	if s == nil || mark.Stall == "" {
 		return

@@ -14,8 +14,8 @@ const (
 	maxSlowVisits = 2048
 	// minSlowAfter is the shortest time after which a visit is slow.
 	minSlowAfter = 250 * time.Millisecond
-	// minSlowAfterWoken replaces minSlowAfter for woken keys. With 64 slots, the queue then gets past a thousand
-	// keys that hang at once within a second.
+	// minSlowAfterWoken replaces minSlowAfter for woken keys. With 64 slots, the queue can then start 64 hanging
+	// visits every 50 ms. So if a thousand keys hang at once, the keys behind them wait for less than a second.
 	minSlowAfterWoken = 50 * time.Millisecond
 )
 
@@ -36,15 +36,16 @@ const (
 // visitQueue is a queue of keys with concurrency slots of its own, so that its keys cannot delay the keys of
 // another queue. sweep.mu guards it.
 //
-// The slices only give the order. A key's entry says whether it still waits here, so a key that is forgotten or
-// moves to another queue need not be searched for. Its stale element is dropped later.
+// The slices only give the order. Whether a key still waits here is recorded in its [keyEntry]. So a key that is
+// forgotten or moves to another queue need not be searched for: it stays in the slice, and is dropped later by
+// fillSlotsLocked or compactQueuesLocked.
 type visitQueue[K comparable] struct {
 	slots fair.Slots
 
 	continued []K // a stack of the keys that continue a backlog; they go before the keys in waiting
 	waiting   []K // the other keys, first in, first out
 
-	fillTimer *time.Timer // calls fillSlotsLocked when a visit becomes slow; nil if no call is scheduled
+	fillTimer *time.Timer // runs fillSlotsLocked when a visit becomes slow and frees its slot; nil if not set
 }
 
 func (q *visitQueue[K]) isEmpty() bool { return len(q.continued) == 0 && len(q.waiting) == 0 }
@@ -99,7 +100,8 @@ func (r *sweep[K, ID]) enqueueLocked(key K, e *keyEntry) {
 
 	q := &r.queues[e.queue]
 	if e.hasMore {
-		// A key that goes back to the front keeps its queuedAt, because it is still as late as it was.
+		// A key that continues a backlog goes to the front. It keeps its queuedAt, because its remaining entries have
+		// been waiting since then.
 		q.continued = append(q.continued, key)
 	} else {
 		e.queuedAt = time.Now()
@@ -115,7 +117,7 @@ func (r *sweep[K, ID]) waitsInLocked(key K, id queueID) bool {
 	return e != nil && e.state == keyQueued && e.queue == id
 }
 
-// compactQueuesLocked drops the stale elements of all queues.
+// compactQueuesLocked removes from each queue the keys that no longer wait in it: see [visitQueue].
 func (r *sweep[K, ID]) compactQueuesLocked() {
 	for id := range queueCount {
 		isStale := func(key K) bool { return !r.waitsInLocked(key, id) }
@@ -130,7 +132,7 @@ func (r *sweep[K, ID]) compactQueuesLocked() {
 func (r *sweep[K, ID]) fillSlotsLocked(id queueID) {
 	q := &r.queues[id]
 
-	// Visits that have started early get their slots before any new visit does.
+	// Visits that have started without a slot (see sweep_early.go) get their slots before any new visit does.
 	grantWait := q.slots.Grant()
 	r.fillSlotsLaterLocked(id, grantWait)
 
@@ -153,9 +155,9 @@ func (r *sweep[K, ID]) fillSlotsLocked(id queueID) {
 	}
 }
 
-// fillSlotsLaterLocked schedules fillSlotsLocked for when a running visit becomes slow, which is after wait.
-// It does nothing if a call is already scheduled, or if wait is 0, which means that only the end of a visit
-// can free a slot.
+// fillSlotsLaterLocked schedules fillSlotsLocked to run after the duration wait, when a running visit will count as
+// slow and so free its slot. It does nothing if the queue's timer is already set, or if wait is 0, which means that
+// only the end of a visit can free a slot.
 func (r *sweep[K, ID]) fillSlotsLaterLocked(id queueID, wait time.Duration) {
 	q := &r.queues[id]
 	if wait <= 0 || q.fillTimer != nil {
@@ -171,7 +173,8 @@ func (r *sweep[K, ID]) fillSlotsLaterLocked(id queueID, wait time.Duration) {
 	})
 }
 
-// startLocked starts the goroutine of a key that has been admitted with slot.
+// startLocked starts the goroutine of a key to which admitLocked has given a slot. The goroutine polls the key if the
+// key is in backoff, and otherwise visits it.
 func (r *sweep[K, ID]) startLocked(key K, e *keyEntry, slot *fair.Slot, early bool) {
 	r.running[key] = time.Now()
 	e.state = keyRunning
@@ -188,8 +191,9 @@ func (r *sweep[K, ID]) startLocked(key K, e *keyEntry, slot *fair.Slot, early bo
 	r.visits.Go(func() { r.runVisit(key, queue, slot, early) })
 }
 
-// releaseLocked frees the slot of a key whose visit or poll has ended, and gives it to the next key. It queues
-// key again if another visit was requested. succeeded says whether the time taken is typical of a healthy visit.
+// releaseLocked frees the slot of a key whose visit or poll has ended, and gives it to the next key. It queues key
+// again if another visit was requested. If succeeded is true, the time taken goes into the typical duration of a
+// visit, which decides when a visit counts as slow.
 func (r *sweep[K, ID]) releaseLocked(key K, e *keyEntry, succeeded bool) {
 	queue := e.queue // Queueing the key again may change e.queue.
 	r.queues[queue].slots.Release(e.slot, succeeded)
@@ -199,7 +203,7 @@ func (r *sweep[K, ID]) releaseLocked(key K, e *keyEntry, succeeded bool) {
 	e.state = keyIdle
 
 	if e.woken {
-		r.wakeLocked(key) // It adds a new entry if the visit has removed e from r.keys.
+		r.wakeLocked(key) // It adds a new keyEntry if the visit has removed e from r.keys.
 	} else if e.hasMore {
 		r.enqueueLocked(key, e)
 	}

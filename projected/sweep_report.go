@@ -29,8 +29,8 @@ func (r *sweep[K, ID]) reportDuring(f func()) {
 	}
 }
 
-// report calls OnRound with the state of the sweep, and with err and any failure of a hook since the last
-// report. meanwhile says that no listing has ended since then.
+// report calls OnRound with the state of the sweep. The error that it passes is err, joined with any failure of
+// OnVisit or OnRound since the last report. The parameter meanwhile says that no listing has ended since that report.
 func (r *sweep[K, ID]) report(meanwhile bool, err error) {
 	r.mu.Lock()
 	if meanwhile {
@@ -78,8 +78,8 @@ func (r *sweep[K, ID]) stuckLocked() []Stuck {
 	return stuck
 }
 
-// callHook calls OnVisit or OnRound through hook. A hook must not end the sweeper, so a panic or a call of
-// runtime.Goexit is kept for the next report. Goexit still ends the calling goroutine.
+// callHook runs the function hook, which calls OnVisit or OnRound. Those must not end the sweeper, so a panic or a
+// call of runtime.Goexit is kept as an error for the next report. Goexit still ends the calling goroutine.
 func (r *sweep[K, ID]) callHook(hook func()) {
 	err := ErrGoexit // It is replaced unless the hook ends the goroutine.
 	defer func() {

@@ -14,13 +14,15 @@ import (
 // visitResult is what the sweep needs to know about a visit in order to schedule the key's next one.
 type visitResult struct {
 	done       bool            // Nothing is pending any more.
-	noBackoff  bool            // The visit lost a race or reached its work limit, which is not a failure of the key.
+	noBackoff  bool            // The visit ended with a conflict or with ErrBehind, neither of which is a failure.
 	hasMore    bool            // The visit has asked to continue a backlog: see [fair.ErrMore].
 	retryAfter time.Duration   // the delay that the visit's errors have asked for
 	stalls     []backends.Mark // the checkpoints at which the key's views have stalled
 }
 
-// runVisit is the goroutine of one visit. It projects key, calls OnVisit, and releases slot, which is from queue.
+// runVisit is the goroutine of one visit. It projects key, calls OnVisit, and releases the visit's concurrency slot.
+// The parameter queue is the queue that gave the slot, and early says that the slot has yet to be granted: see
+// sweep_early.go.
 func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early bool) {
 	growStack(-1)
 
@@ -40,8 +42,8 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 	var result visitResult
 	err := ErrGoexit // It is replaced unless the visit ends its goroutine.
 
-	// The last two steps are deferred, so that they survive runtime.Goexit without a second goroutine. They are
-	// deferred separately, because OnVisit may call it too.
+	// OnVisit and then endVisit are deferred, so that they run even after a runtime.Goexit in the visit, without a
+	// second goroutine. They are deferred separately, because OnVisit may call Goexit too.
 	defer func() {
 		result.done = err == nil && len(pending) == 0
 		result.stalls = values.stalls.all()
@@ -67,8 +69,9 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 	})
 }
 
-// slotFinisher returns the function that the visit of a woken key calls when it only has to save its checkpoint.
-// The visit then stops counting towards Concurrency, so that more checkpoint writes can share a transaction.
+// slotFinisher returns the function that the visit of a woken key calls when nothing is left to do but to save its
+// checkpoint. The visit then stops counting towards Concurrency. So more visits can be saving their checkpoints at
+// once, and more of those writes can share a transaction.
 func (r *sweep[K, ID]) slotFinisher(slot *fair.Slot) func() {
 	return func() {
 		r.mu.Lock()
@@ -122,10 +125,11 @@ func retryAfterOf[ID comparable](pending Projection[ID], err error) time.Duratio
 	return shortest
 }
 
-// growStack grows the stack of a new goroutine in one step, while there is little to copy. Growing it repeatedly
-// in the depths of a visit takes a fifth of the visit's time.
+// growStack grows the stack of a new goroutine in one step, while there is little to copy. Otherwise the runtime
+// would grow it repeatedly, deep inside a visit, which takes a fifth of the visit's time.
 //
-// Call it with a negative i. The stack then grows to hold the frame, but no time is spent on clearing that.
+// Call it with a negative i. The stack grows on entry, to make room for the array frame, but the function returns
+// before it spends time on zeroing the array.
 //
 //go:noinline
 func growStack(i int) byte {

@@ -88,7 +88,8 @@ type Sweeper[K, ID comparable] struct {
 	// for it.
 	OnRound func(round Round, err error)
 
-	// NewSweeper binds these functions to the pipeline and the store, whose types a Sweeper does not have.
+	// NewSweeper binds these functions to the pipeline and the store, so that a Sweeper needs no type parameters for
+	// those two.
 	visit          func(context.Context, K, *wiring) (Projection[ID], error)
 	list           func(context.Context) iter.Seq2[K, error]
 	lag            func(context.Context) (backends.Lag, error) // nil if the store does not support parking

@@ -17,10 +17,10 @@ import (
 var ErrLeftOut = errors.New("projected: the view skipped an entry after a permanent error")
 
 const (
-	// pageSize is the most entries that one put is given.
+	// pageSize is the most entries that a view's function is given at once.
 	pageSize = 256
-	// callPages is how many pages of backlog a call projects besides its own entries. Without this limit,
-	// the first call after an outage would wait for the whole backlog.
+	// callPages is how many pages of backlog a [Provided.Call] projects besides the entries of its own inputs.
+	// Without this limit, the first Call after an outage would wait for the whole backlog.
 	callPages = 4
 	// visitPages is how many pages a sweeper's visit projects.
 	visitPages = 64
@@ -74,7 +74,7 @@ func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, 
 	return view
 }
 
-// entriesOf returns the entries with these IDs. log must have been read for them.
+// entriesOf returns the entries with these IDs. log must come from a read that asked the store for these IDs.
 func entriesOf[S any, ID comparable, T any](log backends.Log[S, ID, T], ids []ID) []backends.At[ID, T] {
 	entries := make([]backends.At[ID, T], len(ids))
 	for i, id := range ids {
@@ -83,8 +83,8 @@ func entriesOf[S any, ID comparable, T any](log backends.Log[S, ID, T], ids []ID
 	return entries
 }
 
-// writePageFunc writes the rows of one page, and then or in the same transaction the checkpoint update next.
-// It is the part in which [Tail] and [InTx] differ.
+// writePageFunc writes the rows of one page, and the checkpoint update that the parameter next describes. It is the
+// part in which [Tail] and [InTx] differ: Tail updates the checkpoint afterwards, and InTx in the same transaction.
 //
 // If the view fails on any row, the checkpoint is not updated, and rowErrs has one element per row, which is
 // nil for a row that was written. Any other failure is returned as err.
@@ -123,8 +123,9 @@ type entryProjection[R backends.LogStore[K, S, ID, T], K comparable, S any, ID c
 func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err error) {
 	budget := visitPages * pageSize
 	if p.cursor.inCall() {
-		// A call that has read the log again no longer has its own entries in memory. Reading them must not
-		// use up the budget for the backlog.
+		// The budget is the number of entries that may be read from the store. A Provided.Call that has read the log
+		// again no longer has its own entries in memory, and must read them too. They are added to the budget, so
+		// that they do not use up the part for the backlog.
 		ownToRead := p.cursor.callEntries - len(p.log.Added())
 		budget = callPages*pageSize + ownToRead
 	}
@@ -138,15 +139,17 @@ func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err er
 	return cmp.Or(cause, skipCause), nil
 }
 
-// projectPages delivers the entries from the checkpoint on, page by page, and advances the checkpoint after
-// each page. It stops with [ErrBehind] when it has read about budget entries from the store. The entries that
-// the call has appended are in memory, and need no budget once the checkpoint has reached them.
+// projectPages delivers the entries from the checkpoint on, page by page, and advances the checkpoint after each
+// page. The parameter budget is about how many entries it may read from the store before it stops with [ErrBehind].
+// The entries that the current [Provided.Call] has appended are in memory, and need no budget once the checkpoint has
+// reached them.
 func (p entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budget int) (cause, err error) {
 	start := p.cursor.Shown
 	pages := newPager(p.cursor.Stall != "")
 
 	for p.cursor.Shown < p.log.Len {
-		// Only a projection that has advanced stops early, or the calls of a busy key could starve its visits.
+		// Only a projection that has advanced stops early. Each Provided.Call asks the key's running visit to stop,
+		// so on a busy key the visits might otherwise never deliver a page.
 		advanced := p.cursor.Shown > start
 		if advanced && p.shouldStop(ctx) {
 			return errors.Join(ErrBehind, ctx.Err()), nil
@@ -192,7 +195,8 @@ func (p entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budge
 	return nil, nil
 }
 
-// shouldStop reports whether ctx has ended, or whether the projection is a visit that has been preempted.
+// shouldStop reports whether ctx has ended, or whether the projection is a visit that has been asked to stop, because
+// a [Provided.Call] or another visit waits for the key.
 func (p entryProjection[R, K, S, ID, T]) shouldStop(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return true
@@ -200,8 +204,9 @@ func (p entryProjection[R, K, S, ID, T]) shouldStop(ctx context.Context) bool {
 	return !p.cursor.inCall() && preemptionOf(ctx).Err() != nil
 }
 
-// readPage returns up to size entries from the offset from on. inMemory reports that the call has appended
-// them itself, so that they were not read from the store. A page never mixes the two kinds.
+// readPage returns up to size entries. The parameter from is the offset of the first. inMemory reports that the
+// current [Provided.Call] has appended the entries itself, so that they were not read from the store. A page never
+// mixes the two kinds.
 func (p entryProjection[R, K, S, ID, T]) readPage(
 	ctx context.Context, from int64, size int,
 ) (rows []backends.At[ID, T], inMemory bool, err error) {
@@ -214,7 +219,8 @@ func (p entryProjection[R, K, S, ID, T]) readPage(
 
 	until := min(from+int64(size), firstAdded)
 	for entry, err := range p.env.Entries(ctx, p.key, from, until) {
-		// Deliver the entries before one that cannot be decoded. The next page begins with it, and fails.
+		// If an entry cannot be decoded, deliver the entries before it. The next page then begins with that entry,
+		// and fails.
 		hasValidPrefix := len(rows) > 0 && rows[0].Pos == from
 		if hasValidPrefix && errors.Is(err, backends.ErrUndecodable) {
 			return rows, false, nil
@@ -225,7 +231,8 @@ func (p entryProjection[R, K, S, ID, T]) readPage(
 		rows = append(rows, entry)
 	}
 
-	// Entries are missing if another projection has passed them, and they were then trimmed or deleted.
+	// Entries are missing if another projection has moved the checkpoint past them, and they were then trimmed or
+	// deleted. So this is reported as a conflict.
 	if int64(len(rows)) != until-from {
 		err := fmt.Errorf("the store yielded %d entries from %d to %d", len(rows), from, until)
 		return nil, false, &backends.Error{Op: "entries", Key: p.key, Class: backends.ErrConflict, Err: err}
@@ -233,8 +240,8 @@ func (p entryProjection[R, K, S, ID, T]) readPage(
 	return rows, false, nil
 }
 
-// savePartialPage advances the checkpoint as far as a page with failed rows allows. cause is the error of the
-// row at which it stops, and nil if every failed row was skipped.
+// savePartialPage advances the checkpoint as far as a page with failed rows allows. The result cause is the error of
+// the row at which the checkpoint stops, and nil if every failed row was skipped.
 func (p entryProjection[R, K, S, ID, T]) savePartialPage(ctx context.Context, rowErrs []error) (cause, err error) {
 	next, cause := p.cursor.advanceFor(rowErrs, p.skipLimit)
 	if next.Shown > p.cursor.Shown {
@@ -248,11 +255,12 @@ func (p entryProjection[R, K, S, ID, T]) save(ctx context.Context, pos int64, ne
 	return p.saveWithRetry(ctx, pos, next, func(next backends.Move) error { return p.cursor.save(ctx, next) })
 }
 
-// saveWithRetry writes, through save, the checkpoint update for the entries that begin at the offset pos.
+// saveWithRetry writes the checkpoint update for the entries that begin at the offset pos. The function save does the
+// writing.
 //
-// If the update concerns a skipped entry (pos is below the checkpoint), a conflict does not invalidate it: the
-// calls of a busy key advance the checkpoint all the time. So the checkpoint is read again and the update is
-// retried, unless the entry is no longer skipped.
+// If pos is below the checkpoint, the update is for the retry of a skipped entry. On a busy key such an update often
+// conflicts, because every [Provided.Call] advances the checkpoint, but it is still valid. So the checkpoint is read
+// again and the update is retried, unless the entry is no longer skipped.
 func (p entryProjection[R, K, S, ID, T]) saveWithRetry(
 	ctx context.Context, pos int64, next backends.Move, save func(backends.Move) error,
 ) error {
@@ -269,7 +277,8 @@ func (p entryProjection[R, K, S, ID, T]) saveWithRetry(
 		}
 		p.cursor.Mark, _ = log.Mark(p.cursor.View)
 
-		// The skipped entries are read after the checkpoint, so that its fence covers them too.
+		// Read the skipped entries after the checkpoint. If they change after this read, so does the checkpoint's
+		// fence, and the next update conflicts.
 		if _, err := loadSkipped(p.env, ctx, p.key, p.cursor); err != nil {
 			return err
 		}

@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// maxVisitWait is how long calls wait for a sweeper's visit to their key. It equals the time that a
-// transactional view has, by default, for one page of a backlog.
+// maxVisitWait is how long a [Provided.Call] waits at most for a sweeper's visit to its key. It equals the time that
+// a transactional view has, by default, for one page of a backlog.
 const maxVisitWait = 5 * time.Second
 
-// tickets keeps the calls and the sweeper visits of one process from delivering the same entries of a
-// log. Each takes a ticket for its key when it begins, and waits for earlier tickets before it projects.
+// tickets keeps the calls of [Provided.Call] and the sweeper visits of one process from delivering the same entries
+// of a log. Each call or visit takes a [ticket] for its key when it begins, and waits for earlier tickets before it
+// projects.
 //
 // Tickets only avoid duplicates: safety rests on the fences, and a call waits only after its commit. A nil
 // *tickets makes nothing wait.
@@ -25,25 +26,28 @@ func newTickets[K comparable]() *tickets[K] {
 	return &tickets[K]{queues: map[storeKey[K]][]*ticket{}}
 }
 
-// ticket stands for a call or a visit in progress. Its holder waits only for tickets that were taken before
-// it, and only until they expire, so tickets cannot deadlock.
+// ticket stands for a [Provided.Call] or a sweeper's visit in progress, and holds its place in the queue of its key.
+// The holder waits only for tickets that were taken before its own, and only until they expire, so tickets cannot
+// deadlock.
 type ticket struct {
 	// done is closed when the ticket is released. Most tickets need no channel, so the first waiter creates
 	// it, under tickets.mu.
 	done chan struct{}
 
-	// expires is when others stop waiting for the ticket, so that a function that hangs does not block the key.
+	// expires is when others stop waiting for the ticket, so that a holder that hangs does not block the key.
 	expires time.Time
 
-	// preempt asks a visit to stop after its current page. It is nil for a call.
+	// preempt asks the visit that holds the ticket to stop after its current page. It is nil if a [Provided.Call]
+	// holds the ticket.
 	preempt func()
 
-	// callsWaitUntil returns when calls stop waiting for a visit: maxVisitWait after the first call began to
-	// wait. They share that time, so that they do not each wait for a view that hangs. It is nil for a call.
+	// callsWaitUntil returns when calls of [Provided.Call] stop waiting for the visit that holds the ticket:
+	// maxVisitWait after the first of them began to wait. All of them share this deadline, so that a view that hangs
+	// does not delay each in turn. It is nil if a Call holds the ticket.
 	callsWaitUntil func() time.Time
 }
 
-// isVisit reports whether a visit holds t, and not a call.
+// isVisit reports whether the holder of t is a sweeper's visit, rather than a [Provided.Call].
 func (t *ticket) isVisit() bool { return t.preempt != nil }
 
 // isOver reports whether t has been released or has expired.
@@ -56,8 +60,8 @@ func (t *ticket) isOver() bool {
 	}
 }
 
-// take queues a ticket for key. It returns the earlier tickets that the caller must wait for, and a function
-// that releases the new one. A visit passes its preempt function, and a call passes nil.
+// take queues a ticket for key. It returns the earlier tickets that the holder must wait for, and a function that
+// releases the new one. A visit passes its preempt function, and a [Provided.Call] passes nil.
 func (t *tickets[K]) take(ctx context.Context, key storeKey[K], preempt func()) (earlier []*ticket, release func()) {
 	// A key that is not equal to itself, such as NaN, could never be removed from the map.
 	if t == nil || key != key {
@@ -77,7 +81,7 @@ func (t *tickets[K]) take(ctx context.Context, key storeKey[K], preempt func()) 
 	defer t.mu.Unlock()
 
 	for _, other := range t.queues[key] {
-		// Calls do not wait for each other: ordering them is the job of a lane.
+		// One Provided.Call does not wait for another: ordering them is the job of a lane.
 		if mine.isVisit() || other.isVisit() {
 			if other.done == nil {
 				other.done = make(chan struct{})
@@ -94,7 +98,7 @@ func (t *tickets[K]) take(ctx context.Context, key storeKey[K], preempt func()) 
 // because that would allocate in a generic function.
 func releaseNothing() {}
 
-// release removes mine from the queue of key, and wakes the calls and visits that wait for it.
+// release removes the ticket mine from the queue of key, and wakes the goroutines that wait for that ticket.
 func (t *tickets[K]) release(key storeKey[K], mine *ticket) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,8 +113,8 @@ func (t *tickets[K]) release(key storeKey[K], mine *ticket) {
 	}
 }
 
-// waitForTickets blocks until each earlier ticket is released or has expired, and preempts the visits among
-// them. It returns false if ctx ends first.
+// waitForTickets blocks until each of the given tickets is released or has expired. Before it waits for a visit, it
+// asks the visit to stop after its current page. It returns false if ctx ends first.
 func waitForTickets(ctx context.Context, earlier []*ticket) bool {
 	for _, other := range earlier {
 		if other.isVisit() {
@@ -121,7 +125,7 @@ func waitForTickets(ctx context.Context, earlier []*ticket) bool {
 		case <-other.done:
 		case <-time.After(time.Until(other.expires)):
 		case <-ctx.Done():
-			// select chooses at random among the cases that are ready.
+			// The ticket may be over too, because select chooses at random among the cases that are ready.
 			if !other.isOver() {
 				return false
 			}

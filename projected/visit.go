@@ -9,8 +9,9 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/undecoded"
 )
 
-// visit does the work of a sweeper's visit to key. It waits for the earlier calls of this process, reads the
-// record, projects it once, and counts a failure towards parking. The sweeper recovers from its panics.
+// visit does the work of a sweeper's visit to key. It waits for any earlier [Provided.Call] or visit for the key in
+// this process (see [tickets]), reads the record, projects it once, and counts a failure towards parking. It does not
+// recover from panics: the sweeper does.
 func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
 	preempted, preempt := context.WithCancel(ctx)
 	defer preempt()
@@ -31,7 +32,8 @@ func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *w
 	values.preempted = preempted
 	pending, err := b.project(values.attachTo(ctx), key, &record)
 
-	// If the pipeline had nothing to do for a log, the sweeper may be listing the keys of another view.
+	// If the pipeline had nothing to do for a log, the sweeper may have been given the PendingKeys of a view that the
+	// pipeline does not project.
 	if log, isLog := any(&record).(checkpointed); isLog && !b.w.Pending(record) {
 		return nil, wired.check(log)
 	}
@@ -43,8 +45,9 @@ type checkpointWriter[K comparable] interface {
 	Move(ctx context.Context, key K, read backends.Mark, move backends.Move) (backends.Mark, error)
 }
 
-// stallIfUndecodable records a stall for the views that a sweeper lists, if readErr says that the state of
-// the log cannot be decoded. If the write fails, the next visit repeats it.
+// stallIfUndecodable does nothing unless readErr says that the state of the log cannot be decoded. It then stores
+// that as the reason why the view cannot advance (its stall), in the checkpoint of each view whose keys the sweeper
+// lists. If a write fails, the next visit repeats it.
 func (b *bound[R, E, K, I, ID, S, O]) stallIfUndecodable(ctx context.Context, key K, wired *wiring, readErr error) {
 	log, isStateError := errors.AsType[*undecoded.StateError](readErr)
 	store, isLogStore := any(b.env).(checkpointWriter[K])
@@ -53,7 +56,8 @@ func (b *bound[R, E, K, I, ID, S, O]) stallIfUndecodable(ctx context.Context, ke
 	}
 
 	for _, mark := range log.Marks {
-		// An existing stall is kept, because it may come from a build that can decode the state.
+		// An existing stall is kept, because it may come from another build of the program, which can decode the
+		// state.
 		if mark.Shown == log.Len || mark.Stall != "" {
 			continue
 		}

@@ -8,16 +8,17 @@ import (
 	"sync/atomic"
 )
 
-// wiring records which log views a sweeper lists the pending keys of, and detects a listed view that the
-// sweeper's pipeline does not project. Functions cannot be compared, so the PendingKeys function of a view
-// reports its name here.
+// wiring detects a sweeper that lists the pending keys of a log view which its pipeline does not project. The sweeper
+// gets only a listing function, and functions cannot be compared. So the PendingKeys function of each view records
+// the view's name here when it runs: see noteListing.
 type wiring struct {
 	mu     sync.Mutex
 	listed []string // guarded by mu; the names of the views
 	err    error    // guarded by mu; the mismatch, which is never reset because only a new program can fix it
 
-	// stallsIgnored is set once the store has ignored Move.Stall. Such a store would mistake an update that
-	// only records a stall for progress.
+	// stallsIgnored is set once the store has ignored Move.Stall, the reason why a view cannot advance.
+	// stallIfUndecodable then stops writing stalls, because such a store would mistake an update that only records
+	// one for progress.
 	stallsIgnored atomic.Bool
 }
 
@@ -44,8 +45,8 @@ func (w *wiring) listedViews() []string {
 	return w.listed
 }
 
-// check takes a log for which the pipeline has nothing to do. If a listed view is behind on it, the pipeline
-// does not project that view, and check records and returns an error.
+// check must be given a log for which the pipeline has nothing to do. If a view whose keys the sweeper lists is
+// nevertheless behind on that log, the pipeline does not project that view. check then records and returns an error.
 func (w *wiring) check(log checkpointed) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
