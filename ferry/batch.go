@@ -8,15 +8,17 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// batch holds the inputs and the outcome of one call of the user's batch function. The n-th waiter belongs
-// to the n-th input. The waiters are removed once and all together, by takeWaitersLocked, so a call that
-// returns after answerOverdueLocked finds none to answer. The struct is reused for a later call. The slice
-// of inputs and the context are not, because the user's function may keep them.
+// batch holds the inputs and the outcome of one call of the user's batch function. The n-th waiter belongs to the n-th
+// input. takeWaitersLocked removes all waiters at once. So if answerOverdueLocked has answered them because the batch
+// function took too long, none is answered again when that function returns.
+//
+// The struct is reused for a later batch. The slice of inputs and the context are not, because the batch function may
+// keep them.
 type batch[K comparable, I, O any] struct {
 	ferry   *Ferry[K, I, O]
 	context *callContext[K, I, O]
 
-	// In both nodes, since is the start of the call.
+	// In both nodes, the field since is the time at which the batch started.
 	node         node[*batch[K, I, O]] // in Ferry.unanswered, until the callers are answered
 	inFlightNode node[*batch[K, I, O]] // in Ferry.inFlight, until the call returns
 
@@ -28,10 +30,10 @@ type batch[K comparable, I, O any] struct {
 	weight    int                    // the total weight of the inputs
 	flushers  []*flusher             // guarded by Ferry.mu; flushes that wait for this batch
 	laneCount int                    // the number of lanes in the ferry when the batch started
-	observed  Batch                  // the description for Config.Observer, if that watches batches
+	observed  Batch                  // the argument for Observer.BatchStarted and BatchEnded, if either is set
 	waste     waste
 
-	// The outcome. Only the goroutine that makes the call touches these fields.
+	// The outcome. Only the goroutine that calls the batch function touches these fields.
 	outs     []O
 	err      error
 	unknown  bool // err leaves open whether anything was written
@@ -50,14 +52,14 @@ func (f *Ferry[K, I, O]) newBatch() *batch[K, I, O] {
 	return b
 }
 
-// recycleBatch keeps b for a later call. Its callers must have been answered.
+// recycleBatch keeps b for reuse. The callers of b must have been answered.
 func (f *Ferry[K, I, O]) recycleBatch(b *batch[K, I, O]) {
 	*b = batch[K, I, O]{}
 	f.batchPool.Put(b)
 }
 
-// startBatchLocked makes the empty batch b the next batch of l: it gives b a concurrency slot and its inputs,
-// and marks l as busy. The worker makes the call after it has released the lock.
+// startBatchLocked makes the empty batch b the next batch of l: it gives b a concurrency slot and its inputs, and
+// marks l as busy. The worker calls the batch function afterwards, once it has released the lock.
 func (f *Ferry[K, I, O]) startBatchLocked(b *batch[K, I, O], l *lane[K, I, O], now time.Duration) {
 	size := f.measureBatchLocked(b, l)
 	first := l.queue.head.value
@@ -122,7 +124,8 @@ func (f *Ferry[K, I, O]) chooseInputsLocked(l *lane[K, I, O]) int {
 	case f.rank != nil:
 		return l.moveLowestToFront(limit, f.cfg.MaxWeight)
 	case f.keyless && (f.dispatchQueue.isExpiring(l) || f.dispatchQueue.isAboutToHangUp(l)):
-		// The ferry is overloaded and has no newer lane to prefer, so it prefers the newest inputs.
+		// Under overload the dispatch queue serves the newest lane, whose callers can still wait for a result. A
+		// keyless ferry has only one lane, so it sends the newest inputs instead.
 		return l.moveNewestToFront(limit, f.cfg.MaxWeight)
 	}
 	return limit
@@ -148,11 +151,11 @@ func (f *Ferry[K, I, O]) moveInputsLocked(b *batch[K, I, O], l *lane[K, I, O], s
 	}
 }
 
-// run makes the call and records its outcome in b. A panic becomes the error of the batch. If the call
-// invokes runtime.Goexit, this goroutine ends after the deferred function, and Ferry.work starts another
-// to finish the batch.
+// run calls the batch function and records the outcome in b. A panic becomes the error of the batch. If the batch
+// function invokes runtime.Goexit, this goroutine ends after the deferred function, and Ferry.work starts another
+// goroutine to finish the batch.
 func (b *batch[K, I, O]) run() {
-	// This outcome stays if the call neither returns nor panics.
+	// This outcome stays if the batch function neither returns nor panics, that is, if it invokes runtime.Goexit.
 	b.err = ErrGoexit
 	b.unknown = true
 
@@ -186,8 +189,8 @@ func (b *batch[K, I, O]) run() {
 	}
 }
 
-// classifyError derives the rest of the outcome from b.err. It calls methods of the user's error, so it
-// cannot be left to finishBatchLocked.
+// classifyError derives the rest of the outcome from b.err. That cannot be left to finishBatchLocked, because the
+// methods of the error are user code, which must not run under Ferry.mu.
 func (b *batch[K, I, O]) classifyError() {
 	b.unknown = !failure.IsNotWritten(b.err)
 	b.timedOut = isTimeout(b.err)
@@ -196,7 +199,8 @@ func (b *batch[K, I, O]) classifyError() {
 	}
 }
 
-// endCall cancels the context of the call and notifies the observer. ctx is the context that the call was given.
+// endCall cancels the context of the batch and notifies the observer. ctx is the context that the batch function was
+// given.
 func (b *batch[K, I, O]) endCall(ctx context.Context) {
 	observer := &b.ferry.cfg.Observer
 	if observer.BatchEnded == nil {
@@ -204,8 +208,9 @@ func (b *batch[K, I, O]) endCall(ctx context.Context) {
 		return
 	}
 
-	// The hook counts as inside the call, because a Flush in it would wait for this very batch and must
-	// be rejected. So the context is cancelled before the hook, but marked as returned only after it.
+	// A Flush in the BatchEnded hook would wait for this very batch, so it must fail with ErrReentrant. It does so
+	// only while the context is not marked as returned (see isInsideCall). So the context is cancelled before the
+	// hook, but marked as returned only after it.
 	b.context.end(false)
 	b.observed.Split = b.split
 	b.waste.addTo(&b.observed, b.err)
@@ -213,8 +218,8 @@ func (b *batch[K, I, O]) endCall(ctx context.Context) {
 	b.context.end(true)
 }
 
-// finishBatchLocked frees the slot and the lane of b, whose call has returned. It returns the waiters that
-// must be answered once the lock is released.
+// finishBatchLocked frees the slot and the lane of b, after the batch function has returned. It returns the waiters
+// that must be answered once the lock is released.
 func (f *Ferry[K, I, O]) finishBatchLocked(b *batch[K, I, O]) (waiters list[*waiter[K, I, O]]) {
 	f.inFlight.remove(&b.inFlightNode)
 	f.unwatchLocked(b.context)
@@ -239,7 +244,7 @@ func (f *Ferry[K, I, O]) finishBatchLocked(b *batch[K, I, O]) (waiters list[*wai
 	}
 
 	if wasStalled {
-		f.admitBlockedLocked(b.lane) // The key may use the reserved capacity again.
+		f.admitBlockedLocked(b.lane) // No longer stalled, the key may use the capacity in f.reserved again.
 	}
 	f.updateStageLocked(b.lane)
 	return waiters
@@ -273,8 +278,9 @@ func (f *Ferry[K, I, O]) settleLocked(b *batch[K, I, O]) list[*waiter[K, I, O]] 
 	return waiters
 }
 
-// answerOverdueLocked answers the callers of b, whose call has not returned in time. The lane and the slot
-// stay taken until it returns, because two calls of a key must never overlap.
+// answerOverdueLocked answers the callers of b although the batch function is still running, because it has not
+// returned in time. The lane and the slot stay taken until that function returns, because two batches of a key must
+// never overlap.
 func (f *Ferry[K, I, O]) answerOverdueLocked(b *batch[K, I, O]) {
 	f.overdue++
 
@@ -284,7 +290,7 @@ func (f *Ferry[K, I, O]) answerOverdueLocked(b *batch[K, I, O]) {
 	answers := b.context.provisionalAnswers()
 	b.context.commitOverdue = answers == nil && b.context.followUp == nil
 
-	// The observer and answers are user code, which must not run under f.mu.
+	// The observer and the function in answers are user code, which must not run under f.mu.
 	f.workers.alive.Go(func() {
 		f.cfg.Observer.overdue(info)
 		for w := range waiters.all {
@@ -293,10 +299,10 @@ func (f *Ferry[K, I, O]) answerOverdueLocked(b *batch[K, I, O]) {
 	})
 }
 
-// answer gives each of waiters, which were taken from b, its output or the error of the call.
+// answer gives each of the waiters, which were taken from b, its output or the error of the batch function.
 func (b *batch[K, I, O]) answer(waiters list[*waiter[K, I, O]], err error, unknown bool) {
 	if waiters.len == 0 {
-		return // The call was overdue, or its inputs have been requeued.
+		return // answerOverdueLocked has answered the callers, or the batch was split and its inputs requeued.
 	}
 	if err != nil {
 		err = &Error{Key: b.key, Sent: true, Unknown: unknown, Err: err}

@@ -2,8 +2,9 @@ package ferry
 
 // This file applies the queue limits. The top of lane.go describes key capacity and queue capacity.
 
-// arriveLocked queues w in the lane of key, or blocks it until there is capacity, or returns why it is
-// rejected. It always rejects the keys in fullKeys: see enqueue.
+// arriveLocked queues w in the lane of key, or blocks it until there is capacity, or returns why it is rejected. It
+// always rejects an input whose key is in fullKeys, which holds the keys for which the same SubmitAll has already had
+// an input rejected: see enqueue.
 func (f *Ferry[K, I, O]) arriveLocked(w *waiter[K, I, O], key K, fullKeys map[K]Bound) error {
 	if f.closing {
 		return ErrClosed
@@ -21,8 +22,9 @@ func (f *Ferry[K, I, O]) arriveLocked(w *waiter[K, I, O], key K, fullKeys map[K]
 	return err
 }
 
-// acquireKeyCapacityLocked is the first step towards queueing w. Key capacity comes before queue capacity,
-// so that the blocked inputs of a flooded key hold nothing that other keys could use.
+// acquireKeyCapacityLocked is the first step towards queueing w. Key capacity (room within MaxQueuedPerKey) comes
+// before queue capacity (room within the limits that all keys share), so that the blocked inputs of a flooded key hold
+// nothing that other keys could use.
 func (f *Ferry[K, I, O]) acquireKeyCapacityLocked(w *waiter[K, I, O]) error {
 	l := w.lane
 	if l.blockedOnKey.len > 0 || l.keyCapacityUsed >= f.cfg.MaxQueuedPerKey {
@@ -31,8 +33,8 @@ func (f *Ferry[K, I, O]) acquireKeyCapacityLocked(w *waiter[K, I, O]) error {
 	return f.acquireQueueCapacityLocked(w)
 }
 
-// acquireQueueCapacityLocked is the second step: it queues w if the shared limits allow. w has been granted
-// key capacity, and keeps it while it is blocked here.
+// acquireQueueCapacityLocked is the second step towards queueing w: it queues w if the shared limits, MaxQueued and
+// MaxQueuedWeight, allow. w has been granted room within MaxQueuedPerKey, and keeps it while it is blocked here.
 func (f *Ferry[K, I, O]) acquireQueueCapacityLocked(w *waiter[K, I, O]) error {
 	noneBlocked := f.blockedOnQueue.len == 0
 	if f.fitsQueueLocked(w) && (noneBlocked || f.mayOvertakeLocked(w)) {
@@ -41,7 +43,7 @@ func (f *Ferry[K, I, O]) acquireQueueCapacityLocked(w *waiter[K, I, O]) error {
 		return nil
 	}
 
-	f.endLingersLocked() // Lingering inputs hold the capacity that w needs.
+	f.endLingersLocked() // Inputs that wait out Config.Linger hold the capacity that w needs, so send them.
 	if err := f.blockOrRejectLocked(w, &f.blockedOnQueue); err != nil {
 		return err
 	}
@@ -55,10 +57,12 @@ func (f *Ferry[K, I, O]) fitsQueueLocked(w *waiter[K, I, O]) bool {
 	return f.fitsCountLimitLocked(w) && f.fitsWeightLimitLocked(w)
 }
 
-// fitsCountLimitLocked reports whether MaxQueued allows w to be queued. The last f.reserved of the capacity
-// is open only to a key whose backlog is smaller than the free capacity. So however many keys are flooded,
-// they leave as much free as each of them holds. Stalled keys may not use the reserve, because many of them
-// with small backlogs would exhaust it.
+// fitsCountLimitLocked reports whether MaxQueued allows w to be queued. When no more than f.reserved places are free,
+// a key may take one only if it has fewer inputs queued than there are free places. So however many keys are flooded,
+// they stop while about as many places are free as each of them holds.
+//
+// A key whose batch has stalled (see stall.go) may not use this reserve, because many such keys with small backlogs
+// would exhaust it.
 func (f *Ferry[K, I, O]) fitsCountLimitLocked(w *waiter[K, I, O]) bool {
 	free := f.cfg.MaxQueued - f.queuedInputs
 	if free > f.reserved {
@@ -72,9 +76,10 @@ func (f *Ferry[K, I, O]) fitsWeightLimitLocked(w *waiter[K, I, O]) bool {
 	return w.weight <= f.cfg.MaxQueuedWeight-f.queuedWeight
 }
 
-// mayOvertakeLocked reports whether w, which fits, may be queued ahead of the inputs in f.blockedOnQueue.
-// It may not overtake an input with the same key, or a first input that is blocked by MaxQueuedWeight.
-// Blocked inputs do not starve: their keys' backlogs drain until those keys may use the reserve too.
+// mayOvertakeLocked reports whether w, which fits the shared limits, may be queued ahead of the inputs in
+// f.blockedOnQueue. It may not if one of them has the same key, or if the first of them is blocked by MaxQueuedWeight.
+// The overtaken inputs do not starve: the backlogs of their keys drain until those keys too may use the reserved part
+// of MaxQueued (see fitsCountLimitLocked).
 func (f *Ferry[K, I, O]) mayOvertakeLocked(w *waiter[K, I, O]) bool {
 	sameKeyBlocked := w.lane.keyCapacityUsed != w.lane.queue.len
 	return !sameKeyBlocked && f.fitsWeightLimitLocked(f.blockedOnQueue.head.value)
@@ -139,7 +144,8 @@ func (f *Ferry[K, I, O]) acceptLocked(w *waiter[K, I, O]) {
 	f.queuedInputs++
 	f.queuedWeight += w.weight
 
-	// Lanes that already linger become ready before l does, because they have waited longer if l was empty.
+	// If w has filled the queue, no lane should wait for more inputs. The lanes that already linger become ready
+	// first, ahead of l: if w is the only input of l, they have waited longer.
 	if f.isFullLocked() {
 		f.endLingersLocked()
 	}
@@ -158,9 +164,9 @@ func (f *Ferry[K, I, O]) dequeueLocked(w *waiter[K, I, O]) {
 	f.queuedWeight -= w.weight
 }
 
-// admitBlockedLocked hands freed capacity to blocked inputs: first to inputs of any key that wait for queue
-// capacity, then to inputs of l that wait for key capacity. Each list is served in order, because a heavy
-// input at its head could starve if light ones overtook it.
+// admitBlockedLocked hands freed capacity to blocked inputs: first to inputs of any key that wait for room within the
+// shared limits, then to inputs of l that wait for room within MaxQueuedPerKey. Each list is served in order, because
+// a heavy input at its head could starve if light ones overtook it.
 func (f *Ferry[K, I, O]) admitBlockedLocked(l *lane[K, I, O]) {
 	for f.blockedOnQueue.len > 0 && f.fitsQueueLocked(f.blockedOnQueue.head.value) {
 		f.acceptLocked(f.blockedOnQueue.popFront())

@@ -38,7 +38,7 @@ func (f *Ferry[K, I, O]) Close(ctx context.Context) error {
 	case <-f.drained:
 	case <-ctx.Done():
 		if f.isDrained() {
-			break // Both cases were ready, and a completed drain wins.
+			break // Both cases of the select were ready. All work is done, so Close succeeds.
 		}
 		err = ctx.Err()
 		if drained := f.abort(); !drained {
@@ -50,7 +50,8 @@ func (f *Ferry[K, I, O]) Close(ctx context.Context) error {
 	return err
 }
 
-// isDrained reports whether the ferry is closing and has no lane and no detached follow-up any more.
+// isDrained reports whether the ferry is closing and has no work left: no lane, and no projection that has outlived
+// its batch (Ferry.detached).
 func (f *Ferry[K, I, O]) isDrained() bool {
 	select {
 	case <-f.drained:
@@ -60,9 +61,9 @@ func (f *Ferry[K, I, O]) isDrained() bool {
 	}
 }
 
-// abort is the rest of a Close whose context has ended. It fails the queued inputs, cancels the calls in
-// flight and waits up to Config.CancelGrace for them. It reports whether the ferry has drained by then.
-// If not, it answers the remaining callers without waiting for their calls.
+// abort is the rest of a Close whose context has ended. It fails the queued inputs, cancels the batches in flight and
+// waits up to Config.CancelGrace for them. It reports whether the ferry has drained by then. If not, it answers the
+// remaining callers without waiting for their batches.
 func (f *Ferry[K, I, O]) abort() (drained bool) {
 	f.cancelAllWork()
 
@@ -89,8 +90,8 @@ func (f *Ferry[K, I, O]) abort() (drained bool) {
 	return false
 }
 
-// cancelAllWork fails all queued inputs, and cancels the detached follow-ups and the calls whose callers
-// have not been answered.
+// cancelAllWork fails all queued inputs. It cancels the batches whose callers have not been answered, and the
+// projections that have outlived their batches.
 func (f *Ferry[K, I, O]) cancelAllWork() {
 	f.mu.Lock()
 	f.aborting = true
@@ -143,12 +144,13 @@ func (f *Ferry[K, I, O]) failQueuedLocked(l *lane[K, I, O]) {
 // answerClosedLocked answers w, which must not be in any list, with ErrClosed.
 func (f *Ferry[K, I, O]) answerClosedLocked(w *waiter[K, I, O]) {
 	w.state = settled
-	sent := w.part != 0 // An input of a split batch has been in a call.
+	sent := w.part != 0 // An input of a split batch has already been passed to the batch function.
 	w.answer(&Error{Key: w.lane.key, Sent: sent, Err: ErrClosed})
 }
 
-// checkDrainedLocked lets Close return if the ferry is closing and has no lane and no detached follow-up.
-// It is called whenever one of those ends, and by Close itself, because the ferry may already be idle.
+// checkDrainedLocked lets Close return if the ferry is closing, has no lane, and has no projection that has outlived
+// its batch. It is called whenever a lane or such a projection ends, and by Close itself, because the ferry may
+// already be idle.
 func (f *Ferry[K, I, O]) checkDrainedLocked() {
 	if !f.closing || len(f.lanes) > 0 || len(f.detached) > 0 {
 		return

@@ -13,19 +13,20 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// callContext is the context of one call. The layers inside the call also reach the ferry through it: it
-// implements [schedule.Slot] and [callctx.CallProgress]. It has the values of a caller but never a caller's
-// cancellation, because the call works for the whole batch. Once Err has returned an error, it always
-// returns that error. It is never reused, so it stays valid after its batch and lane are recycled.
+// callContext is the context of one call of the batch function. The layers inside that function, such as fold and
+// projected, also reach the ferry through it: it implements [schedule.Slot] and [callctx.CallProgress]. It has the
+// values of a caller of Submit but never that caller's cancellation, because the batch function works for all callers.
+// Once Err has returned an error, it always returns that error. A callContext is never reused, so it stays valid after
+// its batch and lane are recycled.
 //
-// Creating a standard library context with a deadline takes longer than a call to a fast store, so one is
-// created only by the first call of Done.
+// Creating a standard library context with a deadline takes longer than a request to a fast store, so one is created
+// only when Done is first called.
 type callContext[K comparable, I, O any] struct {
 	ferry       *Ferry[K, I, O]
 	firstCaller context.Context // the context of the batch's first caller
 	values      context.Context // supplies the context values: see Config.Values
 	start       time.Duration   // when the call began, by the ferry's clock
-	lane        *lane[K, I, O]  // the lane that is busy with the call; a stand-in if the ferry is keyless
+	lane        *lane[K, I, O]  // the lane that is busy with the call; if keyless, see reopenLocked
 	singleInput [1]I            // backs batch.inputs for a batch of one, which saves an allocation
 
 	// Ferry.mu guards the next two groups. This one is mostly for backoff: see pause.go.
@@ -34,11 +35,11 @@ type callContext[K comparable, I, O any] struct {
 	pauseNode node[*callContext[K, I, O]] // in Ferry.pausing; since is when the backoff began
 	resumed   chan struct{}               // made when the call queues for a slot again, closed when that wait ends
 
-	watchNode     node[*callContext[K, I, O]] // in Ferry.watched; its value is nil while it is not
-	followUp      *followUp                   // the follow-up that the call is waiting for, or nil
-	commitOverdue bool                        // it became overdue without provisional answers or a follow-up
+	watchNode     node[*callContext[K, I, O]] // links it into Ferry.watched; value is nil while it is not there
+	followUp      *followUp                   // the projection that the call is waiting for, or nil
+	commitOverdue bool                        // the call became overdue with no sign of a commit (Tell or FollowUp)
 
-	followUpRunning atomic.Bool // A running follow-up counts as inside the call, even when it is detached.
+	followUpRunning atomic.Bool // Its projection is running, and counts for isInsideCall even if detached.
 
 	mu       sync.Mutex         // guards the fields below
 	standard context.Context    // supplies the Done channel; nil until Done is called
@@ -48,16 +49,16 @@ type callContext[K comparable, I, O any] struct {
 	answers  any                // the latest argument of Tell
 }
 
-// end cancels the context. If returned is set, it also records that the call has returned, after which
-// the context no longer counts as inside a call of the ferry.
+// end cancels the context. If the parameter returned is true, it also records that the batch function has returned.
+// From then on isInsideCall no longer counts this call, unless its projection is still running.
 func (c *callContext[K, I, O]) end(returned bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	c.returned = c.returned || returned
 
-	// If neither Done nor Err has noticed that the deadline has passed, the error becomes Canceled. That saves
-	// reading the clock for every call.
+	// The error becomes Canceled even if the deadline has passed, unless Done or Err has noticed that. This saves
+	// reading the clock for every batch.
 	if c.err == nil && c.standard != nil {
 		c.err = c.standard.Err()
 	}
@@ -99,7 +100,8 @@ func (c *callContext[K, I, O]) Done() <-chan struct{} {
 		return c.standard.Done()
 	}
 
-	// A context that is already cancelled gets no deadline, so that c.standard reports the same error as c.
+	// If c is already cancelled, c.standard gets no deadline. With one that has passed, it would report
+	// DeadlineExceeded while c reports Canceled.
 	if deadline, ok := c.Deadline(); ok && !errors.Is(c.err, context.Canceled) {
 		c.standard, c.cancel = context.WithDeadline(context.Background(), deadline)
 	} else {
@@ -146,15 +148,15 @@ type ferryKey interface{ isFerry() }
 
 func (f *Ferry[K, I, O]) isFerry() {}
 
-// isInsideCall reports whether ctx belongs to a call of f, or to work that such a call waits for. A blocking
-// method of f could deadlock there. callContext.Value supplies the answer.
+// isInsideCall reports whether ctx belongs to a call of f's batch function, or to work that such a call waits for. A
+// blocking method of f, such as Submit, could deadlock there. callContext.Value supplies the answer.
 func (f *Ferry[K, I, O]) isInsideCall(ctx context.Context) bool { return ctx.Value(f) != nil }
 
 // Value implements [context.Context]. It answers a few keys of this module itself, and looks up all others
 // in the context that Config.Values has chosen. With a ferry as the key, the value is not nil if the context
 // is inside a call of that ferry.
 func (c *callContext[K, I, O]) Value(key any) any {
-	// Every call asks for these keys, and they need no lock.
+	// These keys are looked up for every batch, so they are answered without taking the lock.
 	switch key.(type) {
 	case schedule.SlotKey, callctx.CallProgressKey:
 		return c
@@ -175,7 +177,7 @@ func (c *callContext[K, I, O]) Value(key any) any {
 		return c.callers
 	case lazy.PatientKey:
 		if standard != nil {
-			return nil // Done has been called, so avoiding it saves nothing.
+			return nil // The key tells a wait that it may avoid Done. That saves nothing once c.standard exists.
 		}
 		return c
 	}
@@ -190,14 +192,15 @@ func (c *callContext[K, I, O]) Value(key any) any {
 
 	value := c.values.Value(key)
 	if _, ok := value.(context.Context); ok {
-		// The same lookup may have found the caller's cancellable context, which must not stand for the call's.
+		// Package context's lookup under its private key may have found the caller's cancellable context. A context
+		// derived from c must not be tied to the caller's cancellation, and WithoutCancel hides that one value.
 		return context.WithoutCancel(c.values).Value(key)
 	}
 	return value
 }
 
-// anyCallerInside returns a non-nil value if a caller of the batch is inside a call of ferry. That outer call
-// waits for this one, so this one must not wait for ferry.
+// anyCallerInside returns a non-nil value if a caller of this batch has submitted from inside a batch function of the
+// given ferry. That outer batch waits for this one, so this one must not wait for the given ferry.
 func (c *callContext[K, I, O]) anyCallerInside(ferry ferryKey) any {
 	for _, caller := range c.callersOrFirst() {
 		if inside := caller.Value(ferry); inside != nil {
@@ -211,7 +214,7 @@ func (c *callContext[K, I, O]) anyCallerInside(ferry ferryKey) any {
 // if they cannot wait for the call to return.
 func (c *callContext[K, I, O]) Tell(answers any) {
 	if c.ferry.keyless {
-		return // Answers are found by ID, and inputs of different keys may have the same ID.
+		return // The function in answers finds an input by its ID, but a keyless batch may mix keys that use the same ID.
 	}
 
 	c.mu.Lock()

@@ -5,9 +5,11 @@ import (
 	"time"
 )
 
-// countdown wakes a caller shortly before its deadline, so that a hanging view does not turn its commit
-// into an error. It first fires when a fifth of the caller's time remains, but at most a second before the
-// deadline, and again whenever half of the rest has passed. The zero value never fires.
+// countdown wakes a caller of Submit shortly before its deadline. If the input is committed and only a view hangs, the
+// caller can then get its result instead of a timeout: see nearDeadline.
+//
+// The countdown first fires when a fifth of the caller's time remains, or one second if that is less. It fires again
+// each time the remaining time has halved. The zero value never fires.
 type countdown struct {
 	timer    *time.Timer
 	fired    <-chan time.Time // timer.C, or nil without a timer
@@ -16,8 +18,9 @@ type countdown struct {
 	firings  int           // how often it has fired
 }
 
-// provisionalFiring is the first firing at which a caller accepts a provisional answer, when at most a
-// twentieth of its time remains. The earlier firings leave time for the commit of a queued input.
+// provisionalFiring is the number of the first countdown firing at which a caller accepts a provisional answer: the
+// result of its commit, without waiting for the view. At most a twentieth of the caller's time remains by then. The
+// earlier firings are for an input that is still queued, and leave time for its commit.
 const provisionalFiring = 3
 
 // startCountdown returns the countdown for a caller with the context ctx. It never fires unless ctx has a
@@ -48,8 +51,8 @@ func (f *Ferry[K, I, O]) stopCountdown(cd *countdown) {
 	}
 }
 
-// advance counts a firing and arms the timer for the next. From provisionalFiring on, it stops when the next
-// would be within a millisecond of the deadline.
+// advance counts a firing and arms the timer for the next. Once the countdown has fired provisionalFiring times, it
+// stops if the next firing would be within a millisecond of the deadline.
 func (cd *countdown) advance() {
 	cd.firings++
 	cd.lead /= 2
@@ -58,9 +61,9 @@ func (cd *countdown) advance() {
 	}
 }
 
-// nearDeadline tries to get w an answer before its deadline. If w is blocked or queued, the batch ahead of
-// it stops waiting for its view. If w is in flight and acceptProvisional is set, w takes its provisional
-// answer. Only the goroutine of w's caller may call it.
+// nearDeadline tries to get w an answer before its deadline. If w is blocked or queued, the batch ahead of it stops
+// waiting for a slow view. If w is in flight and acceptProvisional is set, w takes its provisional answer, which is
+// the output that the batch function has reported with Tell. Only the goroutine of w's caller may call this method.
 func (f *Ferry[K, I, O]) nearDeadline(w *waiter[K, I, O], acceptProvisional bool) {
 	var ownCall *callContext[K, I, O]
 
@@ -69,7 +72,7 @@ func (f *Ferry[K, I, O]) nearDeadline(w *waiter[K, I, O], acceptProvisional bool
 	case w.state == settled || w.callerGone:
 		// w needs no answer any more.
 	case w.lane.batch == nil:
-		// No call of its lane is holding it up.
+		// The lane has no batch in flight that could be holding w up.
 	case w.state != inFlight:
 		f.detachIfSlowLocked(w.lane.batch.context)
 	case acceptProvisional:
@@ -82,7 +85,8 @@ func (f *Ferry[K, I, O]) nearDeadline(w *waiter[K, I, O], acceptProvisional bool
 	}
 }
 
-// takeProvisionalAnswer sets w.provisional if c, the call that carries w, has reported an output for it.
+// takeProvisionalAnswer sets w.provisional if the batch function has reported an output for w with Tell. c is the
+// context of the batch that carries w.
 func (f *Ferry[K, I, O]) takeProvisionalAnswer(w *waiter[K, I, O], c *callContext[K, I, O]) {
 	out, known := provisionalAnswer(c.provisionalAnswers(), w.input)
 
@@ -96,7 +100,8 @@ func (f *Ferry[K, I, O]) takeProvisionalAnswer(w *waiter[K, I, O], c *callContex
 		w.provisional = &out
 		w.callerGone = true
 	default:
-		// Only the return of the call can answer w, for example because a wrapper has changed the types.
+		// No output is known for w, so only the return of the batch function can answer it. For example, a wrapper may
+		// have changed the input or output type, so that the function given to Tell does not fit the ferry.
 		f.detachIfSlowLocked(c)
 	}
 }

@@ -2,8 +2,8 @@ package ferry
 
 import "time"
 
-// dispatchQueue holds the lanes that wait for a concurrency slot: ready lanes, to send their next batch, and
-// busy lanes, to resume their call after a backoff. A dispatch gives a slot to one of them. The order is FIFO,
+// dispatchQueue holds the lanes that wait for a concurrency slot: ready lanes, to send their next batch, and busy
+// lanes, to resume their batch function after a backoff. A dispatch gives a slot to one of them. The order is FIFO,
 // with two exceptions.
 //
 // A lane with a single input may overtake. Otherwise each input of a rarely used key would wait for a batch of
@@ -11,10 +11,10 @@ import "time"
 // lane, provided that it has waited for half as many dispatches as there are slots. The n-th lane in the queue
 // is still served within 2n dispatches.
 //
-// Under overload the last lane is served, because FIFO order would spend every slot on callers that give up
-// before their call returns. That lasts while the first lane is about to miss its deadline, and those
-// dispatches do not count towards the 2n. Nothing is rejected: a lane that is passed over keeps its position.
-// A caller without a deadline is expected to cancel when earlier callers did: see hangUps.
+// Under overload the last lane is served, because FIFO order would spend every slot on callers that give up before
+// their batch returns. Overload means that the first caller of the first lane is about to miss its deadline, or to
+// cancel after as long a wait as earlier callers did (see hangUps). These dispatches do not count towards the bound of
+// 2n. Nothing is rejected: a lane that is passed over keeps its position.
 //
 // Ferry.mu guards the queue.
 type dispatchQueue[K comparable, I, O any] struct {
@@ -27,17 +27,18 @@ type dispatchQueue[K comparable, I, O any] struct {
 	// now is when a worker last looked for a lane. It stands in for the clock, so that the result of peek does
 	// not change while the lock is held.
 	now      time.Duration
-	callTime time.Duration // how long the latest successful call took
+	callTime time.Duration // how long the latest successful call of the batch function took
 	hangUps  hangUps
 }
 
-// join appends l to the queue. Neither a call after a backoff nor a part of a split batch may overtake,
-// because their inputs have already been dispatched once.
+// join appends l to the queue. If l has a single input, it also gets the right to overtake. That does not apply to a
+// lane that resumes after a backoff, or to a part of a split batch, because those inputs have already been dispatched
+// once.
 func (q *dispatchQueue[K, I, O]) join(l *lane[K, I, O]) {
 	q.pushBack(&l.node)
 	l.joinedAt = q.dispatches
 	if l.stage != ready {
-		return // Its call resumes after a backoff.
+		return // The lane is busy, and its batch function resumes after a backoff.
 	}
 
 	l.node.since = l.queue.tail.since
@@ -79,9 +80,11 @@ func (q *dispatchQueue[K, I, O]) peek() *lane[K, I, O] {
 	return first
 }
 
-// isExpiring reports whether the first input of l has used over half of the time until its deadline, and the
-// rest is less than a call takes. Inputs that arrived after l had joined the queue do not count, or a hot key
-// would never be served.
+// isExpiring reports whether the first input of l is about to miss its deadline: it has used over half of its time,
+// and what remains is less than a batch takes (q.callTime).
+//
+// Inputs that arrived after l had joined the queue do not count. Otherwise a hot key would never be served, because
+// each input that expires would be followed by another that is about to.
 func (q *dispatchQueue[K, I, O]) isExpiring(l *lane[K, I, O]) bool {
 	first := l.queue.head
 	if l.stage != ready || first.since > l.node.since {

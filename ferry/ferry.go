@@ -22,11 +22,11 @@ type Ferry[K comparable, I, O any] struct {
 	isValid func(I) bool  // rejects inputs that cannot be map keys; nil except in a Lookup
 
 	clock      clock
-	noValues   bool      // Config.Values is NoValues, so calls need not collect their callers' contexts
+	noValues   bool      // Config.Values is NoValues, so a batch need not collect its callers' contexts
 	checkHash  bool      // K contains an interface, so a key may be unhashable
 	waiterPool sync.Pool // of *waiter
 	batchPool  sync.Pool // of *batch
-	timerPool  sync.Pool // of stopped *time.Timer, for countdowns
+	timerPool  sync.Pool // of stopped *time.Timer: see countdown
 
 	// mu guards the fields below, and the fields of all lanes, waiters and batches unless their comments
 	// say otherwise. It is never held while user code runs, because that may block, panic or call the ferry.
@@ -41,23 +41,24 @@ type Ferry[K comparable, I, O any] struct {
 	dispatchQueue  dispatchQueue[K, I, O]    // lanes that wait for a concurrency slot
 	linger         timeline[*lane[K, I, O]]  // lanes that wait for more inputs: see Config.Linger
 	unanswered     timeline[*batch[K, I, O]] // batches in flight whose callers have not been answered
-	blockedOnQueue list[*waiter[K, I, O]]    // inputs that hold key capacity and wait for queue capacity
+	blockedOnQueue list[*waiter[K, I, O]]    // inputs that wait for room within MaxQueued or MaxQueuedWeight
 	queuedInputs   int                       // the number of inputs in the queues of all lanes
 	queuedWeight   int                       // the total weight of the queued inputs
 	rejected       map[Bound]uint64          // inputs rejected so far, by the limit that was reached
 	lastPart       uint64                    // the highest number allocated so far to a part of a split batch
 	closing        bool                      // Close has been called, so no input is accepted
-	aborting       bool                      // the context of a Close has ended, so no input is sent
-	aborted        bool                      // that Close has also stopped waiting for the calls in flight
-	drained        chan struct{}             // closed once closing is set and no lane or follow-up remains
+	aborting       bool                      // the context of a Close has ended, so no more batches start
+	aborted        bool                      // that Close has also stopped waiting for the batches in flight
+	drained        chan struct{}             // closed once closing is set, and lanes and detached are empty
 	workers        workers
-	inFlight       list[*batch[K, I, O]]       // batches whose calls have not returned, the oldest first
-	overdue        uint64                      // calls so far that had not returned when their callers were answered
-	slotsTaken     int                         // the number of calls in flight that hold a concurrency slot
-	pausing        list[*callContext[K, I, O]] // calls in flight that have released their slot for a backoff
-	lastReturn     time.Duration               // when a call last returned
+	inFlight       list[*batch[K, I, O]]       // batches for which Ferry.call has not returned, the oldest first
+	overdue        uint64                      // batches so far that still ran when their callers were answered
+	slotsTaken     int                         // the number of batches in flight that hold a concurrency slot
+	pausing        list[*callContext[K, I, O]] // batches in flight that have released their slot for a backoff
+	lastReturn     time.Duration               // when the batch function last returned, for any key
 
-	// The state for stuck calls and hanging views: see stall.go, followup.go and history.go.
+	// The state for calls of the batch function that are stuck, and for views that hang. A follow-up is the projection
+	// that such a call runs after its commit. See stall.go, followup.go and history.go.
 	watched          timeline[*callContext[K, I, O]] // calls in flight that are scheduled for checkStallLocked
 	stalledCommits   int                             // the number of calls whose slot state is stalledCommit
 	stalledFollowUps int                             // the number of calls whose slot state is stalledFollowUp
@@ -121,7 +122,8 @@ func PerKeyWeighed[K comparable, I, O any](cfg Config, keyOf func(I) K, weigh fu
 	f.workers.mu = &f.mu
 	f.initTimelines()
 
-	// The reserve is small enough that a key that is alone can reach MaxQueuedPerKey.
+	// The part of MaxQueued that is reserved for keys with small backlogs must not keep a key from reaching
+	// MaxQueuedPerKey when no other key has queued inputs.
 	f.reserved = max(0, min(f.cfg.MaxQueued/4, f.cfg.MaxQueued-f.cfg.MaxQueuedPerKey))
 	return f
 }
@@ -132,8 +134,9 @@ func (f *Ferry[K, I, O]) initTimelines() {
 	f.watched = newTimeline(f, f.cfg.StallAfter, f.checkStallLocked)
 	f.histories.expiry = newTimeline(f, keyHistoryTTL, f.histories.forget)
 
-	// If either setting is unlimited or their sum overflows, no call is ever overdue, and f.unanswered
-	// stays a list without a timer.
+	// A batch is overdue if it still runs after BatchTimeout plus CancelGrace, and its callers are then answered
+	// without its result. If either setting is unlimited or their sum overflows, no batch ever becomes overdue by
+	// time, and f.unanswered stays a list without a timer.
 	overdueAfter := f.cfg.BatchTimeout + f.cfg.CancelGrace
 	if f.cfg.BatchTimeout > 0 && f.cfg.CancelGrace >= 0 && overdueAfter > 0 {
 		f.unanswered = newTimeline(f, overdueAfter, f.answerOverdueLocked)
@@ -152,7 +155,7 @@ func (f *Ferry[K, I, O]) WithWeight(weigh func(I) int) *Ferry[K, I, O] {
 	return f
 }
 
-// mustBeUnused panics if f has an input or has made a call.
+// mustBeUnused panics if f holds an input or has ever started a batch.
 func (f *Ferry[K, I, O]) mustBeUnused(method string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

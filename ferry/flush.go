@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// flusher is one call of Flush or FlushKey. It waits until the inputs that were accepted before it are all
-// answered or withdrawn.
+// flusher represents one call of Flush or FlushKey. It waits until the inputs that were accepted before that call are
+// all answered or withdrawn.
 //
-// A lane answers its inputs in order, so it is enough to watch the last one in each lane: the flusher is
-// attached to that input, or to its batch if that is already in flight. In a keyless or ranked ferry any
-// input may finish last, so the flusher is attached to each of them.
+// A lane answers its inputs in order, so it is enough to watch the last one in each lane. The flusher is attached to
+// that input, or to the input's batch if the input is already in flight. In a keyless or ranked ferry any input may
+// finish last, so the flusher is attached to every input.
 type flusher struct {
-	remaining int           // guarded by Ferry.mu; the attachments that have not been notified yet
+	remaining int           // guarded by Ferry.mu; how many of the inputs and batches it watches are unfinished
 	done      chan struct{} // closed when remaining reaches zero
 }
 
@@ -27,7 +27,7 @@ func (f *Ferry[K, I, O]) Flush(ctx context.Context) error {
 	}
 
 	f.mu.Lock()
-	// startFlushLocked would end the lingers too, but in the map's order instead of the oldest first.
+	// startFlushLocked would make the lingering lanes ready too, but in map order instead of the oldest first.
 	f.endLingersLocked()
 	fl := f.startFlushLocked(slices.Collect(maps.Values(f.lanes))...)
 	f.unlockAndWake()
@@ -59,7 +59,8 @@ func (f *Ferry[K, I, O]) FlushKey(ctx context.Context, key K) error {
 
 // startFlushLocked returns a new flusher that waits for the accepted inputs of lanes.
 func (f *Ferry[K, I, O]) startFlushLocked(lanes ...*lane[K, I, O]) *flusher {
-	// This function holds one count itself, so that releasing it closes done if nothing was attached.
+	// remaining starts at 1, which the notification below takes away again. That closes done if the flusher was
+	// attached to nothing.
 	fl := &flusher{remaining: 1, done: make(chan struct{})}
 
 	for _, l := range lanes {
@@ -143,9 +144,9 @@ func notifyFlushersLocked(flushers []*flusher) {
 	}
 }
 
-// handOverFlushersLocked is called before w is removed from its queue without being sent. The flushers of w
-// also wait for the inputs before it, so they move to the previous input in the queue, or else to the batch
-// in flight. If there is neither, they are notified.
+// handOverFlushersLocked is called before w is removed from its queue without being sent. The flushers attached to w
+// must still wait for the inputs ahead of w. So they move to the previous input in the queue, or else to the batch in
+// flight. If there is neither, they are notified that the wait is over.
 func (f *Ferry[K, I, O]) handOverFlushersLocked(w *waiter[K, I, O]) {
 	l := w.lane
 	flushers := w.flushers

@@ -8,9 +8,10 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// A follow-up is the work that a call does after its commit: the projection of a view. It runs in its own
-// goroutine, so that the call can return without it. The follow-up is then detached, and the key's next
-// batch can commit. Releasing the lane instead would run the batch function twice for one key at a time.
+// A follow-up is the work that a call of the batch function does after its commit: the projection of a view. It runs
+// in its own goroutine, so that the call can return without it. The follow-up is then detached, and the key's next
+// batch can commit. The alternative, to release the lane while the call still runs, would allow two concurrent calls
+// for one key.
 //
 // A call waits for its follow-up however slow it is, except in these cases:
 //
@@ -19,29 +20,32 @@ import (
 //   - The follow-up is expected to hang, because the key's previous one did, or the last hangStreak
 //     follow-ups of all keys did. Then it is a probe, for which the call waits only probeTimeout.
 //
-// While a key has a detached follow-up, its calls skip their own, and a sweeper does that work. Their commits
-// change the fence of a record, which makes its detached projection fail. So the key's commits then wait
-// for the next follow-up: see attemptFailed.
+// While a key has a detached follow-up, its later calls skip their own, and a sweeper does that work. If the key is
+// stored as a record, each later commit changes the fence, which makes the detached projection fail. The key's next
+// call then starts a new follow-up and waits for it, which holds back further commits: see attemptFailed.
 //
 // All of this needs a positive Config.StallAfter.
 const (
 	// hangAfter is the running time after which a follow-up that fails or is detached counts as hanging.
 	hangAfter = 5 * time.Second
-	// hangMemory is how long after a hang the key's next follow-up is a probe. A key that is idle for so long
-	// waits for its view again.
+	// hangMemory is how long a key's hang is remembered. A follow-up of the key that starts within this time is a
+	// probe: it is expected to hang too. After the key has been idle for longer, its call waits for the view again.
 	hangMemory = 25 * time.Second
-	// hangStreak is the number of hangs without a success, over all keys, from which follow-ups are probes.
+	// hangStreak is how many follow-ups must hang, over all keys and with no success in between, before the follow-ups
+	// of every key are expected to hang.
 	hangStreak = 8
-	// probeTimeout is how long a call waits for a probe before it detaches it.
+	// probeTimeout is how long a call waits for a probe (a follow-up that is expected to hang) before detaching it.
 	probeTimeout = 100 * time.Millisecond
-	// maxDetached is the number of detached follow-ups from which calls skip theirs.
+	// maxDetached limits the detached follow-ups. Once there are this many, calls leave their projection to a sweeper.
 	maxDetached = 2048
 )
 
-// followUp is one run of the work after a commit. It is in callContext.followUp while its call waits for it,
-// and then in Ferry.detached until it returns or is replaced. A key has at most one in those two fields, and
-// a replacement begins its work only after the old one has returned, so a key's follow-ups never overlap.
-// Ferry.mu guards stage and returned. The other fields do not change once it has started.
+// followUp is one run of the projection after a commit. It is in callContext.followUp while the batch function waits
+// for it. If it is detached, it moves to Ferry.detached, until it returns or a later one replaces it.
+//
+// A key has at most one followUp in those two fields, and a replacement begins its work only after the old one has
+// returned, so a key's follow-ups never overlap. Ferry.mu guards the fields stage and returned. The other fields do
+// not change once the follow-up has started.
 type followUp struct {
 	stage    followUpStage
 	began    time.Duration
@@ -59,10 +63,11 @@ const (
 	awaited     followUpStage = iota // Its call waits for it.
 	detached                         // Its call has continued without it.
 	overtaken                        // The key has committed again since it was detached.
-	replaceable                      // An attempt has then failed without hanging. The key's next call replaces it.
+	replaceable                      // It was overtaken, then failed an attempt without hanging: see attemptFailed.
 )
 
-// CanDetach implements [callctx.CallProgress]. The rules above rely on one call per key, which a keyless ferry lacks.
+// CanDetach implements [callctx.CallProgress]. It is false for a keyless ferry, which runs several batches of its lane
+// at once, because the rules for follow-ups rely on one batch per key at a time.
 func (c *callContext[K, I, O]) CanDetach() bool {
 	return c.ferry.cfg.StallAfter > 0 && !c.ferry.keyless
 }
@@ -92,15 +97,16 @@ func (c *callContext[K, I, O]) FollowUp(ctx context.Context, work callctx.Work) 
 	return f.awaitFollowUp(ctx, c, u)
 }
 
-// runInline runs work in the calling goroutine. It drops the error, which the ferry needs only to track a
-// follow-up. The pipeline gets the outcome from work itself.
+// runInline runs work in the calling goroutine. It drops the returned error, which the ferry needs only to track a
+// follow-up in another goroutine. The pipeline does not need it either, because its work function records the outcome.
 func runInline(ctx context.Context, work callctx.Work) callctx.WorkState {
 	_ = work(ctx, func(bool) {})
 	return callctx.Finished
 }
 
-// followUpContext returns a context with the values and the deadline of ctx that is not cancelled when the
-// call returns. It hides the [callctx.CallProgress], which a pipeline inside the view must not mistake for its own.
+// followUpContext returns a context that has the values and the deadline of ctx, but is not cancelled when the batch
+// function returns. The context hides the [callctx.CallProgress] of the batch. Otherwise a pipeline that the view
+// itself runs would report its progress as that of this batch.
 func followUpContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	values := context.WithValue(context.WithoutCancel(ctx), callctx.CallProgressKey{}, nil)
 	if deadline, ok := ctx.Deadline(); ok {
@@ -168,7 +174,7 @@ func (f *Ferry[K, I, O]) runFollowUp(
 
 	err := ErrGoexit // This stays if work ends the goroutine.
 	defer func() {
-		// Both are read first, because endFollowUp cancels ctx.
+		// Read ctx.Err before endFollowUp, which cancels ctx.
 		cancelled := errors.Is(ctx.Err(), context.Canceled) && errors.Is(err, context.Canceled)
 		expired := isTimeout(ctx.Err())
 
@@ -215,9 +221,9 @@ func (f *Ferry[K, I, O]) awaitFollowUp(ctx context.Context, c *callContext[K, I,
 	}
 }
 
-// detachIfSlowLocked detaches the follow-up of c, if there is one that has run for Config.StallAfter and for
-// its minWait. Without the first condition, callers with short deadlines would deprive the others of a healthy
-// view's result.
+// detachIfSlowLocked detaches the follow-up of c, if there is one and it has run for at least Config.StallAfter and at
+// least its minWait. Without the StallAfter condition, a caller with a short deadline would detach even a healthy
+// projection, and the other callers of the batch would not get the view's result.
 func (f *Ferry[K, I, O]) detachIfSlowLocked(c *callContext[K, I, O]) {
 	u := c.followUp
 	if u != nil && f.clock.now()-u.began >= max(f.cfg.StallAfter, u.minWait) {
@@ -238,12 +244,13 @@ func (f *Ferry[K, I, O]) detachLocked(c *callContext[K, I, O]) {
 	u.released <- callctx.Detached
 }
 
-// attemptFailed is called when an attempt of u to project a record has failed. If later commits of the key
-// have overtaken u, further commits would make its retries and every probe fail too. So unless u has hung,
-// the key's next call replaces it, and keeps further commits away by waiting for the replacement.
+// attemptFailed is called when an attempt of u to project a record has failed. It acts only if the key has committed
+// again since u was detached. Each such commit changes the record's fence, so further commits would also defeat the
+// retries of u, and any later follow-up that is detached early. So unless u has hung, it is marked as replaceable. The
+// key's next batch then starts a new follow-up and waits for it, which holds back further commits.
 //
-// A conflict proves that only the commits were in the way. After one, that call waits for twice as long as u
-// took, even if callers miss their deadlines.
+// If the attempt failed with a conflict, the view works and only the commits were in the way. The next batch then
+// waits for at least twice as long as u has run, even if callers miss their deadlines.
 func (f *Ferry[K, I, O]) attemptFailed(key K, u *followUp, conflict bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -262,8 +269,9 @@ func (f *Ferry[K, I, O]) attemptFailed(key K, u *followUp, conflict bool) {
 	f.histories.set(key, history)
 }
 
-// endFollowUp records that u has returned, and releases its call if that still waits. expired says whether
-// the context of u had reached its deadline. It reports whether the outcome of u reaches no caller.
+// endFollowUp records that u has returned, and wakes the batch function if it still waits for u. The parameter expired
+// says whether the context of u had reached its deadline. The result is true if no caller of Submit will learn the
+// outcome of u.
 func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp, failed, expired bool) (unreported bool) {
 	u.cancel()
 	c.followUpRunning.Store(false)
@@ -290,8 +298,8 @@ func (f *Ferry[K, I, O]) endFollowUp(c *callContext[K, I, O], key K, u *followUp
 	return c.batch == nil || !c.batch.hasCallersLocked()
 }
 
-// trackHangsLocked updates f.hangs and the history of key with the outcome of u. Together they decide whether
-// later follow-ups are probes.
+// trackHangsLocked updates f.hangs and the history of key with the outcome of u. Those two decide whether later
+// follow-ups are probes, which are expected to hang and are waited for only briefly.
 func (f *Ferry[K, I, O]) trackHangsLocked(key K, u *followUp, took time.Duration, failed, expired bool) {
 	history := f.histories.get(key)
 	ranOutOfTime := expired && took >= f.cfg.StallAfter

@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// keyHistory is what a ferry remembers about a key whose batch has timed out or whose follow-up has failed.
-// It is not part of the lane, because the lane is removed when all its callers have failed and back off.
+// keyHistory is what a ferry remembers about a key whose batch has timed out or whose projection has failed. It is not
+// part of the lane, because it must outlast the lane: while all callers of the key back off after the failure, the key
+// has no inputs and its lane is removed.
 type keyHistory struct {
 	batchLimit int           // the most inputs in a batch, or 0 for Config.MaxBatch
-	hungUntil  time.Duration // The last follow-up hung, so one that starts before this time is a probe.
+	hungUntil  time.Duration // A projection that starts before this time is expected to hang, as the last one did.
 	minWait    time.Duration // the followUp.minWait of the key's next follow-up: see attemptFailed
 }
 
@@ -21,8 +22,8 @@ const (
 	keyHistoryTTL = 5 * time.Minute
 )
 
-// keyHistories holds the histories of at most maxKeyHistories keys. Each is in both byKey and expiry, and none
-// is zero. Forgetting one only restores the defaults of its key. Ferry.mu guards it.
+// keyHistories holds the histories of at most maxKeyHistories keys. Each history is in both byKey and expiry, and none
+// is the zero value. Forgetting one only restores the defaults of its key. Ferry.mu guards the fields.
 type keyHistories[K comparable] struct {
 	byKey  map[K]*historyEntry[K]
 	expiry timeline[K]
@@ -76,9 +77,11 @@ func (f *Ferry[K, I, O]) batchLimitLocked(key K) int {
 // adaptBatchLimitLocked adapts the batch limit of a key to the outcome of its batch b, which has just
 // returned. Without this, callers that retry would form the same oversized batch forever.
 //
-// After a timeout the limit is half the size of b, or less if that would not fit into half of
-// Config.BatchTimeout. Every full batch that succeeds raises the limit, even a slow one, because a call may be
-// slow whatever its size. A fast one doubles it.
+// After a timeout the limit becomes half the size of b. If b took longer than Config.BatchTimeout, the limit is lower
+// still: the number of inputs that would take half of that timeout at the speed of b.
+//
+// Every batch that reaches the limit and succeeds raises the limit. A fast batch doubles it. A slow one raises it a
+// little, because the batch function may be slow whatever the number of inputs.
 func (f *Ferry[K, I, O]) adaptBatchLimitLocked(b *batch[K, I, O]) {
 	history := f.histories.get(b.key)
 	size := len(b.inputs)
@@ -108,6 +111,6 @@ func (f *Ferry[K, I, O]) adaptBatchLimitLocked(b *batch[K, I, O]) {
 	f.histories.set(b.key, history)
 }
 
-// isTimeout reports whether err comes from a deadline. For a call, that may be earlier than the deadline of
-// the batch, because a pipeline reserves part of the time for its view.
+// isTimeout reports whether err comes from a deadline. In the error of a batch function, that deadline may be earlier
+// than Config.BatchTimeout, because a pipeline ends its commit early to keep part of the time for its view.
 func isTimeout(err error) bool { return errors.Is(err, context.DeadlineExceeded) }

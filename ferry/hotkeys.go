@@ -42,7 +42,7 @@ const (
 // others.
 func (h *HotKeys) Observer() Observer {
 	return Observer{BatchEnded: func(_ context.Context, b Batch, _ error) {
-		// Sample at random. With every eighth batch, one of several alternating keys could always be missed.
+		// Sample at random. Counting exactly every eighth batch could always miss one of several keys that take turns.
 		if rand.IntN(hotKeysSample) == 0 {
 			h.add(b.Key, b.Size)
 		}
@@ -76,8 +76,8 @@ func (h *HotKeys) add(key any, n int) {
 		return
 	}
 
-	// The key replaces the one with the smallest count and takes over that count, so that it is
-	// never underestimated: it may have been counted and replaced before.
+	// The new key replaces the one with the smallest count and takes over that count. The new key may have been
+	// counted and evicted before, and this way its count is never too low.
 	h.hot[least] = hotKey{key, h.hot[least].count + n}
 }
 

@@ -5,10 +5,12 @@ import (
 	"context"
 )
 
-// A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues
-// for the next slot at once. So limits, lingering and splitting need no rules of their own. Each call
-// gets a stand-in lane without inputs, which is busy instead of the real one. The call's waiters point to the
-// stand-in, and it represents the call in Ferry.dispatchQueue after a backoff.
+// A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues for the next slot
+// at once. So limits, lingering and splitting need no rules of their own.
+//
+// Each batch in flight gets a stand-in: a lane without inputs, which is busy instead of the real one. The batch's
+// waiters point to the stand-in. When the batch function resumes after a backoff, the stand-in is the lane that waits
+// for a slot in Ferry.dispatchQueue.
 
 // Keyless makes a ferry with one queue for all inputs, for a store that takes unrelated inputs in one
 // request. An input is sent at once if one of the Config.MaxInFlight slots is free. While all are taken,
@@ -38,7 +40,8 @@ func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error))
 	return f
 }
 
-// reopenLocked lets the lane of a keyless ferry form its next batch while b is in flight.
+// reopenLocked lets the lane of a keyless ferry form its next batch while b is in flight. It does so by moving b to a
+// stand-in: a new lane without inputs, which is busy instead of l.
 func (f *Ferry[K, I, O]) reopenLocked(l *lane[K, I, O], b *batch[K, I, O]) {
 	standIn := &lane[K, I, O]{stage: busy, batch: b}
 	standIn.node.value = standIn

@@ -42,35 +42,39 @@ import (
 //
 //	dispatchQueue is empty, or all slots are taken, or workers.waking is set
 //
-// workers.waking is set while a worker is on its way to finishAndDispatch, where it takes the next lane.
-// Code that may have changed one of the three conditions releases Ferry.mu with unlockAndWake, which checks
-// them and wakes a worker if necessary.
+// workers.waking is set while a worker is on its way to finishAndDispatch, where it takes the next lane. Code that may
+// have changed one of the invariant's three conditions releases Ferry.mu with unlockAndWake, which checks the
+// invariant and wakes a worker if necessary.
 //
-// The dispatch queue also holds busy lanes, whose calls want to resume after a backoff. They need a slot,
-// but no worker. unlockAndWake and finishAndDispatch first call resumePausedLocked, which gives slots to
-// such lanes when they are next.
+// The dispatch queue also holds busy lanes, whose batch function wants to resume after a backoff. Such a lane needs a
+// slot, but no worker, because its goroutine is still there. Before unlockAndWake and finishAndDispatch look for a
+// ready lane, they call resumePausedLocked, which gives slots to the busy lanes that are next in line.
 //
 // Ferry.mu guards all these stages, lists and counts.
 
-// lane serializes the calls of one key. It is in Ferry.lanes exactly while an input of the key is
-// blocked, queued or in flight, and is reused for another key afterwards. Its queue is in acceptance
-// order, and batches are taken from the front. It has a batch exactly while it is busy, and it stays
-// busy until the call has returned, even if the callers were answered earlier. So two calls of a key
-// never overlap. keyless.go and rank.go describe the two exceptions. Ferry.mu guards all fields.
+// lane serializes the calls of the batch function for one key. It is in Ferry.lanes exactly while an input of the key
+// is blocked, queued or in flight, and is reused for another key afterwards. Ferry.mu guards all fields.
+//
+// The lane's queue is in acceptance order, and batches are taken from the front. The lane has a batch exactly while it
+// is busy, and it stays busy until the batch function has returned, even if the callers were answered earlier. So two
+// batches of a key never overlap.
+//
+// There are two exceptions: a keyless ferry runs several batches of its lane at once (keyless.go), and a ferry with
+// ranks chooses the inputs of a batch by rank (rank.go).
 type lane[K comparable, I, O any] struct {
-	// node links the lane into Ferry.linger or Ferry.dispatchQueue. For a ready lane, node.since is the
-	// submission time of the newest input that it had when it joined the dispatch queue.
+	// node links the lane into Ferry.linger or Ferry.dispatchQueue. For a ready lane, node.since is the submission
+	// time of the input that was last in the lane's queue when the lane joined the dispatch queue.
 	node       node[*lane[K, I, O]]
-	singleNode node[*lane[K, I, O]] // in dispatchQueue.singles; its value is nil while it is not
+	singleNode node[*lane[K, I, O]] // links it into dispatchQueue.singles; value is nil while it is not there
 	joinedAt   int                  // dispatchQueue.dispatches when the lane joined that queue
 
 	key             K
 	queue           list[*waiter[K, I, O]] // accepted inputs that are not in a batch yet
 	byRank          rankHeap[K, I, O]      // empty unless the ferry has ranks
 	weight          int                    // the total weight of the inputs in queue
-	blockedOnKey    list[*waiter[K, I, O]] // inputs that wait for key capacity
+	blockedOnKey    list[*waiter[K, I, O]] // inputs that wait for room within Config.MaxQueuedPerKey
 	keyCapacityUsed int                    // the inputs in queue, plus the key's inputs in Ferry.blockedOnQueue
-	flusherCount    int                    // flushers attached to the inputs in queue; any prevents lingering
+	flusherCount    int                    // flushers attached to the queued inputs; unless 0, the lane does not linger
 	batch           *batch[K, I, O]        // the batch in flight, or nil
 	stage           stage
 }
@@ -88,8 +92,8 @@ const (
 const (
 	// maxSpareLanes limits the empty lanes that are kept for reuse.
 	maxSpareLanes = 256
-	// shrinkAt is the smallest peak size after which Ferry.lanes is replaced by a smaller map. A Go map
-	// never releases memory by itself.
+	// shrinkAt is the size that Ferry.lanes must have reached before it is worth replacing by a smaller map, once most
+	// of its lanes are gone. A Go map never releases memory by itself.
 	shrinkAt = 1024
 )
 
@@ -114,8 +118,8 @@ func (f *Ferry[K, I, O]) laneOfLocked(key K) *lane[K, I, O] {
 	return l
 }
 
-// removeLaneLocked removes l, whose key has no inputs any more. If the ferry is closing and l was its
-// last lane, that may complete the drain.
+// removeLaneLocked removes l, whose key has no inputs any more. If the ferry is closing and l was its last lane, that
+// may let Close return.
 func (f *Ferry[K, I, O]) removeLaneLocked(l *lane[K, I, O]) {
 	delete(f.lanes, l.key)
 	if len(f.spareLanes) < maxSpareLanes {
@@ -161,7 +165,7 @@ func (f *Ferry[K, I, O]) updateStageLocked(l *lane[K, I, O]) {
 	case l.queue.len == 0:
 		f.resetStageLocked(l)
 		if f.keyless && f.inFlight.len > 0 {
-			return // A keyless lane is never busy, but its calls in flight still refer to it.
+			return // The lane of a keyless ferry is never busy, but its batches in flight still refer to it.
 		}
 		if l.keyCapacityUsed == 0 && l.blockedOnKey.len == 0 {
 			f.removeLaneLocked(l)
@@ -173,7 +177,7 @@ func (f *Ferry[K, I, O]) updateStageLocked(l *lane[K, I, O]) {
 	case l.stage == empty:
 		now := f.clock.now()
 		if now-l.queue.head.since >= f.cfg.Linger {
-			f.makeReadyLocked(l) // Its first input has already waited that long, during the previous call.
+			f.makeReadyLocked(l) // The first input has already waited for Config.Linger, behind the previous batch.
 			return
 		}
 		l.stage = lingering

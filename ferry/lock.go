@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// lock is a mutex for very short critical sections. Sleeping on it and being woken takes many times as long
-// as it is held, so a goroutine that finds it taken first yields the processor a few times. With hundreds of
-// callers on busy cores, most then find it free.
+// lock is a mutex for very short critical sections. Going to sleep on a mutex and being woken takes many times as long
+// as such a section, so a goroutine that finds the lock taken first yields the processor a few times. With hundreds of
+// callers on busy cores, most then find the lock free.
 type lock struct{ sync.Mutex }
 
 // Lock acquires l. It yields up to three times before it sleeps.

@@ -75,12 +75,13 @@ func logBatch(ctx context.Context, log *slog.Logger, msg string, b Batch, reason
 // rejectionCounter limits the log records about rejected inputs to one a second for each queue limit.
 type rejectionCounter struct {
 	mu       sync.Mutex
-	unlogged map[Bound]int       // guarded by mu; the rejections since the last record
-	loggedAt map[Bound]time.Time // guarded by mu; the time of the last record
+	unlogged map[Bound]int       // guarded by mu; the rejections since the last log record
+	loggedAt map[Bound]time.Time // guarded by mu; the time of the last log record
 }
 
-// add counts one rejection. It returns how many to log now, or 0 if the last record is less than a second
-// old. No timer logs the remainder, because an observer is never closed and so could not stop one.
+// add counts one rejection. It returns how many to log now, or 0 if the last log record for this limit is less than a
+// second old. Those that remain unlogged wait for a later rejection. No timer logs them, because an observer is never
+// closed and so could not stop a timer.
 func (r *rejectionCounter) add(bound Bound) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

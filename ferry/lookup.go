@@ -70,7 +70,9 @@ func deduplicate[I comparable](inputs []I) (distinct []I, positions []int) {
 	return distinct, positions
 }
 
-// translateCulprit restates a divisible error about the distinct inputs in terms of the whole batch.
+// translateCulprit converts the culprit of a [failure.Divisible] error, which is the index of the input at fault. The
+// lookup function gives an index into the distinct inputs, but the ferry needs one into the whole batch. positions
+// comes from deduplicate. Other errors are returned unchanged.
 func translateCulprit(err error, positions []int) error {
 	culprit, divisible := failure.Divide(err)
 	if !divisible {
@@ -87,7 +89,7 @@ func translateCulprit(err error, positions []int) error {
 // lookupError overrides how the error of a lookup asks for its batch to be split.
 type lookupError struct {
 	error
-	divisible bool // false if all inputs are equal, because every part would repeat the same call
+	divisible bool // false if all inputs are equal, because every part would repeat the same lookup
 	culprit   int  // the index in the whole batch of the input at fault, or -1
 }
 

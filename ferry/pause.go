@@ -4,11 +4,11 @@ import (
 	"context"
 )
 
-// A call needs no concurrency slot during a backoff, so it releases its slot to the next ready lane: see
-// [schedule.Pause]. When the backoff is over, the call's lane joins Ferry.dispatchQueue although it is busy,
-// and waits for a slot together with the ready lanes.
+// A call of the batch function needs no concurrency slot during a backoff, so it releases its slot to the next ready
+// lane: see [schedule.Pause]. When the backoff is over, the call's lane joins Ferry.dispatchQueue although the lane is
+// busy, and waits for a slot together with the ready lanes.
 
-// slotState says whether a call holds a concurrency slot, and if not, why.
+// slotState says whether a call of the batch function holds a concurrency slot, and if not, why.
 type slotState int
 
 const (
@@ -17,10 +17,11 @@ const (
 	paused                           // The call is in backoff, and in Ferry.pausing.
 	awaitsSlot                       // The backoff is over, and the call's lane is in Ferry.dispatchQueue.
 	stalledCommit                    // The call was too slow and has lost its slot permanently: see stall.go.
-	stalledFollowUp                  // The call has lost its slot permanently while it waited for its follow-up.
+	stalledFollowUp                  // The call has lost its slot permanently while it waited for its projection.
 )
 
-// Yield implements [schedule.Slot]. If several goroutines of a call pause, the first releases the slot.
+// Yield implements [schedule.Slot]. If the batch function backs off in several goroutines, the first of them releases
+// the slot.
 func (c *callContext[K, I, O]) Yield() error {
 	f := c.ferry
 	f.mu.Lock()
@@ -41,7 +42,7 @@ func (c *callContext[K, I, O]) Yield() error {
 	return nil
 }
 
-// Take implements [schedule.Slot]. If several goroutines of a call have paused, the first to resume
+// Take implements [schedule.Slot]. If the batch function has backed off in several goroutines, the first to resume
 // queues for the slot, and the others wait for the same slot.
 func (c *callContext[K, I, O]) Take(ctx context.Context) {
 	f := c.ferry
@@ -77,11 +78,11 @@ func (c *callContext[K, I, O]) Take(ctx context.Context) {
 	}
 }
 
-// resumePausedLocked gives free slots to calls whose backoff is over, for as long as such a call is next in
-// the dispatch queue.
+// resumePausedLocked gives free slots to batches whose backoff is over, for as long as the lane of such a batch is
+// next in the dispatch queue.
 func (f *Ferry[K, I, O]) resumePausedLocked() {
 	if f.inFlight.len == f.slotsTaken {
-		return // The usual case: every call has a slot.
+		return // The usual case: every batch in flight has a slot, so none waits to resume.
 	}
 
 	for f.canDispatchLocked() && f.dispatchQueue.peek().stage == busy {

@@ -2,9 +2,10 @@ package ferry
 
 import "container/heap"
 
-// The queue of a ranked lane stays in acceptance order, which Linger, Stats and the overload rule rely on.
-// A heap holds the same inputs by rank, and decides only which of them form the next batch. The parts of a
-// split batch are not in the heap: they are at the front of the queue, and go first.
+// The queue of a ranked lane stays in acceptance order, because Config.Linger, Stats and the detection of overload
+// (see dispatchQueue) expect the oldest input at its front. A heap holds the same inputs by rank, and decides only
+// which of them form the next batch. The parts of a split batch are not in the heap: they are at the front of the
+// queue, and go first.
 
 // WithRank makes f send each key's queued inputs in ascending order of rank, and those of equal rank in
 // acceptance order. The rank may be a sequence number, or an effective date as Unix time. It is computed
@@ -53,9 +54,9 @@ func (h *rankHeap[K, I, O]) remove(w *waiter[K, I, O]) {
 	}
 }
 
-// moveLowestToFront moves the inputs of l with the lowest ranks to the front of its queue, in order, and
-// returns their number. It stops at the first that does not fit into the batch: a lighter one must not
-// overtake it.
+// moveLowestToFront moves the inputs of l with the lowest ranks to the front of its queue, in order, and returns their
+// number. It stops at the first input that does not fit into the batch, because a lighter input with a higher rank
+// must not overtake that one.
 func (l *lane[K, I, O]) moveLowestToFront(maxCount, maxWeight int) int {
 	var chosen list[*waiter[K, I, O]] // The highest rank is first, because the second loop reverses the order.
 	for chosen.len < maxCount && l.byRank.Len() > 0 {

@@ -6,9 +6,10 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// enqueueSpare queues the inputs of a SubmitAll that may use only spare capacity: see [callctx.WithSpare].
-// It holds the lock for all of them, so that no batch starts with only the first. Once an input is rejected,
-// all later valid ones get the same reason. It stores each input's waiter in waiters, or its error in errs.
+// enqueueSpare queues the inputs of a SubmitAll that may use only spare capacity, which is the first half of each
+// queue limit: see [callctx.WithSpare]. It holds the lock while it queues them all, so that no batch starts with only
+// the first. Once an input is rejected, all later valid ones are rejected for the same reason. It stores each input's
+// waiter in waiters, or its error in errs.
 func (f *Ferry[K, I, O]) enqueueSpare(ctx context.Context, inputs []I, waiters []*waiter[K, I, O], errs []error) {
 	keys := make([]K, len(inputs))
 	for i, input := range inputs {
@@ -43,8 +44,8 @@ func (f *Ferry[K, I, O]) arriveIfSpareLocked(w *waiter[K, I, O], key K) error {
 	return f.arriveLocked(w, key, nil)
 }
 
-// hasSpareLocked reports whether queueing w would leave half of each limit free. An input that would be the
-// only one counted against a limit always passes that limit.
+// hasSpareLocked reports whether queueing w would leave half of each queue limit free. A limit is not checked while no
+// input counts against it, so w always fits into an empty queue.
 func (f *Ferry[K, I, O]) hasSpareLocked(w *waiter[K, I, O], key K) bool {
 	if l := f.lanes[key]; l != nil && l.keyCapacityUsed >= max(1, f.cfg.MaxQueuedPerKey/2) {
 		return false

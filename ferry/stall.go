@@ -5,15 +5,17 @@ import (
 	"time"
 )
 
-// A call that has run for Config.StallAfter stalls: it gives up its slot permanently, retries included, so
-// that stuck keys cannot occupy all slots. It keeps its goroutine, which is why the number of stalled calls
-// is limited. Beyond the limit a call keeps its slot, and is checked again later.
+// A call of the batch function that has run for Config.StallAfter stalls: it gives up its slot, so that stuck keys
+// cannot occupy all slots. It never takes a slot again, not even to retry after a backoff. It keeps its goroutine,
+// which is why these constants limit the number of stalled calls. Beyond the limit a call keeps its slot, and is
+// checked again later.
 const (
 	maxStalledCommits   = 1024
 	maxStalledFollowUps = 4096 // counted separately, so that a hanging view cannot crowd out stuck commits
 )
 
-// overloadFactor is how many times slower than the store's recent replies a commit must be to stall.
+// overloadFactor is how many times longer than the store's recent replies a commit must take before it stalls, that
+// is, gives up its slot: see checkCommitLocked.
 const overloadFactor = 4
 
 // watchLocked schedules checkStallLocked for c after Config.StallAfter, instead of any earlier check.
@@ -31,8 +33,8 @@ func (f *Ferry[K, I, O]) unwatchLocked(c *callContext[K, I, O]) {
 	}
 }
 
-// checkStallLocked runs every Config.StallAfter for a call that may still have to stall or to detach its
-// follow-up.
+// checkStallLocked runs every Config.StallAfter for a call of the batch function, for as long as the call may still
+// have to give up its slot (stall) or to stop waiting for its projection (detach its follow-up).
 func (f *Ferry[K, I, O]) checkStallLocked(c *callContext[K, I, O]) {
 	f.unwatchLocked(c)
 
@@ -44,8 +46,9 @@ func (f *Ferry[K, I, O]) checkStallLocked(c *callContext[K, I, O]) {
 	}
 }
 
-// checkFollowUpLocked stalls c, which is waiting for its follow-up. It also detaches the follow-up if the
-// callers have been answered, or if it hangs and they have all stopped waiting.
+// checkFollowUpLocked takes the slot from c, which is waiting for its projection (its follow-up). It also detaches the
+// projection, so that the batch function can return, in two cases: the callers have already been answered, or the
+// projection hangs and all callers have stopped waiting.
 func (f *Ferry[K, I, O]) checkFollowUpLocked(c *callContext[K, I, O], now time.Duration) {
 	f.stallLocked(c, stalledFollowUp)
 
@@ -58,8 +61,9 @@ func (f *Ferry[K, I, O]) checkFollowUpLocked(c *callContext[K, I, O], now time.D
 	}
 }
 
-// checkCommitLocked stalls c, which has no follow-up, if it is much slower than the store's recent replies.
-// An overloaded store answers every call slowly, and more concurrent calls would only make them time out.
+// checkCommitLocked takes the slot from c, which is not waiting for a projection, if c is much slower than the store's
+// recent replies. Being slow is not enough, because an overloaded store answers all batches slowly. Freeing the slots
+// of those batches would start more concurrent ones, and only make them time out.
 func (f *Ferry[K, I, O]) checkCommitLocked(c *callContext[K, I, O], now time.Duration) {
 	recentLatency := max(f.dispatchQueue.callTime, f.longestRead)
 	if now-c.start >= overloadFactor*recentLatency {
@@ -93,11 +97,12 @@ func (c *callContext[K, I, O]) isStalledLocked() bool {
 	return c.slot == stalledCommit || c.slot == stalledFollowUp
 }
 
-// isStalled reports whether the inputs of l are queued behind a stalled call.
+// isStalled reports whether l has a batch in flight that has run for so long that it has given up its slot.
 func (l *lane[K, I, O]) isStalled() bool { return l.batch != nil && l.batch.context.isStalledLocked() }
 
-// HasRead implements [callctx.CallProgress]. It records a slow read for checkCommitLocked. In a burst all reads come
-// before the first commit, so until a call succeeds, slow reads are the only sign of an overloaded store.
+// HasRead implements [callctx.CallProgress]. It records how long a slow read took, which checkCommitLocked uses as the
+// store's latency. In a burst, all batches read before the first one commits. So until a batch succeeds, slow reads
+// are the only sign of an overloaded store.
 func (c *callContext[K, I, O]) HasRead() {
 	f := c.ferry
 	if f.cfg.StallAfter <= 0 {
@@ -106,7 +111,7 @@ func (c *callContext[K, I, O]) HasRead() {
 
 	took := f.clock.now() - c.start
 	if overloadFactor*took <= f.cfg.StallAfter {
-		return // Such a fast read cannot delay a stall, so it is not worth the lock.
+		return // checkCommitLocked first runs after StallAfter, so a read this fast cannot change its decision.
 	}
 
 	f.mu.Lock()
@@ -115,7 +120,7 @@ func (c *callContext[K, I, O]) HasRead() {
 	f.longestRead = max(f.longestRead, took)
 }
 
-// deadAfter is how long calls may ignore their deadlines before [Ferry.Live] fails.
+// deadAfter is how long the batch function may ignore its deadline before [Ferry.Live] fails.
 const deadAfter = time.Minute
 
 // Live is a liveness probe: it fails only for what a restart can fix. That is when a batch has

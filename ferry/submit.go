@@ -66,8 +66,8 @@ func (f *Ferry[K, I, O]) SubmitAll(ctx context.Context, inputs []I) ([]O, []erro
 		}
 	}
 
-	// Capacity comes first for all inputs, because the time limit of WaitUpTo would pass unnoticed during
-	// the wait for an answer.
+	// Apply the time limit of WaitUpTo to all inputs before collecting any answer. awaitAnswer does not watch that
+	// limit, so a later input could otherwise stay blocked beyond it.
 	f.awaitCapacityForAll(waiters, errs)
 	for i, err := range errs {
 		if err != nil {
@@ -90,7 +90,8 @@ func (f *Ferry[K, I, O]) awaitCapacityForAll(waiters []*waiter[K, I, O], errs []
 			continue
 		}
 
-		// Go backwards, because removing an input could admit a later one and leave a gap in its key's inputs.
+		// Go backwards. Removing a blocked input could admit a later one of the same key, which would then be written
+		// without its predecessor.
 		for j := len(waiters) - 1; j >= i; j-- {
 			if errs[j] == nil {
 				errs[j] = f.rejectIfBlocked(waiters[j])
@@ -115,7 +116,8 @@ func (f *Ferry[K, I, O]) awaitAllAnswers(ctx context.Context, waiters []*waiter[
 			continue
 		}
 
-		// Go backwards, because withdrawing an input could admit a later one and leave a gap in its key's inputs.
+		// Go backwards. Withdrawing an input could admit a later one of the same key, which would then be written
+		// without its predecessor.
 		for j := len(waiters) - 1; j >= i; j-- {
 			if errs[j] == nil {
 				outs[j], errs[j] = f.cancelWait(waiters[j])
@@ -151,7 +153,8 @@ func (f *Ferry[K, I, O]) enqueue(ctx context.Context, input I, fullKeys map[K]Bo
 	return nil, &Error{Key: key, Err: err}
 }
 
-// waiterFor validates input, and returns a waiter for it and its key. It runs user code, so f.mu must not be held.
+// waiterFor validates input, and returns a new waiter and the input's key. It runs user code, so f.mu must not be
+// held.
 func (f *Ferry[K, I, O]) waiterFor(ctx context.Context, input I) (_ *waiter[K, I, O], key K, _ error) {
 	reentrant := f.isInsideCall(ctx)
 	if err := ctx.Err(); err != nil && !reentrant {

@@ -31,7 +31,7 @@ func newTimeline[T any, K comparable, I, O any](f *Ferry[K, I, O], delay time.Du
 	return timeline[T]{mu: &f.mu, unlock: f.unlockAndWake, clock: f.clock, delay: delay, due: due}
 }
 
-// pushLocked appends n, which becomes due t.delay after now.
+// pushLocked appends n, which becomes due at the time now + t.delay.
 func (t *timeline[T]) pushLocked(n *node[T], now time.Duration) {
 	n.since = now
 	t.pushBack(n)

@@ -5,9 +5,10 @@ import (
 	"errors"
 )
 
-// enqueueTogether queues all inputs of a SubmitAll without releasing the lock, so that no batch starts with only
-// the first of them. Otherwise idle workers would take them one by one, which defeats ranks, and spends a
-// keyless ferry's slots on tiny batches. It stores each input's waiter in waiters, or its error in errs.
+// enqueueTogether queues all inputs of a SubmitAll without releasing the lock, so that no batch starts with only the
+// first of them. Otherwise idle workers would take them one by one. A ferry with ranks could then not sort them, and a
+// keyless ferry would spend its slots on tiny batches. The method stores each input's waiter in waiters, or its error
+// in errs.
 func (f *Ferry[K, I, O]) enqueueTogether(ctx context.Context, inputs []I, waiters []*waiter[K, I, O], errs []error) {
 	keys := make([]K, len(inputs))
 	for i, input := range inputs {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// waiter represents one submitted input and the caller that waits for its answer. It is in at most one list,
-// which its state determines, and it is answered at most once. Only the caller's goroutine recycles it. A
-// waiter with callerGone set is never recycled, because its batch may still refer to it.
+// waiter represents one submitted input and the caller that waits for its answer. A waiter is in at most one list,
+// which its state determines, and is answered at most once. Only the caller's goroutine recycles the waiter. One with
+// callerGone set is never recycled, because its batch may still refer to it.
 type waiter[K comparable, I, O any] struct {
 	node       node[*waiter[K, I, O]]  // in blockedIn, lane.queue or batch.waiters; since is the submission time
 	lane       *lane[K, I, O]          // valid only until the waiter is settled, because lanes are reused
@@ -24,9 +24,9 @@ type waiter[K comparable, I, O any] struct {
 	input        I
 	weight       int
 	hasWaitLimit bool // the input was blocked on arrival, and WaitUpTo limits that wait
-	provisional  *O   // the output that the caller has taken before the call returned: see nearDeadline
+	provisional  *O   // the output that the caller took before the batch returned: see nearDeadline
 
-	// The answer is written before the send on answered. That channel has a buffer of one, so that
+	// out and err are written before the send on the channel answered. That channel has a buffer of one, so that
 	// answering never waits for the caller.
 	out      O
 	err      error
@@ -37,9 +37,9 @@ type waiter[K comparable, I, O any] struct {
 type state int
 
 const (
-	blocked  state = iota // not accepted yet, because it waits for key capacity or queue capacity
-	queued                // accepted, and not handed to a call
-	inFlight              // handed to a call
+	blocked  state = iota // not accepted yet, because a queue limit is reached
+	queued                // accepted, and not yet in a batch
+	inFlight              // in a batch that has started
 	settled               // answered, or about to be
 )
 
@@ -56,8 +56,8 @@ func (w *waiter[K, I, O]) answer(err error) {
 	w.answered <- struct{}{}
 }
 
-// answerOverdue answers w, whose call has not returned in time. w gets its provisional answer if the call has
-// reported one (see [callctx.CallProgress]), and otherwise ErrStillOut.
+// answerOverdue answers w, whose batch has not returned in time. If the batch function has reported an output for w in
+// advance (see [callctx.CallProgress].Tell), w gets that output, and otherwise ErrStillOut.
 func (w *waiter[K, I, O]) answerOverdue(key K, answers func(I) (O, bool)) {
 	var err error = &Error{Key: key, Sent: true, Unknown: true, Err: ErrStillOut}
 	defer func() { w.answer(err) }() // Deferred, because user code may call runtime.Goexit.
@@ -68,9 +68,9 @@ func (w *waiter[K, I, O]) answerOverdue(key K, answers func(I) (O, bool)) {
 	}
 }
 
-// awaitAnswer blocks until w has a final or provisional answer. It returns false if the caller's context ends
-// first. Whenever cd fires, it calls nearDeadline for w and for later, which holds the remaining waiters of
-// the same SubmitAll, with nil for each rejected input.
+// awaitAnswer blocks until w has its final answer, or a provisional one (see nearDeadline). It returns false if the
+// caller's context ends first. The parameter later holds the remaining waiters of the same SubmitAll, with nil for
+// each rejected input. Whenever cd fires, awaitAnswer calls nearDeadline for w and for each of those waiters.
 func (f *Ferry[K, I, O]) awaitAnswer(w *waiter[K, I, O], later []*waiter[K, I, O], cd *countdown) (answered bool) {
 	done := w.ctx.Done()
 	if done == nil {
@@ -99,9 +99,9 @@ func (f *Ferry[K, I, O]) awaitAnswer(w *waiter[K, I, O], later []*waiter[K, I, O
 	return true
 }
 
-// awaitCapacity applies the time limit of [WaitUpTo]. It returns true at once if no limit applies to w, and
-// otherwise when w is answered or its context ends. It returns false if the limit expires first. Acceptance
-// does not wake the caller, so w may no longer be blocked then: rejectIfBlocked checks that.
+// awaitCapacity applies the time limit of [WaitUpTo]. It returns true at once if no limit applies to w, and otherwise
+// when w is answered or its context ends. It returns false if the limit expires first. The caller is not woken when w
+// is accepted into the queue, so false does not prove that w is still blocked: rejectIfBlocked checks that.
 func (f *Ferry[K, I, O]) awaitCapacity(w *waiter[K, I, O]) bool {
 	if !w.hasWaitLimit {
 		return true
@@ -170,8 +170,8 @@ func (f *Ferry[K, I, O]) cancelWait(w *waiter[K, I, O]) (O, error) {
 	}
 
 	f.mu.Lock()
-	// Only a hang-up at the front of the queue counts. The lane of a keyless ferry is always at the front,
-	// so there the position of the input decides.
+	// Only a caller that cancels at the front of the dispatch queue is a sign of overload: see noteHangUp. The one
+	// lane of a keyless ferry is always at the front, so there the position of the input within the lane decides.
 	behindOthers := f.keyless && w.state == queued && w.node.prev != nil
 	if !timedOut && !behindOthers {
 		f.dispatchQueue.noteHangUp(w, f.clock.now())

@@ -10,10 +10,10 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// waste counts the work of one call that helps no caller.
+// waste counts the work of one call of the batch function that helps no caller of Submit.
 type waste struct {
 	abandoned atomic.Int32 // see Batch.Abandoned
-	throttled atomic.Int32 // see Batch.Throttled; addTo adds the call's last attempt
+	throttled atomic.Int32 // see Batch.Throttled; only attempts that were retried, as addTo adds the last one
 }
 
 // addTo sets b.Abandoned and b.Throttled for a call that has ended with err.
@@ -51,13 +51,13 @@ func (c *callContext[K, I, O]) Retrying(err error) {
 const (
 	// wastePeriod is how long batches are counted before the counts are evaluated.
 	wastePeriod = 10 * time.Second
-	// minWaste is the number of inputs or attempts in a period below which waste is not worth a record.
+	// minWaste is how many abandoned inputs or throttled attempts a period needs before its waste is logged.
 	minWaste = 10
 )
 
-// wasteLog logs when most of a period's work was wasted, and names the setting that helps. A period begins
-// with a batch that wastes anything, and is evaluated when the first batch ends after wastePeriod. There is no
-// timer, because an observer is never closed and so could not stop one.
+// wasteLog logs when most of a period's work was wasted, and names the setting that helps. A period begins with a
+// batch that has an abandoned input or a throttled attempt. It is evaluated by the first batch that ends after
+// wastePeriod has passed. There is no timer, because an observer is never closed and so could not stop one.
 type wasteLog struct {
 	log      *slog.Logger
 	counting atomic.Bool // A period has begun. Until then, healthy batches need no lock.
@@ -123,7 +123,7 @@ func (c *wasteCounts) add(b Batch, succeeded bool) {
 	}
 }
 
-// report writes one record if most of the period's work was wasted.
+// report logs one warning if most of the period's work was wasted.
 func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
 	// If nothing succeeds the store is down, and no setting helps.
 	mostlyThrottled := c.throttled >= minWaste && c.throttled > c.succeeded && c.succeeded > 0
@@ -142,7 +142,8 @@ func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// advice names the settings that shorten the larger part of the callers' wait.
+// advice names the settings that shorten the callers' wait. They depend on where most of it was spent: in the queue,
+// or in the batch function.
 func (c wasteCounts) advice() string {
 	if c.latest.Wait > 2*c.latestTook {
 		return "inputs wait too long in the queue: lower MaxQueuedPerKey"

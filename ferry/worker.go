@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// Workers are the goroutines that make the calls. All lanes share them, so that a lane costs no goroutine.
-// A worker takes a lane from the dispatch queue, makes its call, frees the slot, and takes the next lane.
-// When there is none it parks, and it exits if it is not needed for a while.
+// Workers are the goroutines that call the batch function. All lanes share them, so that a lane costs no goroutine. A
+// worker takes a lane from the dispatch queue, runs the lane's batch, frees the slot, and takes the next lane. When
+// there is none the worker parks (sleeps until it is woken), and it exits if it is not needed for a while.
 //
-// At most one worker is being woken at a time. If more work remains after it has taken a lane, it wakes the
-// next worker itself. So fast calls need few goroutines, and slow ones still fill all slots. lane.go explains
-// why no wake-up is lost.
+// At most one worker is being woken at a time. If more work remains after that worker has taken a lane, it wakes the
+// next worker itself. So fast batches need few goroutines, and slow ones still fill all slots. lane.go explains why no
+// wake-up is lost.
 
 // worker is the state of one worker goroutine.
 type worker[K comparable, I, O any] struct {
 	wake  chan struct{}   // A message tells the parked worker to look for work. Closing it makes the worker exit.
-	batch *batch[K, I, O] // the batch of its current call, or nil
-	spare *batch[K, I, O] // an empty batch for its next call, allocated outside the lock
+	batch *batch[K, I, O] // the batch that it is running, or nil
+	spare *batch[K, I, O] // an empty batch to fill next, allocated outside the lock
 }
 
-// work is the loop of a worker goroutine. unfinished is nil, unless the goroutine replaces one that ended
-// during the call of that batch.
+// work is the loop of a worker goroutine. The parameter unfinished is nil, unless this goroutine replaces a worker
+// that the batch function has ended with runtime.Goexit. Then unfinished is that worker's batch.
 func (f *Ferry[K, I, O]) work(unfinished *batch[K, I, O]) {
 	me := &worker[K, I, O]{wake: make(chan struct{}, 1), batch: unfinished}
 	defer func() {
 		if me.batch != nil {
-			// The call has ended this goroutine with runtime.Goexit. A new one finishes the batch.
+			// The batch function has ended this goroutine with runtime.Goexit. A new one finishes the batch.
 			go f.work(me.batch)
 		} else {
 			f.workers.alive.Done()
@@ -122,8 +122,9 @@ func (f *Ferry[K, I, O]) unlockAndWake() {
 	}
 }
 
-// workers tracks the worker goroutines of a ferry. The parked ones form a stack, so that any surplus stays at
-// the bottom. Every idleTimeout, the workers that were parked for that whole interval exit.
+// workers tracks the worker goroutines of a ferry. The parked (idle) ones form a stack. The one on top is woken first,
+// so workers that are not needed stay at the bottom. Every idleTimeout, the workers that were parked for that whole
+// interval exit.
 type workers struct {
 	mu       *lock           // Ferry.mu, which guards all fields but alive
 	parked   []chan struct{} // the wake channel of each parked worker, the most recently parked last
