@@ -12,9 +12,10 @@ const (
 	bulkSlots = 256
 	// requestsPerSlot is how many requests of one key a slot covers. A larger batch takes several slots.
 	requestsPerSlot = 16
-	// maxSlowBulkSlots is how many slots may stop counting towards bulkSlots because their keys hang.
+	// maxSlowBulkSlots is the most slots that may be held beyond bulkSlots. A slot that is held for unusually long,
+	// because its key hangs, stops counting towards bulkSlots.
 	maxSlowBulkSlots = 16 * bulkSlots
-	// bulkSlowAfter is the shortest time after which a slot stops counting.
+	// bulkSlowAfter is how long a slot must be held, at least, before it stops counting towards bulkSlots.
 	bulkSlowAfter = time.Second
 	// defaultBulkBatch is the size of a batch of SubmitAll if Lanes.MaxBatch sets none.
 	defaultBulkBatch = 256
@@ -23,8 +24,8 @@ const (
 // bulkLimit bounds the work that the calls of SubmitAll have in the lanes, and so the transactions that other
 // callers must wait for.
 //
-// Each batch of a key holds slots in proportion to its size while it is in the lanes. Slots that are held for
-// unusually long stop counting, so that keys that hang do not block the other keys.
+// While a batch of a key is in the lanes, it holds concurrency slots in proportion to its size. Slots that are held for
+// unusually long stop counting towards the limit, so that keys that hang do not block the other keys.
 type bulkLimit struct {
 	maxBatch int // the most requests of one key that are queued at once
 	slots    *fair.Pool
@@ -44,7 +45,8 @@ func newBulkLimit(maxBatch int) bulkLimit {
 	}
 }
 
-// acquire waits for the slots for the next batch of a key that has remaining requests left. Call release once.
+// acquire waits for the concurrency slots that the next batch of a key needs. The parameter remaining is the number of
+// requests that the key has yet to submit. Call release once.
 //
 // If ctx ends, acquire returns with the slots that it has so far. The lanes then report the error of ctx.
 func (b bulkLimit) acquire(ctx context.Context, remaining int) (release func(succeeded bool)) {

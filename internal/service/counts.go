@@ -8,13 +8,15 @@ import (
 
 // commandCounts counts the results that callers have received, for [Pipeline].Commands.
 //
-// Deliveries and requests that fail are not counted. The zero value is ready, and it is safe for concurrent use.
+// It counts neither failed requests nor deliveries, such as messages and routed commands. The zero value is ready, and
+// it is safe for concurrent use.
 type commandCounts struct {
 	accepted, rejected, duplicate atomic.Uint64
 }
 
-// count records that the caller of r has received row. A request that finds its own entry, because the
-// database's response to the commit was lost, is not a duplicate: its caller has sent it only once.
+// count records that the caller of r has received row. If the database's response to a commit is lost, the fold
+// retries, and the request finds the entry that it has written itself. That does not count as a duplicate, because the
+// caller has sent the request only once.
 func (c *commandCounts) count(r request, row envelope.Row) {
 	switch {
 	case row.Trimmed || !r.staged.isOwn(row):

@@ -24,8 +24,8 @@ type Definition struct {
 	// StateType, CommandType and EventType are the type arguments of the goferry.Definition. The state type must
 	// not be an interface.
 	StateType, CommandType, EventType reflect.Type
-	// CommandVariants and EventVariants have a sample of each concrete type by its stored name, if CommandType
-	// or EventType is an interface.
+	// CommandVariants and EventVariants are set if CommandType or EventType is an interface. They map the stored name
+	// of each concrete type to a sample value of that type.
 	CommandVariants, EventVariants map[string]any
 
 	// Decide returns the events of a command, or an error, which may be a rejection. It runs again on each retry.
@@ -59,8 +59,9 @@ func (d Definition) withDefaults() Definition {
 	if d.Lanes.MaxInFlight == 0 {
 		d.Lanes.MaxInFlight = 256 // Stores group the commits of many keys.
 
-		// StallAfter lets batches exceed MaxInFlight. A MaxInFlight that the user has set may protect the
-		// store, so that one stays strict unless the user sets StallAfter too.
+		// A batch that has run for StallAfter gives up its concurrency slot, so more than MaxInFlight batches can run
+		// at once. A user who sets MaxInFlight may rely on it to protect the store, so StallAfter gets a default only
+		// if MaxInFlight does too.
 		d.Lanes.StallAfter = cmp.Or(d.Lanes.StallAfter, 250*time.Millisecond)
 	}
 	if d.Lanes.Values == nil {
@@ -91,7 +92,7 @@ type Model struct {
 	flat      bool                 // Copies of a state share no mutable memory.
 
 	tracer Tracer // set through Pipeline.Trace
-	starts starts // at first from the definition; Open replaces them with the stored starts
+	starts starts // the Since times of the views: from the definition, until Open replaces them with the stored ones
 }
 
 // NewModel validates d. It panics where the lower packages do: on an invalid name, and on types that lose data.

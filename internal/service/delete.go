@@ -12,11 +12,12 @@ import (
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
-// Deleted is the rejection that a deleted key stores for a delivery, and the text of goferry.ErrDeleted.
+// Deleted is the rejection that a deleted key stores when a message, a routed command or a reply reaches it. It is also
+// the text of goferry.ErrDeleted.
 const Deleted = "goferry: the key was deleted"
 
-// Delete erases the state and the entries of key, and leaves a tombstone: an empty entry that tells the views to
-// remove their rows. It returns nil only once the awaited views have applied that. See docs/adr/0096.
+// Delete erases the state and the entries of key, and leaves a tombstone: an empty entry that tells the views to remove
+// their rows. It returns nil only once the awaited views have applied the tombstone. See docs/adr/0096.
 //
 // The key's IDs stay and its offsets continue, so no request or message is applied twice. Every step can be
 // repeated, so after an error the caller can call Delete again.
@@ -37,8 +38,9 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 	s.rebuilds.forget(key)
 	s.heads.Forget(key)
 
-	// A request with the tombstone's ID is a duplicate: it appends nothing, but waits for the awaited views.
-	// If the key is purged in the meantime, the ID is gone, and after keeps the request from recreating the key.
+	// A request with the tombstone's ID is a duplicate: it appends nothing, but waits for the awaited views. If the
+	// whole log is purged in the meantime, the ID is gone, and the request would recreate the key. The field after
+	// prevents that: it makes the request fail unless the log has that ID.
 	out, err := s.lanes.Submit(ctx, request{Message: envelope.Message{To: key}, id: id, after: id})
 	if err := cmp.Or(err, out.Err); err != nil {
 		return fmt.Errorf("goferry: %s is deleted, but a view may still have its rows: %w", failure.Quote(key), err)
@@ -73,9 +75,9 @@ func (s *Service) erasable(key string) erase.Key {
 	return erase.Key{Name: key, Engine: s.Engine, Store: s.operatorStore(), Retry: s.model.Retry}
 }
 
-// targetsDeletedKey reports whether r must be rejected because of a deletion. That applies to any delivery while
-// the key is deleted. It also applies to a reply whose command was sent before a deletion, even if the key has
-// been used again since.
+// targetsDeletedKey reports whether r must be rejected because of a deletion. While the key is deleted, that applies to
+// every message, routed command, compensation and reply. It also applies to a reply whose command was sent before a
+// deletion, even if the key has been used again since.
 func (r request) targetsDeletedKey(log envelope.Log) bool {
 	if log.State.Deleted && r.isDelivery() {
 		return true

@@ -21,15 +21,15 @@ var (
 )
 
 const (
-	// maxNameBytes limits keys, IDs and view names, so that a key and an ID together fit into an index entry
-	// of every store.
+	// maxNameBytes limits keys, IDs and view names, so that a key and an ID together stay within the size that every
+	// database can index.
 	maxNameBytes = 1000
 	// reservedPrefix starts the IDs and view names that goferry generates.
 	reservedPrefix = "goferry:"
 )
 
-// checkKey returns an [ErrInvalid] unless every store can hold key. It also serves for IDs and view names, so
-// what says how the error refers to the value.
+// checkKey returns an [ErrInvalid] unless every store can hold key. It also serves for IDs and view names. The
+// parameter what is the word by which the error refers to the value, such as "key" or "ID".
 func checkKey(what, key string) error {
 	switch {
 	case key == "":

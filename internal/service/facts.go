@@ -9,14 +9,15 @@ import (
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
-// factsOf returns the namespace in which a service on the same database keeps its facts and the starts of its
-// views: see package facts.
+// factsOf returns the namespace in which the named service, on the same database, keeps its facts (see package facts)
+// and the Since times of its views.
 func (s *Service) factsOf(service string) Storage {
 	return s.namespace(erase.StartsOf(service))
 }
 
-// openFacts stores what other builds and services must know before this service acts, and reads the cutoffs
-// of its routes. The views must be registered. See docs/adr/0117.
+// openFacts stores what other builds and services must know before this service acts. For each route that was once
+// dropped, it also reads the cutoff: the time before which the route ignores entries. The views must already be
+// registered. See docs/adr/0117.
 //
 // A fact is written only if it changes, so an ordinary restart just reads them.
 func (s *Service) openFacts(ctx context.Context) error {
@@ -28,8 +29,8 @@ func (s *Service) openFacts(ctx context.Context) error {
 		}
 	}
 
-	// Tell each receiver about this sender, so that its retention removes no key that a delivery is still on its way
-	// to.
+	// Record this service as a sender in the facts of each service that it delivers to. The receiver's retention needs
+	// that, so that it removes no key while a delivery to that key is still on its way.
 	noted := map[string]bool{}
 	for _, r := range s.router.Routes {
 		// A route delivers its commands to r.Service, and their replies to this service.
@@ -53,8 +54,8 @@ func (s *Service) openFacts(ctx context.Context) error {
 	return nil
 }
 
-// resumeRoute sets the cutoff of r if a route of its name was ever dropped. The checkpoints of such a route start
-// over, so without a cutoff it would repeat its old commands.
+// resumeRoute sets the cutoff of r, the time before which r ignores entries, if a route of that name was ever dropped.
+// The checkpoints of such a route start over, so without a cutoff it would repeat its old commands.
 func (s *Service) resumeRoute(ctx context.Context, r route.Route) error {
 	drop, err := facts.Resume(ctx, s.factsOf(s.model.Name).Store, r.View())
 	if err != nil {

@@ -11,10 +11,12 @@ import (
 // This file decides which keys retention removes, if Definition.Finished is set: the keys that are finished,
 // deleted or unused.
 //
-// A key is unused if none of its entries has had an effect. A timer or a retry that arrives after a removal
-// is rejected, and leaves such a key behind. The zero state alone does not show that a key is unused: a wallet that
-// has scheduled a payment of its whole balance is in the zero state too. Trims remove the earlier entries, so each
-// entry records whether its key was unused until then.
+// A key is unused if none of its entries has had an effect: see [leavesUnused]. Such a key is left behind when a timer
+// or a retry arrives after its key was removed, and its rejection starts a new log.
+//
+// The zero state alone does not show that a key is unused: a wallet that has scheduled a payment of its whole balance
+// is in the zero state too. Nor can the earlier entries be checked, because trims remove them. So each entry records
+// whether its key was unused until then.
 
 // leavesUnused reports whether the key of row is unused after that row. An entry has an effect if it has events, or
 // if it schedules a timer whose reply has events.
@@ -46,12 +48,13 @@ func (s *Service) isUnused(ctx context.Context, store envelope.Store, key string
 		return leavesUnused(row), nil
 	}
 
-	// The last entry is gone, so the fence has changed too, and no write that relies on this result can succeed.
+	// The last entry is gone. A trim keeps the last entry, so the log has changed since cur was read, and its fence
+	// with it. Any write that relies on this result is going to conflict.
 	return false, nil
 }
 
-// removeIfFinished removes the log of key if it is finished, deleted or unused. It does nothing if the log has
-// changed since retention has read it.
+// removeIfFinished removes the log of key if the key is finished, deleted or unused. The parameter read is the log as
+// retention has read it. If the log has changed since, removeIfFinished does nothing.
 func (s *Service) removeIfFinished(ctx context.Context, key string, read envelope.Log) error {
 	cur, err := s.load(s.Store, ctx, key, nil)
 	if err != nil {
@@ -72,7 +75,8 @@ func (s *Service) removeIfFinished(ctx context.Context, key string, read envelop
 
 	s.heads.Forget(key)
 
-	// Purge accepts only a deleted log. If it conflicts, the retry finds another fence above, and leaves the key.
+	// Purge accepts only a deleted log, so mark this copy as deleted. If Purge conflicts with a commit and this
+	// function is retried, the comparison of the fences above leaves the key alone.
 	cur.State.Deleted = true
 	return s.erasable(key).Purge(ctx, cur.Log)
 }

@@ -11,8 +11,9 @@ import (
 // followPageSize is the number of rows that Follow reads at once.
 const followPageSize = 256
 
-// Follow calls yield with the rows of key from the offset next on, and then waits for new rows. It returns nil when
-// yield returns false, and an [ErrTrimmed] if a trim or a purge has removed rows that it has yet to yield.
+// Follow calls yield with the rows of key, starting at the offset in the parameter next, and then waits for new rows.
+// It returns nil when yield returns false. It returns an [ErrTrimmed] if rows that it has yet to yield were trimmed, or
+// if the whole log was purged.
 //
 // It keeps no checkpoint, and always gets its rows from the store. The signal from s.followers only says when to
 // read again: at once after a commit of this process, and after a poll for the commits of others.
@@ -21,9 +22,9 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 	committed, leave := s.followers.Join(key)
 	defer leave()
 
-	var last envelope.Row // the row before next, once one has been yielded
+	var last envelope.Row // the row that was yielded last, if any; its offset is next-1
 	for {
-		// Read the last row again, to notice a purge.
+		// Read the last yielded row again, to notice if the log was purged: see wasPurged.
 		hasLast := last.Entry != nil
 		from := next
 		if hasLast {
@@ -42,7 +43,8 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 			if row.Pos < next {
 				continue
 			}
-			// Only a tombstone may follow a gap, because a deletion supersedes the entries that it has erased.
+			// Only a tombstone, the entry that Delete leaves, may follow a gap. A deletion supersedes the entries that
+			// it has erased, so the caller misses nothing.
 			if row.Pos != next && !envelope.IsTombstone(row.ID) {
 				return fmt.Errorf("%w: cannot follow from offset %d, because the log starts at %d", ErrTrimmed, next, row.Pos)
 			}
@@ -68,8 +70,9 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 	}
 }
 
-// wasPurged reports whether the log that had the row last has been removed, given the rows from last.Pos on. After
-// a purge the offsets start again, so the log is too short, or has another entry at that offset.
+// wasPurged reports whether a log has been removed since the row in the parameter last was read from it. rows is a new
+// read from last.Pos on. After a purge the offsets start again, so the key's log is then too short, or has another
+// entry at that offset.
 func wasPurged(last envelope.Row, rows []envelope.Row) bool {
 	if len(rows) == 0 {
 		return true

@@ -13,19 +13,20 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// This file saves a commit some work: see docs/adr/0092 and 0112.
+// This file saves a commit three kinds of work: see docs/adr/0092 and 0112.
 //
 //   - The read: a batch starts from the head that this process has last committed. A head is a log's state,
 //     length, fence and checkpoints. That is only a guess, and the commit checks its fence and the new IDs.
 //   - The decoding: the cache may also have a private copy of the decoded state.
-//   - Checkpoint writes: hints let the engine advance, in the commit, the views that have nothing to do.
+//   - Checkpoint writes: the commit tells the engine which views have nothing to deliver for the new entries. The
+//     engine can then advance their checkpoints as part of the commit.
 
 // maxGuessedBatch is the largest batch that skips its read. A larger one shares the cost of the read, and is
 // more likely to contain a duplicate.
 const maxGuessedBatch = 4
 
-// newHeads returns an empty cache of heads, or nil for an engine on which a wrong guess would disturb the commits
-// of other keys.
+// newHeads returns an empty cache of heads, with which a commit can skip its read. It returns nil unless the engine is
+// a [hint.Checker]. On any other engine, a commit from a stale head would disturb the commits of other keys.
 func (s Storage) newHeads() *heads.Cache {
 	if _, ok := durable.As[hint.Checker](s.Engine); !ok {
 		return nil
@@ -33,15 +34,17 @@ func (s Storage) newHeads() *heads.Cache {
 	return new(heads.Cache)
 }
 
-// guess is the Guess of the fold. It returns the cached head of key with its state, if requests can be decided
-// without a read.
+// guess is the Guess of the fold. If requests can be decided without a read, it returns the log and the state of key as
+// this process has last committed them.
 //
 // A wrong guess costs a failed commit and a read, but never gives a wrong result: the fold uses the guess only if
 // every request appends an entry and the commit succeeds. decide may therefore run for a duplicate.
 func (s *Service) guess(_ envelope.Store, key string, requests []request) (guessed stream, ok bool) {
 	floor, allStarted := s.model.starts.floorAt(time.Now().UnixMicro())
 	if !allStarted {
-		return guessed, false // The floor then depends on the key's last entry, which the cache lacks.
+		// While a view's Since is in the future, the earliest time for a new entry depends on the key's last entry,
+		// which the cache lacks: see [starts.floor].
+		return guessed, false
 	}
 	if s.heads == nil || len(requests) > maxGuessedBatch {
 		return guessed, false
@@ -69,17 +72,20 @@ func (s *Service) guess(_ envelope.Store, key string, requests []request) (guess
 
 // needsRead reports whether r must see the stored entries, of which a cached head has none.
 func (r request) needsRead() bool {
-	// Whether a generated request is a duplicate depends on more than the ID that the commit checks, and
-	// trimming changes no fence.
+	// goferry has generated this request, as it does for a message or a routed command. Whether such a request is a
+	// duplicate depends on more than the one ID that the commit checks. The fence does not make up for that, because a
+	// trim leaves it unchanged.
 	if strings.HasPrefix(r.id, reservedPrefix) {
 		return true
 	}
-	// A link must see old duplicates, to pass on the right proof.
+	// A request with a [link] must find out whether it is an old duplicate, because that decides which ID its successor
+	// has to look up.
 	return len(r.referencedIDs()) > 0 || r.link != nil
 }
 
-// cacheHead keeps the head that was just committed for the next guess, with an optional copy of its state. If the
-// next batch of key must read, it removes the key from the cache instead.
+// cacheHead keeps the head (state, length, fence and checkpoints) that was just committed, so that the next batch of
+// key can skip its read. stateCopy may be zero. If the next batch must read anyway, cacheHead removes the key from the
+// cache instead.
 func (s *Service) cacheHead(key string, read envelope.Log, committed stream, stateCopy heads.State) {
 	if s.heads == nil {
 		return
@@ -105,15 +111,18 @@ func (s *Service) mustReadAfter(committed stream) bool {
 	case committed.State.Deleted:
 		return true
 	case committed.State.Previous.State != "":
-		return true // A read tells when a trim has made the previous state useless, so that it can be erased.
+		// The log still keeps the state of another Definition.Version. A commit erases that state once a trim has
+		// made it useless, and only a read shows the trim.
+		return true
 	}
 
-	// A read tells when the TxView has caught up, so that it can join commits again.
+	// A TxView with a backlog does not run in the transaction of a commit. Only a read shows that the view has caught
+	// up, and can run there again.
 	return slices.ContainsFunc(s.model.Views, isLaggingTxView)
 }
 
-// takeState returns the state for a commit to key, which the caller may modify. It decodes stored, unless the last
-// commit has cached a copy of that state.
+// takeState returns the state for a commit to key, which the caller may modify. It decodes the JSON in the parameter
+// stored, unless the last commit has cached a decoded copy of that state.
 func (s *Service) takeState(key string, stored envelope.JSON) (any, error) {
 	if state, ok := s.heads.TakeState(key, stored); ok {
 		return state, nil
@@ -121,9 +130,9 @@ func (s *Service) takeState(key string, stored envelope.JSON) (any, error) {
 	return s.model.DecodeState(stored)
 }
 
-// copyStateForCache returns a copy of the state that next has just encoded, or the zero value if a copy is
-// impossible or not worth its cost. evolve may still refer to the original, so the copy is made before the commit,
-// and shares no memory with it: see docs/adr/0112.
+// copyStateForCache returns a copy of next.state, whose JSON must already be in next.State. It returns the zero value
+// if a copy is impossible or not worth its cost. The user's evolve may have kept a reference to the original, and could
+// change it later. So the copy is made before the commit, and shares no memory with the original: see docs/adr/0112.
 func (s *Service) copyStateForCache(key string, next stream) heads.State {
 	preserved := next.encoded == "" // If JSON changes the state, only decoding gives the right value.
 	if !preserved || !s.heads.WantsState(key, next.State.State) {
@@ -137,8 +146,9 @@ func (s *Service) copyStateForCache(key string, next stream) heads.State {
 	return heads.State{Value: copied, Bytes: bytes}
 }
 
-// withHints returns the context for the commit of next. It tells the engine whether the read was skipped, which
-// views have nothing to deliver for the new entries, and on which reads of senders the entries depend.
+// withHints returns the context for the commit of next. The context tells the engine whether the read was skipped, and
+// which views have nothing to deliver for the new entries. For entries that come from deliveries it also has a
+// [hint.Witness], with which the engine checks that no failover has lost the sending entry.
 func (s *Service) withHints(ctx context.Context, key string, next stream) context.Context {
 	hints := hint.Commit{Unread: next.unread}
 
@@ -147,8 +157,8 @@ func (s *Service) withHints(ctx context.Context, key string, next stream) contex
 		return !slices.ContainsFunc(added, func(row envelope.Row) bool { return row.Entry.HasMail(view) })
 	}
 
-	// The view of the messages is registered only if some build sends them. A new log has no checkpoints yet,
-	// so it cannot tell.
+	// The view that delivers messages is registered only if some build sends messages. A new log, whose fence is zero,
+	// has no checkpoints yet, so it does not show whether the view is registered.
 	_, registered := next.Mark(envelope.MessagesView)
 	mayBeRegistered := registered || next.Fence == 0
 	if mayBeRegistered && isIdle(envelope.MessagesView) {

@@ -35,8 +35,8 @@ type Pipeline struct {
 // openLanes calls Definition.Instrument and then creates the lanes, in that order because Instrument may add
 // observers to their configuration.
 //
-// It is the last step of Open, so Instrument sees all views and sweepers, and no later failure can leave its work
-// running.
+// It is the last step of Open, so Instrument sees all views and sweepers. And Open cannot fail afterwards, which would
+// leave running whatever Instrument has started.
 func (s *Service) openLanes(write batchWrite) error {
 	var lanesExist atomic.Bool
 
@@ -57,8 +57,8 @@ func (s *Service) openLanes(write batchWrite) error {
 	return nil
 }
 
-// logSlowKeys returns an observer that logs the key of a batch that took more than a second. It writes one record
-// in ten seconds at most, because during an outage every key is slow.
+// logSlowKeys returns an observer that logs the key of a batch that took more than a second. It logs at most once in
+// ten seconds, because during an outage every key is slow.
 func logSlowKeys(log *slog.Logger) ferry.Observer {
 	const (
 		slowAfter   = time.Second

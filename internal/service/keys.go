@@ -12,8 +12,8 @@ func (s *Service) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return s.listing().All(ctx)
 }
 
-// ListKeys returns one page of [Service.Keys]: up to limit keys that start with prefix, and that follow after
-// unless after is empty.
+// ListKeys returns one page of [Service.Keys]: up to limit keys that start with prefix. If the parameter after is not
+// empty, the page has only keys that follow that key.
 func (s *Service) ListKeys(ctx context.Context, prefix, after string, limit int) ([]string, error) {
 	keys, err := s.listing().Page(ctx, prefix, after, limit)
 	return keys, operatorError(err)

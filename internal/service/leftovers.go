@@ -33,8 +33,9 @@ const leftoversMaxAge = time.Minute
 
 // findLeftovers searches the store for leftovers, unless the last result is recent enough.
 //
-// A search reads the checkpoints of one log, and in a build without routes those of one timer bucket. Concurrent
-// calls may each search, and the last one to finish sets the result.
+// A search reads the checkpoints of one log. In a build without routes it also reads those of one log of timers: see
+// [Service.timerBuckets]. Concurrent calls of findLeftovers may each search, and the last one to finish sets the
+// result.
 func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 	defer failure.Recover(&err)
 
@@ -104,8 +105,8 @@ func (s *Service) activeViews(ctx context.Context) ([]envelope.View, error) {
 	return append([]envelope.View{{Name: envelope.TimersView, Lag: lag}}, s.views...), nil
 }
 
-// fireLeftoverTimers fires the timers of other builds until ctx ends. It is for a build without routes. It starts
-// the sweeper only once there are timers, because that lists the buckets every second.
+// fireLeftoverTimers fires the timers of other builds until ctx ends. It is for a build without routes. It starts the
+// sweeper of the timers only once there are timers, because that sweeper queries the store every second.
 func (s *Service) fireLeftoverTimers(ctx context.Context) {
 	if err := s.waitForLeftoverTimers(ctx); err != nil {
 		return
@@ -159,8 +160,8 @@ func (s *Service) checkLeftoverRoutes(ctx context.Context, maxLag time.Duration)
 	return errors.Join(errs...)
 }
 
-// checkDelivered fails with [backends.ErrHeldUp] if an entry beyond the checkpoint of a route stores a command
-// for that route. view is the route's checkpoint name.
+// checkDelivered fails with [backends.ErrHeldUp] if an entry beyond the checkpoint of a route stores a command for that
+// route. The parameter view is the route's checkpoint name.
 //
 // DropView calls it, because without the checkpoint nothing would record that those commands are still to be sent.
 func (s *Service) checkDelivered(ctx context.Context, view string) error {

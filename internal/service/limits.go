@@ -26,8 +26,8 @@ type limit struct {
 	depth int // of nested objects and arrays
 }
 
-// These limits need no setting. Their depths differ because the envelope nests each kind of value at another
-// level, and the whole must stay decodable.
+// These limits apply whatever the definition sets. The stored format (package envelope) nests each kind of value at a
+// different level, and the whole document must stay decodable. That is why the depths differ.
 var (
 	stateLimit        = limit{"state", maxValueBytes, envelope.MaxStateDepth}
 	eventLimit        = limit{"event", maxValueBytes, envelope.MaxEventDepth}
@@ -47,30 +47,31 @@ func strictest(settings ...int) int {
 	return bytes
 }
 
-// commandLimit returns the limit for commands. A command weighs the bytes of its JSON, so the weight limits of
-// the lanes apply too.
+// commandLimit returns the limit for commands. The lanes take the length of a command's JSON as its weight, so their
+// limits on weight bound its size too.
 func (d Definition) commandLimit() limit {
 	bytes := strictest(d.MaxCommandBytes, d.Lanes.MaxWeight, d.Lanes.MaxQueuedWeight)
 	return limit{"command", bytes, envelope.MaxCommandDepth}
 }
 
-// stateLimitAfter returns the limit for the state that replaces stored. A key whose state already exceeds
-// MaxStateBytes stays usable, as long as the state does not grow.
+// stateLimitAfter returns the limit for a key's next state, given the JSON of the state that is stored. A key whose
+// state already exceeds MaxStateBytes stays usable, as long as the state does not grow.
 func (d Definition) stateLimitAfter(stored envelope.JSON) limit {
 	l := stateLimit
 	l.bytes = max(strictest(d.MaxStateBytes), len(stored))
 	return l
 }
 
-// weigher returns the weight function of the lanes. It caps the weight at what the lanes accept, because a message
-// that a build with higher limits has committed must still be delivered.
+// weigher returns the function that gives the lanes the weight of a request: the length of its command's JSON. The
+// weight is capped at what the lanes accept. A build with higher limits may have committed a larger message, and that
+// message must still be delivered.
 func (m *Model) weigher() func(request) int {
 	maxWeight := strictest(m.Lanes.MaxWeight, m.Lanes.MaxQueuedWeight)
 	return func(r request) int { return min(len(r.Command.Data), maxWeight) }
 }
 
-// checkValue rejects a value that is far beyond l, before encoding it takes memory or stack. It only estimates
-// the size, so the encoding still needs checkEncoded.
+// checkValue rejects a value that is far beyond the limit, so that no memory or stack is spent on encoding it. It only
+// estimates the size, so the caller must still pass the JSON to checkEncoded.
 func (l limit) checkValue(value reflect.Value) error {
 	err := jsonvalue.CheckBounds(value, l.bytes)
 	switch {

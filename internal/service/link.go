@@ -9,9 +9,9 @@ import (
 // link keeps a request of SubmitAll from being stored without its predecessors, the earlier requests of its key.
 // They may be in another batch of the lane, and that batch may fail.
 //
-// A message only looks up the ID of the previous message. That is not enough here: the previous request may be a
-// duplicate that was stored long ago, and then its ID says nothing about the requests before it. So each link
-// passes on a proof, which is the ID of the latest request that was new.
+// Messages keep their order more simply: each looks up the ID of the previous message in the log. That is not enough
+// here. The previous request may be a duplicate that was stored long ago, and then its ID says nothing about the
+// requests before it. So each link passes on a proof: the ID of the latest request that was not such a duplicate.
 //
 // For example, take the requests A, B and C, of which only B is a duplicate. B passes on the proof of A, so C is
 // appended only if the log has A.
@@ -19,8 +19,8 @@ type link struct {
 	previous *link // nil for the first request
 
 	// proof is an ID whose presence in the log shows that this request and all its predecessors are stored. It is
-	// noProofNeeded if they were all stored before, and nil if the request has not been stepped or was skipped.
-	// Each attempt replaces it.
+	// noProofNeeded if all of them are duplicates. It is nil if [Service.step] has not seen the request yet, or has
+	// skipped it because a predecessor is missing. Each attempt of the fold replaces it.
 	proof atomic.Pointer[string]
 }
 
@@ -36,7 +36,8 @@ func linkInOrder(requests []request) {
 	}
 }
 
-// previousProof returns the proof that the predecessors are stored. l may be nil.
+// previousProof returns the ID whose presence in the log shows that the earlier requests are stored. It may also return
+// nil or noProofNeeded: see link.proof. l may be nil.
 func (l *link) previousProof() *string {
 	if l == nil || l.previous == nil {
 		return noProofNeeded
@@ -44,8 +45,8 @@ func (l *link) previousProof() *string {
 	return l.previous.proof.Load()
 }
 
-// appendReferencedID appends the ID that advance is going to look up, which may belong to an earlier batch.
-// l may be nil.
+// appendReferencedID appends the ID that [link.advance] is going to look up, so that the batch's read fetches it. The
+// ID may be that of a request in an earlier batch. l may be nil.
 func (l *link) appendReferencedID(ids []string) []string {
 	proof := l.previousProof()
 	if proof == nil || proof == noProofNeeded {
@@ -54,7 +55,8 @@ func (l *link) appendReferencedID(ids []string) []string {
 	return append(ids, *proof)
 }
 
-// advance reports whether log has the predecessors of the request with id, and sets the proof for its successor.
+// advance reports whether log has the predecessors of l's request, whose ID is id. It also sets l.proof, the ID that
+// the next request is going to look up.
 func (l *link) advance(log envelope.Log, id string) (inOrder bool) {
 	proof := l.previousProof()
 	inOrder = proof != nil

@@ -30,8 +30,8 @@ type Message struct {
 
 // messagesView returns the view that delivers messages.
 //
-// A build that sends no messages must still deliver the messages of other builds. It does not register the view,
-// which would add a checkpoint to every key.
+// A build that sends no messages must still deliver the messages of other builds. But such a build does not register
+// the view, because registering adds a checkpoint to every key.
 func (s *Service) messagesView() envelope.View {
 	view := s.router.Rejectable(s.couriers[0].View(), relay.Messages(s.SubmitLetters))
 	if s.model.Messages != nil {
@@ -70,8 +70,8 @@ func (m *Model) encodeMessage(message Message) (envelope.Message, error) {
 	return envelope.Message{To: message.To, Command: command, Compensation: compensation}, err
 }
 
-// SubmitLetters is the [relay.Submit] of the service. It applies messages, routed commands or replies to one key,
-// in order and in shared commits. It returns how many were applied, and sets Letter.Rejected for each routed
+// SubmitLetters is the [relay.Submit] of the service. It applies letters (messages, routed commands or replies) to one
+// key, in order and in shared commits. It returns how many were applied, and sets Letter.Rejected for each routed
 // command that the key has rejected.
 func (s *Service) SubmitLetters(ctx context.Context, letters []relay.Letter) (applied int, err error) {
 	requests := make([]request, len(letters))
@@ -94,7 +94,8 @@ func (s *Service) SubmitLetters(ctx context.Context, letters []relay.Letter) (ap
 			})
 			applied += n
 
-			// There may be more letters than the queue holds. Submit the rest, as long as each round applies some.
+			// The lane's queue may be too small for all the requests. Submit the rest, as long as each round applies
+			// some.
 			partlyQueued := n > 0 && errors.Is(err, ferry.ErrOverloaded)
 			if err != nil && !partlyQueued {
 				return err

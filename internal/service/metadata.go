@@ -24,8 +24,9 @@ type Tracer struct {
 	Deliver  func(ctx context.Context, view string, metadata []map[string]string) (_ context.Context, end func(error))
 }
 
-// metadata returns the metadata to store for a request: the tracer's values for ctx, overridden by the request's
-// own. If the combination is invalid, it omits the tracer's values, so that tracing never fails a request.
+// metadata returns the metadata to store for a request: the tracer's values for ctx, overridden by the request's values
+// in the parameter own. If the combination is invalid, metadata omits the tracer's values, so that tracing never fails
+// a request.
 func (t *Tracer) metadata(ctx context.Context, own map[string]string) (envelope.JSON, error) {
 	if t.Metadata == nil {
 		return encodeMetadata(own)

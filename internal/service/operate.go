@@ -39,7 +39,7 @@ func (s *Service) Live() error {
 // Health is the check for alerts. It returns all problems that it finds with the database, state versions, retention,
 // the routes of other builds, and views that lag by more than maxLag.
 func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
-	// Check that the database can be read. If it has a poller, the poll in Lag is such a read already.
+	// Check that the database can be read. With a poller, the call of s.Lag below already does that.
 	if s.poller == nil {
 		if _, err := s.Store.Read(ctx, reservedPrefix+"health"); err != nil {
 			return fmt.Errorf("goferry: %w", err)
@@ -84,8 +84,8 @@ func (s *Service) lagOf(view envelope.View) func(context.Context) (backends.Lag,
 	}
 }
 
-// pollLags returns the lag of views by name, in the cheapest way that the database has. It is for monitoring,
-// because during a failover the result may miss the commits of other processes.
+// pollLags returns the lag of views by name, in the cheapest way that the database has. Use it only for monitoring:
+// during a failover the result may miss the commits of other processes.
 func (s Storage) pollLags(ctx context.Context, views ...envelope.View) (map[string]backends.Lag, error) {
 	if s.poller == nil {
 		return s.readLags(ctx, views...)
@@ -151,7 +151,7 @@ func (s *Service) checkIdle(ctx context.Context) error {
 		return err
 	}
 
-	// A poll would be cheaper, but could miss a commit, and so end the wait too early.
+	// pollLags would be cheaper than readLags, but could miss a commit, and so end the wait too early.
 	commitsBefore := s.commits.Load()
 	lags, err := s.readLags(ctx, views...)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Reads go directly to the store, past the lanes and the cache of heads. So they include every command that any
-// process has acknowledged, and do not wait for the key's queued commands.
+// Reads go directly to the store, and use neither the lanes nor the cached states. So they include every command that
+// any process has acknowledged, and do not wait for the key's queued commands.
 
 // EventsOf decodes the events of a row of key, or fails with [ErrTrimmed] if its entry is gone. E is the event type
 // of the definition, or any.
@@ -75,8 +75,8 @@ func (s *Service) State(ctx context.Context, key string) (state any, next int64,
 	return loaded.state, loaded.Len, err
 }
 
-// History returns up to limit rows of key, oldest first. It starts at the offset from, or at the first row that
-// was not trimmed.
+// History returns up to limit rows of key, oldest first. The parameter from is the offset at which it starts. If that
+// row was trimmed, it starts at the first row that remains.
 func (s *Service) History(ctx context.Context, key string, from int64, limit int) ([]envelope.Row, error) {
 	return s.readPage(ctx, key, from, limit, func(log envelope.Log) (start, end int64) {
 		start = max(from, log.First)
@@ -85,7 +85,7 @@ func (s *Service) History(ctx context.Context, key string, from int64, limit int
 	})
 }
 
-// HistoryBefore returns up to limit rows of key with offsets below before, newest first.
+// HistoryBefore returns up to limit rows of key, newest first. Their offsets are less than the parameter before.
 func (s *Service) HistoryBefore(ctx context.Context, key string, before int64, limit int) ([]envelope.Row, error) {
 	rows, err := s.readPage(ctx, key, before, limit, func(log envelope.Log) (start, end int64) {
 		end = min(before, log.Len)
@@ -96,8 +96,8 @@ func (s *Service) HistoryBefore(ctx context.Context, key string, before int64, l
 	return rows, err
 }
 
-// readPage returns the rows of key in the range that span chooses for the current log. It only validates offset and
-// limit, the arguments from which span computes that range.
+// readPage returns the rows of key in the range that span chooses for the current log. The parameters offset and limit
+// are the values from which span computes that range. readPage validates them, and has no other use for them.
 func (s *Service) readPage(
 	ctx context.Context, key string, offset int64, limit int, span func(envelope.Log) (start, end int64),
 ) ([]envelope.Row, error) {
@@ -128,8 +128,8 @@ func (s *Service) readPage(
 	})
 }
 
-// retryRead validates key, and repeats read after conflicts and transient errors. With an error it returns the
-// zero value.
+// retryRead validates key, calls the function read, and repeats that call after conflicts and transient errors. With an
+// error it returns the zero value.
 func retryRead[T any](
 	ctx context.Context, retry schedule.Schedule, key string, read func(context.Context) (T, error),
 ) (T, error) {
@@ -138,7 +138,9 @@ func retryRead[T any](
 		return zero, err
 	}
 
-	// The caller may be a view that holds a connection, so it must keep its lane's concurrency slot during backoff.
+	// A backoff normally frees the concurrency slot of the batch that it runs in. But the caller may be a view that
+	// holds a database connection. If another batch took the slot and needed that connection, each would wait for the
+	// other. So Holding keeps the slot.
 	value, err := schedule.RetryFailures[*backends.Error](schedule.Holding(ctx), retry, read)
 	if err != nil {
 		return zero, err

@@ -10,15 +10,16 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// A rebuild computes a state from the events of a log. It is needed if the stored state has another version, or
-// cannot be decoded. The result is stored only by the key's next commit, because stores commit no state without an
+// A rebuild computes a state from the events of a log. It is needed if the stored state has another Definition.Version,
+// or cannot be decoded. The result is stored only by the key's next commit, because stores commit no state without an
 // entry.
 
 const (
 	// maxShortRebuild is the number of entries up to which a rebuild is cheap enough to repeat, so that its
 	// progress is not kept.
 	maxShortRebuild = 256
-	// maxRebuildBytes bounds the progress that is kept for idle keys. The key that was rebuilt last may exceed it.
+	// maxRebuildBytes bounds the total size of the [progress] that is kept for keys whose rebuild is not running. The
+	// progress of the key that was rebuilt last is kept even if it exceeds the bound.
 	maxRebuildBytes = 32 << 20
 	// rebuildOverhead estimates the memory for the progress of one key, without its strings.
 	rebuildOverhead = 512
@@ -26,11 +27,11 @@ const (
 
 var errLogChanged = errors.New("the log changed during a rebuild")
 
-// rebuild computes the state of key after length entries, by applying their events. It starts from base, or from
-// the progress of an earlier call if that is further along.
+// rebuild computes the state of key at the offset in the parameter length, by applying the events before that offset.
+// It starts from base, or from the progress of an earlier rebuild of key if that is further along.
 func (s *Service) rebuild(ctx context.Context, key string, base envelope.Snapshot, length int64) (_ any, err error) {
-	// A long rebuild takes over the progress of earlier calls, and hands its own on when it returns, even after an
-	// error or a panic. A short one starts from base every time.
+	// A long rebuild continues from the progress of the key's earlier rebuilds. It saves its own progress for the next
+	// one when it returns, even after an error or a panic. A short rebuild starts from base every time.
 	var p progress
 	if length-base.Offset > maxShortRebuild {
 		var release func(progress)
@@ -52,15 +53,15 @@ func (s *Service) rebuild(ctx context.Context, key string, base envelope.Snapsho
 
 	state, reached, err := s.replay(ctx, key, &p, length)
 	if err == nil && reached != length {
-		// Either entries were removed meanwhile, or a call that has read a longer log got here first and left
-		// its progress beyond length. A conflict makes the caller read again.
+		// Either entries were removed meanwhile, or another rebuild has read a longer log, run first, and saved
+		// progress that is past the offset wanted here. A conflict makes the caller read the log again.
 		err = &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict, Err: errLogChanged}
 	}
 	return state, err
 }
 
-// matchesLog reports whether p was made from the current log of key, rather than from a deleted log with the
-// same key. It returns false if p has no entries.
+// matchesLog reports whether p was made from the current log of key, rather than from a deleted log with the same key.
+// It returns false if p records no last entry to compare.
 func (s *Service) matchesLog(ctx context.Context, key string, p progress) (bool, error) {
 	if p.lastID == "" {
 		return false, nil
@@ -103,7 +104,7 @@ func (s *Service) replay(ctx context.Context, key string, p *progress, length in
 		next.lastTime = row.Entry.Time
 	}
 
-	// apply does not encode a state that JSON preserves, but the progress needs its JSON.
+	// Model.apply skips the encoding if a JSON round trip would not change the state. The progress needs that JSON.
 	advanced := next.Offset > p.Offset
 	if advanced && next.State == "" && encodeErr == nil {
 		next.State, encodeErr = s.model.encodeState(state)
@@ -122,9 +123,9 @@ type progress struct {
 	lastTime int64
 }
 
-// rebuilds keeps the progress of long rebuilds until a commit stores their result. Without it, a rebuild that
-// outlasts a batch's deadline, or loses its commit to an older build, would never end. It also makes the rebuilds
-// of one key run one after another. The zero value is empty.
+// rebuilds keeps the progress of long rebuilds until a commit stores their result. Otherwise a rebuild would start over
+// for ever if it outlasts a batch's deadline, or if an older build keeps committing to the key before it is done. The
+// type also makes the rebuilds of one key run one after another. The zero value is empty.
 type rebuilds struct {
 	mu    sync.Mutex
 	keys  map[string]*keyRebuild // guarded by mu
@@ -133,13 +134,13 @@ type rebuilds struct {
 
 // keyRebuild holds the progress of one key.
 type keyRebuild struct {
-	// progress has capacity one, and acts as a lock: it is empty while a call is rebuilding the key.
+	// progress has capacity one, and acts as a lock: it is empty while a rebuild of the key is running.
 	progress chan progress
 	bytes    int // guarded by rebuilds.mu; the estimated size of the progress
 }
 
-// acquire waits until no other call is rebuilding key, and returns the key's progress, which may be zero. Unless
-// it fails, the caller must pass its own progress to release, once.
+// acquire waits until no other rebuild of key is running, and returns the key's progress, which may be zero. Unless
+// acquire fails, the caller must call release once, with the progress that it has reached.
 func (r *rebuilds) acquire(ctx context.Context, key string) (p progress, release func(progress), err error) {
 	r.mu.Lock()
 	kept, known := r.keys[key]
@@ -178,9 +179,9 @@ func (r *rebuilds) release(key string, kept *keyRebuild, p progress) {
 	kept.progress <- p
 }
 
-// evictLocked removes idle keys until the progress fits into maxRebuildBytes. It picks arbitrary keys. If it picked
-// the oldest, keys that are rebuilt in rotation could each lose their progress before every attempt. The caller
-// must hold r.mu.
+// evictLocked drops the progress of keys whose rebuild is not running, until the rest fits into maxRebuildBytes. It
+// picks arbitrary keys. If it picked the oldest, keys that are rebuilt in rotation could each lose their progress
+// before every attempt. The caller must hold r.mu.
 func (r *rebuilds) evictLocked() {
 	for key, kept := range r.keys {
 		if r.bytes <= maxRebuildBytes {
@@ -194,7 +195,7 @@ func (r *rebuilds) evictLocked() {
 
 // forget drops the progress of key.
 //
-// A rebuild that is running is not disturbed, but later calls do not get its progress.
+// A rebuild that is running is not disturbed, but later rebuilds do not get its progress.
 func (r *rebuilds) forget(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

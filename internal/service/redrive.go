@@ -36,13 +36,13 @@ func (s *Service) Discard(ctx context.Context, key, view string, offset int64) e
 	return operatorError(s.Logs.Discard(ctx, key, view, offset))
 }
 
-// DropView deletes the start and the checkpoints of a view that this build does not have. It fails for a route
-// that still has stored commands to deliver.
+// DropView deletes the stored Since time and the checkpoints of a view that this build does not have. It fails for a
+// route that still has stored commands to deliver.
 //
 // Until a view is dropped, its checkpoints hold up Trim and Delete. Dropping an unknown view succeeds, so the call
 // can be repeated after an error.
 func (s *Service) DropView(ctx context.Context, view string) error {
-	// Of the generated names, only the checkpoint name of a route may be dropped.
+	// Names with the reserved prefix are goferry's own. Of those, only the checkpoint name of a route may be dropped.
 	name, isRoute := strings.CutPrefix(view, envelope.RoutePrefix)
 	if err := checkUnreserved("view", name); err != nil {
 		return err

@@ -39,8 +39,8 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 	return rejected, nil
 }
 
-// operatorStore is the store for the entries that bypass the lanes, such as tombstones and an operator's rejections.
-// Its Commit adds what a lane would do for them.
+// operatorStore is the store for the entries that bypass the lanes, such as the tombstone that Delete leaves and the
+// rejections of RejectMessages. Its Commit adds the steps that a batch in a lane would take for those entries.
 type operatorStore struct {
 	envelope.Store
 	router   *route.Router
@@ -53,8 +53,8 @@ func (s *Service) operatorStore() operatorStore {
 	return operatorStore{Store: s.Store, router: s.router, starts: s.model.starts, announce: s.announceCommit}
 }
 
-// Commit raises the times of the new entries to the key's floor (see [starts]), runs the rules of the routes, and
-// commits. It then wakes the background work, so that a compensation need not wait for a scan.
+// Commit raises the time of each new entry to the earliest that the key allows (see [starts]), runs the rules of the
+// routes, and commits. It then wakes the background work, so that a compensation need not wait for a sweeper's scan.
 func (o operatorStore) Commit(ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error) {
 	floor, err := o.starts.floor(ctx, o.Store, key, read)
 	if err != nil {

@@ -15,19 +15,20 @@ import (
 //   - With only the events in Compensation, it is a compensation or a reply, which needs no call of decide.
 //   - With neither, it asks for an empty entry, which stores the state.
 //
-// The fold may step a request several times, once per attempt, and its ID makes sure that it is appended at most
-// once. It is passed by value, so whatever must survive from one attempt to the next, or reach the caller, is
-// behind a pointer.
+// The fold may pass a request to [Service.step] several times, once per attempt. The ID makes sure that its entry is
+// appended at most once. A request is passed by value, so whatever must survive from one attempt to the next, or reach
+// the caller, is behind a pointer.
 type request struct {
 	envelope.Message
 	id string // the idempotency key
 
-	// These fields are for deliveries: messages, routed commands, compensations and replies. Delete also uses after.
+	// These fields are for deliveries: messages, routed commands, compensations and replies. Delete also sets the field
+	// after.
 
 	from   string      // the key of the sender
 	after  string      // the ID of a request that must be applied first, if any
 	routed bool        // It is the command of a route, whose ID gets a suffix if it is rejected.
-	lease  relay.Lease // says for how long an absent ID proves that the delivery is new
+	lease  relay.Lease // Until it expires, a log that lacks the ID proves that the delivery is new.
 
 	// These fields are for a caller's command.
 
@@ -70,8 +71,8 @@ func (r request) isDelivery() bool {
 	return hasContent && strings.HasPrefix(r.id, reservedPrefix)
 }
 
-// find returns the row with id, which is r.id or r.after. For a routed command it also tries the form that
-// the ID has after a rejection.
+// find returns the row with id, which is r.id or r.after. A routed command that was rejected is stored with a suffix on
+// its ID, so for a routed command find tries that form too.
 func (r request) find(log envelope.Log, id string) (envelope.Row, bool) {
 	if r.routed {
 		return envelope.FindRouted(log, id)
@@ -94,7 +95,8 @@ func (r request) checkPreconditions(log envelope.Log) error {
 		return nil
 	}
 	if *r.expectedOffset < committedLen(log) {
-		// A committed entry has the offset, so the write of an earlier attempt can no longer arrive.
+		// A committed entry already has the expected offset. So a write of this request from an earlier attempt can no
+		// longer succeed, even if it is still on its way to the database.
 		r.staged.mayBeWritten.Store(false)
 	}
 	return fmt.Errorf("%w: it is %d, not %d", ErrWrongOffset, log.Len, *r.expectedOffset)
@@ -105,10 +107,11 @@ func committedLen(log envelope.Log) int64 {
 	return log.Len - int64(len(log.Added()))
 }
 
-// staging records what the attempts of a caller's request have done. The lane writes it, and the caller reads it.
+// staging records what the fold's attempts have done with a caller's request. The goroutine of the batch writes it, and
+// the goroutine of the caller reads it.
 type staging struct {
-	// mayBeWritten is set once an attempt has made an entry. That attempt's write may still arrive after decide
-	// has failed in a later one, so the caller's error must then say that the outcome is unknown.
+	// mayBeWritten is set once an attempt has made an entry. That attempt's write may still reach the database after
+	// decide has failed in a later attempt, so the caller's error must then say that the outcome is unknown.
 	mayBeWritten atomic.Bool
 	// offset and time identify the entry that the last attempt has made.
 	offset, time atomic.Int64

@@ -95,7 +95,8 @@ func (s *Service) openRetention(ctx context.Context) error {
 		}
 	}
 
-	// Both are optional. Only tests and benchmarks pass Hurry, and not every database has a clock.
+	// Both are optional. Only tests and benchmarks pass Hurry, which shortens retention's safety margins, and not every
+	// database has a clock.
 	s.retention.Hurry, _ = ctx.Value(retention.HurryKey{}).(int)
 	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
 	return nil

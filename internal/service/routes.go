@@ -17,8 +17,8 @@ import (
 )
 
 // A route is a view whose rule turns entries into commands for a service, at once or at a due time. The rule runs in
-// the commit, and its commands are stored in the entry. Package route then delivers them in the background, as
-// package relay does messages, and appends their replies to the sender. See docs/adr/0098.
+// the commit, and its commands are stored in the entry. Package route then delivers the commands in the background, in
+// the way that package relay delivers messages, and appends each reply to the sender's log. See docs/adr/0098.
 //
 // This file gives package route what it needs from the service: the rules, the codecs and the storage.
 
@@ -33,11 +33,12 @@ type Send struct {
 	IfAccepted, IfRejected []any
 }
 
-// Route returns a view that sends commands to the named service: see goferry.Route. rule returns the commands for
-// one row, and commands is their type.
+// Route returns a view that sends commands to the named service: see goferry.Route. The function rule returns the
+// commands for one row, and the parameter commands is their Go type.
 //
-// An error or a panic of rule fails the command whose entry it was given. If the rule runs during a delivery
-// instead, for an entry that another build has committed, the route is blocked at that entry.
+// rule normally runs in the commit of an entry. If it returns an error or panics there, the command that has made the
+// entry fails. For an entry that a build without the route has committed, rule runs during the delivery instead, and a
+// failure blocks the route at that entry.
 func Route(name, service string, commands reflect.Type, rule func(m *Model, key string, row envelope.Row) ([]Send, error)) View {
 	newRoute := func(m *Model) route.Route {
 		// This panics on an invalid name, which Open returns as an error.
@@ -47,7 +48,7 @@ func Route(name, service string, commands reflect.Type, rule func(m *Model, key 
 		encodedRule := func(key string, row envelope.Row) (_ []route.Send, err error) {
 			defer failure.Recover(&err)
 
-			// Read m.starts on each call, because Open replaces its values after the route is created.
+			// Read m.starts each time the rule runs, because Open replaces the starts after the route is created.
 			if !m.starts.includes(checkpoint, row) {
 				return nil, nil
 			}
@@ -93,8 +94,8 @@ const startupGrace = 5 * time.Second
 func (s *Service) newRouter() *route.Router {
 	openedAt := time.Now()
 
-	// A sender that has committed while this service was not open has named its command after the Go type. With this
-	// map, the router translates that to the stored name of the variant.
+	// If a sender commits a command while this service is not open, it cannot know the stored name of the command's
+	// variant, and uses the name of the Go type. With this map, the router translates that to the stored name.
 	variantNames := map[string]string{}
 	for t, variant := range s.model.Commands.byType {
 		variantNames[route.TypeName(t)] = variant.name
@@ -130,8 +131,9 @@ func (m *Model) encodeRoutedCommand(command any) (_ envelope.Value, err error) {
 	return m.Commands.encodeForDelivery(command, messageLimit)
 }
 
-// encodeByTypeName encodes a routed command whose destination is not open. It treats the command as the only variant
-// of an interface, named after its Go type. The delivery translates that name.
+// encodeByTypeName encodes a routed command whose destination is not open, so that the stored names of the
+// destination's command variants are unknown. It treats the command as the only variant of an interface, named after
+// its Go type. The delivery translates that name to the destination's.
 func encodeByTypeName(command any) (_ envelope.Value, err error) {
 	defer failure.Recover(&err)
 
@@ -164,8 +166,8 @@ func (s *Service) wireTimers() {
 	s.addSweeper(timers.Sweeper, view.Name, Background)
 }
 
-// checkRoutes fails if a new route needs a start, or if a route to or from a running service has the wrong
-// command type.
+// checkRoutes fails if a new route lacks a Since that it needs, or if a route to or from a running service has the
+// wrong command type.
 func (s *Service) checkRoutes(ctx context.Context) error {
 	for _, view := range s.model.Views {
 		if view.Kind != Routed || view.Since != nil {
@@ -178,9 +180,9 @@ func (s *Service) checkRoutes(ctx context.Context) error {
 	return s.router.Check()
 }
 
-// checkRouteWithoutStart keeps a new route from acting on the whole history by accident. A route may omit Since
-// only if the service has no entries, if the route is already registered, or if it returns after a drop, in which
-// case it has a cutoff instead.
+// checkRouteWithoutStart keeps a new route from acting on the whole history by accident. A route may omit Since only if
+// the service has no entries, if the route is already registered, or if it was dropped and is being added again. In the
+// last case [Service.resumeRoute] keeps it from acting on old entries.
 func (s *Service) checkRouteWithoutStart(ctx context.Context, view View) error {
 	// A registered view has a checkpoint in every log, so one log tells.
 	log, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)

@@ -40,10 +40,10 @@ import (
 
 // Service is an open [Model] with its lanes, views and background workers.
 //
-// The store is the only source of truth. Everything in a Service is a cache, a queue of callers that are
-// still waiting, or work that another process can find in the store, so a crash loses nothing that was
-// acknowledged. Commands, messages and routed commands all enter a log through its key's lane. Only the
-// entries of an operator's call bypass the lane, and the fence orders them like the commits of another process.
+// The store is the only source of truth. Everything in a Service is a cache, a queue of callers that are still waiting,
+// or work that another process can find in the store, so a crash loses nothing that was acknowledged. Commands,
+// messages and routed commands all enter a log through its key's lane. Only the entries of methods such as Delete and
+// RejectMessages bypass the lane, and the fence orders those like the commits of another process.
 //
 // Open and Start set the fields. After that, only the fields with atomics or a lock of their own change.
 type Service struct {
@@ -58,9 +58,9 @@ type Service struct {
 	relays   []*relay.Relay  // one for each view that Submit does not wait for, in the order of views
 	couriers relay.Couriers  // the courier of the messages, and then one for each route
 	router   *route.Router
-	sweepers []sweeper // one for each relay, and one for awaited if there is such a view
+	sweepers []sweeper // one for each relay, and one for s.awaited if Submit waits for any view
 
-	heads     *heads.Cache // nil if the engine cannot check a commit without a read
+	heads     *heads.Cache // lets a commit skip its read; nil if the engine cannot check such a commit
 	bulk      bulkLimit
 	rebuilds  rebuilds
 	followers *relay.Followers  // the running calls of Follow
@@ -117,8 +117,8 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 	s.heads = s.newHeads()
 	write := s.wire()
 
-	// Store what other processes must know. The starts follow the checks and the registration, so that a
-	// definition that is rejected leaves no start behind.
+	// Store what other processes must know. The Since times of the views are stored only after the checks and the
+	// registration, so that a definition that is rejected leaves none behind.
 	if err := s.registerViews(ctx); err != nil {
 		return nil, err
 	}
@@ -158,7 +158,8 @@ func (s *Service) checkTxViews(ctx context.Context) error {
 
 // registerViews registers every view in the store, which then keeps a checkpoint for it in each log.
 //
-// That includes the logs to which builds without the view commit. Registering a view again has no effect.
+// The store keeps the checkpoint even in logs that are written by builds without the view. Registering a view again has
+// no effect.
 func (s *Service) registerViews(ctx context.Context) error {
 	for _, view := range s.views {
 		register := func(ctx context.Context) error { return view.Register(s.Store, ctx) }
@@ -190,7 +191,8 @@ func (s *Service) Start(owner any) {
 	for _, sw := range s.sweepers {
 		ctx := workerContext(s.background, sw.kind)
 		if sw.kind == Background {
-			// The sweeper belongs to a relay, whose deliveries wait for their concurrency slots themselves.
+			// The sweeper belongs to a relay, whose visits wait for a concurrency slot themselves before they call the
+			// handler. So the sweeper may start a visit early, without a slot.
 			ctx = fair.WithEarlyStart(ctx, sw.Sweeper)
 		}
 		running.Go(func() { _ = sw.Run(ctx) }) // Run ends only with its context.
@@ -218,8 +220,9 @@ func (s *Service) Close(ctx context.Context) error {
 	if s.callingView(ctx) != 0 {
 		return ferry.ErrReentrant
 	}
-	// A view can also run inside a batch, which only the lanes recognize. No request has the empty key, so
-	// this flush does nothing but that check.
+	// The check above finds only views that a sweeper calls. A view can also run inside a batch, and only the lanes
+	// recognize that context: FlushKey then returns ErrReentrant. No request has the empty key, so this flush does
+	// nothing but that check.
 	if err := s.lanes.FlushKey(ctx, ""); errors.Is(err, ferry.ErrReentrant) {
 		return err
 	}
@@ -243,8 +246,9 @@ func (s *Service) Close(ctx context.Context) error {
 // drainTimeout bounds how long Close waits for background work, which other processes can keep adding.
 const drainTimeout = 5 * time.Second
 
-// drain waits up to drainTimeout until this process has no background work left. That includes the pending
-// keys that no other process is delivering, such as after a crash. It then deletes the delivered timer buckets.
+// drain waits up to drainTimeout until this process has no background work left. That includes the pending keys that no
+// other process is delivering, such as after a crash. It then deletes the logs of timers (see [Service.timerBuckets])
+// whose timers have all been delivered.
 func (s *Service) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
@@ -271,7 +275,8 @@ func (s *Service) isDrained() bool {
 
 	busy := s.couriers.Busy() || (s.retention != nil && s.retention.Busy())
 	for _, r := range s.relays {
-		// Ask every relay, even if the result is known, because Busy also wakes the relay's adopted keys.
+		// Ask every relay, even if the result is known. Busy also wakes the pending keys that the relay has taken on in
+		// drain, which would otherwise wait for the next scan.
 		busy = r.Busy() || busy
 	}
 

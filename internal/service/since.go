@@ -12,12 +12,13 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// starts has the start of each view with Since, in Unix microseconds, by the name of its checkpoints. The view
-// skips the entries whose time is before its start.
+// starts has the start of each view that has one: its Since time, in Unix microseconds. The map's key is the name of
+// the view's checkpoints. The view skips the entries whose time is before its start.
 //
-// A view judges each entry by its time alone, and the clocks of writers differ. So writers give a new entry at least
-// the floor of its key as its time: the latest start that the key has reached. The times of a key then never fall
-// back across a start, and the entries that a view skips are a prefix of the log. See docs/adr/0106.
+// A view judges each entry by its time alone. But the clocks of writers differ, so an entry could have an earlier time
+// than its predecessor, and be skipped in the middle of a log. To prevent that, each key has a floor: the latest start
+// that the key has reached. A writer gives no new entry a time before the floor. The entries that a view skips are then
+// always a prefix of the log. See docs/adr/0106.
 type starts map[string]int64
 
 // startsOf returns the starts that the definition gives to views.
@@ -37,10 +38,11 @@ func (s starts) includes(view string, row envelope.Row) bool {
 	return !hasStart || row.Entry == nil || row.Entry.Time >= start
 }
 
-// floor returns the earliest time for a new entry of key: the latest start that this process's clock or the last
-// entry of log has reached. It reads that entry, which no trim removes, only while a start is ahead of the clock.
+// floor returns the earliest time that a new entry of key may have. That is the latest start that has been reached,
+// either by this process's clock or by the time of the last entry of log.
 //
-// The entry matters if another writer's clock is ahead, and has already taken the key past that start.
+// The last entry matters if another writer's clock is ahead, and has already taken the key past a start. So floor reads
+// that entry only while some start is ahead of this process's clock. No trim removes the last entry.
 func (s starts) floor(ctx context.Context, store envelope.Store, key string, log envelope.Log) (floor int64, err error) {
 	floor, allStarted := s.floorAt(time.Now().UnixMicro())
 	if allStarted || log.Len == 0 {
@@ -71,8 +73,9 @@ func (s starts) floorAt(t int64) (floor int64, allStarted bool) {
 	return floor, allStarted
 }
 
-// openStarts replaces the definition's starts with the stored ones, after storing any that are new. Otherwise a
-// start that is computed from the current time would skip the pending entries at every restart.
+// openStarts stores the starts (Since times) that are new, and replaces the definition's starts with the stored ones.
+// Otherwise a Since that is computed from the current time would move at every restart, and the view would skip its
+// pending entries.
 func (s *Service) openStarts(ctx context.Context) error {
 	for view, given := range s.model.starts {
 		store := OpenStorage(s.db, erase.StartsOf(s.model.Name)).Store
@@ -87,9 +90,10 @@ func (s *Service) openStarts(ctx context.Context) error {
 	return nil
 }
 
-// storeStart returns the start that applies to a view, which is the state of the log with key. It stores given if
-// there is no start yet. It also replaces a start that is still in the future, because until then the view has had
-// no entry. The caller retries a conflict.
+// storeStart returns the start (Since time) that applies to a view. The start is stored as the state of a log, under
+// key. The parameter given is the start in the definition, which storeStart stores if there is none yet. It also
+// replaces a stored start that is still in the future, because until then the view has had no entry. The caller retries
+// a conflict.
 //
 // Package facts stores its values in the same form, but takes a missing value for zero. Here zero is a start like
 // any other, and must be stored.

@@ -13,15 +13,17 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// load reads the log of key with the entries that have ids, and its state in this build's version. The fold calls
-// it with the IDs of a batch. Callers that are not going to commit pass none.
+// load reads the log of key, together with any entries whose IDs are in ids, and returns it with its state in this
+// build's Definition.Version. The fold calls it with the IDs of a batch. Callers that are not going to commit pass no
+// IDs.
 //
 // Loading a state calls the user's code, such as UnmarshalJSON, Migrate and evolve. A panic there is returned as an
 // error.
 func (s *Service) load(store envelope.Store, ctx context.Context, key string, ids []string) (loaded stream, err error) {
 	defer failure.Recover(&err)
 
-	// Many replies may refer to one large entry, which should not be read once for each of them.
+	// Each reply looks up the entry that has sent its command, so ids may repeat the ID of one large entry many times.
+	// That entry should not be read once for each reply.
 	wanted := slices.Compact(slices.Clone(ids))
 	loaded.state = s.model.zero
 	loaded.Log, err = store.ReadFor(ctx, key, wanted)
@@ -70,9 +72,9 @@ func (s *Service) stateOf(ctx context.Context, key string, log envelope.Log, for
 	return state, nil
 }
 
-// salvage rebuilds a state that was stored although it cannot be decoded. It returns decodeErr if the entries
-// cannot be replayed, or if the result does not encode to the stored bytes. In that case a build with other
-// types or rules has written them, and this build must not replace them.
+// salvage rebuilds a state from the entries, after the stored state has failed to decode. It returns decodeErr if the
+// entries cannot be replayed, or if the rebuilt state does not encode to the stored JSON. In that case a build with
+// other types or rules has written the stored state, and this build must not replace it.
 func (s *Service) salvage(ctx context.Context, key string, log envelope.Log, decodeErr error) (any, error) {
 	if log.First > log.State.Start { // Entries that the rebuild needs were trimmed.
 		return nil, decodeErr
@@ -130,7 +132,8 @@ func (m *Model) roundTrip(state any) (any, envelope.JSON, error) {
 		return decoded, encoded, nil
 	}
 
-	// A rejection on a new key stores the zero state, which a type such as an enum may not allow.
+	// A rejection on a new key must store the zero state, but a type such as an enum may refuse to encode or decode its
+	// zero value. Store envelope.ZeroState in its place.
 	zero, zeroErr := m.DecodeState(envelope.ZeroState)
 	if zeroErr == nil && reflect.ValueOf(state).IsZero() {
 		return zero, envelope.ZeroState, nil
@@ -156,11 +159,11 @@ func (m *Model) encodeAndDecode(state any) (decoded any, encoded envelope.JSON, 
 	return decoded, encoded, nil
 }
 
-// nextHead returns the head that replaces the head of read when next is committed. It fails if the state of next
-// cannot be stored, or if encoding it panics.
+// nextHead returns the [envelope.Head] to commit with next. The parameter read is the log as it was before the batch.
+// nextHead fails if the state of next cannot be stored, or if encoding that state panics.
 //
-// An [envelope.Head] has the state with its version, the offset at which rebuilds start, whether the key is deleted,
-// and the last state of another version.
+// A Head has the state with its Definition.Version, the offset at which rebuilds start, whether the key is deleted, and
+// the last state of another version.
 func (m *Model) nextHead(read envelope.Log, next stream) (head envelope.Head, err error) {
 	defer failure.Recover(&err)
 
@@ -168,8 +171,8 @@ func (m *Model) nextHead(read envelope.Log, next stream) (head envelope.Head, er
 	head = envelope.Head{Version: m.Version, State: next.encoded, Start: next.State.Start, Deleted: next.State.Deleted}
 
 	if old.Deleted && !head.Deleted {
-		// The key is used again. Rebuilds start here, and not at the tombstone, because any build may have
-		// trimmed the rejections in between.
+		// The deleted key is used again. Between its tombstone, the entry that Delete has left, and this commit there
+		// may be rejections, and any build may have trimmed them. So rebuilds start here, and not at the tombstone.
 		head.Start = read.Len
 	}
 
@@ -196,11 +199,11 @@ func (m *Model) nextHead(read envelope.Log, next stream) (head envelope.Head, er
 	return head, m.stateLimitAfter(old.State).checkEncoded(head.State)
 }
 
-// commit is the Write of the fold. It stores the new entries and the state of next, if the key still has the
-// fence of read. It then updates the caches, and wakes the background work.
+// commit is the Write of the fold. It stores the new entries and the state of next, if the key's fence is still
+// read.Fence. It then updates the caches, and wakes the background work.
 //
-// The fold handles its errors. It reads again and retries after a conflict or a transient error. After a permanent
-// error the ferry splits the batch, so that only the request that is at fault fails.
+// The fold handles the errors of commit. After a conflict or a transient error the fold reads again and retries. After
+// a permanent error the ferry splits the batch, so that only the request that is at fault fails.
 func (s *Service) commit(store envelope.Store, ctx context.Context, key string, read, next stream) (_ stream, err error) {
 	next.State, err = s.model.nextHead(read.Log, next)
 	if err != nil {
@@ -217,7 +220,8 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 	// The commit goes through the awaited views, so that TxViews can join its transaction.
 	stored, err := s.awaited.Commit(store, ctx, key, read.Log, next.Log)
 	if errors.Is(err, backends.ErrTooLarge) && next.State.Previous.State != "" {
-		// The state of the previous version must not take the space that the current one needs.
+		// The state that is kept for another Definition.Version must not take the space that the current state needs.
+		// Try again without it.
 		next.State.Previous = envelope.Snapshot{}
 		stored, err = s.awaited.Commit(store, ctx, key, read.Log, next.Log)
 	}
@@ -227,15 +231,15 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 	}
 
 	if read.State.Version != s.model.Version {
-		s.rebuilds.forget(key) // The result of any rebuild is stored.
+		s.rebuilds.forget(key) // The commit has stored the result of any rebuild, so its progress is not needed.
 	}
 	s.cacheHead(key, read.Log, next, stateCopy)
 	s.announceCommit(key, read.Len, next.Log)
 	return next, nil
 }
 
-// announceCommit tells the couriers, the relays and the followers of key that this process has appended entries,
-// from offset lenBefore on. Without it, they would find the entries only with their next scan or poll.
+// announceCommit tells the couriers, the relays and any Follow calls for key that this process has appended entries,
+// from offset lenBefore on. Otherwise they would find the entries only with their next scan or poll.
 func (s *Service) announceCommit(key string, lenBefore int64, stored envelope.Log) {
 	s.couriers.Committed(key, stored)
 	for _, r := range s.relays {

@@ -13,19 +13,19 @@ import (
 	"github.com/goferry/goferry/internal/service/relay"
 )
 
-// stream is the record of the fold: the log of a key with its decoded state. Every attempt has its own state,
-// so evolve may modify it.
+// stream is the value that the fold reads, steps and commits: the log of a key with its decoded state. Every attempt of
+// the fold has its own state, so evolve may modify it.
 type stream struct {
 	envelope.Log
 	state any
-	// encoded is the JSON from which state was decoded, if the last step had to encode it. It is empty if JSON
-	// preserves the state anyway: see [Model.apply].
+	// encoded is the JSON of state, if the last step has encoded and decoded the state. It is empty if that round trip
+	// was skipped because it would change nothing: see [Model.apply].
 	encoded envelope.JSON
 	// stateErr says why the state after the last step cannot be stored. The commit then fails with a permanent
 	// error, which makes the ferry split the batch.
 	stateErr error
 
-	unread bool  // The log came from the cache of heads, and not from a read.
+	unread bool  // The log came from Service.guess, and not from a read of the store.
 	unused bool  // No entry has had an effect: see [leavesUnused]. It is false unless the service removes keys.
 	floor  int64 // the earliest time that the next entry may have: see [starts]
 }
@@ -39,8 +39,10 @@ type stepResult struct {
 var (
 	// errOutOfOrder is the error of a request whose predecessor, request.after, is not in the log.
 	errOutOfOrder = errors.New("goferry: an earlier message to this key has not been applied")
-	// errOutboxFull comes with the entry that was not appended: see [Service.waitForOutbox]. It reaches a caller
-	// only if an earlier request of the same SubmitAll has failed, which is why it wraps ErrSkipped.
+	// errOutboxFull means that a command must wait because too many messages are undelivered. stepResult.row then has
+	// the entry that was not appended: see [Service.waitForOutbox]. Normally the service waits and submits the command
+	// again. A caller sees the error only if an earlier request of the same SubmitAll has failed, which is why it wraps
+	// ErrSkipped.
 	errOutboxFull = fmt.Errorf("%w, and too many messages are undelivered", ErrSkipped)
 )
 
@@ -58,7 +60,8 @@ func (s *Service) step(cur stream, r request) (stream, stepResult, bool) {
 		return cur, stepResult{err: cur.stateErr}, false
 	}
 
-	// The check has effects that a duplicate needs too. Its error applies only to a new request.
+	// checkPreconditions also updates r.link and r.staged, which a duplicate needs too, so it runs first. Its error
+	// applies only to a new request, and is returned further down.
 	preconditionErr := r.checkPreconditions(cur.Log)
 
 	if row, duplicate := r.find(cur.Log, r.id); duplicate {
@@ -76,7 +79,8 @@ func (s *Service) step(cur stream, r request) (stream, stepResult, bool) {
 		}
 	}
 	if r.lease.Expired() {
-		// The absent ID no longer proves that the delivery is new: retention may have forgotten it.
+		// The log lacks the ID, but with an expired lease that does not prove that the delivery is new. The delivery
+		// may have been applied, and retention may have forgotten its ID since.
 		return cur, stepResult{err: relay.ErrExpired}, false
 	}
 	if preconditionErr != nil {
@@ -124,7 +128,8 @@ func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 
 	row := envelope.Row{Pos: cur.Len, ID: r.id, Entry: &entry}
 	if r.routed && entry.Rejection != "" {
-		// IDs outlast their entries, so the sender can learn of the rejection even after a trim.
+		// Record the rejection in the ID too. A trim removes the entry but keeps its ID, so the sender can still learn
+		// of the rejection.
 		row.ID += envelope.RejectedSuffix
 	}
 
@@ -136,8 +141,9 @@ func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 // apply returns the state after the events of one entry, as it would be read from the store. That way it does
 // not matter which entries share a commit.
 //
-// encoded is empty if JSON preserves the state anyway, so that no encoding was needed. If the state cannot be
-// stored and read back, apply returns it as evolve left it, with an error.
+// The result encoded is the JSON of the state. It is empty if encoding and decoding would not change the state, in
+// which case apply skips both. If the state cannot be stored and read back, apply returns it as evolve left it, with an
+// error.
 func (m *Model) apply(state any, events []any) (next any, encoded envelope.JSON, err error) {
 	for _, event := range events {
 		state = m.Evolve(state, event)

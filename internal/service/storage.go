@@ -19,7 +19,7 @@ import (
 
 // DB is a database with namespaces of logs: see goferry.DB.
 //
-// Besides the namespace with its keys, a service may use others for its timers, its facts and retention.
+// Besides the namespace with its keys, a service may use others for its timers, for package facts and for retention.
 type DB interface {
 	Kind(name string) durable.Kind
 }
@@ -126,7 +126,8 @@ func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
 func (s Storage) checkTx(t reflect.Type) (checked bool, err error) {
 	engine, hasTx := durable.As[durable.TxEngine](s.Engine)
 
-	// A wrapper that runs transactions itself must pass on the choice of their type.
+	// A TxChooser offers several types of transaction. A wrapper around one that runs transactions itself must be a
+	// TxChooser too, so that the view's choice of a type reaches the wrapped engine.
 	_, isChooser := engine.(durable.TxChooser)
 	_, hasChooser := durable.As[durable.TxChooser](engine)
 	if hasChooser && !isChooser {
@@ -142,8 +143,8 @@ func (s Storage) checkTx(t reflect.Type) (checked bool, err error) {
 	return false, nil
 }
 
-// explainCongestion adds to a transient error of the lanes what the database is waiting for, if it reports that.
-// It returns any other error, and nil, unchanged.
+// explainCongestion takes a transient error of the lanes, and adds to its text what the database is waiting for, if the
+// engine reports that. It returns any other error, and nil, unchanged.
 func (s Storage) explainCongestion(err error) error {
 	ferryErr, isFerryErr := errors.AsType[*ferry.Error](err)
 	reporter, canReport := durable.As[durable.CongestionReporter](s.Engine)

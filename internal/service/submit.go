@@ -52,7 +52,8 @@ func (s *Service) SubmitRequest(ctx context.Context, r Request) (Result, error) 
 	}
 
 	out, err := s.lanes.Submit(ctx, input)
-	// Backpressure: wait outside the lane, so that the deliveries to this key can still use it.
+	// Backpressure: too many messages or routed commands are undelivered. Wait here and not in the lane, so that
+	// deliveries to this key can still use the lane.
 	if err == nil && errors.Is(out.Result.err, errOutboxFull) {
 		if err := s.waitForOutbox(ctx, input, out.Result.row.Entry); err != nil {
 			return Result{}, err
@@ -113,14 +114,14 @@ func (s *Service) resultOf(r request, out outcome) (Result, error) {
 	return Result{Row: row, Status: out.Status, ViewErr: out.Err}, nil
 }
 
-// waitForOutbox blocks until the couriers have capacity for the messages and routed commands of entry. It then
-// admits r again, because Close may have begun in the meantime.
+// waitForOutbox blocks until the couriers have capacity for the messages and routed commands of entry. It then repeats
+// the check of admitRequest, because Close may have begun in the meantime.
 //
 // Whether a command sends anything is known only after decide has run. So if too much is in transit, step discards
 // the entry and returns it with errOutboxFull. The caller waits here and submits the command again, which runs
 // decide a second time.
 func (s *Service) waitForOutbox(ctx context.Context, r request, entry *envelope.Entry) error {
-	if entry != nil { // It is nil if decide has passed on such an error from another call.
+	if entry != nil { // It is nil if decide has itself returned an errOutboxFull, taken from some SubmitAll.
 		if err := s.couriers.Admit(ctx, r.To, entry); err != nil {
 			return &ferry.Error{Key: r.To, Err: err}
 		}
@@ -141,7 +142,7 @@ func (s *Service) admitRequest(ctx context.Context, r request) error {
 func (s *Service) admit(ctx context.Context) error {
 	switch caller := s.callingView(ctx); {
 	case caller == Awaited:
-		// The new request would wait for the view that is submitting it, which could deadlock.
+		// An awaited view is submitting. The new request would wait for that same view, which could deadlock.
 		return ferry.ErrReentrant
 	case caller != Background && s.closing.Load():
 		// Subscriptions are exempt, so that they can finish their work during Close.

@@ -36,7 +36,7 @@ func (s *Service) SubmitAll(ctx context.Context, requests []Request) ([]Result, 
 	var running sync.WaitGroup
 	spare := callctx.WithSpare(ctx, s.lanes) // This leaves half of the queue to other callers.
 	for _, ofKey := range groupByKey(all) {
-		// Wait before the goroutine starts, so that waiting keys take no goroutines.
+		// Wait for the concurrency slots before the goroutine starts, so that waiting keys take no goroutines.
 		release := s.bulk.acquire(ctx, len(ofKey))
 		running.Go(func() { s.submitKey(spare, ofKey, release) })
 	}
@@ -73,7 +73,7 @@ func groupByKey(all []submission) [][]*submission {
 }
 
 // submitKey submits the requests of one key, a batch at a time, and stops at the first that fails. The caller has
-// acquired the bulk slots for the first batch, and passes the function that releases them.
+// acquired the slots of s.bulk for the first batch, and passes the function that releases them.
 func (s *Service) submitKey(ctx context.Context, remaining []*submission, release func(succeeded bool)) {
 	for {
 		batch := remaining[:min(len(remaining), s.bulk.maxBatch)]
@@ -96,14 +96,16 @@ func (s *Service) submitKey(ctx context.Context, remaining []*submission, releas
 	}
 }
 
-// submitBatch submits requests of one key, and records their outcomes in batch. If the outbox or the queue is full,
-// it waits and resubmits the rest. It returns the number of requests before the first that has failed.
+// submitBatch submits requests of one key, and records their outcomes in batch. If too many messages are undelivered,
+// or the queue is full, it waits and resubmits the rest. It returns the number of requests before the first that has
+// failed.
 func (s *Service) submitBatch(ctx context.Context, batch []*submission) (stored int) {
 	requests := s.admitBatch(ctx, batch)
 
 	for backoff := time.Millisecond; ; backoff = min(2*backoff, 50*time.Millisecond) {
 		remaining := batch[stored:]
-		// Each round queues its requests again, so they get new links. Earlier requests are known to be stored.
+		// Each round queues the remaining requests again, with a new chain of links (see [link]) to keep them in order.
+		// The chain omits the earlier requests, which are known to be stored.
 		if len(requests) > 1 {
 			linkInOrder(requests[stored:])
 		}
@@ -117,7 +119,8 @@ func (s *Service) submitBatch(ctx context.Context, batch []*submission) (stored 
 
 		switch {
 		case errors.Is(err, errOutboxFull):
-			// The couriers are behind. The links have kept the later requests from overtaking the blocked one.
+			// The couriers have too much to deliver, so one request must wait. No later request has overtaken it,
+			// because a [link] makes a request fail if its predecessor is not stored.
 			blocked := remaining[n]
 			blocked.err = s.waitForOutbox(ctx, blocked.request, blocked.out.Result.row.Entry)
 			if blocked.err != nil {
@@ -139,7 +142,8 @@ func (s *Service) submitBatch(ctx context.Context, batch []*submission) (stored 
 	}
 }
 
-// admitBatch returns the requests of batch up to the first that is invalid or not admitted, which keeps its error.
+// admitBatch returns the requests of batch up to the first that is invalid or that admitRequest refuses. That request
+// is not returned, and its error is left in its submission.
 func (s *Service) admitBatch(ctx context.Context, batch []*submission) []request {
 	var requests []request
 	for _, sub := range batch {

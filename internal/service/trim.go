@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Trim deletes the contents of the entries of key below the offset before, and returns the offset of the first entry
-// that remains. The state, all IDs and the last entry stay.
+// Trim deletes the contents of the entries of key whose offsets are less than the parameter before. It returns the
+// offset of the first entry that remains. The state, all IDs and the last entry stay.
 //
 // It stops at an entry that a view or a message still needs. A trimmed key cannot be rebuilt, so Trim first makes
 // sure that this build can use the stored state: see [Service.secureState].
@@ -24,16 +24,18 @@ func (s *Service) Trim(ctx context.Context, key string, before int64) (first int
 	return first, err
 }
 
-// scrub removes the copies of erased data from the database's files. It retries once and only logs a failure, because
-// a backup can prevent it for as long as the backup runs, and must not make an erasure fail or wait.
+// scrub removes the copies of erased data from the database's files. A backup can block that for as long as the backup
+// runs, and Trim and Delete must not fail or wait because of it. So scrub retries only once, and then just logs the
+// failure.
 func (s *Service) scrub(ctx context.Context) {
 	if err := erase.Scrub(ctx, s.Engine, schedule.Once()); err != nil {
 		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of erased data until a later Trim or Delete", "error", err)
 	}
 }
 
-// trim secures the state of key, and then removes its entries below before. It leaves the costly scrub to the
-// caller. mayHaveRemoved is false only if it has certainly removed nothing, and can be true with an error.
+// trim calls [Service.secureState], and then removes the entries of key whose offsets are less than the parameter
+// before. It leaves the costly [Service.scrub] to the caller. mayHaveRemoved is false only if trim has certainly
+// removed nothing, and can be true with an error.
 func (s *Service) trim(ctx context.Context, key string, before int64) (first int64, mayHaveRemoved bool, err error) {
 	if err := checkKey("key", key); err != nil {
 		return 0, false, err

@@ -18,9 +18,9 @@ import (
 // Variants encodes and decodes the commands or the events of a service. If their type is an interface, each concrete
 // type is a variant, whose name is stored with the value. Otherwise the type is its own only variant, named "".
 //
-// Callbacks must see a value exactly as it is stored, and must not be able to change it for others. So each gets a
-// freshly decoded value, unless the type makes it safe to share one: see [variant]. Variants does not change after
-// it is created, and is safe for concurrent use.
+// The user's functions must see a value exactly as it is stored, and must not be able to change it for one another. So
+// each gets a freshly decoded value, unless the type makes it safe to share one: see [variant]. Variants does not
+// change after it is created, and is safe for concurrent use.
 type Variants struct {
 	limit
 	field  string // the field of goferry.Definition that lists the variants, for errors
@@ -108,9 +108,9 @@ func (v Variants) Encode(value any) (envelope.Value, error) {
 	return encoded, v.checkEncoded(encoded.Data)
 }
 
-// encodeForDelivery encodes a value that an entry sends, such as the command of a message. The value must also be
-// within l, the limit for its position in that entry. Nothing else decodes it before its delivery, when an error
-// would come too late, so this function does.
+// encodeForDelivery encodes a value that an entry sends, such as the command of a message. Besides the limit of v, the
+// value must be within l, the limit for its position in that entry. The function also checks that the value can be
+// decoded. Otherwise the first decoding would be at the delivery, when the entry is already committed.
 func (v Variants) encodeForDelivery(value any, l limit) (envelope.Value, error) {
 	encoded, err := v.Encode(value)
 	if err == nil {
@@ -177,10 +177,12 @@ func (v Variants) decodeRecovering(stored envelope.Value) (_ any, err error) {
 	return v.Decode(stored)
 }
 
-// same reports whether stored is the same value as encoded, which this build has encoded.
+// same reports whether two encodings hold the same value. The parameter stored comes from an entry, and the parameter
+// encoded was made by this build.
 //
-// Another build may have stored the value with more or fewer fields. So if the bytes differ, same compares the value
-// as this build sees it, by decoding and encoding it again. A stored hash would not allow that.
+// Another build may have stored the value with more or fewer fields. So if the bytes differ, this method decodes the
+// stored value and encodes it again, to compare it as this build sees it. That would be impossible if entries stored
+// only a hash of the command.
 func (v Variants) same(stored, encoded envelope.Value) bool {
 	if stored.Equal(encoded) {
 		return true
@@ -189,7 +191,7 @@ func (v Variants) same(stored, encoded envelope.Value) bool {
 		return false
 	}
 
-	// The variant's codec would reject the fields that this build lacks.
+	// Use json.Unmarshal, because the variant's codec would reject the fields that this build lacks.
 	pointer := reflect.New(v.byName[encoded.Type].typ)
 	if err := json.Unmarshal([]byte(stored.Data), pointer.Interface()); err != nil {
 		return false

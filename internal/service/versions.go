@@ -26,8 +26,8 @@ const (
 	versionSampleTimeout = 5 * time.Second
 )
 
-// convert returns the state, in this build's version, of a log that was last written with another version. It picks
-// a base, migrates that if necessary, and applies the entries after it.
+// convert returns the state, in this build's Definition.Version, of a log that was last written with another version.
+// It picks a snapshot to start from, migrates that snapshot if necessary, and applies the entries after it.
 func (s *Service) convert(ctx context.Context, key string, log envelope.Log) (any, error) {
 	base, err := s.model.baseOf(log)
 	if err != nil {
@@ -59,7 +59,8 @@ func (m *Model) baseOf(log envelope.Log) (envelope.Snapshot, error) {
 	head := log.State
 	previous := head.Previous
 
-	// The previous state must exist and be newer than the last deletion, and no entry after it may be trimmed.
+	// head.Previous is the state that the last change of version has replaced. To resume from it, it must exist and be
+	// newer than the last deletion, and no entry after it may be trimmed.
 	resumable := previous.Offset > head.Start && previous.Offset >= log.First
 	hasAllEntries := head.Start >= log.First
 	canMigrate := m.Migrate != nil
@@ -75,7 +76,8 @@ func (m *Model) baseOf(log envelope.Log) (envelope.Snapshot, error) {
 		// An upgrade: migrate the current state.
 		return envelope.Snapshot{Version: head.Version, Offset: log.Len, State: head.State}, nil
 	case canMigrate && resumable && previous.Version < m.Version:
-		// A rollback, to a version that the key has skipped: migrate the previous state.
+		// A rollback to a version that never wrote the key, as when the key went from 1 to 3 and this build has 2:
+		// migrate the previous state.
 		return previous, nil
 	case head.Version > m.Version:
 		return envelope.Snapshot{}, fmt.Errorf("%w: %d is newer than this build's %d", ErrVersion, head.Version, m.Version)
@@ -99,10 +101,11 @@ func (s *Service) checkVersionOf(ctx context.Context, key string) error {
 	return err
 }
 
-// sampleVersions logs an error if one of the first keys needs a Migrate that the definition lacks. It does not make
-// Open fail, because other keys may work, and it ignores errors of the store.
+// sampleVersions reads a sample of the keys, and logs an error if one of them needs a Migrate that the definition
+// lacks. It does not make Open fail, because other keys may work, and it ignores errors of the store.
 func (s *Service) sampleVersions(ctx context.Context) {
-	// Without retention, keys are trimmed only on request. Version 0 has no lower version to migrate from.
+	// Only a trimmed key needs Migrate, and without retention keys are trimmed only on request. Version 0 has no lower
+	// version to migrate from.
 	mayLackMigrate := s.model.Retention.Entries != 0 && s.model.Version != 0 && s.model.Migrate == nil
 	if !mayLackMigrate {
 		return

@@ -120,7 +120,8 @@ func BatchSubscription(name string, handle Handler) View {
 		}
 	}
 
-	// A call can only join the keys that the sweeper delivers at the same time, so it gets a higher concurrency.
+	// One call of handle can combine only the keys that the sweeper delivers at the same time, so this view's sweeper
+	// gets a higher concurrency.
 	return View{Name: name, Kind: Background, concurrency: 256, newDeliver: newDeliver}
 }
 
@@ -145,8 +146,8 @@ func checkViews(views []View) error {
 	return nil
 }
 
-// checkSince validates the start of v. A view that Submit waits for cannot have one, because Submit would report
-// entries as projected that the view never got.
+// checkSince validates v.Since. A view that Submit waits for cannot have a Since, because Submit would report entries
+// as projected that the view never got.
 func (v View) checkSince() error {
 	switch {
 	case v.Since == nil:
@@ -180,7 +181,7 @@ func (v View) build(m *Model) envelope.View {
 	put := func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
 		errs := make([]error, len(rows))
 
-		// The rows before the view's start succeed without being delivered.
+		// The rows before the view's Since time succeed without being delivered.
 		first := slices.IndexFunc(rows, func(row envelope.Row) bool { return m.starts.includes(v.Name, row) })
 		if first < 0 {
 			return errs
@@ -212,7 +213,7 @@ func (m *Model) viewsOf(kind ViewKind) (views []envelope.View) {
 	return views
 }
 
-// withTrimWarning returns view with a warning, which it logs once, if the first entries of a key were trimmed before
+// withTrimWarning wraps view so that it logs a warning, at most once, if the first entries of a key were trimmed before
 // the view was added. That is not an error, because a view may need only the latest entries.
 func (m *Model) withTrimWarning(view envelope.View) envelope.View {
 	project := view.Project
@@ -228,7 +229,7 @@ func (m *Model) withTrimWarning(view envelope.View) envelope.View {
 
 		for row, err := range store.Entries(ctx, key, mark.First, mark.First+1) {
 			if err != nil || envelope.IsTombstone(row.ID) {
-				continue // A log that begins with a tombstone lacks nothing.
+				continue // If the log begins with a deletion, the view does not need the entries before it.
 			}
 
 			alreadyWarned := warned.Swap(true)

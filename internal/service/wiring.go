@@ -82,7 +82,8 @@ func (s *Service) wireAwaitedViews() batchWrite {
 
 // newWrite returns the write that commits a batch with the fold of the service, and then projects view.
 func (s *Service) newWrite(view envelope.View) batchWrite {
-	// A batch reads with s.load. Only sweepers read without IDs, and they do not need the state.
+	// The fold gets two read functions. A batch uses s.load, which also looks up the batch's IDs. Only sweepers use
+	// this one, and they need the checkpoints but not the state.
 	readCheckpoints := func(store envelope.Store, ctx context.Context, key string) (stream, error) {
 		log, err := envelope.ReadMarks(ctx, store, key)
 		return stream{Log: log}, err

@@ -7,8 +7,9 @@ import "context"
 type worker struct {
 	service *Service
 	owner   any // the argument of Service.Start
-	// kind is the kind of the views that a sweeper calls. Retention and timers count as Background, so that they
-	// may use the lanes during Close. It is zero for the router and the couriers, which call no view.
+	// kind is the kind of the views that a sweeper calls. Retention and timers count as Background, because
+	// [Service.admit] lets that kind use the lanes during Close. kind is zero for the router and the couriers, which
+	// call no view.
 	kind ViewKind
 }
 

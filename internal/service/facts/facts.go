@@ -5,8 +5,8 @@
 //   - Another service delivers to this one. Retention must wait for its deliveries before it removes a key.
 //   - Some build removes finished keys. Delete must then write a tombstone even for a key without a log.
 //
-// Each fact is the state of a log, in the namespace that also has the starts of the service's views. The keys
-// and values are part of the stored format: see docs/adr/0117.
+// Each fact is stored as the state of a log of its own, in the namespace that also has the Since times of the service's
+// views. The keys and values are part of the stored format: see docs/adr/0117.
 //
 // No function retries. A conflict or a transient error of the store is returned to the caller.
 package facts
@@ -36,17 +36,18 @@ const maxClockSkew = 30 * time.Minute
 type Drop struct {
 	// At is the time of the last drop, or zero if there was none.
 	At int64 `json:"at"`
-	// Resumed is zero until the route returns. It is then set to half an hour before the return, so that the new
-	// entries of a writer whose clock is behind are still later than Resumed.
+	// Resumed is zero until a build with the route is opened again. It is then set to maxClockSkew before that moment,
+	// so that new entries are later than Resumed even if their writer's clock is behind.
 	Resumed int64 `json:"resumed,omitempty"`
 }
 
-// Cutoff returns the time before which a route that has returned must ignore entries, because it may have delivered
-// their commands before the drop.
+// Cutoff returns the time before which a route that was dropped and added again must ignore entries. The route may have
+// delivered the commands of those entries before the drop.
 //
-// If the route returns quickly, Resumed is earlier than At, and the commands in between are delivered again. Their
-// destinations recognize them as duplicates: retention keeps IDs for longer than twice the clock skew, and from the
-// return on, the route's new checkpoints keep it from forgetting them.
+// If the route is added again within maxClockSkew, Resumed is earlier than At, and the commands between those two times
+// are delivered again. The destinations recognize them as duplicates, because they still have the IDs. Retention keeps
+// an ID for longer than twice the clock skew, which lasts until the route is back. From then on, the route's new
+// checkpoints keep retention from forgetting the ID.
 func (d Drop) Cutoff() int64 {
 	return min(d.At, d.Resumed)
 }
@@ -79,7 +80,8 @@ func NoteSender(ctx context.Context, store envelope.Store, service string) error
 	return setTrue(ctx, store, senderPrefix+service)
 }
 
-// Senders returns the services that [NoteSender] has recorded, given the keys of the namespace.
+// Senders returns the services that [NoteSender] has recorded. keys must yield the keys of the namespace that holds the
+// facts.
 func Senders(keys iter.Seq2[string, error]) (services []string, _ error) {
 	for key, err := range keys {
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxBytes bounds the heads in each of the two generations of a Cache.
+	// maxBytes bounds the total size of the heads in each of the two generations of a [Cache].
 	maxBytes = 8 << 20
 	// maxHead is the size of the largest head that is cached. It keeps a few large states from displacing all others.
 	maxHead = maxBytes / 64
@@ -25,8 +25,8 @@ const (
 
 // Cache is a bounded cache of heads, by key. The zero value is empty. It is safe for concurrent use.
 //
-// It evicts by generation. Put adds to the young generation. When that is full, it becomes the old one, and the
-// previous old generation is dropped. A key is in at most one of the two.
+// It keeps the heads in two maps, the young and the old generation. Put adds to the young one. When that is full, it
+// becomes the old one, and the previous old generation is dropped. A key is in at most one of the two.
 type Cache struct {
 	mu         sync.Mutex
 	young, old map[string]*head // guarded by mu
@@ -42,8 +42,8 @@ type head struct {
 	fence         backends.Fence
 	marks         []backends.Mark
 
-	// usable says whether Take may return the head. An unusable head stays cached, because the next Put compares
-	// its fence to find out whether another process writes the key.
+	// usable says whether Take may return the head. An unusable head stays cached for the next Put, which compares the
+	// head's fence with the fence that its commit has replaced. If they differ, another process writes the key.
 	usable  bool
 	decoded State // zero if there is no copy of the decoded state, or if it has been taken
 }
@@ -70,8 +70,8 @@ func (c *Cache) Take(key string, ids []string) (log envelope.Log, ok bool) {
 	return log, true
 }
 
-// Put caches stored, the result of a commit that has replaced the fence read. decoded is a private copy of its
-// state, or the zero value.
+// Put caches the head of the log that a commit has stored. The parameter read is the fence that the commit has
+// replaced. decoded is a private copy of the log's state, or the zero value.
 //
 // If another process has written the key since the last Put, it will probably do so again. Take then does not
 // return this head.

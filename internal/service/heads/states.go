@@ -3,8 +3,8 @@ package heads
 import "github.com/goferry/goferry/internal/envelope"
 
 const (
-	// maxStateBytes bounds the decoded states of each generation. They have a budget of their own, so that
-	// they displace no heads, which save a round trip each.
+	// maxStateBytes bounds the total size of the decoded states in each generation of a [Cache]. Decoded states have a
+	// budget of their own so that they displace no heads, since each cached head saves a round trip.
 	maxStateBytes = 8 << 20
 	// minJSON is the length of the shortest JSON whose decoding costs enough to be worth a copy.
 	minJSON = 256
@@ -19,9 +19,9 @@ type State struct {
 	Bytes int // an estimate of the memory of Value
 }
 
-// WantsState reports whether it is worth copying the state that encodes to encoded, for the next Put of key. The
-// state must not be tiny, and must probably fit into the budget. The key must also be cached already: unless this
-// process has written it recently, the copy would hardly be used. c may be nil.
+// WantsState reports whether it is worth copying a state for the next Put of key. The parameter encoded is the JSON of
+// that state. The state must not be tiny, and its estimated size must fit into maxStateBytes. The key must also be
+// cached already: unless this process has written the key recently, the copy would hardly be used. c may be nil.
 func (c *Cache) WantsState(key string, encoded envelope.JSON) bool {
 	if c == nil || len(encoded) < minJSON {
 		return false
@@ -35,8 +35,8 @@ func (c *Cache) WantsState(key string, encoded envelope.JSON) bool {
 	return writtenRecently && fits
 }
 
-// TakeState returns the cached state of key, if its JSON is encoded. It removes the state from the cache, even if
-// the JSON differs, so the caller may modify the value. c may be nil.
+// TakeState returns the cached state of key, if the JSON of that state equals the parameter encoded. It removes the
+// state from the cache, even if the JSON differs, so the caller may modify the value. c may be nil.
 func (c *Cache) TakeState(key string, encoded envelope.JSON) (value any, ok bool) {
 	if c == nil || len(encoded) < minJSON {
 		return nil, false
