@@ -14,34 +14,36 @@ import (
 )
 
 const (
-	// maxBatchEntries limits the entries of one call.
+	// maxBatchEntries limits the entries of one call of the batch handler, Batcher.call.
 	maxBatchEntries = 1000
-	// maxRunningEntries limits the entries of all running calls of one queue.
+	// maxRunningEntries limits the entries of all running handler calls of one batchQueue.
 	maxRunningEntries = 4000
 
-	// batchLinger is how long a part waits for other parts to join its call.
+	// batchLinger is how long a [Part] waits for the parts of other keys to join its handler call.
 	batchLinger = 50 * time.Millisecond
-	// largePartEntries is the size from which a part does not linger, because it would gain little.
+	// largePartEntries is the number of entries from which a part skips batchLinger, because it would gain little.
 	largePartEntries = 128
-	// slowCallAfter is how long a running call keeps the next batch waiting, unless that batch is full.
+	// slowCallAfter is how long a running handler call keeps the next batch waiting, unless that batch is full.
 	slowCallAfter = 2 * time.Second
 
-	// visitTimeout is the time that a sweeper gives to one visit by default. A call that ignores its deadline stops
-	// counting towards maxRunningEntries after this time.
+	// visitTimeout is the time that a sweeper gives to one visit by default. A handler call that ignores its deadline
+	// stops counting towards maxRunningEntries after this time.
 	visitTimeout = time.Minute
-	// maxQueueTime limits how long a part waits for its call, so that the call gets at least half of the visit's time.
+	// maxQueueTime limits how long a part waits for its handler call to begin, so that the handler gets at least half of
+	// the visit's time.
 	maxQueueTime = visitTimeout / 2
 
 	// maxLimitedKeys is the size of Batcher.keyLimits above which all limits are forgotten.
 	maxLimitedKeys = 4096
 )
 
-// Batcher joins the concurrent deliveries of different keys into calls of one function. Batches form while
-// the previous call runs. A delivery never returns while a call has its entries, so a key's next delivery
-// cannot overtake it.
+// Batcher joins the concurrent deliveries of different keys into calls of one function, the batch handler. Batches form
+// while the previous call runs. Deliver never returns while the handler has its entries, so a key's next delivery
+// cannot overtake them.
 //
-// A call that fails is bisected. After a timeout there is no time left for that, so each of the call's keys is
-// limited to calls with half as many keys. Each limit has its own queue, which keeps these keys away from healthy ones.
+// If the handler fails, it is called again for each half of the keys. After a timeout there is no time left for that.
+// Instead each key of the batch gets a limit: its next batch may have only half as many keys. Each limit has its own
+// queue, which keeps the keys that have timed out away from healthy ones.
 type Batcher struct {
 	call func(context.Context, []*Part) error
 
@@ -50,8 +52,8 @@ type Batcher struct {
 	keyLimits map[string]int      // guarded by mu; the maxKeys for each key whose last call timed out
 }
 
-// Part is what one key contributes to a call. It gets exactly one result: from Deliver if that gives up while the
-// part is still queued, and otherwise from the goroutine of its call.
+// Part is what one key contributes to a call of the batch handler. It gets exactly one result: from Deliver, if Deliver
+// gives up while the part is still queued, and otherwise from the goroutine that calls the handler.
 type Part struct {
 	Key  string
 	Rows []envelope.Row
@@ -61,7 +63,8 @@ type Part struct {
 	result      chan error // has capacity for the one result
 }
 
-// batchQueue holds the parts that wait for calls with the same limit on their keys. Batcher.mu guards it.
+// batchQueue holds the waiting parts whose handler calls have the same limit on the number of keys. Batcher.mu guards
+// it.
 type batchQueue struct {
 	maxKeys int // per call
 	waiting []*Part
@@ -72,12 +75,13 @@ type batchQueue struct {
 	timer          *time.Timer // dispatches the next batch when it is due
 }
 
-// NewBatcher returns a batcher for call, which may panic.
+// NewBatcher returns a batcher whose batch handler is the function call. That function may panic.
 func NewBatcher(call func(context.Context, []*Part) error) *Batcher {
 	return &Batcher{call: call, queues: map[int]*batchQueue{}, keyLimits: map[string]int{}}
 }
 
-// Deliver passes rows to a call, and returns its error. It must not be called concurrently for one key.
+// Deliver passes rows to the batch handler as part of a batch, and returns the handler's error. It must not be called
+// concurrently for one key.
 func (b *Batcher) Deliver(ctx context.Context, key string, rows []envelope.Row) error {
 	p := &Part{Key: key, Rows: rows, ctx: ctx, lingerUntil: time.Now(), result: make(chan error, 1)}
 	if len(rows) < largePartEntries {
@@ -94,7 +98,7 @@ func (b *Batcher) Deliver(ctx context.Context, key string, rows []envelope.Row) 
 	case <-queueCtx.Done():
 	}
 
-	// If a call already has the part, wait for that call even though ctx may have ended.
+	// If the part is already in a handler call, wait for that call even though ctx may have ended.
 	b.withdraw(q, p)
 	return <-p.result
 }
@@ -116,7 +120,7 @@ func (b *Batcher) enqueue(p *Part) *batchQueue {
 	return q
 }
 
-// withdraw removes p from q and gives it an error as its result, unless a call has already taken it.
+// withdraw removes p from q and gives it an error as its result, unless a handler call has already taken p.
 func (b *Batcher) withdraw(q *batchQueue, p *Part) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -131,7 +135,7 @@ func (b *Batcher) withdraw(q *batchQueue, p *Part) {
 	b.dispatchLocked(q)
 }
 
-// dispatchLocked starts the calls of q that are due, and sets a timer for the next. The caller holds b.mu.
+// dispatchLocked starts the handler calls of q that are due, and sets a timer for the next. The caller holds b.mu.
 func (b *Batcher) dispatchLocked(q *batchQueue) {
 	if q.timer != nil {
 		q.timer.Stop()
@@ -156,7 +160,7 @@ func (b *Batcher) dispatchLocked(q *batchQueue) {
 	}
 }
 
-// dispatch takes b.mu, and starts the calls of q that are due.
+// dispatch takes b.mu, and starts the handler calls of q that are due.
 func (b *Batcher) dispatch(q *batchQueue) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -164,8 +168,9 @@ func (b *Batcher) dispatch(q *batchQueue) {
 	b.dispatchLocked(q)
 }
 
-// nextBatch returns how many of the waiting parts fit into one call, and how many entries they have. At least one part
-// must be waiting. The batch is full if maxBatchEntries keeps it from growing. Reaching q.maxKeys does not count.
+// nextBatch returns how many of the waiting parts fit into one handler call, and how many entries they have. At least
+// one part must be waiting. The batch is full if maxBatchEntries keeps it from growing. Reaching q.maxKeys does not
+// make it full.
 func (q *batchQueue) nextBatch() (parts, entries int, full bool) {
 	candidates := min(len(q.waiting), q.maxKeys)
 
@@ -198,7 +203,8 @@ func (b *Batcher) startCallLocked(q *batchQueue, n, entries int) {
 	}()
 }
 
-// releaseCall stops counting a call of q, which its first part identifies, and starts the calls that waited for it.
+// releaseCall stops counting a handler call as running in q, and starts the calls that waited for it. The parameter
+// first is the call's first part, which identifies the call.
 func (b *Batcher) releaseCall(q *batchQueue, first *Part, entries int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -210,8 +216,9 @@ func (b *Batcher) releaseCall(q *batchQueue, first *Part, entries int) {
 	b.dispatchLocked(q)
 }
 
-// callOrBisect gives each of parts the result of a call. If the call fails, it is repeated for each half of parts, so
-// that one bad key does not fail the others. A timeout, or an error that asks for a delay, applies to all parts.
+// callOrBisect calls the batch handler with parts, and gives each part its result. If the handler fails, it is called
+// again for each half of parts, so that one bad key does not fail the others. A timeout, or an error that asks for a
+// delay, is the result of all parts, without further calls.
 func (b *Batcher) callOrBisect(parts []*Part) {
 	called, timedOut, err := b.callOnce(parts)
 	half := len(parts) / 2
@@ -238,8 +245,8 @@ func (b *Batcher) callOrBisect(parts []*Part) {
 	}
 }
 
-// callOnce makes one call with parts. When the context of any part ends, another process may deliver that key. So the
-// call's context then ends too, and no call is made if that has already happened.
+// callOnce calls the batch handler once with parts. When the context of any part ends, another process may deliver that
+// part's key, so the handler's context ends too. If a part's context has already ended, the handler is not called.
 func (b *Batcher) callOnce(parts []*Part) (called, timedOut bool, err error) {
 	earliest := slices.MinFunc(parts, compareDeadlines)
 	ctx, cancel := context.WithCancelCause(earliest.ctx)
@@ -253,7 +260,7 @@ func (b *Batcher) callOnce(parts []*Part) (called, timedOut bool, err error) {
 		defer stop()
 	}
 
-	// The call has its own goroutine, so that the parts get a result even after runtime.Goexit.
+	// The handler has its own goroutine, so that the parts get a result even if it calls runtime.Goexit.
 	err = projected.ErrGoexit
 	var call sync.WaitGroup
 	call.Go(func() {

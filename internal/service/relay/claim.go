@@ -36,20 +36,20 @@ type claim struct {
 	fenceSeenAt time.Time
 
 	// These two fields are valid only in the state ownerSelf.
-	checkpoint    backends.Mark  // the checkpoint that has fence
-	previousFence backends.Fence // the fence that this process has replaced by fence, if any
+	checkpoint    backends.Mark  // the checkpoint to which the field fence belongs
+	previousFence backends.Fence // the checkpoint's fence before this process last wrote it, if it has
 
 	// backlogEnd is the length of the log when this process found the key already pending. The entries before this
 	// offset are delivered at the sweeper's limited rate for backlogs.
 	backlogEnd int64
 
-	// expeditedAt is when a commit or Close last asked for a visit ahead of the sweeper's scans. It spaces these
-	// requests out.
+	// expeditedAt is when a commit or Close last woke the key, to have it visited before the sweeper's next scan. It is
+	// used to keep these wakes apart in time.
 	expeditedAt time.Time
 
 	// These flags are independent of the states, and of each other.
-	expedited bool // The next visit may be the result of such a request, and then has no rate limit.
-	failed    bool // A read or delivery has failed, and this process has not advanced since. Close does not wait.
+	expedited bool // The next visit may come from a wake by a commit or Close, which bypasses the rate limit.
+	failed    bool // A read or delivery has failed, with no progress here since. Close does not wait for the key.
 }
 
 // expedite notes that the caller is about to wake the key ahead of the sweeper's scans.
@@ -77,8 +77,8 @@ func (r *Relay) updateClaim(key string, change func(*claim)) {
 	}
 }
 
-// checkpointWritten records that this process has replaced the checkpoint from by the checkpoint to. The process
-// owns the key if the view is still behind, and otherwise releases it.
+// checkpointWritten records that this process has written the checkpoint of key. The parameters from and to are the old
+// and the new checkpoint. The process owns the key if the view is still behind, and otherwise releases the key.
 func (r *Relay) checkpointWritten(key string, from, to backends.Mark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,8 +94,8 @@ func (r *Relay) checkpointWritten(key string, from, to backends.Mark) {
 	c := r.claimOfLocked(key, to.Fence, 0)
 	continuesClaim := c.owner == ownerSelf && c.fence == from.Fence
 	if !continuesClaim {
-		// The handed entries came with another checkpoint. A failover may have lost them, so the new fence must not
-		// vouch for them.
+		// The entries cached in r.handed belong to another checkpoint, and a failover may have lost them from the store.
+		// Drop them, or the next visit would deliver them with the new fence as evidence that they are stored.
 		r.handed.take(key)
 	}
 
@@ -119,13 +119,13 @@ func (r *Relay) observe(key string, stored visitedLog, mark backends.Mark) claim
 	case c.fence == mark.Fence:
 		// No process has written the checkpoint since this one last saw it.
 	case c.fence == 0:
-		// This is the first visit of an adopted key.
+		// This is the first visit since Relay.Adopt added the claim, which it does without a fence.
 		c.fence = mark.Fence
 		c.fenceSeenAt = time.Now()
 		c.backlogEnd = stored.Len
 	case c.fence != stored.claimedFence:
-		// The claim has changed during the read, and may be the newer of the two. Leave it alone, and return a
-		// claim that postpones the key. The next visit decides.
+		// The claim has changed during the visit's read, so it may be newer than the checkpoint that was read. Leave the
+		// claim alone, and return one that postpones the key. The next visit decides.
 		return claim{owner: ownerOther, fenceSeenAt: time.Now()}
 	default:
 		c.owner = ownerOther
@@ -150,9 +150,10 @@ func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, 
 	case mark.Stall != "":
 		return true // A retry after a failure repeats entries anyway.
 	case r.view.Name == envelope.TimersView:
-		return true // No process owns a bucket that has just opened.
+		return true // No process owns a bucket of timers that has just become due.
 	case envelope.Sends(r.view.Name):
-		// Destinations drop duplicate letters, so it is enough that the first undelivered entry is old.
+		// Destinations drop duplicate messages and commands. So there is no need to watch the fence for takeoverAfter: it
+		// is enough that the first undelivered entry is that old.
 		for row, err := range r.store.Entries(ctx, key, mark.Shown, mark.Shown+1) {
 			return err == nil && ageOf(row) >= takeoverAfter
 		}
@@ -163,11 +164,12 @@ func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, 
 // abandoned reports whether the checkpoint's fence has been unchanged for so long that the key may be taken over.
 func (c *claim) abandoned() bool { return time.Since(c.fenceSeenAt) >= takeoverAfter }
 
-// isFailedBucket reports whether mark belongs to a bucket of timers whose delivery has failed. Every process retries
-// such a bucket, and none claims it, because the first to do so may lack a destination that another process has.
+// isFailedBucket reports whether mark belongs to a bucket (a log of timers) whose delivery has failed. Every process
+// retries such a bucket, and none claims it. The timers' destination service may be open only in some processes, and a
+// claim by any other process would keep those from delivering.
 func isFailedBucket(mark backends.Mark) bool {
 	return mark.View == envelope.TimersView && mark.Stall != ""
 }
 
-// ageOf returns the time since the entry of row was created, which was before its commit.
+// ageOf returns the time since the entry of row was created. An entry is created before it is committed.
 func ageOf(row envelope.Row) time.Duration { return time.Since(time.UnixMicro(row.Entry.Time)) }

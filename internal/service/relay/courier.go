@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// maxSending limits the parcels that are sent at once. It is the default number of lanes that commit at once:
-	// with fewer, the store's shared transactions are smaller.
+	// maxSending limits the parcels (see [parcel]) that are sent at once. It equals the default number of lanes that
+	// commit at once. With a lower limit, fewer keys would share each transaction of the store.
 	maxSending = 256
-	// maxFanOut is the part of maxSending that senders with several destinations may use, so that a fan-out leaves
-	// lanes to callers.
+	// maxFanOut is the part of maxSending that senders with several destinations may use, so that a fan-out does not take
+	// all of the lanes' concurrency slots from the callers of Submit.
 	maxFanOut = maxSending / 2
-	// maxDetours limits the detours that run at once.
+	// maxDetours limits the detours that run at once. A [detour] sends the letters beyond a blocked checkpoint.
 	maxDetours = maxFanOut / 2
 
-	// A send or a detour that takes unusually long stops counting towards these limits, but not before minSlowAfter.
-	// Each pool allows maxSlow such operations.
+	// A send or a detour that takes unusually long, and at least minSlowAfter, stops counting towards the limits above.
+	// Each limit exempts at most maxSlow such operations at a time.
 	minSlowAfter = 50 * time.Millisecond
 	maxSlow      = 4096
 
@@ -34,23 +34,24 @@ const (
 
 var errSilent = errors.New("the destination has not answered an earlier message")
 
-// Courier delivers the letters of one view: messages, the commands of a route, or timers. The checkpoint
-// of a sender stops at its first undelivered letter, and a detour delivers the later ones of other queues:
-// see docs/adr/0087. Any process may repeat any delivery, because the destination removes duplicates.
+// Courier delivers the letters (see [Letter]) of one view: messages, the commands of a route, or timers. The checkpoint
+// of a sending key stops at its first undelivered letter. A [detour] then delivers the later letters that need not wait
+// for that one, because they have another Letter.Queue: see docs/adr/0087. Any process may repeat any delivery, because
+// the destination removes duplicates.
 type Courier struct {
 	store envelope.Store
 	mail  Mail
 
 	sendSlots   *fair.Pool     // Every parcel needs one.
-	fanOutSlots *fair.Pool     // A parcel that is one of several needs one of these too.
+	fanOutSlots *fair.Pool     // If a sender has several parcels to send, each needs one of these too.
 	detourSlots *fair.Pool     // Every detour needs one.
 	detourWork  sync.WaitGroup // the goroutines of detours
 
 	mu           sync.Mutex
-	detourCtx    context.Context          // guarded by mu; nil before Start, and after its context has ended
+	detourCtx    context.Context          // guarded by mu; the context of Start; nil before Start and once it has ended
 	senders      map[string]*sender       // guarded by mu; by key
 	destinations map[address]*destination // guarded by mu; only while they have letters in flight
-	lastDequeue  time.Time                // guarded by mu; when the delivery of any queued sender last began
+	lastDequeue  time.Time                // guarded by mu; when a delivery last began for a sender with queued set
 	transit      transit                  // guarded by mu
 }
 
@@ -93,10 +94,10 @@ func (c *Courier) Start(ctx context.Context) (wait func()) {
 	}
 }
 
-// View returns the strict view that delivers the mail.
+// View returns the view that delivers the courier's letters. The view is strict: it never skips an entry that fails.
 func (c *Courier) View() envelope.View {
 	put := func(_ envelope.Store, ctx context.Context, key string, rows []envelope.Row) []error {
-		// The first done rows have succeeded, and all others get err.
+		// done is the number of leading rows that have succeeded. All other rows get err.
 		done, err := c.deliver(ctx, key, rows)
 		return append(make([]error, done), slices.Repeat([]error{err}, len(rows)-done)...)
 	}
@@ -106,7 +107,8 @@ func (c *Courier) View() envelope.View {
 // deliver sends the letters of rows, which begin at the checkpoint of key. It returns the number of rows before the
 // first one with an undelivered letter, and that row's error.
 //
-// It runs in a sweeper, and lanes never wait for it, so transfers in opposite directions cannot deadlock.
+// deliver runs in a sweeper and waits for the destinations' lanes, but no lane ever waits for deliver. So two keys that
+// send to each other cannot deadlock.
 func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
 	lease, _ := ctx.Value(leaseKey{}).(Lease)
 	letters, readable, err := c.mail.lettersOf(key, rows, lease)
@@ -138,8 +140,8 @@ func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) 
 	return int(end - start), err
 }
 
-// sendParcels sends each parcel of the sender key, as concurrency slots become free. It passes each send to run, which
-// may start a goroutine for it. It calls report once for each parcel, with c.mu held.
+// sendParcels sends each parcel of the sending key, as concurrency slots become free. It passes each send to the
+// function run, which may start a goroutine for it. The function report is called once for each parcel, with c.mu held.
 func (c *Courier) sendParcels(
 	ctx context.Context, run func(send func()), key string, parcels []parcel,
 	report func(queue string, undelivered []Letter, err error),

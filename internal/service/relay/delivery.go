@@ -11,10 +11,10 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/fair"
 )
 
-// delivery runs the view's projection for one key, and stands between that projection and the store. It serves
-// entries from memory where it can, and tracks the checkpoint, whose fence the heartbeat changes without the
-// projection's knowledge. The projection and the heartbeat both write under lock, with the fence of the previous
-// write, so they do not conflict with each other.
+// delivery runs the view's projection for one key, and wraps the store that the projection uses. It serves entries from
+// memory where it can. It also tracks the checkpoint, because the heartbeat changes the checkpoint's fence without the
+// projection's knowledge. The projection and the heartbeat both write the checkpoint while holding the field lock, and
+// with the fence of the previous write, so they do not conflict with each other.
 type delivery struct {
 	envelope.Store
 	relay *Relay
@@ -39,7 +39,7 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	// Most deliveries end before the first heartbeat, and then a timer saves them a goroutine.
+	// Most deliveries end before the first heartbeat is due. Starting the heartbeat from a timer saves them a goroutine.
 	done := make(chan struct{})
 	heartbeatEnded := make(chan struct{})
 	firstHeartbeat := time.AfterFunc(heartbeatInterval, func() {
@@ -78,8 +78,8 @@ func (d *delivery) heartbeat(ctx context.Context, done <-chan struct{}, onTakeov
 	}
 }
 
-// renewFence rewrites the checkpoint so that only its fence changes. It skips a checkpoint that has no owner,
-// because it has caught up or belongs to a failed bucket of timers.
+// renewFence rewrites the checkpoint so that only its fence changes. It does nothing if the key has no owner, which is
+// the case once the view has caught up, and for a log of timers whose delivery has failed (see isFailedBucket).
 func (d *delivery) renewFence(ctx context.Context) error {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()

@@ -18,8 +18,9 @@ const (
 	detourPageSize = 256
 	// detourTimeout limits a detour's read of the checkpoint, and its work on each page.
 	detourTimeout = time.Minute
-	// maxHeldQueues is the number of held queues at which a detour stops reading ahead, because so many mean an
-	// outage. A bucket of timers has no such limit: its timers are unrelated, and each has a queue of its own.
+	// maxHeldQueues is the size of detour.held at which a detour stops reading ahead, because so many unfinished queues
+	// mean an outage. A bucket (a log of timers) has no such limit: its timers are unrelated, and each has a queue of its
+	// own.
 	maxHeldQueues = 4096
 
 	// A queue that has failed is retried after minBackoff, which doubles up to maxBackoff.
@@ -29,18 +30,21 @@ const (
 
 var errLogChanged = errors.New("the log was trimmed or replaced")
 
-// detour is the progress of a sender beyond its checkpoint: every letter before the offset next is applied, unless
-// its queue is held. It is only in memory. If it is lost, the letters are submitted again. Courier.mu guards it.
+// detour is the progress of a sending key beyond its checkpoint. It lets the key's other letters be delivered while one
+// destination blocks the checkpoint. Every letter before the offset detour.next has been applied, unless its queue (see
+// Letter.Queue) is in detour.held.
+//
+// A detour is only in memory. If it is lost, the letters are submitted again. Courier.mu guards it.
 type detour struct {
 	next int64
 	held map[string]*hold // by queue
 
-	// lastID and lastTime identify the entry before next, to notice that the key was deleted and used again.
+	// lastID and lastTime identify the entry at the offset next-1, to notice that the key was deleted and used again.
 	lastID   string
 	lastTime int64
 
-	// witness comes from the detour's first read of the sender, and not from the latest, because a failover may undo
-	// what the detour has applied since.
+	// witness is the sender's fence from the detour's first read, which lets the store detect a failover since then. The
+	// latest read would not do, because an earlier failover may have undone letters that the detour counts as applied.
 	witness *hint.Witness
 }
 
@@ -105,7 +109,7 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (nextAf
 	return minBackoff, nil // The next detour reads the checkpoint again, with a new lease.
 }
 
-// canResume reports whether the progress in d still holds for the log of key, which now has the given checkpoint and
+// canResume reports whether the progress in d is still valid for the log of key, which now has the given checkpoint and
 // length.
 func (c *Courier) canResume(ctx context.Context, key string, d detour, mark backends.Mark, length int64) (bool, error) {
 	aheadOfCheckpoint := mark.Behind && mark.Shown < d.next
@@ -133,7 +137,7 @@ func (c *Courier) noteCheckpointLocked(s *sender, mark backends.Mark, length int
 	}
 	c.uncountBeforeLocked(s, mark.Shown)
 
-	// Without the key or the view, no checkpoint will ever pass the letters that are still counted.
+	// If the key or the view has been removed, no checkpoint will ever pass the letters that still count as in transit.
 	keyIsGone := length == 0
 	viewIsGone := len(s.inTransit) > 0 && !mark.Behind && !advanced
 	if keyIsGone || viewIsGone {
@@ -157,7 +161,8 @@ func (c *Courier) planPage(s *sender, mark backends.Mark, length int64) (start i
 		return start, retryAfter // Each timer is tried before any is retried.
 	}
 	if len(d.held) >= maxHeldQueues {
-		// This is an outage. Only retry the held queues, and apply no backpressure for letters that cannot move.
+		// This is an outage. Stop reading ahead, and only retry the held queues. The sender's letters cannot be delivered
+		// for now, so they must not count as in transit and make commands wait.
 		start = length
 		c.uncountAllLocked(s)
 	}
@@ -185,7 +190,7 @@ func (c *Courier) planPage(s *sender, mark backends.Mark, length int64) (start i
 // sendPage sends the letters that are due in the entries from start to end. It does not wait for slow destinations:
 // their sends go on in the background.
 func (c *Courier) sendPage(ctx context.Context, key string, s *sender, lease Lease, start, end int64) error {
-	// The sends may outlast this call, so cancel is not deferred.
+	// The sends may go on after sendPage returns, so cancel is not deferred.
 	ctx, cancel := context.WithTimeout(ctx, detourTimeout)
 
 	rows, err := c.readPage(ctx, key, start, end)
@@ -199,7 +204,8 @@ func (c *Courier) sendPage(ctx context.Context, key string, s *sender, lease Lea
 		return err
 	}
 
-	// If only a later row has failed, the page ends before it. The next page begins with that row, and fails.
+	// If lettersOf has failed at a row other than the first, the page ends before that row. The next page begins with
+	// that row, and returns the error.
 	rows = rows[:readable]
 	end = start + int64(readable)
 
@@ -267,12 +273,14 @@ func (h *hold) backOff(offset int64) {
 	h.retryAt = time.Now().Add(h.backoff)
 }
 
-// advance takes d past rows, whose letters are given. It returns the parcels to send, and marks their queues as in
-// flight. To keep its order, a queue gets no parcel while it is in flight, in backoff, or held at an offset before rows.
+// advance moves d past rows, given the letters that those rows send. It returns the parcels to send, and marks their
+// queues as in flight. To keep a queue's letters in order, the queue gets no parcel while it is in flight, in backoff,
+// or held at an offset before the first row.
 func (d *detour) advance(rows []envelope.Row, letters []Letter) []parcel {
 	first, last := rows[0], rows[len(rows)-1]
 
-	// A queue is due if it is ready and held within this page, or if it is not held and has a new letter.
+	// A held queue is due for a send if it is ready, and is held at an offset within rows. Any other queue is due if it
+	// has a letter that the detour had not reached yet.
 	due := map[string]bool{}
 	for queue, h := range d.held {
 		due[queue] = h.ready() && first.Pos <= h.from && h.from <= last.Pos
@@ -294,7 +302,8 @@ func (d *detour) advance(rows []envelope.Row, letters []Letter) []parcel {
 		d.lastTime = last.Entry.Time
 	}
 
-	// A due queue without a letter in this page has passed the page. A queue that has caught up is no longer held.
+	// A due queue that got no parcel has no letters to send in rows, so its hold moves past them. A queue whose hold has
+	// reached d.next is no longer held.
 	maps.DeleteFunc(d.held, func(queue string, h *hold) bool {
 		if due[queue] && !h.inFlight {
 			h.from = last.Pos + 1

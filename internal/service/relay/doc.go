@@ -8,7 +8,8 @@
 //
 //   - A checkpoint is written by compare-and-swap, and never passes an undelivered entry.
 //   - Everything in memory is a cache or a guess. Losing it may delay or repeat a delivery, but never skips one.
-//   - A [Letter] has the same ID in every delivery, and its destination ignores an ID that it already has.
+//   - A [Letter], which is one message, routed command, timer or reply on its way, has the same ID in every
+//     delivery. Its destination ignores an ID that it already has.
 //   - A destination applies a letter only while the letter's [Lease] holds. So a frozen process cannot repeat a
 //     letter whose ID retention has forgotten (L112).
 //   - The lease carries a witness, which is a fence of the sending key. A store whose failover can lose writes
@@ -23,8 +24,8 @@
 //     pending keys. Its attempt to deliver one key is called a visit.
 //  2. The visit calls Relay.read, which takes the log from memory if it can, and otherwise reads the checkpoints.
 //  3. Relay.project postpones the key if another process may be delivering it.
-//  4. If the ownership is in doubt, delivery.run first rewrites the checkpoint. That changes only its fence, so one
-//     of several contenders wins. From then on a heartbeat rewrites it every second.
+//  4. If the ownership is in doubt, delivery.run first rewrites the checkpoint, changing only its fence. If several
+//     processes try that, one wins. From then on a heartbeat rewrites the checkpoint every second.
 //  5. A visit that has long been queued is started early, without a concurrency slot. It does steps 2 to 4, reads a
 //     short backlog, and only then waits for a slot. See early.go.
 //  6. A strict [projected.Tail] passes pages of entries to a handler, a [Batcher] or a [Courier], and advances the
@@ -41,17 +42,19 @@
 //	                                                        if a duplicate is harmless or unavoidable
 //	ownerOther     it saw another process change the fence  after 3 s without a new fence
 //
-// A bucket of timers whose delivery has failed has no owner, and every process retries it. While the service closes,
-// a claim also has a drainState, which says whether Close waits for a key that this process does not own.
+// Timers wait in buckets, which are logs of timers that are due at about the same time. A bucket whose delivery has
+// failed has no owner, and every process retries it. While the service closes, a claim also has a drainState, which
+// says whether Close waits for a key that this process does not own.
 //
 // # Messages, routes and timers
 //
 // The handler of these views is a [Courier]. It turns entries into letters, and submits each queue of letters to
 // its destination in order. The key whose log holds the entries is called the sender.
 //
-// A sender has one checkpoint for all destinations. If one of them blocks it, the courier makes a detour: it reads
-// ahead and serves the others. That progress is only in memory. The courier also counts the letters in transit, and
-// [Couriers.Admit] delays commands that would add to too many.
+// A sender has one checkpoint for all destinations. If one destination blocks the checkpoint, the courier makes a
+// detour: it reads ahead and serves the other destinations. That progress is only in memory. The courier also counts
+// the letters in transit (committed, but not yet delivered). While there are too many, [Couriers.Admit] delays the
+// commands that would send more.
 //
 // [Followers] is independent of all this: it wakes the callers that follow a key's log.
 //

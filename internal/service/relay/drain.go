@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// maxAdopted limits the pending keys that a closing process adopts.
+	// maxAdopted limits the pending keys that [Relay.Adopt] makes a closing service wait for.
 	maxAdopted = 1024
 	// adoptedPollInterval is how often a closing process visits an adopted key whose delivery is postponed.
 	adoptedPollInterval = 200 * time.Millisecond
@@ -22,13 +22,15 @@ const (
 	// adoptedIdle means that Close waits until the key is delivered, fails, or is seen to have another owner.
 	// The key would wait for the sweeper's next scan, so [Relay.Busy] wakes it.
 	adoptedIdle
-	// adoptedWoken means that Close has woken the adopted key, and that no visit has postponed it since. Close still
-	// waits, but must not wake it again: that would keep sending a long backlog back to the sweeper's queue.
+	// adoptedWoken means that Close has woken the adopted key, and that no visit has postponed the key since. Close still
+	// waits for the key, but must not wake it again. A visit after such a wake sends a key with a long backlog back to
+	// the sweeper's queue, so repeated wakes would keep it from being delivered.
 	adoptedWoken
 )
 
-// Adopt makes [Relay.Busy] include the keys that are pending now, until another process is seen to
-// deliver them. Without it, a short-lived program would never finish what a crash has left.
+// Adopt makes [Relay.Busy] include each key that is pending now, until another process is seen to deliver that key. A
+// closing service calls Adopt, because otherwise a short-lived program would never finish the deliveries that a crash
+// has left.
 func (r *Relay) Adopt(ctx context.Context) {
 	listed := 0
 	for key, err := range r.view.PendingKeys(r.store, ctx) {
@@ -46,8 +48,8 @@ func (r *Relay) Adopt(ctx context.Context) {
 	}
 }
 
-// Busy reports whether this process has deliveries left that are not failing. It wakes the adopted
-// keys among them that would otherwise wait for the next scan, so call it repeatedly.
+// Busy reports whether this process has deliveries left that are not failing. It also wakes those keys from
+// [Relay.Adopt] that would otherwise wait for the sweeper's next scan, so call it repeatedly.
 func (r *Relay) Busy() (busy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

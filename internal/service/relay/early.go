@@ -9,15 +9,16 @@ import (
 )
 
 // A delivery that has waited in the sweeper's queue needs more store calls than a prompt one: it rewrites the
-// checkpoint first, and may have to read the log and its entries. So the sweeper starts it early, without a
-// concurrency slot, and it takes a slot only for the handler. A view that is behind then delivers as fast as one that
-// is not. See docs/adr/0109.
+// checkpoint first, and may have to read the log and its entries. If it held a concurrency slot during those calls, a
+// view would slow down just when it is behind. So the sweeper starts such a delivery early, without a slot, and the
+// delivery takes a slot only for the handler. See docs/adr/0109.
 
-// maxReadAhead is the longest backlog that a delivery reads before it has a slot. A longer one would take
-// much memory, and gains little because its entries share the read.
+// maxReadAhead is the most undelivered entries that a delivery reads before it has a concurrency slot. Reading more
+// ahead would take much memory. It would also gain little, because the cost of one read is then spread over many
+// entries.
 const maxReadAhead = 16
 
-// errNoSlot ends a delivery that has started early, and has not got its slot in time.
+// errNoSlot ends a delivery that has started early, and has not got its concurrency slot in time.
 var errNoSlot = errors.New("the delivery got no slot")
 
 // awaitSlot blocks until the delivery has a concurrency slot, and may call its view. A delivery that has started
@@ -35,7 +36,7 @@ func (d *delivery) awaitSlot(ctx context.Context, from int64) error {
 	return nil
 }
 
-// readAhead loads the entries from an offset on into memory, if they are few and a commit has not handed them over.
+// readAhead loads the entries from an offset on into memory, if they are few and not cached by their commit.
 func (d *delivery) readAhead(ctx context.Context, from int64) {
 	wereHanded := len(d.log.lastRows) > 0 && d.log.lastRows[0].Pos <= from
 	backlog := d.log.Len - from

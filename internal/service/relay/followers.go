@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// The interval between two polls of a followed key is the time for which it has been idle, divided by
-	// idleTimeDivisor, but between minPollInterval and maxPollInterval.
+	// The interval between two polls of a followed key is the key's idle time divided by idleTimeDivisor. It is at least
+	// minPollInterval and at most maxPollInterval.
 	minPollInterval = time.Second
 	maxPollInterval = 5 * time.Second
 	idleTimeDivisor = 10
@@ -22,8 +22,8 @@ const (
 	unknownLength = -1
 )
 
-// Followers tells readers when their key may have new entries. All readers of a key share one poll
-// for the commits of other processes.
+// Followers tells the readers that follow a key's log when the log may have new entries. To notice the commits of other
+// processes it polls the store, with one poll for all readers of a key.
 type Followers struct {
 	store envelope.Store
 
@@ -88,8 +88,8 @@ func (f *Followers) leave(key string, k *followedKey, reader chan struct{}) {
 	}
 }
 
-// Notify signals the readers of key, unless they already know this length of its log. A negative length means that
-// it is unknown, and always signals them.
+// Notify signals the readers of key, unless they already know this length of its log. A negative length stands for an
+// unknown one, and always signals the readers.
 func (f *Followers) Notify(key string, length int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

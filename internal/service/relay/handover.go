@@ -57,8 +57,8 @@ func (h *handover) take(key string) tail {
 	return t
 }
 
-// prune frees the tails that no delivery will use. It keeps a tail however old it is: if waiting made deliveries
-// more expensive, a backlog could sustain itself.
+// prune frees the tails that no delivery will use. It never frees a tail because of its age. Otherwise late deliveries
+// would need an extra read, which would slow down a view that is already behind, and could keep it behind.
 func (h *handover) prune(claims map[string]*claim) {
 	for key := range h.tails {
 		if c := claims[key]; c == nil || c.owner != ownerSelf || c.failed {

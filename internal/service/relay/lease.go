@@ -17,12 +17,15 @@ const LeaseTime = 5 * time.Minute
 // next delivery reads the sender's checkpoint again.
 var ErrExpired = errors.New("the delivery has expired or the database has restarted, so the sender must be read again")
 
-// Lease proves that a letter whose ID its destination lacks is new, and was not applied and then forgotten by
-// retention. The lease begins before a read of the sender's checkpoint. Check it after the read of the destination,
-// whose fence then protects the commit. Every process does so, because another may have a retention policy.
+// Lease guards against applying a [Letter] twice. If a destination lacks a letter's ID, either the letter is new, or it
+// was applied and retention has forgotten the ID. A lease that has not expired proves that the letter is new.
 //
-// The lease's witness proves that no failover has lost the sending entry since the sender was read. Pass the witness
-// to the commit. If the database refutes it, the lease expires at once.
+// The lease begins before a read of the sender's checkpoint. Check it after the read of the destination, whose fence
+// then protects the commit. Even a process without a retention policy checks it, because another process may have one.
+//
+// The lease also has a witness, which is a fence from the read of the sender. Pass it to the destination's commit,
+// where the database checks that no failover since that read can have lost the sending entry. If the check fails, the
+// database refutes the witness, and the lease expires at once.
 //
 // The zero value never expires.
 type Lease struct {
@@ -51,8 +54,8 @@ func (l Lease) Expired() bool {
 	return max(monotonicAge, wallAge) > LeaseTime
 }
 
-// witnessOf returns the witness for the letters that view sends from log, which is the log's fence. A log that was
-// recalled from memory lacks that fence, so the fence of its checkpoint serves instead.
+// witnessOf returns the witness (see [Lease]) for the letters that view sends from log. The witness is the log's fence.
+// A log that Relay.recall has built from memory lacks that fence, so the fence of the view's checkpoint serves instead.
 func witnessOf(log envelope.Log, view string) *hint.Witness {
 	return hint.NewWitness(uint64(cmp.Or(log.Fence, fenceOf(log, view))))
 }

@@ -16,7 +16,7 @@ type Letter struct {
 	ID, From string
 	// After is the ID of a letter that must be applied first, if any.
 	After string
-	// Queue names the letters of a sender that are applied in order. The default is To.
+	// Queue groups the letters of a sender: those with the same Queue are applied in order. The default is To.
 	Queue string
 
 	// Service is the destination of a routed command, and otherwise empty.
@@ -31,7 +31,8 @@ type Letter struct {
 	Lease  Lease
 }
 
-// address names a key of a service. The service is empty for a message or a reply, which stays in its own service.
+// address names a key of a service. The field service is empty for a message or a reply, because those stay within the
+// service that sends them.
 type address struct{ service, key string }
 
 func (l Letter) address() address { return address{l.Service, l.To} }
@@ -56,7 +57,7 @@ type Mail struct {
 	// Letters returns the letters that a row sends, with the same IDs and queues on every call. After an error no
 	// later row of key is delivered, because any queue could be affected.
 	Letters func(key string, row envelope.Row) ([]Letter, error)
-	// Submit gets the letters and their replies.
+	// Submit applies the letters at their destinations, and the replies to them at the sender.
 	Submit Submit
 }
 
@@ -93,7 +94,8 @@ func (m Mail) lettersOf(key string, rows []envelope.Row, lease Lease) (all []Let
 	return all, len(rows), nil
 }
 
-// A parcel holds letters of one sender and one queue, in order. It is never empty, and is submitted in one call.
+// A parcel holds the letters of one sending key that have the same Letter.Queue, in order. It is never empty, and is
+// passed to [Submit] as a whole.
 type parcel = []Letter
 
 // parcelsOf groups the wanted letters by queue. It sets each letter's After to its predecessor in the parcel.
@@ -116,8 +118,8 @@ func parcelsOf(letters []Letter, wanted func(queue string, offset int64) bool) (
 	return parcels
 }
 
-// WithReplies submits letters, and then the replies to the letters that were applied, in order. done counts the
-// letters before the first one that was not applied, or whose reply was not.
+// WithReplies submits letters, and then the replies to the letters that were applied, in order. The result done is the
+// number of leading letters that were applied together with their reply, if they have one.
 func (submit Submit) WithReplies(ctx context.Context, letters []Letter) (done int, err error) {
 	done, err = submit(ctx, letters)
 

@@ -46,7 +46,8 @@ func New(store envelope.Store, view envelope.View) *Relay {
 		handed: handover{tails: map[string]tail{}},
 	}
 
-	// A sweeper needs a whole write, but only reads and projects. So this fold takes no inputs and cannot commit.
+	// NewSweeper requires a complete ProjectedWrite, but the sweeper uses it only to read and to project. So the fold
+	// inside it takes no inputs and cannot commit.
 	idOf := func(id string) string { return id }
 	noStep := func(stored visitedLog, _ string) (visitedLog, struct{}, bool) { return stored, struct{}{}, false }
 	noCommit := func(envelope.Store, context.Context, string, visitedLog, visitedLog) (visitedLog, error) {
@@ -59,8 +60,8 @@ func New(store envelope.Store, view envelope.View) *Relay {
 	return r
 }
 
-// Committed starts the delivery of the entries that this process has just appended to the log of key. before is
-// the length that the log had, and stored is the result of the commit.
+// Committed starts the delivery of the entries that this process has just appended to the log of key. The parameter
+// before is the log's length before that commit, and stored is the commit's result.
 func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
 	mark, registered := stored.Mark(r.view.Name)
 	if !registered || !mark.Behind {
@@ -93,8 +94,8 @@ func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
 		return
 	}
 
-	// The key may be abandoned, or far back in the queue of a backfill. Visit it now, and again when it may be
-	// taken over.
+	// This process does not own the key. Its owner may have crashed, or the key may be queued behind many others while a
+	// new view catches up on old entries. Visit the key now, and again when it may be taken over.
 	if time.Since(c.expeditedAt) >= takeoverAfter {
 		c.expedite()
 		r.Sweeper.Wake(key)
@@ -103,7 +104,8 @@ func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
 }
 
 // pendingKeys lists the view's pending keys for a scan of the sweeper, and frees memory on the way. First it drops the
-// handed entries that no delivery will use. After a complete scan it drops the claims that are no longer pending.
+// entries cached in r.handed that no delivery will use. After a complete scan it drops the claims of the keys that are
+// no longer pending.
 func (r *Relay) pendingKeys(store envelope.Store, ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		r.mu.Lock()

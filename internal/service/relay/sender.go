@@ -8,15 +8,16 @@ import (
 )
 
 const (
-	// minStuckAfter is the shortest time without progress after which a sender gets a detour.
+	// minStuckAfter is the shortest time without progress after which the courier starts a [detour] for a sending key,
+	// which delivers the letters beyond the key's checkpoint.
 	minStuckAfter = 250 * time.Millisecond
-	// forgetIdleAfter is how long an idle sender and its detour are remembered. It outlasts the sweeper's backoff
-	// for the checkpoint.
+	// forgetIdleAfter is how long an idle sender and its detour are remembered. It is longer than the sweeper's backoff
+	// between two attempts to deliver from a blocked checkpoint.
 	forgetIdleAfter = 15 * time.Minute
 )
 
-// sender is a key with letters that this process has committed or is delivering. A timer checks its progress, and
-// starts a detour when there is none. It runs at most one detour at a time.
+// sender is a key with letters that this process has committed or is delivering. A timer checks the sender's progress,
+// and starts a [detour] if the sender is stuck. A sender has at most one running detour.
 //
 // Forgetting a sender loses no letter, because the stored checkpoint is still before every undelivered one.
 // Courier.mu guards all fields.
@@ -25,7 +26,7 @@ type sender struct {
 	blockedQueue string          // the queue at which the checkpoint has stopped, if this process retries it
 	activeAt     time.Time       // when the sender last made progress, or a delivery or detour began or ended
 	queued       bool            // This process is going to deliver from the checkpoint, and has not begun.
-	inTransit    []transitLetter // the letters that this process has committed and still counts, by offset
+	inTransit    []transitLetter // the letters of this process that count for backpressure, in offset order
 
 	checkTimer *time.Timer // calls checkSender
 	checkAt    time.Time   // when checkTimer fires; zero if the next check may be scheduled for any time
@@ -78,8 +79,8 @@ func (c *Courier) Committed(key string, stored envelope.Log) {
 	}
 }
 
-// deliveryBegan notes that the sweeper has begun to deliver key from the given checkpoint. It schedules a check, which
-// starts a detour if that takes too long.
+// deliveryBegan notes that the sweeper has begun to deliver key from the given checkpoint. It schedules checkSender,
+// which starts a detour if the delivery takes too long.
 func (c *Courier) deliveryBegan(key string, checkpoint int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,8 +130,8 @@ func (c *Courier) forgetSenderLocked(key string, s *sender) {
 	delete(c.senders, key)
 }
 
-// scheduleCheckLocked makes sure that checkSender runs after wait at the latest, or at once if s is ready for a detour
-// that it needs. The caller holds c.mu.
+// scheduleCheckLocked makes sure that checkSender runs for s within the duration wait. If s needs a detour and has none
+// running, the check runs at once. The caller holds c.mu.
 func (c *Courier) scheduleCheckLocked(key string, s *sender, wait time.Duration) {
 	if s.needsDetour && !s.detourRunning {
 		wait = 0

@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// maxTransit is the number of letters in transit at which all commands that send letters must wait. Letters that
-	// are held for a failing or hanging destination do not count.
+	// maxTransit is the number of letters in transit (committed, but not yet delivered) at which all commands that send
+	// letters must wait. Letters that a detour holds back for a failing or hanging destination do not count.
 	maxTransit = 2048
 	// maxTransitPerKey is the number of one sender's letters in transit at which that sender's commands must wait.
 	maxTransitPerKey = 1024
-	// maxCountedPerKey is the most that one sender adds to the total, so that a fan-out delays only its own key.
+	// maxCountedPerKey is the most letters that one sender counts towards maxTransit, so that a fan-out delays only the
+	// commands of its own key.
 	maxCountedPerKey = 256
 )
 
@@ -85,9 +86,9 @@ func (c *Courier) uncountBeforeLocked(s *sender, offset int64) {
 // uncountAllLocked stops counting the letters of s. The caller holds c.mu.
 func (c *Courier) uncountAllLocked(s *sender) { c.uncountBeforeLocked(s, math.MaxInt64) }
 
-// uncountDetouredLocked stops counting the letters that the detour of s has applied, or holds for a destination that
-// fails or hangs. The letters for a destination that is merely busy still count, because its senders must slow down.
-// The caller holds c.mu.
+// uncountDetouredLocked stops counting as in transit the letters that the detour of s has applied, or holds back for a
+// destination that fails or hangs. The letters for a destination that is merely busy still count, because the keys that
+// send to it must slow down. The caller holds c.mu.
 func (c *Courier) uncountDetouredLocked(s *sender) {
 	before := len(s.inTransit)
 	s.inTransit = slices.DeleteFunc(s.inTransit, func(letter transitLetter) bool {
@@ -102,8 +103,8 @@ func (c *Courier) uncountDetouredLocked(s *sender) {
 	c.updateTotalLocked(s, before)
 }
 
-// updateTotalLocked updates the total after the length of s.inTransit has changed from before, and wakes the waiting
-// commands if that may have freed capacity. The caller holds c.mu.
+// updateTotalLocked updates c.transit.total after a change of s.inTransit, whose previous length is the parameter
+// before. It wakes the waiting commands if the change may have freed capacity. The caller holds c.mu.
 func (c *Courier) updateTotalLocked(s *sender, before int) {
 	t := &c.transit
 	after := len(s.inTransit)
@@ -128,7 +129,7 @@ func (all Couriers) Committed(key string, stored envelope.Log) {
 	}
 }
 
-// Full reports whether a new entry of key has mail for a courier with too much in transit.
+// Full reports whether a new entry of key sends letters through a courier that has too many in transit.
 func (all Couriers) Full(key string, entry *envelope.Entry) bool {
 	return slices.ContainsFunc(all, func(c *Courier) bool { return c.capacitySignal(key, entry) != nil })
 }

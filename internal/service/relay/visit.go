@@ -12,7 +12,8 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// shortBacklog is the longest backlog that an expedited visit delivers without a rate limit.
+// shortBacklog is the most entries of a backlog that a visit delivers without a rate limit, when a commit or Close has
+// woken a key that was already pending (see claim.expedite).
 const shortBacklog = 64
 
 // errMore asks the sweeper to continue a key without waiting for the next scan. Unless the key is also woken, it
@@ -28,14 +29,15 @@ type visitedLog struct {
 	claimedFence backends.Fence
 	// lease began before the read, and goes with every letter that the visit sends.
 	lease Lease
-	// lastRows holds the last entries of the log if they are in memory, because a commit has handed them over or the
-	// delivery has read ahead.
+	// lastRows holds the last entries of the log if they are in memory, because their commit has cached them in
+	// Relay.handed or the delivery has read ahead.
 	lastRows []envelope.Row
 }
 
 // stale reports whether the log was recalled from memory, and is so old that another process may have taken the key
-// over. A write of the checkpoint must then stand in for the read, also as the basis of the lease. The age counts
-// from before the commit, whose reply may have been late.
+// over. The delivery must then rewrite the checkpoint first. That write proves what the skipped read would have: that
+// the checkpoint is current, which the visit's lease relies on too. The age counts from the creation of the oldest
+// cached entry, because the store's reply to the commit may have been late.
 func (l visitedLog) stale() bool {
 	return len(l.lastRows) > 0 && ageOf(l.lastRows[0]) >= heartbeatInterval
 }
@@ -57,8 +59,9 @@ func (r *Relay) read(store envelope.Store, ctx context.Context, key string) (sto
 			return
 		}
 
-		// The view has caught up, so the claim can go, unless it is newer than the read. A commit that finds the
-		// view caught up leaves the checkpoint's fence as it is, so the fence alone does not reveal its claim.
+		// The view has caught up, so the claim can go, unless it is newer than the read. A newer claim may have a changed
+		// fence. It may also come from a commit that found the view caught up. Such a commit leaves the checkpoint's fence
+		// as it is, so that case needs its own check.
 		changedDuringRead := c.fence != stored.claimedFence
 		claimedByCommit := c.owner == ownerSelf && c.fence == fenceOf(stored.Log, r.view.Name)
 		if !changedDuringRead && !claimedByCommit {
@@ -69,8 +72,8 @@ func (r *Relay) read(store envelope.Store, ctx context.Context, key string) (sto
 }
 
 // recall begins a visit's lease, and returns the log of key as this process has last written it. If the result has no
-// lastRows, the log must be read. A recalled log may be out of date, as may one that was read: the checkpoint's fence
-// decides.
+// lastRows, the log must be read from the store. A recalled log may be out of date, but so may one that was read. In
+// both cases, a write of an outdated checkpoint fails on the checkpoint's fence.
 func (r *Relay) recall(key string) (stored visitedLog) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +124,8 @@ func (r *Relay) project(
 		return nil, projected.ErrBehind
 	}
 
-	// Woken keys are not rate-limited. Requeue a long backlog, so that it is delivered at the rate for backlogs.
+	// The sweeper does not rate-limit a visit that Wake has asked for. So if such a visit finds a long backlog, it hands
+	// the key back to the sweeper, which continues it at the limited rate for backlogs.
 	r.updateClaim(key, func(c *claim) { c.expedited = false })
 	longBacklog := observed.backlogEnd-mark.Shown > shortBacklog
 	if observed.expedited && !observed.failed && longBacklog {
@@ -138,8 +142,9 @@ func (r *Relay) project(
 	return nil, r.endVisit(key, observed, mark, d.mark, err)
 }
 
-// endVisit decides how key continues after a delivery that took its checkpoint from before to after, and returned
-// err. observed is the claim from before the delivery. The result is the visit's error for the sweeper.
+// endVisit decides how key continues after a delivery that returned err. The parameters before and after are the
+// checkpoints at the start and at the end of the delivery, and observed is the claim at its start. The result is the
+// visit's error for the sweeper.
 func (r *Relay) endVisit(key string, observed claim, before, after backends.Mark, err error) error {
 	switch {
 	case errors.Is(err, errNoSlot):

@@ -14,7 +14,7 @@ const clockTolerance = time.Minute
 // read once, and continues from that reading by the monotonic clock.
 type clock struct {
 	reading time.Time // the shared time when it was read
-	readAt  time.Time // the time of this process when the reading arrived
+	readAt  time.Time // the time on this process's clock when the reading arrived
 	ofHost  bool      // The database has no clock.
 
 	// processAhead is how far the clock of this process is certainly ahead of the shared clock. It is negative if the
@@ -34,7 +34,8 @@ func (w *Worker) readClock(ctx context.Context) (c clock, err error) {
 	c.reading = c.reading.Round(0) // Without a monotonic reading, comparisons use the wall clock.
 	c.readAt = time.Now()
 
-	// A reading between askedAt and readAt proves no difference.
+	// The shared clock was read at some moment between askedAt and readAt. So only the distance by which the reading lies
+	// outside that range proves a difference between the clocks.
 	c.processAhead = max(0, askedAt.Sub(c.reading)) + min(0, c.readAt.Sub(c.reading))
 	return c, err
 }
@@ -55,8 +56,9 @@ func (c clock) check(p progress) error {
 	return nil
 }
 
-// safeNow returns the latest time that has passed according to two sources. One is the clock of this process. The other
-// is the clock of the database or, if it has none, the start of the previous pass, once there is one.
+// safeNow returns the earlier of two times, so that one clock that is ahead cannot make anything expire early. One is
+// the time of this process. The other is the time of the database or, if the database has no clock, the start of the
+// previous pass, if there was one.
 func (c clock) safeNow(p progress) time.Time {
 	times := []time.Time{time.Now(), c.now()}
 	if c.ofHost && !p.Previous.IsZero() {

@@ -9,9 +9,9 @@
 //   - No entry is trimmed before every view's checkpoint has passed it and the key's state can be read without it.
 //     The last entry of a key stays until the key is removed.
 //   - An entry is trimmed only if it has expired, and so have all entries before it.
-//   - The ID of a delivery is forgotten only when its sender can no longer repeat it (L112).
+//   - The ID of a message, routed command or timer is forgotten only when its sender can no longer repeat it (L112).
 //   - Two clocks must agree that something has expired: the process's and the database's. If the database has no
-//     clock, the start of the previous pass takes its place, once there is one (L126).
+//     clock, the start time of the previous pass replaces that clock, except in the very first pass (L126).
 //   - The stored position of a pass never moves past a key whose visit is running or was interrupted.
 //
 // The lease on a pass only avoids repeated work. Concurrent passes are safe.
@@ -29,7 +29,8 @@
 //     the sender's horizon: the time before which it cannot repeat a delivery.
 //  4. Worker.runPass lists summaries of all logs, page by page. Worker.needsVisit picks the keys that may have work.
 //  5. A visit applies the policy to one key. It forgets expired IDs, trims expired entries, drops an outdated state
-//     of the previous version, and removes the key if it is finished. A key that fails is counted and skipped.
+//     that was kept for the service's previous Version, and removes the key if it is finished. A key that fails is
+//     counted and skipped.
 //  6. Worker.finishPass stores the outcome for [Worker.Health]. After a pass without failures it also stores the
 //     cutoffs, so that later passes skip the idle keys that this one has examined.
 //
@@ -45,5 +46,6 @@
 // # States of an entry
 //
 // An entry is first stored whole. Trimming leaves its offset and ID, and replaces its body by a stamp, which is a time
-// no earlier than the entry's own. Forgetting deletes the rest, after which the ID can be committed again.
+// no earlier than the entry's own. Forgetting then deletes the offset, the ID and the stamp, after which the ID can be
+// committed again.
 package retention

@@ -16,8 +16,8 @@ type cutoffs struct {
 	Entries int64 `json:"entries"`
 	IDs     int64 `json:"ids"` // or keepIDs
 
-	// A key is removed if its last entry is before Keys, and its state is finished according to the build with this
-	// Version. Keys is zero if keys are kept.
+	// A key is removed if its last entry is older than the time Keys, and its state is finished. Version is the service's
+	// Version in the program that judges which states are finished. Keys is zero if no key is removed.
 	Keys    int64 `json:"keys,omitempty"`
 	Version int   `json:"version,omitempty"`
 }
@@ -38,7 +38,7 @@ func (w *Worker) cutoffsAt(now time.Time) cutoffs {
 // earlier returns the earlier of each cutoff of c and other, with the Version of c.
 func (c cutoffs) earlier(other cutoffs) cutoffs {
 	if c.Version != other.Version {
-		c.Keys = 0 // The versions may disagree on which states are finished, so no key counts as examined.
+		c.Keys = 0 // Two Versions of a service may disagree on which states are finished, so all keys need a new check.
 	}
 
 	return cutoffs{
@@ -54,7 +54,7 @@ func (w *Worker) needsVisit(p *progress, log durable.LogSummary) bool {
 	firstTime, err := envelope.TimeOf(log.FirstBody)
 	lastTime, _ := envelope.TimeOf(log.LastBody)
 
-	// A state is examined only once, in the first pass after the key's last entry has expired.
+	// Whether a key's state is finished is checked only once, in the first pass after the key's last entry has expired.
 	keyExpired := lastTime < p.Cutoffs.Keys
 	keyExamined := lastTime < p.Cutoffs.earlier(p.Examined).Keys
 
@@ -71,15 +71,16 @@ func (w *Worker) needsVisit(p *progress, log durable.LogSummary) bool {
 		return false
 	}
 
-	// The first entry has expired. If it is also the last, it stays, but one visit is needed to remove the state of the
-	// previous version.
+	// The first untrimmed entry has expired. If it is also the log's last entry, it cannot be trimmed. The key then still
+	// needs one visit, to remove any state that was kept for the service's previous Version.
 	canTrim := log.First < log.Len-1
 	newlyExpired := firstTime >= p.Examined.Entries
 	return canTrim || newlyExpired
 }
 
-// mayHaveExpiredIDs reports whether a visit may find IDs to forget or to stamp in a log. oldest is the log's oldest
-// trimmed entry, if it has one, and lastTime is the time of its last entry.
+// mayHaveExpiredIDs reports whether a visit to a log may find IDs to forget, or trimmed entries that have yet to get a
+// stamp (the time by which their ID expires). oldest is the log's oldest trimmed entry, if it has one, and lastTime is
+// the time of the log's last entry.
 func (w *Worker) mayHaveExpiredIDs(p *progress, oldest durable.StoredEntry, lastTime int64) bool {
 	if !oldest.Trimmed || p.Cutoffs.IDs == keepIDs {
 		return false
@@ -90,6 +91,7 @@ func (w *Worker) mayHaveExpiredIDs(p *progress, oldest durable.StoredEntry, last
 		return true
 	}
 
-	// If a horizon keeps the oldest ID although it has expired, later IDs may have expired since the last pass.
+	// The oldest ID must stay. If it has expired, it stays for a reason of its own, such as a sender that may still
+	// repeat it (see [horizon]). Later IDs may then have expired since the last pass, and need a visit.
 	return stamp < p.Cutoffs.IDs && lastTime >= p.Examined.IDs
 }

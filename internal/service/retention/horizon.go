@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	// skewMargin allows for the difference between the clocks of a sender and a destination. The ID of a delivery is
-	// never forgotten at a lower age.
+	// skewMargin allows for the difference between the clocks of a sender and a destination. The ID of a message, routed
+	// command or timer is never forgotten before it is this old.
 	skewMargin = time.Hour
-	// measurementInterval is the least time between two measurements of a horizon. It outlasts the leases of the
-	// deliveries that were running during the first.
+	// measurementInterval is the least time between two measurements of a [horizon]. It is longer than relay.LeaseTime,
+	// so every delivery that was running during one measurement has lost its lease by the next.
 	measurementInterval = 2 * relay.LeaseTime
 )
 
@@ -32,12 +32,13 @@ type HurryKey struct{}
 // horizon says which deliveries of one sender can no longer be repeated. A sender is a service with routes to this
 // one, or this service as the sender of its own messages.
 //
-// Each measurement yields a bound, which lies skewMargin before the sender's oldest undelivered entry. A delivery cannot
-// be repeated if it was applied before the last three bounds. See formal/Horizon.tla for why it takes three.
+// A measurement looks up the sender's oldest undelivered entry, and yields a bound: the time of that entry minus
+// skewMargin. A delivery cannot be repeated if it was applied before each of the last three bounds. See
+// formal/Horizon.tla for why it takes three.
 type horizon struct {
 	Bounds   [3]int64  `json:"bounds"`          // in Unix microseconds, the oldest measurement first
 	Measured time.Time `json:"measured"`        // when the last measurement ended
-	Stuck    string    `json:"stuck,omitempty"` // describes the delivery that holds expired IDs, if any
+	Stuck    string    `json:"stuck,omitempty"` // describes the overdue delivery for which expired IDs are kept, if any
 }
 
 // finalBefore returns the time before which an applied delivery cannot be repeated.
@@ -47,7 +48,7 @@ func (h horizon) finalBefore() int64 { return slices.Min(h.Bounds[:]) }
 // sending service, or "" for messages. Visits read the map without a lock, so it is replaced and never modified.
 type horizons map[string]horizon
 
-// with returns a copy of all in which sender has the horizon h.
+// with returns a copy of the map in which sender has the horizon h.
 func (all horizons) with(sender string, h horizon) horizons {
 	next := horizons{}
 	maps.Copy(next, all)
@@ -55,8 +56,9 @@ func (all horizons) with(sender string, h horizon) horizons {
 	return next
 }
 
-// mayForget reports whether an ID that was stored at the time storedAt may be forgotten. If the ID names a sender
-// without a horizon, it also adds that sender, for the next pass to measure.
+// mayForget reports whether an ID that was stored at the time storedAt may be forgotten. If the ID comes from a sender
+// that has no [horizon] yet, mayForget also adds an empty horizon to the worker's progress, for the next pass to
+// measure.
 func (w *Worker) mayForget(p *progress, id string, storedAt int64) bool {
 	if sender, isDelivery := envelope.SenderOf(id); isDelivery {
 		h, known := p.Horizons[sender]
@@ -66,7 +68,8 @@ func (w *Worker) mayForget(p *progress, id string, storedAt int64) bool {
 		return storedAt < min(p.Cutoffs.IDs, h.finalBefore())
 	}
 
-	// Of the other IDs that goferry generates, every kind is kept that is not known to be safe to forget.
+	// A caller's ID may be forgotten once it has expired. Of the remaining IDs that goferry generates, only two kinds are
+	// known to be safe to forget, and any other kind is kept.
 	kind, generated := strings.CutPrefix(id, "goferry:")
 	safeKind := !generated || strings.HasPrefix(kind, "state:") || strings.HasPrefix(kind, "deleted:")
 	return safeKind && storedAt < p.Cutoffs.IDs
@@ -129,7 +132,7 @@ func (h horizon) afterMeasuring(oldest pendingEntry, margin time.Duration, c clo
 	bound := oldest.since - margin.Microseconds()
 	next := horizon{Bounds: [3]int64{h.Bounds[1], h.Bounds[2], bound}, Measured: c.now()}
 
-	// A delivery is stuck if it has been pending for longer than both the policy's IDs and skewMargin.
+	// A delivery is stuck if it has been pending for longer than both Worker.IDs and skewMargin.
 	stuckBefore := min(cutoffs.IDs, c.now().Add(-skewMargin).UnixMicro())
 	if oldest.since < stuckBefore {
 		next.Stuck = fmt.Sprintf("expired IDs are kept, because %q has not delivered an entry of %s",
@@ -138,9 +141,10 @@ func (h horizon) afterMeasuring(oldest pendingEntry, margin time.Duration, c clo
 	return next
 }
 
-// keyCutoffFor returns the latest cutoff for keys that the sender with the horizon h allows. The sender must be unable
-// to repeat a key's last entry. It must also have delivered all that it sent before the key expired, because that may
-// be for the key, however long an outage delays it.
+// keyCutoffFor returns the latest value of cutoffs.Keys that the sender with the horizon h allows. Removing a key has
+// two conditions. The sender must be unable to repeat the delivery that made the key's last entry. And the sender must
+// have delivered everything that it sent before the key expired, because any of that may be addressed to the key,
+// however long an outage delays it.
 func (w *Worker) keyCutoffFor(h horizon, margin time.Duration) int64 {
 	deliveredBefore := h.finalBefore() + margin.Microseconds()
 	return max(0, min(h.finalBefore(), deliveredBefore-w.IDs.Microseconds()))
@@ -152,14 +156,15 @@ type pendingEntry struct {
 	view, key string
 }
 
-// findOldestPending replaces oldest by the oldest undelivered entry of sender, if that is older. It needs only the
-// database, so the sender may run elsewhere, or not at all.
+// findOldestPending finds the oldest undelivered entry of sender, and stores it in *oldest if it is older than the
+// entry there. It needs only the database, so the sender may run elsewhere, or not at all.
 func (w *Worker) findOldestPending(ctx context.Context, sender string, oldest *pendingEntry) error {
 	if sender == "" {
 		return w.scanView(ctx, w.Name, envelope.MessagesView, oldest)
 	}
 
-	// A route delivers nothing until it has a checkpoint in every log, so any log names them all.
+	// A route delivers nothing until it has a checkpoint in every log of the sender. So the checkpoints of any one log
+	// name all routes that may be delivering.
 	log, err := call(ctx, w, func(ctx context.Context) (envelope.Log, error) { return w.AnyLog(ctx, sender) })
 	if err != nil {
 		return err
@@ -173,11 +178,13 @@ func (w *Worker) findOldestPending(ctx context.Context, sender string, oldest *p
 		}
 	}
 
-	// The buckets of timers come last, because timers move from the routes to them.
+	// A route delivers a timer to a bucket, which is a log where the timer waits until it is due. The buckets are scanned
+	// last, so that a timer that moves there between the scans is not missed.
 	return w.scanView(ctx, envelope.TimersOf(sender), envelope.TimersView, oldest)
 }
 
-// scanView replaces oldest by the oldest undelivered entry of one view in a namespace, if that is older.
+// scanView finds the oldest undelivered entry of one view in a namespace, and stores it in *oldest if it is older than
+// the entry there.
 func (w *Worker) scanView(ctx context.Context, namespace, view string, oldest *pendingEntry) error {
 	var store envelope.Store
 	keys, err := call(ctx, w, func(ctx context.Context) (keys []string, _ error) {
@@ -197,7 +204,7 @@ func (w *Worker) scanView(ctx context.Context, namespace, view string, oldest *p
 	for _, key := range keys {
 		var since int64
 		if view == envelope.TimersView {
-			since = envelope.SlotOf(key).Opens.UnixMicro() // No timer fires before its bucket opens.
+			since = envelope.SlotOf(key).Opens.UnixMicro() // The key names a log of timers, none of which fires earlier.
 		} else {
 			since, err = call(ctx, w, func(ctx context.Context) (int64, error) {
 				return pendingSince(ctx, store, view, key)

@@ -13,17 +13,19 @@ import (
 )
 
 const (
-	// A pass runs one concurrent visit for each ratePerVisit of Worker.Rate, between minVisits and maxVisits. A visit
-	// makes one call at a time, so a high rate needs many. With few, the connections are left to commands.
+	// A pass runs Worker.Rate/ratePerVisit visits at once, but at least minVisits and at most maxVisits. A visit makes
+	// one store call at a time, so a high rate needs many visits. At a low rate, running only a few leaves the database's
+	// connections to commands.
 	ratePerVisit = 2500
 	minVisits    = 4
 	maxVisits    = 32
 
-	// A visit that hangs stops counting towards that limit, but not before minSlowAfter. Up to maxSlowVisits do so.
+	// A visit that hangs for at least minSlowAfter stops counting towards the limit on concurrent visits. At most
+	// maxSlowVisits are exempt in this way at a time.
 	minSlowAfter  = time.Second
 	maxSlowVisits = 64
 
-	// maxOvertaking is how many visits can overtake one that hangs.
+	// maxOvertaking is how many later visits can start while one hangs, before the pass waits for that one.
 	maxOvertaking = 10_000
 )
 
@@ -33,8 +35,8 @@ type milestone struct {
 	visitEnded chan error // nil at the start of a page
 }
 
-// runPass advances the horizons, and then visits the keys that need it, from the position of p on. It returns when all
-// its visits have ended. Their failures are recorded in the progress, and are not returned.
+// runPass advances the horizons (see [horizon]), and then visits the keys that need a visit, from the position of p on.
+// It returns when all its visits have ended. Their failures are recorded in the progress, and are not returned.
 func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 	w.advanceHorizons(ctx, c, &p)
 
@@ -104,8 +106,8 @@ func (w *Worker) trackPosition(ctx context.Context, milestones <-chan milestone)
 	}
 }
 
-// listKeysToVisit returns the keys after the position at that need a visit, up to the end of its page, and the cursor
-// of the next page. If the engine cannot list summaries, it returns all keys of the page.
+// listKeysToVisit lists the page of keys at at.Cursor, and returns those after at.After that need a visit, with the
+// cursor of the next page. If the engine cannot list summaries of logs, it returns all keys of the page.
 func (w *Worker) listKeysToVisit(
 	ctx context.Context, c clock, p progress, at position,
 ) (keys []string, nextCursor string, err error) {

@@ -12,8 +12,8 @@ import (
 )
 
 // progress is the record that the processes of a service share about its passes. It is stored as the state of the
-// control log, which is the service's log in [Namespace]. Its times come from a [clock]. A build that does not know a
-// field removes it, so each may be zero.
+// control log, which is the service's log in [Namespace]. Its times come from a [clock]. Any field may be zero, because
+// a release of goferry that does not know a field drops it when it stores the record.
 type progress struct {
 	position // how far the latest pass has come
 
@@ -25,10 +25,11 @@ type progress struct {
 
 	// Cutoffs holds the cutoffs that this process applies in the latest pass.
 	Cutoffs cutoffs `json:"-"`
-	// Earliest holds the earliest cutoffs of all processes that have worked on the latest pass. Every key that the
-	// pass has covered was examined at least up to them.
+	// Earliest holds the earliest cutoffs of all processes that have worked on the latest pass. Every key that the pass
+	// has covered was checked against these cutoffs or later ones.
 	Earliest cutoffs `json:"earliest,omitzero"`
-	// Examined is the final Earliest of the last pass that has ended without a failure.
+	// Examined is the value of Earliest at the end of the last pass that had no failure. Later passes use it to skip
+	// the keys in which nothing has expired since.
 	Examined cutoffs `json:"examined,omitzero"`
 
 	// Failing has the failures of the unfinished pass so far, and Failed has the failures of the last pass that ended.
@@ -54,7 +55,7 @@ type failures struct {
 // unfinished reports whether the latest pass is running or was interrupted.
 func (p progress) unfinished() bool { return !p.Renewed.IsZero() }
 
-// load reads the control log, the progress in it, and the clock.
+// load reads the control log (the service's log in [Namespace]), the progress in it, and the clock.
 func (w *Worker) load(ctx context.Context) (log envelope.Log, c clock, p progress, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -79,8 +80,9 @@ func (w *Worker) renewLease(ctx context.Context, log envelope.Log, at time.Time)
 	return w.save(ctx, log, p)
 }
 
-// save commits p as the state of the control log, and returns the new log. It fails with a conflict if another
-// process has written since log was read, and so has taken the pass over.
+// save commits p as the state of the control log (the service's log in [Namespace]), and returns the new log. It fails
+// with a conflict if another process has written since log was read, which means that the other process has taken the
+// pass over.
 func (w *Worker) save(ctx context.Context, log envelope.Log, p progress) (envelope.Log, error) {
 	state, err := json.Marshal(p)
 	if err != nil {

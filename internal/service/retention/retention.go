@@ -54,14 +54,15 @@ type Worker struct {
 
 	// Secure fails unless the state of key can be read without the entries of log.
 	Secure func(ctx context.Context, key string, log envelope.Log) error
-	// DropPrevious removes the state of the previous version if an entry below the offset before has outdated it.
+	// DropPrevious removes the state that key keeps for the service's previous Version, if an entry has outdated that
+	// state. Only entries at offsets lower than the parameter before count.
 	DropPrevious func(ctx context.Context, key string, before int64) error
 	// Remove removes the log of key if the key is finished, and has not changed since log was read. It is nil if all
 	// keys stay.
 	Remove func(ctx context.Context, key string, log envelope.Log) error
 	// Senders returns the services that may deliver to this one. It is called only if Remove is set.
 	Senders func(ctx context.Context) ([]string, error)
-	// Version is the version of the states that Remove examines.
+	// Version is the service's Version, whose code Remove uses to judge whether a state is finished.
 	Version int
 
 	// Open returns the logs of a namespace of the database.
@@ -69,7 +70,8 @@ type Worker struct {
 	// AnyLog returns an arbitrary log of a namespace, with its checkpoints.
 	AnyLog func(ctx context.Context, namespace string) (envelope.Log, error)
 
-	// Hurry, unless it is zero, divides the margins of the horizon. A slow delivery may then be applied twice.
+	// Hurry is for tests and benchmarks. Unless it is zero, skewMargin and measurementInterval are divided by it, so that
+	// IDs are forgotten sooner. A slow delivery may then be applied twice.
 	Hurry int
 	// Retry is the schedule for the failed store calls of a pass.
 	Retry  schedule.Schedule
@@ -152,9 +154,10 @@ func (w *Worker) checkLag(c clock, p progress, maxLag time.Duration) error {
 	return nil
 }
 
-// interval returns the time between the starts of two passes, which is an eighth of w.Entries and at most a day. Each
-// pass costs some calls for a busy key however little has expired, so if w.Entries is only minutes, the interval is up
-// to a third of it.
+// interval returns the time between the starts of two passes. That is an eighth of w.Entries, and at most a day.
+//
+// Very frequent passes would be wasteful, because each costs some store calls for a busy key however little has
+// expired. So an interval under a minute is raised to a minute, or to a third of w.Entries if that is less.
 func (w *Worker) interval() time.Duration {
 	shortest := min(w.Entries/3, time.Minute)
 	return min(max(w.Entries/8, shortest), 24*time.Hour)
@@ -206,8 +209,9 @@ func (w *Worker) passIfDue(ctx context.Context) (time.Duration, error) {
 // passUnderLease takes the lease, and renews it while the pass runs. log is the control log that p was read from. If
 // the pass fails or ctx ends, it releases the lease, so that any process can resume the pass at once.
 func (w *Worker) passUnderLease(ctx context.Context, log envelope.Log, c clock, p progress) error {
-	// Writes of the progress outlast ctx by releaseTimeout. A renewal that was cancelled could still be stored, and
-	// the release would then be a conflict.
+	// Writes of the progress may go on for releaseTimeout after ctx ends. If a renewal of the lease were cancelled, the
+	// store might still apply it. The worker would not learn the new fence, and its write to release the lease would fail
+	// with a conflict.
 	saveCtx, cancelSaves := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelSaves()
 	stopWatching := context.AfterFunc(ctx, func() { time.AfterFunc(releaseTimeout, cancelSaves) })

@@ -15,7 +15,7 @@ import (
 const (
 	// pageSize is the number of entries that a visit reads and trims at once.
 	pageSize = 256
-	// stampSize is the length of a stamp: the body of a trimmed entry, which is a big-endian time in Unix microseconds.
+	// stampSize is the length of a stamp: the time that replaces a trimmed entry's body, in big-endian Unix microseconds.
 	stampSize = 8
 )
 
@@ -30,8 +30,8 @@ type visit struct {
 	lastExpiredTime int64 // the time of the last expired entry that trim has read
 }
 
-// run forgets the key's expired IDs, trims its expired entries, drops an outdated state of the previous version, and
-// removes the key if it is finished.
+// run forgets the key's expired IDs, trims its expired entries, drops an outdated state that was kept for the service's
+// previous Version, and removes the key if it is finished.
 func (v *visit) run(ctx context.Context) error {
 	cutoffs := v.pass.Cutoffs
 	log, err := call(ctx, v.worker, func(ctx context.Context) (envelope.Log, error) {
@@ -41,7 +41,7 @@ func (v *visit) run(ctx context.Context) error {
 		return err
 	}
 	if log.Len == 1 && cutoffs.Keys == 0 {
-		return nil // The last entry goes only with its key.
+		return nil // The last entry is removed only together with its key, and this pass removes no keys.
 	}
 
 	_, times, err := v.readEntries(ctx, log.First, log.First+1)
@@ -74,7 +74,8 @@ func (v *visit) run(ctx context.Context) error {
 	return v.removeKey(ctx, log)
 }
 
-// readEntries returns a page of entries with their times. The page is empty if the entry at from was trimmed meanwhile.
+// readEntries returns a page of entries with their times. The page is empty if the entry at the offset from was trimmed
+// meanwhile.
 func (v *visit) readEntries(ctx context.Context, from, to int64) ([]durable.StoredEntry, []int64, error) {
 	rows, err := call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
 		return v.logs.Engine.Entries(ctx, v.key, from, to)
@@ -93,19 +94,20 @@ func (v *visit) readEntries(ctx context.Context, from, to int64) ([]durable.Stor
 	return rows, times, nil
 }
 
-// readIDs returns a page of the entries whose IDs are not forgotten, whether they are trimmed or not. The only bodies
-// in it are stamps.
+// readIDs returns a page of the entries whose IDs are not forgotten, whether they are trimmed or not. An untrimmed
+// entry comes without its body. The body of a trimmed one is its stamp, if it has one: see stampOf.
 func (v *visit) readIDs(ctx context.Context, from, to int64) ([]durable.StoredEntry, error) {
 	return call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
 		return v.logs.Engine.Identities(ctx, v.key, from, to)
 	})
 }
 
-// forgetIDs removes the expired IDs of the trimmed entries, which are before the offset first. An entry without a stamp
-// gets firstTime, the time of the entry at first.
+// forgetIDs removes the expired IDs of the trimmed entries. The parameter first is the offset of the first untrimmed
+// entry, and firstTime is that entry's time. A trimmed entry's age comes from its stamp, the time that is stored as its
+// body. One without a stamp gets firstTime as its stamp.
 //
-// It stops at the first stamp that has not expired. It also stops at a page whose IDs a horizon keeps, so that every
-// pass does not read them all again.
+// forgetIDs stops at the first stamp that has not expired. It also stops at a page in which nothing changes, as when a
+// sender may still repeat all its IDs (see [horizon]). Otherwise every pass would read all such pages again.
 func (v *visit) forgetIDs(ctx context.Context, first, firstTime int64) error {
 	for next := int64(0); next < first; {
 		rows, err := v.readIDs(ctx, next, first)
@@ -160,9 +162,11 @@ func (v *visit) trimmedBody(id string, entryTime, stamp int64) []byte {
 }
 
 // trim trims the entries before the first one that has not expired, as far as trimLimit allows. It returns the offset
-// after the last expired entry that it has found, and an error if a view's checkpoint holds such an entry.
+// after the last expired entry that it has found, and an error if an expired entry must stay because a view has yet to
+// receive it.
 //
-// It reads every entry. With a binary search, one entry from a slow clock could take all entries before it along.
+// trim reads every entry, because the times in a log need not be in order. A binary search could land on an entry that
+// a slow clock has dated too early, and would then trim the unexpired entries before it too.
 func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, err error) {
 	limit, laggingView := trimLimit(log)
 
@@ -184,7 +188,8 @@ func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, e
 		}
 		v.lastExpiredTime = times[len(times)-1]
 
-		// The whole page gets the same stamp, because engines write equal bodies together.
+		// All entries of the page get the page's latest time as their stamp (their new body), because engines write equal
+		// bodies together.
 		stamp := slices.Max(times)
 		rows = rows[:min(int64(len(rows)), limit-expiredEnd)]
 		for i, row := range rows {
@@ -209,8 +214,8 @@ func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, e
 	return expiredEnd, heldUpBy(laggingView)
 }
 
-// trimLimit returns the offset of the first entry that must stay whatever its age. That is the last entry, or the
-// lowest checkpoint before it. In the second case laggingView names the checkpoint's view.
+// trimLimit returns the offset of the first entry that must stay whatever its age. That is the offset of the last
+// entry, or the lowest checkpoint if that is lower. In the second case laggingView names the checkpoint's view.
 func trimLimit(log envelope.Log) (limit int64, laggingView string) {
 	limit = log.Len - 1
 	for _, mark := range log.Marks {
@@ -257,7 +262,7 @@ func (v *visit) expire(ctx context.Context, rows []durable.StoredEntry, examined
 	return stored, err
 }
 
-// heldUpBy returns the error for a view whose checkpoint holds an expired entry, or nil if view is empty.
+// heldUpBy returns the error for a view that has yet to receive an expired entry, or nil if view is empty.
 func heldUpBy(view string) error {
 	if view == "" {
 		return nil
@@ -265,8 +270,9 @@ func heldUpBy(view string) error {
 	return fmt.Errorf("%w: the view %q lacks an expired entry", backends.ErrHeldUp, view)
 }
 
-// dropPreviousState removes the key's state of the previous version, if there is one and an entry that has outdated it
-// has expired. The entries before expiredEnd have expired.
+// dropPreviousState removes the state that the key keeps for the service's previous Version, if there is one. It does
+// so only once an entry that was committed after that state has expired. The entries before the offset expiredEnd have
+// expired.
 func (v *visit) dropPreviousState(ctx context.Context, previous envelope.Snapshot, expiredEnd int64) error {
 	if previous.State == "" || previous.Offset >= expiredEnd {
 		return nil

@@ -10,19 +10,21 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// appendRequest asks to append an entry without events to the log of key: a timer to a bucket, or an operator's
-// rejection to a destination. Such an entry changes no state, so it needs neither decide nor evolve.
+// appendRequest asks to append an entry without events to the log of key. The entry is either a timer, for a log of the
+// timing wheel, or an operator's rejection of a command, for the command's destination. Such an entry changes no state,
+// so it needs neither decide nor evolve.
 type appendRequest struct {
 	key, id string
 	entry   envelope.Entry
-	lease   relay.Lease // of the letter that the entry stands for
+	lease   relay.Lease // of the delivery that brings the timer or the rejected command
 }
 
 // commitFunc has the signature of the method expression envelope.Store.Commit.
 type commitFunc = func(store envelope.Store, ctx context.Context, key string, read, next envelope.Log) (envelope.Log, error)
 
-// newAppender returns the write that appends the entry of each request, unless the log has its ID in the accepted or
-// the rejected form. A request's result is the ID in the log, or empty if there is none and the lease has expired.
+// newAppender returns the write that appends the entry of each request, unless the log already has the request's ID,
+// with or without envelope.RejectedSuffix. A request's result is its ID as the log stores it. The result is empty if
+// nothing was appended because the ID is missing and the request's lease has expired.
 func (r *Router) newAppender(store envelope.Store, commit commitFunc) fold.Provided[string, appendRequest, string] {
 	idOf := func(req appendRequest) string { return req.id }
 	commitWithWitnesses := func(
@@ -44,7 +46,7 @@ func appendStep(log envelope.Log, req appendRequest) (next envelope.Log, storedI
 		return log, row.ID, false
 	}
 	if req.lease.Expired() {
-		return log, "", false // The letter may have been applied, and its ID forgotten.
+		return log, "", false // An earlier delivery may have stored the ID, and retention may have forgotten it.
 	}
 
 	if req.entry.Rejection != "" {

@@ -8,8 +8,9 @@ import (
 	"sync"
 )
 
-// directory holds the running services of this process by the value of their database, the oldest first. Thanks to it a
-// definition only names its destinations and holds no state, so any number of instances can share the definition.
+// directory holds the running services of this process, grouped by Router.DB, with the oldest service first. Routes
+// look up their destinations here. So a service's definition only names its destinations and holds no state, and any
+// number of instances can share the definition.
 var directory = struct {
 	sync.RWMutex
 	byDB map[any][]*Router // Readers keep the slices after unlocking, so their elements are never overwritten.
@@ -28,7 +29,7 @@ func (r *Router) join() (leave func()) {
 	return r.leave
 }
 
-// leave removes the service from the directory. The last service of a database removes that too.
+// leave removes the service from the directory. If it is the last one on its database, the map key goes too.
 func (r *Router) leave() {
 	directory.Lock()
 	defer directory.Unlock()

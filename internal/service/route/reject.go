@@ -17,12 +17,13 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// lastAttemptTimeout limits the delivery that precedes the rejection of a command.
+// lastAttemptTimeout limits the last attempt to deliver a command before it is rejected at an operator's request.
 const lastAttemptTimeout = 5 * time.Second
 
-// Rejectable makes view, which delivers mail, carry out an operator's request to reject commands. ferryctl cannot do
-// that itself, because it can neither deliver a command nor append a reply. So it stores the request as the stall of
-// the sender's checkpoint. If carrying it out fails, the cause of the failure replaces the request.
+// Rejectable wraps view, which delivers mail, so that it carries out an operator's request to reject commands. ferryctl
+// cannot do that itself, because it can neither deliver a command nor append a reply. So ferryctl stores the request in
+// the sender's checkpoint, in the field Stall, which otherwise holds the error that blocks the checkpoint. If the view
+// fails to carry the request out, its error replaces the request.
 //
 // A request covers either the commands of the entry at the checkpoint, or all commands of the key that fail once more.
 func (r *Router) Rejectable(view envelope.View, mail relay.Mail) envelope.View {
@@ -43,8 +44,8 @@ func (r *Router) Rejectable(view envelope.View, mail relay.Mail) envelope.View {
 		rejectingMail.Submit = r.rejectingSubmit(store, mail.Submit, reason, all)
 		projection, err := relay.NewCourier(store, rejectingMail).View().Project(store, ctx, key, log)
 
-		// The projection may have stored its failure as the stall. A brief outage of the store must not cancel the
-		// request, so write the request back.
+		// The projection may have overwritten the request in mark.Stall with its own error. A brief outage of the store
+		// must not cancel the request, so write the request back.
 		storeErr, fromStore := errors.AsType[*backends.Error](err)
 		if fromStore && !failure.IsPermanent(storeErr) {
 			_, _ = store.Move(ctx, key, mark, backends.Move{Shown: mark.Shown, Stall: mark.Stall, Age: backends.KeepAge})
@@ -57,11 +58,11 @@ func (r *Router) Rejectable(view envelope.View, mail relay.Mail) envelope.View {
 // rejectingSubmit returns a [relay.Submit] that rejects commands with the given reason: at once or, with tryFirst,
 // only if a last attempt through submit fails. senders holds the logs of the sending keys.
 func (r *Router) rejectingSubmit(senders envelope.Store, submit relay.Submit, reason string, tryFirst bool) relay.Submit {
-	var hanging sync.Map // the destinations at which a last attempt has timed out, and which get no other
+	var hanging sync.Map // the destinations at which a last attempt has timed out; they get no further attempts
 
 	return func(ctx context.Context, letters []relay.Letter) (int, error) {
 		if letters[0].Service == envelope.TimersView {
-			return submit(ctx, letters) // These timers are only on their way to a bucket.
+			return submit(ctx, letters) // These timers are not firing: they are only being stored in the timing wheel.
 		}
 
 		for i := range letters {
@@ -101,9 +102,9 @@ func lastAttempt(ctx context.Context, submit relay.Submit, letters []relay.Lette
 	return errors.Is(ctx.Err(), context.DeadlineExceeded), err
 }
 
-// reject appends a rejection of letter to the log of its destination, unless the destination has already decided it.
-// For a routed command, it sets letter.Rejected to the stored outcome. It bypasses the lanes of the destination, which
-// may hang or be unable to read their state.
+// reject appends a rejection of letter to the log of its destination, unless the destination has already accepted or
+// rejected the letter. For a routed command, it sets letter.Rejected to the stored outcome. It writes to the store
+// directly, because the destination's lane may hang or be unable to read the key's state.
 func (r *Router) reject(ctx context.Context, senders envelope.Store, letter *relay.Letter, reason string) error {
 	isMessage := letter.Service == ""
 	if isMessage {

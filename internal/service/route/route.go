@@ -1,9 +1,10 @@
 // Package route delivers commands between services, at once or at a due time.
 //
-// [Router.Stamp] stores the commands in the entry that sends them. Each route is a background view, which turns them
-// into letters for package relay. A command without a due time goes straight to its destination, which is found among
-// the services that are open on the same database. A command with a due time is a timer, and first waits in a bucket
-// of the sender's timing wheel. The stored format calls a bucket a slot: see [envelope.Slot].
+// [Router.Stamp] stores the commands in the entry that sends them. Each route is a background view, which turns each
+// command into a [relay.Letter] for delivery. A command without a due time goes straight to its destination, which is
+// found among the services that are open on the same database. A command with a due time is a timer. It first waits in
+// a bucket of the sender's timing wheel, which is a log of timers that are due at about the same time. The stored
+// format calls a bucket a slot: see [envelope.Slot].
 //
 // See docs/adr/0098.
 package route
@@ -22,7 +23,7 @@ import (
 )
 
 // Send is one command that a route's rule sends. It holds the fields of a goferry.Send, with the events of the reply
-// already encoded. The command is not, because only the destination can encode it.
+// already encoded. The command is not encoded yet, because only the destination service can encode it.
 type Send struct {
 	To                     string
 	Command                any
@@ -49,7 +50,8 @@ type Router struct {
 	DB any
 	// Name is the name of the service.
 	Name string
-	// Open returns the logs of a namespace of DB, with and without injected faults.
+	// Open returns the logs of a namespace of DB twice. The first result is subject to any faults that a test injects,
+	// and the second is not.
 	Open func(namespace string) (envelope.Store, *Logs)
 	// Retry is the schedule for the commits of timers and rejections.
 	Retry schedule.Schedule
@@ -58,7 +60,8 @@ type Router struct {
 
 	// Commands is the type of the service's own commands.
 	Commands reflect.Type
-	// Variants maps the [TypeName] of each variant of Commands to its stored name.
+	// Variants is for a service whose Commands is an interface. It maps the [TypeName] of each concrete command type (a
+	// variant) to the name under which that type is stored.
 	Variants map[string]string
 	// Encode encodes a command for this service.
 	Encode func(command any) (envelope.Value, error)
@@ -69,8 +72,8 @@ type Router struct {
 
 	// Routes lists the routes on which this service sends.
 	Routes []Route
-	// Cutoffs has, for each route that has returned after a drop, the time in Unix microseconds before which
-	// it sends nothing. It is complete before Start.
+	// Cutoffs has a time, in Unix microseconds, for each route that was dropped and later added again. The route sends
+	// nothing for entries older than that. The map is filled before Start is called.
 	Cutoffs map[string]int64
 
 	wheel *wheel // nil unless Timers was called
@@ -79,7 +82,8 @@ type Router struct {
 // Logs is the store for the logs of one namespace.
 type Logs = durable.LogStore[string, envelope.Head, string, *envelope.Entry]
 
-// Start makes the service a destination, and runs its wheel, until ctx ends. Call run once: it blocks until then.
+// Start makes the service a destination of routes, and runs its timing wheel, until ctx ends. Call the returned
+// function once. It blocks until ctx has ended.
 func (r *Router) Start(ctx context.Context) (run func()) {
 	leave := r.join()
 	if r.wheel == nil {
@@ -122,8 +126,8 @@ func (r *Router) newCourier(
 	return courier, r.Rejectable(courier.View(), mail)
 }
 
-// dispatch hands letters to their destination: a reply to this service, a waiting timer to the wheel, and a command to
-// the service that it names.
+// dispatch hands letters to their destination. A reply goes to this service, a timer that still has to wait goes to the
+// timing wheel, and a command goes to the service that the letter names.
 func (r *Router) dispatch(ctx context.Context, letters []relay.Letter) (applied int, err error) {
 	service := letters[0].Service
 	switch service {

@@ -58,13 +58,14 @@ func (r *Router) encode(route Route, s Send, sentAt time.Time) (_ envelope.Send,
 		IfRejected: s.IfRejected,
 	}
 	if !s.At.IsZero() {
-		// The due time is rounded up to a second, so that no timer fires early. It is never before the entry, so that
-		// the lag of an overdue timer is measured from there.
+		// The due time is rounded up to a second, so that no timer fires early. A due time in the past is raised to the
+		// time of the sending entry, so that the timer's lag is measured from when it was sent.
 		roundedUp := s.At.Add(time.Second - 1).Unix()
 		encoded.Due = max(roundedUp, sentAt.Unix())
 	}
 
-	// Only the destination knows the stored names of its commands. If it is not open, the delivery resolves the name.
+	// Only the destination service knows the names under which its command types are stored. If that service is not open,
+	// the command is stored under its Go type's name, which resolveCommand replaces during the delivery.
 	encodeCommand := r.EncodeAny
 	if to, err := r.find(route.Service); err == nil {
 		encodeCommand = to.Encode
@@ -73,7 +74,8 @@ func (r *Router) encode(route Route, s Send, sentAt time.Time) (_ envelope.Send,
 	return encoded, err
 }
 
-// TypeName returns the Type under which a command of the Go type t is stored, until its destination names the variant.
+// TypeName returns the provisional envelope.Value.Type for a command of the Go type t. It is used while the destination
+// service is not open. The delivery replaces it by the destination's own name for that type.
 func TypeName(t reflect.Type) string {
 	switch {
 	case t != nil && t.Kind() == reflect.Pointer && t.Name() == "":
@@ -84,8 +86,9 @@ func TypeName(t reflect.Type) string {
 	return fmt.Sprint(envelope.GoTypePrefix, t)
 }
 
-// resolveCommand returns the command of s under the name that its destination has for the variant. An unknown variant
-// keeps its [TypeName], and fails at its destination, where an operator can reject it.
+// resolveCommand returns the command of s with its provisional [TypeName], if it has one, replaced by the destination
+// service's own name for that type. A command of a type that the destination does not know keeps its TypeName. It then
+// fails at the destination, where an operator can reject it.
 func (r *Router) resolveCommand(s envelope.Send) (envelope.Value, error) {
 	if !strings.HasPrefix(s.Command.Type, envelope.GoTypePrefix) {
 		return s.Command, nil
@@ -104,8 +107,8 @@ func (r *Router) resolveCommand(s envelope.Send) (envelope.Value, error) {
 	return s.Command, nil
 }
 
-// routeLetters returns the letters for the commands that row stores for route. If the build that committed row did not
-// have the route, the rule runs now.
+// routeLetters returns the letters for the commands that row stores for route. If the program that committed row did
+// not have the route, row stores no such commands, and the route's rule runs now.
 func (r *Router) routeLetters(route Route, key string, row envelope.Row) (_ []relay.Letter, err error) {
 	if row.Entry.Time < r.Cutoffs[route.Name] {
 		// The row may have been delivered before the route was dropped, and its IDs may have been forgotten since.
@@ -130,8 +133,8 @@ func (r *Router) routeLetters(route Route, key string, row envelope.Row) (_ []re
 	return letters, nil
 }
 
-// letterOf returns the letter for send, which is the nth command of route for a row of key. The letter of a timer goes
-// to the wheel, and any other to the command's destination.
+// letterOf returns the letter for the parameter send, which is the nth command of route for a row of key. The letter of
+// a timer goes to the timing wheel, and any other to the command's destination.
 func (r *Router) letterOf(
 	route Route, key string, row envelope.Row, n int, send envelope.Send,
 ) (_ relay.Letter, err error) {
@@ -146,12 +149,13 @@ func (r *Router) letterOf(
 		return c.letterToDestination(), nil
 	}
 
-	// A timer may outlast a purge of its sender, after which offsets restart. So its reply needs the entry's ID too.
+	// Before a timer fires, the sending key's log may be removed entirely (purged), and a new log reuses its offsets. So
+	// the timer's reply needs the ID of the sending entry as well as its offset, to tell the two logs apart.
 	c.Cause.ID = row.ID
 	return c.letterToWheel()
 }
 
-// command is a routed command or a timer on its way. A bucket stores it as JSON.
+// command is a routed command or a timer on its way. The timing wheel stores a timer as this type's JSON.
 type command envelope.Timer
 
 // letterToDestination returns the letter that submits c to its destination.
@@ -163,7 +167,8 @@ func (c command) letterToDestination() relay.Letter {
 		Service:    c.Service,
 		IfAccepted: c.IfAccepted,
 		IfRejected: c.IfRejected,
-		// The queue names the service too, because builds may differ in the service of a route.
+		// Letters with the same Queue are applied in order. Queue includes the service as well as the key, because
+		// different builds of the program may send the same route to different services.
 		Queue: c.Service + "/" + c.To,
 	}
 }

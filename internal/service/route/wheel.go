@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// radix is how many buckets of the level below one bucket spans. A bucket of level 0 spans a second.
+	// radix is the factor between the levels of the [wheel]. A bucket of level 0 holds the timers of one second, and a
+	// bucket of each higher level spans radix times as long as one of the level below.
 	radix = 64
 	// collectInterval is how often delivered buckets are deleted. It also limits the time for one collection.
 	collectInterval = time.Minute
@@ -27,11 +28,14 @@ const (
 	maxDeletions = 32
 )
 
-// wheel holds the timers of a service in a hierarchical timing wheel whose buckets are logs. When a bucket opens, a
-// relay delivers it like any other sender: at level 0 its timers fire, and at a higher level they move to a lower one.
+// wheel holds the timers of a service in a hierarchical timing wheel. Each bucket is a log of the timers that are due
+// within one span of time, and higher levels have longer spans. A bucket opens at a fixed time, and a relay then
+// delivers it like any other key that sends commands. At level 0 its timers fire, and at a higher level they move to a
+// bucket of a lower level.
 //
-// A level has about 128 buckets however many timers wait. Their keys say when they open, so one scan of the pending
-// keys finds all that is due. There is no cursor that a late write could fall behind.
+// A level has about 128 buckets however many timers wait. A bucket's key says when the bucket opens, so one scan of the
+// pending keys finds all that is due. The wheel keeps no current position, so a timer that is written late cannot land
+// behind that position and be missed.
 type wheel struct {
 	store envelope.Store // the buckets
 	logs  *Logs          // the same buckets without injected faults, for listing and deleting them
@@ -41,8 +45,9 @@ type wheel struct {
 	courier *relay.Courier
 }
 
-// Timers creates the wheel, which a service with routes needs. The caller runs the sweeper of the
-// relay. The view only registers the buckets' checkpoint and reports their lag, whatever store it gets.
+// Timers creates the timing wheel, which a service with routes needs. The caller runs the sweeper of the returned
+// relay. The returned view delivers nothing: it only registers the checkpoint of the wheel's logs, and reports their
+// lag. It ignores the store that it is passed, and uses the wheel's own.
 func (r *Router) Timers() (*relay.Relay, envelope.View) {
 	w := new(wheel)
 	w.store, w.logs = r.Open(envelope.TimersOf(r.Name))
@@ -142,7 +147,8 @@ func (w *wheel) add(ctx context.Context, letters []relay.Letter) (int, error) {
 	return len(letters), nil
 }
 
-// commit commits timers to a bucket. If the bucket is already open, they are overdue, and it starts their delivery.
+// commit commits timers to a bucket. If the bucket's opening time has passed, the timers are overdue, so commit starts
+// their delivery.
 func (w *wheel) commit(
 	store envelope.Store, ctx context.Context, key string, read, next envelope.Log,
 ) (envelope.Log, error) {
@@ -163,7 +169,8 @@ func (c command) letterToWheel() (relay.Letter, error) {
 // letterToBucket returns the letter that adds the timer c, in its encoded form, to a bucket. The bucket is at the
 // lowest level that reaches the due time, and at most at maxLevel.
 func (c command) letterToBucket(encoded envelope.Value, maxLevel int) relay.Letter {
-	// All times are in seconds. A level reaches 2*radix of its buckets ahead.
+	// All times are in seconds. span is the time that one bucket of the level covers, and a level takes the timers that
+	// are due within 2*radix spans from now.
 	wait := c.Due - time.Now().Unix()
 	level := 0
 	span := int64(1)
@@ -176,8 +183,9 @@ func (c command) letterToBucket(encoded envelope.Value, maxLevel int) relay.Lett
 	start := c.Due - c.Due%span
 	bucket := envelope.Slot{Opens: time.Unix(start-span/2, 0), Level: level}
 
-	// A letter's queue must be the same on every call. The bucket depends on the clock, so the due time names the
-	// queue. No key contains NUL, so the name cannot be a destination's.
+	// A letter's Queue must be the same each time the letter is built. The default, which is the bucket's key, depends on
+	// the clock, so the due time names the queue instead. No key contains NUL, so this name cannot collide with the queue
+	// of a destination key.
 	queue := "\x00" + strconv.FormatInt(c.Due, 10)
 
 	return relay.Letter{
@@ -203,7 +211,8 @@ func bucketLetters(key string, row envelope.Row) ([]relay.Letter, error) {
 	}
 
 	if bucket.Level > 0 {
-		// The timer moves down whatever the clock says. In its own bucket it would be taken for a duplicate, and lost.
+		// The timer must move to a lower level, whatever the clock says. If it were added to this bucket again, it would be
+		// dropped as a duplicate of itself, and lost.
 		return []relay.Letter{c.letterToBucket(row.Entry.Command, bucket.Level-1)}, nil
 	}
 
