@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261228012326-e31a1488dfb5
+	github.com/goferry/goferry v0.0.0-20261228033905-0e71a07f9dde
 	modernc.org/sqlite v1.62.0
 )
 
