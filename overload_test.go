@@ -247,6 +247,19 @@ func TestL121AServiceRecoversFromASpike(t *testing.T) {
 	})
 }
 
+// L135: a key's deliveries run one after another, so each write between them takes from its capacity. Here the heartbeat
+// is due just as a delivery of two entries ends.
+func TestL135AHotKeyCatchesUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		load := traffic.Load{
+			Capacity: 1.75, Base: 0.8, Spike: 1.2, SpikeLasts: 20 * time.Second,
+			Keys: 1, Callers: traffic.Patient,
+		}
+		conveyor{Consumer: bySubscription, Store: 200 * time.Millisecond, Sink: 400 * time.Millisecond, Load: load}.check(t)
+	})
+}
+
 // L134: a service needs no observer for it. Each commit outlasts its caller.
 func TestL134AServiceLogsWastedWork(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {

@@ -24,6 +24,8 @@ type delivery struct {
 	// lock is a channel because it is held across I/O, where a mutex would stop the clock of testing/synctest.
 	lock chan struct{}
 	mark backends.Mark // guarded by lock during run; the checkpoint as last read or written
+
+	writtenAt time.Time // guarded by lock; when the delivery's last write of the checkpoint succeeded
 }
 
 // run projects the view, with a heartbeat that has ended when run returns. With confirmOwnership it first rewrites
@@ -65,7 +67,8 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 // onTakeover and returns.
 func (d *delivery) heartbeat(ctx context.Context, done <-chan struct{}, onTakeover func()) {
 	for ctx.Err() == nil {
-		if err := d.renewFence(ctx); failure.IsConflict(err) {
+		pause, err := d.renewFenceIfDue(ctx)
+		if failure.IsConflict(err) {
 			onTakeover()
 			return
 		}
@@ -73,17 +76,34 @@ func (d *delivery) heartbeat(ctx context.Context, done <-chan struct{}, onTakeov
 		select {
 		case <-done:
 			return
-		case <-time.After(heartbeatInterval):
+		case <-time.After(pause):
 		}
 	}
 }
 
-// renewFence rewrites the checkpoint so that only its fence changes. It does nothing if the key has no owner, which is
-// the case once the view has caught up, and for a log of timers whose delivery has failed (see isFailedBucket).
+// renewFenceIfDue makes one heartbeat, and returns the time until the next. The projection's writes of the checkpoint
+// count as heartbeats. Another write right after one of them would only delay the key's next delivery.
+func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, err error) {
+	d.lock <- struct{}{}
+	defer func() { <-d.lock }()
+
+	if age := time.Since(d.writtenAt); age < heartbeatInterval {
+		return heartbeatInterval - age, nil
+	}
+	return heartbeatInterval, d.renewFenceLocked(ctx)
+}
+
+// renewFence rewrites the checkpoint so that only its fence changes.
 func (d *delivery) renewFence(ctx context.Context) error {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 
+	return d.renewFenceLocked(ctx)
+}
+
+// renewFenceLocked is renewFence for a caller that holds d.lock. It does nothing if the key has no owner, which is
+// the case once the view has caught up, and for a log of timers whose delivery has failed (see isFailedBucket).
+func (d *delivery) renewFenceLocked(ctx context.Context) error {
 	if !d.mark.Behind || isFailedBucket(d.mark) {
 		return nil
 	}
@@ -131,5 +151,6 @@ func (d *delivery) writeCheckpointLocked(ctx context.Context, move backends.Move
 
 	d.relay.checkpointWritten(d.key, d.mark, written)
 	d.mark = written
+	d.writtenAt = time.Now()
 	return nil
 }
