@@ -273,8 +273,11 @@ func (d *DB) txn(ctx context.Context, held []clientv3.Cmp, ops ...clientv3.Op) (
 			break
 		}
 	}
+
+	// gRPC may report the deadline a moment before the context ends.
+	timedOut := limited.Err() != nil || status.Code(err) == codes.DeadlineExceeded
 	switch {
-	case err != nil && limited.Err() != nil && !isOneOf(err, refusals):
+	case err != nil && timedOut && !isOneOf(err, refusals):
 		// Not the error of limited, because callers would take it for that of their own context.
 		return nil, unknown(fmt.Errorf("%w (%v)", ErrTimeout, d.config.Timeout))
 	case err != nil:

@@ -51,7 +51,8 @@
 // Config.Timeout. List several endpoints and allow a few retries.
 //
 // When the auth token expires, all calls share one login. It continues if they time out, for up to
-// DialTimeout or Config.Timeout, whichever is longer.
+// DialTimeout or Config.Timeout, whichever is longer. A server that lags may reject the new token,
+// so for 250 ms after a login the DB resends a rejected request instead of logging in again.
 //
 // # Transactions
 //

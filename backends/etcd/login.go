@@ -30,6 +30,7 @@ type login struct {
 	done  chan struct{}
 	reply pb.AuthenticateResponse // written before done is closed
 	err   error                   // written before done is closed
+	ended time.Time               // written before done is closed
 }
 
 func (l *login) hasEnded() bool {
@@ -51,6 +52,17 @@ func (s *logins) noteToken(ctx context.Context) context.Context {
 		return ctx
 	}
 	return context.WithValue(ctx, sentWithKey{}, current)
+}
+
+// tokenSpread is how long after a login some servers may not know its token yet. A server checks a token once it
+// has applied the log entry before the login's, so one that lags a little rejects a valid token.
+const tokenSpread = 250 * time.Millisecond
+
+// hasNewToken reports whether the request with this context was first sent with a token that may still be spreading.
+// A further login would not help it, because that token would be just as new.
+func hasNewToken(ctx context.Context) bool {
+	l, noted := ctx.Value(sentWithKey{}).(*login)
+	return noted && time.Since(l.ended) < tokenSpread
 }
 
 // share is the interceptor that answers the client's logins.
@@ -101,6 +113,7 @@ func (s *logins) replace(rejected *login, send func(*login) error) *login {
 	go func() {
 		defer close(l.done)
 		l.err = send(l)
+		l.ended = time.Now()
 	}()
 	return l
 }

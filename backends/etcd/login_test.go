@@ -19,6 +19,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+const tokenTTL = 5 * time.Minute
+
 // slowLogins is a server on which a login takes a second. It rejects the transactions that are sent
 // while expired is set, and the nth rejection arrives after n times rejectionDelay.
 type slowLogins struct {
@@ -40,8 +42,14 @@ func (s *slowLogins) open(t *testing.T) durable.Engine {
 	engine := newEngine(t, client)
 
 	s.logins.Store(0)
-	s.expired.Store(true)
+	s.expire()
 	return engine
+}
+
+// expire waits for the default lifetime of a token, and rejects it from then on.
+func (s *slowLogins) expire() {
+	time.Sleep(tokenTTL)
+	s.expired.Store(true)
 }
 
 func (s *slowLogins) login(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
@@ -78,11 +86,43 @@ func TestL146LateRejectionsCauseNoLogin(t *testing.T) {
 		engine := server.open(t)
 		for expiry := range int64(2) {
 			server.rejections.Store(0)
-			server.expired.Store(true)
+			server.expire()
 			assert.NoError(t, errors.Join(readAtOnce(t.Context(), engine)...))
 			assert.Equal(t, server.logins.Load(), expiry+1)
 		}
 	})
+}
+
+// L146: for some time after each login, the servers that get the requests have not applied it, and reject its token.
+func TestL146LaggingServersCauseNoLogin(t *testing.T) {
+	t.Parallel()
+	for _, lag := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			var logins atomic.Int64
+			var loggedIn atomic.Pointer[time.Time]
+			login := func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+				if _, isLogin := request.(*etcdserverpb.AuthenticateRequest); isLogin {
+					logins.Add(1)
+					loggedIn.Store(new(time.Now()))
+				}
+				return invoke(ctx, method, request, reply, conn, opts...)
+			}
+
+			client := answering(func(*etcdserverpb.TxnRequest) error {
+				if age := time.Since(*loggedIn.Load()); age < lag || age >= tokenTTL {
+					return rpctypes.ErrGRPCInvalidAuthToken
+				}
+				return nil
+			})
+			client.DialOptions = slices.Insert(client.DialOptions, 0, grpc.WithChainUnaryInterceptor(login))
+			engine := newEngine(t, client)
+
+			time.Sleep(tokenTTL)
+			logins.Store(0)
+			assert.NoError(t, errors.Join(readAtOnce(t.Context(), engine)...))
+			assert.Equal(t, logins.Load(), 1)
+		})
+	}
 }
 
 // L146: every caller's deadline is shorter than a login.

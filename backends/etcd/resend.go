@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -31,7 +32,7 @@ var unfitServer = []error{errLearner, rpctypes.ErrNoLeader}
 func resend(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	for sent := 1; ; sent++ {
 		err := invoke(ctx, method, request, reply, conn, opts...)
-		if err == nil || sent == maxSends || !mayResend(request, err) {
+		if err == nil || sent == maxSends || !mayResend(ctx, request, err) {
 			return err
 		}
 		if ctx.Err() != nil || conn.GetState() == connectivity.Shutdown {
@@ -46,9 +47,12 @@ func resend(ctx context.Context, method string, request, reply any, conn *grpc.C
 }
 
 // mayResend reports whether another attempt may get past err, and cannot apply a write twice.
-func mayResend(request any, err error) bool {
+func mayResend(ctx context.Context, request any, err error) bool {
 	if isOneOf(rpctypes.Error(err), unfitServer) {
 		return true
+	}
+	if errors.Is(rpctypes.Error(err), rpctypes.ErrInvalidAuthToken) {
+		return hasNewToken(ctx)
 	}
 
 	switch status.Code(err) {
