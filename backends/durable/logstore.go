@@ -254,11 +254,37 @@ func (s *LogStore[K, S, ID, T]) Entries(ctx context.Context, key K, from, to int
 			}
 
 			if len(page) == 0 {
+				if next == from {
+					return
+				}
+
+				// Either the log ends here, or a concurrent trim has removed all the rest of the range.
+				if err := s.checkRetained(ctx, key, next); err != nil {
+					yield(none, err)
+				}
 				return
 			}
 			next = page[len(page)-1].Pos + 1
 		}
 	}
+}
+
+// checkRetained returns a conflict if the entry of key at offset was trimmed, or the log was removed. The log must have
+// had the entry before offset.
+func (s *LogStore[K, S, ID, T]) checkRetained(ctx context.Context, key K, offset int64) error {
+	keyText, err := prepareKey(ctx, "entries", s.keys, key)
+	if err != nil {
+		return err
+	}
+
+	stored, err := readCheckpoints(ctx, s.engine, keyText)
+	if err != nil {
+		return engineError(ctx, "entries", key, err)
+	}
+	if stored.First > offset || stored.Len < offset {
+		return &backends.Error{Op: "entries", Key: key, Class: backends.ErrConflict, Err: errTrimmed}
+	}
+	return nil
 }
 
 // readPage reads and decodes one page of the entries of key with offsets in [from, to). If an entry cannot be

@@ -92,24 +92,36 @@ func trimmed(t *testing.T, s Ledger) {
 	wantTrimmed(t, s, 12, 12, "")
 }
 
-// trimmedWhileRead trims a log of several pages after the first of its entries was read.
+// trimmedWhileRead trims a log of several pages after the first of its entries was read. The trim removes a part of
+// the entries that are still to come, or all of them.
 func trimmedWhileRead(t *testing.T, s Ledger) {
-	mustPost(t, s, "k", LedgerLog{}, numbers(0, 3000)...)
-	next := int64(0)
-	for at, err := range s.Entries(t.Context(), "k", 0, 3000) {
-		if errors.Is(err, backends.ErrConflict) {
-			return
+	const length = 3000
+	for key, trim := range map[string]struct{ before, readTo int64 }{
+		"a part":                {before: 2500, readTo: length},
+		"the rest of the range": {before: 2500, readTo: 2400},
+	} {
+		mustPost(t, s, key, LedgerLog{}, numbers(0, length)...)
+
+		next, conflicted := int64(0), false
+		for at, err := range s.Entries(t.Context(), key, 0, trim.readTo) {
+			if errors.Is(err, backends.ErrConflict) {
+				conflicted = true
+				break
+			}
+			if err != nil || at.Pos != next || at.Entry.N != int(next) {
+				t.Fatalf("%s: got %+v, %v, want the entry at %d or a conflict", key, at, err, next)
+			}
+			if next == 0 {
+				first, err := s.Trim(t.Context(), key, trim.before)
+				assert.Must(t, err)
+				assert.Equal(t, first, trim.before)
+			}
+			next++
 		}
-		if err != nil || at.Pos != next || at.Entry.N != int(next) {
-			t.Fatalf("got %+v, %v, want the entry at %d or a conflict", at, err, next)
+
+		if !conflicted && next != trim.readTo {
+			t.Errorf("%s: got %d entries and no error, want all", key, next)
 		}
-		if next == 0 {
-			wantTrimmed(t, s, 2500, 2500, "")
-		}
-		next++
-	}
-	if next != 3000 {
-		t.Errorf("got %d entries and no error, want all", next)
 	}
 }
 
