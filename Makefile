@@ -175,6 +175,8 @@ install-test: ## install every module from git, as the README says
 release-test: ## release a clone, and run the examples of each published module
 	go -C internal/tools test -count=1 -timeout=20m -run TestStrangers ./release
 
+# A change must pass or fail for its own sake, so these property tests have a fixed seed. Those of check-long get new ones.
+check: export RAPID_SEED ?= 1
 check: ## what CI runs on every change
 	@.ci/stages demo test-full services mongodb sim api tools-test race -- lint race-build install-test
 
