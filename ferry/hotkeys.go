@@ -98,7 +98,7 @@ func (h *HotKeys) Hottest(n int) []HotKey {
 	sorted := slices.SortedFunc(slices.Values(h.hot), hottestFirst)
 
 	var keys []HotKey
-	for _, hot := range sorted[:min(n, len(sorted))] {
+	for _, hot := range sorted[:min(max(n, 0), len(sorted))] {
 		keys = append(keys, HotKey{Key: hot.key, Share: float64(hot.count) / float64(h.total)})
 	}
 	return keys

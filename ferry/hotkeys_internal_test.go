@@ -20,6 +20,7 @@ func TestSharesOfHotKeys(t *testing.T) {
 	h.add("a", 200)
 	h.add("c", 200)
 	want("the first three", 5, "[{b 0.5} {a 0.3} {c 0.2}]")
+	want("a negative number", -1, "[]")
 	for i := range 29 {
 		h.add(i, 24-i%2*8) // The coldest have 16 inputs.
 	}

@@ -48,8 +48,8 @@ type Sweeper[K, ID comparable] struct {
 	Concurrency int
 	// Isolate keeps hanging keys, failing keys and backlogs from delaying other keys:
 	//   - Woken keys, listed keys and retries each get Concurrency visits of their own.
-	//   - A visit that takes four times as long as is typical, and at least 50 ms, stops counting
-	//     towards them. Each of the three groups may have 2,048 such visits.
+	//   - A visit that takes four times as long as is typical, and at least 250 ms (50 ms for a
+	//     woken key), stops counting towards them. Each of the three groups may have 2,048 such visits.
 	//   - Rate does not apply to woken keys.
 	//   - While all retries fail, the view backs off as a whole: about ten keys a second are retried,
 	//     and each within ten minutes after its own backoff. One success ends this.

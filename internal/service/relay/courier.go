@@ -32,7 +32,7 @@ const (
 	minSilence = time.Second
 )
 
-var errSilent = errors.New("the destination has not answered an earlier message")
+var errSilent = errors.New("the receiving key has not answered an earlier message or reply")
 
 // Courier delivers the letters (see [Letter]) of one view: messages, the commands of a route, or timers. The checkpoint
 // of a sending key stops at its first undelivered letter. A [detour] then delivers the later letters that need not wait
