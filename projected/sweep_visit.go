@@ -42,8 +42,9 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 	var result visitResult
 	err := ErrGoexit // It is replaced unless the visit ends its goroutine.
 
-	// OnVisit and then endVisit are deferred, so that they run even after a runtime.Goexit in the visit, without a
-	// second goroutine. They are deferred separately, because OnVisit may call Goexit too.
+	// When the visit ends, OnVisit runs first and endVisit second. Both are deferred, so that they run even if the
+	// visit calls runtime.Goexit, and no second goroutine has to watch for that. Each has its own defer, so that
+	// endVisit still runs if OnVisit calls Goexit too.
 	defer func() {
 		result.done = err == nil && len(pending) == 0
 		result.stalls = values.stalls.all()

@@ -16,9 +16,9 @@ type wiring struct {
 	listed []string // guarded by mu; the names of the views
 	err    error    // guarded by mu; the mismatch, which is never reset because only a new program can fix it
 
-	// stallsIgnored is set once the store has ignored Move.Stall, the reason why a view cannot advance.
-	// stallIfUndecodable then stops writing stalls, because such a store would mistake an update that only records
-	// one for progress.
+	// stallsIgnored is set once the store turns out not to save Move.Stall, the reason why a view cannot advance.
+	// stallIfUndecodable then stops writing that reason. Its write leaves the checkpoint at the same offset, but such
+	// a store would count it as progress of the view.
 	stallsIgnored atomic.Bool
 }
 

@@ -69,8 +69,10 @@ func (d *DB) withTxConn(ctx context.Context, f func(*pgx.Conn) error) error {
 
 // withConn gives f a connection. If f fails and leaves a transaction open, withConn rolls it back.
 func (d *DB) withConn(ctx context.Context, f func(*pgx.Conn) error) error {
-	// The server cannot say whether the connection is dead if a pooler hides the session, nor in the simple
-	// protocol, where the session is idle until the last byte of a large write has arrived.
+	// If the connection goes silent, the server is normally asked about its session: one that is gone or idle means a
+	// dead connection. In two cases that does not work, and the call waits for Config.Timeout instead. Behind a pooler,
+	// it is unknown which session is ours. In the simple protocol, a healthy session looks idle until the last byte of
+	// a large write has arrived.
 	deadAfter := askServer
 	if d.conns.pooled || d.queryMode == pgx.QueryExecModeSimpleProtocol {
 		deadAfter = d.config.Timeout

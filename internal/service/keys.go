@@ -19,7 +19,8 @@ func (s *Service) ListKeys(ctx context.Context, prefix, after string, limit int)
 	return keys, operatorError(err)
 }
 
-// listing returns the handle for package listing, which ferryctl uses too, so that both list the same keys.
+// listing returns the value that lists the keys of this service. The code for that is in package listing, so that
+// ferryctl can share it and list the same keys.
 func (s *Service) listing() listing.Service {
 	return listing.Service{Engine: s.Engine, Store: s.Store, Retry: s.model.Retry}
 }
