@@ -31,9 +31,9 @@ type dispatchQueue[K comparable, I, O any] struct {
 	hangUps  hangUps
 }
 
-// join appends l to the queue. If l has a single input, it also gets the right to overtake. That does not apply to a
-// lane that resumes after a backoff, or to a part of a split batch, because those inputs have already been dispatched
-// once.
+// join appends l to the queue. If l has a single input, peek may let it overtake earlier lanes, so that a quiet key
+// does not wait behind the large batches of hot keys. That does not apply to a lane that resumes after a backoff, or to
+// a part of a split batch, because those inputs have already been dispatched once.
 func (q *dispatchQueue[K, I, O]) join(l *lane[K, I, O]) {
 	q.pushBack(&l.node)
 	l.joinedAt = q.dispatches

@@ -12,7 +12,7 @@ import (
 const (
 	// maxSlowVisits bounds the slow visits of one queue.
 	maxSlowVisits = 2048
-	// minSlowAfter is the shortest time after which a visit is slow.
+	// minSlowAfter is the shortest time after which a visit is slow. A slow visit continues, but frees its slot.
 	minSlowAfter = 250 * time.Millisecond
 	// minSlowAfterWoken replaces minSlowAfter for woken keys. With 64 slots, the queue can then start 64 hanging
 	// visits every 50 ms. So if a thousand keys hang at once, the keys behind them wait for less than a second.

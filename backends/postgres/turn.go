@@ -22,9 +22,11 @@ const (
 )
 
 // takeSeat tries to lock one of ten advisory locks, the seats, which all processes share. It returns a row if it has
-// got one. Behind a pooler, a process needs a seat to hold or await a turn. Each such turn occupies one of the pooler's
-// server connections, and the limit leaves some for the commits of the turns' holders. Ten is half of PgBouncer's
-// default pool size.
+// got one.
+//
+// The seats keep waiting writers from using up a pooler's server connections. Holding or awaiting a turn occupies one
+// such connection, and the holder needs another to commit. So behind a pooler, a writer must take a seat first. Ten is
+// half of PgBouncer's default pool size.
 const takeSeat = `SELECT FROM generate_series(1, 10) AS seat WHERE pg_try_advisory_xact_lock(hashtext('goferry turns'), seat) LIMIT 1`
 
 // reserveTurn takes a free slot of Config.MaxViewConns for a turn, and returns nil if there is none. Turns get at most

@@ -59,7 +59,7 @@ func (e engine) RestoreLog(ctx context.Context, key string, fence backends.Fence
 			}
 		}
 
-		// The entries before log.First are trimmed, so they must not keep a body.
+		// The entries before log.First are trimmed in the source, so restoreBodies empties their bodies here too.
 		if _, err := tx.execStmt(restoreBodies, logID, log.First); err != nil {
 			return err
 		}

@@ -75,8 +75,9 @@ func messageLetters(key string, row envelope.Row) ([]Letter, error) {
 	return letters, nil
 }
 
-// lettersOf returns the letters of rows, each with lease and with its entry's offset and metadata. If m.Letters fails
-// for a row, lettersOf stops there. readable is the number of rows whose letters it returns.
+// lettersOf returns the letters of rows. Each gets its entry's offset and metadata, and the given lease, which limits
+// how long its destination may apply it. If m.Letters fails for a row, lettersOf stops there. readable is the number of
+// rows whose letters it returns.
 func (m Mail) lettersOf(key string, rows []envelope.Row, lease Lease) (all []Letter, readable int, _ error) {
 	for i, row := range rows {
 		letters, err := m.Letters(key, row)
