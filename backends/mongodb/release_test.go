@@ -87,6 +87,11 @@ func TestReleaseC609059(t *testing.T) {
 	resumeService(t, restored(t, "testdata/c609059.jsonl"))
 }
 
+func TestRelease9764680b(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume9764680b(t, restored(t, "testdata/9764680b.jsonl"))
+}
+
 func TestRelease6e9a9035(t *testing.T) {
 	t.Parallel()
 	servicetest.Resume6e9a9035(t, restored(t, "testdata/6e9a9035.jsonl"))

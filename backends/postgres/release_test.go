@@ -30,6 +30,11 @@ func TestReleaseC609059(t *testing.T) {
 	storetest.FixtureService(t, db)
 }
 
+func TestRelease9764680b(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume9764680b(t, fromRelease(t, "9764680b"))
+}
+
 func TestRelease6e9a9035(t *testing.T) {
 	t.Parallel()
 	servicetest.Resume6e9a9035(t, fromRelease(t, "6e9a9035"))

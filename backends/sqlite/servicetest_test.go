@@ -14,6 +14,11 @@ func TestServiceCalls(t *testing.T) {
 	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return open(t, newFile(t), sqlite.Config{}) }})
 }
 
+func TestRelease9764680b(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume9764680b(t, open(t, fixture(t, "9764680b", ""), sqlite.Config{}))
+}
+
 func TestRelease6e9a9035(t *testing.T) {
 	t.Parallel()
 	servicetest.Resume6e9a9035(t, open(t, fixture(t, "6e9a9035", ""), sqlite.Config{}))

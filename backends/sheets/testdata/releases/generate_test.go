@@ -66,14 +66,20 @@ func TestGenerate(t *testing.T) {
 		_, _ = q.ProcessTaskQueue(crash, sheets.ProcessOptions{})
 		enqueue(false, sheets.Insert("pending-1", "Users", "id", row("d", "Dee", 1)))
 
-		file := must(os.Create(path))
-		out := json.NewEncoder(file)
-		for _, sheet := range must(service.Spreadsheets.Get(id).Do()).Sheets[1:] {
-			check(out.Encode(sheet))
-			for _, row := range server.Rows(id, sheet.Properties.Title) {
-				check(out.Encode(row))
-			}
-		}
-		check(file.Close())
+		write(path, server, id)
 	})
+}
+
+// write stores the sheets of a spreadsheet in a file, except the empty one that it was created with.
+func write(path string, server *sheetstest.Server, id string) {
+	service := must(server.Service(context.Background()))
+	file := must(os.Create(path))
+	out := json.NewEncoder(file)
+	for _, sheet := range must(service.Spreadsheets.Get(id).Do()).Sheets[1:] {
+		check(out.Encode(sheet))
+		for _, row := range server.Rows(id, sheet.Properties.Title) {
+			check(out.Encode(row))
+		}
+	}
+	check(file.Close())
 }
