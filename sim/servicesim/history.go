@@ -43,7 +43,11 @@ type database struct {
 
 func (d database) Kind(name string) durable.Kind {
 	shared, _ := d.run.engines.LoadOrStore(name, memengine.New())
-	return durable.LogsOnly(engine{shared.(memengine.Engine), d, name})
+	e := engine{shared.(memengine.Engine), d, name}
+	if d.run.watch != nil {
+		return durable.LogsOnly(d.run.watch(e))
+	}
+	return durable.LogsOnly(e)
 }
 
 // engine writes the tape and the history.

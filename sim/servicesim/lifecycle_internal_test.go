@@ -1,6 +1,7 @@
 package servicesim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"reflect"
@@ -11,24 +12,51 @@ import (
 	"github.com/goferry/goferry"
 )
 
+const (
+	// fullHistories is enough for each rare event to be expected in at least 15 histories.
+	fullHistories = 200
+	// shortHistories is the default with -short, of which rapid plays a fifth.
+	shortHistories = 60
+)
+
 var (
-	shopHistories = flag.String("shop.histories", "50", "the number of histories of TestTheShopLosesNoMoney")
+	shopHistories = flag.Int("shop.histories", 0, "the number of histories of TestTheShopLosesNoMoney, or 0 for the default")
 	shopProcedure = flag.String("shop.procedure", "", "the only procedure that TestTheShopLosesNoMoney draws")
 )
 
 var shopTrials = rapid.Custom(func(t *rapid.T) trial {
 	settings := drawShopSettings(t)
+	p := evenly(t, "plot", plots...)
+	if p.write != nil {
+		settings = p.suit(t, settings)
+	}
 	if *shopProcedure != "" {
 		settings.Procedure = *shopProcedure
 	}
+
 	s := scenariosOf(settings.world()).Draw(t, "scenario")
-	return trial{scenario: s, world: settings.world, label: fmt.Sprintf("%+v", settings)}
+	if p.write != nil {
+		s = p.scenario(t, settings, s)
+	}
+	return trial{scenario: s, world: settings.world, label: fmt.Sprintf("%s: %+v", p.name, settings)}
 })
 
 // L112, L124, L127, L151, L152, L153 and L154.
 func TestTheShopLosesNoMoney(t *testing.T) {
-	setFlag(t, "rapid.checks", *shopHistories)
-	checkTrials(t, t, shopTrials)
+	histories := fullHistories
+	if testing.Short() {
+		histories = shortHistories
+	}
+	setFlag(t, "rapid.checks", fmt.Sprint(cmp.Or(*shopHistories, histories)))
+
+	reached := checkTrials(t, t, shopTrials)
+	t.Log(rareEventTable(reached))
+
+	if *shopProcedure == "" {
+		for _, event := range missedRareEvents(reached) {
+			t.Errorf("in no history did this happen: %s", event)
+		}
+	}
 }
 
 // notDrawn has the fields of Definition and the methods of Service that the shop's histories leave out, with the reasons.

@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/sim/internal/picture"
@@ -131,6 +132,8 @@ type world struct {
 	// the entries that poison accepts, a state may be too large, and timers may have an old format.
 	hostile bool
 	poison  func(view string, rec record) bool
+
+	watch func(engine) durable.LogEngine // If it is set, it wraps every engine.
 }
 
 // run is one history.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,8 @@ type (
 	wallet struct {
 		Balance int
 		Waiting int // the timers whose replies are outstanding, if Finished needs to know
+		// Statement has the latest movements. It makes the state large enough for the cache of decoded states.
+		Statement []string `json:",omitzero"`
 	}
 	purchase struct {
 		Ref, Address string
@@ -102,6 +105,9 @@ const (
 	brokenAddress = "broken"
 	mailView      = "mail"
 
+	// A wallet with a statement has between 256 and 300 bytes of JSON.
+	statementLines, statementWidth = 5, 44
+
 	errRefused = goferry.Rejection("refused")
 )
 
@@ -112,17 +118,21 @@ var launch = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 type shopSettings struct {
 	Procedure      string
 	Entries, IDs   time.Duration
+	OrdersKeep     bool   // Only the wallets have a retention policy, so an order outlasts the ID of its charge.
 	OrdersFinish   string // "", "when done" or "in the last build"
 	WalletsFinish  string // "", "never", "when settled" or "when empty"
 	Since          bool   // The first route of the orders has a start.
+	Statements     bool   // A wallet that is not empty has a statement.
 	Tuned, Limited bool
 	NewVersion     bool // The last build has another version.
 }
 
-// procedures has the views of the orders in each build. A route is empty if its name ends in "-".
+// procedures has the views of the orders in each build. A route is empty if its name ends in "-", and charges
+// only every other wallet if it ends in "/0" or "/1".
 var procedures = map[string][]string{
 	"none":               {"charge", "charge"},
 	"remove a route":     {"charge", "charge-", ""},
+	"remove two routes":  {"charge/0 bill/1", "charge- bill-", ""},
 	"add a route":        {"", "charge"},
 	"add a route safely": {"", "charge-", "charge"},
 	"rename a route":     {"charge", "charge bill-", "charge- bill", "bill"},
@@ -131,7 +141,8 @@ var procedures = map[string][]string{
 
 func drawShopSettings(t *rapid.T) shopSettings {
 	s := shopSettings{
-		Procedure:  oneOf(t, "procedure", "none", "remove a route", "add a route", "remove a route", "add a route safely", "rename a route", "rename a view"),
+		Procedure:  oneOf(t, "procedure", "none", "remove a route", "add a route", "remove a route", "add a route safely", "rename a route", "rename a view", "remove two routes"),
+		Statements: rapid.Bool().Draw(t, "statements"),
 		Since:      rapid.Bool().Draw(t, "since"),
 		Tuned:      rapid.Bool().Draw(t, "tuned"),
 		Limited:    rapid.Bool().Draw(t, "limited"),
@@ -144,6 +155,7 @@ func drawShopSettings(t *rapid.T) shopSettings {
 	if s.IDs > 0 {
 		s.OrdersFinish = oneOf(t, "orders finish", "when done", "when done", "in the last build", "")
 		s.WalletsFinish = oneOf(t, "wallets finish", "never", "when settled", "when empty", "")
+		s.OrdersKeep = s.OrdersFinish == "" && rapid.Bool().Draw(t, "orders keep")
 	}
 	return s
 }
@@ -174,6 +186,7 @@ var (
 type shop struct {
 	shopSettings
 	refs atomic.Int64
+	seen *sightings
 
 	wallets *Kit[wallet, shopCommand, shopEvent]
 	orders  *Kit[purchase, shopCommand, shopEvent] // the last build
@@ -218,8 +231,36 @@ func (s *shop) evolveWallet(w wallet, event shopEvent) wallet {
 	if s.WalletsFinish == "when settled" {
 		w.Waiting += e.Waits
 	}
+
+	if w.isCachedCopy() {
+		s.seen.add(cachedStateUsed)
+	}
+	if !s.Statements || w.isEmpty() {
+		w.Statement = nil
+		return w
+	}
+	return w.withLine(fmt.Sprint(e.Why, " ", e.Cents, " ", e.Ref))
+}
+
+func (w wallet) isEmpty() bool { return w.Balance == 0 && w.Waiting == 0 }
+
+// withLine changes the statement in place, as evolve may. A state that is used twice is therefore wrong.
+func (w wallet) withLine(line string) wallet {
+	if w.Statement == nil {
+		w.Statement = make([]string, statementLines, 2*statementLines)
+		for i := range w.Statement {
+			w.Statement[i] = strings.Repeat(" ", statementWidth)
+		}
+	}
+
+	copy(w.Statement, w.Statement[1:])
+	w.Statement[statementLines-1] = fmt.Sprintf("%-*s", statementWidth, line)
 	return w
 }
+
+// isCachedCopy reports whether w comes from the cache of decoded states. Its value cannot show that, but its memory
+// does: withLine and the JSON decoder leave spare capacity in the statement, and the cache's copy has none.
+func (w wallet) isCachedCopy() bool { return cap(w.Statement) == statementLines }
 
 func walletMessages(_ string, event shopEvent) []goferry.Message[shopCommand, shopEvent] {
 	e := event.(moved)
@@ -301,6 +342,13 @@ func chargeRule(entry shopEntry) (sends []shopSend) {
 	return sends
 }
 
+// chargeHalf is chargeRule for the wallets whose first letter has this parity.
+func chargeHalf(parity byte) func(shopEntry) []shopSend {
+	return func(entry shopEntry) []shopSend {
+		return slices.DeleteFunc(chargeRule(entry), func(send shopSend) bool { return send.To[0]%2 != parity })
+	}
+}
+
 func sendMail(_ context.Context, entries []shopEntry) error {
 	for _, entry := range entries {
 		if order, ok := entry.Command.(place); ok && order.Address == brokenAddress && entry.Rejection == "" {
@@ -348,7 +396,7 @@ func (s *shop) walletsBuild(last bool) *Kit[wallet, shopCommand, shopEvent] {
 	d.Messages = walletMessages
 	d.Views = []shopView{goferry.Route("timers", "orders", walletTimers)}
 	if s.WalletsFinish != "" {
-		d.Finished = func(w wallet) bool { return s.WalletsFinish != "never" && w == wallet{} }
+		d.Finished = func(w wallet) bool { return s.WalletsFinish != "never" && w.isEmpty() }
 	}
 
 	k := For(d, walletCommands)
@@ -366,10 +414,16 @@ func (s *shop) ordersBuild(views string, last bool) *Kit[purchase, shopCommand, 
 		}
 
 		name, empty := strings.CutSuffix(name, "-")
-		route := goferry.Route(name, "wallets", chargeRule)
-		if empty {
-			route = goferry.Route(name, "wallets", func(shopEntry) []shopSend { return nil })
+		name, half, halved := strings.Cut(name, "/")
+		rule := chargeRule
+		switch {
+		case empty:
+			rule = func(shopEntry) []shopSend { return nil }
+		case halved:
+			rule = chargeHalf(half[0] - '0')
 		}
+
+		route := goferry.Route(name, "wallets", rule)
 		if s.Since || name != "charge" || strings.HasPrefix(s.Procedure, "add") {
 			route = route.Since(launch)
 		}
@@ -380,6 +434,9 @@ func (s *shop) ordersBuild(views string, last bool) *Kit[purchase, shopCommand, 
 	d := goferry.Define("orders", s.decideOrder(charges), evolveOrder)
 	configure(&d, s.shopSettings, last)
 	d.Views = all
+	if s.OrdersKeep {
+		d.Retention = goferry.Retention{}
+	}
 	if s.OrdersFinish == "when done" || s.OrdersFinish != "" && last {
 		d.Finished = func(p purchase) bool { return p.Done }
 	}
@@ -391,7 +448,7 @@ func (s *shop) ordersBuild(views string, last bool) *Kit[purchase, shopCommand, 
 
 // world returns new services, whose views are empty.
 func (settings shopSettings) world() world {
-	s := &shop{shopSettings: settings}
+	s := &shop{shopSettings: settings, seen: newSightings()}
 	builds := procedures[s.Procedure]
 
 	var wallets, orders []Service
@@ -402,7 +459,13 @@ func (settings shopSettings) world() world {
 		orders = append(orders, s.orders)
 	}
 	s.orders.WantView = s.wantAddresses
-	s.orders.Invariant = s.check
+	s.orders.Invariant = func(o Outcome) error {
+		s.countRareEvents(o)
+		return s.check(o)
+	}
 
-	return world{services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none", hostile: true, poison: isPoison}
+	return world{
+		services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none",
+		hostile: true, poison: isPoison, watch: s.seen.watch,
+	}
 }

@@ -1,0 +1,221 @@
+package servicesim
+
+import (
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/envelope"
+)
+
+// A rare event needs five or more particular steps in order, which random steps almost never supply. So most
+// histories follow a plot: some episodes begin, more than Retention.IDs passes, and the episodes end. Everything
+// that a plot leaves open is drawn, and random steps come between its own.
+
+// plot says what happens between the beginnings and the ends of the episodes.
+type plot struct {
+	name     string
+	settings func(*rapid.T, *shopSettings) // It sets what the plot needs, and may be nil.
+	write    func(*script)                 // nil if all steps are random
+}
+
+var (
+	noPlot        = plot{name: "random steps"}
+	quietDays     = plot{"quiet days", withRemovals, func(s *script) { s.outage(nothingDown) }}
+	walletsOutage = plot{"the wallets are down", withRemovals, (*script).walletsOutage}
+	ordersOutage  = plot{"the orders are down", withRemovals, (*script).ordersOutage}
+	routesReturn  = plot{"dropped routes return", withDroppedRoutes, (*script).dropRoutesAndRollBack}
+	earlyRollback = plot{"a new route is rolled back", withNewRoute, (*script).rollBackWithWorkLeft}
+
+	// plots repeats a plot to give it more weight. Rapid shrinks towards the first.
+	plots = []plot{noPlot, noPlot, quietDays, walletsOutage, ordersOutage, routesReturn, routesReturn, earlyRollback}
+)
+
+// evenly is oneOf without rapid's preference for the first values, so that the share of each value is known.
+func evenly[T any](t *rapid.T, label string, of ...T) T {
+	n := 0
+	for _, bit := range rapid.SliceOfN(rapid.Bool(), 8, 8).Draw(t, label) {
+		n *= 2
+		if bit {
+			n++
+		}
+	}
+	return of[n*len(of)/256]
+}
+
+// suit returns settings under which an outage outlasts Retention.IDs, and that have what p needs.
+func (p plot) suit(t *rapid.T, s shopSettings) shopSettings {
+	s.Entries = evenly(t, "entries", time.Hour, time.Hour, time.Hour, 8*time.Second)
+	s.IDs = 2 * s.Entries
+	s.Statements = evenly(t, "statements", true, true, true, false)
+	s.WalletsFinish = evenly(t, "wallets finish", "never", "never", "when settled", "when empty")
+	s.OrdersFinish, s.OrdersKeep = "when done", false
+
+	p.settings(t, &s)
+	return s
+}
+
+func withRemovals(t *rapid.T, s *shopSettings) {
+	s.Procedure = evenly(t, "procedure", "none", "none", "rename a view", "rename a route")
+}
+
+func withDroppedRoutes(t *rapid.T, s *shopSettings) {
+	s.Procedure = evenly(t, "procedure", "remove two routes", "remove two routes", "remove a route")
+	if evenly(t, "orders keep", true, true, true, false) {
+		s.OrdersFinish, s.OrdersKeep = "", true
+	}
+}
+
+func withNewRoute(_ *rapid.T, s *shopSettings) { s.Procedure = "add a route" }
+
+// scenario returns a scenario that follows p. It takes its faults and its random steps from random.
+func (p plot) scenario(t *rapid.T, settings shopSettings, random scenario) scenario {
+	s := &script{t: t, builds: len(procedures[settings.Procedure]), random: random.steps}
+	s.kit = (&shop{shopSettings: settings}).walletsBuild(true)
+
+	// Only the later build has the route that is added.
+	first := 0
+	if settings.Procedure == "add a route" {
+		first = 1
+	}
+	setups := [2]setup{s.calmed(random.setups[0], first), s.calmed(random.setups[1], first)}
+
+	var endings []func()
+	for i, begin := range rapid.Permutation(episodes).Draw(t, "episodes") {
+		if evenly(t, "has the episode", false, true, true, true) {
+			endings = append(endings, begin(s, casts[i]))
+			s.improvise(1, false)
+		}
+	}
+
+	p.write(s)
+
+	for _, end := range endings {
+		end()
+	}
+	s.improvise(4, true)
+	return scenario{setups, s.steps}
+}
+
+// script collects the steps of a plot.
+type script struct {
+	t      *rapid.T
+	kit    *Kit[wallet, shopCommand, shopEvent] // It encodes the commands of both services.
+	builds int
+	random []step // the random steps that are left
+	steps  []step
+}
+
+// These are values of step.n: see run.do, run.deploy and run.outage. Each outage lasts 35 hours.
+const (
+	viaSubmit, viaSubmitAll              = 0, 3
+	trimDeletes                          = 1
+	commitsHang, checkpointsHang         = 9, 10
+	stepCompletes, stepAborts            = 0, 5
+	walletsDown, ordersDown, nothingDown = 1, 4, 7
+)
+
+// add appends a step, with a pause in which its deliveries normally end.
+func (s *script) add(next step) {
+	next.pause = 100 * time.Millisecond
+	s.steps = append(s.steps, next)
+}
+
+func (s *script) anyProcess() int { return evenly(s.t, "process", 0, 1) }
+
+func (s *script) submit(to address, command shopCommand) {
+	s.submitAt(s.anyProcess(), viaSubmit, to, command)
+}
+
+func (s *script) submitAt(process, via int, to address, command shopCommand) {
+	encoded := must(s.kit.inside.EncodeCommand(command))
+	value := envelope.Value{Type: encoded.Type, Data: encoded.Data}
+	s.add(step{action: submit, process: process, n: via, request: request{address: to, command: value}})
+}
+
+func (s *script) erase(key address) {
+	s.add(step{action: trim, process: s.anyProcess(), n: trimDeletes, request: request{address: key}})
+}
+
+// hang makes one kind of call for key hang in both processes, until they stop or 40 seconds have passed.
+func (s *script) hang(calls int, key address) {
+	for process := range 2 {
+		s.steps = append(s.steps, step{action: hang, process: process, n: calls, request: request{address: key}})
+	}
+}
+
+func (s *script) outage(n int) { s.add(step{action: outage, n: n}) }
+func (s *script) deploy(n int) { s.add(step{action: deploy, n: n}) }
+
+// restartBoth restarts the processes in turn with build.
+func (s *script) restartBoth(build int) {
+	for process := range 2 {
+		s.add(step{action: restart, process: process, setup: s.calmed(drawSetup(s.t), build)})
+	}
+}
+
+// calmed returns drawn with the given build, and mostly without faults, which keep a plot from getting anywhere.
+func (s *script) calmed(drawn setup, build int) setup {
+	drawn.build = build
+	if evenly(s.t, "calm", true, true, true, true, true, false) {
+		drawn.plan = faults.Plan{Seed: drawn.plan.Seed}
+		drawn.latency = min(drawn.latency, 5*time.Millisecond)
+	}
+	return drawn
+}
+
+// improvise adds at most limit random steps. Unless mayStop is set, it leaves out those that stop a process.
+func (s *script) improvise(limit int, mayStop bool) {
+	n := min(rapid.IntRange(0, limit).Draw(s.t, "random steps"), len(s.random))
+	for _, next := range s.random[:n] {
+		if mayStop || !slices.Contains([]string{restart, shift, outage, deploy}, next.action) {
+			s.steps = append(s.steps, next)
+		}
+	}
+	s.random = s.random[n:]
+}
+
+// walletsOutage keeps a refund from an order that would otherwise be removed.
+func (s *script) walletsOutage() {
+	s.submit(lastCast.wallet, topUp{3})
+	s.submit(lastCast.order, lastCast.place(0, evenly(s.t, "undo after", 20*time.Minute, time.Second)))
+	s.outage(walletsDown)
+}
+
+// ordersOutage stops the orders after a charge but before its checkpoint, so that they repeat it a day later.
+func (s *script) ordersOutage() {
+	s.submit(lastCast.wallet, topUp{3})
+	s.hang(checkpointsHang, lastCast.order)
+	s.submit(lastCast.order, lastCast.place(0, 0))
+	s.submit(lastCast.wallet, topUp{1}) // The last entry of a key keeps its ID anyway.
+	s.outage(ordersDown)
+}
+
+// dropRoutesAndRollBack brings routes back after the wallets have forgotten the IDs of their commands.
+func (s *script) dropRoutesAndRollBack() {
+	last := s.builds - 1
+	for range last - 1 {
+		s.deploy(stepCompletes)
+	}
+	s.restartBoth(last)
+	s.deploy(stepCompletes)
+
+	s.outage(nothingDown)
+	s.restartBoth(last - 1)
+	if evenly(s.t, "rolls back further", false, false, true) {
+		s.deploy(stepCompletes)
+	}
+}
+
+// rollBackWithWorkLeft returns to a build without the route while a charge is undelivered, so DropView must refuse.
+func (s *script) rollBackWithWorkLeft() {
+	s.submit(lastCast.wallet, topUp{3})
+	s.hang(commitsHang, lastCast.wallet)
+	s.submit(lastCast.order, lastCast.place(0, 0))
+
+	s.restartBoth(0)
+	s.deploy(stepAborts)
+	s.outage(nothingDown)
+}
