@@ -19,39 +19,6 @@ import (
 	"time"
 )
 
-// suite is a package of tests, with arguments for its binary. Its tests judge the mutants of the
-// package itself, or of another one.
-type suite struct {
-	pkg  string // relative to the root of the repository
-	args []string
-}
-
-// elsewhere lists, for packages whose laws are tested in other packages too, the suites of these.
-var elsewhere = map[string][]suite{
-	".":                      {{"observe/otelferry", nil}},
-	"backends":               {{"backends/memory", nil}, {"backends/durable", nil}},
-	"backends/durable":       {{"backends/sqlite", nil}},
-	"fold":                   {{"projected", nil}, worlds("fold")},
-	"projected":              {worlds("fold"), worlds("logs")},
-	"ferry":                  {worlds("lanes")},
-	"internal/service":       {{".", nil}, {"observe/otelferry", nil}},
-	"internal/service/relay": {{".", nil}},
-
-	"internal/stable/share": {{"backends/durable/group", nil}},
-
-	"sim/internal/kit":     {{"sim", nil}},
-	"sim/internal/explore": {worlds("fold")},
-	"sim/internal/lanes":   {worlds("lanes")},
-	"sim/internal/logs":    {worlds("logs")},
-	"sim/internal/store":   {worlds("fold")},
-	"sim/internal/world":   {worlds("fold")},
-}
-
-// worlds are the tests of simulated worlds, with few histories.
-func worlds(name string) suite {
-	return suite{"sim/worlds/" + name, []string{"-test.short", "-sim.histories=3000"}}
-}
-
 // test is a top-level test that passes without a mutant.
 type test struct {
 	*binary
@@ -98,10 +65,19 @@ func build(ctx context.Context, root, temp string, s suite, overlay string) (*bi
 	b := &binary{suite: s, dir: filepath.Join(root, s.pkg), path: filepath.Join(temp, strings.ReplaceAll(s.pkg, "/", "_")+".test")}
 	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", b.path, ".")
 	cmd.Dir = b.dir
+	cmd.Env = append(os.Environ(), "GOTMPDIR="+temp)
+	killGroupOnCancel(cmd)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build the tests of %s with all mutants: %w\n%s", s.pkg, err, out)
 	}
 	return b, nil
+}
+
+// killGroupOnCancel makes the end of the context of cmd also kill the processes that cmd has started.
+func killGroupOnCancel(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = time.Second
 }
 
 // writeOverlay writes the files for go build -overlay, and returns the path of their list.
@@ -122,9 +98,9 @@ func writeOverlay(temp string, texts map[string]string) (string, error) {
 }
 
 // tests runs every top-level test on its own, without a mutant, and returns those that pass within
-// limit.
-func (b *binary) tests(ctx context.Context, temp string, limit time.Duration) (passing []test, failing []string, err error) {
-	list := exec.Command(b.path, "-test.list", "^(Test|Example|Fuzz)")
+// limit. It returns the names of the others by the reason why they cannot judge a mutant.
+func (b *binary) tests(ctx context.Context, temp string, limit time.Duration) (passing []test, unused map[string][]string, err error) {
+	list := exec.CommandContext(ctx, b.path, "-test.list", "^(Test|Example|Fuzz)")
 	list.Dir = b.dir
 	out, err := list.Output()
 	if err != nil {
@@ -135,17 +111,25 @@ func (b *binary) tests(ctx context.Context, temp string, limit time.Duration) (p
 		return nil, nil, err
 	}
 	b.start = none.took
+	unused = map[string][]string{}
 	for _, name := range strings.Fields(string(out)) {
 		asked := filepath.Join(temp, "asked")
 		ran, err := b.run(ctx, []string{name}, b.start+limit, "MUTANTS_ASKED="+asked)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, nil, err
-		case ran.verdict == killed:
-			failing = append(failing, name)
 		}
 		took := max(0, ran.took-b.start)
-		if ran.verdict != survived || took > limit {
+		reason := ""
+		switch {
+		case ran.verdict == killed:
+			reason = "fail without a mutant"
+		case ran.verdict != survived || took > limit:
+			reason = "take too long"
+		case strings.Contains(ran.output, "--- SKIP: "+name+" "):
+			reason = "are skipped"
+		}
+		if reason != "" {
+			unused[reason] = append(unused[reason], name)
 			_ = os.Remove(asked)
 			continue
 		}
@@ -164,7 +148,7 @@ func (b *binary) tests(ctx context.Context, temp string, limit time.Duration) (p
 		_ = os.Remove(asked)
 		passing = append(passing, t)
 	}
-	return passing, failing, nil
+	return passing, unused, nil
 }
 
 // verdict says what the tests did with a mutant.
@@ -181,8 +165,8 @@ const (
 func (v verdict) noticed() bool { return v == killed || v == timedOut }
 
 // judge runs the tests that reach m, the quickest first, until one fails. It also returns that test, or
-// the first of its group if the output does not say which it was.
-func judge(ctx context.Context, m *mutant, tests []test) (v verdict, by test, err error) {
+// all of its group if the output does not say which it was.
+func judge(ctx context.Context, m *mutant, tests []test) (v verdict, by []string, err error) {
 	var reaching []test
 	for _, t := range tests {
 		if t.reaches[m.number] {
@@ -190,7 +174,7 @@ func judge(ctx context.Context, m *mutant, tests []test) (v verdict, by test, er
 		}
 	}
 	if len(reaching) == 0 {
-		return notReached, test{}, nil
+		return notReached, nil, nil
 	}
 	slices.SortStableFunc(reaching, func(a, b test) int { return cmp.Compare(a.took, b.took) })
 	for budget := 100 * time.Millisecond; len(reaching) > 0; budget *= 4 {
@@ -208,20 +192,40 @@ func judge(ctx context.Context, m *mutant, tests []test) (v verdict, by test, er
 		for _, t := range group {
 			names = append(names, t.name)
 		}
-		ran, err := group[0].run(ctx, names, 3*time.Second+5*(group[0].start+took), "MUTANT="+strconv.Itoa(m.number))
+		ran, err := group[0].runMutant(ctx, names, 3*time.Second+5*(group[0].start+took), m.number)
 		if err != nil {
-			return "", test{}, err
+			return "", nil, err
 		}
 		if ran.noticed() {
 			for _, t := range group {
 				if strings.Contains(ran.output, "--- FAIL: "+t.name+" ") {
-					return ran.verdict, t, nil
+					return ran.verdict, []string{t.name}, nil
 				}
 			}
-			return ran.verdict, group[0], nil
+			return ran.verdict, names, nil
 		}
 	}
-	return survived, test{}, nil
+	return survived, nil, nil
+}
+
+// runMutant runs the named tests with a mutant. A stall may be the fault of the machine, so it counts
+// only if the tests then pass without the mutant, and stall with it again.
+func (b *binary) runMutant(ctx context.Context, names []string, limit time.Duration, number int) (outcome, error) {
+	switchedOn := "MUTANT=" + strconv.Itoa(number)
+	first, err := b.run(ctx, names, limit, switchedOn)
+	if err != nil || !first.stalled {
+		return first, err
+	}
+
+	control, err := b.run(ctx, names, limit)
+	if err != nil {
+		return outcome{}, err
+	}
+	if control.noticed() {
+		return outcome{}, fmt.Errorf("the tests %v of %s no longer pass without a mutant: the machine may be overloaded", names, b.pkg)
+	}
+
+	return b.run(ctx, names, limit, switchedOn)
 }
 
 // memory is how many kilobytes a test process may use, because a mutant may fill a slice for ever.
@@ -230,8 +234,9 @@ const memory = 3 << 20
 // outcome is what a process with tests did.
 type outcome struct {
 	verdict
-	output string
-	took   time.Duration // of the processors
+	output  string
+	took    time.Duration // of the processors
+	stalled bool          // whether it timed out before it had used up its CPU time
 }
 
 // run runs the named tests in a process of their own, which may use the processors for the time of
@@ -241,14 +246,12 @@ func (b *binary) run(ctx context.Context, names []string, limit time.Duration, e
 	defer cancel()
 	limits := fmt.Sprintf(`ulimit -d %d && ulimit -t %d && exec "$0" "$@"`, memory, int(math.Ceil(limit.Seconds())))
 	cmd := exec.CommandContext(limited, "sh", slices.Concat([]string{
-		"-c", limits, b.path, "-test.run", "^(" + strings.Join(names, "|") + ")$", "-test.failfast", "-test.timeout=0",
+		"-c", limits, b.path, "-test.run", "^(" + strings.Join(names, "|") + ")$", "-test.failfast", "-test.v", "-test.timeout=0",
 	}, b.args)...)
 	cmd.Dir = b.dir
 	// Properties draw the same values each time, so that a verdict does not change by chance.
 	cmd.Env = slices.Concat(os.Environ(), b.env, env, []string{"RAPID_NOFAILFILE=1", "RAPID_SEED=1", "RAPID_SHRINKTIME=0s"})
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second
+	killGroupOnCancel(cmd)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err = cmd.Start(); err == nil {
@@ -263,6 +266,7 @@ func (b *binary) run(ctx context.Context, names []string, limit time.Duration, e
 	switch status, ok := state.Sys().(syscall.WaitStatus); {
 	case ok && status.Signal() == syscall.SIGKILL: // By either limit.
 		o.verdict = timedOut
+		o.stalled = o.took < limit*9/10 // The kernel's accounting is not exact.
 	case err != nil:
 		o.verdict = killed
 	}

@@ -67,6 +67,11 @@ func (m *mutant) line() int {
 	return m.fset.File(m.file.Pos()).Line(m.fset.File(m.file.Pos()).Pos(m.from))
 }
 
+// lastLine returns the line on which the code that m replaces ends.
+func (m *mutant) lastLine() int {
+	return m.line() + strings.Count(string(m.bytes[m.from:m.to]), "\n")
+}
+
 // hash tells m from all other mutants, and changes when its function does.
 func (m *mutant) hash() string {
 	d := m.declaration()

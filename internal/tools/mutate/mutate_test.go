@@ -185,16 +185,16 @@ func TestMutate(t *testing.T) {
 	o := options{root: root, out: t.Output(), parallel: 2}
 	judge := func(want report, problem string) {
 		t.Helper()
-		want.pkg = "m"
-		got, err := o.mutate(t.Context(), "m")
-		assert.Equal(t, got, want)
+		want.pkg = "total"
+		got, err := o.run(t.Context())
+		assert.Equal(t, total(got), want)
 		if err == nil && problem != "" || err != nil && (problem == "" || !strings.Contains(err.Error(), problem)) {
 			t.Errorf("got error %v, want %q", err, problem)
 		}
 	}
 	lines := func() int {
 		t.Helper()
-		text, err := os.ReadFile(filepath.Join(root, ".cache/mutants/m.jsonl"))
+		text, err := os.ReadFile(filepath.Join(root, ".cache/mutants/results.jsonl"))
 		assert.Must(t, err)
 		return strings.Count(string(text), `"Verdict"`)
 	}
@@ -252,8 +252,9 @@ func TestFails(t *testing.T) { t.Error("also without a mutant") }
 `,
 	})
 	o := options{root: root, out: t.Output(), parallel: 2}
-	got, err := o.mutate(t.Context(), "m")
+	reports, err := o.run(t.Context())
 	assert.Must(t, err)
+	got := total(reports)
 	if got.timedOut == 0 || got.noticed == got.timedOut || got.noticed == got.judged {
 		t.Errorf("got %+v, want mutants that time out, that need too much memory, and that survive", got)
 	}

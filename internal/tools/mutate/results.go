@@ -14,62 +14,56 @@ import (
 	"strings"
 )
 
-// result is what the tests did with a mutant. It holds as long as neither the function with the
-// mutant changes, nor the tests that decided it.
+// result is the saved verdict on a mutant.
 type result struct {
-	Mutant  string  // from mutant.hash
-	Tests   string  // from results.proof
-	Verdict verdict //
-	By      string  `json:",omitempty"` // the test that noticed it
-	Suite   string  `json:",omitempty"` // the package of that test
+	Mutant  string // from mutant.hash
+	Inputs  string // from result.fingerprint
+	Verdict verdict
+	Suite   string   `json:",omitempty"` // the package of the tests in By
+	By      []string `json:",omitempty"` // the tests that noticed the mutant
 }
 
-// results are the results of a package, in a file that each is appended to at once. So a run that
+// results are the verdicts of all runs, in a file that each is appended to at once. So a run that
 // was interrupted goes on where it was.
 type results struct {
-	file   *os.File
-	root   string
-	suites []suite
-	known  map[string]result // by mutant
+	file  *os.File
+	known map[string][]result // by mutant, the oldest first
 }
 
 // openResults reads the results that are known in dir.
-func openResults(dir, root, pkg string, suites []suite) (*results, error) {
+func openResults(dir string) (*results, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	file, err := os.OpenFile(filepath.Join(dir, strings.ReplaceAll(pkg, "/", "_")+".jsonl"), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
+	file, err := os.OpenFile(filepath.Join(dir, "results.jsonl"), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	r := &results{file: file, root: root, suites: suites, known: map[string]result{}}
+	r := &results{file: file, known: map[string][]result{}}
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		var one result
 		if json.Unmarshal(lines.Bytes(), &one) == nil { // The last line may have been cut off.
-			r.known[one.Mutant] = one
+			r.known[one.Mutant] = append(r.known[one.Mutant], one)
 		}
 	}
 	return r, nil
 }
 
-// find returns the result for m, if it still holds.
-func (r *results) find(m *mutant) (result, bool) {
-	known, ok := r.known[m.hash()]
-	if !ok {
-		return result{}, false
+// find returns the latest verdict on m that still holds.
+func (r *results) find(m *mutant, suites []*judgingSuite) (verdict, bool) {
+	for _, known := range slices.Backward(r.known[m.hash()]) {
+		if now, err := known.fingerprint(suites); err == nil && now == known.Inputs {
+			return known.Verdict, true
+		}
 	}
-	proof, err := r.proof(known)
-	return known, err == nil && proof == known.Tests
+	return "", false
 }
 
 // add stores what the tests did with m. A cut off line before it stays alone.
-func (r *results) add(m *mutant, v verdict, by test) error {
-	one := result{Mutant: m.hash(), Verdict: v}
-	if v.noticed() {
-		one.By, one.Suite = by.name, by.pkg
-	}
+func (r *results) add(m *mutant, j judgement, suites []*judgingSuite) error {
+	one := result{Mutant: m.hash(), Verdict: j.verdict, Suite: j.suite, By: j.by}
 	var err error
-	if one.Tests, err = r.proof(one); err != nil {
+	if one.Inputs, err = one.fingerprint(suites); err != nil {
 		return err
 	}
 	line, err := json.Marshal(one)
@@ -80,26 +74,23 @@ func (r *results) add(m *mutant, v verdict, by test) error {
 	return err
 }
 
-// proof returns a hash of the tests that one depends on: the file of the test that noticed it, or
-// all tests if none did.
-func (r *results) proof(one result) (string, error) {
+// fingerprint returns a hash of what the verdict depends on: the tests that noticed the mutant, or
+// all tests if none did. A survivor also depends on -quick, because a slower test may notice it.
+func (r result) fingerprint(suites []*judgingSuite) (string, error) {
 	hash := sha256.New()
-	for _, s := range r.suites {
-		if one.Suite != "" && one.Suite != s.pkg {
+	for _, s := range suites {
+		if r.Verdict.noticed() && r.Suite != s.pkg {
 			continue
 		}
-		files, err := filepath.Glob(filepath.Join(r.root, s.pkg, "*_test.go"))
+		in, err := s.inputs()
 		if err != nil {
 			return "", err
 		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				return "", err
-			}
-			if one.By == "" || strings.Contains(string(text), "func "+one.By+"(") {
-				fmt.Fprintf(hash, "%s %d\n%s", filepath.Base(file), len(text), text)
-			}
+
+		if r.Verdict.noticed() {
+			fmt.Fprintln(hash, s.suite, in.fingerprint(r.By))
+		} else {
+			fmt.Fprintln(hash, s.suite, s.quick, in.fingerprintAll())
 		}
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil)[:12]), nil

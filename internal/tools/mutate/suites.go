@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// suite is a package of tests, with arguments for its binary. Its tests judge the mutants of the
+// package itself, or of another one.
+type suite struct {
+	pkg  string // relative to the root of the repository
+	args []string
+}
+
+// elsewhere lists, for packages whose laws are tested in other packages too, the suites of these,
+// the cheapest first. A key that ends in a slash stands for all packages in that folder.
+var elsewhere = map[string][]suite{
+	".":                  {{"observe/otelferry", nil}},
+	"backends":           {{"backends/memory", nil}, {"backends/durable", nil}},
+	"backends/durable":   {{"backends/sqlite", nil}},
+	"backends/internal/": {{"backends/memory", nil}, {"backends/durable", nil}},
+	"fold":               {{"projected", nil}, worlds("fold")},
+	"projected":          {worlds("fold"), worlds("logs")},
+	"ferry":              {worlds("lanes")},
+
+	"backends/sheets/internal/": {{"backends/sheets", nil}, {"backends/sheets/tables", nil}, {"backends/sheets/sheetstore", nil}},
+	"cmd/ferryctl/internal/":    {{"cmd/ferryctl/ctl", nil}},
+
+	"internal/envelope":     {{"internal/service", nil}, {".", nil}},
+	"internal/memengine":    {{".", nil}},
+	"internal/pipeline/":    {{"projected", nil}, {".", nil}},
+	"internal/service":      {{".", nil}, {"observe/otelferry", nil}},
+	"internal/service/":     {{"internal/service", nil}, {".", nil}},
+	"internal/stable/":      {{".", nil}, {"cmd/ferryctl/ctl", nil}},
+	"internal/stable/share": {{"backends/durable/group", nil}},
+
+	"sim/internal/kit":     {{"sim", nil}},
+	"sim/internal/explore": {worlds("fold")},
+	"sim/internal/lanes":   {worlds("lanes")},
+	"sim/internal/logs":    {worlds("logs")},
+	"sim/internal/store":   {worlds("fold")},
+	"sim/internal/world":   {worlds("fold")},
+}
+
+// worlds are the tests of simulated worlds, with few histories.
+func worlds(name string) suite {
+	return suite{"sim/worlds/" + name, []string{"-test.short", "-sim.histories=3000"}}
+}
+
+// suitesOf returns the suites that judge the mutants of pkg, in order.
+func suitesOf(pkg string) []suite {
+	others, ok := elsewhere[pkg]
+	if !ok {
+		others = elsewhere[pkg[:strings.LastIndex(pkg, "/")+1]]
+	}
+	return slices.Concat([]suite{{pkg: pkg}}, others)
+}
+
+// judgingSuite is a suite during a run. Each function does its work at the first call, so a suite
+// that no mutant needs is never built.
+type judgingSuite struct {
+	suite
+	quick  bool
+	inputs func() (*inputs, error)
+	tests  func() ([]test, error)
+}
+
+// assignSuites sets the suites of each target. Targets share the suites that they have in common.
+func (o options) assignSuites(ctx context.Context, temp, overlay string, targets []*target) {
+	shared := map[string]*judgingSuite{}
+	for _, t := range targets {
+		for _, s := range suitesOf(t.pkg) {
+			key := fmt.Sprint(s)
+			if shared[key] == nil {
+				shared[key] = o.newJudgingSuite(ctx, temp, overlay, s)
+			}
+			t.suites = append(t.suites, shared[key])
+		}
+	}
+}
+
+func (o options) newJudgingSuite(ctx context.Context, temp, overlay string, s suite) *judgingSuite {
+	j := &judgingSuite{suite: s, quick: o.quick}
+	j.inputs = sync.OnceValues(func() (*inputs, error) {
+		return readInputs(filepath.Join(o.root, s.pkg))
+	})
+	j.tests = sync.OnceValues(func() ([]test, error) {
+		// The inputs are read before the build, so that a later edit invalidates the verdicts.
+		in, err := j.inputs()
+		if err != nil || !in.hasTests() {
+			return nil, err
+		}
+		return o.prepare(ctx, temp, overlay, s)
+	})
+	return j
+}
+
+// prepare builds a suite with the mutants, and returns its tests that pass without any.
+func (o options) prepare(ctx context.Context, temp, overlay string, s suite) ([]test, error) {
+	dir, err := os.MkdirTemp(temp, "suite")
+	if err != nil {
+		return nil, err
+	}
+
+	limit, env := 20*time.Second, []string(nil)
+	if o.quick {
+		limit, env = 2*time.Second, []string{"RAPID_CHECKS=20"}
+		s.args = slices.Concat([]string{"-test.short"}, s.args)
+	}
+
+	b, err := build(ctx, o.root, dir, s, overlay)
+	if err != nil {
+		return nil, err
+	}
+	b.env = env
+
+	passing, unused, err := b.tests(ctx, dir, limit)
+	if err != nil {
+		return nil, err
+	}
+
+	fmt.Fprintf(o.out, "%s: %d tests judge mutants\n", s.pkg, len(passing))
+	for _, reason := range slices.Sorted(maps.Keys(unused)) {
+		fmt.Fprintf(o.out, "%s: these tests judge none, because they %s: %v\n", s.pkg, reason, unused[reason])
+	}
+	return passing, nil
+}
+
+// errNoTests says that a verdict would say nothing about a mutant.
+var errNoTests = errors.New("it has no test that passes here, and no other package is listed as testing it")
+
+// judgeBySuites judges m by one suite after the other, until one notices it.
+func judgeBySuites(ctx context.Context, m *mutant, suites []*judgingSuite) (judgement, error) {
+	result := judgement{verdict: notReached}
+	hasTests := false
+
+	for _, s := range suites {
+		tests, err := s.tests()
+		if err != nil {
+			return judgement{}, err
+		}
+		hasTests = hasTests || len(tests) > 0
+
+		v, by, err := judge(ctx, m, tests)
+		if err != nil {
+			return judgement{}, err
+		}
+		if v.noticed() {
+			return judgement{verdict: v, suite: s.pkg, by: by}, nil
+		}
+		if v == survived {
+			result.verdict = survived
+		}
+	}
+
+	if !hasTests {
+		return judgement{}, errNoTests
+	}
+	return result, nil
+}
+
+// judgement is a verdict, with the tests that noticed the mutant if any did.
+type judgement struct {
+	verdict verdict
+	suite   string
+	by      []string // several, if the output does not say which of them it was
+}
