@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"reflect"
+	"runtime/debug"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -27,7 +28,7 @@ var (
 var shopTrials = rapid.Custom(func(t *rapid.T) trial {
 	settings := drawShopSettings(t)
 	p := evenly(t, "plot", plots...)
-	if p.write != nil {
+	if p.middle != nil {
 		settings = p.suit(t, settings)
 	}
 	if *shopProcedure != "" {
@@ -35,7 +36,7 @@ var shopTrials = rapid.Custom(func(t *rapid.T) trial {
 	}
 
 	s := scenariosOf(settings.world()).Draw(t, "scenario")
-	if p.write != nil {
+	if p.middle != nil {
 		s = p.scenario(t, settings, s)
 	}
 	return trial{scenario: s, world: settings.world, label: fmt.Sprintf("%s: %+v", p.name, settings)}
@@ -48,6 +49,7 @@ func TestTheShopLosesNoMoney(t *testing.T) {
 		histories = shortHistories
 	}
 	setFlag(t, "rapid.checks", fmt.Sprint(cmp.Or(*shopHistories, histories)))
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // The heap is small, so by default it is collected all the time.
 
 	reached := checkTrials(t, t, shopTrials)
 	t.Log(rareEventTable(reached))

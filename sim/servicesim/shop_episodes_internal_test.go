@@ -5,7 +5,7 @@ import "time"
 // An episode adds the steps that come before a plot's outage, and returns a function that adds those after it.
 type episode func(*script, cast) (end func())
 
-var episodes = []episode{paidOrder, refundedOrder, cancelledOrder, gift, busyWallet}
+var allEpisodes = []episode{paidOrder, refundedOrder, cancelledOrder, gift, busyWallet}
 
 // cast has the keys of an episode.
 type cast struct{ wallet, order address }
@@ -37,7 +37,7 @@ func paidOrder(s *script, c cast) (end func()) {
 	s.submit(c.wallet, topUp{1})
 
 	return func() {
-		if evenly(s.t, "deletes", true, true, false) {
+		if evenly(s.t, "deletes", true, true, true, false) {
 			s.erase(c.order)
 		} else {
 			s.submit(c.order, c.place(0, 0))
@@ -84,7 +84,7 @@ func busyWallet(s *script, c cast) (end func()) {
 	s.submitAt(1-mine, viaSubmit, c.wallet, topUp{1})
 
 	// Submit starts from the cached head, whereas SubmitAll reads first.
-	s.submitAt(mine, evenly(s.t, "method", viaSubmitAll, viaSubmit), c.wallet, topUp{1})
+	s.submitAt(mine, evenly(s.t, "method", viaSubmitAll, viaSubmitAll, viaSubmitAll, viaSubmit), c.wallet, topUp{1})
 
 	return func() { s.submit(c.wallet, transfer{To: "a", Cents: 3}) }
 }

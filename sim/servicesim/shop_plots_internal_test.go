@@ -14,23 +14,42 @@ import (
 // histories follow a plot: some episodes begin, more than Retention.IDs passes, and the episodes end. Everything
 // that a plot leaves open is drawn, and random steps come between its own.
 
-// plot says what happens between the beginnings and the ends of the episodes.
+// plot is the outline of a history.
 type plot struct {
 	name     string
-	settings func(*rapid.T, *shopSettings) // It sets what the plot needs, and may be nil.
-	write    func(*script)                 // nil if all steps are random
+	settings func(*rapid.T, *shopSettings) // It sets what the plot needs.
+	episodes []episode
+	middle   func(*script) // It adds the steps between the beginnings and the ends of the episodes.
 }
 
 var (
-	noPlot        = plot{name: "random steps"}
-	quietDays     = plot{"quiet days", withRemovals, func(s *script) { s.outage(nothingDown) }}
-	walletsOutage = plot{"the wallets are down", withRemovals, (*script).walletsOutage}
-	ordersOutage  = plot{"the orders are down", withRemovals, (*script).ordersOutage}
-	routesReturn  = plot{"dropped routes return", withDroppedRoutes, (*script).dropRoutesAndRollBack}
-	earlyRollback = plot{"a new route is rolled back", withNewRoute, (*script).rollBackWithWorkLeft}
+	noPlot = plot{name: "random steps"}
+
+	quietDays = plot{
+		name: "quiet days", settings: withRemovals, middle: func(s *script) { s.outage(nothingDown) },
+		episodes: []episode{paidOrder, refundedOrder, cancelledOrder, gift},
+	}
+	walletsOutage = plot{
+		name: "the wallets are down", settings: withRemovals, middle: (*script).walletsOutage,
+		episodes: []episode{busyWallet},
+	}
+	ordersOutage = plot{
+		name: "the orders are down", settings: withRemovals, middle: (*script).ordersOutage,
+		episodes: []episode{busyWallet},
+	}
+	routesReturn = plot{
+		name: "dropped routes return", settings: withDroppedRoutes, middle: (*script).dropRoutesAndRollBack,
+		episodes: []episode{paidOrder, paidOrder, cancelledOrder},
+	}
+	earlyRollback = plot{
+		name: "a new route is rolled back", settings: withNewRoute, middle: (*script).rollBackWithWorkLeft,
+	}
 
 	// plots repeats a plot to give it more weight. Rapid shrinks towards the first.
-	plots = []plot{noPlot, noPlot, quietDays, walletsOutage, ordersOutage, routesReturn, routesReturn, earlyRollback}
+	plots = slices.Concat(
+		slices.Repeat([]plot{noPlot}, 8), slices.Repeat([]plot{quietDays}, 6), slices.Repeat([]plot{routesReturn}, 6),
+		slices.Repeat([]plot{walletsOutage, ordersOutage, earlyRollback}, 4),
+	)
 )
 
 // evenly is oneOf without rapid's preference for the first values, so that the share of each value is known.
@@ -58,11 +77,11 @@ func (p plot) suit(t *rapid.T, s shopSettings) shopSettings {
 }
 
 func withRemovals(t *rapid.T, s *shopSettings) {
-	s.Procedure = evenly(t, "procedure", "none", "none", "rename a view", "rename a route")
+	s.Procedure = evenly(t, "procedure", "none", "none", "none", "rename a view")
 }
 
 func withDroppedRoutes(t *rapid.T, s *shopSettings) {
-	s.Procedure = evenly(t, "procedure", "remove two routes", "remove two routes", "remove a route")
+	s.Procedure = evenly(t, "procedure", "remove two routes", "remove two routes", "remove two routes", "remove a route")
 	if evenly(t, "orders keep", true, true, true, false) {
 		s.OrdersFinish, s.OrdersKeep = "", true
 	}
@@ -82,20 +101,24 @@ func (p plot) scenario(t *rapid.T, settings shopSettings, random scenario) scena
 	}
 	setups := [2]setup{s.calmed(random.setups[0], first), s.calmed(random.setups[1], first)}
 
-	var endings []func()
-	for i, begin := range rapid.Permutation(episodes).Draw(t, "episodes") {
-		if evenly(t, "has the episode", false, true, true, true) {
-			endings = append(endings, begin(s, casts[i]))
-			s.improvise(1, false)
-		}
+	// Any episode may join those of the plot.
+	episodes := p.episodes
+	if evenly(t, "has another episode", false, true) {
+		episodes = append(slices.Clip(episodes), evenly(t, "episode", allEpisodes...))
 	}
 
-	p.write(s)
+	var endings []func()
+	for i, begin := range rapid.Permutation(episodes).Draw(t, "episodes") {
+		endings = append(endings, begin(s, casts[i]))
+		s.improvise(1, false)
+	}
+
+	p.middle(s)
 
 	for _, end := range endings {
 		end()
 	}
-	s.improvise(4, true)
+	s.improvise(3, true)
 	return scenario{setups, s.steps}
 }
 
@@ -117,9 +140,11 @@ const (
 	walletsDown, ordersDown, nothingDown = 1, 4, 7
 )
 
-// add appends a step, with a pause in which its deliveries normally end.
+// stepPause is the time in which the deliveries of a step normally end.
+const stepPause = 100 * time.Millisecond
+
 func (s *script) add(next step) {
-	next.pause = 100 * time.Millisecond
+	next.pause = stepPause
 	s.steps = append(s.steps, next)
 }
 
@@ -146,7 +171,12 @@ func (s *script) hang(calls int, key address) {
 	}
 }
 
-func (s *script) outage(n int) { s.add(step{action: outage, n: n}) }
+// outage first lets the views catch up. Its processes run too briefly to take over a key, which retention would then keep.
+func (s *script) outage(n int) {
+	s.steps[len(s.steps)-1].pause = 500 * time.Millisecond
+	s.add(step{action: outage, n: n})
+}
+
 func (s *script) deploy(n int) { s.add(step{action: deploy, n: n}) }
 
 // restartBoth restarts the processes in turn with build.
@@ -159,7 +189,7 @@ func (s *script) restartBoth(build int) {
 // calmed returns drawn with the given build, and mostly without faults, which keep a plot from getting anywhere.
 func (s *script) calmed(drawn setup, build int) setup {
 	drawn.build = build
-	if evenly(s.t, "calm", true, true, true, true, true, false) {
+	if evenly(s.t, "calm", true, true, true, true, true, true, true, false) {
 		drawn.plan = faults.Plan{Seed: drawn.plan.Seed}
 		drawn.latency = min(drawn.latency, 5*time.Millisecond)
 	}
@@ -171,6 +201,7 @@ func (s *script) improvise(limit int, mayStop bool) {
 	n := min(rapid.IntRange(0, limit).Draw(s.t, "random steps"), len(s.random))
 	for _, next := range s.random[:n] {
 		if mayStop || !slices.Contains([]string{restart, shift, outage, deploy}, next.action) {
+			next.pause = min(next.pause, stepPause)
 			s.steps = append(s.steps, next)
 		}
 	}
@@ -204,7 +235,7 @@ func (s *script) dropRoutesAndRollBack() {
 
 	s.outage(nothingDown)
 	s.restartBoth(last - 1)
-	if evenly(s.t, "rolls back further", false, false, true) {
+	if evenly(s.t, "rolls back further", false, true) {
 		s.deploy(stepCompletes)
 	}
 }
