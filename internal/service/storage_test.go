@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -223,19 +224,22 @@ func TestATxViewRunsInTheCommitAndItsKeyIsReadOnlyWhileItLags(t *testing.T) {
 		db.wrap = func(e engine) durable.Kind { return checking{transactional{e}} }
 
 		var last transaction
-		var viewErr error
+		var broken atomic.Bool
 		table := txView(reflect.TypeFor[transaction](), func(tx transaction) error {
 			last = tx
-			return viewErr
+			if broken.Load() {
+				return errBroken
+			}
+			return nil
 		})
 		b := db.open(withViews(new(inbox).awaited("other"), table))
 
 		assert.EqualSlices(db, []int{b.reads("a"), b.reads("a")}, []int{1, 0})
 		assert.Equal(db, last, "commit")
 
-		viewErr = errBroken
+		broken.Store(true)
 		b.apply("a", change{Add: 1})
-		viewErr = nil
+		broken.Store(false)
 		assert.Must(db, b.WaitIdle(db.Context()))
 		assert.Equal(db, last, "move")
 
