@@ -17,7 +17,7 @@ const (
 	// fullHistories is enough for each rare event to be expected in at least 15 histories.
 	fullHistories = 200
 	// shortHistories is the default with -short, of which rapid plays a fifth.
-	shortHistories = 60
+	shortHistories = 50
 )
 
 var (

@@ -75,14 +75,17 @@ func gift(s *script, c cast) (end func()) {
 	return func() {}
 }
 
-// busyWallet lets one process write a wallet until it has cached the state, and again after the other has written it.
+// busyWallet lets one process write a wallet until it has cached the state. That process writes it again after a
+// duplicate has spoilt the cached state, and after the other process has made it stale.
 func busyWallet(s *script, c cast) (end func()) {
 	mine := s.anyProcess()
-	for range 3 {
-		s.submitAt(mine, viaSubmit, c.wallet, topUp{1})
-	}
-	s.submitAt(1-mine, viaSubmit, c.wallet, topUp{1})
+	s.submitAt(mine, viaSubmit, c.wallet, topUp{1})
+	s.submitAt(mine, viaSubmit, c.wallet, topUp{1})
 
+	s.add(step{action: retry, process: mine})
+	s.submitAt(mine, viaSubmit, c.wallet, topUp{1})
+
+	s.submitAt(1-mine, viaSubmit, c.wallet, topUp{1})
 	// Submit starts from the cached head, whereas SubmitAll reads first.
 	s.submitAt(mine, evenly(s.t, "method", viaSubmitAll, viaSubmitAll, viaSubmitAll, viaSubmit), c.wallet, topUp{1})
 

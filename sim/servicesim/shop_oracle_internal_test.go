@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"github.com/goferry/goferry/internal/envelope"
 )
 
 // payment is what the events of both services say about one reference.
@@ -64,7 +67,7 @@ func (all payments) add(service string, entries []shopEntry, careless bool) {
 	}
 }
 
-// check is the shop's oracle. It reads only events and states.
+// check is the shop's oracle. It reads only entries and states.
 func (s *shop) check(o Outcome) error {
 	all := payments{}
 	all.add("wallets", s.wallets.Entries(o), s.WalletsFinish == "when empty")
@@ -85,6 +88,11 @@ func (s *shop) check(o Outcome) error {
 	for key, w := range s.wallets.States(o) {
 		if w.Balance < 0 {
 			errs = append(errs, fmt.Errorf("%s is overdrawn", key))
+		}
+	}
+	for _, entry := range slices.Concat(s.wallets.Entries(o), s.orders.Entries(o)) {
+		if entry.Offset == 0 && strings.HasSuffix(entry.ID, envelope.ReplySuffix) { // It would reset the key's row in a view.
+			errs = append(errs, fmt.Errorf("a reply has recreated %s", entry.Key))
 		}
 	}
 	return errors.Join(errs...)

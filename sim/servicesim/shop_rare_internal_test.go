@@ -35,6 +35,7 @@ const (
 	cachedHeadStale  rareEvent = "a commit that skipped its read conflicts"
 	cachedStateUsed  rareEvent = "evolve gets a cached state"
 	cachedStateStale rareEvent = "a read finds that the cached state is stale"
+	cachedStateSpent rareEvent = "a duplicate is decided on a cached state"
 
 	routeDropped         rareEvent = "a route that has sent commands is dropped"
 	routeReturned        rareEvent = "such a route returns"
@@ -51,7 +52,7 @@ var rareEvents = []rareEvent{
 	keyRemoved, removedKeyUsed, removedKeyReached, removedKeyDeleted, zeroStateKept,
 	senderDeleted, senderRemoved, leftoverTimerFired, lateTimerHeldKey,
 	deliveryRepeated, deliveryRepeatedLate, requestRunsAgain,
-	cachedHeadUsed, cachedHeadStale, cachedStateUsed, cachedStateStale,
+	cachedHeadUsed, cachedHeadStale, cachedStateUsed, cachedStateStale, cachedStateSpent,
 	routeDropped, routeReturned, routeReturnedLate, twoRoutesReturned, leftoverCommandFound, rolledBack,
 	orderRefunded, moneyReturned,
 }
@@ -177,7 +178,7 @@ func (s *shop) noteTimer(r *run, d routedCommand) {
 // removalTime is enough for the passes of an outage to remove an expired key.
 const removalTime = 24 * time.Hour
 
-// noteMoney notes the movements that undo others.
+// noteMoney notes the movements that undo others, and the wallets that have waited for one in the zero state.
 func (s *shop) noteMoney(o Outcome) {
 	for _, life := range o.run.logs("wallets") {
 		states := must(s.wallets.states(life))

@@ -2,6 +2,7 @@ package servicesim
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -121,13 +122,8 @@ func (e watchedEngine) CommitLog(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
 ) (backends.Fence, []backends.Mark, error) {
 	fence, marks, err := e.engine.CommitLog(ctx, key, fence, state, added)
-
-	switch unread := hint.Of(ctx).Unread; {
-	case unread && err == nil:
-		e.seen.add(cachedHeadUsed)
-	case unread && failure.IsConflict(err):
-		e.seen.add(cachedHeadStale)
-		e.useLastWrite(key)
+	if hint.Of(ctx).Unread {
+		e.noteSkippedRead(key, err)
 	}
 
 	view, isDrop := strings.CutPrefix(key, "goferry:dropped:")
@@ -140,6 +136,21 @@ func (e watchedEngine) CommitLog(
 		e.noteDrop(strings.TrimPrefix(view, envelope.RoutePrefix), *drop)
 	}
 	return fence, marks, err
+}
+
+// noteSkippedRead notes the result of a commit that has started from a cached head.
+func (e watchedEngine) noteSkippedRead(key string, err error) {
+	last := e.useLastWrite(key)
+	switch {
+	case err == nil:
+		e.seen.add(cachedHeadUsed)
+	case errors.Is(err, backends.ErrCommitted):
+		if last.cached {
+			e.seen.add(cachedStateSpent)
+		}
+	case failure.IsConflict(err):
+		e.seen.add(cachedHeadStale)
+	}
 }
 
 // noteEntries remembers a commit to a key, and notes the timers that it applies for a build without routes.
@@ -192,7 +203,7 @@ func (e watchedEngine) noteDrop(name string, drop facts.Drop) {
 	}
 }
 
-// isRepeatable reports whether the store still has the entry that has sent d, but no longer the ID that d was applied with.
+// isRepeatable reports whether the store still has the entry that has sent d, but no longer the ID of d.
 func (r *run) isRepeatable(d routedCommand) bool {
 	_, applied := r.recordOf(d.to, d.id)
 	if !applied || len(r.lookUp(d.to, d.id, d.id+envelope.RejectedSuffix)) > 0 {
