@@ -1,4 +1,4 @@
-package envelope_test
+package goferry_test
 
 import (
 	"fmt"
@@ -44,12 +44,12 @@ func TestGeneratedNames(t *testing.T) {
 		"request to reject all":     operator.RejectAll("reason"),
 		"request to reject":         operator.Reject("reason"),
 	}
-	golden, err := os.ReadFile("testdata/names.txt")
+	golden, err := os.ReadFile("internal/envelope/testdata/names.txt")
 	assert.Must(t, err)
 	assert.Equal(t, strings.Count(string(golden), "\n"), len(got))
 	for name, value := range got {
 		if line := fmt.Sprintf("%-26s %s\n", name, value); !strings.Contains(string(golden), line) {
-			t.Errorf("testdata/names.txt lacks the line\n%s", line)
+			t.Errorf("names.txt lacks the line\n%s", line)
 		}
 	}
 }
