@@ -13,8 +13,8 @@ import (
 func TestInstallFromGit(t *testing.T) {
 	// Not parallel: TestStrangers would compile the same dependencies at the same time.
 	r := clone(t)
-	if stale := r.staleDirs(t); stale != "" {
-		t.Fatalf("go.mod files require outdated code of the modules in %q: run make pin", stale)
+	if err := r.checkPins(); err != nil {
+		t.Fatal(err)
 	}
 	query := ""
 	if must(t, r, "git", "tag") != "" { // Pins build on the tags, but HEAD is what is tested.

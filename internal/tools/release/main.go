@@ -1,14 +1,14 @@
 // Release makes a release of all published modules of this repository, with the same version for
 // all:
 //
-//	make release VERSION=v0.8.0
+//	make release VERSION=v0.9.0
 //
 // It changes their go.mod files so that they require this version of each other, moves the
 // unreleased changes in CHANGELOG.md under the version, commits, and makes the tags. It publishes
 // nothing. It prints the command that does.
 //
 // Between releases, "make pin" makes them require each other's current commits, so that they
-// install without tags. See docs/releasing.md.
+// install without tags, and "make preflight" fails if they do not. See docs/releasing.md.
 package main
 
 import (
@@ -30,12 +30,19 @@ import (
 
 func main() {
 	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: release ROOT VERSION|-pin")
+		fmt.Fprintln(os.Stderr, "usage: release ROOT VERSION|-pin|-check-pins")
 		os.Exit(2)
 	}
 	if os.Args[2] == "-pin" {
 		if err := repository(os.Args[1]).pin(); err != nil {
 			fmt.Fprintln(os.Stderr, "pin:", err)
+			os.Exit(1)
+		}
+		return
+	}
+	if os.Args[2] == "-check-pins" {
+		if err := repository(os.Args[1]).checkPins(); err != nil {
+			fmt.Fprintln(os.Stderr, "pins:", err)
 			os.Exit(1)
 		}
 		return
@@ -84,7 +91,7 @@ func (r repository) checkClean() error {
 
 func (r repository) checkVersion(version string) error {
 	if version == "" || semver.Canonical(version) != version {
-		return fmt.Errorf("%q is not a version such as v0.8.0 or v0.8.0-rc.1", version)
+		return fmt.Errorf("%q is not a version such as v0.9.0 or v0.9.0-rc.1", version)
 	}
 	last, err := r.lastVersion()
 	if err == nil && semver.Compare(version, last) <= 0 {

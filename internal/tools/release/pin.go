@@ -45,6 +45,25 @@ func (r repository) pin() error {
 	return nil
 }
 
+// checkPins returns an error if pin would have something to commit.
+func (r repository) checkPins() error {
+	mods, err := r.modules()
+	if err != nil {
+		return err
+	}
+
+	var dirs []string
+	for _, m := range r.stale(mods) {
+		dirs = append(dirs, m.dir)
+	}
+
+	if len(dirs) > 0 {
+		return fmt.Errorf("go.mod files require outdated code of the modules in %q: run make pin "+
+			"(in a shallow clone, run git fetch --unshallow instead)", dirs)
+	}
+	return nil
+}
+
 // stale returns the modules of which a published module requires other code than that of HEAD.
 func (r repository) stale(mods []mod) (stale []mod) {
 	for _, m := range mods {

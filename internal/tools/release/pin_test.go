@@ -45,6 +45,9 @@ func TestPin(t *testing.T) {
 		if got := r.staleDirs(t); got != step.stale {
 			t.Errorf("%s: got stale %q, want %q", step.name, got, step.stale)
 		}
+		if err := r.checkPins(); (err != nil) != (step.stale != "") {
+			t.Errorf("%s: the check returned %v, with stale %q", step.name, err, step.stale)
+		}
 		before := must(t, r, "git", "rev-parse", "HEAD")
 		if err := r.pin(); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
