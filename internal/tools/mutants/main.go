@@ -3,6 +3,7 @@
 //
 //	go -C internal/tools run ./mutants             all mutants
 //	go -C internal/tools run ./mutants -run REGEXP those whose name matches
+//	go -C internal/tools run ./mutants -base main  those whose code or test has changed since a commit
 //	go -C internal/tools run ./mutants -v          with the output of the tests
 //	go -C internal/tools run ./mutants -docs       runs no tests, but updates sim/verification-tables.md
 //
@@ -45,6 +46,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/tools/txtar"
+
+	"github.com/goferry/goferry/internal/tools/changes"
 )
 
 // archives is the folder of the mutants, relative to the root of the repository.
@@ -53,6 +56,7 @@ const archives = "internal/tools/mutants/testdata"
 // mutant is the content of one section of an archive.
 type mutant struct {
 	name, law, what, dir, says string
+	archive                    string // Relative to the root.
 	test                       []string
 	edits                      []edit
 }
@@ -61,6 +65,7 @@ type edit struct{ file, old, new string }
 
 func main() {
 	only := flag.String("run", "", "only mutants whose name matches this `regexp`")
+	base := flag.String("base", "", "only mutants whose code or test has changed since this `commit`")
 	verbose := flag.Bool("v", false, "print the output of the tests")
 	parallel := flag.Int("p", 2, "the number of mutants to test at the same time")
 	docs := flag.Bool("docs", false, "write the lists of the documentation, and run no tests")
@@ -71,13 +76,13 @@ func main() {
 	if *docs {
 		*only = ""
 	}
-	if err := run(*only, *verbose, *docs, *parallel); err != nil {
+	if err := run(*only, *base, *verbose, *docs, *parallel); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(only string, verbose, docs bool, parallel int) error {
+func run(only, base string, verbose, docs bool, parallel int) error {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -95,6 +100,15 @@ func run(only string, verbose, docs bool, parallel int) error {
 	}
 	if docs {
 		return writeDocument(root, mutants)
+	}
+	if base != "" {
+		changed, err := changes.Since(root, base)
+		if err != nil {
+			return err
+		}
+		if mutants, err = affectedBy(root, changed.Files(), mutants); err != nil {
+			return err
+		}
 	}
 	return killAll(mutants, root, verbose, parallel)
 }
@@ -164,6 +178,7 @@ func load(dir string, pattern *regexp.Regexp) ([]mutant, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %s: %w", filepath.Base(file), section.Name, err)
 			}
+			m.archive = archives + "/" + filepath.Base(file)
 			mutants = append(mutants, m)
 		}
 	}
