@@ -9,23 +9,9 @@ permissions:
   contents: read
 
 jobs:
+  # The long checks include the oldest and the newest supported PostgreSQL.
   check-all:
-    strategy:
-      fail-fast: false
-      matrix:
-        target: [check, check-long, mutants] # The parts of make check-all. A job may take six hours.
-    runs-on: ubuntu-latest
-    timeout-minutes: 360
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0 # The API check and the install tests read earlier commits.
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: go.mod
-          cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2 # .ci/run installs MongoDB with it.
-        with:
-          init-shell: none
-      # As root, to install packages and to cut the power of disks.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.target }}
+    uses: ./.github/workflows/checks.yml
+    with:
+      kinds: first check background long all
+      seed: "0"

@@ -291,8 +291,16 @@ func unprivileged() (*syscall.Credential, error) {
 	return nil, errors.New("PostgreSQL does not run as root, and there is neither a user postgres nor nobody")
 }
 
-// binaries returns the folder of the newest PostgreSQL server that is installed.
+// binaries returns the folder that GOFERRY_POSTGRES_BIN names, or else that of the newest PostgreSQL server
+// that is installed.
 func binaries() (string, error) {
+	if folder := os.Getenv("GOFERRY_POSTGRES_BIN"); folder != "" {
+		if _, err := os.Stat(filepath.Join(folder, "initdb")); err != nil {
+			return "", fmt.Errorf("GOFERRY_POSTGRES_BIN must name a folder with the programs of PostgreSQL: %w", err)
+		}
+		return filepath.Abs(folder)
+	}
+
 	folders, err := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if err != nil {
 		return "", err
