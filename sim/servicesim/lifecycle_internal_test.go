@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// fullHistories is enough for each rare event to be expected in at least 15 histories.
+	// fullHistories is enough for each rare event to be expected in about 25 histories or more. Keep that above 15,
+	// so that a run with new seeds practically never misses one.
 	fullHistories = 200
 	// shortHistories is the default with -short, of which rapid plays a fifth.
 	shortHistories = 50

@@ -45,7 +45,7 @@ const (
 	rolledBack           rareEvent = "a deployment is rolled back"
 
 	orderRefunded rareEvent = "an order is refunded"
-	moneyReturned rareEvent = "a rejected transfer or gift comes back"
+	moneyReturned rareEvent = "a transfer, a gift or a charge comes back to its wallet"
 )
 
 var rareEvents = []rareEvent{
