@@ -130,5 +130,6 @@
 //
 // Tests run PostgreSQL 15 and cover killed writers and servers, lost requests and replies,
 // cancelled commits, PgBouncer and failover. Where the machine permits, they fill the disk and
-// simulate power cuts. Torn blocks, hosted servers, other poolers and CockroachDB are untested.
+// simulate power cuts. The nightly checks repeat them on versions 12 and 18. Torn blocks, hosted
+// servers, other poolers and CockroachDB are untested.
 package postgres
