@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261228064223-01cb00bdc8ec
+	github.com/goferry/goferry v0.0.0-20261228231443-512d69005ada
 	github.com/goferry/goferry/observe/otelferry v0.0.0-20261227124126-f8b325049704
 	go.opentelemetry.io/otel/metric v1.47.0
 )
