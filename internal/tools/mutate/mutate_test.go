@@ -134,6 +134,44 @@ func TestOperators(t *testing.T) {
 	}
 }
 
+// The compiler names the results of a function that returns from a loop over an iterator.
+func TestArgumentsAreSwappedWhateverTheResultsAreCalled(t *testing.T) {
+	t.Parallel()
+	root := write(t, map[string]string{
+		"lib/lib.go": `package lib
+
+func Invented(a, b string) (int, error) {
+	for range func(func() bool) {} {
+		return 1, nil
+	}
+	return 0, nil
+}
+
+func Named(a, b string) (first int, err error) { return 0, nil }
+`,
+		"m.go": `package m
+
+import "example.com/m/lib"
+
+func f(first, second string) {
+	_, _ = lib.Invented(first, second)
+	_, _ = lib.Named(first, second)
+}
+`,
+	})
+
+	target := loadTarget(root, ".")
+	assert.Must(t, target.problem)
+
+	var swapped []string
+	for _, m := range target.all {
+		if m.operator == "swapped" {
+			swapped = append(swapped, m.code)
+		}
+	}
+	assert.EqualSlices(t, swapped, []string{"lib.Invented(second, first)", "lib.Named(second, first)"})
+}
+
 const (
 	code = `package m
 

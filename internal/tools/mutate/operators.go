@@ -327,6 +327,16 @@ func (f *finder) typeOf(expr ast.Expr) string {
 }
 
 func (f *finder) typeName(t types.Type) string {
+	// The names of a call's results are left out. They would hide variables, and those that
+	// the compiler has invented, such as #rv1, are not valid in source code.
+	if results, ok := t.(*types.Tuple); ok {
+		var names []string
+		for result := range results.Variables() {
+			names = append(names, f.typeName(result.Type()))
+		}
+		return "(" + strings.Join(names, ", ") + ")"
+	}
+
 	return types.TypeString(t, func(p *types.Package) string {
 		if p == f.pkg {
 			return ""
