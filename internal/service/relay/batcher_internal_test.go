@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -166,6 +167,41 @@ func TestATimeoutHalvesTheNextBatchOfItsKeys(t *testing.T) {
 		assert.EqualSlices(t, round("abcde"), []string{"ab", "cd", "e"})
 		assert.EqualSlices(t, round("abcde"), []string{"a", "b", "cde"})
 		assert.EqualSlices(t, round("abcde"), []string{"a", "bcde"})
+	})
+}
+
+func TestASuccessAfterTheDeadlineDoesNotHalveTheNextBatch(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b := newBatches(func(context.Context, string) error {
+			time.Sleep(2 * time.Second)
+			return nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+
+		assert.NoError(t, errors.Join(b.start(ctx, "ab", 1)()...))
+		assert.NoError(t, errors.Join(b.start(t.Context(), "ab", 1)()...))
+		assert.Equal(t, b.calls.take(), "ab ab")
+	})
+}
+
+func TestTheBatcherRemembersALimitedNumberOfTimeouts(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b := newBatches(takes(time.Hour))
+		timeOut := func(key string) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+
+			assert.ErrorIs(t, b.Deliver(ctx, key, make([]envelope.Row, 1)), context.DeadlineExceeded)
+		}
+
+		for key := range maxLimitedKeys + 1 {
+			timeOut(fmt.Sprint(key))
+		}
+		assert.Equal(t, len(b.keyLimits), maxLimitedKeys+1)
+
+		timeOut("last")
+		assert.Equal(t, len(b.keyLimits), 1)
 	})
 }
 

@@ -31,9 +31,11 @@ func fails(context.Context) error { return errDown }
 
 func hangs(ctx context.Context) error { return schedule.Sleep(ctx, time.Hour) }
 
-func startPost(t *testing.T) *post {
+func startPost(t *testing.T) *post { return startPostOf(t, envelope.MessagesView) }
+
+func startPostOf(t *testing.T, view string) *post {
 	p := &post{t: t, faults: map[string]func(context.Context) error{}}
-	p.Courier = NewCourier(newStore(t, envelope.MessagesView), Messages(p.submit))
+	p.Courier = NewCourier(newStore(t, view), Mail{View: view, Letters: messageLetters, Submit: p.submit})
 
 	ctx, cancel := context.WithCancel(t.Context())
 	wait := p.Start(ctx)

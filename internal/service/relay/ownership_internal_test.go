@@ -87,12 +87,14 @@ func (p *process) commitElsewhere(n int) {
 }
 
 // visit does what the sweeper does with a key.
-func (p *process) visit() error {
-	stored, err := p.read(p.watched, p.t.Context(), "k")
+func (p *process) visit() error { return p.visitWith(p.t.Context()) }
+
+func (p *process) visitWith(ctx context.Context) error {
+	stored, err := p.read(p.watched, ctx, "k")
 	if err != nil || !p.view.Pending(stored.Log) {
 		return err
 	}
-	_, err = p.project(p.watched, p.t.Context(), "k", stored)
+	_, err = p.project(p.watched, ctx, "k", stored)
 	return err
 }
 

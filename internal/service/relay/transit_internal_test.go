@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
@@ -91,5 +92,82 @@ func TestEachRouteHasItsOwnLimitOnLettersInTransit(t *testing.T) {
 		assert.Equal(t, all.Full("k", &envelope.Entry{Sends: []envelope.Send{{Route: "idle"}}}), false)
 		assert.Equal(t, all.Full("k", &envelope.Entry{Sends: []envelope.Send{{Route: "idle"}, {Route: "flooded"}}}), true)
 		assert.Equal(t, all.Busy(), true)
+	})
+}
+
+func TestASenderCountsOnlyItsShareTowardsTheTotal(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startPost(t)
+		const senders = maxTransit / maxCountedPerKey
+		for key := range senders {
+			assert.Equal(t, p.full("other"), false)
+			p.commitEntries(fmt.Sprint(key), messagesTo("a", maxCountedPerKey+1))
+		}
+		assert.Equal(t, p.full("other"), true)
+
+		for key := range senders {
+			assert.NoError(t, p.sweep(fmt.Sprint(key)))
+		}
+		assert.Equal(t, p.transit.total, 0)
+	})
+}
+
+func TestWaitingCommandsAreNotWokenWhileTheTotalIsAtItsLimit(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startPost(t)
+		for key := range maxTransit / maxCountedPerKey {
+			p.commitEntries(fmt.Sprint(key), messagesTo("a", maxCountedPerKey))
+		}
+		p.commit("excess", "a")
+		freed := p.capacitySignal("other", messagesTo("a", 1))
+
+		assert.NoError(t, p.sweep("excess"))
+		select {
+		case <-freed:
+			t.Error("the commands were woken, although there is no capacity")
+		default:
+		}
+	})
+}
+
+func TestALetterThatADetourSendsToABusyDestinationIsInTransit(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startPost(t)
+		p.setFault("a", answersAfter(minStuckAfter/2))
+		p.commit("k", "a")
+
+		pass(minStuckAfter)
+		p.wantTried("a0")
+		assert.Equal(t, p.Busy(), true)
+
+		pass(minStuckAfter / 2)
+		assert.Equal(t, p.Busy(), false)
+	})
+}
+
+func TestTheLettersOfAHangingSenderStopCountingAsInTransit(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startPost(t)
+		p.commit("k", "a")
+		p.delayReads(time.Hour)
+		pass(minStuckAfter) // The detour begins, and hangs in its first read.
+
+		pass(2*minStuckAfter - 1)
+		assert.Equal(t, p.Busy(), true)
+		pass(1)
+		assert.Equal(t, p.Busy(), false)
+	})
+}
+
+func TestAStoppedCourierAdmitsTheWaitingCommands(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := startPost(t)
+		p.commitEntries("k", messagesTo("a", maxTransitPerKey))
+		admitted := p.admit(t.Context(), "k")
+
+		p.stop()
+		synctest.Wait()
+		assert.Equal(t, len(admitted), 1)
+		assert.Equal(t, p.Busy(), false)
 	})
 }
