@@ -110,6 +110,21 @@ func TestADeletedKeyIsReadUntilItIsUsedAgain(t *testing.T) {
 	})
 }
 
+func TestACommitWhoseHeadIsNotCachedRemovesTheOlderHead(t *testing.T) {
+	run(t, func(db *database) {
+		b, other := db.open(), db.open()
+		b.apply("a", change{Add: 1})
+		other.delete("a")
+
+		// The delivery does not take the cached head, and its rejection leaves the key deleted.
+		assert.Must(db, assert.Err(b.deliver(message("a", "m", 1))))
+		assert.Equal(db, db.lastRow("a").Entry.Rejection, service.Deleted)
+
+		// A start from the older head would cost a failed commit.
+		assert.Equal(db, db.count(opCommit, func() { b.apply("a", change{Add: 1}) }), 1)
+	})
+}
+
 func TestACommitDropsTheStateOfAnotherVersionThatATrimHasMadeUseless(t *testing.T) {
 	run(t, func(db *database) {
 		db.open().apply("a", change{Add: 1})

@@ -161,6 +161,21 @@ func TestEachEntryRecordsWhetherItsKeyWasUnusedUntilThen(t *testing.T) {
 	})
 }
 
+func TestTheLastEntryIsReadOnlyForAKeyInTheZeroState(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(removing)
+		b.apply("funded", change{Add: 5})
+		b.apply("emptied", change{Add: 5}, change{Add: -5})
+
+		// A delivery never starts from a cached head, so it has to find out whether its key is unused.
+		entryReads := func(key string) int {
+			return db.count(opEntries, func() { assert.Must(db, assert.Err(b.deliver(message(key, "m", 1)))) })
+		}
+		assert.Equal(db, entryReads("funded"), 0)
+		assert.Equal(db, entryReads("emptied"), 1)
+	})
+}
+
 func TestATimerWithAReplyUsesItsSender(t *testing.T) {
 	reply := []any{change{Add: 1}}
 	later := time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -256,6 +256,17 @@ func TestARuleThatFailsOrSendsSomethingInvalidFailsItsCommand(t *testing.T) {
 	})
 }
 
+func TestAnInvalidDestinationIsReportedBeforeInvalidReplies(t *testing.T) {
+	run(t, func(db *database) {
+		invalid := []any{"no event"}
+		b := db.open(sending(reflect.TypeFor[change](), func() (service.Send, error) {
+			return service.Send{Command: change{}, IfAccepted: invalid, IfRejected: invalid}, nil
+		}))
+
+		wantError(db, assert.Err(b.submit("a", "1", change{})), "the destination is empty")
+	})
+}
+
 func TestTheSenderGetsTheReplyForTheOutcomeOfItsCommand(t *testing.T) {
 	for amount, want := range map[int]string{1: "accepted", -1: "rejected"} {
 		runCase(t, want, func(db *database) {

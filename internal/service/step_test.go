@@ -159,6 +159,31 @@ func TestDecideCannotChangeTheState(t *testing.T) {
 	})
 }
 
+func TestDecideDoesNotGetAStateThatCannotBeCopied(t *testing.T) {
+	// Only the codec can copy Sum, and it cannot decode a phase of 2.
+	type total struct {
+		Sum   *big.Int
+		Phase phase
+	}
+
+	run(t, func(db *database) {
+		db.writeDeposits(1, envelope.Head{State: "{}"}, 0)
+
+		decisions := 0
+		b := db.open(withVersion(1), func(d *service.Definition) {
+			d.StateType = reflect.TypeFor[total]()
+			d.Decide = func(_, _ any) ([]any, error) {
+				decisions++
+				return nil, nil
+			}
+			d.Evolve = func(_, _ any) any { return total{Sum: big.NewInt(5), Phase: 2} }
+		})
+
+		assert.ErrorIs(db, assert.Err(b.submit("a", "1", change{})), service.ErrInvalid)
+		assert.Equal(db, decisions, 0)
+	})
+}
+
 // holder is a state that can hold any value.
 type holder struct{ Value any }
 

@@ -241,3 +241,19 @@ func TestCommandsThatSendWaitWhileTheOutboxIsFull(t *testing.T) {
 		assert.Equal(db, b.balance("a"), 3)
 	})
 }
+
+func TestACommandThatWaitsForTheOutboxIsRefusedOnceCloseHasBegun(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(withFanOut)
+		release := db.hold("peer")
+		b.apply("a", change{Note: "fan out"})
+
+		waiting := background(func() error { return assert.Err(b.submit("a", "sends", change{Note: "send"})) })
+		closed := background(func() error { return b.Close(db.Context()) })
+		release()
+
+		wantSame(db, <-waiting, &ferry.Error{Key: "a", Err: ferry.ErrClosed})
+		assert.NoError(db, <-closed)
+		assert.Equal(db, db.log("a").Len, 1)
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 	"github.com/goferry/goferry/internal/service"
 )
 
@@ -137,6 +138,40 @@ func TestCommandsAndEventsHaveTheirOwnLimitsOnDepth(t *testing.T) {
 		assert.NoError(t, assert.Err(variants.Encode(nested(depth))))
 		wantError(t, assert.Err(variants.Encode(nested(depth+1))), "levels deep")
 	}
+}
+
+// probe counts how often it is encoded.
+type probe struct{ encodings *int }
+
+func (p probe) MarshalJSON() ([]byte, error) {
+	*p.encodings++
+	return []byte("0"), nil
+}
+
+func (*probe) UnmarshalJSON([]byte) error { return nil }
+
+// chain is a recursive type without interfaces. The codec checks the depth of such a value only after encoding it.
+type chain struct {
+	Probe probe
+	Next  *chain
+}
+
+func TestAValueThatIsFarTooDeepIsRefusedBeforeItIsEncoded(t *testing.T) {
+	definition := accounts()
+	definition.CommandType = reflect.TypeFor[chain]()
+	m, err := service.NewModel(definition)
+	assert.Must(t, err)
+
+	encodings := 0
+	command := chain{Probe: probe{&encodings}}
+	for range jsonvalue.MaxDepth + 1 {
+		command = chain{Probe: probe{&encodings}, Next: new(command)}
+	}
+
+	_, err = m.Commands.Encode(command)
+	assert.ErrorIs(t, err, service.ErrInvalid)
+	assert.ErrorIs(t, err, jsonvalue.ErrTooDeep)
+	assert.Equal(t, encodings, 0)
 }
 
 func TestAMessageMustBeReadableAtItsDelivery(t *testing.T) {

@@ -370,13 +370,30 @@ func TestTheRebuildsOfAKeyRunOneAfterAnother(t *testing.T) {
 		ctx, cancel := context.WithCancel(db.Context())
 		first, second, impatient := read(db.Context()), read(db.Context()), read(ctx)
 
+		// Any other failure after the cancellation would wrap the context's error, so compare the errors exactly.
 		cancel()
-		assert.ErrorIs(db, <-impatient, context.Canceled)
+		assert.Equal(db, <-impatient, context.Canceled)
 
 		close(proceed)
 		assert.NoError(db, <-first)
 		assert.NoError(db, <-second)
 		assert.Equal(db, r.evolved.Load(), 257)
+	})
+}
+
+func TestARebuildKeepsNoProgressThatItCouldNotDecode(t *testing.T) {
+	run(t, func(db *database) {
+		db.writeDeposits(257, envelope.Head{State: "{}"}, 0)
+		b := db.open(withVersion(1), func(d *service.Definition) {
+			d.StateType = reflect.TypeFor[phase]()
+			d.Evolve = func(_, _ any) any { return phase(2) } // It can be encoded, but not decoded.
+		})
+
+		for range 2 {
+			state, _, err := b.State(db.Context(), "a")
+			assert.NoError(db, err)
+			assert.Equal(db, state, any(phase(2)))
+		}
 	})
 }
 

@@ -148,6 +148,27 @@ func TestASlowSubscriptionAdvancesItsCheckpointOnTheWay(t *testing.T) {
 	})
 }
 
+func TestASubscriptionGetsNoFurtherRowOnceItsContextHasEnded(t *testing.T) {
+	run(t, func(db *database) {
+		calls := 0
+		b := db.open(withViews(service.Subscription("mail", calling(func(ctx context.Context) error {
+			calls++
+			<-ctx.Done()
+			return nil
+		}))))
+		b.submitAll(deposits("a", numbers(3)...))
+		sleep(0)
+
+		// No time passes, so the subscription does not stop for its checkpoint.
+		ctx, cancel := context.WithCancel(db.Context())
+		cancel()
+		assert.ErrorIs(db, b.Close(ctx), context.Canceled)
+
+		sleep(0)
+		assert.Equal(db, calls, 1)
+	})
+}
+
 func TestABatchSubscriptionGetsTheRowsOfAllKeys(t *testing.T) {
 	run(t, func(db *database) {
 		var view inbox
@@ -188,6 +209,20 @@ func TestAViewThatIsAddedAfterATrimWarnsOnce(t *testing.T) {
 			assert.Equal(db, db.logged("added after a trim"), test.want)
 		})
 	}
+}
+
+func TestTheWarningAboutATrimNamesTheViewTheKeyAndTheTrimmedEntries(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open()
+		b.submitAll(deposits("a", numbers(3)...))
+		b.trim("a", 2)
+
+		b = db.open(withViews(new(inbox).subscription("mail")))
+		assert.Must(db, b.WaitIdle(db.Context()))
+
+		assert.Equal(db, db.logged(`level=WARN msg="goferry: the view was added after a trim`), 1)
+		assert.Equal(db, db.logged("service=bank view=mail key=a trimmed=2"), 1)
+	})
 }
 
 func TestASubscriptionGetsTheEntriesFromItsStartOn(t *testing.T) {
