@@ -97,6 +97,9 @@ func writeOverlay(temp string, texts map[string]string) (string, error) {
 	return file, os.WriteFile(file, list, 0o600)
 }
 
+// failsAnyway is the reason why a broken test judges no mutant.
+const failsAnyway = "fail without a mutant"
+
 // tests runs every top-level test on its own, without a mutant, and returns those that pass within
 // limit. It returns the names of the others by the reason why they cannot judge a mutant.
 func (b *binary) tests(ctx context.Context, temp string, limit time.Duration) (passing []test, unused map[string][]string, err error) {
@@ -122,7 +125,7 @@ func (b *binary) tests(ctx context.Context, temp string, limit time.Duration) (p
 		reason := ""
 		switch {
 		case ran.verdict == killed:
-			reason = "fail without a mutant"
+			reason = failsAnyway
 		case ran.verdict != survived || took > limit:
 			reason = "take too long"
 		case strings.Contains(ran.output, "--- SKIP: "+name+" "):

@@ -42,8 +42,11 @@ func (o options) run(ctx context.Context) ([]report, error) {
 
 	chosen := o.sample(targets)
 	if len(chosen) == 0 {
+		if err := problems(targets, equivalents, nil); err != nil {
+			return nil, err
+		}
 		fmt.Fprintln(o.out, "there is nothing to mutate")
-		return nil, problems(targets, equivalents, nil)
+		return nil, nil
 	}
 
 	verdicts, err := o.judgeAll(ctx, targets, chosen)
@@ -113,6 +116,9 @@ func (o options) judgeAll(ctx context.Context, targets []*target, chosen []*muta
 				return nil
 			}
 			verdicts[m] = j.verdict
+			if j.provisional {
+				return nil
+			}
 			return saved.add(m, j, t.suites)
 		})
 	}

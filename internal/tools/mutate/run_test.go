@@ -136,6 +136,31 @@ func TestChangesThatCannotBeJudgedAreListed(t *testing.T) {
 	)
 }
 
+func TestCodeThatDoesNotCompileIsNotCalledUnchanged(t *testing.T) {
+	t.Parallel()
+	root := write(t, map[string]string{"a/a.go": "package a\n\nvar x int = \"text\"\n"})
+
+	_, out, _ := runCommand(t.Context(), t, root)
+
+	wantText(t, out, "cannot judge a:")
+	assert.Equal(t, strings.Contains(out, "nothing to mutate"), false)
+}
+
+func TestEveryRunNamesABrokenTestBesideItsSurvivors(t *testing.T) {
+	t.Parallel()
+	root := write(t, map[string]string{
+		"a/a.go":        twoNumbers("a"),
+		"a/one_test.go": testOf("a", "TestOne", "One() == 1"),
+		"a/two_test.go": testOf("a", "TestTwo", "Two() == 5"),
+	})
+
+	for _, pending := range []string{"2 of them to be judged", "1 of them to be judged"} {
+		_, out, err := runCommand(t.Context(), t, root)
+		assert.NoError(t, err)
+		wantText(t, out, pending, "fail without a mutant: [TestTwo]", "a/a.go:5: not reached")
+	}
+}
+
 func TestASampleDependsOnlyOnTheSeed(t *testing.T) {
 	t.Parallel()
 	root := write(t, map[string]string{"a/m.go": code, "b/m.go": code, "sim/m.go": code, "a/testdata/m.go": code})

@@ -70,7 +70,13 @@ type judgingSuite struct {
 	suite
 	quick  bool
 	inputs func() (*inputs, error)
-	tests  func() ([]test, error)
+	tests  func() (usableTests, error)
+}
+
+// usableTests are the tests of a suite that can judge mutants.
+type usableTests struct {
+	passing    []test
+	othersFail bool
 }
 
 // assignSuites sets the suites of each target. Targets share the suites that they have in common.
@@ -92,11 +98,11 @@ func (o options) newJudgingSuite(ctx context.Context, temp, overlay string, s su
 	j.inputs = sync.OnceValues(func() (*inputs, error) {
 		return readInputs(filepath.Join(o.root, s.pkg))
 	})
-	j.tests = sync.OnceValues(func() ([]test, error) {
+	j.tests = sync.OnceValues(func() (usableTests, error) {
 		// The inputs are read before the build, so that a later edit invalidates the verdicts.
 		in, err := j.inputs()
 		if err != nil || !in.hasTests() {
-			return nil, err
+			return usableTests{}, err
 		}
 		return o.prepare(ctx, temp, overlay, s)
 	})
@@ -104,10 +110,10 @@ func (o options) newJudgingSuite(ctx context.Context, temp, overlay string, s su
 }
 
 // prepare builds a suite with the mutants, and returns its tests that pass without any.
-func (o options) prepare(ctx context.Context, temp, overlay string, s suite) ([]test, error) {
+func (o options) prepare(ctx context.Context, temp, overlay string, s suite) (usableTests, error) {
 	dir, err := os.MkdirTemp(temp, "suite")
 	if err != nil {
-		return nil, err
+		return usableTests{}, err
 	}
 
 	limit, env := 20*time.Second, []string(nil)
@@ -118,20 +124,20 @@ func (o options) prepare(ctx context.Context, temp, overlay string, s suite) ([]
 
 	b, err := build(ctx, o.root, dir, s, overlay)
 	if err != nil {
-		return nil, err
+		return usableTests{}, err
 	}
 	b.env = env
 
 	passing, unused, err := b.tests(ctx, dir, limit)
 	if err != nil {
-		return nil, err
+		return usableTests{}, err
 	}
 
 	fmt.Fprintf(o.out, "%s: %d tests judge mutants\n", s.pkg, len(passing))
 	for _, reason := range slices.Sorted(maps.Keys(unused)) {
 		fmt.Fprintf(o.out, "%s: these tests judge none, because they %s: %v\n", s.pkg, reason, unused[reason])
 	}
-	return passing, nil
+	return usableTests{passing: passing, othersFail: len(unused[failsAnyway]) > 0}, nil
 }
 
 // errNoTests says that a verdict would say nothing about a mutant.
@@ -147,9 +153,10 @@ func judgeBySuites(ctx context.Context, m *mutant, suites []*judgingSuite) (judg
 		if err != nil {
 			return judgement{}, err
 		}
-		hasTests = hasTests || len(tests) > 0
+		hasTests = hasTests || len(tests.passing) > 0
+		result.provisional = result.provisional || tests.othersFail
 
-		v, by, err := judge(ctx, m, tests)
+		v, by, err := judge(ctx, m, tests.passing)
 		if err != nil {
 			return judgement{}, err
 		}
@@ -172,4 +179,8 @@ type judgement struct {
 	verdict verdict
 	suite   string
 	by      []string // several, if the output does not say which of them it was
+
+	// A survivor is provisional if a test fails without any mutant. It is not saved, so that
+	// the next run names that test again.
+	provisional bool
 }
