@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 )
 
 // It makes the calls of ferryctl copy on a table that has no statistics yet.
@@ -30,10 +31,16 @@ func TestCopyOfATrimmedLogIsLinear(t *testing.T) {
 		ids := must(logs.Identities(t.Context(), "k", from, length))
 		from = ids[len(ids)-1].Pos + 1
 	}
-	run(t, db.Pool(), "SELECT pg_stat_force_next_flush()")
-	var read int
-	err := db.Pool().QueryRow(t.Context(), db.In("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relid = 'SCHEMA.entry'::regclass")).Scan(&read)
-	if err != nil || read < length || read > 5*length {
-		t.Errorf("read %d rows, %v, want a small multiple of %d", read, err, length)
+
+	// A session reports its statistics with a delay. The deleted row shows that it has reported all earlier reads.
+	run(t, db.Pool(), db.In("DELETE FROM SCHEMA.entry WHERE ctid = (SELECT ctid FROM SCHEMA.entry LIMIT 1)"))
+	statistics := db.In("SELECT seq_tup_read + idx_tup_fetch, n_tup_del FROM pg_stat_user_tables WHERE relid = 'SCHEMA.entry'::regclass")
+	var read, deleted int
+	storetest.Until(t, "the statistics", func() bool {
+		noError(t, db.Pool().QueryRow(t.Context(), statistics).Scan(&read, &deleted))
+		return deleted == 1
+	})
+	if read < length || read > 5*length {
+		t.Errorf("read %d rows, want a small multiple of %d", read, length)
 	}
 }

@@ -108,7 +108,7 @@ func TestViewCannotWeakenTheCommit(t *testing.T) {
 		BEGIN SET LOCAL synchronous_commit = off; INSERT INTO written VALUES (pg_current_wal_insert_lsn()); END $$`)
 	wantFlushed := func(what string) {
 		var flushed bool
-		noError(t, pool.QueryRow(t.Context(), "SELECT max(lsn) < pg_current_wal_flush_lsn() FROM written").Scan(&flushed))
+		noError(t, pool.QueryRow(t.Context(), "SELECT bool_and(lsn < pg_current_wal_flush_lsn()) FROM written").Scan(&flushed))
 		wantText(t, what+" true", what, flushed)
 	}
 	for key, write := range s.bothViews("CALL hurry()", noArgs) {
