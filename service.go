@@ -73,7 +73,7 @@ func open(ctx context.Context, db DB, definition service.Definition) (core, *ser
 // Close rejects new commands with [ferry.ErrClosed], finishes the accepted ones, gives messages, routes,
 // subscriptions and a pass of [Retention] up to 5 seconds to catch up, and stops. That includes what a
 // crashed process has left, but not what a running one is delivering. Unfinished work is durable, and
-// another process or the next [Open] resumes it.
+// another process or the next [Open] resumes it. A key that other processes keep writing is passed to one of them.
 //
 // If ctx ends first, Close cancels what is running and returns the error of ctx. It does not close
 // the database. It may be called repeatedly, but not from a view.

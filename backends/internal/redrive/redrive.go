@@ -32,7 +32,7 @@ func Unpark(mark backends.Mark, left []backends.Left, length int64) (*backends.M
 func Retry(mark backends.Mark, left []backends.Left, length int64) (*backends.Move, error) {
 	move := &backends.Move{Shown: mark.Shown}
 	// Every write of a checkpoint looks like another process at work, so repeating a request would delay it.
-	if mark.Stall != "" && mark.Stall != undecoded.Stall && !operator.HasRetry(mark.Stall) {
+	if isBlocked(mark) && !operator.HasRetry(mark.Stall) {
 		move.Stall = operator.WithRetry(mark.Stall)
 	} else if len(left) == 0 {
 		return nil, nil
@@ -56,8 +56,13 @@ func Discard(mark backends.Mark, left []backends.Left, pos int64) (*backends.Mov
 		return &backends.Move{Shown: mark.Shown, Done: []int64{pos}, Age: backends.KeepAge}, nil
 	case mark.Stall == undecoded.Stall:
 		return nil, fmt.Errorf("%w: no entry blocks the view: %s", backends.ErrInvalid, mark.Stall)
-	case pos == mark.Shown && mark.Stall != "":
+	case pos == mark.Shown && isBlocked(mark):
 		return &backends.Move{Shown: pos + 1, Age: backends.KeepAge}, nil
 	}
 	return nil, fmt.Errorf("%w: the view has no skipped, parked or blocking entry at offset %d", backends.ErrInvalid, pos)
+}
+
+// isBlocked reports whether the entry at the checkpoint has failed.
+func isBlocked(mark backends.Mark) bool {
+	return mark.Stall != "" && mark.Stall != undecoded.Stall && !operator.IsOffer(mark.Stall)
 }

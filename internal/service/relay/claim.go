@@ -6,6 +6,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 )
 
 // owner says which process is believed to deliver a key. The package comment has the transitions.
@@ -42,6 +43,10 @@ type claim struct {
 	// backlogEnd is the length of the log when this process found the key already pending. The entries before this
 	// offset are delivered at the sweeper's limited rate for backlogs.
 	backlogEnd int64
+	// committedEnd is the length of the log after this process's last commit during the claim, or zero.
+	committedEnd int64
+	// offeredAt is when this process offered the key to the others, or zero: see offer.go.
+	offeredAt time.Time
 
 	// expeditedAt is when a commit or Close last woke the key, to have it visited before the sweeper's next scan. It is
 	// used to keep these wakes apart in time.
@@ -137,10 +142,13 @@ func (r *Relay) observe(key string, stored visitedLog, mark backends.Mark) claim
 
 // mayDeliver reports whether this process may deliver key from the checkpoint mark. c is the result of observe.
 func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, c claim) bool {
+	if mark.Stall == operator.Offered {
+		return r.mayTakeOffer(mark, c)
+	}
 	if c.owner == ownerSelf || c.abandoned() || isFailedBucket(mark) {
 		return true
 	}
-	if c.owner == ownerOther {
+	if c.owner == ownerOther || mark.Stall == operator.Taken {
 		return false
 	}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 )
 
 // delivery runs the view's projection for one key, and wraps the store that the projection uses. It serves entries from
@@ -59,7 +60,7 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	if err := d.awaitSlot(ctx, from); err != nil {
 		return err
 	}
-	_, err := d.relay.view.Project(d, ctx, d.key, d.log.Log)
+	_, err := d.relay.view.Project(d, ctx, d.key, withoutOffer(d.log.Log))
 	return err
 }
 
@@ -93,7 +94,7 @@ func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, er
 	return heartbeatInterval, d.renewFenceLocked(ctx)
 }
 
-// renewFence rewrites the checkpoint so that only its fence changes.
+// renewFence rewrites the checkpoint so that only its fence changes. It also takes an offer.
 func (d *delivery) renewFence(ctx context.Context) error {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
@@ -107,7 +108,12 @@ func (d *delivery) renewFenceLocked(ctx context.Context) error {
 	if !d.mark.Behind || isFailedBucket(d.mark) {
 		return nil
 	}
-	return d.writeCheckpointLocked(ctx, backends.Move{Shown: d.mark.Shown, Age: backends.KeepAge})
+
+	renewal := backends.Move{Shown: d.mark.Shown, Age: backends.KeepAge}
+	if d.mark.Stall == operator.Offered {
+		renewal.Stall = operator.Taken
+	}
+	return d.writeCheckpointLocked(ctx, renewal)
 }
 
 // Entries yields the entries from memory if they are all there, and otherwise reads them from the store.

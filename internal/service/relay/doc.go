@@ -45,7 +45,8 @@
 //
 // Timers wait in buckets, which are logs of timers that are due at about the same time. A bucket whose delivery has
 // failed has no owner, and every process retries it. While the service closes, a claim also has a drainState, which
-// says whether Close waits for a key that this process does not own.
+// says whether Close waits for a key that this process does not own. A closing owner offers a key that others keep
+// writing, and they take it without the wait: see offer.go.
 //
 // # Messages, routes and timers
 //

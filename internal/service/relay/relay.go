@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -35,6 +36,8 @@ type Relay struct {
 	mu     sync.Mutex
 	claims map[string]*claim // guarded by mu; one for each pending key that this process knows
 	handed handover          // guarded by mu; the newest entries of keys that this process owns
+
+	closingSince time.Time // guarded by mu; zero until Adopt is called
 }
 
 // New returns the relay of view.
@@ -73,7 +76,7 @@ func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
 
 	wasCaughtUp := mark.Shown == before
 	if wasCaughtUp {
-		r.claims[key] = &claim{owner: ownerSelf, fence: mark.Fence, fenceSeenAt: time.Now(), checkpoint: mark}
+		r.claims[key] = &claim{owner: ownerSelf, fence: mark.Fence, fenceSeenAt: time.Now(), checkpoint: mark, committedEnd: stored.Len}
 		r.handed.take(key)
 		r.handed.add(key, stored.Added())
 		r.Sweeper.Wake(key)
@@ -81,6 +84,7 @@ func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
 	}
 
 	c := r.claimOfLocked(key, mark.Fence, before)
+	c.committedEnd = stored.Len
 	if c.owner == ownerSelf {
 		// A delivery is queued or running, and will go on to the new entries. The commit may have seen the
 		// checkpoint just before that delivery's latest write, so the previous fence is ours too.
@@ -91,6 +95,11 @@ func (r *Relay) Committed(key string, before int64, stored envelope.Log) {
 			// The key may have been taken over, or deleted and used again.
 			r.handed.take(key)
 		}
+		return
+	}
+
+	if mark.Stall == operator.Offered {
+		r.Sweeper.Wake(key)
 		return
 	}
 

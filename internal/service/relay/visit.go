@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -137,8 +138,13 @@ func (r *Relay) project(
 	surelyOwned := observed.owner == ownerSelf && time.Since(observed.fenceSeenAt) < heartbeatInterval
 	contested := !surelyOwned && !envelope.Sends(r.view.Name)
 	d := &delivery{Store: store, relay: r, key: key, log: stored, lock: make(chan struct{}, 1), mark: mark}
-	err := d.run(ctx, contested || stored.stale())
+	err := d.run(ctx, contested || stored.stale() || mark.Stall == operator.Offered)
 
+	succeeded := err == nil || errors.Is(err, projected.ErrBehind)
+	if succeeded && r.beginOffer(key, d.mark) {
+		d.offer(ctx)
+		return nil, projected.ErrBehind
+	}
 	return nil, r.endVisit(key, observed, mark, d.mark, err)
 }
 
