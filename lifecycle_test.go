@@ -170,10 +170,10 @@ func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
 		removed := open(t, db, office())
 		time.Sleep(time.Second)
 		wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
-		assign(t, s, "b", 2, 0, "w")
-		time.Sleep(2 * time.Minute)
 		wantText(t, s.Health(t.Context(), time.Hour), "was dropped")
-		assign(t, removed, "c", 3, 0, "w")
+		assign(t, s, "b", 2, 0, "w")
+		time.Sleep(10 * time.Second)
+		equal(t, results(t, w, "w"), "1 2")
 		kill(s, w, removed)
 
 		time.Sleep(2 * time.Hour)

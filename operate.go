@@ -24,7 +24,8 @@ func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) err
 }
 
 // Lag returns the backlog of each view across all processes, by name. Messages are listed as
-// "goferry:messages". It is for monitoring: to wait for the views, use [Service.WaitIdle].
+// "goferry:messages". It includes the routes and timers that only other builds have.
+// It is for monitoring: to wait for the views, use [Service.WaitIdle].
 func (s *Service[S, C, E]) Lag(ctx context.Context) (map[string]backends.Lag, error) {
 	return s.core.Lag(ctx)
 }
@@ -37,7 +38,7 @@ func (s *Service[S, C, E]) WaitIdle(ctx context.Context) error {
 
 // Retry asks all processes to retry the entry of key that blocks view, without waiting for its
 // backoff. It does not wait for the result, and does nothing if no entry has failed. view is a name
-// that [Service.Lag] reports; any other is an [ErrInvalid].
+// that [Service.Lag] reports for a view of this build; any other is an [ErrInvalid].
 func (s *Service[S, C, E]) Retry(ctx context.Context, key, view string) error {
 	return s.core.Retry(ctx, key, view)
 }
@@ -59,9 +60,9 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 // It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either:
 // one that does would register it again, and deliver the whole retained history.
 //
-// A route that returns repeats no command. A process that still has it delivers no more commands, and fails
-// [Service.Health], until it is restarted. DropView fails with [backends.ErrHeldUp] while a route has stored
-// commands to deliver.
+// A route that returns repeats no command. A process that still has it fails [Service.Health], and registers it
+// again if it sends commands on it. DropView fails with [backends.ErrHeldUp] while a route has stored commands to
+// deliver.
 func (s *Service[S, C, E]) DropView(ctx context.Context, view string) error {
 	return s.core.DropView(ctx, view)
 }

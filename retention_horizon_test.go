@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 func brokenIf(broken bool) error {
@@ -32,6 +33,7 @@ func TestRetentionWaitsForTheSenderOfARoute(t *testing.T) {
 		t.Run(fmt.Sprint(tt.view, " ", tt.removed), func(t *testing.T) {
 			bubble(t, func(t *testing.T, _ goferry.DB) {
 				db := &kinds{"office": memengine.New(), envelope.TimersOf("office"): memengine.New(), "workers": memengine.New(), "goferry.retention": memengine.New()}
+				(*db)[erase.StartsOf("workers")] = memengine.New()
 				var repaired atomic.Bool
 				d, left := retaining(workers(func() error { return brokenIf(!repaired.Load()) })), 1
 				if tt.removed {

@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 func retaining[S, C, E any](d goferry.Definition[S, C, E]) goferry.Definition[S, C, E] {
@@ -30,7 +31,9 @@ type kinds map[string]durable.LogEngine
 
 func (k kinds) Kind(name string) durable.Kind { return durable.LogsOnly(k[name]) }
 
-func newKinds() kinds { return kinds{"bank": memengine.New(), "goferry.retention": memengine.New()} }
+func newKinds() kinds {
+	return kinds{"bank": memengine.New(), erase.StartsOf("bank"): memengine.New(), "goferry.retention": memengine.New()}
+}
 
 // rows counts the entries and IDs of a key.
 func (k kinds) rows(t tb, kind, key string) int {

@@ -24,8 +24,11 @@ type Pipeline struct {
 	// A duplicate is a request whose ID was already stored, whatever its result. Messages, routed commands
 	// and requests that fail, as with [ErrMismatch] or a timeout, are not counted.
 	Commands func() (accepted, rejected, duplicate uint64)
-	// Lags queries the backlog of each view, by name.
+	// Lags queries the backlog of each view of this build, by name.
 	Lags map[string]func(context.Context) (backends.Lag, error)
+	// LeftoverLags queries the backlog of the routes and timers that are not in Lags, because only other builds have
+	// them. Their names can change while the service runs.
+	LeftoverLags func(context.Context) (map[string]backends.Lag, error)
 	// Sharing returns how well keys share transactions. It covers all services on the database, and is nil
 	// unless that is a [durable.SharingReporter].
 	Sharing func() durable.Sharing
@@ -57,6 +60,6 @@ func untypedInstrument(instrument func(Pipeline) (func() error, error)) func(ser
 	return func(p service.Pipeline) (func() error, error) {
 		trace := func(t Tracer) { p.Trace(service.Tracer{Metadata: t.Metadata, Deliver: t.Deliver}) }
 		return instrument(Pipeline{Name: p.Name, Observe: p.Observe, Trace: trace, Stats: p.Stats, Commands: p.Commands,
-			Lags: p.Lags, Sharing: p.Sharing, Sweepers: p.Sweepers})
+			Lags: p.Lags, LeftoverLags: p.LeftoverLags, Sharing: p.Sharing, Sweepers: p.Sweepers})
 	}
 }

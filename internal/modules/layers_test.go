@@ -22,7 +22,7 @@ var layers = []layer{
 		"backends/postgres/testdata/ internal/servicetest/", "all"},
 	{"testing", "internal/assert internal/isolation internal/modules internal/testenv/", "service faults projected stores retries"},
 
-	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/erase internal/stable/listing internal/stable/stuck",
+	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/admin internal/stable/erase internal/stable/listing internal/stable/stuck",
 		"faults projected ferry fold stores contract helpers retries errors"},
 	{"faults", "backends/faults", "projected contract retries"},
 	{"projected", "projected", "fold contract helpers retries errors"},

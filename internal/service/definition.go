@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 	"github.com/goferry/goferry/schedule"
@@ -91,6 +93,8 @@ type Model struct {
 	preserved func(state any) bool // reports whether encoding and decoding would leave a state unchanged
 	flat      bool                 // Copies of a state share no mutable memory.
 
+	zeroForms func() []envelope.JSON // calls findZeroForms once
+
 	tracer Tracer // set through Pipeline.Trace
 	starts starts // the Since times of the views: from the definition, until Open replaces them with the stored ones
 }
@@ -117,7 +121,7 @@ func NewModel(d Definition) (*Model, error) {
 	}
 
 	zero := reflect.Zero(d.StateType).Interface()
-	return &Model{
+	m := &Model{
 		Definition: d.withDefaults(),
 		Commands:   commands,
 		Events:     events,
@@ -126,5 +130,7 @@ func NewModel(d Definition) (*Model, error) {
 		preserved:  jsonvalue.Preserved(d.StateType),
 		flat:       deepcopy.IsFlat(d.StateType),
 		starts:     startsOf(d.Views),
-	}, nil
+	}
+	m.zeroForms = sync.OnceValue(m.findZeroForms)
+	return m, nil
 }

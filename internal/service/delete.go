@@ -8,8 +8,6 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/service/facts"
-	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 // Deleted is the rejection that a deleted key stores when a message, a routed command or a reply reaches it. It is also
@@ -26,7 +24,7 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 		return err
 	}
 
-	id, err := s.writeTombstone(ctx, key)
+	id, err := s.admin().Delete(ctx, key)
 	if err != nil {
 		return fmt.Errorf("goferry: %w", err)
 	}
@@ -48,31 +46,6 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 
 	s.scrub(ctx)
 	return nil
-}
-
-// writeTombstone deletes key, and returns the ID of its tombstone. The ID is empty if the key has never been used.
-func (s *Service) writeTombstone(ctx context.Context, key string) (id string, err error) {
-	k := s.erasable(key)
-	id, err = k.Delete(ctx)
-	if err != nil || id != "" {
-		return id, err
-	}
-
-	// The key has no log. If the retention of any build may have removed it, the views can still have its rows,
-	// so they need a tombstone all the same.
-	err = s.retry(ctx, func(ctx context.Context) (err error) {
-		k.Removed, err = facts.Removes(ctx, s.factsOf(s.model.Name).Store)
-		return err
-	})
-	if err != nil || !k.Removed {
-		return "", err
-	}
-	return k.Delete(ctx)
-}
-
-// erasable returns the handle with which package erase deletes, trims or purges key.
-func (s *Service) erasable(key string) erase.Key {
-	return erase.Key{Name: key, Engine: s.Engine, Store: s.operatorStore(), Retry: s.model.Retry}
 }
 
 // targetsDeletedKey reports whether r must be rejected because of a deletion. While the key is deleted, that applies to

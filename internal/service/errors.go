@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/envelope"
 )
 
 // Package goferry exports and documents these errors. All but ErrSkipped are permanent.
@@ -20,24 +20,14 @@ var (
 	ErrSkipped     = errors.New("goferry: skipped after an earlier request of the key failed")
 )
 
-const (
-	// maxNameBytes limits keys, IDs and view names, so that a key and an ID together stay within the size that every
-	// database can index.
-	maxNameBytes = 1000
-	// reservedPrefix starts the IDs and view names that goferry generates.
-	reservedPrefix = "goferry:"
-)
+// reservedPrefix starts the IDs and view names that goferry generates.
+const reservedPrefix = "goferry:"
 
 // checkKey returns an [ErrInvalid] unless every store can hold key. It also serves for IDs and view names. The
 // parameter what is the word by which the error refers to the value, such as "key" or "ID".
 func checkKey(what, key string) error {
-	switch {
-	case key == "":
-		return fmt.Errorf("%w: the %s is empty", ErrInvalid, what)
-	case len(key) > maxNameBytes:
-		return fmt.Errorf("%w: the %s has %d bytes, and the limit is %d", ErrInvalid, what, len(key), maxNameBytes)
-	case !utf8.ValidString(key) || strings.Contains(key, "\x00"):
-		return fmt.Errorf("%w: the %s contains NUL or invalid UTF-8", ErrInvalid, what)
+	if err := envelope.CheckName(what, key); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return nil
 }

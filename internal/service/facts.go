@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/internal/service/facts"
-	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
@@ -15,9 +14,15 @@ func (s *Service) factsOf(service string) Storage {
 	return s.namespace(erase.StartsOf(service))
 }
 
-// openFacts stores what other builds and services must know before this service acts. For each route that was once
-// dropped, it also reads the cutoff: the time before which the route ignores entries. The views must already be
-// registered. See docs/adr/0117.
+// requireFacts fails if the database lacks the namespace for the facts of s. Call it before relying on a fact that
+// another process must see, because [Service.namespace] would keep that in memory.
+func (s *Service) requireFacts() error {
+	_, err := tryStorage(s.db, erase.StartsOf(s.model.Name))
+	return err
+}
+
+// openFacts stores what other builds and services must know before this service acts, including the return of each
+// route that was dropped. The views must already be registered. See docs/adr/0117.
 //
 // A fact is written only if it changes, so an ordinary restart just reads them.
 func (s *Service) openFacts(ctx context.Context) error {
@@ -46,29 +51,9 @@ func (s *Service) openFacts(ctx context.Context) error {
 			}
 		}
 
-		resume := func(ctx context.Context) error { return s.resumeRoute(ctx, r) }
-		if err := s.retry(ctx, resume); err != nil {
+		if err := s.resumeRoute(ctx, r.View()); err != nil {
 			return fmt.Errorf("check whether the route %q was dropped: %w", r.Name, err)
 		}
-	}
-	return nil
-}
-
-// resumeRoute sets the cutoff of r, the time before which r ignores entries, if a route of that name was ever dropped.
-// The checkpoints of such a route start over, so without a cutoff it would repeat its old commands.
-func (s *Service) resumeRoute(ctx context.Context, r route.Route) error {
-	drop, err := facts.Resume(ctx, s.factsOf(s.model.Name).Store, r.View())
-	if err != nil {
-		return err
-	}
-	if drop.At == 0 {
-		return nil
-	}
-
-	s.router.Cutoffs[r.Name] = drop.Cutoff()
-	if _, hasStart := s.model.starts[r.View()]; !hasStart {
-		// Without Since, the rule would act on everything that happened while the route was gone.
-		s.model.starts[r.View()] = drop.Resumed
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"reflect"
 	"slices"
 
 	"github.com/goferry/goferry/internal/envelope"
@@ -34,7 +33,7 @@ func isTimerWithReply(send envelope.Send) bool {
 // isUnused reports whether no entry of cur has had an effect. It reads the last entry, unless the state already
 // shows that the key was used. It always returns false for a service that removes no keys.
 func (s *Service) isUnused(ctx context.Context, store envelope.Store, key string, cur stream) (bool, error) {
-	if s.model.Finished == nil || cur.State.Deleted || !reflect.ValueOf(cur.state).IsZero() {
+	if s.model.Finished == nil || cur.State.Deleted || !s.model.hasZeroState(cur) {
 		return false, nil
 	}
 	if cur.Len == 0 {
@@ -78,5 +77,5 @@ func (s *Service) removeIfFinished(ctx context.Context, key string, read envelop
 	// Purge accepts only a deleted log, so mark this copy as deleted. If Purge conflicts with a commit and this
 	// function is retried, the comparison of the fences above leaves the key alone.
 	cur.State.Deleted = true
-	return s.erasable(key).Purge(ctx, cur.Log)
+	return s.admin().Key(key).Purge(ctx, cur.Log)
 }

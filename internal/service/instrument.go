@@ -23,10 +23,11 @@ type Pipeline struct {
 	Trace   func(Tracer)
 
 	// These functions may be called at any time, and concurrently. Sharing is nil if the database cannot report it.
-	Stats    func() ferry.Stats[string]
-	Commands func() (accepted, rejected, duplicate uint64)
-	Lags     map[string]func(context.Context) (backends.Lag, error)
-	Sharing  func() durable.Sharing
+	Stats        func() ferry.Stats[string]
+	Commands     func() (accepted, rejected, duplicate uint64)
+	Lags         map[string]func(context.Context) (backends.Lag, error)
+	LeftoverLags func(context.Context) (map[string]backends.Lag, error)
+	Sharing      func() durable.Sharing
 
 	// Sweepers has the sweepers by view name. They do not run yet, so Instrument may set their fields.
 	Sweepers map[string]*projected.Sweeper[string, string]
@@ -95,9 +96,10 @@ func (s *Service) pipeline(lanesExist *atomic.Bool) Pipeline {
 			}
 			return s.lanes.Stats()
 		},
-		Commands: s.commands.totals,
-		Lags:     map[string]func(context.Context) (backends.Lag, error){},
-		Sweepers: map[string]*projected.Sweeper[string, string]{},
+		Commands:     s.commands.totals,
+		Lags:         map[string]func(context.Context) (backends.Lag, error){},
+		LeftoverLags: s.leftoverLags,
+		Sweepers:     map[string]*projected.Sweeper[string, string]{},
 	}
 
 	if reporter, ok := durable.As[durable.SharingReporter](s.Engine); ok {

@@ -11,15 +11,14 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/stuck"
-	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/schedule"
 )
 
 // leftovers describes how the routes and timers in the store differ from this build's, as they do while a route
 // is being added or removed.
 //
-// The stored commands of a route wait for a build that has the route, so this build only reports them in Health.
+// The stored commands of a route wait for a build that has the route, so this build only reports their lag.
 // Timers need no route, so this build fires them.
 type leftovers struct {
 	unknownRoutes []string // the checkpoint names of registered routes that this build lacks
@@ -50,7 +49,7 @@ func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 	}
 
 	for _, mark := range log.Marks {
-		if strings.HasPrefix(mark.View, envelope.RoutePrefix) && !s.hasView(mark.View) {
+		if s.isUnknownRoute(mark.View) {
 			found.unknownRoutes = append(found.unknownRoutes, mark.View)
 		}
 	}
@@ -58,8 +57,7 @@ func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 	// Open has registered this build's routes, so one without a checkpoint has been dropped since. If there is no
 	// log at all, nothing can be concluded.
 	for _, r := range s.router.Routes {
-		_, registered := log.Mark(r.View())
-		if log.Len > 0 && !registered {
+		if envelope.Unregistered(log, r.View()) {
 			found.droppedRoutes = append(found.droppedRoutes, r.View())
 		}
 	}
@@ -83,8 +81,8 @@ func (s *Service) timerBuckets() Storage {
 	return s.namespace(envelope.TimersOf(s.model.Name))
 }
 
-// activeViews returns the views whose lag this process reports: the views of this build, and the timers if it
-// fires them for other builds.
+// activeViews returns the views that this process delivers: the views of this build, and the timers if it fires
+// them for other builds.
 func (s *Service) activeViews(ctx context.Context) ([]envelope.View, error) {
 	if len(s.router.Routes) > 0 {
 		return s.views, nil // They include the timers.
@@ -97,24 +95,60 @@ func (s *Service) activeViews(ctx context.Context) ([]envelope.View, error) {
 	if !found.timers {
 		return s.views, nil
 	}
+	return append([]envelope.View{s.leftoverTimersView()}, s.views...), nil
+}
 
-	// Callers only read the lag of this view, so it needs no other functions.
+// leftoverTimersView returns the view of the timers for a build without routes. It has only a name and a Lag.
+func (s *Service) leftoverTimersView() envelope.View {
 	lag := func(_ envelope.Store, ctx context.Context) (backends.Lag, error) {
 		return envelope.TimerLag(s.timerBuckets().Store, ctx)
 	}
-	return append([]envelope.View{{Name: envelope.TimersView, Lag: lag}}, s.views...), nil
+	return envelope.View{Name: envelope.TimersView, Lag: lag}
+}
+
+// leftoverViews returns the routes and timers that are in the store, but not in s.views. They have only a name and
+// a Lag.
+func (s *Service) leftoverViews(ctx context.Context) (views []envelope.View, _ error) {
+	found, err := s.findLeftovers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("goferry: look for timers and routes of other builds: %w", err)
+	}
+
+	if found.timers {
+		views = append(views, s.leftoverTimersView())
+	}
+	for _, name := range found.unknownRoutes {
+		lag := func(store envelope.Store, ctx context.Context) (backends.Lag, error) { return store.Lag(ctx, name) }
+		views = append(views, envelope.View{Name: name, Lag: lag})
+	}
+	return views, nil
+}
+
+// leftoverLags is [Pipeline].LeftoverLags.
+func (s *Service) leftoverLags(ctx context.Context) (map[string]backends.Lag, error) {
+	views, err := s.leftoverViews(ctx)
+	if len(views) == 0 {
+		return nil, err
+	}
+	return s.pollLags(ctx, views...)
 }
 
 // fireLeftoverTimers fires the timers of other builds until ctx ends. It is for a build without routes. It starts the
 // sweeper of the timers only once there are timers, because that sweeper queries the store every second.
 func (s *Service) fireLeftoverTimers(ctx context.Context) {
-	if err := s.waitForLeftoverTimers(ctx); err != nil {
-		return
+	searched := sync.OnceFunc(func() { close(s.timersSearched) })
+	for !s.hasLeftoverTimers(ctx) {
+		searched()
+		if err := schedule.Sleep(ctx, leftoversMaxAge); err != nil {
+			return
+		}
 	}
 
 	router := *s.router // Timers modifies its router, and s.router is already running.
 	timers, _ := router.Timers()
 	s.configureSweeper(timers.Sweeper, envelope.TimersView)
+	s.leftoverTimers.Store(timers)
+	searched()
 
 	var running sync.WaitGroup
 	running.Go(router.Start(ctx))
@@ -122,25 +156,35 @@ func (s *Service) fireLeftoverTimers(ctx context.Context) {
 	running.Wait()
 }
 
-// waitForLeftoverTimers blocks until a search finds timers of other builds. It fails only if ctx ends.
-func (s *Service) waitForLeftoverTimers(ctx context.Context) error {
-	for {
-		searchCtx, cancel := context.WithTimeout(ctx, leftoversMaxAge)
-		found, _ := s.findLeftovers(searchCtx) // Health searches too, and reports any error.
-		cancel()
+// hasLeftoverTimers reports whether a search finds timers of other builds.
+func (s *Service) hasLeftoverTimers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, leftoversMaxAge)
+	defer cancel()
 
-		if found.timers {
-			return nil
-		}
-		if err := schedule.Sleep(ctx, leftoversMaxAge); err != nil {
-			return err
-		}
-	}
+	found, _ := s.findLeftovers(ctx) // Health searches too, and reports any error.
+	return found.timers
 }
 
-// checkLeftoverRoutes fails if one of this build's routes was dropped. It also fails if a route that this build
-// lacks lags by more than maxLag, as it does when no process has that route any more.
-func (s *Service) checkLeftoverRoutes(ctx context.Context, maxLag time.Duration) error {
+// leftoverRelays returns the relay of [Service.fireLeftoverTimers], if there is one. It waits for the first search,
+// because a short-lived program would otherwise close before it has fired a timer.
+func (s *Service) leftoverRelays(ctx context.Context) []*relay.Relay {
+	if len(s.router.Routes) > 0 {
+		return nil
+	}
+
+	select {
+	case <-s.timersSearched:
+	case <-ctx.Done():
+	}
+
+	if timers := s.leftoverTimers.Load(); timers != nil {
+		return []*relay.Relay{timers}
+	}
+	return nil
+}
+
+// checkDroppedRoutes fails if one of this build's routes was dropped.
+func (s *Service) checkDroppedRoutes(ctx context.Context) error {
 	found, err := s.findLeftovers(ctx)
 	if err != nil {
 		return fmt.Errorf("goferry: look for the routes of other builds: %w", err)
@@ -148,29 +192,20 @@ func (s *Service) checkLeftoverRoutes(ctx context.Context, maxLag time.Duration)
 
 	var errs []error
 	for _, view := range found.droppedRoutes {
-		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, so its commands wait until this process is restarted", view))
-	}
-
-	for _, view := range found.unknownRoutes {
-		lag := func(ctx context.Context) (backends.Lag, error) { return s.Logs.Lag(ctx, view) }
-		if err := projected.Health(lag, maxLag)(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("goferry: view %q, which this build lacks (run a build that has it, or call DropView): %w", view, err))
-		}
+		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, although this process has it: restart or replace the process", view))
 	}
 	return errors.Join(errs...)
 }
 
-// checkDelivered fails with [backends.ErrHeldUp] if an entry beyond the checkpoint of a route stores a command for that
-// route. The parameter view is the route's checkpoint name.
-//
-// DropView calls it, because without the checkpoint nothing would record that those commands are still to be sent.
-func (s *Service) checkDelivered(ctx context.Context, view string) error {
-	outbox := stuck.Outbox{Store: s.Store, Namespace: s.model.Name, View: view}
-	return outbox.Each(ctx, func(c stuck.Command) error {
-		if c.ID == "" {
-			return nil // A build without the route has committed the entry, so it stores no command.
-		}
-		return fmt.Errorf("%w: %q has not delivered the commands of %s at offset %d: run a build that has the route, even an empty one",
-			backends.ErrHeldUp, view, failure.Quote(c.Key), c.Offset)
-	})
+// describeView names a view in an error of Health. For a route that this build lacks, it adds the remedy.
+func (s *Service) describeView(view string) string {
+	if s.isUnknownRoute(view) {
+		return fmt.Sprintf("view %q, which this build lacks (run a build that has it, or call DropView)", view)
+	}
+	return fmt.Sprintf("view %q", view)
+}
+
+// isUnknownRoute reports whether view is the checkpoint name of a route that this build lacks.
+func (s *Service) isUnknownRoute(view string) bool {
+	return strings.HasPrefix(view, envelope.RoutePrefix) && !s.hasView(view)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -143,7 +144,7 @@ func TestABuildWithRoutesDoesNotSearchForTimers(t *testing.T) {
 			assert.NoError(db, b.Health(db.Context(), time.Second))
 		})), 0)
 
-		db.fail(bankName, opList)
+		db.fail(timersNamespace, opList)
 		sleep(time.Minute)
 		assert.EqualSlices(db, b.laggingViews(), []string{envelope.MessagesView, "goferry:route:pay", envelope.TimersView})
 	})
@@ -153,7 +154,7 @@ func TestALeftoverTimerThatIsStuckIsLoggedAndCountsAsLag(t *testing.T) {
 	run(t, func(db *database) {
 		db.leaveTimer(3, time.Second)
 		b := db.open(beforeDecide(func(account, change) error { return errBroken }))
-		assert.EqualSlices(db, b.laggingViews(), []string{envelope.MessagesView, envelope.TimersView})
+		assert.EqualSlices(db, b.laggingViews(), []string{envelope.MessagesView, payRoute, envelope.TimersView})
 		assert.NoError(db, b.WaitIdle(db.Context()))
 
 		sleep(3 * time.Second)
@@ -205,7 +206,7 @@ func TestHealthReportsARouteThatAnotherProcessHasDropped(t *testing.T) {
 		assert.Must(db, db.open().DropView(db.Context(), "goferry:route:ship"))
 
 		problems := fmt.Sprint(b.Health(db.Context(), time.Hour))
-		assert.Equal(db, problems, `goferry: view "goferry:route:ship" was dropped, so its commands wait until this process is restarted`)
+		assert.Equal(db, problems, `goferry: view "goferry:route:ship" was dropped, although this process has it: restart or replace the process`)
 	})
 }
 
@@ -227,5 +228,67 @@ func TestARouteWithUndeliveredCommandsCannotBeDropped(t *testing.T) {
 
 		_, registered := db.log("a").Mark("goferry:route:pay")
 		assert.Equal(db, registered, true)
+	})
+}
+
+// L154: the route is added and removed while the process that reports it runs.
+func TestTheLagIncludesTheWorkOfOtherBuilds(t *testing.T) {
+	run(t, func(db *database) {
+		var pipeline service.Pipeline
+		b := db.open(func(d *service.Definition) {
+			d.Instrument = func(p service.Pipeline) (func() error, error) {
+				pipeline = p
+				return nil, nil
+			}
+		})
+
+		canary := db.open(withViews(routeTo("shop", "pay")))
+		canary.apply("a", change{Add: 5}, change{Add: -1, Peer: "b", Via: "pay"})
+		canary.close()
+		sleep(time.Minute)
+
+		lags, err := b.Lag(db.Context())
+		assert.Must(db, err)
+		assert.Equal(db, lags[payRoute].Pending, 1)
+
+		others, err := pipeline.LeftoverLags(db.Context())
+		assert.Must(db, err)
+		wantSame(db, others, map[string]backends.Lag{payRoute: lags[payRoute]})
+
+		assert.NoError(db, b.WaitIdle(db.Context())) // This process cannot deliver the route.
+
+		db.fail(bankName, opList)
+		sleep(time.Minute)
+		assert.ErrorIs(db, assert.Err(pipeline.LeftoverLags(db.Context())), errAway)
+	})
+}
+
+func TestADroppedRouteLeavesTheLagAtOnce(t *testing.T) {
+	run(t, func(db *database) {
+		db.open(withRoutes("pay")).apply("a", change{Add: 1})
+		b := db.open()
+		assert.EqualSlices(db, b.laggingViews(), []string{envelope.MessagesView, payRoute})
+
+		assert.Must(db, b.DropView(db.Context(), payRoute))
+		assert.EqualSlices(db, b.laggingViews(), []string{envelope.MessagesView})
+	})
+}
+
+// L154.
+func TestAShortLivedBuildWithoutRoutesFiresTheTimersThatAreDue(t *testing.T) {
+	run(t, func(db *database) {
+		db.leaveTimer(3, 5*time.Second)
+		sleep(time.Minute)
+
+		slow := func(call) error {
+			time.Sleep(100 * time.Millisecond)
+			return nil
+		}
+		db.on(timersNamespace, opList, slow)
+		db.on(timersNamespace, opEntries, slow)
+
+		b := db.open()
+		b.close()
+		assert.Equal(db, b.balance("b"), 3)
 	})
 }

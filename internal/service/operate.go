@@ -51,7 +51,7 @@ func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 		s.checkWriting(),
 		s.checkUnusableKey(ctx),
 		s.checkRetention(ctx, maxLag),
-		s.checkLeftoverRoutes(ctx, maxLag),
+		s.checkDroppedRoutes(ctx),
 		lagErr,
 	}
 
@@ -59,7 +59,7 @@ func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 	for _, view := range slices.Sorted(maps.Keys(lags)) {
 		polledLag := func(context.Context) (backends.Lag, error) { return lags[view], nil }
 		if err := projected.Health(polledLag, maxLag)(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("goferry: view %q: %w", view, err))
+			errs = append(errs, fmt.Errorf("goferry: %s: %w", s.describeView(view), err))
 		}
 	}
 	return errors.Join(errs...)
@@ -68,12 +68,13 @@ func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 // Lag returns the backlog of each view across all processes, by name.
 //
 // Messages, routes and due timers are included under their checkpoint names, which start with "goferry:".
+// That covers the routes and timers that only other builds have.
 func (s *Service) Lag(ctx context.Context) (map[string]backends.Lag, error) {
-	views, err := s.activeViews(ctx)
+	others, err := s.leftoverViews(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return s.pollLags(ctx, views...)
+	return s.pollLags(ctx, slices.Concat(others, s.views)...)
 }
 
 // lagOf returns a function that polls the lag of one view, for [Pipeline].Lags.

@@ -3,12 +3,13 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/stable/admin"
 )
 
 // This file has an operator's remedies for a view that is blocked or no longer needed. They change only what is in
@@ -30,10 +31,12 @@ func (s *Service) Discard(ctx context.Context, key, view string, offset int64) e
 	if err := cmp.Or(checkKey("key", key), s.checkView(view)); err != nil {
 		return err
 	}
-	if envelope.Sends(view) {
-		return fmt.Errorf("%w: discarding would lose commands and their compensations: use RejectMessages or ferryctl reject", ErrInvalid)
+
+	err := s.admin().Discard(ctx, key, view, offset, false)
+	if errors.Is(err, admin.ErrLosesCommands) {
+		err = fmt.Errorf("%w: use RejectMessages or ferryctl reject", err)
 	}
-	return operatorError(s.Logs.Discard(ctx, key, view, offset))
+	return operatorError(err)
 }
 
 // DropView deletes the stored Since time and the checkpoints of a view that this build does not have. It fails for a
@@ -43,7 +46,7 @@ func (s *Service) Discard(ctx context.Context, key, view string, offset int64) e
 // can be repeated after an error.
 func (s *Service) DropView(ctx context.Context, view string) error {
 	// Names with the reserved prefix are goferry's own. Of those, only the checkpoint name of a route may be dropped.
-	name, isRoute := strings.CutPrefix(view, envelope.RoutePrefix)
+	name := strings.TrimPrefix(view, envelope.RoutePrefix)
 	if err := checkUnreserved("view", name); err != nil {
 		return err
 	}
@@ -51,19 +54,9 @@ func (s *Service) DropView(ctx context.Context, view string) error {
 		return fmt.Errorf("%w: the view %q is in use: remove it from Definition.Views first", ErrInvalid, view)
 	}
 
-	if isRoute {
-		checkDelivered := func(ctx context.Context) error { return s.checkDelivered(ctx, view) }
-		if err := s.retry(ctx, checkDelivered); err != nil {
-			return operatorError(err)
-		}
-	}
-
-	// DropStart also records the drop of a route, which must be stored before the checkpoints are gone.
-	dropStart := func(ctx context.Context) error { return erase.DropStart(ctx, s.factsOf(s.model.Name).Engine, view) }
-	if err := s.retry(ctx, dropStart); err != nil {
-		return operatorError(err)
-	}
-	return operatorError(s.Logs.Drop(ctx, view))
+	err := s.admin().Drop(ctx, view)
+	s.leftovers.Store(nil) // The last search may have found the view.
+	return operatorError(err)
 }
 
 // checkView returns an [ErrInvalid] unless name is a view of this build with checkpoints in the logs of the keys.

@@ -8,6 +8,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service/route"
+	"github.com/goferry/goferry/internal/stable/admin"
+	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
@@ -22,8 +24,7 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 		return 0, err
 	}
 
-	entry := stuck.Entry{Store: s.operatorStore(), Key: key, Offset: offset}
-	messages, err := entry.Reject(ctx, reason, s.model.Retry)
+	messages, err := s.admin().Reject(ctx, key, offset, reason)
 	if errors.Is(err, backends.ErrInvalid) {
 		return 0, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
@@ -37,6 +38,12 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 		}
 	}
 	return rejected, nil
+}
+
+// admin returns the operations that the service shares with ferryctl.
+func (s *Service) admin() admin.Service {
+	stored, _ := tryStorage(s.db, erase.StartsOf(s.model.Name)) // Package admin allows for a missing namespace.
+	return admin.Service{Name: s.model.Name, Engine: s.Engine, Store: s.operatorStore(), Facts: stored.Engine, Retry: s.model.Retry}
 }
 
 // operatorStore is the store for the entries that bypass the lanes, such as the tombstone that Delete leaves and the

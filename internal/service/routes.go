@@ -58,7 +58,9 @@ func Route(name, service string, commands reflect.Type, rule func(m *Model, key 
 			}
 			return convertAll(sends, func(send Send) (route.Send, error) { return send.encode(m.Events) })
 		}
-		return route.Route{Name: name, Service: service, Commands: commands, Rule: encodedRule}
+
+		_, hasStart := m.starts[checkpoint]
+		return route.Route{Name: name, Service: service, Commands: commands, Rule: encodedRule, HasStart: hasStart}
 	}
 	return View{Name: name, Kind: Routed, newRoute: newRoute}
 }
@@ -105,8 +107,7 @@ func (s *Service) newRouter() *route.Router {
 		DB:        s.db,
 		Name:      s.model.Name,
 		Retry:     s.model.Retry,
-		Routes:    s.model.Routes(),
-		Cutoffs:   map[string]int64{}, // openFacts fills them in.
+		Routes:    s.sending.watch(s.model.Routes()),
 		Commands:  s.model.CommandType,
 		Variants:  variantNames,
 		Submit:    s.SubmitLetters,
@@ -115,6 +116,9 @@ func (s *Service) newRouter() *route.Router {
 		Open: func(namespace string) (envelope.Store, *route.Logs) {
 			other := OpenStorage(s.db, namespace)
 			return other.Store, other.Logs
+		},
+		LastDrop: func(ctx context.Context, view string) (facts.Drop, error) {
+			return facts.LastDrop(ctx, s.factsOf(s.model.Name).Store, view)
 		},
 		Starting: func() bool { return time.Since(openedAt) < startupGrace && !s.closing.Load() },
 	}
@@ -182,15 +186,14 @@ func (s *Service) checkRoutes(ctx context.Context) error {
 
 // checkRouteWithoutStart keeps a new route from acting on the whole history by accident. A route may omit Since only if
 // the service has no entries, if the route is already registered, or if it was dropped and is being added again. In the
-// last case [Service.resumeRoute] keeps it from acting on old entries.
+// last case its cutoff (see [facts.Drop]) keeps it from acting on old entries.
 func (s *Service) checkRouteWithoutStart(ctx context.Context, view View) error {
 	// A registered view has a checkpoint in every log, so one log tells.
 	log, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)
 	if err != nil {
 		return fmt.Errorf("check the route %q: %w", view.Name, err)
 	}
-	_, registered := log.Mark(view.checkpointName())
-	if log.Len == 0 || registered {
+	if !envelope.Unregistered(log, view.checkpointName()) {
 		return nil
 	}
 

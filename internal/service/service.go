@@ -23,6 +23,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -58,6 +59,7 @@ type Service struct {
 	relays   []*relay.Relay  // one for each view that Submit does not wait for, in the order of views
 	couriers relay.Couriers  // the courier of the messages, and then one for each route
 	router   *route.Router
+	sending  sendingRoutes
 	sweepers []sweeper // one for each relay, and one for s.awaited if Submit waits for any view
 
 	heads     *heads.Cache // lets a commit skip its read; nil if the engine cannot check such a commit
@@ -67,9 +69,13 @@ type Service struct {
 	retention *retention.Worker // nil without a retention policy
 
 	unusableKey atomic.Pointer[string]    // a key that has failed with ErrVersion, if any, for Health
-	leftovers   atomic.Pointer[leftovers] // nil until the first search has succeeded
+	leftovers   atomic.Pointer[leftovers] // the result of the last search, or nil if there is no valid one
 	commits     atomic.Uint64             // counts this process's commits, to notice one during a check for idleness
 	commands    commandCounts
+
+	// These fields are for a build without routes: see [Service.fireLeftoverTimers].
+	leftoverTimers atomic.Pointer[relay.Relay] // nil until a search has found timers
+	timersSearched chan struct{}               // closed once leftoverTimers reflects the first search
 
 	closing      atomic.Bool        // set when Close begins to reject commands
 	background   context.Context    // the context of all background work
@@ -98,6 +104,8 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 		db:      db,
 		model:   m,
 		bulk:    newBulkLimit(m.Lanes.MaxBatch),
+
+		timersSearched: make(chan struct{}),
 	}
 
 	// Check the definition against the database. These steps write nothing.
@@ -119,6 +127,9 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 
 	// Store what other processes must know. The Since times of the views are stored only after the checks and the
 	// registration, so that a definition that is rejected leaves none behind.
+	if _, err := s.prepareReturn(ctx, s.sending.views); err != nil {
+		return nil, fmt.Errorf("check whether a route was dropped: %w", err)
+	}
 	if err := s.registerViews(ctx); err != nil {
 		return nil, err
 	}
@@ -200,6 +211,8 @@ func (s *Service) Start(owner any) {
 
 	if len(s.router.Routes) == 0 {
 		running.Go(func() { s.fireLeftoverTimers(workerContext(s.background, Background)) })
+	} else {
+		running.Go(func() { s.keepRoutesRegistered(s.background) })
 	}
 	if s.retention != nil {
 		running.Go(func() { s.retention.Run(workerContext(s.background, Background)) })
@@ -258,11 +271,14 @@ func (s *Service) drain(ctx context.Context) {
 	}
 
 	defer s.router.Collect(ctx)
-	for _, r := range s.relays {
+	_ = s.restoreRoutes(ctx) // After an error, the next Open of a build with the route registers it.
+
+	relays := slices.Concat(s.relays, s.leftoverRelays(ctx))
+	for _, r := range relays {
 		r.Adopt(ctx)
 	}
 
-	for s.background.Err() == nil && !s.isDrained() {
+	for s.background.Err() == nil && !s.isDrained(relays) {
 		if err := schedule.Sleep(ctx, 5*time.Millisecond); err != nil {
 			return
 		}
@@ -270,11 +286,11 @@ func (s *Service) drain(ctx context.Context) {
 }
 
 // isDrained reports whether the couriers, retention and the relays of this process are all idle.
-func (s *Service) isDrained() bool {
+func (s *Service) isDrained(relays []*relay.Relay) bool {
 	commitsBefore := s.commits.Load()
 
 	busy := s.couriers.Busy() || (s.retention != nil && s.retention.Busy())
-	for _, r := range s.relays {
+	for _, r := range relays {
 		// Ask every relay, even if the result is known. Busy also wakes the pending keys that the relay has taken on in
 		// drain, which would otherwise wait for the next scan.
 		busy = r.Busy() || busy

@@ -241,6 +241,7 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 // announceCommit tells the couriers, the relays and any Follow calls for key that this process has appended entries,
 // from offset lenBefore on. Otherwise they would find the entries only with their next scan or poll.
 func (s *Service) announceCommit(key string, lenBefore int64, stored envelope.Log) {
+	s.sending.committed(stored)
 	s.couriers.Committed(key, stored)
 	for _, r := range s.relays {
 		r.Committed(key, lenBefore, stored)

@@ -86,15 +86,25 @@ func newStorage(engine durable.LogEngine) Storage {
 // namespace returns another namespace of the service's database.
 //
 // A DB that the user has implemented may have only a fixed set of namespaces, and panic for any other name. No build
-// can have stored anything under such a name, so an in-memory namespace stands in for it.
-func (s *Service) namespace(name string) (storage Storage) {
+// can have stored anything under such a name, so an in-memory namespace stands in for it. Whatever needs a stored fact
+// calls [Service.requireFacts] first.
+func (s *Service) namespace(name string) Storage {
+	storage, err := tryStorage(s.db, name)
+	if err != nil {
+		return OpenStorage(&s.fallbackDB, name)
+	}
+	return storage
+}
+
+// tryStorage is [OpenStorage] for a namespace that db may refuse with a panic.
+func tryStorage(db DB, name string) (_ Storage, err error) {
 	defer func() {
-		if recover() != nil {
-			storage = OpenStorage(&s.fallbackDB, name)
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the DB has no namespace %q: %v", name, cause)
 		}
 	}()
 
-	return OpenStorage(s.db, name)
+	return OpenStorage(db, name), nil
 }
 
 // retry calls do, and repeats it on the service's schedule after conflicts and transient errors of the store.
@@ -105,20 +115,9 @@ func (s *Service) retry(ctx context.Context, do func(context.Context) error) err
 	return err
 }
 
-// anyLog returns the length and the checkpoints of some log, which show what views are registered. It returns the
-// zero Log if the namespace is empty. It decodes no state and no entry.
+// anyLog returns some log of s: see [envelope.AnyLog].
 func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
-	for key, err := range s.Logs.Keys(ctx) {
-		if err != nil {
-			return envelope.Log{}, err
-		}
-
-		log, err := envelope.ReadMarks(ctx, s.Logs, key)
-		if err != nil || log.Len > 0 { // An empty log has been removed since it was listed.
-			return log, err
-		}
-	}
-	return envelope.Log{}, nil
+	return envelope.AnyLog(ctx, s.Logs)
 }
 
 // checkTx returns an error if the database is known to have no transactions of type t. Without an error, checked is

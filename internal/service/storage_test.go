@@ -63,6 +63,30 @@ func TestAServiceRunsOnADatabaseWithOnlyItsOwnNamespace(t *testing.T) {
 	})
 }
 
+// L153, L151.
+func TestNothingReliesOnFactsThatCannotBeStored(t *testing.T) {
+	run(t, func(db *database) {
+		db.wrap = func(e engine) durable.Kind {
+			if e.namespace == factsNamespace {
+				durable.CheckKind(strings.Repeat("prefix", 8) + e.namespace)
+			}
+			return e
+		}
+
+		_, err := db.tryOpen(removing)
+		wantError(db, err, "Definition.Finished needs")
+		wantError(db, err, "1 to 64 letters")
+
+		b := db.open(withRoutes("pay"))
+		b.apply("a", change{Add: 5}, pay("pay", 3))
+		assert.Equal(db, b.balance("payee"), 3)
+		b.close()
+
+		assert.ErrorIs(db, db.open().DropView(db.Context(), payRoute), service.ErrInvalid)
+		assert.Equal(db, db.hasPayRoute(), true)
+	})
+}
+
 func TestALogThatIsRemovedAfterItsListingDoesNotHideTheOthers(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open()

@@ -49,7 +49,7 @@ func (s *Service) trim(ctx context.Context, key string, before int64) (first int
 		mayHaveRemoved = true
 		return nil
 	}
-	first, err = s.erasable(key).Trim(ctx, before, secure)
+	first, err = s.admin().Trim(ctx, key, before, secure)
 	return first, mayHaveRemoved, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
 	horizon "github.com/goferry/goferry/internal/service/retention"
+	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 func init() { cases["L111 a shop levels off"] = shopLevelsOff }
@@ -21,7 +22,7 @@ func shopLevelsOff(s scene) {
 	const perPeriod, shipped = 6, 1 + 10 + 100
 	period, names := time.Second, []string{"orders", "stock", envelope.TimersOf("orders"), horizon.Namespace}
 	if s.store.Virtual { // Memory has no Kind.
-		db := namespaces{}
+		db := namespaces{erase.StartsOf("orders"): durable.LogsOnly(memengine.New())}
 		for _, name := range names {
 			db[name] = durable.LogsOnly(memengine.New())
 		}

@@ -26,6 +26,32 @@ const lagTimeout = 2 * time.Second
 // To stop the reports, unregister the registration. The error is that of a meter that rejects an
 // instrument.
 func Lag(cfg Config, lag func(context.Context) (backends.Lag, error)) (metric.Registration, error) {
+	attributes := cfg.with()
+	return observeLags(cfg, func(ctx context.Context) ([]viewLag, error) {
+		now, err := lag(ctx)
+		return []viewLag{{now, attributes}}, err
+	})
+}
+
+// namedLags is [Lag] for views whose names are known only when the metrics are collected.
+func namedLags(cfg Config, lags func(context.Context) (map[string]backends.Lag, error)) (metric.Registration, error) {
+	return observeLags(cfg, func(ctx context.Context) (views []viewLag, _ error) {
+		byName, err := lags(ctx)
+		for name, lag := range byName {
+			views = append(views, viewLag{lag, cfg.labelled("goferry.view", name).with()})
+		}
+		return views, err
+	})
+}
+
+// viewLag is the lag of a view with the attributes of its metrics.
+type viewLag struct {
+	backends.Lag
+	attributes metric.ObserveOption
+}
+
+// observeLags reports the result of query whenever metrics are collected.
+func observeLags(cfg Config, query func(context.Context) ([]viewLag, error)) (metric.Registration, error) {
 	i := instruments{meter: cfg.meter()}
 	pending := i.sum("goferry.view.pending", "{key}", "Keys with entries that are not projected yet.")
 	parked := i.sum("goferry.view.parked", "{key}", "Parked keys, which sweepers no longer retry.")
@@ -34,19 +60,20 @@ func Lag(cfg Config, lag func(context.Context) (backends.Lag, error)) (metric.Re
 	if err := i.err(); err != nil {
 		return nil, err
 	}
-	attributes := cfg.with()
 	return i.meter.RegisterCallback(func(ctx context.Context, o metric.Observer) error {
 		ctx, cancel := context.WithTimeout(ctx, cfg.lagLimit(ctx))
 		defer cancel()
-		now, err := lag(ctx)
+		views, err := query(ctx)
 		if err != nil {
 			otel.Handle(fmt.Errorf("otelferry: view lag: %w", err))
 			return nil // After an error the SDK would export none of the application's metrics.
 		}
-		o.ObserveInt64(pending, now.Pending, attributes)
-		o.ObserveInt64(parked, now.Parked, attributes)
-		o.ObserveInt64(backlog, now.Entries, attributes)
-		o.ObserveFloat64(age, now.Age.Seconds(), attributes)
+		for _, view := range views {
+			o.ObserveInt64(pending, view.Pending, view.attributes)
+			o.ObserveInt64(parked, view.Parked, view.attributes)
+			o.ObserveInt64(backlog, view.Entries, view.attributes)
+			o.ObserveFloat64(age, view.Age.Seconds(), view.attributes)
+		}
 		return nil
 	}, pending, parked, backlog, age)
 }

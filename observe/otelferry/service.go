@@ -39,6 +39,9 @@ func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error
 		for view, lag := range p.Lags {
 			err = errors.Join(err, all.add(Lag(cfg.labelled("goferry.view", view), lag)))
 		}
+		if p.LeftoverLags != nil {
+			err = errors.Join(err, all.add(namedLags(cfg, p.LeftoverLags)))
+		}
 		for view, sweeper := range p.Sweepers {
 			err = errors.Join(err, Sweeps(cfg.labelled("goferry.view", view), sweeper))
 		}

@@ -54,6 +54,35 @@ func TestInstrument(t *testing.T) {
 	})
 }
 
+// L154.
+func TestTheWorkOfARemovedRouteIsReported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, db := listen(), goferry.Memory()
+		removed := goferry.Define("sum", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
+		removed.Logger = slog.New(slog.DiscardHandler)
+
+		paying := removed
+		paying.Views = append(paying.Views, goferry.Route("pay", "bank", func(goferry.Entry[int]) []goferry.Send[int, int] {
+			return []goferry.Send[int, int]{{To: "payee", Command: 1}}
+		}))
+		sums, err := goferry.Open(t.Context(), db, paying)
+		assert.Must(t, err)
+		assert.NoError(t, assert.Err(sums.Submit(t.Context(), "k", "1", 1)))
+		assert.NoError(t, sums.Close(t.Context()))
+
+		removed.Instrument = otelferry.Instrument(l.Config)
+		sums, err = goferry.Open(t.Context(), db, removed)
+		assert.Must(t, err)
+
+		const pending = "goferry.view.pending{goferry.name=sum,goferry.view=goferry:route:pay}"
+		l.want(t, map[string]string{pending: "1"})
+
+		assert.NoError(t, sums.Close(t.Context()))
+		l.want(t, map[string]string{pending: ""})
+	})
+}
+
 // reporting is a database whose engine reports on sharing.
 type reporting struct{ durable.LogEngine }
 

@@ -52,6 +52,19 @@ func (d Drop) Cutoff() int64 {
 	return min(d.At, d.Resumed)
 }
 
+// LatestCutoff returns the Resumed of a route that returns now. Later entries are safe to deliver after any drop.
+func LatestCutoff() int64 {
+	return time.Now().Add(-maxClockSkew).UnixMicro()
+}
+
+// resumed returns d as it is once the route has returned.
+func (d Drop) resumed() Drop {
+	if d.At != 0 && d.Resumed == 0 {
+		d.Resumed = LatestCutoff()
+	}
+	return d
+}
+
 // NoteDrop records that the checkpoints of a route are about to be deleted. view is the name of those checkpoints.
 func NoteDrop(ctx context.Context, store envelope.Store, view string) error {
 	_, err := update(ctx, store, droppedPrefix+view, func(Drop) Drop { return Drop{At: time.Now().UnixMicro()} })
@@ -67,12 +80,20 @@ func WasDropped(ctx context.Context, store envelope.Store, view string) (bool, e
 // Resume returns the last drop of a route, or the zero value if there was none. Call it once the route is
 // registered. The first call after a drop sets and stores Resumed.
 func Resume(ctx context.Context, store envelope.Store, view string) (Drop, error) {
-	return update(ctx, store, droppedPrefix+view, func(drop Drop) Drop {
-		if drop.At != 0 && drop.Resumed == 0 {
-			drop.Resumed = time.Now().Add(-maxClockSkew).UnixMicro()
-		}
-		return drop
-	})
+	return update(ctx, store, droppedPrefix+view, Drop.resumed)
+}
+
+// LastDrop returns what [Resume] would, but stores nothing.
+func LastDrop(ctx context.Context, store envelope.Store, view string) (Drop, error) {
+	drop, _, err := read[Drop](ctx, store, droppedPrefix+view)
+	return drop.resumed(), err
+}
+
+// Suspend undoes [Resume]. Call it before registering a route that has no checkpoints. Such a route counts as resumed
+// if a process has opened between NoteDrop and the deletion of the checkpoints, and its cutoff would be too early.
+func Suspend(ctx context.Context, store envelope.Store, view string) error {
+	_, err := update(ctx, store, droppedPrefix+view, func(drop Drop) Drop { return Drop{At: drop.At} })
+	return err
 }
 
 // NoteSender records that service may deliver commands or replies to the service whose facts are in store.

@@ -111,7 +111,7 @@ func (c *Courier) View() envelope.View {
 // send to each other cannot deadlock.
 func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) (done int, err error) {
 	lease, _ := ctx.Value(leaseKey{}).(Lease)
-	letters, readable, err := c.mail.lettersOf(key, rows, lease)
+	letters, readable, err := c.mail.lettersOf(ctx, key, rows, lease)
 	parcels := parcelsOf(letters, func(string, int64) bool { return true })
 	start := rows[0].Pos
 	if len(parcels) > 0 {

@@ -198,7 +198,7 @@ func (c *Courier) sendPage(ctx context.Context, key string, s *sender, lease Lea
 		cancel()
 		return err
 	}
-	letters, readable, err := c.mail.lettersOf(key, rows, lease)
+	letters, readable, err := c.mail.lettersOf(ctx, key, rows, lease)
 	if readable == 0 {
 		cancel()
 		return err

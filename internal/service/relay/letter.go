@@ -54,6 +54,9 @@ type Submit func(ctx context.Context, letters []Letter) (applied int, err error)
 type Mail struct {
 	// View is the name of the senders' checkpoint.
 	View string
+	// Select returns those of rows whose letters are to be delivered, and must not modify rows. It is called after the
+	// read of the checkpoint from which they are delivered. If it is nil, all rows are delivered.
+	Select func(ctx context.Context, rows []envelope.Row) ([]envelope.Row, error)
 	// Letters returns the letters that a row sends, with the same IDs and queues on every call. After an error no
 	// later row of key is delivered, because any queue could be affected.
 	Letters func(key string, row envelope.Row) ([]Letter, error)
@@ -78,11 +81,21 @@ func messageLetters(key string, row envelope.Row) ([]Letter, error) {
 // lettersOf returns the letters of rows. Each gets its entry's offset and metadata, and the given lease, which limits
 // how long its destination may apply it. If m.Letters fails for a row, lettersOf stops there. readable is the number of
 // rows whose letters it returns.
-func (m Mail) lettersOf(key string, rows []envelope.Row, lease Lease) (all []Letter, readable int, _ error) {
-	for i, row := range rows {
+func (m Mail) lettersOf(
+	ctx context.Context, key string, rows []envelope.Row, lease Lease,
+) (all []Letter, readable int, err error) {
+	selected := rows
+	if m.Select != nil {
+		selected, err = m.Select(ctx, rows)
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+
+	for _, row := range selected {
 		letters, err := m.Letters(key, row)
 		if err != nil {
-			return all, i, err
+			return all, int(row.Pos - rows[0].Pos), err
 		}
 
 		for _, letter := range letters {

@@ -20,6 +20,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/schedule"
@@ -204,6 +205,7 @@ func (db *database) service(name string) *service {
 	s := &service{db: db, before: func(context.Context, relay.Letter) error { return nil }}
 	s.Router = &route.Router{
 		DB: db, Name: name, Open: db.open, Retry: schedule.Once(), Submit: s.submit,
+		LastDrop: func(context.Context, string) (facts.Drop, error) { return facts.Drop{}, nil },
 		Starting: func() bool { return false },
 		Commands: reflect.TypeFor[string](),
 		Encode:   func(command any) (envelope.Value, error) { return encode(name, command) },

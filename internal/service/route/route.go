@@ -17,6 +17,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -39,6 +40,8 @@ type Route struct {
 	Commands reflect.Type
 	// Rule returns the commands that a row of key sends.
 	Rule func(key string, row envelope.Row) ([]Send, error)
+	// HasStart says that the route has a Since, which Rule observes.
+	HasStart bool
 }
 
 // View returns the name of the route's checkpoints.
@@ -72,9 +75,8 @@ type Router struct {
 
 	// Routes lists the routes on which this service sends.
 	Routes []Route
-	// Cutoffs has a time, in Unix microseconds, for each route that was dropped and later added again. The route sends
-	// nothing for entries older than that. The map is filled before Start is called.
-	Cutoffs map[string]int64
+	// LastDrop reads the last drop of the route whose checkpoints have the name view: see [facts.LastDrop].
+	LastDrop func(ctx context.Context, view string) (facts.Drop, error)
 
 	wheel *wheel // nil unless Timers was called
 }
@@ -113,15 +115,18 @@ func (r *Router) notOpenError(service string) error {
 
 // Deliver returns the courier and the view of a route whose senders are in store.
 func (r *Router) Deliver(store envelope.Store, route Route) (*relay.Courier, envelope.View) {
-	letters := func(key string, row envelope.Row) ([]relay.Letter, error) { return r.routeLetters(route, key, row) }
-	return r.newCourier(store, route.View(), letters)
+	return r.newCourier(store, relay.Mail{
+		View: route.View(),
+		Select: func(ctx context.Context, rows []envelope.Row) ([]envelope.Row, error) {
+			return r.afterCutoff(ctx, route, rows)
+		},
+		Letters: func(key string, row envelope.Row) ([]relay.Letter, error) { return r.routeLetters(route, key, row) },
+	})
 }
 
-// newCourier returns a courier for the letters of the rows in store, and the view with the given name that runs it.
-func (r *Router) newCourier(
-	store envelope.Store, viewName string, letters func(key string, row envelope.Row) ([]relay.Letter, error),
-) (*relay.Courier, envelope.View) {
-	mail := relay.Mail{View: viewName, Letters: letters, Submit: r.dispatch}
+// newCourier returns a courier that dispatches the mail of the rows in store, and the view that runs it.
+func (r *Router) newCourier(store envelope.Store, mail relay.Mail) (*relay.Courier, envelope.View) {
+	mail.Submit = r.dispatch
 	courier := relay.NewCourier(store, mail)
 	return courier, r.Rejectable(courier.View(), mail)
 }

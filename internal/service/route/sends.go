@@ -110,11 +110,6 @@ func (r *Router) resolveCommand(s envelope.Send) (envelope.Value, error) {
 // routeLetters returns the letters for the commands that row stores for route. If the program that committed row did
 // not have the route, row stores no such commands, and the route's rule runs now.
 func (r *Router) routeLetters(route Route, key string, row envelope.Row) (_ []relay.Letter, err error) {
-	if row.Entry.Time < r.Cutoffs[route.Name] {
-		// The row may have been delivered before the route was dropped, and its IDs may have been forgotten since.
-		return nil, nil
-	}
-
 	sends, stored := row.Entry.SendsOf(route.Name)
 	if !stored {
 		sends, err = r.runRule(route, key, row)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/service/route"
 )
@@ -216,8 +217,10 @@ func TestARouteThatHasReturnedSendsNothingBeforeItsCutoff(t *testing.T) {
 		shop.commit(shop.newRow())
 
 		time.Sleep(time.Microsecond)
-		shop.Cutoffs = map[string]int64{"pay": time.Now().UnixMicro(), "other": time.Now().Add(time.Hour).UnixMicro()}
+		drops := map[string]facts.Drop{"goferry:route:pay": {At: time.Now().UnixMicro(), Resumed: time.Now().UnixMicro()}}
+		shop.LastDrop = func(_ context.Context, view string) (facts.Drop, error) { return drops[view], nil }
 		pay.send(route.Send{To: "k", Command: "new"})
+		time.Sleep(30 * time.Minute)
 
 		pay.sends = []route.Send{{To: "k", Command: "computed"}}
 		assert.Must(db, pay.deliver())

@@ -53,7 +53,7 @@ func (r *Router) Timers() (*relay.Relay, envelope.View) {
 	w.store, w.logs = r.Open(envelope.TimersOf(r.Name))
 
 	// A bucket is pending from its first timer on, but the sweeper must see it only once it has opened.
-	courier, view := r.newCourier(w.store, envelope.TimersView, bucketLetters)
+	courier, view := r.newCourier(w.store, relay.Mail{View: envelope.TimersView, Letters: bucketLetters})
 	allPending := view.PendingKeys
 	view.PendingKeys = func(store envelope.Store, ctx context.Context) iter.Seq2[string, error] {
 		return envelope.OpenSlots(allPending(store, ctx))

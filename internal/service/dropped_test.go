@@ -1,0 +1,268 @@
+package service_test
+
+import (
+	"context"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service"
+)
+
+const payRoute = "goferry:route:pay"
+
+// withEmptyPayRoute adds the route "pay" with a rule that sends nothing.
+func withEmptyPayRoute(d *service.Definition) {
+	nothing := func(*service.Model, string, envelope.Row) ([]service.Send, error) { return nil, nil }
+	d.Views = append(d.Views, service.Route("pay", bankName, reflect.TypeFor[change](), nothing))
+}
+
+func (db *database) hasPayRoute() bool { return !envelope.Unregistered(db.log("a"), payRoute) }
+
+// dropPayRoute runs a build without the route for just long enough to drop it.
+func (db *database) dropPayRoute() {
+	canary := db.open()
+	assert.Must(db, canary.DropView(db.Context(), payRoute))
+	canary.close()
+}
+
+// payLongAgo delivers a payment, and two hours later removes the payee with its IDs, so that it would accept it again.
+func (db *database) payLongAgo() {
+	b := db.open(withRoutes("pay"))
+	b.apply("a", change{Add: 100}, pay("pay", 1))
+	b.close()
+
+	sleep(2 * time.Hour)
+	db.purge("payee")
+}
+
+func (b bank) kill() {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = b.Close(ctx) // It returns the error of ctx.
+	synctest.Wait()
+}
+
+// L151.
+func TestAProcessThatRunsThroughADropAndAReturnRepeatsNothing(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		running := db.open(withEmptyPayRoute)
+		db.dropPayRoute()
+
+		db.fail(bankName, opScan) // The process that brings the route back must not deliver it.
+		db.open(withEmptyPayRoute).kill()
+		db.heal()
+
+		assert.Must(db, running.WaitIdle(db.Context()))
+		assert.Equal(db, running.balance("payee"), 0)
+	})
+}
+
+// L151.
+func TestADetourObservesTheCutoff(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		running := db.open(withRoutes("pay"))
+		db.dropPayRoute()
+
+		// Another process seems to own the key, so only a detour delivers it.
+		logs := db.logs(bankName)
+		assert.Must(db, logs.Register(db.Context(), payRoute))
+		db.once(bankName, opCommitted, func() error {
+			mark, _ := db.log("a").Mark(payRoute)
+			return assert.Err(logs.Move(db.Context(), "a", mark, backends.Move{}))
+		})
+		running.apply("a", pay("pay", 2))
+		sleep(time.Second)
+
+		mark, _ := db.log("a").Mark(payRoute)
+		assert.Equal(db, mark.Shown, 0)
+		assert.Equal(db, running.balance("payee"), 2)
+	})
+}
+
+// L151.
+func TestOnlyOldEntriesWaitForTheReadOfTheCutoff(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		b := db.open(withRoutes("pay"))
+		db.dropPayRoute()
+
+		db.fail(factsNamespace, opRead)
+		assert.Must(db, db.logs(bankName).Register(db.Context(), payRoute))
+		reads := db.callsDuring(factsNamespace, opRead, func() { b.apply("new", change{Add: 2}, pay("pay", 2)) })
+		assert.Equal(db, len(reads), 0)
+
+		sleep(5 * time.Second)
+		wantError(db, b.Health(db.Context(), time.Second), payRoute)
+
+		db.heal()
+		assert.Must(db, b.WaitIdle(db.Context()))
+		assert.Equal(db, b.balance("payee"), 2)
+	})
+}
+
+// L151.
+func TestAnOpenInTheMiddleOfADropDoesNotFixTheCutoff(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(withRoutes("pay"))
+		b.apply("a", change{Add: 100}, pay("pay", 1))
+		b.close()
+		sleep(time.Minute)
+
+		db.once(factsNamespace, opCommitted, func() error {
+			db.open(withEmptyPayRoute).close()
+			return nil
+		})
+		db.dropPayRoute()
+		sleep(2 * time.Hour)
+		db.purge("payee")
+
+		db.failOnce(factsNamespace, opCommit)
+		b = db.open(withRoutes("pay"))
+		assert.Must(db, b.WaitIdle(db.Context()))
+		assert.Equal(db, b.balance("payee"), 0)
+	})
+}
+
+// L155.
+func TestAProcessThatSendsOnADroppedRouteRegistersItAgain(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		b := db.open(withViews(since(wholeHistory, routeTo(bankName, "other"))), withRoutes("pay"))
+		db.dropPayRoute()
+		wantError(db, b.Health(db.Context(), time.Hour), "was dropped")
+
+		db.failOnce(bankName, opRegister)
+		b.apply("a", pay("pay", 2))
+		sleep(5 * time.Second)
+
+		assert.Equal(db, b.balance("payee"), 2)
+		assert.NoError(db, b.Health(db.Context(), time.Second))
+		assert.Equal(db, db.logged("registering a route again"), 1)
+	})
+}
+
+// L155: the command is committed after the drop has checked the route, and cannot be delivered for hours.
+func TestACommandThatRacesWithADropIsDelivered(t *testing.T) {
+	for name, end := range map[string]func(bank){
+		"the process closes":  bank.close,
+		"the process runs on": func(bank) { sleep(time.Minute) },
+		"a check fails": func(b bank) {
+			b.db.fail(bankName, opRegister)
+			sleep(70 * time.Second)
+			b.db.heal()
+			sleep(time.Minute)
+		},
+	} {
+		runCase(t, name, func(db *database) {
+			toShop := withViews(routeTo("shop", "pay"))
+			b := db.open(toShop)
+			b.apply("a", change{Add: 100})
+
+			db.once(factsNamespace, opRead, func() error {
+				b.apply("a", pay("pay", 2))
+				sleep(time.Second)
+				return nil
+			})
+			db.dropPayRoute()
+			end(b)
+			b.kill()
+			sleep(2 * time.Hour)
+
+			shop := db.open(withName("shop"))
+			assert.Must(db, db.open(toShop).WaitIdle(db.Context()))
+			assert.Equal(db, shop.balance("payee"), 2)
+		})
+	}
+}
+
+// A deployment may drop an empty route before its last process has stopped.
+func TestAnEmptyRouteStaysDropped(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		b := db.open(withEmptyPayRoute, withViews(since(wholeHistory, routeTo(bankName, "kept"))))
+		db.dropPayRoute()
+
+		b.apply("a", pay("pay", 1), pay("kept", 2))
+		sleep(2 * time.Minute)
+		b.close()
+		assert.Equal(db, db.hasPayRoute(), false)
+	})
+}
+
+func TestARegisteredRouteIsCheckedOnceAMinuteAfterItsFirstCommand(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(withRoutes("pay"))
+		minuteWith := func(c change) func() {
+			return func() {
+				for range 13 {
+					b.apply("a", c)
+					sleep(5 * time.Second)
+				}
+			}
+		}
+
+		assert.Equal(db, db.count(opList, minuteWith(change{Add: 10})), 0)
+		assert.Equal(db, db.count(opList, minuteWith(pay("pay", 1))), 1)
+		assert.Equal(db, db.count(opRegister, minuteWith(pay("pay", 1))), 0)
+	})
+}
+
+// L155.
+func TestASecondDropDoesNotHideTheCommandsSinceTheFirst(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		b := db.open(withRoutes("pay"))
+		db.dropPayRoute()
+
+		db.fail(bankName, opRegister)
+		b.apply("a", pay("pay", 2))
+		b.kill()
+		db.heal()
+
+		sleep(time.Minute)
+		db.dropPayRoute()
+		sleep(time.Hour)
+
+		b = db.open(withRoutes("pay"))
+		assert.Must(db, b.WaitIdle(db.Context()))
+		assert.Equal(db, b.balance("payee"), 2)
+	})
+}
+
+// L155.
+func TestDroppingARouteThatNeverExistedHidesNoHistory(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open()
+		b.apply("a", change{Add: 100}, pay("pay", 2))
+		b.close()
+		sleep(time.Hour)
+		db.dropPayRoute()
+
+		wantError(db, assert.Err(db.tryOpen(withRoutes("pay"))), "is new")
+
+		b = db.open(withViews(since(wholeHistory, routeTo(bankName, "pay"))))
+		assert.Must(db, b.WaitIdle(db.Context()))
+		assert.Equal(db, b.balance("payee"), 2)
+	})
+}
+
+func TestADropThatCannotCheckOrRecordTheRouteKeepsIt(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		b := db.open()
+
+		for _, c := range []call{{namespace: bankName, op: opScan}, {namespace: bankName, op: opList}, {namespace: factsNamespace, op: opCommit}} {
+			db.fail(c.namespace, c.op)
+			assert.ErrorIs(db, b.DropView(db.Context(), payRoute), errAway)
+			assert.Equal(db, db.hasPayRoute(), true)
+			db.heal()
+		}
+	})
+}
