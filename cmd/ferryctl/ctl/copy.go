@@ -37,6 +37,7 @@ type copyJSON struct {
 	Differs    []differJSON     `json:"differs"`
 	More       int64            `json:"more"` // So many are not in Differs.
 	Incomplete []incompleteJSON `json:"incomplete"`
+	Removed    []view           `json:"removed,omitempty"` // the views whose backfill will miss the keys that retention has removed
 	mu         sync.Mutex
 }
 
@@ -83,24 +84,15 @@ func copyStore(ctx context.Context, from *session) (err error) {
 	return copyKinds(ctx, from, to, kinds)
 }
 
-// checkRemade rejects a -remake that names no view of the source's logs.
-func checkRemade(ctx context.Context, source *session) error {
-	views, err := source.views(ctx)
+func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []string) error {
+	removed, err := remadeWithRemovals(ctx, from)
 	if err != nil {
 		return err
 	}
-	for _, name := range source.StringSlice("remake") {
-		if _, err := logViewsNamed(views, name); err != nil {
-			return fmt.Errorf("-remake: %w", err)
-		}
-	}
-	return nil
-}
 
-func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []string) error {
 	meter := newMeter("copied")
 	defer meter.end()
-	out := &copyJSON{Differs: []differJSON{}, Incomplete: []incompleteJSON{}}
+	out := &copyJSON{Differs: []differJSON{}, Incomplete: []incompleteJSON{}, Removed: removed}
 	var copies []*copying.Copy
 	for _, kind := range kinds {
 		c := &copying.Copy{
@@ -128,6 +120,9 @@ func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []str
 	if n := int64(len(out.Differs)) + out.More; n > 0 {
 		return foundf("%d keys differ", n)
 	}
+	if len(out.Removed) > 0 {
+		return foundf("removed keys cannot be backfilled, and a view's rows may be their only copy: copy its tables yourself, and omit its -remake")
+	}
 	if len(out.Incomplete) > 0 {
 		return foundf("trimmed entries cannot be backfilled: copy their rows yourself, unless the view needs only the state")
 	}
@@ -143,6 +138,9 @@ func (out *copyJSON) text(w io.Writer) {
 	}
 	for _, v := range out.Incomplete {
 		fmt.Fprintf(w, "%s %s will miss %d trimmed entries of %d keys\n", v.Kind, v.View, v.Entries, v.Keys)
+	}
+	for _, v := range out.Removed {
+		fmt.Fprintf(w, "%s %s will miss every finished key that retention has removed\n", v.Kind, v.View)
 	}
 	fmt.Fprintf(w, "%d keys, of which %d are the same on both sides\n", out.Keys, out.Keys-int64(len(out.Differs))-out.More)
 }

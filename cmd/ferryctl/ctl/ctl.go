@@ -20,6 +20,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -30,8 +31,6 @@ import (
 
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 // Main runs the command line and exits: with status 0, with 1 if something needs attention, such as
@@ -106,6 +105,8 @@ type session struct {
 	*cli.Command
 	*stores.Store
 	args []string // Those after the store.
+
+	allKinds func() ([]string, error) // lists the kinds of the store, once
 }
 
 var (
@@ -127,7 +128,8 @@ func on(do func(context.Context, *session) error) cli.ActionFunc {
 			return err
 		}
 		defer func() { err = opened.Hide(errors.Join(err, opened.Close())) }()
-		return do(ctx, &session{cmd, opened, args[1:]})
+		allKinds := sync.OnceValues(func() ([]string, error) { return opened.Kinds(ctx) })
+		return do(ctx, &session{cmd, opened, args[1:], allKinds})
 	}
 }
 
@@ -153,7 +155,7 @@ func (s *session) chosen(ctx context.Context) ([]string, error) {
 func withTimers(kinds, existing []string) []string {
 	all := slices.Clone(kinds)
 	for _, kind := range kinds {
-		for _, own := range []string{stuck.TimersOf(kind), erase.StartsOf(kind)} {
+		for _, own := range companionsOf(kind, existing) {
 			if slices.Contains(existing, own) && !slices.Contains(all, own) {
 				all = append(all, own)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/admin"
 	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/schedule"
@@ -40,9 +41,10 @@ func eraseCommands() []*cli.Command {
 		Action: on(trimKey),
 	}, {
 		Name: "drop", Usage: "delete the checkpoints of a view that no process has any more", ArgsUsage: "STORE VIEW",
-		Description: "The view's own rows stay. A process that still has the view registers it again, and delivers the whole history, unless it is a route.",
-		Flags:       []cli.Flag{kindFlag, force()},
-		Action:      on(dropView),
+		Description: "It refuses, even with -force, while a route has stored commands to deliver.\n" +
+			"The view's own rows stay. A process that still has the view registers it again, and delivers the whole history, unless it is a route.",
+		Flags:  []cli.Flag{kindFlag, force()},
+		Action: on(dropView),
 	}}
 }
 
@@ -87,30 +89,38 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 // argument. Its views may still have the key's rows.
 func (s *session) removedKey(ctx context.Context, kinds []string) (kind string, key erase.Key, err error) {
 	for _, name := range kinds {
-		logs, hasLogs := s.Store.Kind(name).(durable.LogEngine)
-		starts, hasStarts := s.Store.Kind(erase.StartsOf(name)).(durable.LogEngine)
-		if !hasLogs || !hasStarts {
-			continue
-		}
-
-		switch removes, err := erase.RemovesKeys(ctx, starts); {
+		switch removes, err := s.removesKeys(ctx, name); {
 		case err != nil:
 			return "", key, err
 		case removes && kind != "":
 			return "", key, usagef("several services may have removed %s: choose one with -kind", failure.Quote(s.args[0]))
 		case removes:
-			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
-			key.Removed = true
+			kind, key = name, erase.KeyOf(s.Store.Kind(name).(durable.LogEngine), s.args[0], storeRetry)
 		}
 	}
 	return kind, key, nil
 }
 
-func deleteKey(ctx context.Context, s *session) error {
+// erasableKey returns the key that the first argument names, and its service.
+func (s *session) erasableKey(ctx context.Context) (service admin.Service, key erase.Key, err error) {
 	kind, key, err := s.serviceKey(ctx)
+	if err != nil {
+		return service, key, err
+	}
+	if err := checkErasable(kind); err != nil {
+		return service, key, err
+	}
+
+	service, err = s.service(kind, key.Engine)
+	return service, key, err
+}
+
+func deleteKey(ctx context.Context, s *session) error {
+	service, key, err := s.erasableKey(ctx)
 	if err != nil {
 		return err
 	}
+	kind := service.Name
 	log, err := key.Read(ctx)
 	name, outcome := kind+" "+failure.Quote(key.Name), "is deleted; its views keep their rows until a running service gives them the tombstone"
 	switch {
@@ -125,7 +135,7 @@ func deleteKey(ctx context.Context, s *session) error {
 	case !s.Bool("force"):
 		err = cmp.Or(key.CheckDelete(ctx, log), s.confirm("erase the state and %d entries of %s", log.Len-log.First, name))
 	default:
-		_, err = key.Delete(ctx)
+		_, err = service.Delete(ctx, key.Name)
 	}
 	if err != nil {
 		return err
@@ -172,12 +182,12 @@ func trimKey(ctx context.Context, s *session) error {
 	if !s.IsSet("state-version") {
 		return usagef("set -state-version to the Definition.Version of the running service: a key with another needs its entries")
 	}
-	kind, key, err := s.serviceKey(ctx)
+	service, key, err := s.erasableKey(ctx)
 	if err != nil {
 		return err
 	}
-	name := kind + " " + failure.Quote(key.Name)
-	first, err := key.Trim(ctx, before, func(log erase.Log) error {
+	name := service.Name + " " + failure.Quote(key.Name)
+	first, err := service.Trim(ctx, key.Name, before, func(log erase.Log) error {
 		if stored := log.State.Version; stored != s.Int("state-version") && !log.State.Deleted {
 			return foundf("the state of %s has version %d, so its entries are needed to rebuild it: use Service.Trim", name, stored)
 		}
@@ -202,17 +212,20 @@ func dropView(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	lag, err := v.lag(ctx)
-	if err = cmp.Or(err, s.confirm("delete the checkpoints of %s %s, which has %d pending keys", v.Kind, v.View, lag.Pending)); err != nil {
+	service, err := s.service(v.Kind, v.logs)
+	if err != nil {
 		return err
 	}
-	if starts, ok := s.Store.Kind(erase.StartsOf(v.Kind)).(durable.LogEngine); ok { // First, because a dropped view cannot be named again.
-		if err := erase.DropStart(ctx, starts, v.View); err != nil {
-			return err
-		}
+
+	if !s.Bool("force") {
+		lag, err := v.lag(ctx)
+		return cmp.Or(err, service.CheckDrop(ctx, v.View),
+			s.confirm("delete the checkpoints of %s %s, which has %d pending keys", v.Kind, v.View, lag.Pending))
 	}
-	if err = v.untypedLogs().Drop(ctx, v.View); err == nil {
-		fmt.Fprintln(s.Root().Writer, v.Kind, v.View, "is dropped")
+
+	if err := service.Drop(ctx, v.View); err != nil {
+		return err
 	}
-	return err
+	fmt.Fprintln(s.Root().Writer, v.Kind, v.View, "is dropped")
+	return nil
 }

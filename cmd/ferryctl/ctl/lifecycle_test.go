@@ -2,12 +2,15 @@ package ctl_test
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
 )
@@ -16,7 +19,7 @@ import (
 type shop struct {
 	*testing.T
 	path string
-	db   *sqlite.DB
+	db   goferry.DB
 }
 
 func newShop(t *testing.T) shop {
@@ -56,26 +59,123 @@ func (s shop) run(d goferry.Definition[int, int, int], key string) int {
 
 func (s shop) ferryctl(command string, args ...string) {
 	s.Helper()
-	if out, err := exec.Command("ferryctl", append([]string{command, s.path}, args...)...).CombinedOutput(); err != nil {
-		s.Fatalf("%v: %s", err, out)
+	s.must(s.tryFerryctl(command, args...))
+}
+
+// tryFerryctl returns an error with the exit status and the output, unless the command succeeds.
+func (s shop) tryFerryctl(command string, args ...string) error {
+	out, err := exec.Command("ferryctl", append([]string{command, s.path}, args...)...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
+}
+
+func (s shop) wantError(err error, want string) {
+	s.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		s.Errorf("got error %v, want one with %q", err, want)
 	}
 }
 
-// L151: the entry is years old, and its destination has no ID that could stop the command.
+// prefixed is a wrapper that keeps the services of one tenant apart.
+type prefixed struct {
+	goferry.DB
+	prefix string
+}
+
+func (p prefixed) Kind(name string) durable.Kind { return p.DB.Kind(p.prefix + name) }
+
+func removing(d goferry.Definition[int, int, int]) goferry.Definition[int, int, int] {
+	d.Retention = goferry.Retention{Entries: time.Hour, IDs: time.Hour}
+	d.Finished = func(int) bool { return true }
+	return d
+}
+
+// runRetention runs d with Finished, until a pass has stored its progress.
+func (s shop) runRetention(d goferry.Definition[int, int, int]) {
+	s.Helper()
+	orders, err := goferry.Open(s.Context(), s.db, removing(d))
+	s.must(err)
+
+	for progress := (durable.StoredLog{}); progress.Len == 0; {
+		progress, err = s.db.Kind("goferry.retention").ReadLog(s.Context(), "orders", nil)
+		s.must(err)
+	}
+	s.must(orders.Close(s.Context()))
+}
+
+func emptyRoute() goferry.View[int] {
+	return goferry.Route("pay", "orders", func(goferry.Entry[int]) []goferry.Send[int, int] { return nil }).Since(time.Unix(0, 0))
+}
+
+// storeOldPayment stores an entry that is years old, with a command for the key "bank". If delivered is set, the
+// checkpoint has passed it, and the destination has forgotten its ID.
+func (s shop) storeOldPayment(delivered bool) {
+	s.run(counting(emptyRoute()), "bank")
+
+	logs := s.db.Kind("orders")
+	paid := `{"time":1700000000000000,"routes":["pay"],"sends":[{"route":"pay","service":"orders","to":"bank","command":{"data":1}}]}`
+	_, marks, err := logs.CommitLog(s.Context(), "order", 0, []byte(`{"version":0,"state":0}`), []durable.StoredEntry{{ID: "1", Body: []byte(paid)}})
+	s.must(err)
+
+	if delivered {
+		_, err = logs.MoveMark(s.Context(), "order", marks[0], backends.Move{Shown: 1})
+		s.must(err)
+	}
+}
+
+// L151.
 func TestADroppedRouteRepeatsNothing(t *testing.T) {
 	t.Parallel()
-	s := newShop(t)
-	d := counting(goferry.Route("pay", "orders", func(goferry.Entry[int]) []goferry.Send[int, int] { return nil }).Since(time.Unix(0, 0)))
-	s.run(d, "bank")
+	for _, prefix := range []string{"", "tenant."} {
+		s := newShop(t)
+		s.db = prefixed{s.db, prefix}
+		s.storeOldPayment(true)
+		s.ferryctl("drop", "goferry:route:pay", "-force")
 
-	paid := `{"time":1700000000000000,"routes":["pay"],"sends":[{"route":"pay","service":"orders","to":"bank","command":{"data":1}}]}`
-	_, _, err := s.db.Kind("orders").CommitLog(t.Context(), "order", 0, []byte(`{"version":0,"state":0}`), []durable.StoredEntry{{ID: "1", Body: []byte(paid)}})
-	s.must(err)
-	s.ferryctl("drop", "goferry:route:pay", "-force")
-
-	if payments := s.run(d, "bank"); payments != 0 {
-		t.Errorf("got %d payments after the route returned, want 0", payments)
+		if payments := s.run(counting(emptyRoute()), "bank"); payments != 0 {
+			t.Errorf("with the prefix %q, got %d payments after the route returned, want 0", prefix, payments)
+		}
 	}
+}
+
+func TestADropWithoutForceSaysThatItWouldBeRefused(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.storeOldPayment(false)
+	s.wantError(s.tryFerryctl("drop", "goferry:route:pay"), "has not delivered")
+}
+
+// L155.
+func TestGoferrysOwnLogsCannotBeErased(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.runRetention(counting())
+
+	for _, key := range []string{"goferry:removes", "orders"} {
+		s.wantError(s.tryFerryctl("delete", key, "-force"), "goferry's own data")
+		s.wantError(s.tryFerryctl("trim", key, "1", "-state-version", "0", "-force"), "goferry's own data")
+	}
+}
+
+// L155.
+func TestARemakeThatLosesRowsOrRepeatsCommandsIsReported(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	copyTo := func(args ...string) error {
+		return s.tryFerryctl("copy", append(args, filepath.Join(t.TempDir(), "copy.db"))...)
+	}
+
+	d := counting(emptyRoute(), goferry.Subscription("revenue", func(context.Context, goferry.Entry[int]) error { return nil }))
+	s.run(d, "order")
+	s.must(copyTo("-remake", "revenue", "-remake", "goferry:route:pay"))
+
+	s.runRetention(d)
+	s.must(copyTo())
+	s.wantError(copyTo("-remake", "revenue"), "exit status 1: orders revenue will miss every finished key")
+	s.wantError(copyTo("-remake", "revenue", "-kind", "orders", "-json"), `"removed": [`)
+	s.wantError(copyTo("-remake", "goferry:route:pay"), "would repeat its commands")
 }
 
 // L152.
@@ -89,8 +189,7 @@ func TestDeleteOfARemovedKey(t *testing.T) {
 		}
 		return nil
 	}))
-	d.Retention = goferry.Retention{Entries: time.Hour, IDs: time.Hour}
-	d.Finished = func(int) bool { return true }
+	d = removing(d)
 	s.run(d, "order")
 
 	s.ferryctl("delete", "order", "-force")

@@ -10,9 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/internal/stable/listing"
-	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
 func listCommands() []*cli.Command {
@@ -72,7 +70,7 @@ func (s *session) onlyLogs(ctx context.Context) (kind string, logs durable.LogEn
 	var found []string
 
 	for _, name := range kinds {
-		owns := func(service string) bool { return name == stuck.TimersOf(service) || name == erase.StartsOf(service) }
+		owns := func(service string) bool { return slices.Contains(companionsOf(service, kinds), name) }
 
 		engine, hasLogs := s.Store.Kind(name).(durable.LogEngine)
 		if !hasLogs || slices.ContainsFunc(kinds, owns) {

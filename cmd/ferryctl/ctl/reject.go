@@ -26,7 +26,11 @@ func reject(ctx context.Context, s *session) error {
 		}
 		return err
 	}
-	messages, err := stuck.EntryOf(v.logs, key, offset).Reject(ctx, s.String("reason"), storeRetry)
+	service, err := s.service(v.Kind, v.logs)
+	if err != nil {
+		return err
+	}
+	messages, err := service.Reject(ctx, key, offset, s.String("reason"))
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/admin"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
@@ -108,17 +110,28 @@ func (v view) unfinishedKeys(ctx context.Context) iter.Seq2[string, error] {
 func discard(ctx context.Context, s *session) error {
 	key := s.args[1]
 	v, offset, err := s.entry(ctx, s.args[0], s.args[2])
-	if err == nil && v.View == stuck.View && !s.Bool("force") {
-		err = checkDelivered(ctx, stuck.EntryOf(v.logs, key, offset))
-	}
-	if err == nil && stuck.Routed(v.View) && !s.Bool("force") {
-		err = foundf("discarding would permanently lose the entry's undelivered commands and replies.\n"+
-			"To reject them instead, run: ferryctl reject STORE %s %d -view %s\nTo accept the loss, set -force", failure.Quote(key), offset, v.View)
-	}
 	if err != nil {
 		return err
 	}
-	if err := v.untypedLogs().Discard(ctx, key, v.View, offset); err != nil {
+	service, err := s.service(v.Kind, v.logs)
+	if err != nil {
+		return err
+	}
+
+	acceptLoss := s.Bool("force")
+	if v.View == stuck.View && !acceptLoss {
+		if err := checkDelivered(ctx, stuck.EntryOf(v.logs, key, offset)); err != nil {
+			return err
+		}
+		acceptLoss = true // There is nothing to lose.
+	}
+
+	err = service.Discard(ctx, key, v.View, offset, acceptLoss)
+	if errors.Is(err, admin.ErrLosesCommands) {
+		return foundf("discarding would permanently lose the entry's undelivered commands and replies.\n"+
+			"To reject them instead, run: ferryctl reject STORE %s %d -view %s\nTo accept the loss, set -force", failure.Quote(key), offset, v.View)
+	}
+	if err != nil {
 		return err
 	}
 	s.report(v, key, fmt.Sprintf("has discarded the entry at offset %d", offset))
