@@ -22,7 +22,8 @@ type delivery struct {
 	due     time.Time // zero unless it is a timer or the reply to one
 
 	reply bool
-	// optional is set if the route was changed while the entry waited for a build that has it.
+	// optional is set if the route was changed while the entry waited for a build that has it, or if an operator
+	// has stranded the entry.
 	optional bool
 }
 
@@ -90,7 +91,7 @@ func (p *pairing) expectMessages(service string, rec record) {
 func (p *pairing) expectRoutes(builds []Service, rec record) {
 	own := rec.by.routes()
 	for _, rule := range own {
-		p.expectSends(rule, rec, false)
+		p.expectSends(rule, rec, p.stranded(rec))
 	}
 
 	delivering := builds[len(builds)-1:]
@@ -255,7 +256,7 @@ func (r *run) overdue(service string) string {
 			sends, _ := rec.Entry.SendsOf(name)
 			for n, s := range sends {
 				id := envelope.RoutedID(service, name, rec.Key, rec.row(), n, s.Due != 0)
-				if s.Due < limit.Unix() && lacks(address{s.Service, s.To}, id) {
+				if s.Due < limit.Unix() && lacks(address{s.Service, s.To}, id) && !r.stranded(rec) {
 					return fmt.Sprintf("the command %s of %v", show(s.Command), rec)
 				}
 			}

@@ -51,14 +51,12 @@ func For[S, C, E any](definition goferry.Definition[S, C, E], commands *rapid.Ge
 type Outcome struct{ run *run }
 
 // States returns the final state of each key that has had entries. For a key that retention has removed,
-// it is the last state before that. It panics if the kit cannot read the entries.
+// it is the last state before that, unless any entry has followed, even a rejection. It panics if the kit cannot
+// read the entries.
 func (k *Kit[S, C, E]) States(o Outcome) map[string]S {
 	states := map[string]S{}
-	for _, r := range slices.Concat(o.run.logs(k.name())...) {
-		if r.Offset == 0 {
-			delete(states, r.Key)
-		}
-		states[r.Key] = must(k.apply(states[r.Key], r))
+	for _, life := range o.run.logs(k.name()) {
+		states[life[0].Key] = k.finalState(life)
 	}
 	return states
 }

@@ -43,7 +43,7 @@ var shopTrials = rapid.Custom(func(t *rapid.T) trial {
 	return trial{scenario: s, world: settings.world, label: fmt.Sprintf("%s: %+v", p.name, settings)}
 })
 
-// L112, L124, L127, L151, L152, L153 and L154.
+// L112, L124, L127, L151, L152, L153, L154, L155 and L157.
 func TestTheShopLosesNoMoney(t *testing.T) {
 	histories := fullHistories
 	if testing.Short() {

@@ -45,7 +45,7 @@ type setup struct {
 
 const submit, retry, read, restart, trim, hang, shift = "submit", "retry", "read", "restart", "trim", "hang", "shift"
 
-const inspect, outage, deploy = "inspect", "outage", "deploy"
+const inspect, outage, deploy, intervene = "inspect", "outage", "deploy", "intervene"
 
 type step struct {
 	action     string
@@ -84,6 +84,9 @@ func scenariosOf(w world) *rapid.Generator[scenario] {
 	actions := []string{submit, submit, submit, trim, retry, read, restart, submit, hang, shift, trim, inspect, submit, outage}
 	if w.stepwise {
 		actions = append(actions, deploy, deploy, deploy)
+	}
+	if w.operator != nil {
+		actions = append(actions, intervene, intervene, intervene)
 	}
 
 	steps := rapid.Custom(func(t *rapid.T) step {
@@ -134,7 +137,19 @@ type world struct {
 	poison  func(view string, rec record) bool
 
 	watch func(engine) durable.LogEngine // If it is set, it wraps every engine.
+
+	operator intervener // It may be nil.
 }
+
+// intervener is an operator who acts at any moment, beside the running processes.
+type intervener interface {
+	// intervene performs a step with that action. p is the step's process.
+	intervene(r *run, s step, p *process)
+	// stranded reports whether the manual allows an intervention to have lost the routed commands of rec.
+	stranded(rec record) bool
+}
+
+func (w world) stranded(rec record) bool { return w.operator != nil && w.operator.stranded(rec) }
 
 // run is one history.
 type run struct {
@@ -346,6 +361,8 @@ func (r *run) do(s step, p *process) *process {
 		if r.build(a.service, newest).migrates() {
 			client = func(ctx context.Context, i instance) { i.shorten(ctx, a, s.n%2 == 1) }
 		}
+	case intervene:
+		r.operator.intervene(r, s, p)
 	case restart:
 		if s.n%3 == 2 {
 			for _, name := range slices.Sorted(maps.Keys(p.services)) {

@@ -5,7 +5,7 @@ import "time"
 // An episode adds the steps that come before a plot's outage, and returns a function that adds those after it.
 type episode func(*script, cast) (end func())
 
-var allEpisodes = []episode{paidOrder, refundedOrder, cancelledOrder, gift, busyWallet}
+var allEpisodes = []episode{paidOrder, refundedOrder, cancelledOrder, gift, busyWallet, mistakenDrop}
 
 // cast has the keys of an episode.
 type cast struct{ wallet, order address }
@@ -62,6 +62,15 @@ func cancelledOrder(s *script, c cast) (end func()) {
 	}
 
 	return func() { s.submit(c.order, c.place(0, 0)) }
+}
+
+// mistakenDrop drops the routes of the orders while they are in use.
+func mistakenDrop(s *script, c cast) (end func()) {
+	s.submit(c.wallet, topUp{3})
+	s.intervene(ferryctlDrops, c.order)
+	s.submit(c.order, c.place(0, 0))
+
+	return func() { s.intervene(ferryctlTrims, c.order) }
 }
 
 // gift leaves a wallet in the zero state, with a timer whose reply brings its money back.

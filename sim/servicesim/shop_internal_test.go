@@ -442,8 +442,8 @@ func (s *shop) ordersBuild(views string, last bool) *Kit[purchase, shopCommand, 
 	}
 
 	k := For(d, orderCommands)
-	k.Keys, k.Delete, k.View = orderKeys, true, newAddressView
-	return k
+	k.Keys = orderKeys
+	return withStateView(k)
 }
 
 // world returns new services, whose views are empty.
@@ -458,7 +458,6 @@ func (settings shopSettings) world() world {
 		wallets = append(wallets, s.wallets)
 		orders = append(orders, s.orders)
 	}
-	s.orders.WantView = s.wantAddresses
 	s.orders.Invariant = func(o Outcome) error {
 		s.countRareEvents(o)
 		return s.check(o)
@@ -466,6 +465,6 @@ func (settings shopSettings) world() world {
 
 	return world{
 		services: [][]Service{wallets, orders}, stepwise: s.Procedure != "none",
-		hostile: true, poison: isPoison, watch: s.seen.watch,
+		hostile: true, poison: isPoison, watch: s.seen.watch, operator: s,
 	}
 }

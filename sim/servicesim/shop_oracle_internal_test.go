@@ -74,6 +74,15 @@ func (s *shop) check(o Outcome) error {
 	all.add("orders", s.orders.Entries(o), false)
 	delete(all, "") // Top-ups and withdrawals have no other side.
 
+	for _, service := range []string{"wallets", "orders"} {
+		for _, rec := range slices.Concat(o.run.logs(service)...) {
+			if s.stranded(rec) {
+				ref := parse[struct{ Ref string }]([]byte(rec.Entry.Events[0].Data)).Ref
+				all.of(ref).unanswerable[service] = true
+			}
+		}
+	}
+
 	errs := []error{s.checkStateView(o)}
 	for _, ref := range slices.Sorted(maps.Keys(all)) {
 		// The manual states in bold that a route which was added in one step must not be dropped after a rollback.

@@ -41,14 +41,19 @@ var (
 		name: "dropped routes return", settings: withDroppedRoutes, middle: (*script).dropRoutesAndRollBack,
 		episodes: []episode{paidOrder, paidOrder, cancelledOrder},
 	}
+	withdrawnCanary = plot{
+		name: "a canary drops routes and is withdrawn", settings: withDroppedRoutes, middle: (*script).dropRoutesUnderProcesses,
+		episodes: []episode{paidOrder, paidOrder},
+	}
 	earlyRollback = plot{
 		name: "a new route is rolled back", settings: withNewRoute, middle: (*script).rollBackWithWorkLeft,
+		episodes: []episode{mistakenDrop},
 	}
 
 	// plots repeats a plot to give it more weight. Rapid shrinks towards the first.
 	plots = slices.Concat(
-		slices.Repeat([]plot{noPlot}, 8), slices.Repeat([]plot{quietDays}, 6), slices.Repeat([]plot{routesReturn}, 6),
-		slices.Repeat([]plot{walletsOutage, ordersOutage, earlyRollback}, 4),
+		slices.Repeat([]plot{noPlot}, 8), slices.Repeat([]plot{quietDays}, 6), slices.Repeat([]plot{routesReturn}, 5),
+		slices.Repeat([]plot{walletsOutage, ordersOutage, earlyRollback}, 4), slices.Repeat([]plot{withdrawnCanary}, 5),
 	)
 )
 
@@ -161,7 +166,15 @@ func (s *script) submitAt(process, via int, to address, command shopCommand) {
 }
 
 func (s *script) erase(key address) {
+	if evenly(s.t, "by ferryctl", false, true) {
+		s.intervene(ferryctlDeletes, key)
+		return
+	}
 	s.add(step{action: trim, process: s.anyProcess(), n: trimDeletes, request: request{address: key}})
+}
+
+func (s *script) intervene(n int, key address) {
+	s.add(step{action: intervene, process: s.anyProcess(), n: n, request: request{address: key}})
 }
 
 // hang makes one kind of call for key hang in both processes, until they stop or 40 seconds have passed.
@@ -240,13 +253,36 @@ func (s *script) dropRoutesAndRollBack() {
 	}
 }
 
-// rollBackWithWorkLeft returns to a build without the route while a charge is undelivered, so DropView must refuse.
+// dropRoutesUnderProcesses drops empty routes, whose commands the wallets have forgotten, while both processes have
+// them. One is restarted, which brings the routes back. It cannot advance their checkpoints, so the other delivers.
+func (s *script) dropRoutesUnderProcesses() {
+	const emptied = 1
+	s.deploy(stepCompletes)
+	s.restartBoth(emptied)
+	s.outage(nothingDown)
+
+	restarted := s.anyProcess()
+	if evenly(s.t, "by ferryctl", false, true) {
+		s.intervene(ferryctlDrops, lastCast.order)
+	} else {
+		s.add(step{action: restart, process: restarted, setup: setup{build: emptied + 1}})
+		s.add(step{action: intervene, process: restarted, n: processDrops, request: request{address: lastCast.order}})
+	}
+
+	slow := setup{build: emptied}
+	slow.plan.Clear.Throttle = faults.Rate{P: 1}
+	s.steps = append(s.steps, step{action: restart, process: restarted, setup: slow, pause: 2 * time.Second})
+	s.restartBoth(emptied)
+}
+
+// rollBackWithWorkLeft returns to a build without the route while a charge is undelivered, so a drop must be refused.
 func (s *script) rollBackWithWorkLeft() {
 	s.submit(lastCast.wallet, topUp{3})
 	s.hang(commitsHang, lastCast.wallet)
 	s.submit(lastCast.order, lastCast.place(0, 0))
 
 	s.restartBoth(0)
+	s.intervene(ferryctlDrops, lastCast.order)
 	s.deploy(stepAborts)
 	s.outage(nothingDown)
 }

@@ -44,6 +44,11 @@ const (
 	leftoverCommandFound rareEvent = "a build finds undelivered commands of a route that it lacks"
 	rolledBack           rareEvent = "a deployment is rolled back"
 
+	cutoffChanged  rareEvent = "a process reads a cutoff that did not exist when it opened"
+	dropRefused    rareEvent = "ferryctl refuses to drop a route"
+	routeRestored  rareEvent = "a route returns in time for a command that was stored after its drop"
+	operatorErased rareEvent = "ferryctl deletes or trims a key"
+
 	orderRefunded rareEvent = "an order is refunded"
 	moneyReturned rareEvent = "a transfer, a gift or a charge comes back to its wallet"
 )
@@ -54,6 +59,7 @@ var rareEvents = []rareEvent{
 	deliveryRepeated, deliveryRepeatedLate, requestRunsAgain,
 	cachedHeadUsed, cachedHeadStale, cachedStateUsed, cachedStateStale, cachedStateSpent,
 	routeDropped, routeReturned, routeReturnedLate, twoRoutesReturned, leftoverCommandFound, rolledBack,
+	cutoffChanged, dropRefused, routeRestored, operatorErased,
 	orderRefunded, moneyReturned,
 }
 

@@ -3,83 +3,99 @@ package servicesim
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
-// newAddressView is a view of events that follows the manual: it skips duplicates by UID, and clears a
-// key's row for a tombstone and when the offsets start again.
-func newAddressView() (func(context.Context, shopEntry) error, func() any) {
-	var mu sync.Mutex
-	addresses, seen := map[string]string{}, map[string]bool{}
+// stateView is the view that docs/retention.md gives for a service with Finished, whose state is S, commands C and
+// events E. Each map stands for a table, and the lock for a transaction.
+type stateView[S comparable, C, E any] struct {
+	mu sync.Mutex
 
-	handle := func(_ context.Context, entry shopEntry) error {
-		mu.Lock()
-		defer mu.Unlock()
-		if seen[entry.UID()] {
-			return nil
-		}
-		seen[entry.UID()] = true
-
-		if entry.Deleted || entry.Offset == 0 {
-			delete(addresses, entry.Key)
-		}
-		for _, event := range entry.Events {
-			if e, ok := event.(placed); ok {
-				addresses[entry.Key] = e.Order.Address
-			}
-		}
-		return nil
-	}
-	return handle, func() any { return addresses }
+	applied map[string]bool   // by Entry.UID
+	life    map[string]string // by key: the UID of the entry that began its current life
+	rows    map[rowID]S
 }
 
-func (s *shop) wantAddresses(o Outcome) any {
-	addresses := map[string]string{}
-	for key, order := range s.orders.States(o) {
-		if order.Address != "" {
-			addresses[key] = order.Address
-		}
-	}
-	return addresses
-}
+type rowID struct{ key, life string }
 
-// stateRow is a row of the view that docs/retention.md builds from the states.
-type stateRow[S any] struct {
-	State S
-	Next  int64
-	Time  time.Time // of the entry for which State was read
-}
-
-// replaces reports whether row is newer than old. Offsets start again when a removed key is used again,
-// so they decide only between times that the clocks cannot tell apart.
-func (row stateRow[S]) replaces(old stateRow[S]) bool {
-	if apart := row.Time.Sub(old.Time); apart.Abs() > 30*time.Minute {
-		return apart > 0
-	}
-	return row.Next > old.Next
-}
-
-// stateView is that view of a service with state S, commands C and events E.
-type stateView[S, C, E any] struct {
-	mu   sync.Mutex
-	rows map[string]stateRow[S]
+func newStateView[S comparable, C, E any]() *stateView[S, C, E] {
+	return &stateView[S, C, E]{applied: map[string]bool{}, life: map[string]string{}, rows: map[rowID]S{}}
 }
 
 func (v *stateView[S, C, E]) handle(ctx context.Context, e goferry.Entry[E]) error {
-	state, next, err := goferry.ServiceOf[S, C, E](ctx).State(ctx, e.Key)
+	state, _, err := goferry.ServiceOf[S, C, E](ctx).State(ctx, e.Key)
 	if err != nil {
 		return err
 	}
 
-	v.mu.Lock()
+	v.mu.Lock() // In a database, the rest is one transaction.
 	defer v.mu.Unlock()
-	if row := (stateRow[S]{state, next, e.Time}); row.replaces(v.rows[e.Key]) {
-		v.rows[e.Key] = row
+
+	if v.applied[e.UID()] {
+		return nil
+	}
+	v.applied[e.UID()] = true
+
+	if e.Deleted {
+		maps.DeleteFunc(v.rows, func(id rowID, _ S) bool { return id.key == e.Key })
+	}
+	if e.Offset == 0 {
+		v.life[e.Key] = e.UID()
+	}
+
+	var zero S
+	if id := (rowID{e.Key, v.life[e.Key]}); state == zero {
+		delete(v.rows, id)
+	} else {
+		v.rows[id] = state
 	}
 	return nil
+}
+
+// keptState is a row of that view without its life.
+type keptState[S comparable] struct {
+	key   string
+	state S
+}
+
+// withStateView gives k that view. It must keep the last state of every life of a key, until the key is deleted.
+func withStateView[S comparable, C, E any](k *Kit[S, C, E]) *Kit[S, C, E] {
+	k.Delete = true
+
+	k.View = func() (func(context.Context, goferry.Entry[E]) error, func() any) {
+		view := newStateView[S, C, E]()
+		return view.handle, func() any {
+			got := map[keptState[S]]int{}
+			for id, state := range view.rows {
+				got[keptState[S]{id.key, state}]++
+			}
+			return got
+		}
+	}
+
+	k.WantView = func(o Outcome) any {
+		var zero S
+		want := map[keptState[S]]int{}
+		for _, life := range o.run.logs(k.name()) {
+			key := life[0].Key
+			if slices.ContainsFunc(life, record.isTombstone) {
+				maps.DeleteFunc(want, func(kept keptState[S], _ int) bool { return kept.key == key })
+			}
+			if state := k.finalState(life); state != zero {
+				want[keptState[S]{key, state}]++
+			}
+		}
+		return want
+	}
+	return k
 }
 
 func (v *stateView[S, C, E]) subscription(name string) goferry.View[E] {
@@ -89,23 +105,87 @@ func (v *stateView[S, C, E]) subscription(name string) goferry.View[E] {
 type orderStates = stateView[purchase, shopCommand, shopEvent]
 
 func (s *shop) stateView(name string) *orderStates {
-	view, _ := s.states.LoadOrStore(name, &orderStates{rows: map[string]stateRow[purchase]{}})
+	view, _ := s.states.LoadOrStore(name, newStateView[purchase, shopCommand, shopEvent]())
 	return view.(*orderStates)
 }
 
 // checkStateView compares the last build's view with the keys that exist.
 func (s *shop) checkStateView(o Outcome) error {
-	// The manual states in bold that this view needs IDs of more than an hour if keys are removed.
-	if s.Procedure != "rename a view" || s.OrdersFinish != "" && s.IDs <= time.Hour {
+	if s.Procedure != "rename a view" {
 		return nil
 	}
 
-	rows := s.stateView("states2").rows
+	view := s.stateView("states2")
 	for key, want := range s.orders.States(o) {
 		a := address{"orders", key}
-		if removed := o.run.absentAt(a, int64(len(o.run.log(a)))); !removed && rows[key].State != want {
-			return fmt.Errorf("the view has %+v for %s, whose state is %+v", rows[key], key, want)
+		got := view.rows[rowID{key, view.life[key]}]
+		if removed := o.run.absentAt(a, int64(len(o.run.log(a)))); !removed && got != want {
+			return fmt.Errorf("the view has %+v for %s, whose state is %+v", got, key, want)
 		}
 	}
 	return nil
+}
+
+// L157.
+func TestTheViewOfTheManualOutlastsItsKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		view := newStateView[int, int, int]()
+		pay := func(_, cents int) ([]int, error) {
+			if cents == 0 {
+				return nil, errRefused
+			}
+			return []int{cents}, nil
+		}
+		remind := goferry.Route("remind", "orders", func(e goferry.Entry[int]) []goferry.Send[int, int] {
+			if e.ID != "first" {
+				return nil
+			}
+			return []goferry.Send[int, int]{{To: e.Key, At: e.Time.Add(24 * time.Hour)}}
+		})
+
+		d := goferry.Define("orders", pay, func(paid, cents int) int { return paid + cents })
+		d.Views = []goferry.View[int]{view.subscription("revenue"), remind}
+		d.Retention = goferry.Retention{Entries: time.Hour, IDs: time.Hour}
+		d.Finished = func(paid int) bool { return paid > 0 }
+
+		db := goferry.Memory()
+		orders := must(goferry.Open(t.Context(), db, d))
+		wantAfterTwoDays := func(revenue int) {
+			t.Helper()
+			for range 16 {
+				assert.Must(t, orders.Close(t.Context()))
+				time.Sleep(3 * time.Hour)
+				orders = must(goferry.Open(t.Context(), db, d))
+				time.Sleep(roundTime)
+			}
+
+			assert.Equal(t, len(must(orders.ListKeys(t.Context(), "", "", 1))), 0)
+			total := 0
+			for _, paid := range view.rows {
+				total += paid
+			}
+			assert.Equal(t, total, revenue)
+		}
+
+		must(orders.Submit(t.Context(), "order", "first", 1000))
+		first := view.currentLife("order")
+		wantAfterTwoDays(1000)
+		assert.Equal(t, view.currentLife("order") != first, true) // The reminder has found no key.
+
+		must(orders.Submit(t.Context(), "order", "second", 500))
+		wantAfterTwoDays(1500)
+
+		assert.Must(t, orders.Delete(t.Context(), "order"))
+		wantAfterTwoDays(0)
+		assert.Must(t, orders.Close(t.Context()))
+	})
+}
+
+// currentLife returns the life of key, once the running deliveries have ended.
+func (v *stateView[S, C, E]) currentLife(key string) string {
+	synctest.Wait()
+
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.life[key]
 }

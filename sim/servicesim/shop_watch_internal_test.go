@@ -25,6 +25,9 @@ type sightings struct {
 	appliers map[string]*process // by the ID of an entry
 	writes   map[writer]lastWrite
 	returned map[string]bool // the routes that have returned
+
+	sawNoDrop   map[writer]bool // by the key of the fact
+	unprotected []unprotectedSend
 }
 
 // writer is a process as the writer of one key.
@@ -42,7 +45,7 @@ type lastWrite struct {
 func newSightings() *sightings {
 	return &sightings{
 		times: map[rareEvent]int{}, appliers: map[string]*process{},
-		writes: map[writer]lastWrite{}, returned: map[string]bool{},
+		writes: map[writer]lastWrite{}, returned: map[string]bool{}, sawNoDrop: map[writer]bool{},
 	}
 }
 
@@ -69,7 +72,23 @@ func (e watchedEngine) ReadLog(ctx context.Context, key string, ids []string) (d
 		e.noteStaleState(key, log)
 		e.noteDuplicate(key, ids[0], log)
 	}
+	if err == nil && strings.HasPrefix(key, "goferry:dropped:") {
+		e.noteCutoffRead(key, log)
+	}
 	return log, err
+}
+
+// noteCutoffRead notes a process that first finds a route never dropped, and later finds that it has returned.
+func (e watchedEngine) noteCutoffRead(key string, log durable.StoredLog) {
+	e.seen.mu.Lock()
+	defer e.seen.mu.Unlock()
+
+	reader := writer{e.process, address{e.service, key}}
+	if log.Len == 0 {
+		e.seen.sawNoDrop[reader] = true
+	} else if e.seen.sawNoDrop[reader] && strings.Contains(string(log.State), "resumed") {
+		e.seen.times[cutoffChanged]++
+	}
 }
 
 // noteStaleState notes a read that finds another statement than the one in the cache of the process.
@@ -131,9 +150,16 @@ func (e watchedEngine) CommitLog(
 	case err != nil:
 	case e.holdsKeys():
 		e.noteEntries(key, *parse[envelope.Head](state), added)
-	case isDrop && e.service == erase.StartsOf("orders"):
+		e.noteUnprotected(key, len(added), marks)
+	case isDrop:
+		name := strings.TrimPrefix(view, envelope.RoutePrefix)
 		drop := parse[facts.Drop]([]byte(parse[envelope.Head](state).State))
-		e.noteDrop(strings.TrimPrefix(view, envelope.RoutePrefix), *drop)
+		if drop.Resumed != 0 {
+			e.noteProtected(name)
+		}
+		if e.service == erase.StartsOf("orders") {
+			e.noteDrop(name, *drop)
+		}
 	}
 	return fence, marks, err
 }
@@ -210,8 +236,13 @@ func (r *run) isRepeatable(d routedCommand) bool {
 		return false
 	}
 
-	causes := r.lookUp(d.from, d.cause.ID)
-	return len(causes) > 0 && !causes[0].Trimmed && causes[0].Pos == d.cause.Offset
+	return r.stillHas(d.from, d.cause)
+}
+
+// stillHas reports whether rec is in the log of a, and has not been trimmed.
+func (r *run) stillHas(a address, rec record) bool {
+	found := r.lookUp(a, rec.ID)
+	return len(found) > 0 && !found[0].Trimmed && found[0].Pos == rec.Offset
 }
 
 // lookUp returns the entries of a with these IDs that the store has now.

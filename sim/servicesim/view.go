@@ -27,15 +27,15 @@ func (k *Kit[S, C, E]) addModel(r *run) {
 
 // checkView compares the model that the history has filled with new ones.
 func (k *Kit[S, C, E]) checkView(r *run) {
-	ctx := k.viewContext(r)
-	once, err := k.viewOf(ctx, k.Entries(Outcome{r}))
+	contexts := k.viewContexts(r)
+	once, err := k.viewOf(contexts, k.Entries(Outcome{r}))
 	if err != nil {
 		r.fail(idle, "a new view failed: %v", err)
 		return
 	}
 	// If these two agree, the contents show neither IDs nor times, and must not change when those are unique.
-	near, _ := k.viewOf(ctx, k.distinct(r, 0))
-	if far, _ := k.viewOf(ctx, k.distinct(r, 400)); reflect.DeepEqual(near, far) && !reflect.DeepEqual(near, once) {
+	near, _ := k.viewOf(contexts, k.distinct(r, 0))
+	if far, _ := k.viewOf(contexts, k.distinct(r, 400)); reflect.DeepEqual(near, far) && !reflect.DeepEqual(near, once) {
 		r.fail(told, "the view has %+v, but %+v if no two entries have the same ID or Time", once, near)
 	}
 	if k.WantView != nil {
@@ -48,7 +48,7 @@ func (k *Kit[S, C, E]) checkView(r *run) {
 		r.fail(idempotent, "the view has %+v, but %+v if it gets each entry once", got, once)
 	}
 	for _, e := range slices.Backward(k.Entries(Outcome{r})) { // A frozen process may do this after a takeover.
-		_ = model.handle(ctx, e) // Its checkpoint is stale, so an error would not matter.
+		_ = model.handle(contexts[len(contexts)-1], e) // Its checkpoint is stale, so an error would not matter.
 		if got := model.contents(); !reflect.DeepEqual(got, once) {
 			r.fail(idempotent, "a late duplicate of %s #%d changed the view from %+v to %+v", e.Key, e.Offset, once, got)
 			return
@@ -56,20 +56,42 @@ func (k *Kit[S, C, E]) checkView(r *run) {
 	}
 }
 
-// viewContext returns a context in which goferry.ServiceOf has the final state of every key. That includes
-// the keys that were removed, because a view has read their states before then.
-func (k *Kit[S, C, E]) viewContext(r *run) context.Context {
+// viewContexts returns contexts in which goferry.ServiceOf has the states that a view would read. In the nth, each key
+// has the final state of its nth life, or else of its last. A view has read that state before the key was removed.
+func (k *Kit[S, C, E]) viewContexts(r *run) (contexts []context.Context) {
+	lives, most := map[string][][]record{}, 0
+	for _, life := range r.logs(k.name()) {
+		key := life[0].Key
+		lives[key] = append(lives[key], life)
+		most = max(most, len(lives[key]))
+	}
+
+	for n := range most {
+		chosen := map[string][]record{}
+		for key, all := range lives {
+			chosen[key] = all[min(n, len(all)-1)]
+		}
+		contexts = append(contexts, k.viewContext(chosen))
+	}
+	return contexts
+}
+
+// finalState returns the state at the end of life.
+func (k *Kit[S, C, E]) finalState(life []record) (state S) {
+	for _, rec := range life {
+		state = must(k.apply(state, rec))
+	}
+	return state
+}
+
+// viewContext returns a context in which goferry.ServiceOf has the given log for each key.
+func (k *Kit[S, C, E]) viewContext(logs map[string][]record) context.Context {
 	ctx, db := context.Background(), goferry.Memory()
 	store := service.OpenStorage(db, k.name()).Store
 
-	lastLives := map[string][]record{}
-	for _, life := range r.logs(k.name()) {
-		lastLives[life[0].Key] = life
-	}
-	states := k.States(Outcome{r})
-	for key, life := range lastLives {
+	for key, life := range logs {
 		var log envelope.Log
-		head := envelope.Head{Version: k.version(), State: encode(states[key])}
+		head := envelope.Head{Version: k.version(), State: encode(k.finalState(life))}
 		for _, rec := range life {
 			log = log.Append(fmt.Sprint(rec.Offset), rec.Entry, head) // An ID may repeat after it was forgotten.
 		}
@@ -85,10 +107,14 @@ func (k *Kit[S, C, E]) viewContext(r *run) context.Context {
 }
 
 // viewOf returns the contents of a new model that gets each entry once.
-func (k *Kit[S, C, E]) viewOf(ctx context.Context, entries []goferry.Entry[E]) (any, error) {
+func (k *Kit[S, C, E]) viewOf(contexts []context.Context, entries []goferry.Entry[E]) (any, error) {
 	handle, contents := k.View()
+	lives := map[string]int{}
 	for _, entry := range entries {
-		if err := handle(ctx, entry); err != nil {
+		if entry.Offset == 0 {
+			lives[entry.Key]++
+		}
+		if err := handle(contexts[lives[entry.Key]-1], entry); err != nil {
 			return nil, err
 		}
 	}
