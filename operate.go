@@ -62,7 +62,7 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 //
 // A route that returns repeats no command. A process that still has it fails [Service.Health], and registers it
 // again if it sends commands on it. DropView fails with [backends.ErrHeldUp] while a route has stored commands to
-// deliver.
+// deliver, or has not finished the history for which it was added.
 func (s *Service[S, C, E]) DropView(ctx context.Context, view string) error {
 	return s.core.DropView(ctx, view)
 }

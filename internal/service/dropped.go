@@ -15,8 +15,8 @@ import (
 )
 
 // This file brings back the routes that were dropped. Open does that for all routes of its build. A running process
-// does it for the routes on which it has sent a command, because dropping one of those was a mistake: without a
-// checkpoint, nothing delivers its new commands, or keeps retention from trimming them. An empty route stays dropped,
+// does it for the routes on which it is sending commands, because dropping one of those was a mistake: without a
+// checkpoint, nothing delivers its new commands, or keeps retention from trimming them. An idle route stays dropped,
 // so that a deployment which removes it may drop it before the last old process has stopped. See docs/adr/0117.
 
 const (
@@ -27,16 +27,25 @@ const (
 	restorePause = time.Second
 )
 
-// sendingRoutes tracks on which routes this process has sent a command. It is usable once watch has returned.
+// sendingRoutes tracks the active routes of this process. A route is active from a command until a check, at least
+// restoreInterval later, has found it registered. By then the command's commit has ended, so any later drop has seen it.
+//
+// It is usable once watch has returned. Its times are durations since began.
 type sendingRoutes struct {
 	views   []string      // the checkpoint names of all routes
-	hasSent []atomic.Bool // by the index in views
-	missing chan struct{} // gets a signal when a commit has found no checkpoint of a route that has sent
+	missing chan struct{} // gets a signal when a commit has found no checkpoint of an active route
+
+	began      time.Time
+	checkAfter []atomic.Int64 // by the index in views: restoreInterval after the route's last command, or zero
+	checkedAt  atomic.Int64   // when the last successful check began
 }
+
+func (s *sendingRoutes) now() int64 { return int64(time.Since(s.began)) }
 
 // watch wraps the rules of routes so that they report to s, and returns routes.
 func (s *sendingRoutes) watch(routes []route.Route) []route.Route {
-	s.hasSent = make([]atomic.Bool, len(routes))
+	s.began = time.Now()
+	s.checkAfter = make([]atomic.Int64, len(routes))
 	s.missing = make(chan struct{}, 1)
 
 	for i, r := range routes {
@@ -44,7 +53,7 @@ func (s *sendingRoutes) watch(routes []route.Route) []route.Route {
 		routes[i].Rule = func(key string, row envelope.Row) ([]route.Send, error) {
 			sends, err := r.Rule(key, row)
 			if len(sends) > 0 {
-				s.hasSent[i].Store(true)
+				s.checkAfter[i].Store(s.now() + int64(restoreInterval))
 			}
 			return sends, err
 		}
@@ -52,10 +61,10 @@ func (s *sendingRoutes) watch(routes []route.Route) []route.Route {
 	return routes
 }
 
-// active yields the checkpoint names of the routes that have sent a command.
+// active yields the checkpoint names of the active routes.
 func (s *sendingRoutes) active(yield func(view string) bool) {
 	for i, view := range s.views {
-		if s.hasSent[i].Load() && !yield(view) {
+		if s.checkAfter[i].Load() > s.checkedAt.Load() && !yield(view) {
 			return
 		}
 	}
@@ -90,13 +99,14 @@ func (s *Service) keepRoutesRegistered(ctx context.Context) {
 	}
 }
 
-// restoreRoutes registers the routes that were dropped although this process has sent commands on them.
+// restoreRoutes registers the active routes that were dropped.
 func (s *Service) restoreRoutes(ctx context.Context) (err error) {
 	defer failure.Recover(&err)
 
 	ctx, cancel := context.WithTimeout(ctx, restoreInterval)
 	defer cancel()
 
+	began := s.sending.now()
 	active := slices.Collect(s.sending.active)
 	dropped, err := s.prepareReturn(ctx, active)
 	if err != nil {
@@ -120,6 +130,8 @@ func (s *Service) restoreRoutes(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
+	s.sending.checkedAt.Store(began)
 	return nil
 }
 

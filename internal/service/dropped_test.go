@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"testing"
 	"testing/synctest"
@@ -165,12 +166,14 @@ func TestACommandThatRacesWithADropIsDelivered(t *testing.T) {
 			b := db.open(toShop)
 			b.apply("a", change{Add: 100})
 
-			db.once(factsNamespace, opRead, func() error {
+			canary := db.open()
+			db.once(bankName, opList, func() error {
 				b.apply("a", pay("pay", 2))
 				sleep(time.Second)
 				return nil
 			})
-			db.dropPayRoute()
+			assert.Must(db, canary.DropView(db.Context(), payRoute))
+			canary.close()
 			end(b)
 			b.kill()
 			sleep(2 * time.Hour)
@@ -194,6 +197,51 @@ func TestAnEmptyRouteStaysDropped(t *testing.T) {
 		b.close()
 		assert.Equal(db, db.hasPayRoute(), false)
 	})
+}
+
+// Its return would run the rule for the entries of the build that has removed it.
+func TestARouteThatHasBecomeIdleStaysDropped(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(withRoutes("pay"))
+		b.apply("a", change{Add: 100}, pay("pay", 1))
+		sleep(2 * time.Minute)
+
+		db.dropPayRoute()
+		b.close()
+		assert.Equal(db, db.hasPayRoute(), false)
+	})
+}
+
+// L155.
+func TestARouteCannotBeDroppedBeforeItHasFinishedItsHistory(t *testing.T) {
+	for name, test := range map[string]struct {
+		start, added time.Duration // after the entry
+		refused      bool
+	}{
+		"the entry is history":          {0, 30*time.Minute + time.Microsecond, true},
+		"it is before the start":        {time.Microsecond, time.Hour, false},
+		"a slow clock may have made it": {0, 30 * time.Minute, false},
+	} {
+		runCase(t, name, func(db *database) {
+			b := db.open()
+			b.apply("a", pay("pay", 0))
+			b.close()
+			backfilling := withViews(since(time.Now().Add(test.start), routeTo(bankName, "pay")))
+			sleep(test.added)
+
+			db.fail(bankName, opScan)
+			db.open(backfilling).kill()
+			db.heal()
+
+			b = db.open()
+			db.failOnce(factsNamespace, opRead)
+			db.failOnce(factsNamespace, opEntries)
+			assert.Equal(db, errors.Is(b.DropView(db.Context(), payRoute), backends.ErrHeldUp), test.refused)
+
+			assert.Must(db, db.open(withEmptyPayRoute).WaitIdle(db.Context()))
+			assert.NoError(db, b.DropView(db.Context(), payRoute))
+		})
+	}
 }
 
 func TestARegisteredRouteIsCheckedOnceAMinuteAfterItsFirstCommand(t *testing.T) {

@@ -129,30 +129,38 @@ func TestAClosingProcessThatSoonCatchesUpOffersNothing(t *testing.T) {
 	})
 }
 
-// L156.
-func TestAClosingProcessDeliversWhatItHasCommittedOrFound(t *testing.T) {
-	for _, committed := range []bool{true, false} {
-		runCase(t, fmt.Sprint("committed ", committed), func(db *database) {
+// L156: an offer would take a second from Close, and nothing shows that another process is going to take the key.
+func TestAClosingProcessDeliversItsBacklogBeforeAnyOffer(t *testing.T) {
+	const backlog = 7
+	for name, test := range map[string]struct {
+		own         int  // The closing process commits this many entries of the backlog, and another the rest.
+		stillWrites bool // The other process goes on during Close.
+	}{
+		"it has committed the entries": {own: backlog, stillWrites: true},
+		"it has found them pending":    {own: 0, stillWrites: true},
+		"their writer has stopped":     {own: 1},
+	} {
+		runCase(t, name, func(db *database) {
+			other := db.open()
 			var stalls []string
 			slow := service.Subscription("mail", func(ctx context.Context, _ *service.Model, _ ...service.Part) error {
 				stalls = append(stalls, db.log("a").Marks[0].Stall)
-				return schedule.Sleep(ctx, 600*time.Millisecond)
+				err := schedule.Sleep(ctx, 600*time.Millisecond)
+				if test.stillWrites && len(stalls) < backlog {
+					assert.NoError(db, assert.Err(other.submit("a", fmt.Sprint(len(stalls)), change{Add: 1})))
+				}
+				return err
 			})
 
 			b := db.open(withViews(slow))
-			writer := b
-			if !committed {
-				writer = db.open()
-			}
-			for range 6 {
-				writer.apply("a", change{Add: 1})
-			}
-			if !committed {
+			b.apply("a", slices.Repeat([]any{change{Add: 1}}, test.own)...)
+			other.apply("a", slices.Repeat([]any{change{Add: 1}}, backlog-test.own)...)
+			if test.own == 0 {
 				sleep(4 * time.Second) // The key is about to be taken over.
 			}
 
 			b.close()
-			assert.EqualSlices(db, stalls, make([]string, 6))
+			assert.EqualSlices(db, stalls[:min(backlog, len(stalls))], make([]string, backlog))
 		})
 	}
 }

@@ -57,7 +57,11 @@ func (s *Service) openRetention(ctx context.Context) error {
 	}
 
 	// The worker keeps its lease and its progress in a namespace of its own.
-	control := OpenStorage(s.db, retention.Namespace)
+	control, err := tryStorage(s.db, retention.Namespace)
+	if err != nil {
+		return fmt.Errorf("Definition.Retention needs to store its progress: %w", err)
+	}
+
 	// Both engines must be able to expire rows, which is optional for a database.
 	dataEngine, dataExpires := durable.As[durable.Expirer](s.Engine)
 	controlEngine, controlExpires := durable.As[durable.Expirer](control.Engine)

@@ -29,14 +29,14 @@ const (
 	removesKey    = "goferry:removes"  // The value is true.
 )
 
-// maxClockSkew is how far the clocks of two processes may differ.
-const maxClockSkew = 30 * time.Minute
+// MaxClockSkew is how far the clocks of two processes may differ.
+const MaxClockSkew = 30 * time.Minute
 
 // Drop is the fact that a route was dropped. Its times are Unix microseconds.
 type Drop struct {
 	// At is the time of the last drop, or zero if there was none.
 	At int64 `json:"at"`
-	// Resumed is zero until a build with the route is opened again. It is then set to maxClockSkew before that moment,
+	// Resumed is zero until a build with the route is opened again. It is then set to MaxClockSkew before that moment,
 	// so that new entries are later than Resumed even if their writer's clock is behind.
 	Resumed int64 `json:"resumed,omitempty"`
 }
@@ -44,7 +44,7 @@ type Drop struct {
 // Cutoff returns the time before which a route that was dropped and added again must ignore entries. The route may have
 // delivered the commands of those entries before the drop.
 //
-// If the route is added again within maxClockSkew, Resumed is earlier than At, and the commands between those two times
+// If the route is added again within MaxClockSkew, Resumed is earlier than At, and the commands between those two times
 // are delivered again. The destinations recognize them as duplicates, because they still have the IDs. Retention keeps
 // an ID for longer than twice the clock skew, which lasts until the route is back. From then on, the route's new
 // checkpoints keep retention from forgetting the ID.
@@ -54,7 +54,7 @@ func (d Drop) Cutoff() int64 {
 
 // LatestCutoff returns the Resumed of a route that returns now. Later entries are safe to deliver after any drop.
 func LatestCutoff() int64 {
-	return time.Now().Add(-maxClockSkew).UnixMicro()
+	return time.Now().Add(-MaxClockSkew).UnixMicro()
 }
 
 // resumed returns d as it is once the route has returned.

@@ -32,9 +32,7 @@ const (
 // closing service calls Adopt, because otherwise a short-lived program would never finish the deliveries that a crash
 // has left.
 func (r *Relay) Adopt(ctx context.Context) {
-	r.mu.Lock()
-	r.closingSince = time.Now()
-	r.mu.Unlock()
+	r.closingSince.Store(new(time.Now()))
 
 	listed := 0
 	for key, err := range r.view.PendingKeys(r.store, ctx) {

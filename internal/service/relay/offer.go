@@ -20,42 +20,56 @@ import (
 
 const (
 	// offerAfter is how long a closing process simply tries to catch up, which is usually quicker than an offer.
-	offerAfter = 500 * time.Millisecond
+	offerAfter = 250 * time.Millisecond
 	// offerTime is how long it waits for another process to take a key.
 	offerTime = time.Second
 )
 
-// beginOffer reports whether key should be offered at the checkpoint mark, and if so notes that in its claim. A key is
-// offered only once.
-func (r *Relay) beginOffer(key string, mark backends.Mark) (begun bool) {
-	// Destinations ignore a repeated letter, and a writer whose letters wait delivers them by a detour.
-	hasCourier := envelope.Sends(r.view.Name) || r.view.Name == envelope.TimersView
-	if hasCourier || !mark.Behind || mark.Stall != "" {
+// mayOffer reports whether a delivery that begins now may end with an offer. c is the key's claim. A key is offered
+// only once.
+func (r *Relay) mayOffer(c claim) bool {
+	since := r.closingSince.Load()
+	if since == nil || time.Since(*since) < offerAfter {
 		return false
 	}
 
-	r.updateClaim(key, func(c *claim) {
-		isDue := !r.closingSince.IsZero() && time.Since(r.closingSince) >= offerAfter
-		begun = isDue && c.offeredAt.IsZero() && c.hasDoneItsPart(mark)
-		if begun {
+	// Destinations ignore a repeated letter, and a writer whose letters wait delivers them by a detour.
+	hasCourier := envelope.Sends(r.view.Name) || r.view.Name == envelope.TimersView
+	return !hasCourier && c.offeredAt.IsZero()
+}
+
+// offerIfBusy offers the key if another process has written it during the delivery, which has ended. A backlog whose
+// writer has stopped is not offered, because the wait would only take time from Close.
+func (d *delivery) offerIfBusy(ctx context.Context) (offered bool) {
+	d.lock <- struct{}{}
+	defer func() { <-d.lock }()
+
+	wasRead := d.log.Fence != 0 // A log from memory ends with this process's last entry, and not with the key's.
+	if !wasRead || !d.mark.Behind || d.mark.Stall != "" {
+		return false
+	}
+	now, err := envelope.ReadMarks(ctx, d.Store, d.key)
+	if err != nil || now.Len <= d.log.Len {
+		return false
+	}
+
+	d.relay.updateClaim(d.key, func(c *claim) {
+		offered = c.hasDoneItsPart(d.mark)
+		if offered {
 			c.offeredAt = time.Now()
 			c.drain = adoptedIdle // Relay.Busy then visits the key, to see whether it has been taken.
 		}
 	})
-	return begun
+	if offered {
+		// After an error the next visit finds no offer, and delivers as usual.
+		_ = d.writeCheckpointLocked(ctx, backends.Move{Shown: d.mark.Shown, Stall: operator.Offered, Age: backends.KeepAge})
+	}
+	return offered
 }
 
 // hasDoneItsPart reports whether mark has passed the entries that this process has committed or found pending.
 func (c *claim) hasDoneItsPart(mark backends.Mark) bool {
 	return mark.Shown >= max(c.committedEnd, c.backlogEnd)
-}
-
-// offer writes the offer to the checkpoint. After an error the next visit finds no offer, and delivers as usual.
-func (d *delivery) offer(ctx context.Context) {
-	d.lock <- struct{}{}
-	defer func() { <-d.lock }()
-
-	_ = d.writeCheckpointLocked(ctx, backends.Move{Shown: d.mark.Shown, Stall: operator.Offered, Age: backends.KeepAge})
 }
 
 // mayTakeOffer is [Relay.mayDeliver] for a checkpoint with an offer.
@@ -64,11 +78,8 @@ func (r *Relay) mayTakeOffer(mark backends.Mark, c claim) bool {
 		return time.Since(c.offeredAt) >= offerTime || !c.hasDoneItsPart(mark)
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
 	// A closing process must not begin a delivery for which Close does not wait.
-	return r.closingSince.IsZero() || c.delaysClose()
+	return r.closingSince.Load() == nil || c.delaysClose()
 }
 
 // withoutOffer returns log as the view should see it, which would take an offer for a failure and shrink its pages.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -37,7 +38,7 @@ type Relay struct {
 	claims map[string]*claim // guarded by mu; one for each pending key that this process knows
 	handed handover          // guarded by mu; the newest entries of keys that this process owns
 
-	closingSince time.Time // guarded by mu; zero until Adopt is called
+	closingSince atomic.Pointer[time.Time] // nil until Adopt is called
 }
 
 // New returns the relay of view.

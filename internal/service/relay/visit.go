@@ -137,12 +137,12 @@ func (r *Relay) project(
 	// Messages and routes need no such write, because their IDs remove duplicates.
 	surelyOwned := observed.owner == ownerSelf && time.Since(observed.fenceSeenAt) < heartbeatInterval
 	contested := !surelyOwned && !envelope.Sends(r.view.Name)
+	mayOffer := r.mayOffer(observed)
 	d := &delivery{Store: store, relay: r, key: key, log: stored, lock: make(chan struct{}, 1), mark: mark}
 	err := d.run(ctx, contested || stored.stale() || mark.Stall == operator.Offered)
 
 	succeeded := err == nil || errors.Is(err, projected.ErrBehind)
-	if succeeded && r.beginOffer(key, d.mark) {
-		d.offer(ctx)
+	if succeeded && mayOffer && d.offerIfBusy(ctx) {
 		return nil, projected.ErrBehind
 	}
 	return nil, r.endVisit(key, observed, mark, d.mark, err)

@@ -2,32 +2,67 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
-// CheckDrop returns the reason why [Service.Drop] would refuse view, if any. That is a [backends.ErrHeldUp] if an entry
-// beyond a route's checkpoint stores a command, because nothing else records that the command is still to be sent.
+// CheckDrop returns the reason why [Service.Drop] would refuse view, if any. That is a [backends.ErrHeldUp] if a route
+// has stored commands to deliver, or has not finished the history for which it was added. Only its checkpoints record
+// that work.
 func (s Service) CheckDrop(ctx context.Context, view string) error {
 	if !isRoute(view) {
 		return erase.CheckDrop(view)
 	}
+	return s.retry(ctx, func(ctx context.Context) error { return s.checkDelivered(ctx, view) })
+}
 
-	refuse := func(c stuck.Command) error {
-		if c.ID == "" {
-			return nil // A build without the route has committed the entry, so it stores no command.
+func (s Service) checkDelivered(ctx context.Context, view string) error {
+	from, until, err := s.historyOf(ctx, view)
+	if err != nil {
+		return err
+	}
+
+	outbox := stuck.Outbox{Store: s.Store, Namespace: s.Name, View: view}
+	return outbox.Each(ctx, func(c stuck.Command) error {
+		isHistory := from <= c.Time && c.Time < until
+		if c.ID == "" && !isHistory {
+			return nil // The entry stores no command, like all entries of the build that has removed the route.
 		}
 		return fmt.Errorf("%w: %q has not delivered the commands of %s at offset %d: run a build that has the route, even an empty one",
 			backends.ErrHeldUp, view, failure.Quote(c.Key), c.Offset)
+	})
+}
+
+// historyOf returns the times of the entries that a route was added for, in Unix microseconds. They reach from its Since
+// to when that was stored, less the clock skew, so that no build which has removed the route can have written one.
+func (s Service) historyOf(ctx context.Context, view string) (from, until int64, err error) {
+	if s.Facts == nil {
+		return 0, 0, nil
 	}
-	outbox := stuck.Outbox{Store: s.Store, Namespace: s.Name, View: view}
-	return s.retry(ctx, func(ctx context.Context) error { return outbox.Each(ctx, refuse) })
+
+	starts := durable.NewLogWith(s.Facts, envelope.Codecs())
+	log, err := starts.Read(ctx, erase.StartPrefix+view)
+	if err != nil || log.Len == 0 {
+		return 0, 0, err
+	}
+
+	for first, err := range starts.Entries(ctx, erase.StartPrefix+view, 0, 1) {
+		if err != nil {
+			return 0, 0, err
+		}
+		until = first.Entry.Time - facts.MaxClockSkew.Microseconds()
+	}
+	err = json.Unmarshal([]byte(log.State.State), &from)
+	return from, until, err
 }
 
 // Drop deletes the stored start and the checkpoints of view. Dropping an unknown view succeeds and changes nothing, so

@@ -28,6 +28,8 @@ type Command struct {
 	Key    string `json:"key"`
 	Offset int64  `json:"offset"`
 	envelope.Timer
+	// Time is that of the entry, in Unix microseconds.
+	Time int64 `json:"-"`
 }
 
 // IDs returns the IDs under which the destination may have decided c.
@@ -69,7 +71,7 @@ func (o Outbox) EachOf(ctx context.Context, key string, visit func(Command) erro
 		}
 		for i := 0; i < len(all) && err == nil; i++ {
 			all[i].From = cmp.Or(all[i].From, key)
-			err = visit(Command{o.View, key, row.Pos, all[i]})
+			err = visit(Command{o.View, key, row.Pos, all[i], row.Entry.Time})
 		}
 		if err != nil {
 			return err
