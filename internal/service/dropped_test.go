@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 const payRoute = "goferry:route:pay"
@@ -312,5 +313,19 @@ func TestADropThatCannotCheckOrRecordTheRouteKeepsIt(t *testing.T) {
 			assert.Equal(db, db.hasPayRoute(), true)
 			db.heal()
 		}
+	})
+}
+
+func TestADropRemovesTheStartThatAnOlderReleaseHasLeft(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(withViews(since(wholeHistory, routeTo(bankName, "pay"))))
+		b.apply("a", change{Add: 1})
+		b.close()
+		assert.Must(db, db.logs(bankName).Drop(db.Context(), payRoute))
+
+		db.dropPayRoute()
+		start, err := db.logs(factsNamespace).Read(db.Context(), erase.StartPrefix+payRoute)
+		assert.Must(db, err)
+		assert.Equal(db, start.Len, 0)
 	})
 }

@@ -65,8 +65,8 @@ func (s Service) historyOf(ctx context.Context, view string) (from, until int64,
 	return from, until, err
 }
 
-// Drop deletes the stored start and the checkpoints of view. Dropping an unknown view succeeds and changes nothing, so
-// the call can be repeated.
+// Drop deletes the stored start and the checkpoints of view. Dropping an unknown view succeeds, so the call
+// can be repeated.
 func (s Service) Drop(ctx context.Context, view string) error {
 	if err := s.CheckDrop(ctx, view); err != nil {
 		return err
@@ -82,23 +82,27 @@ func (s Service) Drop(ctx context.Context, view string) error {
 
 // recordDrop removes the start of view. For a route it also records that all commands up to now have been delivered.
 func (s Service) recordDrop(ctx context.Context, view string) error {
+	// Only checkpoints can show that commands have been delivered. If there are none, a record would hide the history
+	// from a route that has never had it, or the commands that were stored since an earlier drop.
+	needsRecord := false
 	if isRoute(view) {
-		// Only checkpoints can show that commands have been delivered. If there are none, a record would hide the history
-		// from a route that has never had it, or the commands that were stored since an earlier drop.
 		log, err := envelope.AnyLog(ctx, s.logs())
-		if err != nil || envelope.Unregistered(log, view) {
+		if err != nil {
 			return err
 		}
-		if s.Facts == nil {
-			return fmt.Errorf("%w: %q would repeat its commands if it returned, because the DB has no namespace %q to record the drop",
-				backends.ErrInvalid, view, erase.StartsOf(s.Name))
-		}
+		needsRecord = !envelope.Unregistered(log, view)
 	}
 
-	if s.Facts == nil {
+	switch {
+	case s.Facts == nil && needsRecord:
+		return fmt.Errorf("%w: %q would repeat its commands if it returned, because the DB has no namespace %q to record the drop",
+			backends.ErrInvalid, view, erase.StartsOf(s.Name))
+	case s.Facts == nil:
 		return nil
+	case needsRecord:
+		return erase.DropStart(ctx, s.Facts, view)
 	}
-	return erase.DropStart(ctx, s.Facts, view)
+	return erase.RemoveStart(ctx, s.Facts, view)
 }
 
 func isRoute(view string) bool { return strings.HasPrefix(view, envelope.RoutePrefix) }

@@ -34,7 +34,11 @@ func DropStart(ctx context.Context, starts durable.LogEngine, view string) error
 			return err
 		}
 	}
+	return RemoveStart(ctx, starts, view)
+}
 
+// RemoveStart is [DropStart] without the record of a route's drop.
+func RemoveStart(ctx context.Context, starts durable.LogEngine, view string) error {
 	log, err := starts.ReadLog(ctx, StartPrefix+view, nil)
 	if err != nil || log.Fence == 0 {
 		return err
