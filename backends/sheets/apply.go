@@ -81,12 +81,19 @@ func (e *Error) message() string {
 }
 
 // refused deals with a batch that the service does not accept. Later batches get half as many
-// groups, until one group is alone and must be the cause: that one fails.
+// groups, until one group is alone and must be the cause: that one fails. An outage is not the
+// fault of any group, even if it lets small writes through.
 func (p *passing) refused(ctx context.Context, groups []*group, cause *Error) error {
 	if len(groups) > 1 {
 		p.batch = len(groups) / 2
 		return nil
 	}
+
+	failure, known := errors.AsType[*grid.Failure](cause)
+	if known && !failure.MayBeRefusal() {
+		return cause
+	}
+
 	st, err := p.load(ctx)
 	if err != nil {
 		return err
@@ -110,7 +117,7 @@ func (p *passing) refused(ctx context.Context, groups []*group, cause *Error) er
 	}
 
 	why := "the service refused its batch"
-	if failure, ok := errors.AsType[*grid.Failure](cause); ok {
+	if known {
 		why += ": " + cmp.Or(failure.Cause, failure.Error())
 	}
 	return p.release(ctx, st, g, CodeInternalError, why)

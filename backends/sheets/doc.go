@@ -35,7 +35,7 @@
 // A failed transaction does not block later ones. One that is incomplete, awaiting a retry or
 // marked as processing by other software does. Throttling, outages and a full spreadsheet only delay
 // a transaction. A process holds no lock or lease, so one that stops blocks no other. A transaction
-// that stops every process that starts it fails in the end: see [Config].MaxAttempts.
+// that stops every process that starts it stays pending until [Queue.Discard] removes it.
 //
 // Task IDs are idempotency keys until [Queue.Cleanup] removes their rows. After an unknown outcome,
 // resubmit the same transaction from any process. Redacted tasks without a fingerprint are matched

@@ -20,7 +20,6 @@ const (
 	testedKey     = "fenceTested"
 	formatKey     = "format"
 	protectionKey = "protection"
-	overdueKey    = "overdue"
 	mappingKey    = "sheetMapping:"
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"

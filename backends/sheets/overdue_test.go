@@ -2,6 +2,7 @@ package sheets_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,8 +26,13 @@ func (w world) wantFinding(texts ...string) {
 	}
 }
 
+// processFunc is one of the two ways to run the queue.
+type processFunc func(*sheets.Queue, context.Context, sheets.ProcessOptions) (sheets.Progress, error)
+
+var inBulk, singly processFunc = (*sheets.Queue).ProcessTaskQueueBulk, (*sheets.Queue).ProcessTaskQueue
+
 // processUntilPoison runs the queue in a new process, which dies before it sends a write with "poison".
-func (w world) processUntilPoison() (died bool) {
+func (w world) processUntilPoison(process processFunc) (died bool) {
 	ctx, kill := withCancel(w)
 	defer kill()
 	w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
@@ -37,52 +43,75 @@ func (w world) processUntilPoison() (died bool) {
 	})
 	defer w.server.SetFaults(nil)
 
-	_, _ = w.process().ProcessTaskQueueBulk(ctx, sheets.ProcessOptions{})
+	_, _ = process(w.process(), ctx, sheets.ProcessOptions{})
 	return ctx.Err() != nil
 }
 
-// L148: a transaction that kills every processor fails, wherever it is in its batch, and no other does.
-func TestL148ATransactionThatKillsItsProcessorFails(t *testing.T) {
+// L148: the remedy that Examine gives finds a transaction that kills every processor, wherever it is in
+// its batch.
+func TestL148ATransactionThatKillsItsProcessorIsFound(t *testing.T) {
 	t.Parallel()
 	for _, at := range []int{0, 1, 6} {
 		subtest(t, fmt.Sprint(at), one, func(w world) {
 			txs := slices.Insert(people("a", "b", "c", "d", "e", "f"), at, insert("bad", "x", "poison"))
 			w.enqueue(w.start(), txs...)
-
-			kills := 0
-			for ; w.processUntilPoison(); kills++ {
-				if kills == 40 {
-					w.Fatal("the queue is still blocked after 40 minutes")
+			for range 6 {
+				quiet()
+				if !w.processUntilPoison(inBulk) {
+					w.Fatal("the process has survived")
 				}
-				time.Sleep(time.Minute)
 			}
+			w.wantFinding("6 behind it", "one transaction at a time")
 
-			w.wantColumn(colCode, slices.Insert(make([]string, 6), at, "retry_limit_exceeded")...)
+			w.processUntilPoison(singly)
+			w.wantFinding(`transaction "bad" has been open`)
+			w.must(w.process().Discard(w.Context(), "bad"))
+			w.processAll(w.process())
+			w.wantColumn(colCode, slices.Insert(make([]string, 6), at, "discarded")...)
 			w.wantColumn(colStatus, slices.Insert(slices.Repeat([]string{"done"}, 6), at, "failed")...)
-			w.must(w.process().Reset(w.Context(), "bad"))
-			if p := w.processAll(w.process()); p.Done != 1 {
-				w.Errorf("after the reset: got %+v, want it done", p)
-			}
 		})
 	}
 }
 
-// L148: the count costs no write while transactions are on time, and one for a whole backlog.
-func TestOnlyAnOverdueBacklogCostsAWrite(t *testing.T) {
+// L148: a short run every ten minutes finds only overdue transactions, and applies them in one write.
+func TestL148ATimedProcessorAppliesEverything(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q := w.start()
-		for wait, want := range map[time.Duration]int{4 * time.Minute: 3, time.Hour: 4} {
-			w.enqueue(q, people(fmt.Sprint("a", want), fmt.Sprint("b", want), fmt.Sprint("c", want))...)
-			time.Sleep(wait)
+		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: time.Second} })
+		for i := range 18 {
+			w.enqueue(q, people(fmt.Sprint(i))...)
+			quiet()
+
 			w.server.ResetStats()
-			_, err := q.ProcessTaskQueue(w.Context(), sheets.ProcessOptions{})
+			progress, err := inBulk(w.process(), w.Context(), sheets.ProcessOptions{MaxRuntime: 5 * time.Second})
 			w.must(err)
-			if got := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; got != want {
-				w.Errorf("after %v: got %d writes, want %d", wait, got, want)
+			if writes := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; progress.Done != 1 || writes != 1 {
+				w.Fatalf("run %d: got %+v after %d writes, want one done by one write", i, progress, writes)
 			}
 		}
 	})
+}
+
+// L148: two hours in which only some requests fail cost no attempt.
+func TestL148APartialOutageUsesNoAttempt(t *testing.T) {
+	t.Parallel()
+	for _, o := range outages {
+		subtest(t, o.name, one, func(w world) {
+			w.enqueue(w.start(), people("a", "b")...)
+			for range 6 {
+				time.Sleep(20 * time.Minute)
+				if progress, err := inBulk(w.processIn(o), w.Context(), sheets.ProcessOptions{}); err == nil {
+					w.Errorf("got %+v, want the error of the outage", progress)
+				}
+			}
+			w.wantColumn(colAttempts, "0", "0")
+			w.wantFinding(`transaction "t-a" has been open`)
+
+			w.processAll(w.process())
+			w.wantColumn(colStatus, "done", "done")
+		})
+	}
 }
 
 // L148: neither many quick restarts, nor an outage, nor a full spreadsheet fails a transaction.
@@ -92,7 +121,7 @@ func TestL148DelaysFailNoTransaction(t *testing.T) {
 		w.enqueue(w.start(), insert("t", "x", "poison"))
 		quiet()
 		for range 10 {
-			w.processUntilPoison()
+			w.processUntilPoison(inBulk)
 		}
 		w.processAll(w.process())
 		w.wantColumn(colStatus, "done")
@@ -110,10 +139,6 @@ func TestL148DelaysFailNoTransaction(t *testing.T) {
 	})
 	subtest(t, "full", one, func(w world) {
 		q := w.start()
-		w.enqueue(q, people("first")...)
-		quiet()
-		w.processAll(q) // The meta sheet now has the row for the count.
-
 		var many sheets.Transaction
 		for i := range 50 {
 			many.ID, many.Tasks = "many", append(many.Tasks, people(fmt.Sprint(i))[0].Tasks...)
@@ -132,7 +157,7 @@ func TestL148DelaysFailNoTransaction(t *testing.T) {
 func TestL148TheHeadIsNamedAndCanBeDiscarded(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(w world){
-		"no process has finished it": func(w world) { w.processUntilPoison() },
+		"no process has finished it": func(w world) { w.processUntilPoison(inBulk) },
 		"marked it as processing":    func(w world) { w.markProcessing(1) },
 		"incomplete: 1 of 2 rows": func(w world) {
 			w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(1, colSize, 2) })

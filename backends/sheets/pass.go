@@ -15,7 +15,6 @@ type passing struct {
 	limit    int             // how many may be in one batch
 	batch    int             // how many the next batch gets: fewer than limit after the service refused one
 	later    map[string]bool // transactions whose attempt failed, which it leaves to a later pass
-	counted  bool            // it has counted the start of an overdue transaction, see passing.start
 	progress Progress
 	asked    int64 // the time of Queue.clock from which on it must see everything
 }
@@ -77,7 +76,7 @@ func (p *passing) step(ctx context.Context, st *state) (more bool, err error) {
 	case d.prepares() || len(st.twins) > 0:
 		return true, p.prepare(ctx, st, d)
 	case len(d.run) > 0:
-		return true, p.start(ctx, st, d.run)
+		return true, p.run(ctx, st, d.run)
 	default:
 		p.progress.Waiting = d.waiting
 		return false, nil

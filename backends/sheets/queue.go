@@ -20,9 +20,9 @@ type Config struct {
 	// Tables are those that [Queue.Initialize] sets up. A process that does not call it needs none.
 	Tables []Table
 	// MaxAttempts is how many attempts a transaction has before it fails with
-	// [CodeRetryLimitExceeded]. A write that the service rejects uses one. Throttling, outages and
-	// a full spreadsheet use none. It also fails once it has been started, and no process has lived
-	// to finish it, in that many periods of Lease. Default 3.
+	// [CodeRetryLimitExceeded]. A write that the service rejects uses one, as does one that keeps
+	// getting HTTP status 500 while other writes succeed. Throttling, outages, a full spreadsheet and
+	// a process that stops use none. Default 3.
 	MaxAttempts int
 	// Lease is how long the queue waits for a transaction that other software has marked as
 	// processing, or that lacks rows. One that stays pending for so long is overdue. Default 5 minutes.

@@ -19,7 +19,7 @@ import (
 // simulation is several processes that work on one spreadsheet, with everything that can go wrong
 // between them and the service, and people who edit it. Its invariant: every acknowledged
 // transaction is applied exactly once, in the order of the sequences, or failed with a code and
-// without an effect.
+// without an effect. One that would succeed on its own never fails (L148).
 type simulation struct {
 	world
 	processes []*sheets.Queue
@@ -49,7 +49,7 @@ func TestSimulation(t *testing.T) {
 	// Histories in which nothing happens prove nothing. A transaction that stays committed is not
 	// listed: one history in six has one, so that one run in 300 would have none.
 	for _, what := range []string{
-		"projected", "an error", "a replay", "processing failed", "status done", "status failed", "code conflict",
+		"projected", "an error", "a replay", "processing failed", "a partial outage", "status done", "status failed", "code conflict",
 	} {
 		if _, ok := seen.Load(what); !ok {
 			t.Errorf("no history had %s", what)
@@ -74,11 +74,12 @@ func simulate(rt *rapid.T, seen *sync.Map) {
 		"enqueue":  s.enqueueSome,
 		"process":  s.processSome,
 		"race":     s.race,
+		"timer":    s.processOnTimer,
 		"restart": func(rt *rapid.T) {
 			s.processes[s.which(rt)] = s.process()
 		},
 		"pause": func(rt *rapid.T) {
-			time.Sleep(rapid.SampledFrom([]time.Duration{time.Second, time.Minute, 6 * time.Minute}).Draw(rt, "pause"))
+			time.Sleep(rapid.SampledFrom([]time.Duration{time.Second, time.Minute, 6 * time.Minute, 3 * time.Hour}).Draw(rt, "pause"))
 		},
 		"late":    func(*rapid.T) { s.server.DeliverLate() },
 		"edit":    s.editInternal,
@@ -215,6 +216,22 @@ func (s *simulation) processSome(rt *rapid.T) {
 	})
 }
 
+// processOnTimer starts short-lived processors at long intervals, possibly during a partial outage.
+func (s *simulation) processOnTimer(rt *rapid.T) {
+	during := rapid.SampledFrom(append([]outage{{name: "none"}}, outages...)).Draw(rt, "outage")
+	opts := sheets.ProcessOptions{MaxRuntime: rapid.SampledFrom([]time.Duration{5 * time.Second, time.Second}).Draw(rt, "runtime")}
+	s.enqueueThem(context.Background(), s.processes[s.which(rt)], []sheets.Transaction{s.newTransaction(rt)})
+
+	s.server.SetFaults(liveLatency)
+	defer s.server.SetFaults(nil)
+	for range rapid.SampledFrom([]int{1, 5}).Draw(rt, "runs") {
+		quiet()
+		if _, err := s.processIn(during).ProcessTaskQueue(context.Background(), opts); err != nil {
+			s.seen.Store("a partial outage", true)
+		}
+	}
+}
+
 // race makes all processes do something at the same time.
 func (s *simulation) race(rt *rapid.T) {
 	var jobs []func(context.Context)
@@ -308,7 +325,7 @@ func (s *simulation) check() {
 			s.Errorf("transaction %s failed without a code", g.tx.ID)
 		case g.status == "failed" && g.code == "conflict" && applies:
 			s.Errorf("transaction %s failed by a conflict that there is not", g.tx.ID)
-		case g.status == "failed" && !slices.Contains([]string{"conflict", "retry_limit_exceeded"}, g.code) && !s.spoiled[g.tx.ID]:
+		case g.status == "failed" && g.code != "conflict" && !s.spoiled[g.tx.ID]:
 			s.Errorf("transaction %s failed with %s though nobody touched it", g.tx.ID, g.code)
 		case g.status == "done":
 			g.apply(model)

@@ -63,6 +63,12 @@ func (f *Failure) Error() string {
 // Unwrap returns the context's error.
 func (f *Failure) Unwrap() error { return f.Err }
 
+// MayBeRefusal reports whether the service may have found the request bad. It answers some bad requests
+// with status 500 instead of 400.
+func (f *Failure) MayBeRefusal() bool {
+	return f.Kind == Refused || f.Status == http.StatusInternalServerError
+}
+
 const (
 	causeCredentials = "the credentials were rejected; the key may be revoked or expired, or the clock wrong: create a new key or log in again"
 	causeCertificate = "the TLS certificate cannot be verified; install the CA certificates (ca-certificates) or set SSL_CERT_FILE"
