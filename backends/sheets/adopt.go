@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,9 @@ func usable(tab *grid.Tab, key string, columns ...string) error {
 	refuse := func(at int, detail string) error {
 		return &Error{Code: CodeSchemaDrift, Sheet: tab.Title, Row: at, Detail: detail}
 	}
+	if at := displacedHeader(tab, key, columns); at > 0 {
+		return refuse(at, fmt.Sprintf("the header is in row %d, but must be in row 1", at))
+	}
 	if tab.Width(1) > 0 {
 		if drift := visibleDrift(tab, []string{key}, columns...); drift != "" {
 			return refuse(1, drift)
@@ -31,6 +35,48 @@ func usable(tab *grid.Tab, key string, columns ...string) error {
 		}
 	}
 	return nil
+}
+
+// displacedHeader returns the row of a header that stands below the first row, or 0. That row has the key
+// column and more of the table's headers than the first, so that a record is not mistaken for it.
+func displacedHeader(tab *grid.Tab, key string, columns []string) int {
+	if visibleDrift(tab, []string{key}) == "" {
+		return 0
+	}
+
+	count := func(at int, names ...string) (n int) {
+		for _, cell := range tab.Row(at, tab.Width(at)) {
+			text, isText := cell.(string)
+			if isText && slices.ContainsFunc(names, func(name string) bool { return resembles(text, name) }) {
+				n++
+			}
+		}
+		return n
+	}
+	headers := union(columns, []string{key})
+	for at, last := 2, tab.Last(); at <= last; at++ {
+		if count(at, key) > 0 && count(at, headers...) > count(1, headers...) {
+			return at
+		}
+	}
+	return 0
+}
+
+// checkHeader is [usable] for a view of the first row. If that is not the header, it reads the whole sheet
+// to say where the header is.
+func (q *Queue) checkHeader(ctx context.Context, firstRow *grid.Tab, key string, columns []string) error {
+	unusable := usable(firstRow, key, columns...)
+	if unusable == nil {
+		return nil
+	}
+
+	ctx, cancel := patient(ctx)
+	defer cancel()
+	view, err := q.client.Read(ctx, grid.Quote(firstRow.Title))
+	if err != nil || view.Tabs[firstRow.Title] == nil {
+		return unusable
+	}
+	return cmp.Or(usable(view.Tabs[firstRow.Title], key, columns...), unusable)
 }
 
 // resembles reports whether two headers differ at most in case, spacing, hyphens and underscores.

@@ -7,13 +7,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/goferry/goferry/backends/sheets/internal/coltype"
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // maxRowFindings is how many rows of one visible sheet are listed.
 const maxRowFindings = 20
+
+const cureDisplacedHeader = "delete the rows above the header"
 
 // compare reports where a visible sheet differs from its table. Rows that only wait for a sync are
 // no finding. It reads everything in one response, so that concurrent writers cause none either.
@@ -31,7 +35,7 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 	}
 	visible := newTable(tableRef{keyHeader: key, visible: true}, view.Tabs[title])
 	if drift, ok := errors.AsType[*Error](usable(visible.tab, key, sheets.Columns...)); ok {
-		e.find(title, drift.Row, drift.Detail, "delete the rows above the header")
+		e.find(title, drift.Row, drift.Detail, cureDisplacedHeader)
 		return nil
 	}
 	if drift := visibleDrift(visible.tab, sheets.Columns); drift != "" {
@@ -48,6 +52,7 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 	if problem := importSizeProblem(visible.tab); problem != "" && policy.imports() {
 		e.find(title, 0, problem, importSizeCure)
 	}
+	e.misreadings(canonical, visible)
 	e.types(canonical, visible)
 	switch invalid := cmp.Or(badState, badPolicy, badTypes); {
 	case invalid != nil:
@@ -64,6 +69,38 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 		e.find(title, 0, fmt.Sprintf("%d more findings are not listed", more), "fix those above first")
 	}
 	return nil
+}
+
+// misreadings reports the records of a visible sheet that an adoption would refuse because they do not
+// mean what their values say. Cells with the same problem make one finding.
+func (e *examination) misreadings(canonical, visible *table) {
+	columns := visible.shared(canonical)
+	var found problems
+	found.addMergedKeys(visible, columns)
+	for _, row := range visible.order {
+		if canonical.rows[row.key] == nil {
+			continue
+		}
+		if problem := visible.recordProblem(row, columns); problem != "" {
+			found.add(problem, visible.placeOf(row.at, visible.keyHeader))
+		}
+		for _, name := range columns {
+			declared, _ := coltype.Parse(visible.types[name])
+			if isDateForNumber(visible.cell(row.at, name), declared) {
+				found.add(name+problemDate, visible.placeOf(row.at, name))
+			}
+		}
+	}
+
+	for _, problem := range found.texts {
+		places := found.places[problem]
+		ranges := joinPlaces(places)
+		if len(ranges) > maxRowFindings {
+			ranges = append(ranges[:maxRowFindings], "...")
+		}
+		e.find(visible.tab.Title, places[0].row, strings.Join(ranges, ", ")+": "+problem,
+			"correct the sheet; if the table has got a wrong record from it, update or delete that through the queue")
+	}
 }
 
 // types reports the values of a table that a program with its declared types cannot read. It names

@@ -261,8 +261,12 @@ func (e *examination) visible(ctx context.Context, sheets sheetMapping, key stri
 	if err != nil {
 		return err
 	}
-	if drift, ok := errors.AsType[*Error](usable(view.Tabs[shown.Title], key, sheets.Columns...)); ok {
-		e.find(shown.Title, 1, drift.Detail, "write the header again, in any column, or delete the sheet: SyncProjection recreates it")
+	if drift, ok := errors.AsType[*Error](e.queue.checkHeader(ctx, view.Tabs[shown.Title], key, sheets.Columns)); ok {
+		cure := "write the header again, in any column, or delete the sheet: SyncProjection recreates it"
+		if drift.Row > 1 {
+			cure = cureDisplacedHeader
+		}
+		e.find(shown.Title, drift.Row, drift.Detail, cure)
 	}
 	return nil
 }

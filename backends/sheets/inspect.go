@@ -3,7 +3,6 @@ package sheets
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -29,10 +28,18 @@ func inspect(t Table, sheet *table) error {
 
 	complete := found.addMissingHeaders(t, sheet)
 	found.addKeys(sheet)
+	found.addMergedKeys(sheet, t.Columns)
 	for i, row := range sheet.order {
-		if i == len(sheet.order)-1 && sheet.isTotal(row) {
+		if i == len(sheet.order)-1 && labelsTotal(row.key) && !sheet.addsUp(row) {
 			found.add("the last row looks like a total; clear its key to keep it out of the table, or move it up if it is a record", sheet.placeOf(row.at, t.Key))
 			continue
+		}
+
+		if problem := sheet.recordProblem(row, t.Columns); problem != "" {
+			found.add(problem, sheet.placeOf(row.at, t.Key))
+			if problem != problemComputedKey {
+				continue // The row is not to become a record, so its cells do not matter.
+			}
 		}
 
 		fields, valid := found.addCells(sheet, row.at, t.header())
@@ -152,24 +159,6 @@ func versionProblem(v any, typed bool) string {
 		return versionHeader + " must be above 0"
 	}
 	return ""
-}
-
-// sumOfColumn matches a formula that adds up a column, and captures the column's letters.
-var sumOfColumn = regexp.MustCompile(`(?i)^=\s*(?:SUM\(|AVERAGE\(|SUBTOTAL\(\d+[,;])\s*\$?([A-Z]+)\$?\d+:`)
-
-// isTotal reports whether a row is labelled as a total, or adds up a column in that column.
-func (t *table) isTotal(row *tableRow) bool {
-	label := strings.TrimSuffix(strings.TrimSpace(row.key), ":")
-	if resembles(label, "total") || resembles(label, "totals") || resembles(label, "grand total") {
-		return true
-	}
-	for _, c := range t.columns {
-		match := sumOfColumn.FindStringSubmatch(t.tab.Cell(row.at, c).Formula)
-		if match != nil && strings.EqualFold(match[1], grid.Column(c)) {
-			return true
-		}
-	}
-	return false
 }
 
 func (t *table) placeOf(at int, header string) place {

@@ -103,7 +103,7 @@ func TestAdoptionNamesHeadersAndTotals(t *testing.T) {
 		{`lacks the column "count"; add it or make it optional, or rename one of "Quantity" in C1`, [][]any{{"sku", "name", "Quantity"}, row}},
 		{`lacks the column "name"; add it or make it optional, or rename one of "Title" in B1`, [][]any{{"sku", "Title", "count"}, row}},
 		{"B1: the header is \"Name\", but the table's is \"name\"; make them the same\n  C1:", [][]any{{"sku", "Name", "Count"}, row}},
-		{"A3: the last row looks like a total", [][]any{header, row, {"Summe", nil, sheetstest.Computed{Formula: "=SUM(C2:C2)", Value: 1.0}}}},
+		{"A3: the row adds up other rows", [][]any{header, row, {"Summe", nil, sheetstest.Computed{Formula: "=SUM(C2:C2)", Value: 1.0}}}},
 		{"", [][]any{header, {"total", "A", 1}, {"b", "B", sheetstest.Computed{Formula: "=SUM(F3:G3)", Value: 1.0}}}},
 		{"", [][]any{{"sku", "count"}, {"a", 1}}},
 		{"", [][]any{{"sku", "memo"}}},

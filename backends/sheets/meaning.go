@@ -12,6 +12,16 @@ import (
 
 const problemFormula = "a formula has an error"
 
+// problemDate follows the header of a column.
+const problemDate = " is a date or a time, but must be a number; format the cell as a number and enter it again"
+
+// isDateForNumber reports whether a column of numbers has a date or a time. In some locales the sheet
+// takes a typed 3.5 for the third of May, and the value of the cell is then a number of days.
+func isDateForNumber(cell grid.Cell, declared coltype.Type) bool {
+	isNumber := declared.Kind == coltype.Integer || declared.Kind == coltype.Float
+	return isNumber && (cell.Unit == grid.Date || cell.Unit == grid.Clock)
+}
+
 func (t *table) cell(at int, header string) grid.Cell {
 	if c, ok := t.columns[header]; ok {
 		return t.tab.Cell(at, c)
@@ -45,9 +55,12 @@ func (t *table) meantByNumber(number float64, header string, cell grid.Cell) (v 
 			return number, header + " is a formatted number; format the column as plain text and enter it again"
 		}
 		return cell.Text, ""
+	case isDateForNumber(cell, declared):
+		return number, header + problemDate
 	case declared.Kind != coltype.Time || header == t.keyHeader:
 		return number, ""
-	case !cell.Date && !(t.adopting && number > 9999): // A script may have written day numbers, but 2026 is a year.
+	case cell.Unit == grid.Amount,
+		cell.Unit != grid.Date && !(t.adopting && number > 9999): // A script may have written day numbers, but 2026 is a year.
 		problem = header + " must be a date"
 	}
 	zone, err := serial.Zone(t.tab.Zone)

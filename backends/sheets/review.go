@@ -37,6 +37,9 @@ type review struct {
 	// verified says that the last sync completed and no column was added since. Otherwise blank
 	// cells and missing rows may be the sync's own doing.
 	verified bool
+	// computedKeys says that records of the table already have their keys from formulas. An earlier
+	// release has allowed that, and people must still be able to add rows.
+	computedKeys bool
 
 	stamped map[string]bool // the key digests of all stamps in rows that have values
 	stale   bool            // a row is older than the last sync: an old copy of the sheet was restored
@@ -56,6 +59,9 @@ func newReview(v *view, config Table, canonical, visible *table, changes map[str
 	if r.check == nil && config.Edits.imports() {
 		r.check = sameTypes(canonical, r.editable)
 	}
+	r.computedKeys = slices.ContainsFunc(visible.order, func(row *tableRow) bool {
+		return canonical.rows[row.key] != nil && r.stampAt(row.at) != "" && visible.hasComputedKey(row)
+	})
 	r.doubts = findDoubts(v.log, canonical, visible, r.editable)
 	return r
 }
@@ -225,10 +231,19 @@ func (r *review) extraRow(row *tableRow) {
 	case r.changes == nil && stamp != "", !r.verified && len(r.stamped) == 0:
 		r.remove(row, "this may be an old copy of a deleted row; enter it again")
 	default:
-		if problem := r.propose(row, nil, entered); problem != "" {
+		if problem := r.proposeNew(row, entered); problem != "" {
 			r.flag(row, problem)
 		}
 	}
+}
+
+// proposeNew adds the edit that inserts a row, or returns why the row is not a valid record.
+func (r *review) proposeNew(row *tableRow, entered []string) (problem string) {
+	problem = r.visible.recordProblem(row, r.shared)
+	if problem == "" || problem == problemComputedKey && r.computedKeys {
+		return r.propose(row, nil, entered)
+	}
+	return problem
 }
 
 // missingRow reviews a row of the table that is not in the sheet. In doubt it is restored, with a note

@@ -194,7 +194,7 @@ func (q *Queue) complete(ctx context.Context, v *view, t Table) (done bool, err 
 	if drift := headerDrift(canonical, t.Key, versionHeader); drift != "" {
 		return false, &Error{Code: CodeSchemaDrift, Sheet: sheets.Canonical, Row: 1, Detail: drift}
 	}
-	if err := usable(visible, t.Key, v.sheets.Columns...); err != nil {
+	if err := q.checkHeader(ctx, visible, t.Key, v.sheets.Columns); err != nil {
 		return false, err
 	}
 	requests := append(missingColumns(canonical, v.sheets.Columns), missingColumns(visible, v.sheets.Columns)...)

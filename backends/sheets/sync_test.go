@@ -131,7 +131,7 @@ func TestExamineReportsEditsButNotLag(t *testing.T) {
 		w.wantFindings(q)
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Users").InsertRows(0, 1) })
 		w.wantError(q.ResyncProjection(w.Context(), "Users"), sheets.CodeSchemaDrift, "must be in row 1")
-		w.wantFindings(q, "Users: row 2: the first row is blank and a table begins here; its header must be in row 1: delete the rows above the header")
+		w.wantFindings(q, "Users: row 2: the header is in row 2, but must be in row 1: delete the rows above the header")
 	})
 }
 

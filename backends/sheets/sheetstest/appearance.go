@@ -26,6 +26,9 @@ type numberFormat struct {
 var numberFormats = map[string]numberFormat{
 	"0%":               {"PERCENT", func(n float64) string { return fmt.Sprintf("%.0f%%", 100*n) }},
 	"00000":            {"NUMBER", func(n float64) string { return fmt.Sprintf("%05.0f", n) }},
+	"$0.00":            {"CURRENCY", func(n float64) string { return fmt.Sprintf("$%.2f", n) }},
+	"0.00E+00":         {"SCIENTIFIC", func(n float64) string { return fmt.Sprintf("%.2E", n) }},
+	"hh:mm":            {"TIME", dateIn("15:04")},
 	"yyyy-mm-dd":       {"DATE", dateIn("2006-01-02")},
 	"yyyy-mm-dd hh:mm": {"DATE_TIME", dateIn("2006-01-02 15:04")},
 }
@@ -37,7 +40,8 @@ func dateIn(layout string) func(float64) string {
 	}
 }
 
-// Format gives a cell one of the number formats "0%", "00000", "yyyy-mm-dd" and "yyyy-mm-dd hh:mm".
+// Format gives a cell one of the number formats "0%", "00000", "$0.00", "0.00E+00", "hh:mm", "yyyy-mm-dd"
+// and "yyyy-mm-dd hh:mm".
 // Inserted rows inherit formats. Only the methods that return cells apply them, not those of values.
 func (t *TabEditor) Format(row, col int, pattern string) {
 	t.do("format", func() error {

@@ -31,13 +31,30 @@ var detailFields = [...]googleapi.Field{
 type Cell struct {
 	Formula string
 	Text    string // how a number with a number format is displayed
-	Date    bool   // the format is that of a date
+	Unit    Unit   // what that format says the number is
 	Spilled bool   // the value comes from an array formula in another cell
 }
 
+// Unit is what a number stands for, according to its format.
+type Unit int
+
+const (
+	// Plain is a number whose format only says how to write its digits.
+	Plain Unit = iota
+	// Amount is a percentage or a sum of money.
+	Amount
+	// Date is a number of days since 1899, with or without a time of day.
+	Date
+	// Clock is a time of day or a duration, in days.
+	Clock
+)
+
+// units has the types of number formats, except TEXT, NUMBER and SCIENTIFIC, which are plain.
+var units = map[string]Unit{"PERCENT": Amount, "CURRENCY": Amount, "DATE": Date, "DATE_TIME": Date, "TIME": Clock}
+
 // ReadIn is [Client.Read] with more detail.
 func (c *Client) ReadIn(ctx context.Context, detail Detail, ranges ...string) (*View, error) {
-	got, err := c.read(ctx, detailFields[detail], ranges)
+	got, err := c.read(ctx, detailFields[detail], ranges, c.observe)
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +89,7 @@ func cellOf(data *sheetsv4.CellData, detail Detail) (cell Cell) {
 	}
 	cell.Spilled = detail == Formats && data.UserEnteredValue == nil && valueOf(data) != nil
 	if _, isNumber := valueOf(data).(float64); isNumber && data.EffectiveFormat != nil && data.EffectiveFormat.NumberFormat != nil {
-		kind := data.EffectiveFormat.NumberFormat.Type
-		cell.Text, cell.Date = data.FormattedValue, kind == "DATE" || kind == "DATE_TIME"
+		cell.Text, cell.Unit = data.FormattedValue, units[data.EffectiveFormat.NumberFormat.Type]
 	}
 	return cell
 }
@@ -88,4 +104,14 @@ func (t *Tab) Covered(row, col int) bool {
 		inside := m.StartRowIndex <= r && r < m.EndRowIndex && m.StartColumnIndex <= c && c < m.EndColumnIndex
 		return inside && (r > m.StartRowIndex || c > m.StartColumnIndex)
 	})
+}
+
+// MergedThrough returns the last row of the merge that begins in a cell, or the cell's row if none does.
+func (t *Tab) MergedThrough(row, col int) int {
+	for _, m := range t.merges {
+		if m.StartRowIndex == int64(row-1) && m.StartColumnIndex == int64(col) {
+			return int(m.EndRowIndex)
+		}
+	}
+	return row
 }

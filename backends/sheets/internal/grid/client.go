@@ -73,16 +73,27 @@ func (c *Client) Read(ctx context.Context, ranges ...string) (*View, error) {
 	return c.ReadIn(ctx, Values, ranges...)
 }
 
-// Tabs returns every sheet without its cells. It repeats requests as [Client.Read] does.
-func (c *Client) Tabs(ctx context.Context) (*View, error) {
-	got, err := c.read(ctx, tabFields, nil)
+// ReadBulk is [Client.Read] for a response of many megabytes. Its duration says nothing about other
+// requests, so it does not count for [Client.Latency].
+func (c *Client) ReadBulk(ctx context.Context, ranges ...string) (*View, error) {
+	got, err := c.read(ctx, dataFields, ranges, func(time.Time) {})
 	if err != nil {
 		return nil, err
 	}
 	return viewOf(got), nil
 }
 
-func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []string) (*sheetsv4.Spreadsheet, error) {
+// Tabs returns every sheet without its cells. It repeats requests as [Client.Read] does.
+func (c *Client) Tabs(ctx context.Context) (*View, error) {
+	got, err := c.read(ctx, tabFields, nil, c.observe)
+	if err != nil {
+		return nil, err
+	}
+	return viewOf(got), nil
+}
+
+// read calls observe when a request has succeeded.
+func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []string, observe func(start time.Time)) (*sheetsv4.Spreadsheet, error) {
 	return retryRead(ctx, c, func(ctx context.Context) (*sheetsv4.Spreadsheet, error) {
 		call := c.service.Spreadsheets.Get(c.id).Context(ctx).Fields(fields)
 		if len(ranges) > 0 {
@@ -96,7 +107,7 @@ func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []stri
 		if got.SpreadsheetId != c.id {
 			return nil, &Failure{Kind: Unclear}
 		}
-		c.observe(start)
+		observe(start)
 		return got, nil
 	})
 }

@@ -1,0 +1,60 @@
+package sheets
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
+)
+
+// The parts of formulas that this package recognises. It evaluates none.
+var (
+	// fixedLink matches a link whose label is a literal, and captures the label.
+	fixedLink = regexp.MustCompile(`(?is)^=\s*HYPERLINK\((?:.*[,;])?\s*(?:"((?:[^"]|"")*)"|(\d+))\s*\)\s*$`)
+	// elsewhere matches texts, and references to other sheets.
+	elsewhere = regexp.MustCompile(`"[^"]*"|(?:'[^']*'|[\pL\d_]+)![A-Z\d:]+`)
+	// reference matches a cell or a range, and captures the column and the row of both corners.
+	reference = regexp.MustCompile(`\b([A-Z]{1,3})(\d+)(?::([A-Z]{1,3})(\d*))?\b`)
+	// aggregate matches a formula that has a sum or an average, only adds cells, or only counts or selects.
+	// =MAX(A2:A4)+1 is not one: that is how people number their records.
+	aggregate = regexp.MustCompile(`\b(?:SUM|SUBTOTAL|AVERAGE)[A-Z]*\(|^=\+?[A-Z]+\d+(?:\+[A-Z]+\d+)+$|^=(?:COUNT[A-Z]*|MIN|MAX|MEDIAN)\([^()]*\)$`)
+)
+
+// linksTo reports whether a formula is a link that shows label wherever its row moves.
+func linksTo(formula, label string) bool {
+	match := fixedLink.FindStringSubmatch(formula)
+	return match != nil && strings.ReplaceAll(match[1], `""`, `"`)+match[2] == label
+}
+
+// totalsColumn reports whether the formula of a cell sums up other cells of its column, which has that
+// header. A formula that also uses a value of its own row, such as a running balance, belongs to a record.
+func totalsColumn(formula string, cell place, header string) bool {
+	formula = elsewhere.ReplaceAllString(bareFormula(formula), "")
+	if !aggregate.MatchString(formula) {
+		return false
+	}
+	if strings.Contains(formula, "["+bareFormula(header)+"]") { // The footer of a table has =SUM(Table1[price]).
+		return true
+	}
+
+	ownColumn, ownRow := grid.Column(cell.column), strconv.Itoa(cell.row)
+	cells := 0
+	for _, match := range reference.FindAllStringSubmatch(formula, -1) {
+		column, row, endColumn, endRow := match[1], match[2], match[3], match[4]
+		switch {
+		case row == ownRow || endRow == ownRow:
+			return false
+		case column == ownColumn && endColumn != "":
+			cells += 2
+		case column == ownColumn:
+			cells++
+		}
+	}
+	return cells > 1
+}
+
+// bareFormula returns a formula in upper case, without spaces and without the marks of absolute references.
+func bareFormula(formula string) string {
+	return strings.ToUpper(strings.ReplaceAll(strings.Join(strings.Fields(formula), ""), "$", ""))
+}

@@ -1,0 +1,78 @@
+package sheets
+
+import (
+	"slices"
+	"strings"
+)
+
+// Why a row of a visible sheet cannot be a record, although it has a key.
+const (
+	problemComputedKey = "the key comes from a formula, and may change when rows move; paste the keys as values"
+	problemTotal       = "the row adds up other rows; clear its key to keep it out of the table, or paste it as values if it is a record"
+	problemHeaderCopy  = "the row repeats the header; clear its key to keep it out of the table"
+)
+
+// recordProblem returns why a row of a visible sheet with the given columns cannot be a record, or "".
+func (t *table) recordProblem(row *tableRow, columns []string) string {
+	switch {
+	case t.addsUp(row):
+		return problemTotal
+	case t.repeatsHeader(row, columns):
+		return problemHeaderCopy
+	case t.hasComputedKey(row):
+		return problemComputedKey
+	}
+	return ""
+}
+
+// addsUp reports whether a row has the total of a column in that column.
+func (t *table) addsUp(row *tableRow) bool {
+	for header := range t.columns {
+		formula := t.cell(row.at, header).Formula
+		if formula != "" && header != t.keyHeader && totalsColumn(formula, t.placeOf(row.at, header), header) {
+			return true
+		}
+	}
+	return false
+}
+
+// labelsTotal reports whether a key is the usual label of a total.
+func labelsTotal(key string) bool {
+	label := strings.TrimSuffix(strings.TrimSpace(key), ":")
+	return resembles(label, "total") || resembles(label, "totals") || resembles(label, "grand total")
+}
+
+// repeatsHeader reports whether a row has the header of the key column and of another of columns.
+func (t *table) repeatsHeader(row *tableRow, columns []string) bool {
+	return row.key == t.keyHeader && slices.ContainsFunc(columns, func(name string) bool {
+		return name != t.keyHeader && t.at(row.at, name) == name
+	})
+}
+
+// hasComputedKey reports whether the key of a row is the result of a formula, a pivot table or a query.
+func (t *table) hasComputedKey(row *tableRow) bool {
+	cell := t.cell(row.at, t.keyHeader)
+	return cell.Spilled || cell.Formula != "" && !linksTo(cell.Formula, row.key)
+}
+
+// underMergedKey returns the rows that have values in columns, and whose key cell is merged with that of
+// a row above. People see a key there, but the API reports a blank.
+func (t *table) underMergedKey(row *tableRow, columns []string) []int {
+	var rows []int
+	last := t.tab.MergedThrough(row.at, t.columns[t.keyHeader])
+	for at := row.at + 1; at <= last; at++ {
+		if slices.ContainsFunc(columns, func(name string) bool { return t.at(at, name) != nil }) {
+			rows = append(rows, at)
+		}
+	}
+	return rows
+}
+
+// addMergedKeys reports the rows that an import would miss because their keys are merged.
+func (p *problems) addMergedKeys(sheet *table, columns []string) {
+	for _, row := range sheet.order {
+		for _, at := range sheet.underMergedKey(row, columns) {
+			p.add("the key is part of a merged cell; give the row a key of its own", sheet.placeOf(at, sheet.keyHeader))
+		}
+	}
+}
