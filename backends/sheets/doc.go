@@ -72,7 +72,8 @@
 // Safety depends on three properties of the service, none of which is documented: a
 // spreadsheet's batches are applied serially, each response is a consistent snapshot, and a
 // metadata ID cannot be created twice. It does not depend on fresh reads, error messages, or
-// whether a write that got a 429 or 500 was applied.
+// whether a write that got a 429 or 500 was applied. Commits also need the ranges of a response to
+// be resolved after their batch has grown the grid.
 //
 // Write from one process until sheetsq probe has confirmed them. If the service applies two racing
 // commits, the queue stops with [CodeFenceBroken], and rows may have been overwritten.

@@ -34,6 +34,7 @@ var questions = []question{
 	{fmt.Sprintf("In %d races for a metadata ID, was only one batch applied each time?", races), yes, (*prober).race},
 	{"Does a read show two sheets at one moment?", yes, (*prober).moments},
 	{"Does the response to a batch show its edits, applied in order and unchanged?", yes, (*prober).values},
+	{"Can the response to a batch show rows that the batch has added to the grid?", yes, (*prober).grownGrid},
 	{"Does renaming a sheet to its own title return current data?", yes, (*prober).rename},
 	{"Does a sheet take 1,000 metadata entries, which can be found and go with it?", yes, (*prober).metadata},
 	{"Are rows that a filter hides written and deleted like others?", yes, (*prober).filtered},
@@ -150,6 +151,28 @@ func (p *prober) values(ctx context.Context) (string, error) {
 	want := []any{"=1+1", "'007", " two\r\nlines ", "日本😀", "TRUE", float64(ecma.MaxSafeInteger), 0.1, false}
 	view, err := p.send(ctx, p.a.write(2, want...), grid.DeleteRows(int64(p.a), 1, 1), grid.AddRows(int64(p.a), 1))
 	return answer(slices.Equal(p.a.cells(view, len(want)), want), err)
+}
+
+// grownGrid appends rows as a large commit does, and asks for the last of them. That range begins below the
+// grid as it is before the batch.
+func (p *prober) grownGrid(ctx context.Context) (string, error) {
+	const added = 100
+	before, err := p.look(ctx)
+	if err != nil || before.Tabs[p.a.title()] == nil {
+		return "", cmp.Or(err, errors.New("the response lacks the scratch sheet"))
+	}
+	if err := schedule.Sleep(ctx, p.client.Backlog()); err != nil {
+		return "", err
+	}
+
+	rows := before.Tabs[p.a.title()].Rows
+	last, value := rows+added, float64(p.nextID())
+	requests := append(grid.Room(int64(p.a), rows+1, added, rows), p.a.write(last, value))
+	view, err := p.client.Batch(ctx, requests, grid.ColumnRange(p.a.title(), 0, last, last))
+	if grid.Rejected(err) {
+		return no, nil
+	}
+	return answer(p.a.cell(view, last) == value, err)
 }
 
 func (p *prober) rename(ctx context.Context) (string, error) {
