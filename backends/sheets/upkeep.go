@@ -2,11 +2,13 @@ package sheets
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/schedule"
 )
@@ -18,6 +20,10 @@ const (
 	maxRest    = time.Minute
 )
 
+// maxPromptRetries is how often in a row background work retries a lost race without waiting. It bounds
+// the quota that those attempts borrow.
+const maxPromptRetries = 5
+
 // upkeep decides when the syncs and cleanups of [Queue.Run] may ask for the turn. A turn cannot be
 // interrupted, so callers get their precedence from these rules:
 //
@@ -26,6 +32,9 @@ const (
 //   - If callers are waiting, it begins right after their batch, when the next one has to wait for
 //     the quota anyway.
 //   - It rests after each attempt.
+//
+// After a race that it has lost to another process, it asks for the turn at once. That process now pauses
+// for this one, and the waits would miss the pause.
 type upkeep struct {
 	running *semaphore.Weighted // held by the background operation
 
@@ -48,18 +57,15 @@ func (q *Queue) backgroundTurn(ctx context.Context, wrote *bool, op func(context
 		return errorAfter(err, *wrote)
 	}
 
+	lostRaces := 0 // since the last wait
 	return q.attempts(ctx, wrote, op, func(ctx context.Context, work func(context.Context) error) error {
-		if err := q.upkeep.rest(ctx); err != nil {
-			return err
-		}
-		if err := q.pacer.AwaitBackground(ctx); err != nil {
-			return quotaError(err)
-		}
-		if err := q.awaitLull(ctx); err != nil {
-			return err
+		if lostRaces == 0 {
+			if err := q.yieldToCallers(ctx); err != nil {
+				return err
+			}
 		}
 
-		return q.holding(ctx, wrote, func() error {
+		err := q.holding(ctx, wrote, func() error {
 			if err := q.awaitOthers(ctx); err != nil {
 				return err
 			}
@@ -69,7 +75,33 @@ func (q *Queue) backgroundTurn(ctx context.Context, wrote *bool, op func(context
 			defer q.upkeep.heldSince(time.Now())
 			return work(grid.InBackground(ctx))
 		})
+
+		if q.lostRace(err) && lostRaces < maxPromptRetries {
+			lostRaces++
+		} else {
+			lostRaces = 0
+		}
+		return err
 	})
+}
+
+// yieldToCallers waits until an attempt of background work delays callers least.
+func (q *Queue) yieldToCallers(ctx context.Context) error {
+	if err := q.upkeep.rest(ctx); err != nil {
+		return err
+	}
+	if err := q.pacer.AwaitBackground(ctx); err != nil {
+		return quotaError(err)
+	}
+	return q.awaitLull(ctx)
+}
+
+// lostRace reports whether another process may have caused err by committing first. A process that is
+// alone gets errMoved too, when people move rows or a response is lost.
+func (q *Queue) lostRace(err error) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return errors.Is(err, fence.ErrConflict) || errors.Is(err, errMoved) && q.others() > 0
 }
 
 // awaitLull waits for the end of the callers' batch. If other processes come next, the callers that wait
