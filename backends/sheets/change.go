@@ -18,10 +18,11 @@ type change struct {
 	added  []queueRow        // new rows; place decides where they go
 	tables []*table          // tables that groups were applied to
 	meta   map[string]string // rows of the meta sheet, by key
-	// requests are further edits. They must not move rows of the queue unless layout is set.
+	// requests are further edits. They must not move rows of the queue unless layout is set, and
+	// then the change must have neither rows nor added.
 	requests []*sheetsv4.Request
 	// layout says that rows of the queue move, or are no longer terminal. Then no process may rely
-	// on what it knows of them: the next read of each is cold.
+	// on what it knows of them: the next read of each is cold, unless a cleanupRecord says what changed.
 	layout bool
 	edit   func(*fence.State) // changes the fence row further; nil for not at all
 	edits  int64              // how many edits by people the commit counts in the fence row; draft fills it in

@@ -99,7 +99,7 @@ func (c *cleaning) round(ctx context.Context) (more bool, err error) {
 			return err
 		}
 		newer := slices.DeleteFunc(slices.Clone(st.rows), func(r queueRow) bool { return r.at <= read.tail || r.status.terminal() })
-		more, err = c.apply(ctx, st, slices.Concat(rows, newer))
+		more, err = c.apply(ctx, st, slices.Concat(rows, newer), read.head())
 		return err
 	})
 	if moved && err == nil {
@@ -115,9 +115,13 @@ func (q *Queue) layoutOf(st *state) int64 {
 	return generation(st.fence) + q.edited
 }
 
-func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow) (more bool, err error) {
+// apply does the writes of a round. The rows above head had ended when they were read.
+func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow, head int) (more bool, err error) {
 	now := time.Now()
 	remove, redact := c.opts.choose(rows, now)
+	removed, more := deletable(remove)
+	record := newCleanupRecord(st.fence, rows, head, removed, redact)
+
 	redact = slices.DeleteFunc(redact, func(r queueRow) bool { return c.redacted[r.task.ID] })
 	// The commit counts rows by the status that the index has. Their codes may change, so it gets the old ones.
 	due := map[int]bool{}
@@ -132,20 +136,21 @@ func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow) (more 
 		}
 		c.total.Redacted += len(written)
 	})
-	if rows, more = deletable(remove); err != nil || len(rows) == 0 && !c.unannounced {
+	if err != nil || len(removed) == 0 && !c.unannounced {
 		return false, err
 	}
 
 	ch := change{layout: true}
-	if len(rows) > 0 {
-		ch = removal(st, rows, now)
+	if len(removed) > 0 {
+		ch = removal(st, removed, now)
 	}
-	ch.meta, ch.once = st.cursorsAfter(rows), true
+	ch.meta, ch.once = st.cursorsAfter(removed), true
+	ch.meta[cleanupKey] = jsonText(record)
 	if _, err = c.queue.commit(ctx, st, ch); err != nil {
 		return false, err
 	}
 	c.unannounced = false
-	c.total.Removed += len(rows)
+	c.total.Removed += len(removed)
 	return more, nil
 }
 

@@ -70,7 +70,12 @@ func (q *Queue) draft(st *state, ch change) draft {
 	for _, t := range d.tables {
 		d.batch = append(d.batch, t.requests()...)
 	}
-	d.batch = append(d.batch, d.requests...)
+	if d.layout {
+		// In a full spreadsheet, only the deletions make room for a new row of the meta sheet.
+		d.batch = slices.Concat(d.requests, d.batch)
+	} else {
+		d.batch = append(d.batch, d.requests...)
+	}
 	return d
 }
 

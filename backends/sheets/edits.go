@@ -19,6 +19,7 @@ func (q *Queue) noteEdit(commit int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.edited++
+	q.previous = nil
 	q.last, q.edit = nil, max(q.edit, commit)
 }
 

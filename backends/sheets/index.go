@@ -1,6 +1,10 @@
 package sheets
 
 import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/hex"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -153,4 +157,45 @@ func (x *index) lastSequence() int64 {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	return x.last
+}
+
+// afterCleanup returns a copy of x, which must have learned all rows, with the changes of a cleanup. The
+// copy is for the commit number and its layout.
+func (x *index) afterCleanup(c cleanupRecord, number, layout int64) *index {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+
+	next := newIndex(number, layout, 2)
+	for id, fact := range x.tasks {
+		if c.Removed.contains(fact.at) {
+			continue
+		}
+		if c.Discarded.contains(fact.at) {
+			fact.code = string(CodeDiscarded)
+		}
+		fact.at = c.rowAfter(fact.at)
+
+		next.tasks[id] = fact
+		next.transactions[fact.transaction] = append(next.transactions[fact.transaction], id)
+	}
+	for at := range x.nobodys {
+		next.nobodys[c.rowAfter(at)] = true
+	}
+	next.last = x.last
+	return next
+}
+
+// digest returns a hash of all that x knows of the tasks above the row head.
+func (x *index) digest(head int) string {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+
+	var sum [sha256.Size]byte
+	for id, f := range x.tasks {
+		if f.at < head {
+			hash := sha256.Sum256(fmt.Appendln(nil, f.at, id, f.transaction, f.index, f.size, f.sequence, f.status, f.code, f.fingerprint, f.dependsOn))
+			subtle.XORBytes(sum[:], sum[:], hash[:]) // The order of a map's entries must not matter.
+		}
+	}
+	return hex.EncodeToString(sum[:16])
 }

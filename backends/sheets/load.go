@@ -69,7 +69,7 @@ func (q *Queue) recall(ctx context.Context, x *index) (err error) {
 		return nil // Another caller has done it.
 	}
 	first := max(2, last-pageRows+1)
-	view, err := q.client.Read(ctx, append(endedRanges(first, last), fence.Range())...)
+	view, err := q.client.ReadBulk(ctx, append(endedRanges(first, last), fence.Range())...)
 	if err != nil {
 		return err
 	}
@@ -97,6 +97,7 @@ func (q *Queue) suspect() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.last, q.suspicious = nil, true
+	q.previous = nil
 }
 
 // newest returns the newest state that this process knows if it is good enough, and otherwise reads
@@ -226,6 +227,7 @@ func (q *Queue) keep(st *state) {
 	}
 	if st.fence.Number >= q.seen {
 		q.seen, q.last = st.fence.Number, st
+		q.previous = st
 	}
 }
 
@@ -270,9 +272,7 @@ func (q *Queue) loadOnce(ctx context.Context) (*state, error) {
 
 // loadWarm reads the fence row, the meta sheet and the rows that may have changed since last.
 func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Context, ...string) (*grid.View, error)) (*state, error) {
-	// The next commits write below the rows of the last one. That may be above what people had written
-	// there when last was read: it may be gone, or another process has not seen it yet.
-	from := max(2, min(last.head(), last.tail, int(last.fence.Tail)))
+	from := last.firstUnsettled()
 	ranges := []string{fence.Range(), metaRange, grid.Rows(queueTitle, from, 0, len(queueHeader))}
 	if f := last.fence; f.CheckedFrom > 0 && int(f.CheckedFrom) < from {
 		ranges = append(ranges, grid.Rows(queueTitle, int(f.CheckedFrom), int(f.CheckedTo), len(queueHeader)))
@@ -303,6 +303,10 @@ func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Con
 		return nil, errMoved
 	}
 	st.index.learn(st.fence.Number, from, st.rows)
+	if last.unverified != nil && !last.unverified.matches(st.index) {
+		q.dropPrevious()
+		return nil, errMoved
+	}
 	st.finish()
 	return st, nil
 }
@@ -310,7 +314,7 @@ func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Con
 const metaRange = "'" + metaTitle + "'!A1:B"
 
 // survey finds out where the first open transaction is. It returns a state without rows, to begin
-// with.
+// with, or one with what this process knew before a cleanup.
 func (q *Queue) survey(ctx context.Context) (*state, error) {
 	view, err := q.client.Read(ctx, grid.Rows(queueTitle, 1, 1, len(queueHeader)), fence.Range(), metaRange)
 	if grid.Rejected(err) {
@@ -333,6 +337,9 @@ func (q *Queue) survey(ctx context.Context) (*state, error) {
 			q.met[last] = time.Now().Add(5*slot - patience) // It may be long gone: if it is not, it soon commits again.
 		}
 		q.seen = st.fence.Number
+	}
+	if q.followCleanupLocked(st) {
+		return st, nil
 	}
 	st.tail = min(int(st.fence.Head), st.gridRows) - 1
 	if q.suspicious || q.edit == st.fence.Number {

@@ -29,6 +29,8 @@ var sheetRows = flag.Int("rows", 0, "the number of rows for the tests of large s
 type network struct {
 	next      http.RoundTripper
 	throttled atomic.Int32
+	// pageScale, if it is set, makes each byte of a response over 100 kB count so many times.
+	pageScale int64
 	// refusal, if it returns a text, is the message of a 400 with which a write is answered.
 	refusal func(body []byte) string
 }
@@ -56,7 +58,11 @@ func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
 	if response.StatusCode == http.StatusTooManyRequests {
 		n.throttled.Add(1)
 	}
-	return response, schedule.Sleep(r.Context(), time.Duration(response.ContentLength)*perByte)
+	size := response.ContentLength
+	if size > 100_000 {
+		size *= max(1, n.pageScale)
+	}
+	return response, schedule.Sleep(r.Context(), time.Duration(size)*perByte)
 }
 
 // live is a world with a quota, whose processes use a network.

@@ -20,6 +20,7 @@ const (
 	testedKey     = "fenceTested"
 	formatKey     = "format"
 	protectionKey = "protection"
+	cleanupKey    = "lastCleanup"
 	mappingKey    = "sheetMapping:"
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"

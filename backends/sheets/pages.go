@@ -52,7 +52,7 @@ func (q *Queue) eachPage(ctx context.Context, st *state, of func(first, last int
 // page reads a range of the queue as of since or later. It returns nil if rows may have moved.
 func (q *Queue) page(ctx context.Context, since fence.State, cells string) (tab *grid.Tab, err error) {
 	err = q.settled(ctx, func(ctx context.Context) error {
-		view, err := q.client.Read(ctx, fence.Range(), cells)
+		view, err := q.client.ReadBulk(ctx, fence.Range(), cells)
 		if refusal, ok := errors.AsType[*grid.Failure](err); ok && refusal.Kind == grid.Refused {
 			return nil
 		}

@@ -126,6 +126,7 @@ type Queue struct {
 	mu         sync.Mutex
 	applyNext  bool          // guarded by mu: the last commit appended transactions that the next one applies
 	last       *state        // guarded by mu: the newest that is known, nil if the next read must be cold
+	previous   *state        // guarded by mu: as last, but kept for Queue.followCleanupLocked when that is forgotten
 	seen       int64         // guarded by mu: the highest commit number that was read or made
 	rivals     int64         // guarded by mu: the highest number that another writer is known to have taken
 	edited     int64         // guarded by mu: people's edits that were noticed and are not yet counted in the fence row

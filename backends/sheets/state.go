@@ -33,6 +33,9 @@ type state struct {
 	places map[string]*places // where the rows of canonical sheets are, by table, as far as it is known
 	tables map[string]*table  // rows of canonical sheets that the same response showed, by table
 
+	// unverified is the cleanup across which index was carried, in a state that only a load begins with.
+	unverified *cleanupRecord
+
 	added []enqueued // what step has accepted, for the next commit
 }
 
@@ -58,6 +61,12 @@ func (s *state) head() int {
 	}
 	return head
 }
+
+// firstUnsettled returns the row from which on a read must look for changes since s.
+//
+// The next commits write below the rows of the last one. That may be above what people had written
+// there when s was read: it may be gone, or another process has not seen it yet.
+func (s *state) firstUnsettled() int { return max(2, min(s.head(), s.tail, int(s.fence.Tail))) }
 
 // regroup works out groups and twins from the rows.
 func (s *state) regroup() {

@@ -1,0 +1,32 @@
+package sheets
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry/backends/sheets/internal/fence"
+)
+
+func TestOnlyASmallAndVerifiableCleanupIsRecorded(t *testing.T) {
+	t.Parallel()
+	const first = 500_000
+	tests := []struct {
+		rows, step, head int
+		recorded         bool
+	}{
+		{1000, 2, first + 2000, true},
+		{1001, 2, first + 3000, false},
+		{2000, 1, first + 2000, true},
+		{2000, 1, first + 1999, false},
+	}
+	for _, tt := range tests {
+		var rows []queueRow
+		for i := range tt.rows {
+			rows = append(rows, queueRow{at: first + i*tt.step, code: string(CodeDiscarded)})
+		}
+
+		record := newCleanupRecord(fence.State{}, rows, tt.head, rows[:500], rows[500:])
+		if size := len(jsonText(record)); (record.Generation == 1) != tt.recorded || size > 17_000 {
+			t.Errorf("%+v: got generation %d and %d bytes", tt, record.Generation, size)
+		}
+	}
+}
