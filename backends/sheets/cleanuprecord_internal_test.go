@@ -30,3 +30,19 @@ func TestOnlyASmallAndVerifiableCleanupIsRecorded(t *testing.T) {
 		}
 	}
 }
+
+// Processes of different releases compare their digests.
+func TestTheDigestOfAnIndexIsStable(t *testing.T) {
+	t.Parallel()
+	x := newIndex(0, 0, 2)
+	x.extend(2, []queueRow{
+		{
+			at: 2, task: Task{ID: "task"}, transaction: "tx", index: 1, size: 3, sequence: 7,
+			status: StatusFailed, code: "conflict", fingerprint: "print", dependsOn: "before",
+		},
+		{at: 3, task: Task{ID: "open"}, transaction: "open"},
+	})
+	if got, want := x.digest(3), "2e159bd70c59d8b16537d10d2864d1c4"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
