@@ -35,7 +35,7 @@
 // A failed transaction does not block later ones. One that is incomplete, awaiting a retry or
 // marked as processing by other software does. Throttling, outages and a full spreadsheet only delay
 // a transaction. A process holds no lock or lease, so one that stops blocks no other. A transaction
-// that stops every process that starts it fails in the end: see [Config].MaxAttempts.
+// that stops every process that starts it stays pending until [Queue.Discard] removes it.
 //
 // Task IDs are idempotency keys until [Queue.Cleanup] removes their rows. After an unknown outcome,
 // resubmit the same transaction from any process. Redacted tasks without a fingerprint are matched
@@ -72,7 +72,8 @@
 // Safety depends on three properties of the service, none of which is documented: a
 // spreadsheet's batches are applied serially, each response is a consistent snapshot, and a
 // metadata ID cannot be created twice. It does not depend on fresh reads, error messages, or
-// whether a write that got a 429 or 500 was applied.
+// whether a write that got a 429 or 500 was applied. Commits also need the ranges of a response to
+// be resolved after their batch has grown the grid.
 //
 // Write from one process until sheetsq probe has confirmed them. If the service applies two racing
 // commits, the queue stops with [CodeFenceBroken], and rows may have been overwritten.

@@ -20,7 +20,7 @@ const (
 	testedKey     = "fenceTested"
 	formatKey     = "format"
 	protectionKey = "protection"
-	overdueKey    = "overdue"
+	cleanupKey    = "lastCleanup"
 	mappingKey    = "sheetMapping:"
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"
