@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261228231443-512d69005ada
+	github.com/goferry/goferry v0.0.0-20261229040137-4d7121b74b7a
 	modernc.org/sqlite v1.62.0
 )
 
