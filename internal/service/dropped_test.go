@@ -146,21 +146,26 @@ func TestAProcessThatSendsOnADroppedRouteRegistersItAgain(t *testing.T) {
 
 		assert.Equal(db, b.balance("payee"), 2)
 		assert.NoError(db, b.Health(db.Context(), time.Second))
-		assert.Equal(db, db.logged("registering a route again"), 1)
+		assert.Equal(db, db.logged(`sends commands on it" service=bank view=`+payRoute), 1)
 	})
 }
 
 // L155: the command is committed after the drop has checked the route, and cannot be delivered for hours.
 func TestACommandThatRacesWithADropIsDelivered(t *testing.T) {
+	failForMinutes := func(op string) func(bank) {
+		return func(b bank) {
+			b.db.fail(bankName, op)
+			sleep(3 * time.Minute)
+			b.db.heal()
+			sleep(time.Minute)
+		}
+	}
+
 	for name, end := range map[string]func(bank){
 		"the process closes":  bank.close,
 		"the process runs on": func(bank) { sleep(time.Minute) },
-		"a check fails": func(b bank) {
-			b.db.fail(bankName, opRegister)
-			sleep(70 * time.Second)
-			b.db.heal()
-			sleep(time.Minute)
-		},
+		"checks fail":         failForMinutes(opList),
+		"registrations fail":  failForMinutes(opRegister),
 	} {
 		runCase(t, name, func(db *database) {
 			toShop := withViews(routeTo("shop", "pay"))

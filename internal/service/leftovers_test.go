@@ -224,7 +224,7 @@ func TestARouteWithUndeliveredCommandsCannotBeDropped(t *testing.T) {
 
 		err := db.open().DropView(db.Context(), "goferry:route:pay")
 		assert.ErrorIs(db, err, backends.ErrHeldUp)
-		wantError(db, err, `"a" at offset 1`)
+		wantError(db, err, `"goferry:route:pay" has not delivered the commands of "a" at offset 1`)
 
 		_, registered := db.log("a").Mark("goferry:route:pay")
 		assert.Equal(db, registered, true)
@@ -288,7 +288,10 @@ func TestAShortLivedBuildWithoutRoutesFiresTheTimersThatAreDue(t *testing.T) {
 		db.on(timersNamespace, opEntries, slow)
 
 		b := db.open()
-		b.close()
+		ctx, cancel := context.WithTimeout(db.Context(), 2*time.Second)
+		defer cancel()
+
+		assert.NoError(db, b.Close(ctx))
 		assert.Equal(db, b.balance("b"), 3)
 	})
 }

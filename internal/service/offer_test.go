@@ -165,6 +165,22 @@ func TestAClosingProcessDeliversItsBacklogBeforeAnyOffer(t *testing.T) {
 	}
 }
 
+func TestADeliveryThatFailsDuringCloseIsNotOffered(t *testing.T) {
+	run(t, func(db *database) {
+		d := newRollingDeployment(db)
+		writer := db.open()
+		db.once(bankName, opEntries, func() error {
+			time.Sleep(300 * time.Millisecond)
+			return &backends.Error{Class: backends.ErrConflict} // It leaves no stall.
+		})
+
+		if length := d.closeOld(10, writer); length > 5 {
+			db.Errorf("Close returned after %d entries, want at most 5", length)
+		}
+		assert.Equal(db, db.log("a").Marks[0].Stall, "")
+	})
+}
+
 // leaveStall leaves three entries for the subscription, and stall in its checkpoint.
 func (db *database) leaveStall(stall string) {
 	logs := db.logs(bankName)

@@ -60,6 +60,7 @@ func TestAServiceRunsOnADatabaseWithOnlyItsOwnNamespace(t *testing.T) {
 		assert.NoError(db, b.Health(db.Context(), time.Second))
 		assert.NoError(db, b.Delete(db.Context(), "unknown"))
 		assert.NoError(db, b.DropView(db.Context(), "unknown"))
+		wantError(db, assert.Err(db.tryOpen(removing)), `no namespace "goferry.retention"`)
 	})
 }
 

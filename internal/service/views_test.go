@@ -331,6 +331,8 @@ func TestTheRemediesRefuseInvalidArguments(t *testing.T) {
 			{b.Discard(ctx, "a", "other", 0), "no view"},
 			{b.Discard(ctx, "a", envelope.MessagesView, 0), "would lose commands"},
 			{b.Discard(ctx, "a", "goferry:route:pay", 0), "would lose commands"},
+			{b.Discard(ctx, "a", envelope.MessagesView, 0), "use RejectMessages"},
+			{b.Delete(ctx, ""), "invalid request: the key is empty"},
 			{b.DropView(ctx, "mail"), "is in use"},
 			{b.DropView(ctx, "goferry:route:pay"), "is in use"},
 			{b.DropView(ctx, envelope.MessagesView), "reserved prefix"},

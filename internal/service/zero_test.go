@@ -66,3 +66,22 @@ func TestAKeyWithOnlyRejectionsIsRemovedWhateverItsStateType(t *testing.T) {
 		})
 	}
 }
+
+// L127.
+func TestAZeroStateIsRecognizedAfterItsJSONHasShrunk(t *testing.T) {
+	type omitting struct {
+		Total int `json:",omitzero"`
+	}
+
+	run(t, func(db *database) {
+		db.hurry()
+		b := db.open(neverFinished[struct{ Total int }])
+		_, _ = b.submit("a", "1", change{})
+		assert.Equal(db, db.log("a").Len, 1)
+		b.close()
+
+		db.open(neverFinished[omitting])
+		sleep(expiry)
+		assert.Equal(db, db.log("a").Len, 0)
+	})
+}

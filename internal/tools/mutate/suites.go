@@ -39,7 +39,7 @@ var elsewhere = map[string][]suite{
 	"internal/pipeline/":    {{"projected", nil}, {".", nil}},
 	"internal/service":      {{".", nil}, {"observe/otelferry", nil}},
 	"internal/service/":     {{"internal/service", nil}, {".", nil}},
-	"internal/stable/":      {{".", nil}, {"cmd/ferryctl/ctl", nil}},
+	"internal/stable/":      {{"internal/service", nil}, {".", nil}, {"cmd/ferryctl/ctl", nil}},
 	"internal/stable/share": {{"backends/durable/group", nil}},
 
 	"sim/internal/kit":     {{"sim", nil}},
