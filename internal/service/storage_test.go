@@ -83,7 +83,9 @@ func TestNothingReliesOnFactsThatCannotBeStored(t *testing.T) {
 		assert.Equal(db, b.balance("payee"), 3)
 		b.close()
 
-		assert.ErrorIs(db, db.open().DropView(db.Context(), payRoute), service.ErrInvalid)
+		err = db.open().DropView(db.Context(), payRoute)
+		assert.ErrorIs(db, err, service.ErrInvalid)
+		wantError(db, err, `no namespace "`+factsNamespace)
 		assert.Equal(db, db.hasPayRoute(), true)
 	})
 }
