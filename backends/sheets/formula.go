@@ -16,9 +16,13 @@ var (
 	elsewhere = regexp.MustCompile(`"[^"]*"|(?:'[^']*'|[\pL\d_]+)![A-Z\d:]+`)
 	// reference matches a cell or a range, and captures the column and the row of both corners.
 	reference = regexp.MustCompile(`\b([A-Z]{1,3})(\d+)(?::([A-Z]{1,3})(\d*))?\b`)
-	// aggregate matches a formula that has a sum or an average, only adds cells, or only counts or selects.
+	// aggregate matches a formula that has a sum or an average, or only counts or selects.
 	// =MAX(A2:A4)+1 is not one: that is how people number their records.
-	aggregate = regexp.MustCompile(`\b(?:SUM|SUBTOTAL|AVERAGE)[A-Z]*\(|^=\+?[A-Z]+\d+(?:\+[A-Z]+\d+)+$|^=(?:COUNT[A-Z]*|MIN|MAX|MEDIAN)\([^()]*\)$`)
+	aggregate = regexp.MustCompile(`\b(?:SUM|SUBTOTAL|AVERAGE)[A-Z]*\(|^=(?:COUNT[A-Z]*|MIN|MAX|MEDIAN)\([^()]*\)$`)
+	// sumOfCells matches a formula that only adds cells. One with an absolute reference is a series with a fixed step.
+	sumOfCells = regexp.MustCompile(`(?i)^=[+\s]*[A-Z]+\d+(?:\s*\+\s*[A-Z]+\d+)+\s*$`)
+	// growingSum matches a sum whose end is computed, as in =SUM(C2:OFFSET(C9,-1,0)), and captures its column.
+	growingSum = regexp.MustCompile(`^=(?:SUM|SUBTOTAL|AVERAGE)\((?:\d+[,;])?(?:([A-Z]+)\d+:[A-Z]+\(|INDIRECT\("([A-Z]+)\d+:)`)
 )
 
 // linksTo reports whether a formula is a link that shows label wherever its row moves.
@@ -27,18 +31,25 @@ func linksTo(formula, label string) bool {
 	return match != nil && strings.ReplaceAll(match[1], `""`, `"`)+match[2] == label
 }
 
-// totalsColumn reports whether the formula of a cell sums up other cells of its column, which has that
-// header. A formula that also uses a value of its own row, such as a running balance, belongs to a record.
-func totalsColumn(formula string, cell place, header string) bool {
-	formula = elsewhere.ReplaceAllString(bareFormula(formula), "")
-	if !aggregate.MatchString(formula) {
+// totalsColumn reports whether the formula of a cell of sheet sums up other cells of its column, which has
+// that header. A formula that also uses a value of its own row, such as a running balance, belongs to a record.
+func totalsColumn(entered, sheet string, cell place, header string) bool {
+	ownColumn, ownRow := grid.Column(cell.column), strconv.Itoa(cell.row)
+
+	ownSheet := strings.NewReplacer("("+bareFormula(sheet)+"!", "(", bareFormula(grid.Quote(sheet))+"!", "")
+	formula := ownSheet.Replace(bareFormula(entered))
+	if match := growingSum.FindStringSubmatch(formula); match != nil {
+		return match[1]+match[2] == ownColumn
+	}
+
+	formula = elsewhere.ReplaceAllString(formula, "")
+	if !aggregate.MatchString(formula) && !sumOfCells.MatchString(entered) {
 		return false
 	}
 	if strings.Contains(formula, "["+bareFormula(header)+"]") { // The footer of a table has =SUM(Table1[price]).
 		return true
 	}
 
-	ownColumn, ownRow := grid.Column(cell.column), strconv.Itoa(cell.row)
 	cells := 0
 	for _, match := range reference.FindAllStringSubmatch(formula, -1) {
 		column, row, endColumn, endRow := match[1], match[2], match[3], match[4]

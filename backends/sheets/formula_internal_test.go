@@ -27,9 +27,18 @@ func TestTotalsAreToldFromRecords(t *testing.T) {
 		"=MAX(C$2:C4)+1":            false,
 		"=SUM(März!C2:C4)":          false,
 		"=SUM('Last year'!$C$2:C4)": false,
+
+		"=SUM(C2:INDEX(C:C,ROW()-1))":    true,
+		"=SUM(C2:OFFSET(C5,-1,0))":       true,
+		`=SUM(INDIRECT("C2:C"&ROW()-1))`: true,
+		"=SUM(Stock!C2:C4)":              true,
+		"=SUM('Stock'!C2:C4)":            true,
+		"=SUM(OldStock!C2:C4)":           false,
+		"=SUM(B2:INDEX(B:B,ROW()))":      false,
+		"=C4+$C$2":                       false,
 	}
 	for formula, want := range tests {
-		if got := totalsColumn(formula, place{row: 5, column: 2}, "Unit price"); got != want {
+		if got := totalsColumn(formula, "Stock", place{row: 5, column: 2}, "Unit price"); got != want {
 			t.Errorf("%s: got %v, want %v", formula, got, want)
 		}
 	}

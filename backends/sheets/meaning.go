@@ -22,6 +22,33 @@ func isDateForNumber(cell grid.Cell, declared coltype.Type) bool {
 	return isNumber && (cell.Unit == grid.Date || cell.Unit == grid.Clock)
 }
 
+// isDeliberate reports whether a date or a time in a number column is no slip of the keyboard, because a formula
+// has computed it or the column holds durations. A table that relies on that must keep working once it is set up.
+func (t *table) isDeliberate(cell grid.Cell, header string) bool {
+	isComputed := cell.Formula != "" || cell.Spilled
+	return !t.adopting && (isComputed || cell.Unit == grid.Clock && t.durations[header])
+}
+
+// durationColumns returns the columns of a visible sheet in which several records have a number, all as durations.
+func (t *table) durationColumns(canonical *table) map[string]bool {
+	found := map[string]bool{}
+	for header := range t.columns {
+		numbers, durations := 0, 0
+		for _, row := range t.order {
+			if _, isNumber := t.at(row.at, header).(float64); !isNumber || canonical.rows[row.key] == nil {
+				continue
+			}
+
+			numbers++
+			if t.cell(row.at, header).Unit == grid.Clock {
+				durations++
+			}
+		}
+		found[header] = durations > 1 && durations == numbers
+	}
+	return found
+}
+
 func (t *table) cell(at int, header string) grid.Cell {
 	if c, ok := t.columns[header]; ok {
 		return t.tab.Cell(at, c)
@@ -55,7 +82,7 @@ func (t *table) meantByNumber(number float64, header string, cell grid.Cell) (v 
 			return number, header + " is a formatted number; format the column as plain text and enter it again"
 		}
 		return cell.Text, ""
-	case isDateForNumber(cell, declared):
+	case isDateForNumber(cell, declared) && !t.isDeliberate(cell, header):
 		return number, header + problemDate
 	case declared.Kind != coltype.Time || header == t.keyHeader:
 		return number, ""

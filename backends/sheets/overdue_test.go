@@ -207,3 +207,24 @@ func TestL148DiscardNeverUndoesAnApply(t *testing.T) {
 		w.wantColumn(colStatus, "done", "failed", "processing")
 	})
 }
+
+func TestAPassThatCannotRecordAnAttemptFails(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w.enqueue(w.start(), insert("bad", "x", "poison"))
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			if c.Write && bytes.Contains(c.Body, []byte("poison")) {
+				return sheetstest.Fault{Kind: sheetstest.Internal}
+			}
+			return sheetstest.Fault{}
+		})
+
+		if progress, err := inBulk(w.process(), w.Context(), sheets.ProcessOptions{}); err == nil {
+			w.Errorf("got %+v, want the error of the writes", progress)
+		}
+
+		w.server.SetFaults(nil)
+		w.processAll(w.process())
+		w.wantColumn(colStatus, "done")
+	})
+}

@@ -91,12 +91,14 @@ func (p *passing) plan(st *state) plan {
 }
 
 // release records an attempt that failed. Without attempts left the group fails.
-func (p *passing) release(ctx context.Context, st *state, g *group, code Code, why string) error {
-	p.later[g.id] = true
+func (p *passing) release(ctx context.Context, st *state, g *group, code Code, why string) (err error) {
+	// If the attempt cannot be recorded either, skipping the group would end the pass without an error.
+	defer func() { p.later[g.id] = err == nil }()
+
 	if g.attempts()+1 >= p.config.MaxAttempts {
 		return p.end(ctx, st, g, CodeRetryLimitExceeded, string(code)+": "+why)
 	}
-	_, err := p.commit(ctx, st, change{rows: g.tried(time.Now(), StatusPending, string(code), why)})
+	_, err = p.commit(ctx, st, change{rows: g.tried(time.Now(), StatusPending, string(code), why)})
 	return err
 }
 

@@ -29,7 +29,7 @@ func (t *table) recordProblem(row *tableRow, columns []string) string {
 func (t *table) addsUp(row *tableRow) bool {
 	for header := range t.columns {
 		formula := t.cell(row.at, header).Formula
-		if formula != "" && header != t.keyHeader && totalsColumn(formula, t.placeOf(row.at, header), header) {
+		if formula != "" && header != t.keyHeader && totalsColumn(formula, t.tab.Title, t.placeOf(row.at, header), header) {
 			return true
 		}
 	}

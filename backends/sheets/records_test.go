@@ -172,6 +172,34 @@ func TestATableWithComputedKeysAndDatesKeepsWorking(t *testing.T) {
 	})
 }
 
+func TestATableWithDurationsKeepsWorking(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		entered any
+		formats []string // of the records
+		want    string
+	}{
+		"a column of durations": {0.75, []string{"hh:mm", "hh:mm", "hh:mm"}, "a|0.75|2"},
+		"a formula":             {computed("=18/24", 0.75), []string{"hh:mm"}, "a|0.75|2"},
+		"times among numbers":   {0.75, []string{"hh:mm", "hh:mm"}, "a|0.5|1"},
+		"a column of dates":     {46145, []string{"yyyy-mm-dd", "yyyy-mm-dd", "yyyy-mm-dd"}, "a|0.5|1"},
+	}
+	for name, tt := range tests {
+		subtest(t, name, one, func(w world) {
+			w.userSheet(valueHeader, []any{"a", 0.5}, []any{"b", 0.5}, []any{"c", 0.5})
+			q := w.process(withValue("float64"))
+			w.must(q.Initialize(w.Context()))
+
+			w.typeRow(1, 1, tt.entered)
+			for i, format := range tt.formats {
+				w.editUsers(func(tab tabEditor) { tab.Format(1+i, 1, format) })
+			}
+			w.shown(q)
+			w.wantRows(usersTitle, tt.want, "b|0.5|1", "c|0.5|1")
+		})
+	}
+}
+
 func TestRowsUnderAMergedKeyAreNamed(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {

@@ -59,6 +59,7 @@ func newReview(v *view, config Table, canonical, visible *table, changes map[str
 	if r.check == nil && config.Edits.imports() {
 		r.check = sameTypes(canonical, r.editable)
 	}
+	visible.durations = visible.durationColumns(canonical)
 	r.computedKeys = slices.ContainsFunc(visible.order, func(row *tableRow) bool {
 		return canonical.rows[row.key] != nil && r.stampAt(row.at) != "" && visible.hasComputedKey(row)
 	})

@@ -43,6 +43,8 @@ type table struct {
 	drift     string            // why the table must not be written, "" if it may
 	types     map[string]string // of a visible sheet: the declared types, by header
 	adopting  bool              // its rows are being imported for the first time
+
+	durations map[string]bool // the result of durationColumns, while edits are reviewed
 }
 
 type tableRow struct {
