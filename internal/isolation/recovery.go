@@ -40,8 +40,8 @@ type Site struct {
 	// Conns, unless it is nil, returns the most connections that were open at once. MaxConns is their bound.
 	Conns    func() int
 	MaxConns int
-	// Costly halves the load of the short form, for a server that would otherwise need most of a core: on a
-	// busy machine, no CPU would be left to catch up.
+	// Costly cuts the load of the short form to a fifth, for a server whose CPU time limits its writes. While the
+	// subscription is behind, a command costs up to five writes instead of two. A slow machine must manage those.
 	Costly bool
 }
 
@@ -105,7 +105,7 @@ type load struct {
 func startLoad(t *testing.T, site Site) *load {
 	l, d := &load{t: t, site: site, keys: loadKeys}, counting()
 	if site.Costly && *combinations == 0 {
-		l.keys /= 2
+		l.keys /= 5
 	}
 	d.Views = []goferry.View[Command]{site.View, goferry.Subscription("subscription", func(context.Context, goferry.Entry[Command]) error { return nil })}
 	d.Instrument = func(p goferry.Pipeline) (func() error, error) { l.pipeline = p; return nil, nil }
@@ -179,6 +179,9 @@ func (l *load) wantRecovery(from string) {
 		await(committed + 300)
 		committed, projected, failed = l.committed.Load()-committed, l.projected.Load()-projected, l.failed.Load()-failed
 		after, backlog := reporter.Sharing(), l.backlog(ctx)
+		if ctx.Err() != nil {
+			continue // The backlog is unknown, so await reports the previous run.
+		}
 		writes, transactions := after.Writes-before.Writes, after.Transactions-before.Transactions
 		last = fmt.Sprintf("%d of %d commands projected, %d failed, %d writes in %d transactions, %d keys apart, %d entries behind",
 			projected, committed, failed, writes, transactions, after.KeysApart, backlog)
