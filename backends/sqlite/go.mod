@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261229040137-4d7121b74b7a
+	github.com/goferry/goferry v0.0.0-20261229071912-293dbcf3c3db
 	modernc.org/sqlite v1.62.0
 )
 
