@@ -2,6 +2,7 @@ package ferry
 
 import (
 	"context"
+	"fmt"
 	"runtime/debug"
 	"time"
 
@@ -27,19 +28,22 @@ type batch[K comparable, I, O any] struct {
 	inputs    []I
 	waiters   list[*waiter[K, I, O]] // guarded by Ferry.mu; empty once they are settled or requeued
 	oldest    time.Duration          // when the oldest input was submitted
+	count     int                    // how many of the inputs count towards Config.MaxBatch
 	weight    int                    // the total weight of the inputs
+	deserted  *time.Timer            // guarded by Ferry.mu; nil until all callers of a lookup have left
 	flushers  []*flusher             // guarded by Ferry.mu; flushes that wait for this batch
 	laneCount int                    // the number of lanes in the ferry when the batch started
 	observed  Batch                  // the argument for Observer.BatchStarted and BatchEnded, if either is set
 	waste     waste
 
 	// The outcome. Only the goroutine that calls the batch function touches these fields.
-	outs     []O
-	err      error
-	unknown  bool // err leaves open whether anything was written
-	timedOut bool // err is a deadline error
-	split    bool // nothing was written, and the inputs are to be retried in parts
-	culprit  int  // the index of the input at fault, or -1 if err names none
+	outs      []O
+	err       error
+	inputErrs []error // the answer for each input, if err is an InputErrors
+	unknown   bool    // err leaves open whether anything was written
+	timedOut  bool    // the call ran out of time
+	split     bool    // nothing was written, and the inputs are to be retried in parts
+	parts     []uint8 // the part of each input, if split is set
 }
 
 // newBatch returns an empty batch with a new context.
@@ -96,41 +100,6 @@ func (f *Ferry[K, I, O]) startBatchLocked(b *batch[K, I, O], l *lane[K, I, O], n
 	}
 }
 
-// measureBatchLocked returns how many inputs b takes from the front of the queue of l, and adds their
-// weight to b.weight. A part of a split batch is never combined with another part or with later inputs.
-func (f *Ferry[K, I, O]) measureBatchLocked(b *batch[K, I, O], l *lane[K, I, O]) (size int) {
-	limit := f.chooseInputsLocked(l)
-	first := l.queue.head.value
-
-	for w := range l.queue.all {
-		tooHeavy := w.weight > f.cfg.MaxWeight-b.weight
-		if size == limit || tooHeavy || w.part != first.part {
-			break
-		}
-		size++
-		b.weight += w.weight
-	}
-	return size
-}
-
-// chooseInputsLocked puts the inputs for the next batch of l at the front of its queue, and returns how many
-// the batch may take from there.
-func (f *Ferry[K, I, O]) chooseInputsLocked(l *lane[K, I, O]) int {
-	limit := f.batchLimitLocked(l.key)
-
-	switch {
-	case l.queue.head.value.part != 0:
-		return limit // The parts of a split batch go first.
-	case f.rank != nil:
-		return l.moveLowestToFront(limit, f.cfg.MaxWeight)
-	case f.keyless && (f.dispatchQueue.isExpiring(l) || f.dispatchQueue.isAboutToHangUp(l)):
-		// Under overload the dispatch queue serves the newest lane, whose callers can still wait for a result. A
-		// keyless ferry has only one lane, so it sends the newest inputs instead.
-		return l.moveNewestToFront(limit, f.cfg.MaxWeight)
-	}
-	return limit
-}
-
 // moveInputsLocked moves the first size inputs from the queue of l into b.
 func (f *Ferry[K, I, O]) moveInputsLocked(b *batch[K, I, O], l *lane[K, I, O], size int) {
 	if size == 1 {
@@ -181,6 +150,9 @@ func (b *batch[K, I, O]) run() {
 	}
 
 	b.outs, b.err = b.ferry.call(ctx, b.key, b.inputs)
+	if errs, ok := asInputErrors(b.err); ok {
+		b.matchInputErrors(errs)
+	}
 	if b.err == nil && len(b.outs) != len(b.inputs) {
 		b.err = &CountError{Got: len(b.outs), Want: len(b.inputs)}
 	}
@@ -195,7 +167,15 @@ func (b *batch[K, I, O]) classifyError() {
 	b.unknown = !failure.IsNotWritten(b.err)
 	b.timedOut = isTimeout(b.err)
 	if len(b.inputs) > 1 {
-		b.culprit, b.split = failure.Divide(b.err)
+		b.parts = partsOf(b.err, len(b.inputs))
+		b.split = b.parts != nil
+	}
+
+	if b.context.deserted.Load() {
+		// The batch may have been too large for its callers' patience. Cancelling it keeps it from reaching
+		// Config.BatchTimeout, so this must make the next batches smaller instead.
+		b.timedOut = true
+		b.err = fmt.Errorf("ferry: the lookup was cancelled because its callers had left: %w", b.err)
 	}
 }
 
@@ -223,9 +203,12 @@ func (b *batch[K, I, O]) endCall(ctx context.Context) {
 func (f *Ferry[K, I, O]) finishBatchLocked(b *batch[K, I, O]) (waiters list[*waiter[K, I, O]]) {
 	f.inFlight.remove(&b.inFlightNode)
 	f.unwatchLocked(b.context)
+	if b.deserted != nil {
+		b.deserted.Stop()
+	}
 
 	f.adaptBatchLimitLocked(b)
-	if b.err == nil {
+	if succeeded(b.err) {
 		f.dispatchQueue.callTime = f.lastReturn - b.inFlightNode.since
 		f.longestRead = 0
 	}
@@ -310,6 +293,9 @@ func (b *batch[K, I, O]) answer(waiters list[*waiter[K, I, O]], err error, unkno
 
 	i := 0
 	for w := range waiters.all {
+		if b.inputErrs != nil {
+			err = b.inputErrs[i]
+		}
 		if err == nil {
 			w.out = b.outs[i]
 		}

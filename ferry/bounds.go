@@ -143,6 +143,9 @@ func (f *Ferry[K, I, O]) acceptLocked(w *waiter[K, I, O]) {
 	l.weight += w.weight
 	f.queuedInputs++
 	f.queuedWeight += w.weight
+	if f.distinct.countsQueued() {
+		f.distinct.queued.add(w.input)
+	}
 
 	// If w has filled the queue, no lane should wait for more inputs. The lanes that already linger become ready
 	// first, ahead of l: if w is the only input of l, they have waited longer.
@@ -162,6 +165,9 @@ func (f *Ferry[K, I, O]) dequeueLocked(w *waiter[K, I, O]) {
 	l.keyCapacityUsed--
 	f.queuedInputs--
 	f.queuedWeight -= w.weight
+	if f.distinct.countsQueued() {
+		f.distinct.queued.remove(w.input)
+	}
 }
 
 // admitBlockedLocked hands freed capacity to blocked inputs: first to inputs of any key that wait for room within the

@@ -16,7 +16,8 @@ import (
 // context values of the first. If your contexts carry principals, tenants or credentials, read
 // Config.Values.
 type Config struct {
-	// MaxBatch bounds the number of inputs of one call. Default 256.
+	// MaxBatch bounds the number of inputs of one call, duplicates included unless [Ferry.CountDistinct]
+	// is used. Default 256.
 	MaxBatch int
 	// MaxWeight bounds the weight of the inputs of one call. A heavier input is rejected with
 	// [ErrWeight]. Default unlimited.

@@ -40,6 +40,7 @@ type callContext[K comparable, I, O any] struct {
 	commitOverdue bool                        // the call became overdue with no sign of a commit (Tell or FollowUp)
 
 	followUpRunning atomic.Bool // Its projection is running, and counts for isInsideCall even if detached.
+	deserted        atomic.Bool // It is a lookup, and was cancelled because its callers had left.
 
 	mu       sync.Mutex         // guards the fields below
 	standard context.Context    // supplies the Done channel; nil until Done is called
@@ -47,6 +48,7 @@ type callContext[K comparable, I, O any] struct {
 	err      error              // the final result of Err; nil until end or Err has recorded it
 	returned bool               // the call has returned
 	answers  any                // the latest argument of Tell
+	outside  map[ferryKey]bool  // the ferries for which anyCallerInside has found no caller; nil once returned
 }
 
 // end cancels the context. If the parameter returned is true, it also records that the batch function has returned.
@@ -55,7 +57,10 @@ func (c *callContext[K, I, O]) end(returned bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	c.returned = c.returned || returned
+	if returned {
+		c.returned = true
+		c.outside = nil
+	}
 
 	// The error becomes Canceled even if the deadline has passed, unless Done or Err has noticed that. This saves
 	// reading the clock for every batch.
@@ -143,15 +148,6 @@ func (c *callContext[K, I, O]) chooseValues() (err error) {
 // callersKey is the context key for the function behind [Callers].
 type callersKey struct{}
 
-// ferryKey matches a ferry of any type that is used as a context key: see isInsideCall.
-type ferryKey interface{ isFerry() }
-
-func (f *Ferry[K, I, O]) isFerry() {}
-
-// isInsideCall reports whether ctx belongs to a call of f's batch function, or to work that such a call waits for. A
-// blocking method of f, such as Submit, could deadlock there. callContext.Value supplies the answer.
-func (f *Ferry[K, I, O]) isInsideCall(ctx context.Context) bool { return ctx.Value(f) != nil }
-
 // Value implements [context.Context]. It answers a few keys of this module itself, and looks up all others
 // in the context that Config.Values has chosen. With a ferry as the key, the value is not nil if the context
 // is inside a call of that ferry.
@@ -197,17 +193,6 @@ func (c *callContext[K, I, O]) Value(key any) any {
 		return context.WithoutCancel(c.values).Value(key)
 	}
 	return value
-}
-
-// anyCallerInside returns a non-nil value if a caller of this batch has submitted from inside a batch function of the
-// given ferry. That outer batch waits for this one, so this one must not wait for the given ferry.
-func (c *callContext[K, I, O]) anyCallerInside(ferry ferryKey) any {
-	for _, caller := range c.callersOrFirst() {
-		if inside := caller.Value(ferry); inside != nil {
-			return inside
-		}
-	}
-	return nil
 }
 
 // Tell implements [callctx.CallProgress]. It stores the call's provisional answers: the outputs that callers get

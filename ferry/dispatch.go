@@ -65,7 +65,7 @@ func (q *dispatchQueue[K, I, O]) leave(l *lane[K, I, O]) {
 // peek returns the lane that the next dispatch will serve. The queue must not be empty.
 func (q *dispatchQueue[K, I, O]) peek() *lane[K, I, O] {
 	first := q.head.value
-	if q.isExpiring(first) || q.isAboutToHangUp(first) {
+	if q.isFirstLeaving(first) {
 		return q.tail.value
 	}
 
@@ -73,24 +73,34 @@ func (q *dispatchQueue[K, I, O]) peek() *lane[K, I, O] {
 	if mayOvertake && q.singles.len > 0 {
 		single := q.singles.head.value
 		waitedEnough := 2*(q.dispatches-single.joinedAt) >= q.slots
-		if waitedEnough && !q.isExpiring(single) && !q.isAboutToHangUp(single) {
+		if waitedEnough && !q.isFirstLeaving(single) {
 			return single
 		}
 	}
 	return first
 }
 
-// isExpiring reports whether the first input of l is about to miss its deadline: it has used over half of its time,
-// and what remains is less than a batch takes (q.callTime).
+// isFirstLeaving reports whether the first caller of l will probably leave before the lane's next batch could return.
 //
 // Inputs that arrived after l had joined the queue do not count. Otherwise a hot key would never be served, because
 // each input that expires would be followed by another that is about to.
-func (q *dispatchQueue[K, I, O]) isExpiring(l *lane[K, I, O]) bool {
+func (q *dispatchQueue[K, I, O]) isFirstLeaving(l *lane[K, I, O]) bool {
 	first := l.queue.head
 	if l.stage != ready || first.since > l.node.since {
 		return false
 	}
-	return first.value.deadline < q.now+min(q.callTime, q.now-first.since)
+	return q.isLeaving(first.value)
+}
+
+// isLeaving reports whether the caller of w will probably leave before a batch with its input could return.
+func (q *dispatchQueue[K, I, O]) isLeaving(w *waiter[K, I, O]) bool {
+	return q.isExpiring(w) || q.isAboutToHangUp(w)
+}
+
+// isExpiring reports whether w is about to miss its deadline: it has used over half of its time, and what remains is
+// less than a batch takes (q.callTime).
+func (q *dispatchQueue[K, I, O]) isExpiring(w *waiter[K, I, O]) bool {
+	return w.deadline < q.now+min(q.callTime, q.now-w.node.since)
 }
 
 // take makes one dispatch: it removes the lane that peek chooses, and returns it.

@@ -42,7 +42,8 @@
 // If a batch fails with a [failure.Divisible] error, as a fold does when an input is rejected
 // permanently or panics the step, it is split until that input fails alone. Order and results match
 // sequential submission. One such input among n costs about 2 log n calls. Requeued parts may
-// exceed the queue limits temporarily.
+// exceed the queue limits temporarily. [Keyless] and [Lookup] also split for a store's permanent errors.
+// A call that knows the outcome of each input returns [InputErrors] instead.
 //
 // # Backpressure
 //
@@ -54,7 +55,7 @@
 // Cancelling before dispatch withdraws the input. Afterwards Submit returns immediately with an
 // unknown outcome. Other callers are unaffected, because a batch has its own deadline,
 // Config.BatchTimeout. It inherits only context values: read Config.Values if yours carry a
-// principal or tenant.
+// principal or tenant. Only a [Lookup] is cancelled when all its callers have left.
 //
 // A batch that overruns fails its callers, but keeps its key until it returns. The key's next
 // batches are smaller. A panic or runtime.Goexit becomes the batch's error.
@@ -77,5 +78,5 @@
 // # Cost
 //
 // An idle key holds no goroutine, timer or memory. Workers are shared by all keys and exit after
-// 100 ms without work.
+// 100 ms without work. An idle ferry can then be garbage-collected, even without Close.
 package ferry

@@ -130,3 +130,9 @@ func (e *CountError) Error() string {
 
 // Permanent returns true, because the batch function has a bug. It implements [failure.Permanent].
 func (e *CountError) Permanent() bool { return true }
+
+// itself returns err as an E if it is one. Unlike errors.AsType, it does not look at what err wraps.
+func itself[E any](err error) (E, bool) {
+	e, ok := any(err).(E)
+	return e, ok
+}

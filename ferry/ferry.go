@@ -9,7 +9,7 @@ import (
 
 // Ferry carries inputs to a call in batches, in one lane for each key. Make one with [PerKey],
 // [PerKeyWeighed], [Keyless] or [Lookup]: the zero value is not usable. All methods may be called
-// concurrently, except [Ferry.WithWeight] and [Ferry.WithRank].
+// concurrently, except [Ferry.WithWeight], [Ferry.WithRank] and [Ferry.CountDistinct].
 type Ferry[K comparable, I, O any] struct {
 	cfg      Config // with the defaults filled in
 	reserved int    // the part of Config.MaxQueued that only keys with small backlogs may use
@@ -17,9 +17,10 @@ type Ferry[K comparable, I, O any] struct {
 	weigh    func(I) int
 	call     func(context.Context, K, []I) ([]O, error) // the user's batch function
 
-	keyless bool          // made by Keyless or Lookup: see keyless.go
-	rank    func(I) int64 // nil unless WithRank has set it
-	isValid func(I) bool  // rejects inputs that cannot be map keys; nil except in a Lookup
+	keyless  bool               // made by Keyless or Lookup: see keyless.go
+	rank     func(I) int64      // nil unless WithRank has set it
+	lookup   *lookupFuncs[I]    // nil except in a Lookup
+	distinct *distinctInputs[I] // nil unless CountDistinct has set it
 
 	clock      clock
 	noValues   bool      // Config.Values is NoValues, so a batch need not collect its callers' contexts
@@ -73,7 +74,7 @@ type Ferry[K comparable, I, O any] struct {
 // call gets a batch's inputs in acceptance order, and returns one output for each, in the same
 // order. It may keep the slice of inputs. It is called concurrently for different keys, and never
 // for the same one. Its error goes to every caller in the batch, wrapped in an [*Error] that names
-// the key.
+// the key. To fail only some inputs, it returns [InputErrors], or a [failure.Divisible] error.
 //
 // The context of call ends after Config.BatchTimeout, when the context of Close ends, and when call
 // returns. Config.Values chooses its values; [Callers] returns the contexts of all callers. During

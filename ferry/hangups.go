@@ -32,23 +32,16 @@ func (h *hangUps) recordHangUp(waited time.Duration) {
 // recordDispatch records a dispatch in FIFO order.
 func (h *hangUps) recordDispatch() { h.evidence = max(h.evidence-1, 0) }
 
-// isAboutToHangUp reports whether the first caller of l will probably cancel before a batch with its input could
-// return. Every dispatch calls this method and isExpiring, so both are kept small enough to be inlined.
-func (q *dispatchQueue[K, I, O]) isAboutToHangUp(l *lane[K, I, O]) bool {
-	return q.hangUps.evidence >= enoughEvidence && q.isNearExpectedWait(l)
-}
-
-// isNearExpectedWait reports whether the first input of l has waited for over half of hangUps.expectedWait, and what
-// remains of that time is less than a batch takes (q.callTime). The result is false once the caller has clearly
-// outlasted the estimate, so that a patient caller does not starve. As in isExpiring, inputs that arrived after l had
-// joined the dispatch queue do not count.
-func (q *dispatchQueue[K, I, O]) isNearExpectedWait(l *lane[K, I, O]) bool {
-	first := l.queue.head
-	if l.stage != ready || first.since > l.node.since {
+// isAboutToHangUp reports whether the caller of w will probably cancel before a batch with its input could return: it
+// has waited for over half of hangUps.expectedWait, and what remains of that time is less than a batch takes
+// (q.callTime). The result is false once the caller has clearly outlasted the estimate, so that a patient caller does
+// not starve.
+func (q *dispatchQueue[K, I, O]) isAboutToHangUp(w *waiter[K, I, O]) bool {
+	if q.hangUps.evidence < enoughEvidence {
 		return false
 	}
 
-	waited := q.now - first.since
+	waited := q.now - w.node.since
 	expected := q.hangUps.expectedWait
 	outlastedEstimate := waited >= expected+expected/8
 	return !outlastedEstimate && expected-waited < min(q.callTime, waited)

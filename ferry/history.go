@@ -84,7 +84,7 @@ func (f *Ferry[K, I, O]) batchLimitLocked(key K) int {
 // little, because the batch function may be slow whatever the number of inputs.
 func (f *Ferry[K, I, O]) adaptBatchLimitLocked(b *batch[K, I, O]) {
 	history := f.histories.get(b.key)
-	size := len(b.inputs)
+	size := b.count
 	took := f.lastReturn - b.inFlightNode.since
 	timeout := f.cfg.BatchTimeout
 
@@ -97,7 +97,7 @@ func (f *Ferry[K, I, O]) adaptBatchLimitLocked(b *batch[K, I, O]) {
 		if timeout > 0 && took > timeout {
 			history.batchLimit = max(int(float64(size)*float64(timeout)/float64(2*took)), 1)
 		}
-	case b.err != nil || size != history.batchLimit:
+	case !succeeded(b.err) || size != history.batchLimit:
 		return // The batch failed, did not reach the limit, or belongs to a key without one.
 	case timeout < 0 || took < timeout/4:
 		history.batchLimit *= 2

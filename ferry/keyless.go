@@ -3,6 +3,9 @@ package ferry
 import (
 	"cmp"
 	"context"
+	"errors"
+
+	"github.com/goferry/goferry/failure"
 )
 
 // A keyless ferry has a single lane, which is never busy: after a batch has left it, the lane queues for the next slot
@@ -19,9 +22,14 @@ import (
 //
 // call gets a batch's inputs, duplicates included, and returns one output for each, in the same order.
 // It may keep the slice of inputs. Calls run concurrently, so batches may finish in any order, and so may
-// the parts of a split batch. Batches are taken from the front of the queue, except under overload: while
-// the first caller is about to miss its deadline or expected to cancel, the newest inputs are sent instead.
+// the parts of a split batch. Batches are taken from the front of the queue, except under overload: from
+// the first caller that is about to miss its deadline or expected to cancel, the newest inputs are sent instead.
 // A ferry with ranks keeps their order.
+//
+// If call fails with an error that is both [failure.Permanent] and [failure.NotWritten], the batch is split
+// until the input at fault fails alone. So a call that has written some of its inputs must not return such an
+// error: it returns [InputErrors]. The batch is not split for joined errors or the [*Error] of another ferry,
+// which speak only for some inputs, and an error that is a [failure.Divisible] decides for itself.
 //
 // Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
 // unlimited by default. If call runs a pipeline, its callers get no result before it has returned, and its
@@ -32,12 +40,40 @@ func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error))
 	}
 
 	noKey := func(I) struct{} { return struct{}{} }
-	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) { return call(ctx, inputs) }
+	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) {
+		outs, err := call(ctx, inputs)
+		if err != nil && len(inputs) > 1 && rejectsWholeBatch(err) {
+			return nil, &splitError{error: err, parts: divide(len(inputs), -1)}
+		}
+		return outs, err
+	}
 	cfg.MaxQueuedPerKey = cmp.Or(cfg.MaxQueuedPerKey, -1)
 
 	f := PerKey(cfg, noKey, callWithoutKey)
 	f.keyless = true
 	return f
+}
+
+// rejectsWholeBatch reports whether err says that the store has permanently rejected a batch and written none of it,
+// and leaves open whether a smaller batch may succeed.
+//
+// A wrong yes would write inputs twice. So the answer is no for joined errors and for the error of another ferry. They
+// say that some inputs were not written, while the others may have been.
+func rejectsWholeBatch(err error) bool {
+	if !failure.IsPermanent(err) || !failure.IsNotWritten(err) {
+		return false
+	}
+
+	isSingle := false // errors.Unwrap stops at joined errors.
+	for ; err != nil; err = errors.Unwrap(err) {
+		switch any(err).(type) {
+		case *Error, failure.Divisible:
+			return false
+		case failure.NotWritten:
+			isSingle = true
+		}
+	}
+	return isSingle
 }
 
 // reopenLocked lets the lane of a keyless ferry form its next batch while b is in flight. It does so by moving b to a
@@ -53,23 +89,4 @@ func (f *Ferry[K, I, O]) reopenLocked(l *lane[K, I, O], b *batch[K, I, O]) {
 	l.stage = empty
 	l.batch = nil
 	f.updateStageLocked(l)
-}
-
-// moveNewestToFront moves as many of the newest inputs of l to the front of its queue as fit into one
-// batch, and returns their number.
-func (l *lane[K, I, O]) moveNewestToFront(maxCount, maxWeight int) (moved int) {
-	maxCount = min(maxCount, l.queue.len)
-
-	for moved < maxCount {
-		w := l.queue.tail.value
-		if w.weight > maxWeight {
-			break
-		}
-
-		l.queue.remove(&w.node)
-		l.queue.pushFront(&w.node)
-		maxWeight -= w.weight
-		moved++
-	}
-	return moved
 }

@@ -210,6 +210,7 @@ func TestOtherFormsRejectMisuse(t *testing.T) {
 		assert.Panics(t, "Config.Linger", func() { ferry.Keyless(ferry.Config{Linger: -1}, r.call) })
 		assert.Panics(t, "rank is nil", func() { f.WithRank(nil) })
 		assert.Panics(t, "weigh is nil", func() { f.WithWeight(nil) })
+		assert.Panics(t, "not a Lookup", func() { f.CountDistinct() })
 
 		assert.Must(t, assert.Err(f.Submit(t.Context(), 1)))
 		synctest.Wait()

@@ -206,7 +206,7 @@ func (f *Ferry[K, I, O]) mayLingerLocked(l *lane[K, I, O]) bool {
 	urgent := f.closing || l.flusherCount != 0 || l.queue.head.value.part != 0
 
 	// Once the batch is full or a limit is reached, no further input could join.
-	batchFull := l.queue.len >= f.cfg.MaxBatch || l.weight >= f.cfg.MaxWeight
+	batchFull := f.fillsBatchLocked(l) || l.weight >= f.cfg.MaxWeight
 	keyFull := l.keyCapacityUsed >= f.cfg.MaxQueuedPerKey || l.blockedOnKey.len > 0
 
 	return !urgent && !batchFull && !keyFull && !f.isFullLocked()

@@ -44,6 +44,20 @@ func (l *list[T]) pushFront(n *node[T]) {
 	l.len++
 }
 
+// insertBefore links n in front of next, which must be in l.
+func (l *list[T]) insertBefore(n, next *node[T]) {
+	if next == l.head {
+		l.pushFront(n)
+		return
+	}
+
+	n.prev = next.prev
+	n.next = next
+	next.prev.next = n
+	next.prev = n
+	l.len++
+}
+
 // remove unlinks n, which must be in l.
 func (l *list[T]) remove(n *node[T]) {
 	if n.prev == nil {

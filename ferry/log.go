@@ -17,7 +17,7 @@ import (
 // written at the next rejection. [Ferry.Stats] has the exact numbers at any time.
 //
 // If most attempts are throttled, or most inputs succeed after their callers have left, it logs "wasted
-// work" with the setting that helps, at most once in ten seconds.
+// work" with the setting that helps, at most once in ten seconds. An outage gets no such advice.
 //
 // LogObserver panics if log is nil.
 func LogObserver(log *slog.Logger) Observer {

@@ -2,7 +2,9 @@ package ferry
 
 import (
 	"context"
+	"errors"
 	"reflect"
+	"slices"
 
 	"github.com/goferry/goferry/failure"
 )
@@ -22,77 +24,137 @@ type Found[V any] struct {
 // Nothing is cached, and an input never joins a call that has already started. So a caller sees every write
 // that finished before it submitted, if the store's reads do.
 //
-// Limits, [Batch] and [Callers] count duplicates too. The culprit of a [failure.Divisible] error is an index
-// into the inputs that call got. An input that cannot be the key of a map, such as NaN, fails with [ErrKey].
-// Lookup panics if call is nil or cfg is not valid.
+// To fail single inputs, call returns [InputErrors] beside its map. If it fails with any other permanent error,
+// the batch is split until the input at fault fails alone, unless the error is a [failure.Divisible] that forbids
+// it. The elements of InputErrors and the culprit of a Divisible refer to the inputs in the order that call got.
+//
+// When all callers of a batch have left, the context of call is cancelled. If the last of them had waited in
+// the queue, call first gets that much more time.
+//
+// Limits, [Batch] and [Callers] count duplicates too, but see [Ferry.CountDistinct]. An input that cannot be the
+// key of a map, such as NaN, fails with [ErrKey]. Lookup panics if call is nil or cfg is not valid.
 func Lookup[I comparable, V any](cfg Config, call func(context.Context, []I) (map[I]V, error)) *Ferry[struct{}, I, Found[V]] {
 	if call == nil {
 		panic("ferry: Lookup: call is nil")
 	}
 
 	f := Keyless(cfg, func(ctx context.Context, inputs []I) ([]Found[V], error) {
-		distinct, positions := deduplicate(inputs)
+		distinct := deduplicate(inputs)
 		values, err := call(ctx, distinct)
-		if err != nil {
-			return nil, translateCulprit(err, positions)
-		}
 
-		results := make([]Found[V], len(inputs))
-		for i, input := range inputs {
-			results[i].Value, results[i].OK = values[input]
+		errs, perInput := asInputErrors(err)
+		switch {
+		case err != nil && !perInput:
+			return nil, planSplit(err, inputs)
+		case errs.failed() == 0:
+			return resultsOf(inputs, values), nil
+		case values == nil:
+			// A wrapper that returns nil with every error has dropped the values. They must not count as missing.
+			return nil, spreadErrors(errs, inputs, distinct)
 		}
-		return results, nil
+		return resultsOf(inputs, values), spreadErrors(errs, inputs, distinct)
 	})
 
 	checkHash := mayBeUnhashable(reflect.TypeFor[I]())
-	f.isValid = func(input I) bool {
-		if checkHash && !hashable(input) {
-			return false
-		}
-		return input == input // False if it contains a NaN.
+	f.lookup = &lookupFuncs[I]{
+		isValid: func(input I) bool {
+			if checkHash && !hashable(input) {
+				return false
+			}
+			return input == input // False if it contains a NaN.
+		},
+		newSet: func() inputSet[I] { return multiset[I]{} },
 	}
 	return f
 }
 
-// deduplicate returns the first occurrence of each input, and its position in inputs.
-func deduplicate[I comparable](inputs []I) (distinct []I, positions []int) {
-	seen := make(map[I]bool, len(inputs))
-	distinct = make([]I, 0, len(inputs))
-	positions = make([]int, 0, len(inputs))
+// lookupFuncs holds the operations of a [Lookup] that need its inputs to be comparable.
+type lookupFuncs[I any] struct {
+	isValid func(I) bool // rejects inputs that cannot be map keys
+	newSet  func() inputSet[I]
+}
 
-	for i, input := range inputs {
+// deduplicate returns the first occurrence of each input.
+func deduplicate[I comparable](inputs []I) []I {
+	seen := make(map[I]bool, len(inputs))
+	distinct := make([]I, 0, len(inputs))
+
+	for _, input := range inputs {
 		if !seen[input] {
 			seen[input] = true
 			distinct = append(distinct, input)
-			positions = append(positions, i)
 		}
 	}
-	return distinct, positions
+	return distinct
 }
 
-// translateCulprit converts the culprit of a [failure.Divisible] error, which is the index of the input at fault. The
-// lookup function gives an index into the distinct inputs, but the ferry needs one into the whole batch. positions
-// comes from deduplicate. Other errors are returned unchanged.
-func translateCulprit(err error, positions []int) error {
+// resultsOf looks each input up in values.
+func resultsOf[I comparable, V any](inputs []I, values map[I]V) []Found[V] {
+	results := make([]Found[V], len(inputs))
+	for i, input := range inputs {
+		results[i].Value, results[i].OK = values[input]
+	}
+	return results
+}
+
+// spread turns a slice with one element for each distinct input into one with an element for each input.
+func spread[I comparable, E any](elements []E, inputs, distinct []I) []E {
+	byInput := make(map[I]E, len(distinct))
+	for i, input := range distinct {
+		byInput[input] = elements[i]
+	}
+
+	all := make([]E, len(inputs))
+	for i, input := range inputs {
+		all[i] = byInput[input]
+	}
+	return all
+}
+
+// errReordered fails a batch whose errors could be meant for either of two orders of its inputs.
+var errReordered = failure.New("ferry: the lookup changed its slice of inputs, so its InputErrors cannot be matched to them")
+
+// spreadErrors returns the InputErrors of a batch, given those of its distinct inputs. given is the slice that the
+// lookup function got.
+func spreadErrors[I comparable](errs InputErrors, inputs, given []I) error {
+	if err := errs.checkLength(len(given)); err != nil {
+		return err
+	}
+	if !slices.Equal(given, deduplicate(inputs)) {
+		return errReordered
+	}
+	return InputErrors(spread(errs, inputs, given))
+}
+
+// planSplit adds to the error of a lookup how to split its batch, if the error calls for that. It divides the distinct
+// inputs, so that a bad input costs no more calls for having duplicates.
+func planSplit[I comparable](err error, inputs []I) error {
 	culprit, divisible := failure.Divide(err)
-	if !divisible {
+	if !divisible && !mayConcernOneInput(err) {
 		return err
 	}
 
-	translated := &lookupError{error: err, divisible: len(positions) > 1, culprit: -1}
-	if 0 <= culprit && culprit < len(positions) {
-		translated.culprit = positions[culprit]
+	distinct := deduplicate(inputs)
+	if len(distinct) == 1 {
+		return &splitError{error: err} // Every part would repeat the same lookup.
 	}
-	return translated
+	return &splitError{error: err, parts: spread(divide(len(distinct), culprit), inputs, distinct)}
 }
 
-// lookupError overrides how the error of a lookup asks for its batch to be split.
-type lookupError struct {
-	error
-	divisible bool // false if all inputs are equal, because every part would repeat the same lookup
-	culprit   int  // the index in the whole batch of the input at fault, or -1
-}
+// mayConcernOneInput reports whether err, which does not ask for a split, is permanent and may have been caused by one
+// input of a lookup. It need not say that nothing was written, because a lookup can always be repeated.
+func mayConcernOneInput(err error) bool {
+	if !failure.IsPermanent(err) || errors.Is(err, ErrClosed) {
+		return false
+	}
 
-func (e *lookupError) Unwrap() error   { return e.error }
-func (e *lookupError) Divisible() bool { return e.divisible }
-func (e *lookupError) Culprit() int    { return e.culprit }
+	for ; err != nil; err = errors.Unwrap(err) {
+		switch any(err).(type) {
+		case *Error:
+			return true // What it wraps is about the batch of another ferry.
+		case failure.Divisible:
+			return false
+		}
+	}
+	return true
+}

@@ -17,6 +17,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/schedule"
@@ -27,6 +28,9 @@ import (
 type model struct {
 	cfg            ferry.Config // with the defaults filled in
 	keyless        bool         // Every parcel has the key onlyKey, and each call has a lane of its own.
+	lookup         bool         // A call gets each input once, and is cancelled when its callers have left.
+	distinct       bool         // MaxBatch does not count duplicates.
+	ranked         bool
 	lanes          map[string]*modelLane
 	waitingForRoom []*parcel // those that have a place of their key
 	calls          []*modelCall
@@ -36,6 +40,9 @@ type model struct {
 	turn           int  // the number of times that a lane has begun to linger or become ready
 	given          int  // the number of times that a lane has got a slot
 	passed         bool // the last of them had passed others
+
+	callTime time.Duration // how long the latest call with an output took
+	looked   time.Time     // when a worker last looked for a lane
 
 	refused  map[ferry.Bound]uint64
 	overdue  uint64
@@ -52,9 +59,10 @@ type modelLane struct {
 	lingering       bool
 	until           time.Time
 	ready           bool
-	since           int  // turn when it began to linger or became ready
-	joined          int  // given when it became ready
-	single          bool // it has had one input since then, which is not a part
+	since           int       // turn when it began to linger or became ready
+	joined          int       // given when it became ready
+	single          bool      // it has had one input since then, which is not a part
+	newest          time.Time // when the last input arrived that it had by then
 }
 
 type modelCall struct {
@@ -65,6 +73,7 @@ type modelCall struct {
 	settled bool
 	slot    string    // held, lent during a pause, awaited after it, or empty: the call goes on without one
 	paused  time.Time // when the pause began
+	cancel  time.Time // when it is cancelled because its callers have left; zero until they have
 }
 
 type modelFlush struct{ parcels []*parcel }
@@ -72,11 +81,15 @@ type modelFlush struct{ parcels []*parcel }
 // parcel is an input, with what the model knows of it, and what its caller got.
 type parcel struct {
 	id     int
+	input  *parcel // what its caller submits: the parcel itself, or the earlier one that it duplicates
 	key    string
 	weight int
 	rank   int64 // 0 in a ferry without ranks
 	cancel context.CancelFunc
 	got    atomic.Pointer[string]
+
+	deadline time.Time // zero if it has none
+	inside   bool      // It is submitted from inside a running call of the ferry.
 
 	since  time.Time
 	want   string // what its caller should get; empty while there is no answer
@@ -96,7 +109,8 @@ func (p *parcel) notSent() string {
 type voyage struct {
 	ctx  context.Context
 	key  string
-	ids  []int
+	ids  []int // of the parcels of its callers
+	got  []int // of the inputs that it got
 	back chan func() ([]int, error)
 	do   chan func() // functions to run in the call before it returns
 }
@@ -174,7 +188,7 @@ func (m *model) endAwaits() {
 }
 
 func (m *model) ended(c *modelCall) bool {
-	return m.aborted || !m.now.Before(c.start.Add(m.cfg.BatchTimeout))
+	return m.aborted || m.deserted(c) || !m.now.Before(c.start.Add(m.cfg.BatchTimeout))
 }
 
 func (m *model) full() bool {
@@ -212,7 +226,7 @@ func (m *model) flushing(l *modelLane) bool {
 }
 
 func (m *model) mayLinger(l *modelLane) bool {
-	return m.cfg.Linger > 0 && !m.closing && !m.flushing(l) && l.queue[0].part == nil && len(l.queue) < m.cfg.MaxBatch && weightOf(l.queue) < m.cfg.MaxWeight &&
+	return m.cfg.Linger > 0 && !m.closing && !m.flushing(l) && l.queue[0].part == nil && m.count(l.queue) < m.cfg.MaxBatch && weightOf(l.queue) < m.cfg.MaxWeight &&
 		m.places(l) < m.cfg.MaxQueuedPerKey && len(l.waitingForPlace) == 0 && !m.full()
 }
 
@@ -236,6 +250,9 @@ func (m *model) makeReady(l *modelLane) {
 	m.turn++
 	l.lingering, l.ready, l.since, l.joined = false, true, m.turn, m.given
 	l.single = l.call == nil && len(l.queue) == 1 && l.queue[0].part == nil
+	if l.call == nil {
+		l.newest = l.queue[len(l.queue)-1].since
+	}
 }
 
 // endLingers ends lingers in the order in which they began: those whose time is up if due is set,
@@ -275,6 +292,9 @@ func (m *model) submit(p *parcel) {
 	switch {
 	case p.weight > m.cfg.MaxWeight || p.weight > m.cfg.MaxQueuedWeight:
 		p.want = "not sent: weight"
+		return
+	case p.inside:
+		p.want = "not sent: reentrant"
 		return
 	case m.closing:
 		p.want = "not sent: closed"
@@ -343,15 +363,16 @@ func (m *model) readyLanes() (lanes []*modelLane) {
 // nextReady returns the key of the lane whose turn it is, empty if there is none.
 func (m *model) nextReady() string {
 	lanes := m.readyLanes()
-	if len(lanes) > m.cfg.MaxInFlight && !m.passed {
-		for _, l := range lanes {
-			if l.single && 2*(m.given-l.joined) >= m.cfg.MaxInFlight {
-				return l.key
-			}
-		}
-	}
 	if len(lanes) == 0 {
 		return ""
+	}
+	if m.firstIsExpiring(lanes[0]) {
+		return lanes[len(lanes)-1].key
+	}
+	if i := slices.IndexFunc(lanes, func(l *modelLane) bool { return l.single }); i >= 0 && len(lanes) > m.cfg.MaxInFlight && !m.passed {
+		if l := lanes[i]; 2*(m.given-l.joined) >= m.cfg.MaxInFlight && !m.firstIsExpiring(l) {
+			return l.key
+		}
 	}
 	return lanes[0].key
 }
@@ -370,10 +391,12 @@ func (m *model) nextBatch(l *modelLane) []*parcel {
 	if queue[0].part == nil {
 		slices.SortStableFunc(queue, func(p, other *parcel) int { return cmp.Compare(p.rank, other.rank) })
 	}
-	n, weight := 0, 0
-	for n < len(queue) && n < cmp.Or(m.limits[l.key], m.cfg.MaxBatch) && queue[n].part == queue[0].part && weight+queue[n].weight <= m.cfg.MaxWeight {
-		weight += queue[n].weight
+	n := 0
+	for n < len(queue) && queue[n].part == queue[0].part && m.fitsBatch(l, queue[:n+1]) {
 		n++
+	}
+	if m.keyless && !m.ranked && queue[0].part == nil {
+		return m.passExpiring(l, n)
 	}
 	return queue[:n]
 }
@@ -402,6 +425,9 @@ func (m *model) take(v *voyage) error {
 		return fmt.Errorf("a call of key %s: got %v, want %v", v.key, v.ids, want)
 	}
 	m.takeTurn(l)
+	if want := m.inputsOf(batch); !slices.Equal(v.got, want) {
+		return fmt.Errorf("a call of key %s: got the inputs %v, want %v", v.key, v.got, want)
+	}
 	l.queue = slices.DeleteFunc(l.queue, func(p *parcel) bool { return slices.Contains(batch, p) })
 	l.call = &modelCall{trip: v, lane: l, start: m.now, parcels: batch, slot: "held"}
 	m.calls = append(m.calls, l.call)
@@ -425,13 +451,14 @@ func (m *model) settle(c *modelCall, want string) {
 }
 
 // resize is L88. It is called before c is settled by its return.
-func (m *model) resize(c *modelCall, ok bool) {
-	key, size, took, timeout := c.trip.key, len(c.trip.ids), m.now.Sub(c.start), m.cfg.BatchTimeout
+// ok says that some input has an output, and failed that some input has none.
+func (m *model) resize(c *modelCall, ok, failed, deserted bool) {
+	key, size, took, timeout := c.trip.key, m.count(c.parcels), m.now.Sub(c.start), m.cfg.BatchTimeout
 	if m.limits == nil {
 		m.limits = map[string]int{}
 	}
 	switch {
-	case size > 1 && (c.settled || !ok && took >= timeout):
+	case size > 1 && (c.settled || deserted || failed && took >= timeout):
 		m.limits[key] = max(1, int(time.Duration(size)*timeout/(2*max(took, timeout))))
 	case ok && size == m.limits[key] && took < timeout/4:
 		m.limits[key] = min(2*size, m.cfg.MaxBatch)
@@ -457,20 +484,10 @@ func (m *model) returned(c *modelCall, want string) {
 func (m *model) split(c *modelCall, culprit int) {
 	l := m.lane(c.trip.key)
 	if !c.settled {
-		cuts := []int{len(c.parcels) - len(c.parcels)/2}
-		if culprit >= 0 {
-			cuts = []int{culprit, culprit + 1}
-		}
 		var again []*parcel
-		for begin := 0; begin < len(c.parcels); {
-			end := len(c.parcels)
-			for _, cut := range cuts {
-				if cut > begin {
-					end = min(end, cut)
-				}
-			}
+		for _, members := range m.parts(c.parcels, culprit) {
 			part := new([]*parcel)
-			for _, p := range c.parcels[begin:end] {
+			for _, p := range members {
 				if p.want == "" {
 					p.part = part
 					again = append(again, p)
@@ -478,7 +495,6 @@ func (m *model) split(c *modelCall, culprit int) {
 					p.landed = true
 				}
 			}
-			begin = end
 		}
 		l.queue = append(again, l.queue...)
 		c.parcels = nil
@@ -500,7 +516,7 @@ func (m *model) dropQueue(l *modelLane) {
 }
 
 // leave takes back p, wherever it is.
-func (m *model) leave(p *parcel) {
+func (m *model) leave(p *parcel, reason string) {
 	l := cmp.Or(m.lanes[p.key], &modelLane{}) // A keyless queue may be gone while p is in flight.
 	is := func(other *parcel) bool { return other == p }
 	switch {
@@ -512,10 +528,11 @@ func (m *model) leave(p *parcel) {
 		l.queue = slices.DeleteFunc(l.queue, is)
 		p.landed = true
 	default:
-		p.want = "unknown: canceled"
+		p.want = "unknown: " + reason
+		m.abandon(p)
 		return
 	}
-	p.want = cmp.Or(p.want, p.notSent()+"canceled")
+	p.want = cmp.Or(p.want, p.notSent()+reason)
 	m.admit(l)
 	m.updateStage(l)
 }
@@ -526,7 +543,7 @@ func (m *model) runOutOfPatience(p *parcel) {
 	} else {
 		m.refuse(p, ferry.MaxQueuedPerKey)
 	}
-	m.leave(p)
+	m.leave(p, "")
 }
 
 func (m *model) waiting() []*parcel {
@@ -576,9 +593,16 @@ func (m *model) next(limit time.Time) (time.Time, func()) {
 			due(p.since.Add(time.Duration(m.cfg.Overflow)), func() { m.runOutOfPatience(p) })
 		}
 	}
+	for _, p := range m.unanswered() {
+		if !p.deadline.IsZero() {
+			due(p.deadline, func() { m.leave(p, "deadline") })
+		}
+	}
 	for _, c := range m.calls {
-		if c.slot == "awaited" {
-			due(c.start.Add(m.cfg.BatchTimeout), m.endAwaits)
+		for _, end := range []time.Time{c.start.Add(m.cfg.BatchTimeout), c.cancel} {
+			if end.After(m.now) {
+				due(end, m.endAwaits)
+			}
 		}
 		if !c.settled {
 			due(c.start.Add(m.cfg.BatchTimeout+m.cfg.CancelGrace), func() {
@@ -619,15 +643,15 @@ type subject interface {
 }
 
 // keylessSubject gives a keyless ferry the key type of the model.
-type keylessSubject struct {
-	*ferry.Ferry[struct{}, *parcel, int]
+type keylessSubject[O any] struct {
+	*ferry.Ferry[struct{}, *parcel, O]
 }
 
-func (k keylessSubject) FlushKey(ctx context.Context, _ string) error {
+func (k keylessSubject[O]) FlushKey(ctx context.Context, _ string) error {
 	return k.Ferry.FlushKey(ctx, struct{}{})
 }
 
-func (k keylessSubject) Stats() ferry.Stats[string] {
+func (k keylessSubject[O]) Stats() ferry.Stats[string] {
 	s := k.Ferry.Stats()
 	named := ferry.Stats[string]{Lanes: s.Lanes, Waiting: s.Waiting, Queued: s.Queued, QueuedWeight: s.QueuedWeight, InFlight: s.InFlight,
 		OldestCall: s.OldestCall, Overdue: s.Overdue, Pausing: s.Pausing, OldestPause: s.OldestPause, OldestWait: s.OldestWait, Refused: s.Refused}
@@ -641,8 +665,8 @@ func (k keylessSubject) Stats() ferry.Stats[string] {
 type machine struct {
 	model
 	f        subject
-	ranked   bool
 	parcels  []*parcel
+	nests    []*nest
 	flushes  []*flushed
 	closed   *flushed
 	released atomic.Bool
@@ -655,13 +679,16 @@ type machine struct {
 func (m *machine) call(ctx context.Context, key string, inputs []*parcel) ([]int, error) {
 	v := &voyage{ctx: ctx, key: key, back: make(chan func() ([]int, error), 1), do: make(chan func())}
 	for _, p := range inputs {
-		v.ids = append(v.ids, p.id)
+		v.got = append(v.got, p.id)
+	}
+	for _, caller := range ferry.Callers(ctx) {
+		v.ids = append(v.ids, caller.Value(parcelKey{}).(int))
 	}
 	m.mu.Lock()
 	m.started, m.all = append(m.started, v), append(m.all, v)
 	m.mu.Unlock()
 	if m.released.Load() {
-		return v.ids, nil
+		return v.got, nil
 	}
 	for {
 		select {
@@ -676,7 +703,7 @@ func (m *machine) call(ctx context.Context, key string, inputs []*parcel) ([]int
 // told returns what a caller got, in the words of the model.
 func told(p *parcel, out int, err error) string {
 	if err == nil {
-		if out != p.id {
+		if out != p.input.id {
 			return fmt.Sprint("the answer of ", out)
 		}
 		return "ok"
@@ -699,6 +726,7 @@ func told(p *parcel, out int, err error) string {
 	for reason, name := range map[error]string{
 		context.Canceled: "canceled", ferry.ErrClosed: "closed", ferry.ErrStillOut: "still out",
 		ferry.ErrGoexit: "goexit", ferry.ErrWeight: "weight", errBoom: "boom", errTooMuch: "too much",
+		context.DeadlineExceeded: "deadline", ferry.ErrReentrant: "reentrant", backends.ErrTooLarge: "too large",
 	} {
 		if errors.Is(err, reason) {
 			return fate + name
@@ -719,11 +747,11 @@ func (m *machine) submit(t *rapid.T) {
 	if m.ranked {
 		p.rank = rapid.Int64Range(-2, 2).Draw(t, "rank")
 	}
+	m.drawInput(t, p)
 	m.parcels = append(m.parcels, p)
-	ctx, cancel := context.WithCancel(context.Background())
-	p.cancel = cancel
+	ctx := m.drawContext(t, p)
 	go func() {
-		out, err := m.f.Submit(ctx, p)
+		out, err := m.f.Submit(ctx, p.input)
 		s := told(p, out, err)
 		p.got.Store(&s)
 	}()
@@ -744,7 +772,7 @@ func (m *machine) leave(t *rapid.T) {
 	p := rapid.SampledFrom(live).Draw(t, "parcel")
 	p.cancel()
 	synctest.Wait()
-	m.model.leave(p)
+	m.model.leave(p, "canceled")
 }
 
 // draw returns one of the calls that are out and do not wait for their slot.
@@ -789,32 +817,50 @@ func (m *machine) pause(t *rapid.T) {
 
 func (m *machine) complete(t *rapid.T) {
 	c := m.draw(t)
-	how := rapid.SampledFrom([]string{"ok", "ok", "ok", "unknown: boom", "unknown: panic", "unknown: count", "unknown: goexit", "split", "split"}).Draw(t, "how")
+	got := c.trip.got
+	ways := []string{"ok", "ok", "ok", "unknown: boom", "unknown: panic", "unknown: goexit", "split", "split", "rejected", "some fail"}
+	if !m.lookup { // A map has no wrong length.
+		ways = append(ways, "unknown: count")
+	}
+	how := rapid.SampledFrom(ways).Draw(t, "how")
 	culprit := -1
-	if how == "split" {
-		culprit = rapid.IntRange(-1, len(c.trip.ids)-1).Draw(t, "culprit")
+	var errs ferry.InputErrors
+	switch how {
+	case "split":
+		culprit = rapid.IntRange(-1, len(got)-1).Draw(t, "culprit")
+	case "some fail":
+		errs = rapid.SliceOfN(rapid.SampledFrom([]error{nil, nil, errBoom, errTooLarge}), len(got), len(got)).Draw(t, "errs")
 	}
 	c.trip.back <- func() ([]int, error) {
 		switch how {
 		case "unknown: boom":
-			return c.trip.ids, errBoom
+			return got, errBoom
 		case "unknown: panic":
 			panic(errBoom)
 		case "unknown: count":
-			return append(c.trip.ids, 0), nil
+			return append(got, 0), nil
 		case "unknown: goexit":
 			runtime.Goexit()
 		case "split":
 			return nil, &divisible{culprit}
+		case "rejected":
+			return nil, errTooLarge
+		case "some fail":
+			return got, errs
 		}
-		return c.trip.ids, nil
+		return got, nil
 	}
 	synctest.Wait()
-	m.resize(c, how == "ok")
+	m.measure(c, how, errs)
 	switch {
-	case how != "split":
+	case how == "some fail":
+		m.failSome(c, errs)
+		m.returned(c, "ok")
+	case how == "rejected" && (!m.keyless || len(got) == 1):
+		m.returned(c, "not written: too large")
+	case how != "split" && how != "rejected":
 		m.returned(c, how)
-	case len(c.trip.ids) == 1:
+	case len(got) == 1:
 		m.returned(c, "not written: too much")
 	default:
 		m.split(c, culprit)
@@ -883,6 +929,10 @@ func (m *machine) check(t *rapid.T) {
 	started := m.started
 	m.started = nil
 	m.mu.Unlock()
+	m.resumePaused()
+	if m.nextReady() != "" && m.slots("held") < m.cfg.MaxInFlight {
+		m.looked = m.now
+	}
 	for len(started) > 0 {
 		// Calls that start at the same time may be recorded in any order.
 		m.resumePaused()
@@ -940,6 +990,8 @@ func (m *machine) checkContexts(t *rapid.T) {
 		switch deadline := c.start.Add(m.cfg.BatchTimeout); {
 		case m.aborted && deadline.After(m.graceEnd.Add(-m.cfg.CancelGrace)):
 			want = context.Canceled
+		case m.deserted(c) && c.cancel.Before(deadline):
+			want = context.Canceled
 		case !m.now.Before(deadline):
 			want = context.DeadlineExceeded
 		}
@@ -988,7 +1040,7 @@ func (m *machine) release() {
 	m.mu.Lock()
 	for _, v := range m.all {
 		select {
-		case v.back <- func() ([]int, error) { return v.ids, nil }:
+		case v.back <- func() ([]int, error) { return v.got, nil }:
 		default: // The call has returned.
 		}
 	}
@@ -997,6 +1049,9 @@ func (m *machine) release() {
 		p.cancel()
 	}
 	_ = m.f.Close(context.Background())
+	for _, n := range m.nests {
+		n.close()
+	}
 	for _, fl := range m.flushes {
 		fl.cancel()
 	}
@@ -1035,13 +1090,34 @@ func TestKeylessModel(t *testing.T)       { checkModel(t, form{keyless: true}) }
 func TestRankedModel(t *testing.T)        { checkModel(t, form{ranked: true}) }
 func TestRankedKeylessModel(t *testing.T) { checkModel(t, form{keyless: true, ranked: true}) }
 
-type form struct{ keyless, ranked bool }
+// And for lookups: L137.
+func TestLookupModel(t *testing.T) { checkModel(t, form{keyless: true, lookup: true}) }
+func TestDistinctLookupModel(t *testing.T) {
+	checkModel(t, form{keyless: true, lookup: true, distinct: true})
+}
+func TestRankedDistinctLookupModel(t *testing.T) {
+	checkModel(t, form{keyless: true, lookup: true, distinct: true, ranked: true})
+}
+
+type form struct{ keyless, ranked, lookup, distinct bool }
 
 // open makes the ferry of m.
 func (m *machine) open(f form) {
-	m.keyless, m.ranked = f.keyless, f.ranked
+	m.keyless, m.ranked, m.lookup, m.distinct = f.keyless, f.ranked, f.lookup, f.distinct
 	weight := func(p *parcel) int { return p.weight }
 	rank := func(p *parcel) int64 { return p.rank }
+
+	if f.lookup {
+		lookup := ferry.Lookup(m.cfg, m.lookUp).WithWeight(weight)
+		if f.ranked {
+			lookup.WithRank(rank)
+		}
+		if f.distinct {
+			lookup.CountDistinct()
+		}
+		m.f = lookupSubject{keylessSubject[ferry.Found[int]]{lookup}}
+		return
+	}
 
 	if f.keyless {
 		keyless := ferry.Keyless(m.cfg, func(ctx context.Context, inputs []*parcel) ([]int, error) {
@@ -1050,7 +1126,7 @@ func (m *machine) open(f form) {
 		if f.ranked {
 			keyless.WithRank(rank)
 		}
-		m.f = keylessSubject{keyless}
+		m.f = keylessSubject[int]{keyless}
 		return
 	}
 
@@ -1074,7 +1150,7 @@ func checkModel(t *testing.T, f form) {
 					m.check(t)
 					m.pass(t, time.Microsecond) // So that no two actions happen at the same instant.
 				},
-				"leave": m.leave, "flush": m.flush, "close": m.close, "abort": m.abort, "pause": m.pause,
+				"leave": m.leave, "flush": m.flush, "close": m.close, "abort": m.abort, "pause": m.pause, "nest": m.nest,
 				"pass": func(t *rapid.T) {
 					m.pass(t, time.Duration(rapid.IntRange(1, 6).Draw(t, "ms"))*time.Millisecond)
 				},

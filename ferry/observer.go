@@ -16,8 +16,8 @@ type Observer struct {
 	// example. [Callers] returns the contexts to link it to.
 	BatchStarted func(ctx context.Context, b Batch) context.Context
 	// BatchEnded is called after each call that returned, panicked or ended its goroutine, with the
-	// context that BatchStarted returned and the error of the call. The callers of the batch get
-	// their answers afterwards.
+	// context that BatchStarted returned and the error of the call, which is an [InputErrors] if
+	// only some inputs have failed. The callers of the batch get their answers afterwards.
 	BatchEnded func(ctx context.Context, b Batch, err error)
 	// Overdue is called for each batch whose call has not returned within Config.CancelGrace after
 	// its context ended, by its deadline or by Close. Its callers get their errors afterwards. Its
@@ -56,6 +56,10 @@ type Batch struct {
 	// [failure.NotWritten], and neither a conflict nor permanent. The attempts are the call itself and
 	// those that package schedule has retried in it.
 	Throttled int
+
+	// readRecovered is set, for BatchEnded only, if the call has failed although the store served one of its reads
+	// after a failed one.
+	readRecovered bool
 }
 
 // watchesBatches reports whether o needs a [Batch] for every call.

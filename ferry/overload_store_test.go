@@ -20,12 +20,16 @@ type scarcity struct {
 	Connections int           // 0 for unlimited
 	Quota       float64       // requests a second, beyond which the store throttles; 0 for unlimited
 	Limiter     float64       // the share of Quota to which the client paces its requests; 0 for no limiter
+
+	// IsDown, if set, says whether the store rejects a request for the key, so long after it was opened.
+	IsDown func(request string, key int, age time.Duration) bool
 }
 
 // scarceStore is a store that keeps nothing, and only takes time or throttles.
 type scarceStore struct {
 	scarcity
 	connections chan struct{}
+	opened      time.Time
 
 	mu          sync.Mutex
 	quotaUsed   time.Time // guarded by mu; when the quota has paid for all requests so far
@@ -95,12 +99,19 @@ type scarceBatch struct {
 	inputs int
 }
 
-func (b scarceBatch) read(ctx context.Context, _ int) (int, error) {
-	return 0, b.store.request(ctx, b.inputs)
+func (b scarceBatch) read(ctx context.Context, key int) (int, error) {
+	return 0, b.request(ctx, "read", key)
 }
 
-func (b scarceBatch) commit(ctx context.Context, _, _, next int) (int, error) {
-	return next, b.store.request(ctx, b.inputs)
+func (b scarceBatch) commit(ctx context.Context, key, _, next int) (int, error) {
+	return next, b.request(ctx, "commit", key)
+}
+
+func (b scarceBatch) request(ctx context.Context, name string, key int) error {
+	if b.store.IsDown != nil && b.store.IsDown(name, key, time.Since(b.store.opened)) {
+		return &backends.Error{Op: name, Class: backends.ErrRefused, Err: errors.New("connection refused")}
+	}
+	return b.store.request(ctx, b.inputs)
 }
 
 // keyed is an input.
@@ -113,7 +124,7 @@ var scarceWrite = fold.New[*backends.Error](func(input keyed) int { return input
 
 // open returns lanes in front of a new store, and the function that closes them.
 func (s scarcity) open(cfg ferry.Config) (submit traffic.Submit, closeLanes func()) {
-	store := &scarceStore{scarcity: s, connections: make(chan struct{}, s.Connections)}
+	store := &scarceStore{scarcity: s, connections: make(chan struct{}, s.Connections), opened: time.Now()}
 	call := func(ctx context.Context, key int, inputs []keyed) ([]int, error) {
 		return scarceWrite.Provide(scarceBatch{store, len(inputs)}).Call(ctx, key, inputs)
 	}

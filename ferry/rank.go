@@ -54,29 +54,26 @@ func (h *rankHeap[K, I, O]) remove(w *waiter[K, I, O]) {
 	}
 }
 
-// moveLowestToFront moves the inputs of l with the lowest ranks to the front of its queue, in order, and returns their
-// number. It stops at the first input that does not fit into the batch, because a lighter input with a higher rank
-// must not overtake that one.
-func (l *lane[K, I, O]) moveLowestToFront(maxCount, maxWeight int) int {
+// chooseLowest takes the inputs of l with the lowest ranks, and moves them to the front of its queue, in order. It
+// stops at the first input that does not fit into the batch, because a lighter input with a higher rank must not
+// overtake that one.
+func (l *lane[K, I, O]) chooseLowest(a *allowance[K, I, O]) {
 	var chosen list[*waiter[K, I, O]] // The highest rank is first, because the second loop reverses the order.
-	for chosen.len < maxCount && l.byRank.Len() > 0 {
+	for l.byRank.Len() > 0 {
 		w := l.byRank.waiters[0]
-		if w.weight > maxWeight {
+		if !a.take(w) {
 			break
 		}
 
 		l.byRank.remove(w)
 		l.queue.remove(&w.node)
 		chosen.pushFront(&w.node)
-		maxWeight -= w.weight
 	}
 
-	moved := chosen.len
 	for chosen.len > 0 {
 		w := chosen.popFront()
 		l.queue.pushFront(&w.node)
 	}
-	return moved
 }
 
 // The methods below implement [heap.Interface].

@@ -198,7 +198,7 @@ func (f *Ferry[K, I, O]) describe(input I) (key K, weight int, rank int64, err e
 	if f.checkHash && !hashable(key) {
 		return key, 0, 0, ErrKey
 	}
-	if f.isValid != nil && !f.isValid(input) {
+	if f.lookup != nil && !f.lookup.isValid(input) {
 		return key, 0, 0, ErrKey
 	}
 

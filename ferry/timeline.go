@@ -1,6 +1,9 @@
 package ferry
 
-import "time"
+import (
+	"time"
+	"weak"
+)
 
 // clock measures time as the duration since the ferry was created. Such a reading is smaller than a
 // time.Time, and takes half as long to get.
@@ -43,11 +46,19 @@ func (t *timeline[T]) pushLocked(n *node[T], now time.Duration) {
 // armLocked schedules fire after d.
 func (t *timeline[T]) armLocked(d time.Duration) {
 	t.armed = true
-	if t.timer == nil {
-		t.timer = time.AfterFunc(d, t.fire)
-	} else {
+	if t.timer != nil {
 		t.timer.Reset(d)
+		return
 	}
+
+	// The timer may stay armed for minutes after the last input. Its pointer is weak, so that it does not keep a ferry
+	// in memory that was dropped without Close. While there is work, a caller or a worker refers to the ferry.
+	self := weak.Make(t)
+	t.timer = time.AfterFunc(d, func() {
+		if t := self.Value(); t != nil {
+			t.fire()
+		}
+	})
 }
 
 // fire calls t.due for each value that is due, and arms the timer for the next. It may find nothing due,

@@ -190,8 +190,7 @@ func (f *Ferry[K, I, O]) cancelWait(w *waiter[K, I, O]) (O, error) {
 	case queued:
 		f.withdrawQueuedLocked(w)
 	case inFlight:
-		w.callerGone = true
-		w.lane.batch.waste.abandoned.Add(1)
+		f.abandonLocked(w)
 	}
 	f.unlockAndWake()
 

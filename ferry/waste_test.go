@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/traffic"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -52,9 +53,9 @@ func TestL134ThrottledAttemptsAreCounted(t *testing.T) {
 func TestL134WasteIsLoggedOnlyIfItPrevails(t *testing.T) {
 	t.Parallel()
 	const (
-		throttled = `msg="wasted work: most attempts are throttled" throttled=22 succeeded=11 advice="if the store has a quota, put a rate limiter`
-		queued    = `abandoned=66 inputs=110 key=k wait=4s took=1s advice="inputs wait too long in the queue: lower MaxQueuedPerKey"`
-		slow      = `abandoned=66 inputs=110 key=k wait=0s took=1s advice="batches take too long: lower MaxInFlight and MaxQueuedPerKey"`
+		throttled = `msg="wasted work: most attempts are throttled" throttled=12 succeeded=6 advice="if the store has a quota, put a rate limiter`
+		queued    = `abandoned=36 inputs=60 key=k wait=4s took=1s advice="inputs wait too long in the queue: lower MaxQueuedPerKey, and use Overflow Reject rather than Wait"`
+		slow      = `abandoned=36 inputs=60 key=k wait=0s took=1s advice="batches take too long: lower MaxInFlight and MaxQueuedPerKey, and use Overflow Reject rather than Wait"`
 	)
 	tests := map[string]struct {
 		batch ferry.Batch
@@ -88,4 +89,53 @@ func TestL134WasteIsLoggedOnlyIfItPrevails(t *testing.T) {
 			}
 		})
 	}
+}
+
+// L134: the load stays far below the store's capacity, while the store or a part of it is down.
+func TestL134AnOutageGetsNoAdvice(t *testing.T) {
+	t.Parallel()
+	between := func(from, until time.Duration) func(string, int, time.Duration) bool {
+		return func(_ string, _ int, age time.Duration) bool { return from <= age && age < until }
+	}
+	tests := map[string]func(request string, key int, age time.Duration) bool{
+		"a restart":            between(3*time.Second, 5*time.Second),
+		"a long restart":       between(3*time.Second, 15*time.Second),
+		"a shard":              func(_ string, key int, _ time.Duration) bool { return key%4 == 0 },
+		"most shards":          func(_ string, key int, _ time.Duration) bool { return key%4 != 0 },
+		"a shard that returns": func(_ string, key int, age time.Duration) bool { return key%2 == 0 && age < 20*time.Second },
+		"a shard, and a restart": func(_ string, key int, age time.Duration) bool {
+			return key%4 == 0 || age/time.Second == 3
+		},
+		"read-only after a restart": func(request string, _ int, age time.Duration) bool {
+			return age/time.Second == 3 || age > 3*time.Second && request == "commit"
+		},
+	}
+	for name, isDown := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			steady := traffic.Load{Capacity: 10, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: traffic.ManyKeys, Callers: traffic.WithDeadlines}
+
+			_, warnings := overload{Store: scarcity{Latency: 5 * ms, IsDown: isDown}, Load: steady}.run()
+
+			assert.EqualSlices(t, warnings, nil)
+		})
+	}
+}
+
+// L134: a store hangs for 20 s, and then answers the calls of callers that have left long ago.
+func TestL134AStoreThatHasHungGetsNoAdvice(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var log logged
+		back := time.Now().Add(20 * time.Second)
+		cfg := ferry.Config{MaxInFlight: 256, Observer: ferry.LogObserver(log.logger())}
+		lanes := ferry.PerKey(cfg, func(id int) int { return id }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+			time.Sleep(time.Until(back))
+			return inputs, nil
+		})
+
+		steady := traffic.Load{Capacity: 10, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: 1, Callers: traffic.HangingUp, Retries: 2}
+		steady.Run(func(ctx context.Context, _, id int) error { return assert.Err(lanes.Submit(ctx, id)) })
+
+		assert.Must(t, lanes.Close(t.Context()))
+		assert.Equal(t, log.String(), "")
+	})
 }

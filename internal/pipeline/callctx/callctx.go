@@ -18,6 +18,8 @@ var Jitter = rand.Float64
 type CallProgress interface {
 	// HasRead says that the first read of the call has succeeded.
 	HasRead()
+	// ReadRecovered says that a read has succeeded after the previous attempt's read had failed.
+	ReadRecovered()
 	// Retrying says that an attempt has failed with err, and is going to be repeated.
 	Retrying(err error)
 	// Tell says what the call would return if it ended now. It takes a func(I) (O, bool), where I and

@@ -13,6 +13,8 @@ import (
 const (
 	// Patience is how long a caller waits for one attempt.
 	Patience = 5 * time.Second
+	// LongPatience is how long the callers wait that [Load.LongEvery] selects.
+	LongPatience = 30 * time.Second
 	// Recovery is the time after the spike from which the system must be back to normal.
 	Recovery = 30 * time.Second
 	// ManyKeys is a number of keys with which inputs hardly ever share a batch.
@@ -49,6 +51,8 @@ type Load struct {
 	Keys int
 	// Callers says how they stop waiting.
 	Callers Callers
+	// LongEvery, if positive, gives one caller in that many a deadline of [LongPatience] instead.
+	LongEvery int
 	// Retries is how often a caller repeats an attempt that has failed.
 	Retries int
 }
@@ -133,6 +137,8 @@ func (l Load) contextOf(id int) (context.Context, context.CancelFunc) {
 	switch {
 	case l.Callers == Patient:
 		return context.Background(), func() {}
+	case l.LongEvery > 0 && id%l.LongEvery == 0:
+		return context.WithTimeout(context.Background(), LongPatience)
 	case l.Callers == WithDeadlines || l.Callers == Mixed && id%2 == 0:
 		return context.WithTimeout(context.Background(), Patience)
 	}

@@ -1,0 +1,26 @@
+package ferry
+
+import "time"
+
+// abandonLocked records that the caller of w has left while its input is in flight. A write continues, because it may
+// already have had an effect. A lookup has none, so it is cancelled when its last caller has left. Otherwise a few
+// queries that hang would hold all slots until Config.BatchTimeout.
+//
+// The lookup first gets back the time that its last caller spent in the queue. Under overload, callers leave soon after
+// their batch has started. If that cancelled the batch, no call would ever finish. The ferry would then never learn how
+// long a call takes, which it must know to recover: see dispatchQueue.isLeaving.
+func (f *Ferry[K, I, O]) abandonLocked(w *waiter[K, I, O]) {
+	b := w.lane.batch
+	w.callerGone = true
+	abandoned := int(b.waste.abandoned.Add(1))
+	if f.lookup == nil || abandoned < len(b.inputs) {
+		return
+	}
+
+	c := b.context // The timer must not refer to b, which is reused.
+	queuedFor := c.start - w.node.since
+	b.deserted = time.AfterFunc(queuedFor, func() {
+		c.deserted.Store(true)
+		c.end(false)
+	})
+}

@@ -1,0 +1,118 @@
+package ferry_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/traffic"
+	"github.com/goferry/goferry/schedule"
+)
+
+// The first two queries hang in both slots, while 100 callers a second wait for a second each.
+func TestL172HangingLookupsFreeTheirSlots(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var log logged
+		cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Observer: ferry.LogObserver(log.logger())}
+		f := ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
+			if keys[0] < 2 {
+				<-ctx.Done()
+			}
+			return identities(keys), schedule.Sleep(ctx, 5*ms)
+		})
+
+		var failed atomic.Int64
+		for key := range 500 {
+			go func() {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				if _, err := f.Submit(ctx, key); err != nil {
+					failed.Add(1)
+				}
+			}()
+			time.Sleep(10 * ms)
+		}
+		assert.Must(t, f.Close(t.Context()))
+		synctest.Wait()
+
+		assert.Equal(t, failed.Load(), 2)
+		assert.Equal(t, strings.Count(log.String(), "the lookup was cancelled because its callers had left: context canceled"), 2)
+	})
+}
+
+func TestL172OnlyALookupWithoutCallersIsCancelled(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var running context.Context
+		call := func(ctx context.Context, keys []int) ([]int, error) {
+			running = ctx
+			return keys, schedule.Sleep(ctx, 10*time.Second)
+		}
+		cfg := ferry.Config{Linger: time.Second}
+		lookup := ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
+			return nil, assert.Err(call(ctx, keys))
+		})
+		keyless := ferry.Keyless(cfg, call)
+
+		// Both callers have the same input. They wait for a second in the queue, and leave 1 s and 3 s after that.
+		first, cancelFirst := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancelFirst()
+		second, cancelSecond := context.WithTimeout(t.Context(), 4*time.Second)
+		defer cancelSecond()
+		go lookup.Submit(first, 1)
+		assert.ErrorIs(t, assert.Err(lookup.Submit(second, 1)), context.DeadlineExceeded)
+
+		time.Sleep(time.Second - 1)
+		assert.NoError(t, running.Err())
+		time.Sleep(2)
+		assert.ErrorIs(t, running.Err(), context.Canceled)
+
+		writer, cancelWriter := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancelWriter()
+		assert.ErrorIs(t, assert.Err(keyless.Submit(writer, 1)), context.DeadlineExceeded)
+		time.Sleep(8 * time.Second)
+		assert.NoError(t, running.Err())
+
+		assert.Must(t, lookup.Close(t.Context()))
+		assert.Must(t, keyless.Close(t.Context()))
+	})
+}
+
+// Each case gives how long a lookup takes during a spike. Its cancellation must not make that overload worse.
+func TestL172LookupsSurviveASlowStore(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		slow    func(keys int) time.Duration
+		inSpike float64 // the least share of 20 inputs a second
+	}{
+		"it gets slow":              {func(int) time.Duration { return time.Second }, 0.9},
+		"full batches are too slow": {func(keys int) time.Duration { return time.Duration(keys) * 600 * ms }, 0.03},
+		"everything hangs":          {func(int) time.Duration { return time.Hour }, 0},
+	}
+	for name, tt := range tests {
+		for _, callers := range []traffic.Callers{traffic.WithDeadlines, traffic.HangingUp} {
+			runInBubble(t, name+", "+string(callers), func(t *testing.T) {
+				load, began := spike(20, traffic.ManyKeys, callers), time.Now()
+				load.Spike, load.SpikeLasts = 6, 40*time.Second
+
+				f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 10}, func(ctx context.Context, keys []int) (map[int]int, error) {
+					latency := ms
+					if age := time.Since(began); age > 2*time.Second && age < 42*time.Second {
+						latency = tt.slow(len(keys))
+					}
+					return identities(keys), schedule.Sleep(ctx, latency)
+				})
+				got := load.Run(func(ctx context.Context, key, _ int) error { return assert.Err(f.Submit(ctx, key)) })
+
+				if got.InSpike < tt.inSpike || got.Recovered < 1 {
+					t.Errorf("got %+v, want %v in the spike and a full recovery", got, tt.inSpike)
+				}
+				assert.Must(t, f.Close(t.Context()))
+			})
+		}
+	}
+}

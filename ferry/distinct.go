@@ -1,0 +1,60 @@
+package ferry
+
+// CountDistinct makes Config.MaxBatch of a [Lookup] count each distinct input of a batch once, so that it bounds
+// what the call gets. A thousand queued lookups of ten keys then take one call. The other limits still count
+// duplicates.
+//
+// CountDistinct returns f. Call it right after the constructor: it panics if f is in use or is not a Lookup.
+func (f *Ferry[K, I, O]) CountDistinct() *Ferry[K, I, O] {
+	if f.lookup == nil {
+		panic("ferry: CountDistinct: the ferry is not a Lookup")
+	}
+	f.mustBeUnused("CountDistinct")
+
+	f.distinct = &distinctInputs[I]{taken: f.lookup.newSet()}
+	if f.cfg.Linger > 0 {
+		f.distinct.queued = f.lookup.newSet()
+	}
+	return f
+}
+
+// distinctInputs is the state of [Ferry.CountDistinct]. Ferry.mu guards it.
+type distinctInputs[I any] struct {
+	taken  inputSet[I] // the inputs of the batch that is being formed, and otherwise empty
+	queued inputSet[I] // the inputs in the queue; nil without Config.Linger, which alone needs their number
+}
+
+// countsQueued reports whether d.queued is kept. d is nil in a ferry that counts duplicates.
+func (d *distinctInputs[I]) countsQueued() bool { return d != nil && d.queued != nil }
+
+// fillsBatchLocked reports whether the queue of l holds Config.MaxBatch inputs. The ferry must have a Config.Linger.
+func (f *Ferry[K, I, O]) fillsBatchLocked(l *lane[K, I, O]) bool {
+	if f.distinct.countsQueued() {
+		return f.distinct.queued.size() >= f.cfg.MaxBatch
+	}
+	return l.queue.len >= f.cfg.MaxBatch
+}
+
+// inputSet is a multiset of inputs. It is an interface because a ferry's input type need not be comparable.
+type inputSet[I any] interface {
+	add(I)
+	remove(I)
+	has(I) bool
+	size() int // the number of distinct inputs
+	clear()
+}
+
+// multiset implements inputSet. It holds how often each input has been added.
+type multiset[I comparable] map[I]int
+
+func (m multiset[I]) add(input I)      { m[input]++ }
+func (m multiset[I]) has(input I) bool { return m[input] > 0 }
+func (m multiset[I]) size() int        { return len(m) }
+func (m multiset[I]) clear()           { clear(m) }
+
+func (m multiset[I]) remove(input I) {
+	m[input]--
+	if m[input] == 0 {
+		delete(m, input)
+	}
+}

@@ -1,0 +1,55 @@
+package ferry_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// recordedLookup returns a lookup whose calls take a second, and their recorder.
+func recordedLookup(cfg ferry.Config) (*loader, *recorder[int]) {
+	r := &recorder[int]{}
+	return ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
+		keys, err := r.call(ctx, keys)
+		return identities(keys), err
+	}), r
+}
+
+func TestL137DuplicatesCountUnlessOnlyDistinctInputsDo(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		inputs := upTo(1000)
+		for i := range inputs {
+			inputs[i] %= 10
+		}
+
+		byDefault, all := recordedLookup(ferry.Config{MaxBatch: 100})
+		byDefault.SubmitAll(t.Context(), inputs)
+		assert.Equal(t, len(all.calls), 10)
+		assert.Must(t, byDefault.Close(t.Context()))
+
+		f, distinct := recordedLookup(ferry.Config{MaxBatch: 100})
+		found, _ := f.CountDistinct().SubmitAll(t.Context(), inputs)
+		wantCalls(t, distinct, upTo(10))
+		assert.Equal(t, found[999], ferry.Found[int]{Value: 9, OK: true})
+		assert.Panics(t, "already in use", func() { f.CountDistinct() })
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
+func TestL137DuplicatesDoNotEndTheLinger(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f, r := recordedLookup(ferry.Config{MaxBatch: 2, Linger: time.Minute})
+		f.CountDistinct()
+
+		submitInTurn(t.Context(), f, 1, 1, 1)
+		wantCalls(t, r)
+		submitInTurn(t.Context(), f, 2, 2)
+		wantCalls(t, r, []int{1, 2})
+
+		assert.Must(t, f.Close(t.Context()))
+		wantCalls(t, r, []int{1, 2}, []int{2})
+	})
+}

@@ -1,0 +1,84 @@
+package ferry
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/goferry/goferry/failure"
+)
+
+// InputErrors is the error with which a call fails only some of its inputs. It has one element for each input that
+// the call got, in the same order. An input whose element is nil gets its output. Any other gets its element, wrapped
+// in an [*Error], and is not sent again. If the slice is empty or all elements are nil, the call has succeeded.
+//
+// The call must return its outputs too, unless every input has failed: a slice of the full length, or in a [Lookup] a
+// map that is not nil. Otherwise all callers get a [*CountError].
+//
+// Return it as it is. Wrapped or joined, it is an ordinary error that fails the whole batch.
+type InputErrors []error
+
+// Error returns the number of inputs that have failed, and the error of the first.
+func (e InputErrors) Error() string {
+	first := slices.IndexFunc(e, isError)
+	if first < 0 {
+		return "no input failed"
+	}
+	return fmt.Sprintf("%d of %d inputs failed, the first with: %v", e.failed(), len(e), e[first])
+}
+
+// failed returns the number of elements that are not nil.
+func (e InputErrors) failed() (count int) {
+	for _, err := range e {
+		if err != nil {
+			count++
+		}
+	}
+	return count
+}
+
+func isError(err error) bool { return err != nil }
+
+// checkLength returns an error unless e has an element for each input.
+func (e InputErrors) checkLength(inputs int) error {
+	if len(e) != inputs {
+		return fmt.Errorf("ferry: InputErrors has the wrong length: %w", &CountError{Got: len(e), Want: inputs})
+	}
+	return nil
+}
+
+// asInputErrors returns err if it is itself an InputErrors. It does not unwrap err: a wrapper may report that the
+// other inputs have failed too, for example because their transaction was not committed.
+func asInputErrors(err error) (InputErrors, bool) { return itself[InputErrors](err) }
+
+// succeeded reports whether a call that has ended with err has an output for at least one input.
+func succeeded(err error) bool {
+	errs, ok := asInputErrors(err)
+	return err == nil || ok && errs.failed() < len(errs)
+}
+
+// matchInputErrors handles a call that has returned errs. It sets b.inputErrs, or replaces b.err: with nil if no input
+// has failed, and with an error for the whole batch if the results cannot be matched to the inputs.
+func (b *batch[K, I, O]) matchInputErrors(errs InputErrors) {
+	failed := errs.failed()
+	if failed == 0 {
+		b.err = nil
+		return
+	}
+	if err := errs.checkLength(len(b.inputs)); err != nil {
+		b.err = err
+		return
+	}
+	if failed < len(b.inputs) && len(b.outs) != len(b.inputs) {
+		b.err = fmt.Errorf("%w, beside InputErrors: %s", &CountError{Got: len(b.outs), Want: len(b.inputs)}, errs.Error())
+		return
+	}
+
+	answers := make([]error, len(errs))
+	for i, err := range errs {
+		if err != nil {
+			answers[i] = &Error{Key: b.key, Sent: true, Unknown: !failure.IsNotWritten(err), Err: err}
+		}
+	}
+	b.inputErrs = answers
+	b.err = slices.Clone(errs) // The ferry reads it again later, when the next call may have reused the slice.
+}

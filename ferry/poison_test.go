@@ -1,0 +1,192 @@
+package ferry_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/schedule"
+)
+
+// poison is the input that the stores of these tests reject.
+const poison = 42
+
+// pickyStore rejects every request that has the poison, with err.
+type pickyStore struct {
+	err      error
+	requests atomic.Int64
+}
+
+func (s *pickyStore) putMany(_ context.Context, keys []int) ([]int, error) {
+	s.requests.Add(1)
+	if slices.Contains(keys, poison) {
+		return nil, s.err
+	}
+	return keys, nil
+}
+
+func (s *pickyStore) getMany(ctx context.Context, keys []int) (map[int]int, error) {
+	if _, err := s.putMany(ctx, keys); err != nil {
+		return nil, err
+	}
+	return identities(keys), nil
+}
+
+// identities returns a map in which each key is its own value.
+func identities(keys []int) map[int]int {
+	values := map[int]int{}
+	for _, key := range keys {
+		values[key] = key
+	}
+	return values
+}
+
+// failedInputs returns the inputs that have an error.
+func failedInputs(inputs []int, errs []error) (failed []int) {
+	for i, err := range errs {
+		if err != nil {
+			failed = append(failed, inputs[i])
+		}
+	}
+	return failed
+}
+
+// sharedRequests is the environment of a pipeline that reads through a Lookup and writes through a Keyless ferry.
+type sharedRequests struct {
+	reads  *ferry.Ferry[struct{}, int, ferry.Found[int]]
+	writes *ferry.Ferry[struct{}, int, int]
+}
+
+func (s sharedRequests) read(ctx context.Context, key int) (int, error) {
+	found, err := s.reads.Submit(ctx, key)
+	return found.Value, err
+}
+
+func (s sharedRequests) write(ctx context.Context, key, _, next int) (int, error) {
+	return next, assert.Err(s.writes.Submit(ctx, key))
+}
+
+func TestL170APipelineFailsOnlyForThePoisonKey(t *testing.T) {
+	t.Parallel()
+	same := func(key int) int { return key }
+	count := func(n, _ int) (int, int, bool) { return n + 1, n, true }
+	write := fold.New[*backends.Error](same, sharedRequests.read, count, sharedRequests.write, schedule.Recurs(3))
+
+	for _, rejected := range []string{"read", "write"} {
+		runInBubble(t, rejected, func(t *testing.T) {
+			picky := &pickyStore{err: errTooLarge}
+			getMany := func(_ context.Context, keys []int) (map[int]int, error) { return identities(keys), nil }
+			if rejected == "read" {
+				getMany = picky.getMany
+			}
+			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: ms}
+			env := sharedRequests{ferry.Lookup(cfg, getMany), ferry.Keyless(cfg, picky.putMany)}
+			lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256}, same, write.Provide(env).Call)
+
+			_, errs := lanes.SubmitAll(t.Context(), upTo(100))
+
+			assert.EqualSlices(t, failedInputs(upTo(100), errs), []int{poison})
+			assert.ErrorIs(t, errs[poison], backends.ErrTooLarge)
+			assert.Equal(t, failure.IsPermanent(errs[poison]) && failure.IsNotWritten(errs[poison]), true)
+			assert.Equal(t, picky.requests.Load() <= 16, true) // Two for each of seven halvings, and the first.
+			assert.Must(t, errors.Join(lanes.Close(t.Context()), env.reads.Close(t.Context()), env.writes.Close(t.Context())))
+		})
+	}
+}
+
+// indivisible is an error that forbids a split.
+type indivisible struct{ error }
+
+func (e indivisible) Unwrap() error { return e.error }
+func (indivisible) Divisible() bool { return false }
+
+// maybeWritten is an error that knows of an earlier write with an unknown outcome.
+type maybeWritten struct{ error }
+
+func (e maybeWritten) Unwrap() error  { return e.error }
+func (maybeWritten) NotWritten() bool { return false }
+
+// A write is repeated only if the error says that the whole batch was not written. A lookup can always be repeated.
+func TestL170WhichErrorsSplitABatch(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		err             error
+		keyless, lookup bool
+	}{
+		"rejected":                    {errTooLarge, true, true},
+		"rejected and wrapped":        {fmt.Errorf("put: %w", errTooLarge), true, true},
+		"permanent, maybe written":    {backends.ErrTooLarge, false, true},
+		"permanent, unknown":          {&backends.Error{Class: backends.ErrUnknown, Err: backends.ErrTooLarge}, false, false},
+		"rejected, then unknown":      {maybeWritten{errTooLarge}, false, true},
+		"joined":                      {errors.Join(errTooLarge, errTooLarge), false, true},
+		"of another ferry":            {&ferry.Error{Sent: true, Err: errTooLarge}, false, true},
+		"of a lookup's single input":  {&ferry.Error{Sent: true, Err: indivisible{errTooLarge}}, false, true},
+		"of a closed ferry":           {&ferry.Error{Err: ferry.ErrClosed}, false, false},
+		"indivisible":                 {indivisible{errTooLarge}, false, false},
+		"indivisible, of another one": {indivisible{&ferry.Error{Err: errTooLarge}}, false, false},
+		"throttled":                   {errTooManyRequests, false, false},
+		"unknown":                     {errBoom, false, false},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			inputs := []int{1, poison, 3, 4}
+			want := map[bool][]int{true: {poison}, false: inputs}
+			store := &pickyStore{err: tt.err}
+
+			keyless := ferry.Keyless(ferry.Config{}, store.putMany)
+			_, errs := keyless.SubmitAll(t.Context(), inputs)
+			assert.EqualSlices(t, failedInputs(inputs, errs), want[tt.keyless])
+			assert.ErrorIs(t, errs[1], tt.err)
+
+			lookup := ferry.Lookup(ferry.Config{}, store.getMany)
+			_, errs = lookup.SubmitAll(t.Context(), inputs)
+			assert.EqualSlices(t, failedInputs(inputs, errs), want[tt.lookup])
+			assert.ErrorIs(t, errs[1], tt.err)
+
+			assert.Must(t, errors.Join(keyless.Close(t.Context()), lookup.Close(t.Context())))
+		})
+	}
+}
+
+func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var inputs []int
+		for key := range 64 {
+			inputs = append(inputs, key, poison)
+		}
+		store := &pickyStore{err: errTooLarge}
+		f := ferry.Lookup(ferry.Config{}, store.getMany)
+
+		_, errs := f.SubmitAll(t.Context(), inputs)
+
+		assert.EqualSlices(t, failedInputs(inputs, errs), slices.Repeat([]int{poison}, 65))
+		assert.Equal(t, store.requests.Load(), 1+2*6)
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
+// An outer call that passes on the error of its lookup has not said that it wrote nothing.
+func TestALookupsErrorDoesNotSplitAnOuterWrite(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		store := &pickyStore{err: &divisible{culprit: 0}}
+		reads := ferry.Lookup(ferry.Config{}, store.getMany)
+		calls := 0
+		writes := ferry.Keyless(ferry.Config{}, func(ctx context.Context, _ []int) ([]int, error) {
+			calls++
+			return nil, assert.Err(reads.Submit(ctx, poison))
+		})
+
+		writes.SubmitAll(t.Context(), upTo(4))
+
+		assert.Equal(t, calls, 1)
+		assert.Must(t, errors.Join(writes.Close(t.Context()), reads.Close(t.Context())))
+	})
+}
