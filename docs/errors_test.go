@@ -3,6 +3,7 @@ package docs_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -96,6 +97,7 @@ var samples = map[string]error{
 	"ferry.ErrStillOut":        ferry.ErrStillOut,
 	"ferry.ErrGoexit":          ferry.ErrGoexit,
 	"ferry.CountError":         &ferry.CountError{Got: 1, Want: 2},
+	"ferry.InputErrors":        fmt.Errorf("wrapped: %w", ferry.InputErrors{backends.ErrTooLarge}),
 	"failure.PanicError":       &failure.PanicError{Value: "boom"},
 	"context.Canceled":         context.Canceled,
 	"context.DeadlineExceeded": context.DeadlineExceeded,
@@ -124,7 +126,7 @@ func rows(t *testing.T) []row {
 func TestErrorsAreDocumented(t *testing.T) {
 	t.Parallel()
 	exported, documented := exportedErrors(t), map[string]bool{}
-	for _, m := range regexp.MustCompile("`([a-z]+\\.(?:Err[A-Z][A-Za-z]*|[A-Za-z]*Error|Rejection))`").FindAllStringSubmatch(read(t, "errors.md"), -1) {
+	for _, m := range regexp.MustCompile("`([a-z]+\\.(?:Err[A-Z][A-Za-z]*|[A-Za-z]*Errors?|Rejection))`").FindAllStringSubmatch(read(t, "errors.md"), -1) {
 		if !slices.Contains(exported, m[1]) {
 			t.Errorf("errors.md has %s, which no package has", m[1])
 		}
