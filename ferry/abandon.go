@@ -24,3 +24,18 @@ func (f *Ferry[K, I, O]) abandonLocked(w *waiter[K, I, O]) {
 		c.end(false)
 	})
 }
+
+// desertedError wraps the error of a lookup that was cancelled because its callers had left. Only observers get it.
+type desertedError struct{ error }
+
+func (e *desertedError) Unwrap() error { return e.error }
+
+func (e *desertedError) Error() string {
+	return "ferry: the lookup was cancelled because its callers had left: " + e.error.Error()
+}
+
+// isDeserted reports whether err is that of a lookup that was cancelled because its callers had left.
+func isDeserted(err error) bool {
+	_, ok := itself[*desertedError](err)
+	return ok
+}

@@ -82,16 +82,25 @@ func TestL172OnlyALookupWithoutCallersIsCancelled(t *testing.T) {
 	})
 }
 
+// hangsAndThenIsSlow lets the queue grow old before the ferry can learn the new time of a call.
+func hangsAndThenIsSlow(age time.Duration, _ int) time.Duration {
+	if age < 10*time.Second {
+		return time.Hour
+	}
+	return time.Second
+}
+
 // Each case gives how long a lookup takes during a spike. Its cancellation must not make that overload worse.
 func TestL172LookupsSurviveASlowStore(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		slow    func(keys int) time.Duration
+		slow    func(age time.Duration, keys int) time.Duration
 		inSpike float64 // the least share of 20 inputs a second
 	}{
-		"it gets slow":              {func(int) time.Duration { return time.Second }, 0.9},
-		"full batches are too slow": {func(keys int) time.Duration { return time.Duration(keys) * 600 * ms }, 0.03},
-		"everything hangs":          {func(int) time.Duration { return time.Hour }, 0},
+		"it gets slow":              {func(time.Duration, int) time.Duration { return time.Second }, 0.9},
+		"it hangs and then is slow": {hangsAndThenIsSlow, 0.9},
+		"full batches are too slow": {func(_ time.Duration, keys int) time.Duration { return time.Duration(keys) * 600 * ms }, 0},
+		"everything hangs":          {func(time.Duration, int) time.Duration { return time.Hour }, 0},
 	}
 	for name, tt := range tests {
 		for _, callers := range []traffic.Callers{traffic.WithDeadlines, traffic.HangingUp} {
@@ -102,7 +111,7 @@ func TestL172LookupsSurviveASlowStore(t *testing.T) {
 				f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 10}, func(ctx context.Context, keys []int) (map[int]int, error) {
 					latency := ms
 					if age := time.Since(began); age > 2*time.Second && age < 42*time.Second {
-						latency = tt.slow(len(keys))
+						latency = tt.slow(age, len(keys))
 					}
 					return identities(keys), schedule.Sleep(ctx, latency)
 				})
@@ -114,5 +123,42 @@ func TestL172LookupsSurviveASlowStore(t *testing.T) {
 				assert.Must(t, f.Close(t.Context()))
 			})
 		}
+	}
+}
+
+// A lookup of four inputs is cancelled. Each case gives when, and the size of the next batch.
+func TestL172OnlyALateCancellationShrinksTheBatches(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		patience, batchTimeout time.Duration
+		size, warnings         int
+	}{
+		"a client disconnects":   {time.Second - 1, 0, 4, 0},
+		"a slow store":           {15*time.Second - 1, 0, 4, 1},
+		"half of BatchTimeout":   {15 * time.Second, 0, 2, 1},
+		"without a BatchTimeout": {time.Minute, -1, 4, 1},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var log logged
+			var sizes []int
+			cfg := ferry.Config{MaxInFlight: 1, BatchTimeout: tt.batchTimeout, Observer: ferry.LogObserver(log.logger())}
+			f := ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
+				sizes = append(sizes, len(keys))
+				if len(sizes) == 1 {
+					<-ctx.Done()
+				}
+				return nil, ctx.Err()
+			})
+			ctx, cancel := traffic.HangUpAfter(tt.patience)
+			defer cancel()
+
+			f.SubmitAll(ctx, upTo(4))
+			f.SubmitAll(t.Context(), upTo(4))
+
+			assert.Must(t, f.Close(t.Context()))
+			assert.Equal(t, sizes[1], tt.size)
+			assert.Equal(t, strings.Count(log.String(), "batch failed"), tt.warnings)
+		})
 	}
 }

@@ -2,7 +2,6 @@ package ferry
 
 import (
 	"context"
-	"fmt"
 	"runtime/debug"
 	"time"
 
@@ -41,7 +40,7 @@ type batch[K comparable, I, O any] struct {
 	err       error
 	inputErrs []error // the answer for each input, if err is an InputErrors
 	unknown   bool    // err leaves open whether anything was written
-	timedOut  bool    // the call ran out of time
+	timedOut  bool    // err is a deadline error
 	split     bool    // nothing was written, and the inputs are to be retried in parts
 	parts     []uint8 // the part of each input, if split is set
 }
@@ -172,10 +171,7 @@ func (b *batch[K, I, O]) classifyError() {
 	}
 
 	if b.context.deserted.Load() {
-		// The batch may have been too large for its callers' patience. Cancelling it keeps it from reaching
-		// Config.BatchTimeout, so this must make the next batches smaller instead.
-		b.timedOut = true
-		b.err = fmt.Errorf("ferry: the lookup was cancelled because its callers had left: %w", b.err)
+		b.err = &desertedError{b.err}
 	}
 }
 

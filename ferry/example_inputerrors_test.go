@@ -25,7 +25,7 @@ func (s *shop) prices(_ context.Context, articles []string) (map[string]int, err
 	for i, article := range articles {
 		prices[article], errs[i] = s.price(article)
 	}
-	return prices, errs
+	return prices, errs.Err()
 }
 
 func ExampleInputErrors() {

@@ -89,7 +89,12 @@ func (f *Ferry[K, I, O]) adaptBatchLimitLocked(b *batch[K, I, O]) {
 	timeout := f.cfg.BatchTimeout
 
 	failedAfterDeadline := b.err != nil && timeout > 0 && took >= timeout
-	timedOut := b.timedOut || b.context.commitOverdue || failedAfterDeadline
+
+	// A lookup that is too large would be cancelled each time before it could time out, and so never shrink. But a
+	// caller that hangs up early says nothing about the size of its batch.
+	cancelledLate := isDeserted(b.err) && timeout > 0 && took >= timeout/2
+
+	timedOut := b.timedOut || b.context.commitOverdue || failedAfterDeadline || cancelledLate
 
 	switch {
 	case timedOut && size > 1:

@@ -14,8 +14,21 @@ import (
 // The call must return its outputs too, unless every input has failed: a slice of the full length, or in a [Lookup] a
 // map that is not nil. Otherwise all callers get a [*CountError].
 //
-// Return it as it is. Wrapped or joined, it is an ordinary error that fails the whole batch.
+// Return it as it is, or through [InputErrors.Err]. Wrapped or joined, it fails the whole batch.
 type InputErrors []error
+
+// Err returns e, or nil if no input has failed. Code between the store and the ferry, such as a retry loop, would
+// take any other value for a failure.
+func (e InputErrors) Err() error {
+	if e.failed() == 0 {
+		return nil
+	}
+	return e
+}
+
+// Permanent returns true, so that a retry loop does not repeat the inputs that have succeeded. The error that a
+// caller gets is classified by its own element. It implements [failure.Permanent].
+func (e InputErrors) Permanent() bool { return true }
 
 // Error returns the number of inputs that have failed, and the error of the first.
 func (e InputErrors) Error() string {

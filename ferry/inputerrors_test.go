@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/schedule"
 )
 
 func TestL171EachInputGetsItsOwnError(t *testing.T) {
@@ -107,5 +108,21 @@ func TestL171ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
 			assert.Equal(t, strings.Contains(fmt.Sprint(err), "changed its slice of inputs"), true)
 		}
 		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
+func TestL171ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		attempts := 0
+		write := func(context.Context) (int, error) {
+			attempts++
+			return 0, ferry.InputErrors{nil, errBoom}.Err()
+		}
+
+		_, err := schedule.Retry(t.Context(), schedule.Recurs(3), write)
+
+		assert.Equal(t, attempts, 1)
+		assert.Equal(t, fmt.Sprint(err), "1 of 2 inputs failed, the first with: "+errBoom.Error())
+		assert.NoError(t, ferry.InputErrors{nil, nil}.Err())
 	})
 }

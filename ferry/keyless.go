@@ -27,9 +27,10 @@ import (
 // A ferry with ranks keeps their order.
 //
 // If call fails with an error that is both [failure.Permanent] and [failure.NotWritten], the batch is split
-// until the input at fault fails alone. So a call that has written some of its inputs must not return such an
-// error: it returns [InputErrors]. The batch is not split for joined errors or the [*Error] of another ferry,
-// which speak only for some inputs, and an error that is a [failure.Divisible] decides for itself.
+// until the input at fault fails alone. So a call that may have written some of its inputs, in an earlier
+// request or attempt, must not return such an error: it returns [InputErrors].
+// The batch is not split for joined errors or the [*Error] of another ferry, which speak only for some inputs.
+// An error that is a [failure.Divisible] decides for itself.
 //
 // Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
 // unlimited by default. If call runs a pipeline, its callers get no result before it has returned, and its

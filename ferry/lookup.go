@@ -149,11 +149,11 @@ func mayConcernOneInput(err error) bool {
 	}
 
 	for ; err != nil; err = errors.Unwrap(err) {
-		switch any(err).(type) {
-		case *Error:
-			return true // What it wraps is about the batch of another ferry.
+		switch e := any(err).(type) {
+		case *splitError:
+			// It says only that the batch of another lookup could not be split any further.
 		case failure.Divisible:
-			return false
+			return e.Divisible()
 		}
 	}
 	return true

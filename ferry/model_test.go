@@ -458,7 +458,7 @@ func (m *model) resize(c *modelCall, ok, failed, deserted bool) {
 		m.limits = map[string]int{}
 	}
 	switch {
-	case size > 1 && (c.settled || deserted || failed && took >= timeout):
+	case size > 1 && (c.settled || deserted && took >= timeout/2 || failed && took >= timeout):
 		m.limits[key] = max(1, int(time.Duration(size)*timeout/(2*max(took, timeout))))
 	case ok && size == m.limits[key] && took < timeout/4:
 		m.limits[key] = min(2*size, m.cfg.MaxBatch)

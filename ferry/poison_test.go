@@ -1,18 +1,21 @@
 package ferry_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/traffic"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -121,19 +124,19 @@ func TestL170WhichErrorsSplitABatch(t *testing.T) {
 		err             error
 		keyless, lookup bool
 	}{
-		"rejected":                    {errTooLarge, true, true},
-		"rejected and wrapped":        {fmt.Errorf("put: %w", errTooLarge), true, true},
-		"permanent, maybe written":    {backends.ErrTooLarge, false, true},
-		"permanent, unknown":          {&backends.Error{Class: backends.ErrUnknown, Err: backends.ErrTooLarge}, false, false},
-		"rejected, then unknown":      {maybeWritten{errTooLarge}, false, true},
-		"joined":                      {errors.Join(errTooLarge, errTooLarge), false, true},
-		"of another ferry":            {&ferry.Error{Sent: true, Err: errTooLarge}, false, true},
-		"of a lookup's single input":  {&ferry.Error{Sent: true, Err: indivisible{errTooLarge}}, false, true},
-		"of a closed ferry":           {&ferry.Error{Err: ferry.ErrClosed}, false, false},
-		"indivisible":                 {indivisible{errTooLarge}, false, false},
-		"indivisible, of another one": {indivisible{&ferry.Error{Err: errTooLarge}}, false, false},
-		"throttled":                   {errTooManyRequests, false, false},
-		"unknown":                     {errBoom, false, false},
+		"rejected":                     {errTooLarge, true, true},
+		"rejected and wrapped":         {fmt.Errorf("put: %w", errTooLarge), true, true},
+		"permanent, maybe written":     {backends.ErrTooLarge, false, true},
+		"permanent, unknown":           {&backends.Error{Class: backends.ErrUnknown, Err: backends.ErrTooLarge}, false, false},
+		"rejected, then unknown":       {maybeWritten{errTooLarge}, false, true},
+		"joined":                       {errors.Join(errTooLarge, errTooLarge), false, true},
+		"of another ferry":             {&ferry.Error{Sent: true, Err: errTooLarge}, false, true},
+		"indivisible in another ferry": {&ferry.Error{Sent: true, Err: indivisible{errTooLarge}}, false, false},
+		"of a closed ferry":            {&ferry.Error{Err: ferry.ErrClosed}, false, false},
+		"indivisible":                  {indivisible{errTooLarge}, false, false},
+		"indivisible, of another one":  {indivisible{&ferry.Error{Err: errTooLarge}}, false, false},
+		"throttled":                    {errTooManyRequests, false, false},
+		"unknown":                      {errBoom, false, false},
 	}
 	for name, tt := range tests {
 		runInBubble(t, name, func(t *testing.T) {
@@ -169,6 +172,53 @@ func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 
 		assert.EqualSlices(t, failedInputs(inputs, errs), slices.Repeat([]int{poison}, 65))
 		assert.Equal(t, store.requests.Load(), 1+2*6)
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
+// The inner lookup cannot split its single input. That must not keep the outer one from splitting.
+func TestL170ALookupSplitsForTheErrorOfAnother(t *testing.T) {
+	t.Parallel()
+	for name, err := range map[string]error{"permanent": errTooLarge, "divisible too": splittable{errTooLarge}} {
+		runInBubble(t, name, func(t *testing.T) {
+			inner := ferry.Lookup(ferry.Config{}, (&pickyStore{err: err}).getMany)
+			outer := ferry.Lookup(ferry.Config{}, func(ctx context.Context, keys []int) (map[int]int, error) {
+				_, errs := inner.SubmitAll(ctx, keys)
+				return identities(keys), cmp.Or(errs...)
+			})
+
+			_, errs := outer.SubmitAll(t.Context(), upTo(100))
+
+			assert.EqualSlices(t, failedInputs(upTo(100), errs), []int{poison})
+			assert.Must(t, errors.Join(outer.Close(t.Context()), inner.Close(t.Context())))
+		})
+	}
+}
+
+// splittable is an error that asks for a split.
+type splittable struct{ error }
+
+func (e splittable) Unwrap() error { return e.error }
+func (splittable) Divisible() bool { return true }
+
+// For five seconds, every request fails permanently, so that each batch is split into single inputs.
+func TestL170ALookupRecoversFromSplittingEverything(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		began := time.Now()
+		f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 100}, func(_ context.Context, keys []int) (map[int]int, error) {
+			time.Sleep(100 * ms)
+			if time.Since(began) < 5*time.Second {
+				return nil, errTooLarge
+			}
+			return identities(keys), nil
+		})
+
+		load := traffic.Load{Capacity: 50, Base: 1, Spike: 1, SpikeLasts: 10 * time.Second, Keys: traffic.ManyKeys, Callers: traffic.WithDeadlines}
+		got := load.Run(func(ctx context.Context, key, _ int) error { return assert.Err(f.Submit(ctx, key)) })
+
+		if got.InSpike < 0.95 || got.Recovered < 1 {
+			t.Errorf("got %+v, want the full load served from two seconds after the fault", got)
+		}
 		assert.Must(t, f.Close(t.Context()))
 	})
 }
