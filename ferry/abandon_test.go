@@ -162,3 +162,23 @@ func TestL172OnlyALateCancellationShrinksTheBatches(t *testing.T) {
 		})
 	}
 }
+
+// L27: the call still holds its slot, so it must not wait for its own ferry.
+func TestL172ACancelledLookupIsStillInsideItsCall(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var f *loader
+		f = ferry.Lookup(ferry.Config{}, func(ctx context.Context, _ []int) (map[int]int, error) {
+			<-ctx.Done()
+			assert.ErrorIs(t, f.Flush(context.WithoutCancel(ctx)), ferry.ErrReentrant)
+			return nil, ctx.Err()
+		})
+		ctx, cancel := traffic.HangUpAfter(time.Second)
+		defer cancel()
+
+		assert.ErrorIs(t, assert.Err(f.Submit(ctx, 1)), context.Canceled)
+		time.Sleep(time.Second)
+
+		assert.Equal(t, f.Stats().InFlight, 0)
+		assert.Must(t, f.Close(t.Context()))
+	})
+}

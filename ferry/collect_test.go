@@ -28,10 +28,11 @@ func TestL25AnIdleFerryNeedsNoClose(t *testing.T) {
 		cfg     ferry.Config
 		latency time.Duration
 	}{
-		"by default":          {ferry.Config{}, ms},
-		"with StallAfter":     {ferry.Config{StallAfter: time.Minute}, ms},
-		"after a timeout":     {ferry.Config{BatchTimeout: 2 * time.Second}, time.Minute},
-		"after a long linger": {ferry.Config{Linger: time.Minute}, ms},
+		"by default":             {ferry.Config{}, ms},
+		"with StallAfter":        {ferry.Config{StallAfter: time.Minute}, ms},
+		"after a timeout":        {ferry.Config{BatchTimeout: 2 * time.Second}, time.Minute},
+		"after its callers left": {ferry.Config{Linger: 900 * ms}, 150 * ms},
+		"after a long linger":    {ferry.Config{Linger: time.Minute}, ms},
 	}
 	for name, tt := range tests {
 		runInBubble(t, name, func(t *testing.T) {

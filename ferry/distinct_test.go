@@ -53,3 +53,29 @@ func TestL137DuplicatesDoNotEndTheLinger(t *testing.T) {
 		wantCalls(t, r, []int{1, 2}, []int{2})
 	})
 }
+
+func TestL137ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f, r := recordedLookup(ferry.Config{MaxBatch: 2, MaxInFlight: 1})
+
+		f.CountDistinct().SubmitAll(t.Context(), []int{1, 1, 2, 1, 3, 2, 3, 1})
+
+		wantCalls(t, r, []int{1, 2}, []int{3, 2}, []int{1})
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
+// Neither an input that has been sent nor the parts of its split batch count for the next batch.
+func TestL137OnlyQueuedInputsEndTheLinger(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		store := &pickyStore{err: errTooLarge}
+		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Minute}, store.getMany).CountDistinct()
+		f.SubmitAll(t.Context(), []int{1, 1, poison})
+		began := time.Now()
+
+		f.SubmitAll(t.Context(), []int{3})
+
+		assert.Equal(t, time.Since(began), time.Minute)
+		assert.Must(t, f.Close(t.Context()))
+	})
+}

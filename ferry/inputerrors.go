@@ -65,8 +65,8 @@ func asInputErrors(err error) (InputErrors, bool) { return itself[InputErrors](e
 
 // succeeded reports whether a call that has ended with err has an output for at least one input.
 func succeeded(err error) bool {
-	errs, ok := asInputErrors(err)
-	return err == nil || ok && errs.failed() < len(errs)
+	errs, _ := asInputErrors(err)
+	return err == nil || slices.Contains(errs, nil)
 }
 
 // matchInputErrors handles a call that has returned errs. It sets b.inputErrs, or replaces b.err: with nil if no input

@@ -46,16 +46,17 @@ func TestL171ResultsThatCannotBeMatchedFailTheBatch(t *testing.T) {
 		err         error
 		want        [2]string
 	}{
-		"nil":         {true, ferry.InputErrors(nil), [2]string{"ok", "ok"}},
-		"all nil":     {true, ferry.InputErrors{nil, nil}, [2]string{"ok", "ok"}},
-		"one fails":   {true, second, [2]string{"ok", "boom"}},
-		"all fail":    {false, ferry.InputErrors{errBoom, errBoom}, [2]string{"boom", "boom"}},
-		"no outputs":  {false, second, [2]string{"0 outputs for 2 inputs, beside InputErrors: 1 of 2", "0 outputs"}},
-		"too few":     {true, ferry.InputErrors{errBoom}, [2]string{"wrong length", "wrong length"}},
-		"too many":    {true, ferry.InputErrors{nil, nil, errBoom}, [2]string{"wrong length", "wrong length"}},
-		"wrapped":     {true, fmt.Errorf("rolled back: %w", second), [2]string{"unknown: rolled back", "unknown: rolled back"}},
-		"joined":      {true, errors.Join(errBoom, ferry.InputErrors{}), [2]string{"no input failed", "no input failed"}},
-		"a bad error": {true, ferry.InputErrors{nil, (*ferry.Error)(nil)}, [2]string{"panic", "panic"}},
+		"nil":                {true, ferry.InputErrors(nil), [2]string{"ok", "ok"}},
+		"all nil":            {true, ferry.InputErrors{nil, nil}, [2]string{"ok", "ok"}},
+		"one fails":          {true, second, [2]string{"ok", "boom"}},
+		"all fail":           {false, ferry.InputErrors{errBoom, errBoom}, [2]string{"unknown: boom", "unknown: boom"}},
+		"no outputs":         {false, second, [2]string{"0 outputs for 2 inputs, beside InputErrors: 1 of 2", "0 outputs"}},
+		"wrapped, the first": {true, fmt.Errorf("db: %w", ferry.InputErrors{errBoom, nil}), [2]string{"1 of 2 inputs failed", "1 of 2"}},
+		"too few":            {true, ferry.InputErrors{errBoom}, [2]string{"wrong length", "wrong length"}},
+		"too many":           {true, ferry.InputErrors{nil, nil, errBoom}, [2]string{"wrong length", "wrong length"}},
+		"wrapped":            {true, fmt.Errorf("rolled back: %w", second), [2]string{"unknown: rolled back", "unknown: rolled back"}},
+		"joined":             {true, errors.Join(errBoom, ferry.InputErrors{}), [2]string{"no input failed", "no input failed"}},
+		"a bad error":        {true, ferry.InputErrors{nil, (*ferry.Error)(nil)}, [2]string{"panic", "panic"}},
 	}
 	for name, tt := range tests {
 		runInBubble(t, name, func(t *testing.T) {
@@ -125,4 +126,52 @@ func TestL171ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
 		assert.Equal(t, fmt.Sprint(err), "1 of 2 inputs failed, the first with: "+errBoom.Error())
 		assert.NoError(t, ferry.InputErrors{nil, nil}.Err())
 	})
+}
+
+func TestL171DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := ferry.Lookup(ferry.Config{}, func(context.Context, []int) (map[int]int, error) {
+			return nil, ferry.InputErrors{errBoom, errTooLarge}
+		})
+
+		_, errs := f.SubmitAll(t.Context(), []int{1, 1, 2})
+
+		for i, want := range []error{errBoom, errBoom, errTooLarge} {
+			assert.ErrorIs(t, errs[i], want)
+		}
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
+// L88: after a timeout, batches have two inputs. Each case gives the result of the next call, which is full or not.
+func TestL171ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		errs ferry.InputErrors
+		want int
+	}{
+		"one input fails": {ferry.InputErrors{errBoom, nil}, 4},
+		"all inputs fail": {ferry.InputErrors{errBoom, errBoom}, 2},
+		"it is not full":  {ferry.InputErrors{nil}, 2},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			results := []error{context.DeadlineExceeded, tt.errs}
+			var sizes []int
+			f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {
+				sizes = append(sizes, len(inputs))
+				if len(sizes) > len(results) {
+					return inputs, nil
+				}
+				return inputs, results[len(sizes)-1]
+			})
+
+			for _, size := range []int{4, len(tt.errs), 8} {
+				f.SubmitAll(t.Context(), upTo(size))
+			}
+
+			assert.Equal(t, sizes[2], tt.want)
+			assert.Must(t, f.Close(t.Context()))
+		})
+	}
 }

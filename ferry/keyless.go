@@ -43,7 +43,7 @@ func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error))
 	noKey := func(I) struct{} { return struct{}{} }
 	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) {
 		outs, err := call(ctx, inputs)
-		if err != nil && len(inputs) > 1 && rejectsWholeBatch(err) {
+		if len(inputs) > 1 && rejectsWholeBatch(err) {
 			return nil, &splitError{error: err, parts: divide(len(inputs), -1)}
 		}
 		return outs, err

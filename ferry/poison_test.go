@@ -223,6 +223,23 @@ func TestL170ALookupRecoversFromSplittingEverything(t *testing.T) {
 	})
 }
 
+func TestL170AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var divisible []bool
+		observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, err error) {
+			_, is := failure.Divide(err)
+			assert.Equal(t, is, b.Split)
+			divisible = append(divisible, is)
+		}}
+		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Observer: observer}, (&pickyStore{err: errTooLarge}).putMany)
+
+		f.SubmitAll(t.Context(), []int{poison, 1})
+
+		assert.EqualSlices(t, divisible, []bool{true, false, false})
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
 // An outer call that passes on the error of its lookup has not said that it wrote nothing.
 func TestALookupsErrorDoesNotSplitAnOuterWrite(t *testing.T) {
 	inBubble(t, func(t *testing.T) {

@@ -112,11 +112,9 @@ func divide(size, culprit int) []uint8 {
 		switch {
 		case culprit < 0 || culprit >= size:
 			parts[i] = uint8(i * 2 / size)
-		case i < culprit:
-			parts[i] = 0
 		case i == culprit:
 			parts[i] = 1
-		default:
+		case i > culprit:
 			parts[i] = 2
 		}
 	}

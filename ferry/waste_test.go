@@ -3,7 +3,9 @@ package ferry_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,21 +123,81 @@ func TestL134AnOutageGetsNoAdvice(t *testing.T) {
 	}
 }
 
-// L134: a store hangs for 20 s, and then answers the calls of callers that have left long ago.
+// L134: a store hangs for 24 s, and then answers the calls of callers that have left long ago.
 func TestL134AStoreThatHasHungGetsNoAdvice(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var log logged
-		back := time.Now().Add(20 * time.Second)
+		back := time.Now().Add(24 * time.Second)
 		cfg := ferry.Config{MaxInFlight: 256, Observer: ferry.LogObserver(log.logger())}
 		lanes := ferry.PerKey(cfg, func(id int) int { return id }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			time.Sleep(time.Until(back))
 			return inputs, nil
 		})
 
-		steady := traffic.Load{Capacity: 10, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: 1, Callers: traffic.HangingUp, Retries: 2}
+		steady := traffic.Load{Capacity: 10, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: 1, Callers: traffic.HangingUp}
 		steady.Run(func(ctx context.Context, _, id int) error { return assert.Err(lanes.Submit(ctx, id)) })
 
 		assert.Must(t, lanes.Close(t.Context()))
 		assert.Equal(t, log.String(), "")
 	})
+}
+
+// L134: the store serves every third read and no commit, as under a quota that the reads have used up.
+func TestL134AQuotaIsReportedAlthoughNoBatchSucceeds(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var reads atomic.Int64
+		isThrottled := func(request string, _ int, _ time.Duration) bool { return request == "commit" || reads.Add(1)%3 != 0 }
+		steady := traffic.Load{Capacity: 2, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: traffic.ManyKeys, Callers: traffic.Patient}
+
+		_, warnings := overload{Store: scarcity{IsDown: isThrottled}, Load: steady}.run()
+
+		assert.Equal(t, len(warnings), 3)
+		assert.Equal(t, strings.Count(strings.Join(warnings, "\n"), "succeeded=0 advice=\"if the store has a quota"), 3)
+	})
+}
+
+// L134: the first batch begins a period. The others end in its second half, and a healthy one ends it.
+func TestL134TheThresholdsOfWaste(t *testing.T) {
+	t.Parallel()
+	throttled := func(batches, attempts int) []ferry.Batch {
+		return slices.Repeat([]ferry.Batch{{Size: 1, Throttled: attempts}}, batches)
+	}
+	abandoned := func(batches int, wait time.Duration) []ferry.Batch {
+		return slices.Repeat([]ferry.Batch{{Key: "late", Size: 1, Abandoned: 1, Wait: wait}}, batches)
+	}
+	tests := map[string]struct {
+		batches []ferry.Batch
+		want    string
+	}{
+		"ten attempts":          {throttled(2, 5), "throttled=10 succeeded=3"},
+		"nine attempts":         {throttled(3, 3), ""},
+		"one more than succeed": {append(throttled(10, 1), throttled(1, 3)...), "throttled=13 succeeded=12"},
+		"as many as succeed":    {append(throttled(10, 1), throttled(1, 2)...), ""},
+		"half were throttled":   {append(throttled(2, 10), throttled(1, 0)...), ""},
+		"ten inputs":            {abandoned(10, 2*time.Second), `abandoned=10 inputs=11 key=late wait=2s took=1s advice="batches take too long`},
+		"ten inputs, queued":    {abandoned(10, 2*time.Second+1), "inputs wait too long in the queue"},
+		"nine inputs":           {abandoned(9, 0), ""},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var log logged
+			observer := ferry.LogObserver(log.logger())
+			end := func(b ferry.Batch) {
+				b.Start = time.Now().Add(-time.Second)
+				observer.BatchEnded(t.Context(), b, nil)
+			}
+
+			end(ferry.Batch{Size: 1, Abandoned: tt.batches[0].Abandoned, Throttled: min(tt.batches[0].Throttled, 1)})
+			time.Sleep(5 * time.Second)
+			for _, b := range tt.batches {
+				end(b)
+			}
+			time.Sleep(5 * time.Second)
+			end(ferry.Batch{Size: 1})
+
+			if got := log.String(); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
 }
