@@ -387,6 +387,14 @@ func TestCleanup(t *testing.T) {
 		if r := w.enqueue(q, insert("t8", "t8", "x"))[0]; r.Sequence != 8 {
 			w.Errorf("sequence after everything was removed: got %d, want 8", r.Sequence)
 		}
+
+		// A process that has seen none of the removed rows has only the fence to go by.
+		w.processAll(q)
+		time.Sleep(8 * 24 * time.Hour)
+		w.cleanUp(q, sheets.Cleaned{Removed: 1})
+		if r := w.enqueue(w.process(), insert("t9", "t9", "x"))[0]; r.Sequence != 9 {
+			w.Errorf("sequence in a new process: got %d, want 9", r.Sequence)
+		}
 	})
 }
 
