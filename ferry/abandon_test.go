@@ -166,8 +166,11 @@ func TestL172OnlyALateCancellationShrinksTheBatches(t *testing.T) {
 // L27: the call still holds its slot, so it must not wait for its own ferry.
 func TestL172ACancelledLookupIsStillInsideItsCall(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
+		var observed error
+		observer := ferry.Observer{BatchEnded: func(_ context.Context, _ ferry.Batch, err error) { observed = err }}
+
 		var f *loader
-		f = ferry.Lookup(ferry.Config{}, func(ctx context.Context, _ []int) (map[int]int, error) {
+		f = ferry.Lookup(ferry.Config{Observer: observer}, func(ctx context.Context, _ []int) (map[int]int, error) {
 			<-ctx.Done()
 			assert.ErrorIs(t, f.Flush(context.WithoutCancel(ctx)), ferry.ErrReentrant)
 			return nil, ctx.Err()
@@ -180,5 +183,6 @@ func TestL172ACancelledLookupIsStillInsideItsCall(t *testing.T) {
 
 		assert.Equal(t, f.Stats().InFlight, 0)
 		assert.Must(t, f.Close(t.Context()))
+		assert.ErrorIs(t, observed, context.Canceled)
 	})
 }

@@ -93,5 +93,4 @@ func (b *batch[K, I, O]) matchInputErrors(errs InputErrors) {
 		}
 	}
 	b.inputErrs = answers
-	b.err = slices.Clone(errs) // The ferry reads it again later, when the next call may have reused the slice.
 }

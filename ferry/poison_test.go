@@ -135,6 +135,7 @@ func TestL170WhichErrorsSplitABatch(t *testing.T) {
 		"of a closed ferry":            {&ferry.Error{Err: ferry.ErrClosed}, false, false},
 		"indivisible":                  {indivisible{errTooLarge}, false, false},
 		"indivisible, of another one":  {indivisible{&ferry.Error{Err: errTooLarge}}, false, false},
+		"divisible, not permanent":     {splittable{errTooManyRequests}, true, true},
 		"throttled":                    {errTooManyRequests, false, false},
 		"unknown":                      {errBoom, false, false},
 	}

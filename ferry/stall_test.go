@@ -151,3 +151,34 @@ func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
 		})
 	}
 }
+
+// L88: the first call outlasts its BatchTimeout of a second, but reports no timeout. The next batch is smaller anyway.
+func TestL88ACallThatIgnoresItsDeadlineShrinksTheBatches(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct {
+		took time.Duration
+		err  error
+	}{
+		"it fails within the grace": {1500 * ms, errBoom},
+		"it succeeds when overdue":  {3 * time.Second, nil},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var sizes []int
+			f := ferry.Keyless(ferry.Config{MaxInFlight: 1, BatchTimeout: time.Second}, func(_ context.Context, inputs []int) ([]int, error) {
+				sizes = append(sizes, len(inputs))
+				if len(sizes) > 1 {
+					return inputs, nil
+				}
+				time.Sleep(tt.took)
+				return inputs, tt.err
+			})
+
+			f.SubmitAll(t.Context(), upTo(12))
+			f.SubmitAll(t.Context(), upTo(12))
+
+			assert.Must(t, f.Close(t.Context()))
+			assert.Equal(t, sizes[1] <= 4, true)
+		})
+	}
+}
