@@ -52,7 +52,8 @@
 //
 // When the auth token expires, all calls share one login. It continues if they time out, for up to
 // DialTimeout or Config.Timeout, whichever is longer. A server that lags may reject the new token,
-// so for 250 ms after a login the DB resends a rejected request instead of logging in again.
+// so a rejected request that was first sent within 3 s of a login is resent for up to a second
+// before the DB logs in again.
 //
 // # Transactions
 //

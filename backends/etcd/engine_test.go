@@ -90,7 +90,7 @@ func TestTries(t *testing.T) {
 		{"a token that has expired", []error{rpctypes.ErrGRPCInvalidAuthToken, nil}, nil, 2},
 		{"a user that was forgotten", []error{rpctypes.ErrGRPCUserEmpty, nil}, nil, 2},
 		{"rights that change twice", []error{rpctypes.ErrGRPCAuthOldRevision, rpctypes.ErrGRPCAuthOldRevision, nil}, nil, 3},
-		{"tokens that are never good", []error{rpctypes.ErrGRPCInvalidAuthToken}, backends.ErrRefused, 43},
+		{"tokens that are never good", []error{rpctypes.ErrGRPCInvalidAuthToken}, backends.ErrRefused, 163},
 		{"an old token, and then no reply", []error{rpctypes.ErrGRPCInvalidAuthToken, rpctypes.ErrGRPCTimeout}, backends.ErrUnknown, 2},
 		{"a learner", []error{rpctypes.ErrGRPCNotSupportedForLearner, nil}, nil, 2},
 		{"a learner of etcd 3.5", []error{status.Error(codes.Unavailable, "etcdserver: rpc not supported for learner"), nil}, nil, 2},
@@ -113,7 +113,7 @@ func TestTries(t *testing.T) {
 				engine := newEngine(t, answering(func(*etcdserverpb.TxnRequest) error {
 					return tt.answers[min(int(sent.Add(1)), len(tt.answers))-1]
 				}))
-				time.Sleep(time.Second) // The token is no longer new.
+				time.Sleep(3 * time.Second) // The token is no longer new.
 				if err := engine.Delete(t.Context(), "k", 1); !errors.Is(err, tt.class) || sent.Load() != tt.sent {
 					t.Errorf("got %v after %d transactions, want %v after %d", err, sent.Load(), tt.class, tt.sent)
 				}

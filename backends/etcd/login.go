@@ -44,6 +44,12 @@ func (l *login) hasEnded() bool {
 
 type sentWithKey struct{}
 
+// sentWith describes the token of a request at the time when the request was first sent.
+type sentWith struct {
+	login *login
+	isNew bool // The token was younger than tokenSpread.
+}
+
 // noteToken returns the context for a request that is about to be sent. Its rejection may arrive after
 // another call has replaced the token, and must not cause a further login then.
 func (s *logins) noteToken(ctx context.Context) context.Context {
@@ -51,18 +57,19 @@ func (s *logins) noteToken(ctx context.Context) context.Context {
 	if current == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, sentWithKey{}, current)
+	return context.WithValue(ctx, sentWithKey{}, sentWith{current, time.Since(current.ended) < tokenSpread})
 }
 
 // tokenSpread is how long after a login some servers may not know its token yet. A server checks a token once it
 // has applied the log entry before the login's, so one that lags a little rejects a valid token.
-const tokenSpread = 250 * time.Millisecond
+const tokenSpread = 3 * time.Second
 
 // hasNewToken reports whether the request with this context was first sent with a token that may still be spreading.
-// A further login would not help it, because that token would be just as new.
+// A further login would not help it, because that token would be just as new. The token's present age says nothing,
+// because a server that lags also takes long to reject it.
 func hasNewToken(ctx context.Context) bool {
-	l, noted := ctx.Value(sentWithKey{}).(*login)
-	return noted && time.Since(l.ended) < tokenSpread
+	token, _ := ctx.Value(sentWithKey{}).(sentWith)
+	return token.isNew
 }
 
 // share is the interceptor that answers the client's logins.
@@ -72,7 +79,8 @@ func (s *logins) share(ctx context.Context, method string, request, reply any, c
 		return invoke(ctx, method, request, reply, conn, opts...)
 	}
 
-	rejected, noted := ctx.Value(sentWithKey{}).(*login)
+	token, noted := ctx.Value(sentWithKey{}).(sentWith)
+	rejected := token.login
 	if !noted {
 		rejected = s.inUse.Load()
 	}

@@ -96,7 +96,7 @@ func TestL146LateRejectionsCauseNoLogin(t *testing.T) {
 // L146: for some time after each login, the servers that get the requests have not applied it, and reject its token.
 func TestL146LaggingServersCauseNoLogin(t *testing.T) {
 	t.Parallel()
-	for _, lag := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
+	for _, lag := range []time.Duration{time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			var logins atomic.Int64
 			var loggedIn atomic.Pointer[time.Time]
@@ -158,5 +158,59 @@ func TestL146AFailedLoginIsNotKept(t *testing.T) {
 		server.failing.Store(false)
 		assert.NoError(t, errors.Join(readAtOnce(t.Context(), engine)...))
 		assert.Equal(t, server.logins.Load(), 2)
+	})
+}
+
+// L146: the first request is rejected once. What counts is how old its token was when it was sent.
+func TestL146ATokenIsJudgedWhenItIsSent(t *testing.T) {
+	t.Parallel()
+
+	for age, wantLogins := range map[time.Duration]int64{3*time.Second - time.Millisecond: 0, 3 * time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			server := &slowLogins{}
+
+			client := answering(func(*etcdserverpb.TxnRequest) error {
+				if server.rejections.Add(1) > 1 {
+					return nil
+				}
+
+				time.Sleep(1500 * time.Millisecond)
+				return rpctypes.ErrGRPCInvalidAuthToken
+			})
+			client.DialOptions = slices.Insert(client.DialOptions, 0, grpc.WithChainUnaryInterceptor(server.login))
+
+			engine := newEngine(t, client)
+			server.logins.Store(0)
+
+			time.Sleep(age)
+			assert.NoError(t, assert.Err(engine.Read(t.Context(), "k")))
+			assert.Equal(t, server.logins.Load(), wantLogins)
+		})
+	}
+}
+
+// L146: the token is revoked just after the login. The link is slow, and the calls still end within the default timeout.
+func TestL146ARevokedNewTokenIsReplaced(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		server := &slowLogins{}
+
+		client := answering(func(*etcdserverpb.TxnRequest) error {
+			time.Sleep(100 * time.Millisecond)
+
+			if server.expired.Load() {
+				return rpctypes.ErrGRPCInvalidAuthToken
+			}
+			return nil
+		})
+		client.DialOptions = slices.Insert(client.DialOptions, 0, grpc.WithChainUnaryInterceptor(server.login))
+
+		engine := newEngine(t, client)
+		server.logins.Store(0)
+		server.expired.Store(true)
+
+		assert.NoError(t, errors.Join(readAtOnce(t.Context(), engine)...))
+		assert.Equal(t, server.logins.Load(), 1)
 	})
 }

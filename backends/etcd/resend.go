@@ -22,6 +22,10 @@ const (
 	resendPause = 25 * time.Millisecond
 )
 
+// tokenRetryTime is how long a request is sent again after its new token was first rejected. The token may have been
+// revoked, and then the login must fit into the default Config.Timeout too. On a slow link, maxSends would not ensure that.
+const tokenRetryTime = time.Second
+
 // unfitServer has the errors that a server returns before it looks at a request, and that another may not.
 var unfitServer = []error{errLearner, rpctypes.ErrNoLeader}
 
@@ -30,6 +34,8 @@ var unfitServer = []error{errLearner, rpctypes.ErrNoLeader}
 //
 // The client picks its connections in turn, so a request that is sent again usually reaches another server.
 func resend(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	var tokenDeadline time.Time // Zero until the token is rejected.
+
 	for sent := 1; ; sent++ {
 		err := invoke(ctx, method, request, reply, conn, opts...)
 		if err == nil || sent == maxSends || !mayResend(ctx, request, err) {
@@ -37,6 +43,15 @@ func resend(ctx context.Context, method string, request, reply any, conn *grpc.C
 		}
 		if ctx.Err() != nil || conn.GetState() == connectivity.Shutdown {
 			return err
+		}
+
+		if isInvalidToken(err) {
+			if tokenDeadline.IsZero() {
+				tokenDeadline = time.Now().Add(tokenRetryTime)
+			}
+			if !time.Now().Before(tokenDeadline) {
+				return err
+			}
 		}
 
 		// One unfit server costs no pause.
@@ -51,7 +66,7 @@ func mayResend(ctx context.Context, request any, err error) bool {
 	if isOneOf(rpctypes.Error(err), unfitServer) {
 		return true
 	}
-	if errors.Is(rpctypes.Error(err), rpctypes.ErrInvalidAuthToken) {
+	if isInvalidToken(err) {
 		return hasNewToken(ctx)
 	}
 
@@ -61,6 +76,10 @@ func mayResend(ctx context.Context, request any, err error) bool {
 	default:
 		return false
 	}
+}
+
+func isInvalidToken(err error) bool {
+	return errors.Is(rpctypes.Error(err), rpctypes.ErrInvalidAuthToken)
 }
 
 // isRepeatable reports whether request changes no keys.

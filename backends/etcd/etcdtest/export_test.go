@@ -58,6 +58,23 @@ func (c *Cluster) AddLearner(ctx context.Context, admin *clientv3.Client) (endpo
 	}
 }
 
+// Applied returns the index of the last log entry that a node has applied.
+func (c *Cluster) Applied(node int) uint64 { return c.nodes[node].Server.AppliedIndex() }
+
+// Detach makes a follower miss all messages of the other nodes until attach is called.
+func (c *Cluster) Detach(node int) (attach func()) {
+	server := c.nodes[node].Server
+	for _, member := range server.Cluster().Members() {
+		server.CutPeer(member.ID)
+	}
+
+	return func() {
+		for _, member := range server.Cluster().Members() {
+			server.MendPeer(member.ID)
+		}
+	}
+}
+
 // RunNode starts a node of a cluster in this process, and returns when it has joined the others.
 func RunNode(text string) error {
 	var n node
