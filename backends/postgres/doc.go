@@ -75,6 +75,9 @@
 // [Relaxed], if fsync or synchronous_commit is off. Later connections are not checked for these
 // settings, but reads and scans that reach a standby fail with [ErrStandby].
 //
+// Open also fails with [ErrUnsafe] if a unique index is missing or invalid, as after a restore that
+// went on after an error. To examine such tables, set default_transaction_read_only=on for the pool.
+//
 // Failover to an asynchronous standby can lose acknowledged writes. Processes may keep running: a
 // fence is valid only until its server restarts or its tables are recreated, so a write that builds
 // on a lost one is a conflict, and so is the delivery of a message or command from a lost entry. The

@@ -116,5 +116,6 @@ func (s sequence) highest(ctx context.Context, db Tx, schema string, sample bool
 
 // sequenceError returns the error for a sequence that is behind the stored rows.
 func sequenceError(name string) error {
-	return fmt.Errorf("%w: the sequence %s is behind the stored rows, as after logical replication: call postgres.RepairSequences", ErrUnsafe, name)
+	return fmt.Errorf("%w: the sequence %s is behind the stored rows, as after logical replication: call postgres.RepairSequences; "+
+		"after a restore that reported errors, restore again instead", ErrUnsafe, name)
 }

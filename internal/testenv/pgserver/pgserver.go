@@ -243,6 +243,9 @@ func (s *Server) end(signal syscall.Signal) {
 // Socket returns the path of the socket.
 func (s *Server) Socket() string { return filepath.Join(s.dir, ".s.PGSQL.5432") }
 
+// Programs returns the folder with the programs of the server's version, such as pg_dump.
+func (s *Server) Programs() string { return s.bin }
+
 // ConnString returns the connection string for a database. A new server has the database postgres.
 func (s *Server) ConnString(database string) string {
 	return fmt.Sprintf("host=%s port=5432 user=postgres dbname=%s", s.dir, database)

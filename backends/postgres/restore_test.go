@@ -1,0 +1,185 @@
+package postgres_test
+
+import (
+	"embed"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// database is a migrated database for one test, with the default schema.
+type database struct {
+	t       *testing.T
+	address string
+	pool    *pgxpool.Pool
+	dir     string // Where the programs of PostgreSQL run.
+}
+
+func newDatabase(t *testing.T, encoding string) database {
+	t.Helper()
+
+	name := fmt.Sprint("database", schemas.Add(1))
+	run(t, admin, fmt.Sprintf("CREATE DATABASE %s ENCODING '%s' TEMPLATE template0", name, encoding))
+
+	d := database{t: t, address: server.ConnString(name), dir: t.TempDir()}
+	d.pool = newPool(t, d.address+" client_encoding=UTF8", nil)
+	assert.Must(t, postgres.Migrate(t.Context(), d.pool, postgres.Config{}))
+
+	return d
+}
+
+// shell runs a command line with the programs of the server's version.
+func (d database) shell(line string) error {
+	cmd := exec.CommandContext(d.t.Context(), "sh", "-c", line)
+	cmd.Dir = d.dir
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+d.address, "PATH="+server.Programs()+":"+os.Getenv("PATH"))
+
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", line, err, output)
+	}
+
+	return nil
+}
+
+// viewFiles are embedded so that a mutant can replace them.
+//
+//go:embed events.sql testdata/releases/9764680b/events.sql
+var viewFiles embed.FS
+
+// installView runs a version of events.sql with the options in docs/sql.md.
+func (d database) installView(file string) error {
+	assert.Must(d.t, os.WriteFile(filepath.Join(d.dir, "events.sql"), must(viewFiles.ReadFile(file)), 0o600))
+
+	return d.shell(`psql "$DATABASE_URL" --single-transaction -v ON_ERROR_STOP=1 -f events.sql`)
+}
+
+// value returns the only value of a query, as text.
+func (d database) value(query string) string {
+	d.t.Helper()
+
+	var value string
+	assert.Must(d.t, d.pool.QueryRow(d.t.Context(), query, pgx.QueryExecModeExec).Scan(&value))
+
+	return value
+}
+
+// commitEvent stores a log of the service "notes" with one event, whose data is the given JSON.
+func (d database) commitEvent(key, data string) {
+	d.t.Helper()
+
+	db := open(d.t, d.pool, postgres.Config{})
+	entry := durable.StoredEntry{ID: "1", Body: []byte(`{"time":1,"events":[{"data":` + data + `}]}`)}
+
+	_, _, err := db.Kind("notes").CommitLog(d.t.Context(), key, 0, []byte(`{"version":0,"state":0}`), []durable.StoredEntry{entry})
+	assert.Must(d.t, err)
+	assert.Must(d.t, db.Close())
+}
+
+// fromManual returns the line of docs/operations.md that runs program.
+func fromManual(t *testing.T, program string) string {
+	t.Helper()
+
+	line := regexp.MustCompile(`(?m)^` + program + ` .*$`).Find(must(os.ReadFile("../../docs/operations.md")))
+	if line == nil {
+		t.Fatalf("the manual does not run %s", program)
+	}
+
+	return string(line)
+}
+
+// backedUp returns a database whose dump has the key "kept", and lacks the later key "lost".
+func backedUp(t *testing.T) database {
+	t.Helper()
+
+	d := newDatabase(t, "UTF8")
+	d.commitEvent("kept", "1")
+	assert.Must(t, d.shell(fromManual(t, "pg_dump")))
+	d.commitEvent("lost", "2")
+
+	return d
+}
+
+const (
+	releasedView = "testdata/releases/9764680b/events.sql"
+
+	// carelessRestore goes on after an error.
+	carelessRestore = `pg_restore --clean --dbname="$DATABASE_URL" goferry.dump`
+
+	keysOfEntries = "SELECT string_agg(key, ' ' ORDER BY key) FROM goferry.log JOIN goferry.entry ON entry.log = log.id"
+	keysOfEvents  = "SELECT string_agg(key, ' ' ORDER BY key) FROM goferry_events"
+)
+
+// L161: the view of release 9764680b keeps the tables from being dropped, and the dump is loaded on top of their rows.
+func TestL161AFailedRestoreIsRefused(t *testing.T) {
+	t.Parallel()
+
+	d := backedUp(t)
+	assert.Must(t, d.installView(releasedView))
+	assert.Equal(t, d.shell(carelessRestore) != nil, true)
+	assert.Equal(t, d.value(keysOfEntries), "kept kept kept kept lost")
+
+	for range 2 { // Repairing the sequences does not hide the damage.
+		_, err := postgres.Open(t.Context(), d.pool, postgres.Config{})
+		wantMissingIndexes(t, err, "log (id), log (kind, key), entry (log, pos), entry (log, id)")
+
+		assert.Must(t, postgres.RepairSequences(t.Context(), d.pool, postgres.Config{}))
+	}
+
+	// The remedy works on the damaged schema.
+	assert.Must(t, d.installView("events.sql"))
+	assert.Must(t, d.shell(fromManual(t, "pg_restore")))
+
+	d.commitEvent("new", "3")
+	assert.Equal(t, d.value(keysOfEvents), "kept new")
+}
+
+// L161.
+func TestL161TheManualsRestoreIsAtomic(t *testing.T) {
+	t.Parallel()
+
+	d := backedUp(t)
+
+	obstacles := []struct{ create, drop string }{
+		{"CREATE VIEW mine AS SELECT pos FROM goferry.entry", "DROP VIEW mine"},
+		{"CREATE TABLE mine (log bigint REFERENCES goferry.log)", "DROP TABLE mine"},
+	}
+
+	for _, obstacle := range obstacles {
+		run(t, d.pool, obstacle.create)
+
+		if err := d.shell(fromManual(t, "pg_restore")); err == nil || !strings.Contains(err.Error(), "mine depends on") {
+			t.Errorf("got %v, want an error that names the obstacle", err)
+		}
+
+		open(t, d.pool, postgres.Config{})
+		assert.Equal(t, d.value(keysOfEntries), "kept lost")
+
+		run(t, d.pool, obstacle.drop)
+	}
+}
+
+// L162: the dump is older than the view, and the application has a view of its own on top of that.
+func TestL162TheViewBlocksNoRestoreOrMigration(t *testing.T) {
+	t.Parallel()
+
+	d := backedUp(t)
+	assert.Must(t, d.installView("events.sql"))
+	run(t, d.pool, "CREATE VIEW report AS SELECT key FROM goferry_events")
+
+	assert.Must(t, d.shell(carelessRestore))
+	run(t, d.pool, `ALTER TABLE goferry.entry ALTER pos TYPE bigint; ALTER TABLE goferry.log ALTER key TYPE text COLLATE "C"`)
+
+	d.commitEvent("new", "3")
+	assert.Equal(t, d.value("SELECT string_agg(key, ' ' ORDER BY key) FROM report"), "kept new")
+}
