@@ -90,6 +90,9 @@
 // commit over a lost write, because commits take their fences from the clock. But a delivery that it
 // has under way may advance a checkpoint past entries that are new.
 //
+// Open also accepts a new file into which a complete .dump was loaded. Prefer VACUUM INTO, because
+// the shell may cut a key or ID at a NUL.
+//
 // # Test coverage
 //
 // Tests cover killed writers, cancelled commits, concurrent processes, a full disk and backups

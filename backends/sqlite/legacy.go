@@ -15,6 +15,29 @@ const DefaultKind = "default"
 // record, which lacks the column kind.
 const legacyVersion = -1
 
+// legacySchema is what release 38d6b10 has created. A restored dump of its files is recognized by this text.
+const legacySchema = `
+CREATE TABLE record (
+	key    TEXT    NOT NULL PRIMARY KEY,
+	fence  INTEGER NOT NULL CHECK (fence > 0),
+	behind INTEGER NOT NULL CHECK (behind IN (0, 1)),
+	body   BLOB    NOT NULL,
+	view   BLOB
+) STRICT;
+CREATE INDEX record_behind ON record (key) WHERE behind = 1;
+CREATE TABLE row (
+	seq  INTEGER NOT NULL PRIMARY KEY,
+	key  TEXT    NOT NULL,
+	id   TEXT    NOT NULL,
+	body BLOB    NOT NULL,
+	UNIQUE (key, id)
+) STRICT;
+CREATE TABLE deleted (
+	only  INTEGER NOT NULL PRIMARY KEY CHECK (only = 1),
+	fence INTEGER NOT NULL
+) STRICT;
+`
+
 // renameLegacy frees the names of the old tables. The pragma keeps SQLite from redirecting the
 // application's SQL views to the renamed tables, which are about to be dropped.
 const renameLegacy = `

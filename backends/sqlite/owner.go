@@ -39,13 +39,23 @@ func schemaVersion(ctx context.Context, db querier, shared bool) (int, error) {
 	}
 
 	ours := application == applicationID
-	empty := application == 0 && version == 0 && objects == 0
+	unmarked := application == 0 && version == 0
+	empty := unmarked && objects == 0
+
+	if unmarked && !empty && !hasVersionTable {
+		version, err = restoredVersion(ctx, db)
+		if err != nil {
+			return 0, err
+		}
+		ours = version != 0
+	}
+
 	switch {
 	case ours && shared:
 		return 0, errors.New("the file was created without Config.Shared, so its user_version is goferry's: open it without")
 	case ours && version == 1 && !hasKinds:
 		return legacyVersion, nil
-	case ours && version >= 0:
+	case ours && (version >= 0 || unmarked):
 		return version, nil
 	case shared && hasVersionTable:
 		return sharedVersion(ctx, db)
@@ -107,8 +117,8 @@ func inspect(ctx context.Context, path string, config Config) (release func() er
 	return db.Close, nil
 }
 
-// checkFile fails if the file belongs to another program, if it needs a migration that Config.Existing
-// forbids, or if it is shared and a migration needs a name that the application uses.
+// checkFile fails if the file belongs to another program, if it lacks a unique index, if it needs a migration
+// that Config.Existing forbids, or if it is shared and a migration needs a name that the application uses.
 func checkFile(ctx context.Context, db *sql.DB, config Config) error {
 	// All checks read one snapshot, because another process may be migrating the file.
 	tx, err := db.BeginTx(ctx, nil)
@@ -119,6 +129,10 @@ func checkFile(ctx context.Context, db *sql.DB, config Config) error {
 
 	version, err := schemaVersion(ctx, tx, config.Shared)
 	if err != nil {
+		return err
+	}
+
+	if err := checkIndexes(ctx, tx, version); err != nil {
 		return err
 	}
 

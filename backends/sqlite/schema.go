@@ -20,7 +20,8 @@ var (
 )
 
 // migrations create the schema. migrations[n] brings a file from version n to n+1. A released migration
-// is never changed: new ones are added at the end.
+// is never changed: new ones are added at the end. Each must change the definition of an existing table: see
+// restoredVersion.
 //
 // # Fences
 //
