@@ -78,7 +78,7 @@ func run[K, ID comparable](ctx context.Context, view audit.View[K, ID], keys Key
 	}
 	view.RemoveOrphans, view.Rate = how.orphans, how.rate
 	view.OnFinding = func(f audit.Finding[K, ID]) {
-		found := findingJSON{Key: fmt.Sprint(f.Key), Identity: fmt.Sprint(f.ID), Verdict: f.Verdict, Mended: f.Mended}
+		found := findingJSON{Key: textOf(f.Key), Identity: fmt.Sprint(f.ID), Verdict: f.Verdict, Mended: f.Mended}
 		if f.Err != nil {
 			found.Cause = projected.Redact(f.Err.Error())
 		}
@@ -208,7 +208,7 @@ func (out *auditJSON) text(w io.Writer) {
 		if f.Mended {
 			mended = "repaired"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s%s\n", f.Kind, label(f.View), failure.Quote(f.Key), failure.Quote(f.Identity), f.Verdict, mended, f.Cause)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s%s\n", f.Kind, label(f.View), quoteKey(f.Key), failure.Quote(f.Identity), f.Verdict, mended, f.Cause)
 	}
 	if out.More > 0 {
 		fmt.Fprintf(w, "and %d more: -limit 0 lists all\n", out.More)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/cmd/ferryctl/internal/copying"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -131,7 +130,7 @@ func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []str
 
 func (out *copyJSON) text(w io.Writer) {
 	for _, d := range out.Differs {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", d.Kind, failure.Quote(d.Key), d.Cause)
+		fmt.Fprintf(w, "%s\t%s\t%s\n", d.Kind, quoteKey(d.Key), d.Cause)
 	}
 	if out.More > 0 {
 		fmt.Fprintf(w, "and %d more\n", out.More)

@@ -30,7 +30,6 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
-	"github.com/goferry/goferry/failure"
 )
 
 // Main runs the command line and exits: with status 0, with 1 if something needs attention, such as
@@ -79,6 +78,9 @@ func app(views []View) *cli.Command {
 		Commands:    slices.Concat(statusCommands(), keysCommands(), listCommands(), retryCommands(), eraseCommands(), inspectCommands(), auditCommands(views), copyCommands()),
 	}
 	for _, cmd := range append(root.Commands, root) {
+		if takesKeys(cmd) {
+			cmd.Flags = append(cmd.Flags, quotedFlag)
+		}
 		cmd.OnUsageError = func(_ context.Context, _ *cli.Command, err error, _ bool) error { return usagef("%v", err) }
 		cmd.ExitErrHandler = func(context.Context, *cli.Command, error) {} // That is Main's.
 	}
@@ -123,13 +125,21 @@ func on(do func(context.Context, *session) error) cli.ActionFunc {
 		if len(args) < want || len(args) > want && !more {
 			return usagef("%s takes %s", cmd.Name, cmd.ArgsUsage)
 		}
+		args, err = arguments(cmd)
+		if err != nil {
+			return err
+		}
 		opened, err := stores.Open(ctx, args[0], false)
 		if err != nil {
 			return err
 		}
 		defer func() { err = opened.Hide(errors.Join(err, opened.Close())) }()
 		allKinds := sync.OnceValues(func() ([]string, error) { return opened.Kinds(ctx) })
-		return do(ctx, &session{cmd, opened, args[1:], allKinds})
+		s := &session{cmd, opened, args[1:], allKinds}
+		if opened.Damage != nil {
+			return s.examine(ctx, do)
+		}
+		return do(ctx, s)
 	}
 }
 
@@ -170,7 +180,7 @@ func quotedList(names []string) string {
 	}
 	quoted := make([]string, len(names))
 	for i, name := range names {
-		quoted[i] = failure.Quote(name)
+		quoted[i] = quoteKey(name)
 	}
 	return strings.Join(quoted, ", ")
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/admin"
 	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/internal/stable/stuck"
@@ -71,7 +70,7 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 		case err != nil:
 			return "", key, err
 		case log.Fence != 0 && kind != "":
-			return "", key, usagef("several kinds have a log %s: choose one with -kind", failure.Quote(s.args[0]))
+			return "", key, usagef("several kinds have a log %s: choose one with -kind", quoteKey(s.args[0]))
 		case log.Fence != 0:
 			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
 		}
@@ -80,7 +79,7 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 		kind, key, err = s.removedKey(ctx, kinds)
 	}
 	if kind == "" && err == nil {
-		err = foundf("the store has no log %s", failure.Quote(s.args[0]))
+		err = foundf("the store has no log %s%s", quoteKey(s.args[0]), s.quotedHint(s.args[0]))
 	}
 	return kind, key, err
 }
@@ -93,7 +92,7 @@ func (s *session) removedKey(ctx context.Context, kinds []string) (kind string, 
 		case err != nil:
 			return "", key, err
 		case removes && kind != "":
-			return "", key, usagef("several services may have removed %s: choose one with -kind", failure.Quote(s.args[0]))
+			return "", key, usagef("several services may have removed %s: choose one with -kind", quoteKey(s.args[0]))
 		case removes:
 			kind, key = name, erase.KeyOf(s.Store.Kind(name).(durable.LogEngine), s.args[0], storeRetry)
 		}
@@ -122,7 +121,7 @@ func deleteKey(ctx context.Context, s *session) error {
 	}
 	kind := service.Name
 	log, err := key.Read(ctx)
-	name, outcome := kind+" "+failure.Quote(key.Name), "is deleted; its views keep their rows until a running service gives them the tombstone"
+	name, outcome := kind+" "+quoteKey(key.Name), "is deleted; its views keep their rows until a running service gives them the tombstone"
 	switch {
 	case err != nil:
 	case s.Bool("purge"):
@@ -165,7 +164,7 @@ func (s *session) checkRoutes(ctx context.Context, kind, key string) error {
 				// The reply to a timer of release c356395 cannot tell that its key was purged.
 				replies := v.Kind == stuck.TimersOf(kind) && c.From == key && c.Cause.ID == "" && len(c.IfAccepted)+len(c.IfRejected) > 0
 				if c.ID == "" || replies || c.Service == kind && c.To == key {
-					return fmt.Errorf("%w: %s %s %s may still deliver to the key from offset %d", backends.ErrHeldUp, v.Kind, v.View, failure.Quote(c.Key), c.Offset)
+					return fmt.Errorf("%w: %s %s %s may still deliver to the key from offset %d", backends.ErrHeldUp, v.Kind, v.View, quoteKey(c.Key), c.Offset)
 				}
 				return nil
 			})
@@ -186,7 +185,7 @@ func trimKey(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	name := service.Name + " " + failure.Quote(key.Name)
+	name := service.Name + " " + quoteKey(key.Name)
 	first, err := service.Trim(ctx, key.Name, before, func(log erase.Log) error {
 		if stored := log.State.Version; stored != s.Int("state-version") && !log.State.Deleted {
 			return foundf("the state of %s has version %d, so its entries are needed to rebuild it: use Service.Trim", name, stored)

@@ -92,7 +92,7 @@ func inspect(ctx context.Context, s *session) error {
 		}
 	}
 	if len(out.Records)+len(out.Logs) == 0 {
-		return foundf("%s has no key %s", s.Store.Name, failure.Quote(out.Key))
+		return foundf("%s has no key %s%s", s.Store.Name, quoteKey(out.Key), s.quotedHint(out.Key))
 	}
 	return s.print(out, out.text)
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/projected"
 )
@@ -141,7 +140,7 @@ func (out *keysJSON) text(w io.Writer) {
 		if k.Stall != nil {
 			why = k.Stall.String()
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.Kind, k.label(), failure.Quote(k.Key), k.lacks(), why)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", k.Kind, k.label(), quoteKey(k.Key), k.lacks(), why)
 	}
 	if out.More {
 		fmt.Fprintln(w, "and more: -limit 0 lists all")

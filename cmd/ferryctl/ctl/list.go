@@ -16,7 +16,7 @@ import (
 func listCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "keys", Usage: "list the keys of a service, or of other logs, that are not deleted", ArgsUsage: "STORE",
-		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag,
+		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag, quotedFlag,
 			&cli.StringFlag{Name: "prefix", Usage: "only keys that start with `TEXT`"},
 			&cli.StringFlag{Name: "after", Usage: "continue after this `KEY`, the last of the previous page"},
 		},
@@ -44,7 +44,7 @@ func listServiceKeys(ctx context.Context, s *session) error {
 		return err
 	}
 
-	keys, err := listing.Of(logs, storeRetry).Page(ctx, s.String("prefix"), s.String("after"), limit+1)
+	keys, err := s.pageOfKeys(ctx, logs, limit+1)
 	if err != nil {
 		return err
 	}
@@ -54,10 +54,33 @@ func listServiceKeys(ctx context.Context, s *session) error {
 	err = s.print(out, out.text)
 
 	if out.More && !s.Bool("json") { // Not on the standard output, which a script reads as keys.
-		fmt.Fprintln(s.Root().ErrWriter, "and more: pass the last key as -after, or -limit 0 for all")
+		fmt.Fprintln(s.Root().ErrWriter, "and more: pass the last key as -after with -quoted, or -limit 0 for all")
 	}
 
 	return err
+}
+
+// pageOfKeys returns up to limit keys of logs that -prefix and -after select.
+func (s *session) pageOfKeys(ctx context.Context, logs durable.LogEngine, limit int) (keys []string, err error) {
+	prefix := s.String("prefix")
+	if prefix != "" {
+		prefix, err = keyOf(s.Command, prefix)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	service := listing.Of(logs, storeRetry)
+	if s.String("after") == "" {
+		return service.Page(ctx, prefix, "", limit)
+	}
+
+	last, err := s.lastKey(ctx, logs)
+	if err != nil {
+		return nil, err
+	}
+
+	return service.PageAfter(ctx, prefix, last, limit)
 }
 
 // onlyLogs returns the one chosen kind that has logs, other than the timers and starts of a service.

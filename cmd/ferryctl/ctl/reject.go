@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
 
@@ -79,7 +78,7 @@ func outcome(m stuck.Message) string {
 
 // describe names a message without its contents.
 func describe(m stuck.Message) string {
-	switch to := failure.Quote(m.To); {
+	switch to := quoteKey(m.To); {
 	case m.Command.Data == "":
 		return "a compensation for " + to
 	case len(m.Compensation) == 0:
@@ -96,7 +95,7 @@ func checkDelivered(ctx context.Context, entry stuck.Entry) error {
 		return fmt.Errorf("cannot tell which messages would be lost (-force discards them regardless): %w", err)
 	}
 	var lost []string
-	advice := fmt.Sprintf("To compensate the sender instead, run: ferryctl reject STORE %s %d", failure.Quote(entry.Key), entry.Offset)
+	advice := fmt.Sprintf("To compensate the sender instead, run: ferryctl reject STORE %s %d", shellKey(entry.Key), entry.Offset)
 	for _, m := range messages {
 		if m.Status != stuck.Undelivered {
 			continue

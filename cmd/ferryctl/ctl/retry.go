@@ -12,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/admin"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
@@ -86,7 +85,7 @@ func (s *session) redrive(ctx context.Context, do func(view, context.Context, st
 		}
 	}
 	if len(missing) > 0 {
-		return foundf("%s: %s", none, quotedList(missing))
+		return foundf("%s: %s%s", none, quotedList(missing), s.quotedHint(missing...))
 	}
 	return nil
 }
@@ -129,7 +128,7 @@ func discard(ctx context.Context, s *session) error {
 	err = service.Discard(ctx, key, v.View, offset, acceptLoss)
 	if errors.Is(err, admin.ErrLosesCommands) {
 		return foundf("discarding would permanently lose the entry's undelivered commands and replies.\n"+
-			"To reject them instead, run: ferryctl reject STORE %s %d -view %s\nTo accept the loss, set -force", failure.Quote(key), offset, v.View)
+			"To reject them instead, run: ferryctl reject STORE %s %d -view %s\nTo accept the loss, set -force", shellKey(key), offset, v.View)
 	}
 	if err != nil {
 		return err
@@ -157,7 +156,7 @@ func (s *session) entry(ctx context.Context, name, number string) (v view, offse
 }
 
 func (s *session) report(v view, key, outcome string) {
-	fmt.Fprintln(s.Root().Writer, v.Kind, v.label(), failure.Quote(key), outcome)
+	fmt.Fprintln(s.Root().Writer, v.Kind, v.label(), quoteKey(key), outcome)
 }
 
 func (v view) retry(ctx context.Context, key string) (bool, error) {

@@ -4,6 +4,7 @@ package hint
 // A page of a service's keys then need not list all of them.
 type Seeker interface {
 	// SeekLogs returns the cursor of ListLogs for the first key with prefix or, unless after is empty, for
-	// the key that follows it. after has prefix, and need not exist. Both are UTF-8 without NUL.
+	// the key that follows it. after has prefix, and need not exist. prefix is UTF-8 without NUL, and so is
+	// after unless the engine has listed it.
 	SeekLogs(prefix, after string) (from string)
 }

@@ -47,10 +47,56 @@ func (s Service) Page(ctx context.Context, prefix, after string, limit int) ([]s
 		return nil, err
 	}
 
+	return s.page(ctx, s.matching(ctx, prefix, after), limit)
+}
+
+// PageAfter is [Service.Page] after any key that a page can hold. The keys of a pipeline's logs may be empty, and on some
+// stores they may have any bytes.
+func (s Service) PageAfter(ctx context.Context, prefix, last string, limit int) ([]string, error) {
+	if err := check(prefix, "", limit); err != nil {
+		return nil, err
+	}
+
+	if !strings.HasPrefix(last, prefix) {
+		return nil, errOtherPrefix
+	}
+
+	keys := s.matching(ctx, prefix, last)
+	if last == "" {
+		keys = afterEmptyKey(keys)
+	}
+
+	return s.page(ctx, keys, limit)
+}
+
+// afterEmptyKey yields the keys that follow the empty one. No engine can seek to that key, and not all list it first.
+func afterEmptyKey(keys iter.Seq2[string, error]) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		passed := false
+
+		for key, err := range keys {
+			if !passed && err == nil {
+				passed = key == ""
+				continue
+			}
+
+			if !yield(key, err) || err != nil {
+				return
+			}
+		}
+
+		if !passed {
+			yield("", fmt.Errorf("%w: the last key is empty, and has no log: start again from the first page", backends.ErrInvalid))
+		}
+	}
+}
+
+// page returns the first limit of keys that are not deleted.
+func (s Service) page(ctx context.Context, keys iter.Seq2[string, error], limit int) ([]string, error) {
 	page := []string{}
 	missing := func() int { return min(limit-len(page), readsAtOnce) }
 
-	for key, err := range s.live(ctx, s.matching(ctx, prefix, after), missing) {
+	for key, err := range s.live(ctx, keys, missing) {
 		if err != nil {
 			return nil, err
 		}
@@ -64,6 +110,8 @@ func (s Service) Page(ctx context.Context, prefix, after string, limit int) ([]s
 	return page, nil
 }
 
+var errOtherPrefix = fmt.Errorf("%w: the last key does not have the prefix", backends.ErrInvalid)
+
 func check(prefix, after string, limit int) error {
 	switch {
 	case limit < 1:
@@ -71,7 +119,7 @@ func check(prefix, after string, limit int) error {
 	case !utf8.ValidString(prefix) || !utf8.ValidString(after) || strings.Contains(prefix+after, "\x00"):
 		return fmt.Errorf("%w: the prefix or the last key contains NUL or invalid UTF-8", backends.ErrInvalid)
 	case after != "" && !strings.HasPrefix(after, prefix):
-		return fmt.Errorf("%w: the last key does not have the prefix", backends.ErrInvalid)
+		return errOtherPrefix
 	}
 
 	return nil

@@ -68,6 +68,16 @@ func TestScripts(t *testing.T) {
 			script.Run(t, test.dir, addresses(test.from, test.to))
 		})
 	}
+	t.Run("a damaged store", func(t *testing.T) {
+		t.Parallel()
+		script.Run(t, "testdata/damaged", func(env *testscript.Env) error {
+			database := "postgres:///postgres?user=postgres&host=" + filepath.Dir(server.Socket())
+			env.Setenv("DATABASE", database)
+			env.Setenv("STORE", database+"&schema=damaged")
+			env.Setenv("PATH", env.Getenv("PATH")+":"+server.Programs())
+			return nil
+		})
+	})
 	t.Run("forms of addresses", func(t *testing.T) {
 		t.Parallel()
 		script.Run(t, "testdata/addresses", func(env *testscript.Env) error {

@@ -30,14 +30,18 @@ func openPostgres(ctx context.Context, address string, create bool) (*Store, err
 		config.Durability = postgres.Relaxed // What is there can be looked at, whatever the server may lose.
 	}
 
-	pool, err := pgxpool.NewWithConfig(ctx, parsed)
-	if err != nil {
-		return nil, err
-	}
+	pool, db, err := connect(ctx, parsed, config, create)
 
-	db, err := openSchema(ctx, pool, config, create)
+	var damage error
+	if !create && errors.Is(err, postgres.ErrUnsafe) {
+		damage = err
+
+		pool, db, err = connect(ctx, readOnly(parsed), config, false)
+		if err != nil && !errors.Is(err, postgres.ErrUnsafe) {
+			return nil, fmt.Errorf("%w\nA read-only session, which a pooler may not allow, failed too: %w", damage, err)
+		}
+	}
 	if err != nil {
-		pool.Close()
 		return nil, err
 	}
 
@@ -50,7 +54,32 @@ func openPostgres(ctx context.Context, address string, create bool) (*Store, err
 			defer pool.Close()
 			return db.Close()
 		},
+		Damage: damage,
 	}, nil
+}
+
+func connect(ctx context.Context, server *pgxpool.Config, config postgres.Config, create bool) (*pgxpool.Pool, *postgres.DB, error) {
+	pool, err := pgxpool.NewWithConfig(ctx, server)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	db, err := openSchema(ctx, pool, config, create)
+	if err != nil {
+		pool.Close()
+		return nil, nil, err
+	}
+
+	return pool, db, nil
+}
+
+// readOnly returns server with sessions that cannot write, in which postgres.Open accepts damaged tables. The setting is
+// a startup parameter, because behind a pooler a SET would reach the sessions of other clients.
+func readOnly(server *pgxpool.Config) *pgxpool.Config {
+	server = server.Copy()
+	server.ConnConfig.RuntimeParams["default_transaction_read_only"] = "on"
+
+	return server
 }
 
 func openSchema(ctx context.Context, pool *pgxpool.Pool, config postgres.Config, create bool) (*postgres.DB, error) {

@@ -25,6 +25,8 @@ type Store struct {
 	Kinds    func(context.Context) ([]string, error)
 	Kind     func(name string) durable.Copier
 	Close    func() error
+	// Damage is why a program could not open the store, or nil. Such a store is open only for reading.
+	Damage error
 
 	secrets secrets
 }
@@ -57,6 +59,7 @@ func Open(ctx context.Context, address string, create bool) (_ *Store, err error
 	}
 
 	store.secrets = hidden
+	store.Damage = hidden.hide(store.Damage)
 	if fromEnvironment {
 		store.Name = "env:" + variable
 	}
@@ -97,7 +100,7 @@ func openFile(ctx context.Context, path string, create bool) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &Store{path, location, db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close, nil}, nil
+	return &Store{path, location, db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close, nil, nil}, nil
 }
 
 // public returns the parts of an address that hold no secrets.
@@ -120,7 +123,7 @@ func openEtcd(ctx context.Context, address string, create bool) (*Store, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &Store{public(u), public(u), db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close, nil}, nil
+	return &Store{public(u), public(u), db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close, nil, nil}, nil
 }
 
 // etcdConfig takes the files for TLS from the parameters cacert, cert and key, as etcdctl has them.
