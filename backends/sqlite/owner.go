@@ -42,7 +42,7 @@ func schemaVersion(ctx context.Context, db querier, shared bool) (int, error) {
 	unmarked := application == 0 && version == 0
 	empty := unmarked && objects == 0
 
-	if unmarked && !empty && !hasVersionTable {
+	if unmarked && !empty {
 		version, err = restoredVersion(ctx, db)
 		if err != nil {
 			return 0, err

@@ -22,6 +22,11 @@ func restoredVersion(ctx context.Context, db querier) (int, error) {
 		return 0, err
 	}
 
+	// This is judged from the same read as the tables, because another process may just have added both to a shared file.
+	if _, isShared := found["table goferry_schema"]; isShared {
+		return 0, nil
+	}
+
 	scripts := map[int]string{legacyVersion: legacySchema}
 	for i := range migrations {
 		scripts[i+1] = strings.Join(migrations[:i+1], "")

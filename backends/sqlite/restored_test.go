@@ -140,5 +140,9 @@ func TestL161MissingUniqueIndexes(t *testing.T) {
 	// An old file is refused before it is migrated.
 	wantRefused(t, fixture(t, "b655c3e", drop), sqlite.Config{}, sqlite.ErrUnsafe, "no unique index on entry (log, id), so")
 
+	// A later version may do without the index.
+	_, err := sqlite.Open(t.Context(), fixture(t, "c609059", drop+"PRAGMA user_version = 99"), sqlite.Config{})
+	assert.ErrorIs(t, err, sqlite.ErrNewerSchema)
+
 	open(t, fixture(t, "c609059", drop+"CREATE UNIQUE INDEX entry_id ON entry (ID, log); CREATE INDEX mine ON entry (id)"), sqlite.Config{})
 }
