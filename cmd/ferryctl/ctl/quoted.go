@@ -133,7 +133,9 @@ var plainKey = regexp.MustCompile(`^\w[\w .,:@/+=-]*$`)
 
 // shellKey returns the arguments that name key in a command line which an operator may paste into a shell.
 func shellKey(key string) string {
-	if plainKey.MatchString(key) {
+	endsFlags := key == "help" || key == "h" // The parser takes these for a subcommand, and reads no flags after them.
+
+	if plainKey.MatchString(key) && !endsFlags {
 		return quoteKey(key)
 	}
 

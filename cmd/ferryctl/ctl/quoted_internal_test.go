@@ -112,6 +112,7 @@ func TestL164AdviceCanBePasted(t *testing.T) {
 	t.Parallel()
 
 	assert.Equal(t, shellKey("ann@example.com"), `"ann@example.com"`)
+	assert.Equal(t, shellKey("help"), `-quoted '"help"'`)
 
 	for _, key := range hardKeys {
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s' "+shellKey(key)).Output()
