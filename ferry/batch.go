@@ -149,8 +149,8 @@ func (b *batch[K, I, O]) run() {
 	}
 
 	b.outs, b.err = b.ferry.call(ctx, b.key, b.inputs)
-	if errs, ok := asInputErrors(b.err); ok {
-		b.matchInputErrors(errs)
+	if b.err != nil {
+		b.matchInputErrors()
 	}
 	if b.err == nil && len(b.outs) != len(b.inputs) {
 		b.err = &CountError{Got: len(b.outs), Want: len(b.inputs)}

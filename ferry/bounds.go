@@ -13,6 +13,11 @@ func (f *Ferry[K, I, O]) arriveLocked(w *waiter[K, I, O], key K, fullKeys map[K]
 		return f.rejectLocked(bound)
 	}
 
+	if f.cfg.Linger > 0 {
+		// The wait for Ferry.mu must not use up the linger. After a burst, each input would otherwise be sent alone.
+		w.node.since = f.clock.now()
+	}
+
 	l := f.laneOfLocked(key)
 	w.lane = l
 	err := f.acquireKeyCapacityLocked(w)

@@ -39,7 +39,6 @@ func (f *Ferry[K, I, O]) measureBatchLocked(b *batch[K, I, O], l *lane[K, I, O])
 	a := allowance[K, I, O]{maxCount: f.batchLimitLocked(l.key), maxWeight: f.cfg.MaxWeight}
 	if f.distinct != nil {
 		a.taken = f.distinct.taken
-		defer a.taken.clear()
 	}
 
 	switch {
@@ -53,6 +52,9 @@ func (f *Ferry[K, I, O]) measureBatchLocked(b *batch[K, I, O], l *lane[K, I, O])
 		l.chooseOldest(&a)
 	}
 
+	if a.taken != nil {
+		a.taken.clear()
+	}
 	b.count = a.count
 	b.weight = a.weight
 	return a.size

@@ -92,7 +92,7 @@ func (f *Ferry[K, I, O]) adaptBatchLimitLocked(b *batch[K, I, O]) {
 
 	// A lookup that is too large would be cancelled each time before it could time out, and so never shrink. But a
 	// caller that hangs up early says nothing about the size of its batch.
-	cancelledLate := isDeserted(b.err) && timeout > 0 && took >= timeout/2
+	cancelledLate := timeout > 0 && took >= timeout/2 && isDeserted(b.err)
 
 	timedOut := b.timedOut || b.context.commitOverdue || failedAfterDeadline || cancelledLate
 

@@ -64,14 +64,22 @@ func (e InputErrors) checkLength(inputs int) error {
 func asInputErrors(err error) (InputErrors, bool) { return itself[InputErrors](err) }
 
 // succeeded reports whether a call that has ended with err has an output for at least one input.
-func succeeded(err error) bool {
+func succeeded(err error) bool { return err == nil || isPartial(err) }
+
+// isPartial reports whether err is an InputErrors that spares at least one input.
+func isPartial(err error) bool {
 	errs, _ := asInputErrors(err)
-	return err == nil || slices.Contains(errs, nil)
+	return slices.Contains(errs, nil)
 }
 
-// matchInputErrors handles a call that has returned errs. It sets b.inputErrs, or replaces b.err: with nil if no input
-// has failed, and with an error for the whole batch if the results cannot be matched to the inputs.
-func (b *batch[K, I, O]) matchInputErrors(errs InputErrors) {
+// matchInputErrors does nothing unless b.err is an InputErrors. Then it sets b.inputErrs, or replaces b.err: with nil if
+// no input has failed, and with an error for the whole batch if the results cannot be matched to the inputs.
+func (b *batch[K, I, O]) matchInputErrors() {
+	errs, ok := asInputErrors(b.err)
+	if !ok {
+		return
+	}
+
 	failed := errs.failed()
 	if failed == 0 {
 		b.err = nil

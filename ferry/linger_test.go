@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // pass lets d pass, and then waits until all goroutines of the bubble are blocked.
@@ -289,4 +290,23 @@ func TestL18LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
 			p.landAll()
 		})
 	}
+}
+
+// L17: the first input is held up on its way to the queue, here by the weighing of the second.
+func TestL17TheLingerBeginsInTheQueue(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var r recorder[int]
+		weighSlowly := func(seconds int) int {
+			time.Sleep(time.Duration(seconds) * time.Second)
+			return 1
+		}
+		f := ferry.Keyless(ferry.Config{Linger: time.Second}, r.call).WithWeight(weighSlowly)
+
+		go f.SubmitAll(t.Context(), []int{0, 2})
+		time.Sleep(2500 * time.Millisecond)
+		assert.NoError(t, assert.Err(f.Submit(t.Context(), 0)))
+
+		wantCalls(t, &r, []int{0, 2, 0})
+		assert.Must(t, f.Close(t.Context()))
+	})
 }
