@@ -67,6 +67,11 @@ func TestOperators(t *testing.T) {
 			"left out: `defer g(a, b)`",
 			"swapped: `defer g(a, b)` -> `defer g(b, a)`",
 		}},
+		{"header", "func header(a, b int) { switch g(a, b); {}; for g(a, b); ; g(a, b) {} }", nil},
+		{"ifHeader", "func ifHeader(a, b int, c bool) { if g(a, b); c { f() } }", []string{
+			"branch left out: `c` -> `false`",
+			"condition negated: `c` -> `!(c)`",
+		}},
 		{"options", "func options(a, b fmt.Stringer, c, d func()) { set(a, b); all(c, d); any(a, b) }", []string{
 			"left out: `set(a, b)`",
 			"left out: `all(c, d)`",

@@ -131,6 +131,9 @@ func (f *finder) arguments(c inspector.Cursor, n *ast.CallExpr) {
 	place, before, t := ast.Node(n), "", f.typeOf(n)
 	switch c.ParentEdgeKind() {
 	case edge.ExprStmt_X:
+		if isInHeader(c.Parent()) {
+			return
+		}
 		place, t = c.Parent().Node(), ""
 	case edge.DeferStmt_Call:
 		place, before, t = c.Parent().Node(), "defer ", ""
@@ -146,6 +149,16 @@ func (f *finder) arguments(c inspector.Cursor, n *ast.CallExpr) {
 		swapped := f.between(n.Pos(), a.Pos()) + f.text(b) + f.between(a.End(), b.Pos()) + f.text(a) + f.between(b.End(), n.End())
 		f.add("swapped", place, before+swapped, t)
 	}
+}
+
+// isInHeader reports whether the statement at c is part of the header of an if, a switch or a for. The branch that
+// switches a mutant on cannot stand there.
+func isInHeader(c inspector.Cursor) bool {
+	switch c.ParentEdgeKind() {
+	case edge.IfStmt_Init, edge.SwitchStmt_Init, edge.TypeSwitchStmt_Init, edge.ForStmt_Init, edge.ForStmt_Post:
+		return true
+	}
+	return false
 }
 
 // isOption reports whether the n-th argument of call is one of any number of options, which have no
