@@ -68,7 +68,7 @@ func TestL172OnlyALookupWithoutCallersIsCancelled(t *testing.T) {
 
 		time.Sleep(time.Second - 1)
 		assert.NoError(t, running.Err())
-		time.Sleep(2)
+		time.Sleep(2 * time.Nanosecond)
 		assert.ErrorIs(t, running.Err(), context.Canceled)
 
 		writer, cancelWriter := context.WithTimeout(t.Context(), 2*time.Second)
