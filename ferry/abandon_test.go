@@ -47,9 +47,9 @@ func TestL172HangingLookupsFreeTheirSlots(t *testing.T) {
 
 func TestL172OnlyALookupWithoutCallersIsCancelled(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		var running context.Context
+		started := make(chan context.Context, 1)
 		call := func(ctx context.Context, keys []int) ([]int, error) {
-			running = ctx
+			started <- ctx
 			return keys, schedule.Sleep(ctx, 10*time.Second)
 		}
 		cfg := ferry.Config{Linger: time.Second}
@@ -66,6 +66,7 @@ func TestL172OnlyALookupWithoutCallersIsCancelled(t *testing.T) {
 		go lookup.Submit(first, 1)
 		assert.ErrorIs(t, assert.Err(lookup.Submit(second, 1)), context.DeadlineExceeded)
 
+		running := <-started
 		time.Sleep(time.Second - 1)
 		assert.NoError(t, running.Err())
 		time.Sleep(2 * time.Nanosecond)
@@ -74,6 +75,7 @@ func TestL172OnlyALookupWithoutCallersIsCancelled(t *testing.T) {
 		writer, cancelWriter := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancelWriter()
 		assert.ErrorIs(t, assert.Err(keyless.Submit(writer, 1)), context.DeadlineExceeded)
+		running = <-started
 		time.Sleep(8 * time.Second)
 		assert.NoError(t, running.Err())
 
