@@ -34,8 +34,8 @@ type Error struct {
 	// [*failure.PanicError], or the context's error joined with the failure before it.
 	Err error
 
-	refused  bool // The last write failed with a permanent error.
-	stepping int  // The number, from 1, of the input for which Step panicked. 0 if it did not panic.
+	writeRejected bool // The last write failed with a permanent error.
+	steppingInput int  // The number, from 1, of the input for which Step panicked. 0 if it did not panic.
 }
 
 // Error returns a text with the key, the phase, the number of attempts and the last failure. It
@@ -67,19 +67,22 @@ func (e *Error) Conflict() bool { return !e.Unknown && failure.IsConflict(e.Err)
 // Permanent reports whether the same call will never succeed. It implements [failure.Permanent]. If
 // the last write failed permanently but an earlier one may have happened, it returns false, because
 // a retry resolves the outcome.
-func (e *Error) Permanent() bool { return failure.IsPermanent(e.Err) && !(e.refused && e.Unknown) }
+func (e *Error) Permanent() bool {
+	return failure.IsPermanent(e.Err) && !(e.writeRejected && e.Unknown)
+}
 
 // Divisible reports whether nothing was written and a subset of the inputs may succeed, because
 // Step panicked for one of them or the write failed permanently. It implements [failure.Divisible]:
 // a ferry then splits the batch and retries the parts.
-func (e *Error) Divisible() bool { return !e.Unknown && (e.refused || e.stepping > 0) }
+func (e *Error) Divisible() bool { return !e.Unknown && (e.writeRejected || e.steppingInput > 0) }
 
 // Culprit returns the index of the input for which Step panicked, -1 if it did not panic.
-func (e *Error) Culprit() int { return e.stepping - 1 }
+func (e *Error) Culprit() int { return e.steppingInput - 1 }
 
-// around returns e with its key and its last failure. The key is set only here, because converting
-// it to an any may allocate, which a call that succeeds should not pay for.
-func (e Error) around(key any, err error) *Error {
-	e.Key, e.Err = key, err
+// withCause returns a copy of e with its key and its last failure. The key is set only here, because
+// converting it to an any may allocate, which a call that succeeds should not pay for.
+func (e Error) withCause(key any, err error) *Error {
+	e.Key = key
+	e.Err = err
 	return &e
 }

@@ -34,40 +34,43 @@ import (
 // A Recent is immutable and safe for concurrent use. The zero value is empty and ready to use. Two
 // with the same contents are equal under [reflect.DeepEqual]. It is stored as JSON.
 type Recent[ID comparable, O any] struct {
-	chains      *chains[ID, O] // Nil if there are none, and never written to.
-	first, last ID
-	n           int
+	chains         *chains[ID, O] // nil if the window is empty; never modified
+	oldest, newest ID             // the ends of the list that applied.next forms
+	count          int
 }
 
-// chains is a hash table of fixed size in two levels, so that a change copies one leaf and the root
-// and shares the rest with older values.
-type chains[ID comparable, O any] [fan]*leaf[ID, O]
+// chains is the root of a persistent hash table with separate chaining. Its buckets are in two levels of
+// fixed size, so a change copies only the root, a leaf and part of a chain, and shares the rest with older values.
+type chains[ID comparable, O any] [fanout]*leaf[ID, O]
 
-type leaf[ID comparable, O any] [fan]*applied[ID, O]
+// leaf holds the heads of the chains of some buckets.
+type leaf[ID comparable, O any] [fanout]*applied[ID, O]
 
-const fan = 32
+// fanout is the number of leaves in the root, and of buckets in a leaf.
+const fanout = 32
 
-// applied is an input that was applied. Those of one chain follow one another from the newest to
-// the oldest.
+// applied is an input in the window. It is in two lists: the chain of its bucket, from the newest to the oldest,
+// and the list of all inputs in the order in which they were added. The second list links by ID, because a
+// pointer would go stale when its target is copied.
 type applied[ID comparable, O any] struct {
 	id     ID
 	output O
-	next   ID // The input that was added after this one, if there is one.
-	older  *applied[ID, O]
+	next   ID              // the input that was added after this one, if there is one
+	older  *applied[ID, O] // the rest of the chain
 }
 
 var seed = maphash.MakeSeed()
 
-// place returns where the chain of id is: in which leaf, and where there.
-func place[ID comparable](id ID) (i, j int) {
+// bucketOf returns the position of the chain of id: bucket j of leaf i.
+func bucketOf[ID comparable](id ID) (i, j int) {
 	hash := maphash.Comparable(seed, id)
-	return int(hash % fan), int(hash / fan % fan)
+	return int(hash % fanout), int(hash / fanout % fanout)
 }
 
-// toWrite returns the chain of id, to be replaced. It copies the leaf, which older values may
-// share.
-func (c *chains[ID, O]) toWrite(id ID) **applied[ID, O] {
-	i, j := place(id)
+// chainForWrite returns a pointer to the head of the chain of id, which the caller may replace. It copies the
+// leaf first, because older values may share it. c itself must not be shared.
+func (c *chains[ID, O]) chainForWrite(id ID) **applied[ID, O] {
+	i, j := bucketOf(id)
 	var copied leaf[ID, O]
 	if c[i] != nil {
 		copied = *c[i]
@@ -81,7 +84,8 @@ func (r Recent[ID, O]) Find(id ID) (output O, ok bool) {
 	if r.chains == nil {
 		return output, false
 	}
-	i, j := place(id)
+
+	i, j := bucketOf(id)
 	if r.chains[i] == nil {
 		return output, false
 	}
@@ -92,9 +96,10 @@ func (r Recent[ID, O]) Find(id ID) (output O, ok bool) {
 	return a.output, true
 }
 
-// find returns the input with this identity in the chain that begins with a, nil if there is none.
+// find returns the input with this ID in the chain that begins with a, or nil.
 func (a *applied[ID, O]) find(id ID) *applied[ID, O] {
-	for ; a != nil && a.id != id; a = a.older {
+	for a != nil && a.id != id {
+		a = a.older
 	}
 	return a
 }
@@ -114,36 +119,47 @@ func (r Recent[ID, O]) Add(id ID, output O, window int) Recent[ID, O] {
 	if _, ok := r.Find(id); ok {
 		return r
 	}
+
 	var c chains[ID, O]
-	if r.n == 0 {
-		r.first = id
+	if r.count == 0 {
+		r.oldest = id
 	} else {
+		// Link the newest input to id. Because it is the newest, it is the head of its chain.
 		c = *r.chains
-		newest := c.toWrite(r.last)
+		newest := c.chainForWrite(r.newest)
 		linked := **newest
 		linked.next = id
 		*newest = &linked
 	}
-	chain := c.toWrite(id)
+
+	chain := c.chainForWrite(id)
 	*chain = &applied[ID, O]{id: id, output: output, older: *chain}
-	r.chains, r.last = &c, id
-	for r.n++; r.n > window; r.n-- {
-		r.first = c.removeOldest(r.first)
+	r.chains = &c
+	r.newest = id
+	r.count++
+
+	for r.count > window {
+		r.oldest = c.removeOldest(r.oldest)
+		r.count--
 	}
 	return r
 }
 
-// removeOldest removes the oldest input of all, which is the last of its chain, and returns the
-// identity of the next one.
+// removeOldest removes id, which must be the oldest input of the window and is therefore the last of its chain.
+// It returns the ID of the input that was added next.
 func (c *chains[ID, O]) removeOldest(id ID) (next ID) {
-	chain := c.toWrite(id)
+	chain := c.chainForWrite(id)
 	*chain, next = (*chain).withoutOldest()
-	if i, _ := place(id); *c[i] == (leaf[ID, O]{}) {
-		c[i] = nil // As in a value that never had the input.
+
+	// Drop an empty leaf, so that windows with the same contents are equal under reflect.DeepEqual.
+	if i, _ := bucketOf(id); *c[i] == (leaf[ID, O]{}) {
+		c[i] = nil
 	}
 	return next
 }
 
+// withoutOldest returns a copy of the chain that begins with a, without its last input. The result next is the ID
+// that was added after that input.
 func (a *applied[ID, O]) withoutOldest() (rest *applied[ID, O], next ID) {
 	if a.older == nil {
 		return nil, a.next
@@ -156,22 +172,27 @@ func (a *applied[ID, O]) withoutOldest() (rest *applied[ID, O], next ID) {
 // IDs returns the IDs in the order in which they were added.
 func (r Recent[ID, O]) IDs() []ID { return r.stored().IDs }
 
-// storedRecent is a Recent as it is stored. The n-th output belongs to the n-th identity.
+// storedRecent is the stored form of a Recent. The IDs are in the order in which they were added, and Outputs[n]
+// belongs to IDs[n].
 type storedRecent[ID comparable, O any] struct {
 	IDs     []ID `json:"ids,omitempty"`
 	Outputs []O  `json:"outputs,omitempty"`
 }
 
 func (r Recent[ID, O]) stored() (s storedRecent[ID, O]) {
-	if r.n == 0 {
+	if r.count == 0 {
 		return s
 	}
-	s.IDs, s.Outputs = make([]ID, r.n), make([]O, r.n)
-	id := r.first
-	for at := range r.n {
-		i, j := place(id)
+
+	s.IDs = make([]ID, r.count)
+	s.Outputs = make([]O, r.count)
+
+	id := r.oldest
+	for n := range r.count {
+		i, j := bucketOf(id)
 		a := r.chains[i][j].find(id)
-		s.IDs[at], s.Outputs[at] = id, a.output
+		s.IDs[n] = id
+		s.Outputs[n] = a.output
 		id = a.next
 	}
 	return s
@@ -198,33 +219,36 @@ func (r *Recent[ID, O]) UnmarshalJSON(text []byte) error {
 	if len(s.IDs) != len(s.Outputs) {
 		return fmt.Errorf("fold: Recent: %d ids and %d outputs", len(s.IDs), len(s.Outputs))
 	}
-	read, err := s.recent()
+
+	decoded, err := s.recent()
 	if err == nil {
-		*r = read
+		*r = decoded
 	}
 	return err
 }
 
-// recent makes a Recent of what was stored. Nobody else has its chains yet, so they are written in
-// place, which is faster than one Add after the other.
+// recent builds the Recent that s describes. No other value shares its chains yet, so they are modified in
+// place, which is faster than calling Add for each input.
 func (s storedRecent[ID, O]) recent() (r Recent[ID, O], err error) {
 	if len(s.IDs) == 0 {
 		return r, nil
 	}
+
 	last := len(s.IDs) - 1
 	var c chains[ID, O]
 	for at, id := range s.IDs {
-		i, j := place(id)
+		i, j := bucketOf(id)
 		if c[i] == nil {
 			c[i] = new(leaf[ID, O])
 		}
 		if c[i][j].find(id) != nil {
 			return r, fmt.Errorf("fold: Recent: the id %d of %d is there twice", at+1, len(s.IDs))
 		}
+
 		c[i][j] = &applied[ID, O]{id: id, output: s.Outputs[at], older: c[i][j]}
 		if at < last {
 			c[i][j].next = s.IDs[at+1]
 		}
 	}
-	return Recent[ID, O]{chains: &c, first: s.IDs[0], last: s.IDs[last], n: len(s.IDs)}, nil
+	return Recent[ID, O]{chains: &c, oldest: s.IDs[0], newest: s.IDs[last], count: len(s.IDs)}, nil
 }
