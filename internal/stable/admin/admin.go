@@ -22,7 +22,7 @@ var ErrLosesCommands = fmt.Errorf("%w: discarding would lose commands and their 
 
 // Service is the stored data of a service. Drop and Discard also work on logs that do not belong to one.
 type Service struct {
-	// Name is the namespace of Engine, which has the keys.
+	// Name is the name of the namespace that Engine stores.
 	Name   string
 	Engine durable.LogEngine
 	// Store reads and commits the logs of Engine.
@@ -45,7 +45,7 @@ func (s Service) Key(key string) erase.Key {
 	return erase.Key{Name: key, Engine: s.Engine, Store: s.Store, Retry: s.Retry}
 }
 
-// RemovesKeys reports whether the retention of any build may have removed a key, of which the views still have rows.
+// RemovesKeys reports whether the retention of any build may have removed a key. Views keep the rows of such a key.
 func (s Service) RemovesKeys(ctx context.Context) (bool, error) {
 	if s.Facts == nil {
 		return false, nil

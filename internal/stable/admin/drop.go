@@ -25,6 +25,7 @@ func (s Service) CheckDrop(ctx context.Context, view string) error {
 	return s.retry(ctx, func(ctx context.Context) error { return s.checkDelivered(ctx, view) })
 }
 
+// checkDelivered fails with [backends.ErrHeldUp] if the route with the checkpoint name view has work left in any key.
 func (s Service) checkDelivered(ctx context.Context, view string) error {
 	from, until, err := s.historyOf(ctx, view)
 	if err != nil {
@@ -42,8 +43,9 @@ func (s Service) checkDelivered(ctx context.Context, view string) error {
 	})
 }
 
-// historyOf returns the times of the entries that a route was added for, in Unix microseconds. They reach from its Since
-// to when that was stored, less the clock skew, so that no build which has removed the route can have written one.
+// historyOf returns the period whose entries a route was added to backfill, in Unix microseconds. The period begins at
+// the route's Since. It ends at the time when that Since was stored, less the clock skew, so that it includes no
+// entry of a later build that has removed the route. The period is empty if no Since is stored.
 func (s Service) historyOf(ctx context.Context, view string) (from, until int64, err error) {
 	if s.Facts == nil {
 		return 0, 0, nil
@@ -55,6 +57,7 @@ func (s Service) historyOf(ctx context.Context, view string) (from, until int64,
 		return 0, 0, err
 	}
 
+	// The time of the log's first entry is when Since was stored, and the log's state is Since itself.
 	for first, err := range starts.Entries(ctx, erase.StartPrefix+view, 0, 1) {
 		if err != nil {
 			return 0, 0, err

@@ -13,19 +13,23 @@ import (
 // CheckDelete fails with [backends.ErrHeldUp] if deleting log would lose an entry that a view needs,
 // a message, or a compensation that is on its way back.
 //
-// A commit with the fence of log makes the answer final. Once the key's messages are delivered, each
-// compensation is in its receiver's log, which stays pending until the key has been written.
+// The answer still holds at a commit with the fence of log. Once the key's messages are delivered, each
+// compensation is in the log of the receiver that rejected the message. That log stays pending until the
+// compensation has been written to the key, and such a write changes the key's fence.
 func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
-	if _, slot := log.Mark(envelope.TimersView); slot {
+	if _, holdsTimers := log.Mark(envelope.TimersView); holdsTimers {
 		return fmt.Errorf("%w: %s is a slot of timers, which its service deletes", backends.ErrInvalid, failure.Quote(k.Name))
 	}
 	if err := k.checkViews(log); err != nil {
 		return err
 	}
-	if _, sends := log.Mark(envelope.MessagesView); !sends {
+	if _, sendsMessages := log.Mark(envelope.MessagesView); !sendsMessages {
 		return nil
 	}
-	receivers, found := map[string]bool{}, int64(0)
+
+	// Only a receiver of the key's messages can return a compensation.
+	receivers := map[string]bool{}
+	found := int64(0)
 	for row, err := range k.Store.Entries(ctx, k.Name, log.First, log.Len) {
 		if err != nil {
 			return err
@@ -35,22 +39,27 @@ func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
 			receivers[m.To] = true
 		}
 	}
-	// A trim changes no fence, so it may have removed entries since log was read.
+
+	// The receivers of trimmed entries are unknown, so then every key is checked. A trim changes no fence, and
+	// may also have removed entries since log was read.
 	trimmed := log.First > log.State.Start || found < log.Len-log.First
 	if !trimmed && len(receivers) == 0 {
 		return nil
 	}
-	return k.checkIncoming(ctx, func(from string) bool { return trimmed || receivers[from] }, func(c stuck.Command) (bool, error) {
-		if c.Command.Data != "" {
+
+	mayCompensate := func(from string) bool { return trimmed || receivers[from] }
+	isUnappliedCompensation := func(c stuck.Command) (bool, error) {
+		if c.Command.Data != "" { // A compensation has no command.
 			return false, nil
 		}
 		own, err := k.Read(ctx, c.ID)
 		return len(own.Own()) == 0, err
-	})
+	}
+	return k.checkIncoming(ctx, mayCompensate, isUnappliedCompensation)
 }
 
-// CheckPurge fails unless log is deleted, every view knows that, and no key of the service can deliver
-// a message to it again. Routes and timers may be in other namespaces, so the caller checks those.
+// CheckPurge fails unless log is deleted, every view has projected the tombstone, and no key of the service can
+// deliver a message to it again. Routes and timers may be in other namespaces, so the caller checks those.
 func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
 	if !log.State.Deleted {
 		return fmt.Errorf("%w: %s must be deleted first", backends.ErrInvalid, failure.Quote(k.Name))
@@ -58,7 +67,11 @@ func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
 	if err := k.checkViews(log); err != nil {
 		return err
 	}
-	return k.checkIncoming(ctx, func(string) bool { return true }, func(stuck.Command) (bool, error) { return true, nil })
+
+	// A purge forgets the key's IDs, so even a message that was applied could be applied again.
+	anySender := func(string) bool { return true }
+	anyMessage := func(stuck.Command) (bool, error) { return true, nil }
+	return k.checkIncoming(ctx, anySender, anyMessage)
 }
 
 // CheckDrop fails for the views that deliver the messages and timers of every build.
@@ -69,6 +82,7 @@ func CheckDrop(view string) error {
 	return nil
 }
 
+// checkViews fails with [backends.ErrHeldUp] if any view of log is pending.
 func (k Key) checkViews(log envelope.Log) error {
 	for _, mark := range log.Marks {
 		if mark.Behind {
@@ -78,8 +92,9 @@ func (k Key) checkViews(log envelope.Log) error {
 	return nil
 }
 
-// checkIncoming fails if a message for k that blocks lies beyond the checkpoint of a wanted sender.
-func (k Key) checkIncoming(ctx context.Context, wanted func(from string) bool, blocks func(stuck.Command) (bool, error)) error {
+// checkIncoming fails with [backends.ErrHeldUp] if a sender's checkpoint has not yet passed a message for k. It
+// looks only at the senders that includeSender accepts, and at the messages for which blocks returns true.
+func (k Key) checkIncoming(ctx context.Context, includeSender func(from string) bool, blocks func(stuck.Command) (bool, error)) error {
 	check := func(c stuck.Command) error {
 		if c.To != k.Name {
 			return nil
@@ -89,8 +104,9 @@ func (k Key) checkIncoming(ctx context.Context, wanted func(from string) bool, b
 		}
 		return k.heldUp("%q of %s has a message for the key at offset %d", c.View, failure.Quote(c.From), c.Offset)
 	}
+
 	for from, err := range k.Store.Behind(ctx, envelope.MessagesView) {
-		if err == nil && wanted(from) {
+		if err == nil && includeSender(from) {
 			err = stuck.Outbox{Store: k.Store, View: envelope.MessagesView}.EachOf(ctx, from, check)
 		}
 		if err != nil {
@@ -100,6 +116,7 @@ func (k Key) checkIncoming(ctx context.Context, wanted func(from string) bool, b
 	return nil
 }
 
+// heldUp returns the error for a deletion that is rejected because work is pending.
 func (k Key) heldUp(format string, args ...any) error {
 	cause := fmt.Errorf("%w: %s", backends.ErrHeldUp, fmt.Sprintf(format, args...))
 	return &backends.Error{Op: "delete", Key: k.Name, Class: backends.ErrRefused, Err: cause}

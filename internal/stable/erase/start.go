@@ -11,23 +11,25 @@ import (
 	"github.com/goferry/goferry/internal/service/facts"
 )
 
-// StartPrefix and the name of a view's checkpoints are the key of its start, which no key of a user should equal.
+// StartPrefix begins the key of the log that holds a view's start. The checkpoint name of the view follows it. No key
+// of a user should equal such a key.
 const StartPrefix = "goferry:start:"
 
-// StartsOf returns the namespace with the starts of the views of service: one log for each view with
-// Since, whose state is the start in Unix microseconds. It also has those of package facts.
+// StartsOf returns the name of the namespace that holds the starts of the views of service. It has one log for each
+// view with Since, whose state is the start in Unix microseconds. Package facts keeps its logs there too.
 func StartsOf(service string) string {
 	sum := sha256.Sum256([]byte(service))
 	return fmt.Sprintf("%.48s.starts.%x", service, sum[:4])
 }
 
-// RemovesKeys reports whether the service with that namespace has ever had Definition.Finished.
+// RemovesKeys reports whether any build of a service has had Definition.Finished. starts is the namespace that
+// [StartsOf] names.
 func RemovesKeys(ctx context.Context, starts durable.LogEngine) (bool, error) {
 	return facts.Removes(ctx, durable.NewLogWith(starts, envelope.Codecs()))
 }
 
-// DropStart removes the start of view from that namespace, so that a new view of its name gets its own. For
-// a route it first records the drop, so that the route does not repeat its commands if it returns.
+// DropStart removes the start of view from starts, so that a later view of the same name gets its own start. For
+// a route it first records the drop, so that the route does not repeat its commands if it is added again.
 func DropStart(ctx context.Context, starts durable.LogEngine, view string) error {
 	if strings.HasPrefix(view, envelope.RoutePrefix) {
 		if err := facts.NoteDrop(ctx, durable.NewLogWith(starts, envelope.Codecs()), view); err != nil {

@@ -1,7 +1,9 @@
-// Package hint tells an engine what else a commit can do in its transaction. Hints travel in the
-// context, through the wrappers of stores and engines. An engine that ignores them is still correct:
-// the checkpoints then advance in transactions of their own. The exception is a [Witness], on a database
-// that can lose acknowledged writes.
+// Package hint passes optional arguments between a store's callers and its engine. Most of them tell the engine what
+// else a commit can do in its transaction. Hints travel in the context, so they pass through the wrappers of
+// stores and engines.
+//
+// An engine that ignores the hints is still correct: the checkpoints then advance in transactions of their own.
+// The exception is a [Witness], on a database that can lose acknowledged writes.
 package hint
 
 import (
@@ -15,15 +17,15 @@ type Commit struct {
 	// Idle names views that have nothing to do for the new entries. The checkpoint of each may advance
 	// with the commit, if it was at the end of the log.
 	Idle []string
-	// Views names transactional views besides that of CommitLogWith. The same holds for them, provided
-	// that the transaction runs their functions: see [Commit.Run].
+	// Views names transactional views besides the one that is passed to CommitLogWith. Their checkpoints may
+	// advance like those of Idle, provided that the transaction runs their functions: see [Commit.Run].
 	Views []string
-	// Running tells the write function which view to run. It is required with Views. The context cannot
-	// say so, because a wrapper may replace that.
+	// Running tells the write function which view to run. It is required with Views. The context of the
+	// write function cannot carry this, because a wrapper may replace that context.
 	Running *atomic.Int32
 	// Unread means that the writer has skipped its read: see [Checker].
 	Unread bool
-	// Witnesses must all be from the history in which the commit is made.
+	// Witnesses are the fences of other keys' data that the commit depends on: see [Witness].
 	Witnesses []*Witness
 
 	_ struct{}
@@ -31,21 +33,22 @@ type Commit struct {
 
 func (c Commit) isZero() bool { return len(c.Idle)+len(c.Views)+len(c.Witnesses) == 0 && !c.Unread }
 
-// Checker is an engine that does the checks of the skipped read for an Unread commit. If the log has
-// one of the IDs, or other writers are taking turns on the key, the commit is a conflict and does not
-// disturb those that share its transaction.
+// Checker is an engine that makes up for the skipped read of an Unread commit. If the log already has
+// one of the commit's IDs, or other writers are taking turns on the key, the commit fails with a conflict.
+// That does not affect the other commits in the same transaction.
 type Checker interface {
 	ChecksUnread()
 }
 
 type commitKey struct{}
 
-type hinted struct {
+// commitContext is a context with the hints of a commit. It takes one allocation, where [context.WithValue] takes two.
+type commitContext struct {
 	context.Context
 	commit Commit
 }
 
-func (h *hinted) Value(key any) any {
+func (h *commitContext) Value(key any) any {
 	if key == (commitKey{}) {
 		return &h.commit
 	}
@@ -53,12 +56,12 @@ func (h *hinted) Value(key any) any {
 }
 
 // With returns a context with the hints c, in place of any others. The function of a view must get
-// the zero Commit, because it may commit to another log.
+// a context with the zero Commit, because it may commit to another log.
 func With(ctx context.Context, c Commit) context.Context {
 	if c.isZero() && Of(ctx).isZero() {
 		return ctx
 	}
-	return &hinted{ctx, c}
+	return &commitContext{ctx, c}
 }
 
 // Of returns the hints of ctx.
@@ -69,8 +72,8 @@ func Of(ctx context.Context) Commit {
 	return Commit{}
 }
 
-// Run calls the write function of CommitLogWith for view i, where 0 is the view of that call, and those
-// of c.Views follow. The calls for one commit must not overlap.
+// Run calls the write function of CommitLogWith for view i. View 0 is the one that was passed to CommitLogWith,
+// and the views of c.Views follow. The calls for one commit must not overlap.
 func (c Commit) Run(ctx context.Context, i int, write func(context.Context, any) error, tx any) error {
 	if c.Running != nil {
 		c.Running.Store(int32(i))
@@ -80,8 +83,8 @@ func (c Commit) Run(ctx context.Context, i int, write func(context.Context, any)
 
 type viewTimeoutKey struct{}
 
-// WithViewTimeout returns the context for the write function of an engine on which a view may run for
-// timeout inside a commit. Zero leaves the default.
+// WithViewTimeout returns the context that an engine passes to its write function, if a view may run for
+// timeout inside a commit. A timeout of zero leaves ctx as it is.
 func WithViewTimeout(ctx context.Context, timeout time.Duration) context.Context {
 	if timeout == 0 || timeout == ViewTimeout(ctx) {
 		return ctx
@@ -89,8 +92,7 @@ func WithViewTimeout(ctx context.Context, timeout time.Duration) context.Context
 	return context.WithValue(ctx, viewTimeoutKey{}, timeout)
 }
 
-// ViewTimeout returns how long a view may run inside a commit, by default a second. It has
-// [CatchUpFactor] times as long to catch up.
+// ViewTimeout returns how long a view may run inside a commit. The default is one second.
 func ViewTimeout(ctx context.Context) time.Duration {
 	if timeout, ok := ctx.Value(viewTimeoutKey{}).(time.Duration); ok {
 		return timeout
@@ -98,5 +100,5 @@ func ViewTimeout(ctx context.Context) time.Duration {
 	return time.Second
 }
 
-// CatchUpFactor is explained at [ViewTimeout].
+// CatchUpFactor is how many times its [ViewTimeout] a view may run when it catches up, outside a commit.
 const CatchUpFactor = 5

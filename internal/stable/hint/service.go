@@ -21,7 +21,8 @@ func Service(ctx context.Context) string {
 	return s.name
 }
 
-// ServiceAs returns the service as an interface, for a view that does not know all of its type arguments.
+// ServiceAs returns the value that was given to [WithService], if it is a T. With an interface as T, a view need
+// not know all type arguments of the service.
 func ServiceAs[T any](ctx context.Context) (T, bool) {
 	s, _ := ctx.Value(serviceKey{}).(service)
 	value, ok := s.value.(T)

@@ -30,7 +30,7 @@ func (w *Witness) Refute() { w.refuted.Store(true) }
 // Refuted reports whether Refute was called. w may be nil.
 func (w *Witness) Refuted() bool { return w != nil && w.refuted.Load() }
 
-// Witnessed returns c with one more witness, unless w is nil or the same as the last.
+// Witnessed returns c with w appended to its witnesses, unless w is nil or is already the last of them.
 func (c Commit) Witnessed(w *Witness) Commit {
 	repeated := len(c.Witnesses) > 0 && c.Witnesses[len(c.Witnesses)-1] == w
 	if w != nil && !repeated {

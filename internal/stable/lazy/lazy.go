@@ -1,5 +1,5 @@
-// Package lazy has deadlines that cost nothing until their context's Done is called. A command passes
-// several layers that each set a deadline, and a timer and a channel for each would cost more than the
+// Package lazy provides contexts whose deadline needs no timer or channel until Done is called. A command passes
+// through several layers that each set a deadline, and a timer and a channel for each would cost more than the
 // rest of its work.
 package lazy
 
@@ -17,13 +17,13 @@ type Context struct {
 	parent   context.Context
 	deadline time.Time
 
-	mu       sync.Mutex         // guards what follows
+	mu       sync.Mutex         // guards the fields below
 	standard context.Context    // nil until Done is called
 	cancel   context.CancelFunc // ends standard
 	ended    error              // what Err returns from now on
 }
 
-// WithDeadline is [context.WithDeadline]. Call [Context.Cancel] when the work is done.
+// WithDeadline is like [context.WithDeadline], but starts no timer. Call [Context.Cancel] when the work is done.
 func WithDeadline(parent context.Context, deadline time.Time) *Context {
 	if earlier, ok := parent.Deadline(); ok && earlier.Before(deadline) {
 		deadline = earlier
@@ -35,6 +35,7 @@ func WithDeadline(parent context.Context, deadline time.Time) *Context {
 func (c *Context) Cancel() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.standard != nil {
 		c.cancel()
 	} else if c.ended == nil {
@@ -49,8 +50,10 @@ func (c *Context) Deadline() (time.Time, bool) { return c.deadline, true }
 func (c *Context) Done() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	switch {
 	case c.standard != nil:
+		// Done has been called before.
 	case errors.Is(c.ended, context.Canceled):
 		c.standard, c.cancel = context.WithCancel(c.parent)
 		c.cancel()
@@ -64,8 +67,10 @@ func (c *Context) Done() <-chan struct{} {
 func (c *Context) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	switch {
 	case c.ended != nil:
+		// The first error is final.
 	case c.standard != nil:
 		c.ended = c.standard.Err()
 	case time.Until(c.deadline) <= 0:
@@ -81,17 +86,20 @@ func (c *Context) Value(key any) any {
 	c.mu.Lock()
 	standard := c.standard
 	c.mu.Unlock()
+
 	if standard != nil {
-		return standard.Value(key) // With it, derived contexts need no goroutine.
+		// Package context finds its own cancellable context through Value. A derived context can then register
+		// with it, and needs no goroutine to watch Done.
+		return standard.Value(key)
 	}
 	return c.parent.Value(key)
 }
 
-// PatientKey is a context key. A context has a value for it if nothing has called its Done, and it is
-// cancelled before its deadline only when a program stops.
+// PatientKey is a context key. A context has a value for it if nothing has called its Done yet, and if only a
+// shutdown can cancel it before its deadline.
 type PatientKey struct{}
 
-// Patient reports whether a wait may ignore ctx for so long, and so need not call its Done.
+// Patient reports whether a caller may block for the duration wait without watching ctx, and so need not call its Done.
 func Patient(ctx context.Context, wait time.Duration) bool {
 	deadline, ok := ctx.Deadline()
 	return ok && time.Until(deadline) > wait && ctx.Value(PatientKey{}) != nil

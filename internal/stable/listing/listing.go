@@ -19,8 +19,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// readsAtOnce is how many keys are read concurrently, so that the store can group the reads.
-const readsAtOnce = 128
+// maxConcurrentReads is how many keys are read concurrently, so that the store can group the reads.
+const maxConcurrentReads = 128
 
 // Service is the data of a service.
 type Service struct {
@@ -37,23 +37,23 @@ func Of(engine durable.LogEngine, retry schedule.Schedule) Service {
 
 // All yields the keys that are not deleted, in no particular order. It stops after an error.
 func (s Service) All(ctx context.Context) iter.Seq2[string, error] {
-	return s.live(ctx, s.from(ctx, ""), func() int { return readsAtOnce })
+	return s.withoutDeleted(ctx, s.keysFrom(ctx, ""), func() int { return maxConcurrentReads })
 }
 
 // Page returns up to limit keys that are not deleted, have prefix, and follow after unless that is empty.
 // It fails with [backends.ErrInvalid] if an argument is malformed.
 func (s Service) Page(ctx context.Context, prefix, after string, limit int) ([]string, error) {
-	if err := check(prefix, after, limit); err != nil {
+	if err := checkPageArgs(prefix, after, limit); err != nil {
 		return nil, err
 	}
 
 	return s.page(ctx, s.matching(ctx, prefix, after), limit)
 }
 
-// PageAfter is [Service.Page] after any key that a page can hold. The keys of a pipeline's logs may be empty, and on some
-// stores they may have any bytes.
+// PageAfter is like [Service.Page], but continues after last, which may be any key that a page has returned. The keys of a
+// pipeline's logs may be empty, and on some stores they may have any bytes, so Page cannot continue after all of them.
 func (s Service) PageAfter(ctx context.Context, prefix, last string, limit int) ([]string, error) {
-	if err := check(prefix, "", limit); err != nil {
+	if err := checkPageArgs(prefix, "", limit); err != nil {
 		return nil, err
 	}
 
@@ -91,12 +91,12 @@ func afterEmptyKey(keys iter.Seq2[string, error]) iter.Seq2[string, error] {
 	}
 }
 
-// page returns the first limit of keys that are not deleted.
+// page collects the keys that are not deleted, up to limit. It reads no more logs ahead than the page still lacks.
 func (s Service) page(ctx context.Context, keys iter.Seq2[string, error], limit int) ([]string, error) {
 	page := []string{}
-	missing := func() int { return min(limit-len(page), readsAtOnce) }
+	missing := func() int { return min(limit-len(page), maxConcurrentReads) }
 
-	for key, err := range s.live(ctx, keys, missing) {
+	for key, err := range s.withoutDeleted(ctx, keys, missing) {
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +112,7 @@ func (s Service) page(ctx context.Context, keys iter.Seq2[string, error], limit 
 
 var errOtherPrefix = fmt.Errorf("%w: the last key does not have the prefix", backends.ErrInvalid)
 
-func check(prefix, after string, limit int) error {
+func checkPageArgs(prefix, after string, limit int) error {
 	switch {
 	case limit < 1:
 		return fmt.Errorf("%w: the limit %d is not positive", backends.ErrInvalid, limit)
@@ -125,15 +125,15 @@ func check(prefix, after string, limit int) error {
 	return nil
 }
 
-// matching yields the keys of all logs that have prefix and follow after.
+// matching yields the keys that have prefix and follow after, including the deleted ones.
 func (s Service) matching(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
 	seeker, ok := durable.As[hint.Seeker](s.Engine)
 	if !ok {
-		return s.sorted(ctx, prefix, after)
+		return s.matchingBySort(ctx, prefix, after)
 	}
 
 	return func(yield func(string, error) bool) {
-		for key, err := range s.from(ctx, seeker.SeekLogs(prefix, after)) {
+		for key, err := range s.keysFrom(ctx, seeker.SeekLogs(prefix, after)) {
 			beyond := err == nil && !strings.HasPrefix(key, prefix)
 			if beyond || !yield(key, err) {
 				return
@@ -142,12 +142,13 @@ func (s Service) matching(ctx context.Context, prefix, after string) iter.Seq2[s
 	}
 }
 
-// sorted is matching for an engine whose order is unknown. It has to list every key.
-func (s Service) sorted(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+// matchingBySort implements [Service.matching] for an engine whose order is unknown. It lists every key, and sorts
+// those that match.
+func (s Service) matchingBySort(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		var keys []string
 
-		for key, err := range s.from(ctx, "") {
+		for key, err := range s.keysFrom(ctx, "") {
 			if err != nil {
 				yield("", err)
 				return
@@ -168,18 +169,18 @@ func (s Service) sorted(ctx context.Context, prefix, after string) iter.Seq2[str
 	}
 }
 
-// from yields the keys of all logs from a cursor of the engine on.
-func (s Service) from(ctx context.Context, cursor string) iter.Seq2[string, error] {
-	return durable.NewLogWith(resumed{s.Engine, cursor}, envelope.Codecs()).Keys(ctx)
+// keysFrom yields the keys of the logs, beginning at a cursor of the engine. The empty cursor is the start.
+func (s Service) keysFrom(ctx context.Context, cursor string) iter.Seq2[string, error] {
+	return durable.NewLogWith(resumedEngine{s.Engine, cursor}, envelope.Codecs()).Keys(ctx)
 }
 
-// resumed is an engine whose listing of logs begins at a cursor.
-type resumed struct {
+// resumedEngine is an engine whose listing of logs begins at a cursor.
+type resumedEngine struct {
 	durable.LogEngine
 	cursor string
 }
 
-func (r resumed) ListLogs(ctx context.Context, from string) (keys []string, next string, err error) {
+func (r resumedEngine) ListLogs(ctx context.Context, from string) (keys []string, next string, err error) {
 	if from == "" {
 		from = r.cursor
 	}
@@ -187,8 +188,9 @@ func (r resumed) ListLogs(ctx context.Context, from string) (keys []string, next
 	return r.LogEngine.ListLogs(ctx, from)
 }
 
-// live omits the deleted keys. size says how many keys it may read ahead.
-func (s Service) live(ctx context.Context, keys iter.Seq2[string, error], size func() int) iter.Seq2[string, error] {
+// withoutDeleted filters the deleted keys out of keys. Only a key's log shows that it is deleted, so the logs are
+// read in batches. batchSize returns the size of the next batch.
+func (s Service) withoutDeleted(ctx context.Context, keys iter.Seq2[string, error], batchSize func() int) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		var unread []string
 
@@ -199,23 +201,26 @@ func (s Service) live(ctx context.Context, keys iter.Seq2[string, error], size f
 			}
 
 			unread = append(unread, key)
-			if len(unread) < size() {
+			if len(unread) < batchSize() {
 				continue
 			}
 
-			if !s.yieldLive(ctx, unread, yield) {
+			if !s.yieldUndeleted(ctx, unread, yield) {
 				return
 			}
 
 			unread = unread[:0]
 		}
 
-		s.yieldLive(ctx, unread, yield)
+		s.yieldUndeleted(ctx, unread, yield)
 	}
 }
 
-func (s Service) yieldLive(ctx context.Context, keys []string, yield func(string, error) bool) bool {
-	deleted, errs := make([]bool, len(keys)), make([]error, len(keys))
+// yieldUndeleted reads the logs of keys concurrently, and yields in order the keys that are not deleted. It reports
+// whether the listing should continue.
+func (s Service) yieldUndeleted(ctx context.Context, keys []string, yield func(string, error) bool) bool {
+	deleted := make([]bool, len(keys))
+	errs := make([]error, len(keys))
 
 	var reads sync.WaitGroup
 	for i, key := range keys {

@@ -17,14 +17,19 @@ var (
 	ErrPreempted = errors.New("the call was slow, and other keys needed its connection")
 )
 
-// Key identifies what can be stuck: a key of a kind, in one view or in none.
+// Key identifies what can be stuck: a key of a namespace (Kind), in one view or, if View is empty, in none.
 type Key struct{ Kind, View, Key string }
 
-// A suspect is forgotten after between one and two times memory without a call.
-const memory, maxSuspects = time.Minute, 1 << 16
+const (
+	// suspectTTL is how long a suspect is kept at least after its last use. Idle suspects are purged at most once
+	// in that time, so one may be kept for twice as long.
+	suspectTTL = time.Minute
+	// maxSuspects limits the suspects of a gate. Further keys are not set apart.
+	maxSuspects = 1 << 16
+)
 
-// Class says how many of the slots of a [Gate] a call may compete for. Each class has at least one, and
-// its slots are among those of the class before.
+// Class determines how many of the slots of a [Gate] a call may compete for. Each class has at least one slot, and
+// its slots are a subset of those of the previous class.
 type Class int
 
 const (
@@ -44,20 +49,20 @@ const (
 // slot holds none of the wider ones. The suspects are bounded in number and forgotten when idle, so they
 // may decide only where and when a call runs, never whether its result is correct.
 type Gate struct {
-	slots [Apart + 1]chan struct{}
-	known atomic.Int64 // len(suspects)
+	slots        [Apart + 1]chan struct{} // one semaphore per class
+	suspectCount atomic.Int64             // len(suspects), so that a gate without suspects needs no lock
 
-	mu       sync.Mutex
-	suspects map[Key]suspect // guarded by mu
-	purged   time.Time       // guarded by mu
+	mu        sync.Mutex
+	suspects  map[Key]suspect // guarded by mu
+	lastPurge time.Time       // guarded by mu
 }
 
 type suspect struct {
-	took time.Duration
-	seen time.Time
+	took     time.Duration // see Gate.Took
+	lastUsed time.Time     // when the key was last suspected or looked up
 }
 
-// NewGate returns a gate with so many slots. The duration is ignored.
+// NewGate returns a gate with the given number of slots. The duration is ignored.
 func NewGate(slots int, _ time.Duration) *Gate {
 	g := &Gate{suspects: map[Key]suspect{}}
 	for class := range g.slots {
@@ -68,7 +73,8 @@ func NewGate(slots int, _ time.Duration) *Gate {
 
 // Run runs call in a slot and returns its error, or [ErrBusy] if there is no slot within wait.
 func (g *Gate) Run(ctx context.Context, class Class, wait time.Duration, call func() error) error {
-	for deadline := time.Now().Add(wait); class >= Current; class-- {
+	deadline := time.Now().Add(wait)
+	for ; class >= Current; class-- {
 		slots := g.slots[class]
 		if !tryTake(slots) {
 			select {
@@ -81,9 +87,11 @@ func (g *Gate) Run(ctx context.Context, class Class, wait time.Duration, call fu
 		}
 		defer func() { <-slots }()
 	}
+
 	return call()
 }
 
+// tryTake takes a slot of the semaphore if one is free, without blocking.
 func tryTake(slots chan struct{}) bool {
 	select {
 	case slots <- struct{}{}:
@@ -93,13 +101,14 @@ func tryTake(slots chan struct{}) bool {
 	}
 }
 
-// Do is [Gate.Run] for a call of key alone. If call exceeds a deadline the key becomes a suspect, until
-// a call succeeds.
+// Do is [Gate.Run] for a call that concerns only key. It chooses the class: [Apart] for a suspect, and otherwise
+// [Current]. If call exceeds a deadline, the key becomes a suspect until a call succeeds.
 func (g *Gate) Do(ctx context.Context, key Key, wait time.Duration, call func(context.Context) error) error {
 	class := Current
 	if g.Suspects(key) {
 		class = Apart
 	}
+
 	return g.Run(ctx, class, wait, func() error {
 		err := call(ctx)
 		if err == nil {
@@ -121,12 +130,13 @@ func (g *Gate) Reserve() (release func()) {
 	return func() { <-slots }
 }
 
-// Suspect sets key apart. Call it only on evidence: the database has named the key, or the key has failed
-// in a call of its own. took is for [Gate.Took]; zero keeps the earlier value.
+// Suspect sets key apart. Call it only on evidence: the database has blamed the key, or the key has failed
+// in a call of its own. took is stored for [Gate.Took]; zero keeps the earlier value.
 func (g *Gate) Suspect(key Key, took time.Duration) {
-	g.locked(func() {
-		if s, ok := g.suspects[key]; ok || len(g.suspects) < maxSuspects {
-			g.suspects[key] = suspect{cmp.Or(took, s.took), time.Now()}
+	g.withSuspects(func() {
+		s, known := g.suspects[key]
+		if known || len(g.suspects) < maxSuspects {
+			g.suspects[key] = suspect{took: cmp.Or(took, s.took), lastUsed: time.Now()}
 		}
 	})
 }
@@ -134,7 +144,7 @@ func (g *Gate) Suspect(key Key, took time.Duration) {
 // Clear forgets that key is a suspect.
 func (g *Gate) Clear(key Key) {
 	if g.hasSuspects() {
-		g.locked(func() { delete(g.suspects, key) })
+		g.withSuspects(func() { delete(g.suspects, key) })
 	}
 }
 
@@ -152,31 +162,37 @@ func (g *Gate) Took(key Key) time.Duration {
 
 // Len returns the number of suspects.
 func (g *Gate) Len() int {
-	g.locked(func() {})
-	return int(g.known.Load())
+	g.withSuspects(func() {}) // This purges the idle suspects, if that is due.
+	return int(g.suspectCount.Load())
 }
 
-func (g *Gate) hasSuspects() bool { return g != nil && g.known.Load() > 0 }
+// hasSuspects reports whether any key is set apart, without taking the lock. g may be nil.
+func (g *Gate) hasSuspects() bool { return g != nil && g.suspectCount.Load() > 0 }
 
+// find returns the suspect with this key, and renews its time to live.
 func (g *Gate) find(key Key) (s suspect, ok bool) {
 	if g.hasSuspects() {
-		g.locked(func() {
-			if s, ok = g.suspects[key]; ok {
-				g.suspects[key] = suspect{s.took, time.Now()}
+		g.withSuspects(func() {
+			s, ok = g.suspects[key]
+			if ok {
+				g.suspects[key] = suspect{took: s.took, lastUsed: time.Now()}
 			}
 		})
 	}
 	return s, ok
 }
 
-// locked forgets idle suspects, and calls f with the lock.
-func (g *Gate) locked(f func()) {
+// withSuspects calls f with g.mu held, so f may use g.suspects. It purges the idle suspects first, if that is due,
+// and updates g.suspectCount afterwards.
+func (g *Gate) withSuspects(f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.purged) >= memory {
-		g.purged = time.Now()
-		maps.DeleteFunc(g.suspects, func(_ Key, s suspect) bool { return time.Since(s.seen) >= memory })
+
+	if time.Since(g.lastPurge) >= suspectTTL {
+		g.lastPurge = time.Now()
+		maps.DeleteFunc(g.suspects, func(_ Key, s suspect) bool { return time.Since(s.lastUsed) >= suspectTTL })
 	}
+
 	f()
-	g.known.Store(int64(len(g.suspects)))
+	g.suspectCount.Store(int64(len(g.suspects)))
 }

@@ -3,17 +3,19 @@
 //
 // # Shared calls
 //
-// A [Group] runs the operations that wait as one call. Each call has a deadline, and a slow one stops
-// counting against the workers. The group passes every error on unchanged, and never runs an operation
-// twice. If a call has certainly applied nothing, the store runs it again without the keys that the
-// database has named ([Retry]), or in [Halves]. It never gives each member a call of its own, because
-// that would multiply the load just when the database is slow.
+// A [Group] batches the waiting operations of many keys into one database call. A call can have a deadline,
+// and a slow call stops counting against the limit on workers. The group passes every error on unchanged,
+// and never runs an operation twice.
+//
+// Retries are up to the store. If a call has certainly applied nothing, the store runs it again without the
+// keys that the database has blamed ([Retry]), or in [Halves]. It never gives each operation a call of its
+// own, because that would multiply the load just when the database is slow.
 //
 // # Keys that are set apart
 //
-// A [Gate] limits the calls that hold a connection for long, and remembers the keys that the database has
-// named or that have failed by themselves. Those stay out of the calls of other keys until they succeed,
-// and get a third of the slots.
+// A [Gate] limits the calls that hold a connection for long. It also remembers the suspects: the keys that
+// the database has blamed for a failure, or that have failed in a call of their own. Until it succeeds, a
+// suspect stays out of shared calls. All suspects together may use a third of the gate's slots.
 package share
 
 import (
@@ -36,25 +38,25 @@ var (
 
 // Config configures a [Group]. Workers, Max and Run are required.
 type Config[T any] struct {
-	// Workers is the number of calls that run at once, and Max the number of operations in each.
+	// Workers is the most calls that run at once, and Max the most operations in one call.
 	Workers, Max int
 	// Run makes one call. It returns one error per operation, in their order, and must not panic.
 	// Its context ends after Timeout, or when none of its callers waits any more.
 	Run func(ctx context.Context, batch []T) []error
 	// Timeout is the deadline of a call. Default: none.
 	Timeout time.Duration
-	// Slow is when a call stops counting against Workers. At most twice Workers calls run beyond
-	// that limit. Default: never.
+	// Slow is the time after which a call stops counting against Workers. At most twice Workers such
+	// calls run at once. Default: never.
 	Slow time.Duration
 
-	// Gate remembers the keys that must run alone, and Key returns that of an operation. Default: a
-	// key runs alone only when Run says so.
+	// Gate remembers the keys that must run alone, and Key returns the key of an operation. Default: a
+	// key runs alone only when Run returns ErrAlone for it.
 	Gate *Gate
 	Key  func(T) Key
 	// Blame is ignored. Released stores set it.
 	Blame bool
-	// Inline lets a lone caller make its call itself, which saves two switches of goroutines. Set it if
-	// Run returns as soon as its context ends, or never blocks.
+	// Inline lets the caller of an idle group make the call on its own goroutine, which saves two goroutine
+	// switches. Set it only if Run returns as soon as its context ends, or never blocks.
 	Inline bool
 
 	_ struct{}
@@ -67,23 +69,24 @@ type Config[T any] struct {
 // and at most twice as many more as slow. Calls overlap and may end in any order, so the group does not
 // order the operations of a key: the stores' fences do.
 type Group[T any] struct {
-	config Config[T]
-	done   sync.WaitGroup
-	spare  sync.Pool // of *member[T] that were answered
+	config     Config[T]
+	goroutines sync.WaitGroup // the workers, and the callers that are making an inline call
+	spare      sync.Pool      // of *member[T] whose answer has been read
 
-	mu      sync.Mutex
-	work    sync.Cond     // Signals a change of queue, running or closed.
-	queue   []*member[T]  // guarded by mu
-	gone    int           // guarded by mu; at least the number of those in queue whose callers have left
-	slow    int           // guarded by mu; the calls whose workers have been replaced
-	running int           // guarded by mu; the calls that count against Workers
-	crowded bool          // guarded by mu; the last call had company
-	tick    chan struct{} // guarded by mu; closed within patience, and nil unless a caller has waited for it
-	closed  bool          // guarded by mu
+	mu        sync.Mutex    // guards the fields below
+	changed   sync.Cond     // wakes workers after a change of queue, running or closed
+	queue     []*member[T]  // the operations that are in no call yet, the oldest first
+	abandoned int           // an upper bound on the members of queue whose callers have stopped waiting
+	running   int           // the calls that count against Workers
+	slow      int           // the calls that no longer count against Workers
+	contended bool          // the latest call had several operations, or began while another was running
+	tick      chan struct{} // closed within maxLazyWait; nil until a caller needs it
+	closed    bool
 }
 
-// member is an operation and its caller. It gets at most one answer, for which the channel has room, so a
-// worker never waits for a caller that has left. It is reused only after its caller has read the answer.
+// member is an operation and its waiting caller. It gets at most one answer, and the channel is buffered, so a
+// worker never blocks on a caller that has stopped waiting. A member is reused only after its caller has read
+// the answer.
 type member[T any] struct {
 	ctx    context.Context
 	op     T
@@ -91,21 +94,22 @@ type member[T any] struct {
 	call   *call // guarded by Group.mu; nil while queued
 }
 
-// call is a running batch. It counts the callers that still wait, and is cancelled when the last one leaves.
-// Until it has ended it counts in Group.running or, once it is replaced, in Group.slow. Group.mu guards it.
+// call is a running batch. Until it has ended it counts in Group.running or, once it is replaced, in Group.slow.
+// Group.mu guards it.
 type call struct {
-	callers         int
-	cancel          context.CancelFunc
-	inline          bool // Its goroutine is that of its caller, not a worker.
-	replaced, ended bool
+	callers  int // the callers that still wait; the call is cancelled when none is left
+	cancel   context.CancelFunc
+	inline   bool // It runs on the goroutine of its only caller, not on a worker.
+	replaced bool // It has run for Config.Slow, and another call may run in its place.
+	ended    bool
 }
 
 // New starts the workers of a group. Call [Group.Close] to end them.
 func New[T any](config Config[T]) *Group[T] {
 	g := &Group[T]{config: config}
-	g.work.L = &g.mu
+	g.changed.L = &g.mu
 	for range config.Workers {
-		g.done.Go(g.loop)
+		g.goroutines.Go(g.runWorker)
 	}
 	return g
 }
@@ -115,7 +119,8 @@ func New[T any](config Config[T]) *Group[T] {
 // never run.
 func (g *Group[T]) Do(ctx context.Context, op T) error {
 	alone := g.config.Gate.hasSuspects() && g.config.Gate.Suspects(g.config.Key(op))
-	patient := lazy.Patient(ctx, patience)
+	waitLazily := lazy.Patient(ctx, maxLazyWait)
+
 	g.mu.Lock()
 	switch {
 	case g.closed:
@@ -125,22 +130,28 @@ func (g *Group[T]) Do(ctx context.Context, op T) error {
 		g.mu.Unlock()
 		return ErrAlone
 	}
+
 	m, _ := g.spare.Get().(*member[T])
 	if m == nil {
 		m = &member[T]{answer: make(chan error, 1)}
 	}
-	m.ctx, m.op = ctx, op
+	m.ctx = ctx
+	m.op = op
 	g.queue = append(g.queue, m)
-	if g.config.Inline && len(g.queue) == 1 && g.running == 0 && !g.crowded {
-		return g.runInline(m)
+
+	if g.config.Inline && len(g.queue) == 1 && g.running == 0 && !g.contended {
+		return g.unlockAndRunInline(m)
 	}
+
 	var tick <-chan struct{}
-	if patient {
-		tick = g.nextTick()
+	if waitLazily {
+		tick = g.nextTickLocked()
 	}
 	g.mu.Unlock()
-	g.work.Signal()
-	if patient {
+	g.changed.Signal()
+
+	// Most answers arrive before the tick, and then ctx.Done is never called.
+	if waitLazily {
 		select {
 		case err := <-m.answer:
 			*m = member[T]{answer: m.answer}
@@ -152,15 +163,15 @@ func (g *Group[T]) Do(ctx context.Context, op T) error {
 	return g.wait(m)
 }
 
-// patience is how long a caller whose context allows it waits without calling Done, which would set up
-// timers for all its deadlines.
-const patience = 250 * time.Millisecond
+// maxLazyWait is how long a caller waits without calling Done on its context, if [lazy.Patient] allows that.
+// Done would start a timer for each of the context's deadlines.
+const maxLazyWait = 250 * time.Millisecond
 
-// nextTick returns a channel that is closed within patience. g.mu is held.
-func (g *Group[T]) nextTick() <-chan struct{} {
+// nextTickLocked returns a channel that is closed within maxLazyWait. The callers share it, and its timer.
+func (g *Group[T]) nextTickLocked() <-chan struct{} {
 	if g.tick == nil {
 		g.tick = make(chan struct{})
-		time.AfterFunc(patience, func() {
+		time.AfterFunc(maxLazyWait, func() {
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			close(g.tick)
@@ -170,20 +181,26 @@ func (g *Group[T]) nextTick() <-chan struct{} {
 	return g.tick
 }
 
-// runInline runs the call of m, which is alone in the queue. It releases g.mu.
-func (g *Group[T]) runInline(m *member[T]) error {
+// unlockAndRunInline makes the call for m, the only member of the queue, on the goroutine of its caller. g.mu must
+// be held, and is released before the call.
+func (g *Group[T]) unlockAndRunInline(m *member[T]) error {
 	c := &call{inline: true}
-	ctx, members, ops := g.take(c)
-	g.done.Add(1)
-	defer g.done.Done()
+	ctx, members, ops := g.takeBatchLocked(c)
+	g.goroutines.Add(1)
+	defer g.goroutines.Done()
 	g.mu.Unlock()
-	defer context.AfterFunc(m.ctx, c.cancel)()
-	if g.run(ctx, c, members, ops); len(members) == 0 {
-		return m.ctx.Err()
+
+	stop := context.AfterFunc(m.ctx, c.cancel)
+	defer stop()
+
+	g.run(ctx, c, members, ops)
+	if len(members) == 0 {
+		return m.ctx.Err() // The caller's context had already ended, so nothing has run.
 	}
+
 	err := <-m.answer
-	if errors.Is(err, context.Canceled) && m.left() { // The error is that of the call's context, not of the caller's.
-		return m.ctx.Err()
+	if errors.Is(err, context.Canceled) && m.cancelled() {
+		return m.ctx.Err() // The call saw only a cancellation, but the caller's deadline may have been the cause.
 	}
 	return err
 }
@@ -196,29 +213,40 @@ func (g *Group[T]) wait(m *member[T]) error {
 		return err
 	case <-ctx.Done():
 	}
+
 	select {
 	case err := <-m.answer: // Both were ready, and the outcome is known.
 		return err
 	default:
-		g.leave(m)
+		g.abandon(m)
 		return ctx.Err()
 	}
 }
 
-// leave cancels a call after its last caller, and keeps abandoned operations from piling up.
-func (g *Group[T]) leave(m *member[T]) {
+// abandon records that the caller of m has stopped waiting.
+func (g *Group[T]) abandon(m *member[T]) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if m.call != nil {
-		if m.call.callers--; m.call.callers == 0 {
+		m.call.callers--
+		if m.call.callers == 0 {
 			m.call.cancel()
 		}
-	} else if g.gone++; g.gone > len(g.queue)/2 {
-		g.queue, g.gone = slices.DeleteFunc(g.queue, (*member[T]).left), 0
+		return
+	}
+
+	// m is in no call. Abandoned members must not pile up in the queue while the workers are stuck. Removing them
+	// only when they may be half of the queue keeps the amortized cost constant.
+	g.abandoned++
+	if g.abandoned > len(g.queue)/2 {
+		g.queue = slices.DeleteFunc(g.queue, (*member[T]).cancelled)
+		g.abandoned = 0
 	}
 }
 
-func (m *member[T]) left() bool { return m.ctx.Err() != nil }
+// cancelled reports whether the context of m's caller has ended.
+func (m *member[T]) cancelled() bool { return m.ctx.Err() != nil }
 
 // Close rejects the operations that no worker has taken, and waits for the calls that are running.
 // It may be called more than once.
@@ -227,106 +255,136 @@ func (g *Group[T]) Close() {
 	for _, m := range g.queue {
 		m.answer <- ErrClosed
 	}
-	g.queue, g.closed = nil, true
+	g.queue = nil
+	g.closed = true
 	g.mu.Unlock()
-	g.work.Broadcast()
-	g.done.Wait()
+
+	g.changed.Broadcast()
+	g.goroutines.Wait()
 }
 
-func (g *Group[T]) loop() {
-	for g.await() {
-		// The callers of the last batch often have another operation at once. Without waiting for
+// runWorker makes one call after another, until the group is closed or another worker has replaced this one.
+func (g *Group[T]) runWorker() {
+	for g.awaitWork() {
+		// The callers of the last batch often have another operation at once. Without yielding to
 		// them, every second batch would be almost empty.
 		runtime.Gosched()
+
 		g.mu.Lock()
-		if !g.ready() {
+		if !g.canStartCallLocked() {
 			g.mu.Unlock()
 			continue
 		}
 		c := &call{}
-		ctx, members, ops := g.take(c)
+		ctx, members, ops := g.takeBatchLocked(c)
 		g.mu.Unlock()
-		if replaced := g.run(ctx, c, members, ops); replaced {
+
+		replaced := g.run(ctx, c, members, ops)
+		if replaced {
 			return
 		}
 	}
 }
 
-// ready reports whether a worker may begin a call. g.mu is held.
-func (g *Group[T]) ready() bool { return len(g.queue) > 0 && g.running < g.config.Workers }
+// canStartCallLocked reports whether an operation is queued and Config.Workers allows another call.
+func (g *Group[T]) canStartCallLocked() bool {
+	return len(g.queue) > 0 && g.running < g.config.Workers
+}
 
-// await waits for an operation, and returns false once the group is closed.
-func (g *Group[T]) await() bool {
+// awaitWork blocks until a call can start. It returns false once the group is closed.
+func (g *Group[T]) awaitWork() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for !g.ready() && !g.closed {
-		g.work.Wait()
+
+	for !g.canStartCallLocked() && !g.closed {
+		g.changed.Wait()
 	}
 	return !g.closed
 }
 
-// run makes the call c, and reports whether another worker has taken the place of this one.
+// run makes the call c and answers its members. It reports whether c was replaced because it was slow.
 func (g *Group[T]) run(ctx context.Context, c *call, members []*member[T], ops []T) (replaced bool) {
 	defer c.cancel()
 	if len(members) == 0 {
 		return false
 	}
+
 	if g.config.Timeout > 0 {
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeout(ctx, g.config.Timeout)
 		defer stop()
 	}
 	if g.config.Slow > 0 {
-		defer time.AfterFunc(g.config.Slow, func() { g.replace(c) }).Stop()
+		slowTimer := time.AfterFunc(g.config.Slow, func() { g.replaceWorker(c) })
+		defer slowTimer.Stop()
 	}
+
 	errs := g.config.Run(ctx, ops)
-	replaced = g.end(c)
+
+	replaced = g.endCall(c)
 	for i, err := range errs {
 		members[i].answer <- err
 	}
 	return replaced
 }
 
-// take moves the first operations of the queue to c, without those whose callers have left, and returns
-// the context of c. g.mu is held.
-func (g *Group[T]) take(c *call) (ctx context.Context, members []*member[T], ops []T) {
+// takeBatchLocked moves up to Config.Max members from the front of the queue to c, and drops those whose context has
+// ended. It returns the context of c. If no member remains, c does not count as running.
+func (g *Group[T]) takeBatchLocked(c *call) (ctx context.Context, members []*member[T], ops []T) {
 	ctx, c.cancel = context.WithCancel(context.Background())
+
 	n := min(len(g.queue), g.config.Max)
-	members = slices.DeleteFunc(slices.Clone(g.queue[:n]), (*member[T]).left)
+	members = slices.DeleteFunc(slices.Clone(g.queue[:n]), (*member[T]).cancelled)
 	g.queue = slices.Delete(g.queue, 0, n)
-	ops, c.callers = make([]T, len(members)), len(members)
+
+	ops = make([]T, len(members))
+	c.callers = len(members)
 	for i, m := range members {
-		ops[i], m.call = m.op, c
+		ops[i] = m.op
+		m.call = c
 	}
+
 	if len(members) > 0 {
-		g.crowded = len(members) > 1 || g.running > 0
+		g.contended = len(members) > 1 || g.running > 0
 		g.running++
 	}
 	return ctx, members, ops
 }
 
-// replace starts a worker in place of the one that runs c.
-func (g *Group[T]) replace(c *call) {
+// replaceWorker stops counting the slow call c against Config.Workers, so that another call can start. It does
+// nothing if there are too many slow calls already.
+func (g *Group[T]) replaceWorker(c *call) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if !c.ended && !g.closed && g.slow < 2*g.config.Workers {
 		c.replaced = true
 		g.slow++
-		if g.running--; c.inline {
-			g.work.Signal()
+		g.running--
+
+		if c.inline {
+			g.changed.Signal() // c occupies no worker, so one is idle.
 		} else {
-			g.done.Go(g.loop)
+			g.goroutines.Go(g.runWorker) // The worker of c exits when c ends.
 		}
 	}
 }
 
-func (g *Group[T]) end(c *call) (replaced bool) {
+// endCall stops counting c, whose Config.Run has returned. It reports whether c was replaced.
+func (g *Group[T]) endCall(c *call) (replaced bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if c.ended = true; c.replaced {
+
+	c.ended = true
+	if c.replaced {
 		g.slow--
-	} else if g.running--; c.inline && len(g.queue) > 0 {
-		g.work.Signal()
+		return true
 	}
-	return c.replaced
+
+	// A worker looks for more work after its call. The caller of an inline call does not, so it wakes a worker.
+	g.running--
+	if c.inline && len(g.queue) > 0 {
+		g.changed.Signal()
+	}
+	return false
 }

@@ -5,16 +5,18 @@ import "errors"
 // Retry runs again, as one batch, the operations whose error in errs is target. It replaces these errors
 // and returns errs. A nil target selects the operations without an error.
 func Retry[T any](batch []T, errs []error, target error, run func([]T) []error) []error {
-	var rest []T
-	var at []int
+	var selected []T
+	var indexes []int // the position in batch of each selected operation
 	for i, err := range errs {
 		if errors.Is(err, target) {
-			rest, at = append(rest, batch[i]), append(at, i)
+			selected = append(selected, batch[i])
+			indexes = append(indexes, i)
 		}
 	}
-	if len(rest) > 0 {
-		for i, err := range run(rest) {
-			errs[at[i]] = err
+
+	if len(selected) > 0 {
+		for i, err := range run(selected) {
+			errs[indexes[i]] = err
 		}
 	}
 	return errs

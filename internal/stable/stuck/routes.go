@@ -24,7 +24,7 @@ func Waiting(view, key string) bool {
 	return view == envelope.TimersView && !envelope.SlotOf(key).IsOpen()
 }
 
-// Lag is the LagOf of engine without the keys that are [Waiting].
+// Lag returns the lag of view in engine, without the keys that are [Waiting].
 func Lag(ctx context.Context, engine durable.LogEngine, view string) (backends.Lag, error) {
 	if view == envelope.TimersView {
 		return envelope.TimerLag(durable.NewLogWith(engine, envelope.Codecs()), ctx)
@@ -32,28 +32,38 @@ func Lag(ctx context.Context, engine durable.LogEngine, view string) (backends.L
 	return engine.LagOf(ctx, view)
 }
 
-// All is the offset for every command of a key that fails once more, also in the view of messages.
+// All is a special Offset for [Entry.RequestRejection]. It asks to reject every command of the key that fails once
+// more, not only those of one entry. It is also valid for the view of messages.
 const All = math.MinInt64
 
 // RequestRejection asks the running service to reject the undelivered commands of e, which must block
-// a view that is [Routed]. Only the service can append the replies. It does not wait. See also [All].
+// a view that is [Routed]. Only the service can append the replies, so the request is stored in the stall of the
+// view's checkpoint. RequestRejection does not wait for the service. See also [All].
 func (e Entry) RequestRejection(ctx context.Context, view, reason string) error {
 	if reason == "" || !utf8.ValidString(reason) || strings.Contains(reason, "\x00") {
 		return fmt.Errorf("%w: the reason is empty, has NUL or is not UTF-8", backends.ErrInvalid)
 	}
+
 	for {
 		log, err := e.Store.Read(ctx, e.Key)
 		if err != nil {
 			return err
 		}
+
 		mark, _ := log.Mark(view)
-		move := backends.Move{Shown: mark.Shown, Stall: operator.Reject(reason), Age: backends.KeepAge}
-		if e.Offset == All && mark.Stall != "" && (Routed(view) || view == View) {
+		stalled := mark.Stall != ""
+		move := backends.Move{Shown: mark.Shown, Age: backends.KeepAge}
+		switch {
+		case stalled && e.Offset == All && (Routed(view) || view == View):
 			move.Stall = operator.RejectAll(reason)
-		} else if !Routed(view) || mark.Stall == "" || mark.Shown != e.Offset {
+		case stalled && e.Offset == mark.Shown && Routed(view):
+			move.Stall = operator.Reject(reason)
+		default:
 			return fmt.Errorf("%w: no route or timer of %s is stuck at offset %d in %q", backends.ErrInvalid, failure.Quote(e.Key), e.Offset, view)
 		}
-		if _, err = e.Store.Move(ctx, e.Key, mark, move); !failure.IsConflict(err) {
+
+		_, err = e.Store.Move(ctx, e.Key, mark, move)
+		if !failure.IsConflict(err) {
 			return err
 		}
 	}

@@ -38,6 +38,7 @@ type Message struct {
 	id     string
 }
 
+// statusOf returns the status of a message, given the result of looking up its ID in the receiver's log.
 func statusOf(row envelope.Row, found bool) Status {
 	switch {
 	case !found:
@@ -50,7 +51,7 @@ func statusOf(row envelope.Row, found bool) Status {
 	return Applied
 }
 
-// Entry names the entry of a sender.
+// Entry identifies one entry in the log of a sender.
 type Entry struct {
 	Store  envelope.Store
 	Key    string
@@ -60,7 +61,7 @@ type Entry struct {
 // View is the name of the checkpoint that a stuck message blocks.
 const View = envelope.MessagesView
 
-// EntryOf names an entry of the service that is stored in engine.
+// EntryOf returns the Entry at offset in the log of key, for the service that is stored in engine. It reads nothing.
 func EntryOf(engine durable.LogEngine, key string, offset int64) Entry {
 	return Entry{Store: durable.NewLogWith(engine, envelope.Codecs()), Key: key, Offset: offset}
 }
@@ -71,6 +72,7 @@ func (e Entry) Messages(ctx context.Context) ([]Message, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	messages := make([]Message, len(row.Entry.Messages))
 	for n, m := range row.Entry.Messages {
 		m.Metadata = row.Entry.Metadata
@@ -84,6 +86,7 @@ func (e Entry) Messages(ctx context.Context) ([]Message, error) {
 	return messages, nil
 }
 
+// row reads e from the sender's log.
 func (e Entry) row(ctx context.Context) (envelope.Row, error) {
 	for row, err := range e.Store.Entries(ctx, e.Key, e.Offset, e.Offset+1) {
 		return row, err
@@ -106,22 +109,28 @@ func (e Entry) Reject(ctx context.Context, reason string, retry schedule.Schedul
 	})
 }
 
+// rejectOnce is one attempt of [Entry.Reject].
 func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error) {
 	sender, err := e.Store.Read(ctx, e.Key)
 	if err != nil {
 		return nil, err
 	}
 	mark, _ := sender.Mark(envelope.MessagesView)
+
 	messages, err := e.Messages(ctx)
-	if err == nil {
-		err = e.check(mark, messages)
-	}
 	if err != nil {
 		return nil, err
 	}
-	// A failover may lose the entry, and then nothing may be compensated.
+	if err := e.checkRejectable(mark, messages); err != nil {
+		return nil, err
+	}
+
+	// A failover may lose the sender's entry, whose messages must then not be compensated. The witness makes the
+	// commits to the receivers fail in that case.
 	ctx = hint.With(ctx, hint.Commit{}.Witnessed(hint.NewWitness(uint64(sender.Fence))))
-	write := rejection{e.Key, reason, sender.State.Version}.fold().For(e.readReceiver).Provide(e.Store)
+
+	r := rejection{from: e.Key, reason: reason, version: sender.State.Version}
+	write := r.fold().For(e.readReceiver).Provide(e.Store)
 	for n, m := range messages {
 		if m.Status != Undelivered {
 			continue
@@ -132,7 +141,8 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 		}
 		messages[n].Status = statuses[0]
 	}
-	// A delivery would pass the entry by itself only if it can read the state of every receiver.
+
+	// Advance the checkpoint here. A delivery could do so only if it can decode the state of every receiver.
 	if mark.Shown == e.Offset {
 		_, err = e.Store.Move(ctx, e.Key, mark, backends.Move{Shown: e.Offset + 1, Age: backends.KeepAge})
 	}
@@ -142,17 +152,22 @@ func (e Entry) rejectOnce(ctx context.Context, reason string) ([]Message, error)
 // RejectMessage rejects the message of e with this ID, unless its receiver has decided it. Pass a
 // [hint.Witness] of the read of m in ctx.
 func (e Entry) RejectMessage(ctx context.Context, id string, m envelope.Message, reason string) error {
-	_, err := rejection{from: e.Key, reason: reason}.fold().For(e.readReceiver).Provide(e.Store).Call(ctx, m.To, []Message{{Message: m, id: id}})
+	r := rejection{from: e.Key, reason: reason}
+	write := r.fold().For(e.readReceiver).Provide(e.Store)
+
+	_, err := write.Call(ctx, m.To, []Message{{Message: m, id: id}})
 	return err
 }
 
-// readReceiver fails if the receiver may have applied the message and forgotten its ID, which retention
-// does only after the sender's checkpoint has passed it. It may then have removed either key.
+// readReceiver reads the log of a receiver, and then checks that the sender's checkpoint has not passed e. If it
+// has, the result is a conflict: retention may since have forgotten the message's ID or removed either key, so a
+// message that was applied could look undelivered.
 func (e Entry) readReceiver(store envelope.Store, ctx context.Context, key string, ids []string) (envelope.Log, error) {
 	receiver, err := store.ReadFor(ctx, key, ids)
 	if err != nil {
 		return receiver, err
 	}
+
 	sender, err := store.Read(ctx, e.Key)
 	if mark, _ := sender.Mark(View); err == nil && (mark.Shown > e.Offset || !mark.Behind) {
 		err = &backends.Error{Op: "read", Key: e.Key, Class: backends.ErrConflict}
@@ -160,17 +175,22 @@ func (e Entry) readReceiver(store envelope.Store, ctx context.Context, key strin
 	return receiver, err
 }
 
-// check keeps a mistyped offset from rejecting a healthy message, or one that is not next in order.
-func (e Entry) check(mark backends.Mark, messages []Message) error {
+// checkRejectable keeps a mistyped offset from rejecting a healthy message, or one that is not next in order. It
+// accepts two cases: e is the entry at which the sender's checkpoint is stalled, or the checkpoint has passed e and
+// all its messages are decided, as when a rejection is repeated.
+func (e Entry) checkRejectable(mark backends.Mark, messages []Message) error {
 	blocking := mark.Shown == e.Offset && mark.Stall != ""
 	if !blocking && (mark.Shown <= e.Offset || len(messages) == 0) {
-		return e.notBlocking(mark)
+		return e.notBlockingError(mark)
 	}
+
 	for _, m := range messages {
 		switch {
 		case m.Status != Undelivered:
-		case !blocking: // The entry was discarded.
-			return e.notBlocking(mark)
+			// The message is decided, and stays so.
+		case !blocking:
+			// The checkpoint has passed an undelivered message, so the entry was discarded.
+			return e.notBlockingError(mark)
 		case m.Command.Data == "":
 			return fmt.Errorf("%w: the message to %s is a compensation, which cannot be rejected", backends.ErrInvalid, failure.Quote(m.To))
 		}
@@ -178,7 +198,7 @@ func (e Entry) check(mark backends.Mark, messages []Message) error {
 	return nil
 }
 
-func (e Entry) notBlocking(mark backends.Mark) error {
+func (e Entry) notBlockingError(mark backends.Mark) error {
 	if mark.Stall == "" {
 		return fmt.Errorf("%w: no message of %s is stuck", backends.ErrInvalid, failure.Quote(e.Key))
 	}
@@ -187,21 +207,25 @@ func (e Entry) notBlocking(mark backends.Mark) error {
 
 // rejection appends the rejections of one sender's messages to their receivers.
 type rejection struct {
-	from, reason string
-	version      int // of the state of a new receiver
+	from    string // the key of the sender
+	reason  string
+	version int // the state version for a receiver that has no log yet
 }
 
-// fold retries a conflict at once, because a fold then queues for its turn on a busy key.
+// fold returns the write that commits the rejections. It retries without a backoff, because after a conflict the
+// next read waits for its turn on a busy key, if the store has turns.
 func (r rejection) fold() fold.FoldWrite[envelope.Store, *backends.Error, string, Message, string, envelope.Log, Status] {
 	id := func(m Message) string { return m.id }
 	return fold.New[*backends.Error](id, envelope.Store.Read, r.step, envelope.Store.Commit, schedule.Recurs(3))
 }
 
-// step leaves the state as it is stored, because a rejection has no events.
+// step appends the rejection of m to the receiver's log, unless the log already has the ID of m. It leaves the state
+// as it is stored, because a rejection has no events.
 func (r rejection) step(log envelope.Log, m Message) (envelope.Log, Status, bool) {
 	if row, found := log.Find(m.id); found {
 		return log, statusOf(row, found), false
 	}
+
 	head := log.State
 	if log.Len == 0 {
 		head = envelope.Head{Version: r.version, State: envelope.ZeroState}
