@@ -16,15 +16,15 @@ var Jitter = rand.Float64
 
 // CallProgress receives the reports of a call about its progress. The ferry that makes the call implements it.
 type CallProgress interface {
-	// HasRead says that the first read of the call has succeeded.
+	// HasRead reports that the first read of the call has succeeded.
 	HasRead()
-	// ReadRecovered says that a read has succeeded after the previous attempt's read had failed.
+	// ReadRecovered reports that a read has succeeded after the previous attempt's read had failed.
 	ReadRecovered()
-	// Retrying says that an attempt has failed with err, and is going to be repeated.
+	// Retrying reports that an attempt has failed with err, and is going to be repeated.
 	Retrying(err error)
-	// Tell says what the call would return if it ended now. It takes a func(I) (O, bool), where I and
-	// O are the input and output types of the call. That function returns the output for an input, if
-	// there is one, and may be called concurrently. Tell(nil) removes it.
+	// Tell sets the provisional results: what the call would return if it ended now. It takes a
+	// func(I) (O, bool), where I and O are the input and output types of the call. That function returns the
+	// output for an input, if there is one, and may be called concurrently. Tell(nil) removes it.
 	Tell(answers any)
 	// CanDetach reports whether the ferry has opted in to FollowUp.
 	CanDetach() bool
@@ -33,8 +33,8 @@ type CallProgress interface {
 	FollowUp(ctx context.Context, work Work) WorkState
 }
 
-// Work is a projection, which must not panic. If later commits of its key can defeat it, it calls failed
-// after each attempt that fails, and says whether the cause was a conflict.
+// Work is a projection, which must not panic. If later commits of its key can make it fail, it calls failed
+// after each failed attempt, and says whether the cause was a conflict.
 type Work func(ctx context.Context, failed func(conflict bool)) error
 
 // WorkState is the state of the work when [CallProgress].FollowUp returns.
@@ -107,8 +107,8 @@ var ErrNoSpare = errors.New("the queue has no spare capacity")
 
 type spareKey struct{ ferry any }
 
-// WithSpare has SubmitAll of the ferry use only the first half of its queue limits, which leaves the
-// rest to other callers. What does not fit fails with [ErrNoSpare], and does not count as overload.
+// WithSpare makes SubmitAll of the ferry use only the first half of its queue limits, which leaves the
+// rest to other callers. An input that does not fit fails with [ErrNoSpare], and does not count as overload.
 func WithSpare(ctx context.Context, ferry any) context.Context {
 	return context.WithValue(ctx, spareKey{ferry}, true)
 }

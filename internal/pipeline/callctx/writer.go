@@ -7,17 +7,19 @@ import (
 )
 
 const (
-	// turnLimit bounds the wait for a turn, and its length.
+	// turnLimit is the longest that a writer waits for a turn, and the longest that one attempt holds it.
 	turnLimit = time.Second
-	// turnGrace is how long a turn outlasts a conflict. The rival that was already writing when the turn
-	// began must find it taken, but should not wait through a long backoff.
+	// turnGrace is how long a turn is kept after a conflict. The winner of that conflict was already writing
+	// when the turn began. It must find the turn taken at its next read, but should not wait through a long backoff.
 	turnGrace = 100 * time.Millisecond
 )
 
 // Writer is the context of the reads of one fold. It connects the fold, which knows when a
-// read-modify-write begins and ends, with a store that can queue the writers of a key. It holds at
-// most one turn. If End is not called, a timer releases that turnLimit after the last Take, so a fold
-// that hangs does not block the key. A turn only avoids conflicts: the fence decides every commit.
+// read-modify-write begins and ends, with a store that can queue the writers of a key. A turn is the
+// first position in that queue. It only avoids conflicts: the fence decides every commit.
+//
+// A Writer holds at most one turn. If End is not called within turnLimit after the last Take, a timer
+// releases the turn, so a fold that hangs does not block the key.
 type Writer struct {
 	context.Context
 
@@ -50,19 +52,28 @@ func (w *Writer) Conflicted() bool {
 	return w.conflicted
 }
 
-// Take extends the current turn, or gets one from take, which returns nil if there is none.
+// Take extends the current turn, if it has not expired. Otherwise it calls take, which must wait for a turn for at
+// most wait, and return the function that releases it, or nil if it got none. hold is how long the turn is needed.
 func (w *Writer) Take(take func(wait, hold time.Duration) (release func())) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.expiry != nil && w.expiry.Stop() {
-		w.expiry.Reset(turnLimit)
-		return
+
+	if w.expiry != nil {
+		stillHeld := w.expiry.Stop()
+		if stillHeld {
+			w.expiry.Reset(turnLimit)
+			return
+		}
 	}
+
+	// Leave most of the remaining time to the read and the write.
 	wait := turnLimit
 	if deadline, ok := w.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/4)
 	}
-	if release := take(wait, turnLimit); release != nil {
+
+	release := take(wait, turnLimit)
+	if release != nil {
 		w.release = sync.OnceFunc(release)
 		w.expiry = time.AfterFunc(turnLimit, w.release)
 	}
@@ -72,14 +83,18 @@ func (w *Writer) Take(take func(wait, hold time.Duration) (release func())) {
 func (w *Writer) End(conflict bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.conflicted = conflict
 	if w.expiry == nil {
 		return
 	}
-	if w.expiry.Stop() && conflict {
+
+	stillHeld := w.expiry.Stop()
+	if stillHeld && conflict {
 		w.expiry.Reset(turnGrace)
 		return
 	}
+
 	w.release()
 	w.expiry = nil
 }

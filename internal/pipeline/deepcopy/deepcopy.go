@@ -20,6 +20,7 @@ func Copy[T any](value T) (_ T, complete bool) {
 	if IsFlat(reflect.TypeFor[T]()) {
 		return value, true
 	}
+
 	var c copier
 	copied := new(value) // The address of value would move it to the heap for flat types too.
 	c.detach(reflect.ValueOf(copied).Elem())
@@ -34,9 +35,10 @@ func CopyAll[T any](values []T) (_ []T, complete bool) {
 	return Copy(values)
 }
 
+// copier is the state of one deep copy.
 type copier struct {
-	copies map[reference]reflect.Value // so that cycles end
-	shared bool
+	copies map[reference]reflect.Value // the copy of each reference seen so far, so that cycles end
+	shared bool                        // Some part of the value could not be copied.
 }
 
 // reference identifies a pointer, a map or a slice.
@@ -46,10 +48,11 @@ type reference struct {
 	length  int
 }
 
-// detach replaces everything that v refers to with a copy.
+// detach replaces everything that v refers to with a copy. It sets c.shared if it has to leave something shared.
 func (c *copier) detach(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case IsFlat(v.Type()):
+		// v refers to no mutable memory.
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
 			c.detach(v.Field(i))
@@ -57,7 +60,8 @@ func (c *copier) detach(v reflect.Value) {
 	case kind == reflect.Array:
 		c.detachElements(v)
 	case v.IsNil():
-	case !v.CanSet():
+		// v refers to nothing.
+	case !v.CanSet(): // v is an unexported field, or a part of one.
 		c.shared = true
 	case kind == reflect.Interface:
 		v.Set(c.copyOf(v.Elem()))
@@ -74,6 +78,7 @@ func (c *copier) detachElements(v reflect.Value) {
 	}
 }
 
+// copyOf returns a deep copy of v, which need not be settable.
 func (c *copier) copyOf(v reflect.Value) reflect.Value {
 	fresh := reflect.New(v.Type()).Elem()
 	fresh.Set(v)
@@ -81,20 +86,26 @@ func (c *copier) copyOf(v reflect.Value) reflect.Value {
 	return fresh
 }
 
+// detachReference makes the pointer, slice or map v refer to a deep copy of its target. A copy is remembered before
+// its contents are detached, so a cycle leads back to the copy.
 func (c *copier) detachReference(v reflect.Value) {
 	ref := reference{typ: v.Type(), address: v.Pointer()}
 	if v.Kind() == reflect.Slice {
 		ref.length = v.Len()
 	}
-	if v.Kind() == reflect.Slice && IsFlat(ref.typ.Elem()) { // It is in no cycle.
+
+	// A slice of flat elements cannot be part of a cycle, so its copy need not be remembered.
+	if v.Kind() == reflect.Slice && IsFlat(ref.typ.Elem()) {
 		fresh := reflect.MakeSlice(ref.typ, ref.length, ref.length)
 		reflect.Copy(fresh, v)
 		v.Set(fresh)
 		return
 	}
+
 	fresh, seen := c.copies[ref]
 	switch {
 	case seen:
+		// Use the same copy again.
 	case v.Kind() == reflect.Pointer:
 		fresh = c.remember(ref, reflect.New(ref.typ.Elem()))
 		fresh.Elem().Set(v.Elem())
@@ -113,9 +124,11 @@ func (c *copier) detachReference(v reflect.Value) {
 	v.Set(fresh)
 }
 
-// copyEntries reuses one key and one element, which saves three allocations for each entry.
+// copyEntries copies the entries of the map from into the map to, with deep copies of the elements. It reuses one
+// key and one element, which saves three allocations for each entry.
 func (c *copier) copyEntries(to, from reflect.Value) {
-	key, element := reflect.New(to.Type().Key()).Elem(), reflect.New(to.Type().Elem()).Elem()
+	key := reflect.New(to.Type().Key()).Elem()
+	element := reflect.New(to.Type().Elem()).Elem()
 	flat := IsFlat(element.Type())
 
 	for entries := from.MapRange(); entries.Next(); {
@@ -130,6 +143,7 @@ func (c *copier) copyEntries(to, from reflect.Value) {
 	}
 }
 
+// remember records fresh as the copy of ref, and returns it.
 func (c *copier) remember(ref reference, fresh reflect.Value) reflect.Value {
 	if c.copies == nil {
 		c.copies = map[reference]reflect.Value{}
@@ -177,6 +191,7 @@ func isFlatStruct(t reflect.Type) bool {
 	if flat, ok := flatStructs.Load(t); ok {
 		return flat.(bool)
 	}
+
 	flat := true
 	for i := range t.NumField() {
 		flat = flat && IsFlat(t.Field(i).Type)

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Isolate returns a copy of value that shares no memory with it, not even that of strings, which may be
-// parts of larger ones or of a buffer that is used again. bytes estimates the memory of the copy. ok is
-// false if an unexported field is in the way.
+// Isolate returns a copy of value that shares no memory with it. Strings are copied too, because a string may be
+// part of a larger one, or of a buffer that is used again. bytes estimates the memory of the copy. ok is
+// false if something could not be copied, such as what an unexported field refers to.
 //
-// value must be a tree of what JSON preserves, so that it has no cycle.
+// value must consist only of what JSON preserves, so that it has no cycle.
 func Isolate(value any) (copied any, bytes int, ok bool) {
 	var i isolator
 
@@ -18,10 +18,11 @@ func Isolate(value any) (copied any, bytes int, ok bool) {
 	return fresh.Interface(), i.bytes, !i.failed
 }
 
+// isolator is the state of one call of Isolate.
 type isolator struct {
-	text   strings.Builder // the block that takes the next strings
-	bytes  int
-	failed bool
+	text   strings.Builder // the block into which the next strings are copied
+	bytes  int             // an estimate of the memory allocated so far
+	failed bool            // Some part of the value could not be copied.
 }
 
 // clone returns an isolated copy of v.
@@ -35,7 +36,7 @@ func (i *isolator) clone(v reflect.Value) reflect.Value {
 	return fresh
 }
 
-// isolate replaces everything that v refers to.
+// isolate replaces everything that v refers to with a copy.
 func (i *isolator) isolate(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case isNumeric(kind):
@@ -101,7 +102,8 @@ func (i *isolator) cloneMap(v reflect.Value) reflect.Value {
 	i.bytes += header + max(8, 2*v.Len())*int(t.Key().Size()+t.Elem().Size()+1)
 
 	fresh := reflect.MakeMapWithSize(t, v.Len())
-	key, element := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
+	key := reflect.New(t.Key()).Elem()
+	element := reflect.New(t.Elem()).Elem()
 
 	for entries := v.MapRange(); entries.Next(); {
 		key.SetIterKey(entries)

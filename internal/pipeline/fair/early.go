@@ -36,7 +36,8 @@ func (s *Slots) StartEarly() (*Slot, time.Duration) {
 	return slot, wait
 }
 
-// reclaim takes a borrowed slot back, if there is one. Its operation goes on preparing, as a slow one.
+// reclaim takes a borrowed slot back, if there is one and MaxSlow allows it. The borrower goes on preparing, as a
+// slow operation.
 func (s *Slots) reclaim() bool {
 	if s.borrowers.Len() == 0 || s.slow >= s.MaxSlow {
 		return false
@@ -47,8 +48,8 @@ func (s *Slots) reclaim() bool {
 	return true
 }
 
-// earlyLimit returns how many operations the slots finish while one prepares, with a margin. It is never
-// zero, or no operation would tell how long preparing takes.
+// earlyLimit returns how many operations may have started early: as many as the slots finish while one operation
+// prepares, with a margin. It is never zero, because then no operation would measure how long preparing takes.
 func (s *Slots) earlyLimit() int {
 	perSlot := float64(s.preparation+earlyMargin) / float64(max(s.typical, 1))
 	return int(min(math.Ceil(perSlot*float64(s.Limit)), maxEarly))
@@ -64,6 +65,7 @@ func (s *Slots) Request(slot *Slot) <-chan struct{} {
 		slot.early = true
 		s.early++
 	}
+
 	slot.granted = make(chan struct{})
 	slot.request = s.requests.PushBack(slot)
 	return slot.granted
@@ -80,18 +82,22 @@ func (s *Slots) Withdraw(slot *Slot) bool {
 }
 
 // Grant gives the free and the borrowed slots to the queued requests, in order. Call it before [Slots.Take], so that no new
-// operation overtakes them. If requests remain, it returns the same time as Take.
+// operation overtakes them. If requests remain, it returns the time to wait, as Take does.
 func (s *Slots) Grant() time.Duration {
 	for s.requests.Len() > 0 {
-		free, wait := s.makeRoom()
-		if !free && !s.reclaim() {
+		free, wait := s.ensureCapacity()
+		if !free {
+			free = s.reclaim()
+		}
+		if !free {
 			return wait
 		}
 
 		slot, _ := s.requests.Remove(s.requests.Front()).(*Slot)
-		slot.request, slot.early = nil, false
+		slot.request = nil
+		slot.early = false
 		s.early--
-		s.count(slot)
+		s.startCounting(slot)
 		close(slot.granted)
 	}
 	return 0

@@ -16,14 +16,16 @@ const MaxDepth = 10_000
 // Scan returns the length and the nesting depth of the value at the start of text, which must be
 // compact JSON. It validates nothing, and has no depth limit.
 func Scan[Text ~string | ~[]byte](text Text) (length, depth int) {
-	open, quoted := 0, false
+	open := 0 // the objects and arrays that are not closed yet
+	quoted := false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '"':
 			quoted = !quoted
 		case c == '\\':
-			i++
+			i++ // Skip the escaped character.
 		case quoted:
+			// Brackets and commas in a string mean nothing.
 		case c == '{' || c == '[':
 			open++
 			depth = max(depth, open)
@@ -38,7 +40,7 @@ func Scan[Text ~string | ~[]byte](text Text) (length, depth int) {
 
 // Deeper reports whether the compact JSON text is nested more than limit levels deep.
 func Deeper[Text ~string | ~[]byte](text Text, limit int) bool {
-	if len(text) <= 2*limit {
+	if len(text) <= 2*limit { // Each level takes two brackets.
 		return false
 	}
 	_, depth := Scan(text)

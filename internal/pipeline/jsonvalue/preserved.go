@@ -21,45 +21,54 @@ func AlwaysPreserved(t reflect.Type) bool { return compiler{}.compile(t, false) 
 // makes two copies of it. The function skips the parts of t that are always preserved, such as the
 // elements of a map[string]int.
 func Preserved(t reflect.Type) func(value any) bool {
-	survives := compiler{}.compile(t, false)
-	if survives == nil {
+	preserved := compiler{}.compile(t, false)
+	if preserved == nil {
 		return func(any) bool { return true }
 	}
 	return func(value any) bool {
 		var w walk
-		return survives(&w, reflect.ValueOf(value)) && w.disjoint()
+		return preserved(&w, reflect.ValueOf(value)) && w.disjoint()
 	}
 }
 
-// A check reports whether a value is preserved. It is nil for a type whose values all are.
+// A check reports whether a value is preserved. A nil check means that every value of the type is.
 type check func(w *walk, v reflect.Value) bool
 
+// never is the check of a type whose values are never certain to be preserved.
 func never(*walk, reflect.Value) bool { return false }
 
+// isZero is the check of a field that is preserved only if it has its zero value.
 func isZero(_ *walk, v reflect.Value) bool { return v.IsZero() }
 
-// walk is the state of one call.
+// walk is the state of the check of one value.
 type walk struct {
-	depth int
+	depth int    // the references on the path to the current part of the value
 	spans []span // the memory behind the references seen so far
 }
 
+// span is a range of addresses, without its end.
 type span struct{ start, end uintptr }
 
 // follow records the size bytes that the reference v points to, and checks them unless inside is nil.
 func (w *walk) follow(v reflect.Value, size uintptr, inside check) bool {
 	if size > 0 {
 		w.spans = append(w.spans, span{v.Pointer(), v.Pointer() + size})
-		if n := len(w.spans); n >= 1024 && n&(n-1) == 0 && !w.disjoint() { // Shared memory can make the walk endless.
+
+		// Shared memory can make the walk practically endless, so look for it whenever the number of spans has doubled.
+		n := len(w.spans)
+		isPowerOfTwo := n&(n-1) == 0
+		if n >= 1024 && isPowerOfTwo && !w.disjoint() {
 			return false
 		}
 	}
+
 	w.depth++
 	ok := inside == nil || w.depth <= MaxDepth && inside(w, v)
 	w.depth--
 	return ok
 }
 
+// disjoint reports whether no two references seen so far share memory. It sorts w.spans.
 func (w *walk) disjoint() bool {
 	slices.SortFunc(w.spans, func(a, b span) int { return cmp.Compare(a.start, b.start) })
 	for i := 1; i < len(w.spans); i++ {
@@ -70,7 +79,8 @@ func (w *walk) disjoint() bool {
 	return true
 }
 
-// compiler holds the checks of references by type, which ends the recursion of recursive types.
+// compiler builds the check of a type. It maps each reference type to the check of what that type points to. The entry
+// is made before the check is built, which ends the recursion for a recursive type.
 type compiler map[reflect.Type]*check
 
 // compile returns the check for t. omittable says that the value is, or is a direct part of, a field
@@ -91,13 +101,13 @@ func (c compiler) compile(t reflect.Type, omittable bool) check {
 	case isScalar(kind), kind == reflect.String:
 		return nil
 	case kind == reflect.Struct:
-		return c.fields(t, omittable)
+		return c.compileStruct(t, omittable)
 	case kind == reflect.Array:
 		return elements(c.compile(t.Elem(), omittable))
 	case kind == reflect.Interface:
-		return c.held()
+		return c.compileInterface()
 	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
-		return c.reference(t, omittable)
+		return c.compileReference(t, omittable)
 	}
 	return never
 }
@@ -108,41 +118,53 @@ func isPlainTime(_ *walk, v reflect.Value) bool {
 	return t == t.Round(0).UTC()
 }
 
-// decodesEqual tries the methods of a small value, such as an enum or a UUID, which costs less than
-// encoding everything around it. As null, it would make a pointer to it nil.
+// decodesEqual checks a flat value with its own marshalling methods, such as an enum or a UUID, by encoding and
+// decoding it. That costs less than encoding everything around it. A value that is encoded as null fails, because a
+// pointer to it would be decoded as nil.
 func decodesEqual(_ *walk, v reflect.Value) bool {
 	if !v.CanInterface() {
 		return false
 	}
-	original, decoded := reflect.New(v.Type()), reflect.New(v.Type()).Interface()
+
+	original := reflect.New(v.Type())
 	original.Elem().Set(v)
 	data, err := json.Marshal(original.Interface())
-	return err == nil && string(data) != "null" && json.Unmarshal(data, decoded) == nil && reflect.DeepEqual(decoded, original.Interface())
+	if err != nil || string(data) == "null" {
+		return false
+	}
+
+	decoded := reflect.New(v.Type()).Interface()
+	err = json.Unmarshal(data, decoded)
+	return err == nil && reflect.DeepEqual(decoded, original.Interface())
 }
 
+// plainTag matches the json tags whose effect is known here: a name, omitempty and omitzero.
 var plainTag = regexp.MustCompile(`^[\w.-]*(,omitempty|,omitzero)*$`)
 
-func (c compiler) fields(t reflect.Type, omittable bool) check {
+// compileStruct returns the check of a struct, which visits only the fields that need one.
+func (c compiler) compileStruct(t reflect.Type, omittable bool) check {
 	var indexes []int
 	var checks []check
 	for field := range t.Fields() {
-		survives := check(never)
+		preserved := check(never)
 		switch tag := field.Tag.Get("json"); {
 		case tag == "-", field.Anonymous && field.Type.Kind() == reflect.Pointer:
-			survives = isZero
+			preserved = isZero
 		case plainTag.MatchString(tag):
-			survives = c.compile(field.Type, omittable || strings.Contains(tag, ","))
+			preserved = c.compile(field.Type, omittable || strings.Contains(tag, ","))
 		}
-		if survives != nil {
-			indexes, checks = append(indexes, field.Index[0]), append(checks, survives)
+		if preserved != nil {
+			indexes = append(indexes, field.Index[0])
+			checks = append(checks, preserved)
 		}
 	}
+
 	if checks == nil {
 		return nil
 	}
 	return func(w *walk, v reflect.Value) bool {
-		for i, survives := range checks {
-			if !survives(w, v.Field(indexes[i])) {
+		for i, preserved := range checks {
+			if !preserved(w, v.Field(indexes[i])) {
 				return false
 			}
 		}
@@ -150,10 +172,10 @@ func (c compiler) fields(t reflect.Type, omittable bool) check {
 	}
 }
 
-// held checks an interface, which must hold one of the types that decoding puts there.
-func (c compiler) held() check {
-	object := c.reference(reflect.TypeFor[map[string]any](), false)
-	array := c.reference(reflect.TypeFor[[]any](), false)
+// compileInterface returns the check of an interface, which must hold one of the types that decoding puts there.
+func (c compiler) compileInterface() check {
+	object := c.compileReference(reflect.TypeFor[map[string]any](), false)
+	array := c.compileReference(reflect.TypeFor[[]any](), false)
 	return func(w *walk, v reflect.Value) bool {
 		switch held := v.Interface().(type) {
 		case nil, bool, float64, string:
@@ -167,23 +189,25 @@ func (c compiler) held() check {
 	}
 }
 
-// reference checks a pointer, a slice or a map.
-func (c compiler) reference(t reflect.Type, omittable bool) check {
+// compileReference returns the check of a pointer, a slice or a map.
+func (c compiler) compileReference(t reflect.Type, omittable bool) check {
 	inside, compiled := c[t]
 	if !compiled {
 		inside = new(check)
 		c[t] = inside
-		*inside = c.target(t)
+		*inside = c.compileTarget(t)
 	}
-	size, asked := t.Elem().Size(), omittable && t.Implements(zeroers[0])
+
+	size := t.Elem().Size()
+	mayUseIsZero := omittable && t.Implements(zeroers[0])
 	return func(w *walk, v reflect.Value) bool {
 		switch kind := v.Kind(); {
 		case v.IsNil():
 			return true
 		case kind == reflect.Pointer:
-			return !isNull(v.Elem()) && !(asked && isOmitted(v)) && w.follow(v, size, *inside)
+			return !isNull(v.Elem()) && !(mayUseIsZero && isOmitted(v)) && w.follow(v, size, *inside)
 		case omittable && v.Len() == 0:
-			return false
+			return false // An empty slice or map may be omitted, and is then decoded as nil.
 		case kind == reflect.Slice:
 			return w.follow(v, size*uintptr(v.Cap()), *inside)
 		}
@@ -203,8 +227,9 @@ func isNull(v reflect.Value) bool {
 	return false
 }
 
-// target returns the check of what a reference of type t points to. It takes the reference.
-func (c compiler) target(t reflect.Type) check {
+// compileTarget returns the check of what a reference of type t points to. That check is called with the reference
+// itself.
+func (c compiler) compileTarget(t reflect.Type) check {
 	element := c.compile(t.Elem(), false)
 	switch {
 	case t.Kind() == reflect.Map && c.compile(t.Key(), false) != nil:
@@ -216,10 +241,12 @@ func (c compiler) target(t reflect.Type) check {
 	case t.Kind() == reflect.Slice:
 		return elements(element)
 	}
+
 	return func(w *walk, v reflect.Value) bool {
 		value := reflect.New(t.Elem()).Elem()
 		for entries := v.MapRange(); entries.Next(); {
-			if value.SetIterValue(entries); !element(w, value) {
+			value.SetIterValue(entries)
+			if !element(w, value) {
 				return false
 			}
 		}

@@ -1,5 +1,6 @@
-// Package operator encodes an operator's retry request in the stall of a checkpoint, where the sweepers
-// of every process can read it. The next attempt clears or replaces the stall, and the request with it.
+// Package operator encodes requests in the stall of a checkpoint, where the sweepers of every process can read
+// them: an operator's request to retry or reject an entry, and a closing process's offer of a key. The next
+// attempt clears or replaces the stall, and an operator's request with it.
 package operator
 
 import "strings"
@@ -19,7 +20,7 @@ const rejectPrefix = retryPrefix + "(reject requested) "
 // Reject returns the stall that asks a route to reject the commands of the blocking entry.
 func Reject(reason string) string { return rejectPrefix + reason }
 
-// rejectAllPrefix is a mere retry request to release c356395.
+// rejectAllPrefix is stored too. Release c356395 does not know it, and sees only the retry request.
 const rejectAllPrefix = retryPrefix + "(reject all requested) "
 
 // RejectAll returns the stall that asks for the rejection of every command of the key that fails once more.
@@ -27,8 +28,11 @@ func RejectAll(reason string) string { return rejectAllPrefix + reason }
 
 // Rejection returns the reason of a request made by [Reject] or [RejectAll].
 func Rejection(cause string) (reason string, all, requested bool) {
-	if reason, all = strings.CutPrefix(cause, rejectAllPrefix); !all {
-		reason, requested = strings.CutPrefix(cause, rejectPrefix)
+	reason, all = strings.CutPrefix(cause, rejectAllPrefix)
+	if all {
+		return reason, true, true
 	}
-	return reason, all, all || requested
+
+	reason, requested = strings.CutPrefix(cause, rejectPrefix)
+	return reason, false, requested
 }

@@ -1,4 +1,5 @@
-// Package pace spreads work over time, so that it leaves the store to others.
+// Package pace limits the rate of background work, such as a backfill, so that the store has capacity left for
+// other callers.
 package pace
 
 import (
@@ -10,40 +11,51 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Pace is how fast entries may be written. It may be used concurrently.
+// Pace is a rate limiter for entries. It is safe for concurrent use.
+//
+// A caller waits only for the entries of earlier callers, and its own entries delay the next caller. So a batch of
+// any size is admitted, and the rate holds on average.
 type Pace struct {
-	each time.Duration // for one entry
+	perEntry time.Duration // the inverse of the rate
+
 	mu   sync.Mutex
-	next time.Time // guarded by mu; when what was counted has had its time
+	next time.Time // guarded by mu; when the time that has been reserved so far ends
 }
 
-// New returns a pace of so many entries per second, 10,000 if that is 0. What was left over in the
-// last second may be written at once.
+// New returns a limiter for rate entries per second, or 10,000 if rate is 0. The unused capacity of the
+// last second is available as a burst.
 func New(rate int) *Pace {
-	return &Pace{each: time.Second / time.Duration(cmp.Or(rate, 10_000))}
+	return &Pace{perEntry: time.Second / time.Duration(cmp.Or(rate, 10_000))}
 }
 
-// Wait waits until what was counted before has had its time, and counts so many entries more. If ctx
-// ends before that, it counts nothing, and returns false at once.
+// Wait blocks until the rate allows more entries, and reserves time for these. If the wait would outlast the
+// deadline of ctx, it reserves nothing and returns false at once. If ctx is cancelled during the wait, it returns
+// true and an error.
 func (p *Pace) Wait(ctx context.Context, entries int) (bool, error) {
-	pause, ok := p.count(ctx, entries)
+	pause, ok := p.reserve(ctx, entries)
 	if !ok {
 		return false, nil
 	}
 	return true, schedule.Sleep(ctx, pause)
 }
 
-func (p *Pace) count(ctx context.Context, entries int) (pause time.Duration, ok bool) {
+// reserve reserves time for entries, and returns how long the caller must wait first. If that wait would outlast
+// the deadline of ctx, it reserves nothing and returns false.
+func (p *Pace) reserve(ctx context.Context, entries int) (pause time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
+	// Capacity that was unused for more than a second is lost.
 	now := time.Now()
-	if least := now.Add(-time.Second); p.next.Before(least) {
-		p.next = least
+	if earliest := now.Add(-time.Second); p.next.Before(earliest) {
+		p.next = earliest
 	}
+
 	if deadline, ok := ctx.Deadline(); ok && p.next.After(deadline) {
 		return 0, false
 	}
+
 	pause = p.next.Sub(now)
-	p.next = p.next.Add(time.Duration(entries) * p.each)
+	p.next = p.next.Add(time.Duration(entries) * p.perEntry)
 	return pause, true
 }

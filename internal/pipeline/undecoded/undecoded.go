@@ -8,7 +8,7 @@ import "github.com/goferry/goferry/backends"
 // Stall is the stored cause. Discard compares it, so it must not change between releases.
 const Stall = "the state of the log cannot be decoded"
 
-// StateError is a codec's error for the state of a log, with what else was read.
+// StateError is a codec's error for the state of a log, with the length and the checkpoints from the same read.
 type StateError struct {
 	Err   error
 	Len   int64
