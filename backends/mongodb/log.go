@@ -16,6 +16,10 @@ type logState struct {
 	head  headDoc
 	marks []*markDoc
 	queue queueDoc
+
+	// These are only for shared cleanups: see cleanup.go.
+	expiry  *expiryInput // Nil unless the transaction expires this log, and the log is short.
+	cleaned bool         // The transaction has a cleanup of this log.
 }
 
 // mark returns nil if the view has no checkpoint.

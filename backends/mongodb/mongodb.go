@@ -37,6 +37,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
 // Config configures a [DB]. In every field, the zero value means the default.
@@ -71,6 +72,7 @@ type DB struct {
 	shards        *shardSet // Only the chore of the placement uses it, and Close after that.
 	keyConflicts  *keyArbiters
 	viewConflicts *arbiter // Keys of all shards may write the same document of a view.
+	purges        *share.Group[*purgeOp]
 
 	*lifetime
 	chores                    sync.WaitGroup
@@ -106,6 +108,7 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	d.life, d.stop = context.WithCancel(context.Background())
 	d.keyConflicts = &keyArbiters{inUse: map[partition]*usedArbiter{}}
 	d.conflicted, d.viewConflicts = d.startChore(abandonedPause, d.endAbandoned), newArbiter()
+	d.purges = share.New(share.Config[*purgeOp]{Workers: 1, Max: 2 * groupSize, Slow: slowTime, Run: d.purgePages})
 	d.shards = &shardSet{byName: map[string]*shard{}}
 	if d.sharded {
 		d.cluster = d.newShard(allShardsSlots)
@@ -154,6 +157,7 @@ func (d *DB) Close() error {
 	d.mu.Unlock()
 	d.stop()
 	d.chores.Wait()
+	d.purges.Close()
 	d.cluster.close()
 	for _, s := range d.shards.byName {
 		s.close()

@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -22,6 +23,7 @@ type read struct {
 	state    bool  // With log: the state too.
 	ids      []ref // With log: the entries that have these IDs.
 	from, to int64 // With log: these entries, if they are few and small.
+	chunks   bool  // With log: all chunks, if the log is short and they are small.
 
 	result *readResult
 }
@@ -36,6 +38,7 @@ type readResult struct {
 	logs     map[partition]*logState
 	byID     map[ref]durable.StoredEntry
 	byOffset map[offset]durable.StoredEntry
+	chunks   map[partition][]chunkDoc // It lacks a log whose chunks were not read.
 }
 
 // read returns a result that includes every write acknowledged before the call.
@@ -108,9 +111,28 @@ func (d *DB) serve(ctx context.Context, reads []*read) (err error) {
 		if result.byID, err = d.entriesByID(ctx, ids); err != nil {
 			return err
 		}
-		result.byOffset, err = d.entriesByOffset(ctx, reads)
+		if result.byOffset, err = d.entriesByOffset(ctx, reads); err != nil {
+			return err
+		}
+		result.chunks, err = d.chunksOfShortLogs(ctx, reads)
 		return err
 	})
+}
+
+// chunksOfShortLogs returns the chunks that reads ask for, or none if they exceed a page.
+func (d *DB) chunksOfShortLogs(ctx context.Context, reads []*read) (map[partition][]chunkDoc, error) {
+	var short []partition
+	for _, r := range reads {
+		if r.chunks && r.result.logs[r.p].head.Len <= hint.ShortLog {
+			short = append(short, r.p)
+		}
+	}
+	if len(short) == 0 {
+		return nil, nil
+	}
+
+	chunks, _, err := d.allChunks(ctx, short)
+	return chunks, err
 }
 
 // decode returns the zero T if the document does not exist.

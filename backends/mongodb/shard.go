@@ -23,6 +23,7 @@ type shard struct {
 	reads       *share.Group[*read]
 	updates     *share.Group[*logUpdate]
 	viewUpdates *share.Group[*logUpdate] // Separate, so that a slow view delays no other write.
+	cleanups    *share.Group[*logUpdate] // Separate, so that retention delays no commit.
 	// The keys that are set apart catch up with each other, so after an outage they all return at once.
 	catchUps, catchUpsApart *share.Group[*logUpdate]
 
@@ -44,6 +45,7 @@ func (d *DB) newShard(slots int) *shard {
 		},
 	}
 	s.updates, s.viewUpdates, s.catchUps = share.New(updates), share.New(updates), share.New(updates)
+	s.cleanups = share.New(updates)
 	updates.Workers, updates.Slow, updates.Gate = 1, 0, nil
 	s.catchUpsApart = share.New(updates)
 	return s
@@ -51,6 +53,8 @@ func (d *DB) newShard(slots int) *shard {
 
 func (s *shard) groupOf(u *logUpdate) *share.Group[*logUpdate] {
 	switch {
+	case u.cleanup:
+		return s.cleanups
 	case u.view == "":
 		return s.updates
 	case !u.catchUp:
@@ -62,7 +66,7 @@ func (s *shard) groupOf(u *logUpdate) *share.Group[*logUpdate] {
 }
 
 func (s *shard) close() {
-	for _, g := range []*share.Group[*logUpdate]{s.updates, s.viewUpdates, s.catchUps, s.catchUpsApart} {
+	for _, g := range []*share.Group[*logUpdate]{s.updates, s.viewUpdates, s.cleanups, s.catchUps, s.catchUpsApart} {
 		g.Close()
 	}
 	s.reads.Close()

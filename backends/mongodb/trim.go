@@ -1,12 +1,9 @@
 package mongodb
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"time"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -118,53 +115,6 @@ func (d *DB) eraseBodies(ctx context.Context, w *writeSet, l *logState, limit in
 			chunk.Entries[i].Body = nil
 		}
 		w.put(chunk.Doc.Ref, chunk)
-	}
-	return err
-}
-
-// DeleteLog replaces the head with a tombstone, which stays until the other documents are gone.
-func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
-	err := e.update(ctx, logUpdate{p: e.partition(key), apply: func(_ context.Context, w *writeSet, l *logState) error {
-		if l.head.Fence != fence {
-			return errConflict
-		}
-		w.removeAll(descendants(l.p.head()))
-		w.put(l.p.head(), headDoc{Doc: doc{l.p.head(), []tag{e.deletedTag()}}, Deleted: true})
-		return nil
-	}})
-	if err != nil && !errors.Is(err, backends.ErrConflict) {
-		return err
-	}
-	if failed, ok := errors.AsType[*backends.Error](e.purgeAll(ctx)); ok {
-		return cmp.Or(err, unknown(failed.Err))
-	}
-	return err
-}
-
-func (e engine) purgeAll(ctx context.Context) error {
-	tombstones, err := findLatest[ref](ctx, e.DB, allShards, tagged(e.deletedTag()))
-	for i := 0; i < len(tombstones) && err == nil; i++ {
-		err = e.purge(ctx, tombstones[i].Partition)
-	}
-	return err
-}
-
-// purge removes what remains of a deleted log, a page per transaction.
-func (d *DB) purge(ctx context.Context, p partition) (err error) {
-	for more := true; more && err == nil; {
-		err = d.update(ctx, logUpdate{p: p, apply: func(ctx context.Context, w *writeSet, l *logState) error {
-			if more = l.head.Deleted; !more {
-				return nil
-			}
-			page, err := find[ref](ctx, d, descendants(p.log()).where("deleted", "$ne", true).only().first(pageLen))
-			if more = len(page) == pageLen; more {
-				w.lock(p.head())
-			} else {
-				page = append(page, p.head())
-			}
-			w.removeAll(among(page))
-			return err
-		}})
 	}
 	return err
 }

@@ -28,6 +28,11 @@ type logUpdate struct {
 	shared bool
 	// stateless promises that apply does not write the head without giving it a new state.
 	stateless bool
+
+	// cleanup means that apply expires or deletes the log. If it is shared, then only with other cleanups.
+	cleanup bool
+	// registry is that of the log's kind if apply needs logState.expiry, and otherwise nil.
+	registry *ref
 }
 
 func (u *logUpdate) key() share.Key { return u.p.in(u.view) }
@@ -133,9 +138,16 @@ func (c sharedCall) try(ctx context.Context, updates []*logUpdate) (errs []error
 		if err != nil {
 			return err
 		}
+		if err := c.loadForExpiry(ctx, updates, logs); err != nil {
+			return err
+		}
 		w.shared = new(Batch)
 		for i, u := range updates {
-			errs[i] = u.apply(ctx, w, logs[u.p])
+			if u.cleanup {
+				errs[i] = applyCleanup(ctx, w, u, logs[u.p])
+			} else {
+				errs[i] = u.apply(ctx, w, logs[u.p])
+			}
 		}
 		if !catchUp { // That locks the heads last, so commits do not wait for its view.
 			if err := w.flush(ctx); err != nil {

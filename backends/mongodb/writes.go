@@ -64,6 +64,15 @@ func (w *writeSet) removeAll(q query) {
 	w.deletes = append(w.deletes, mongo.NewDeleteManyModel().SetFilter(q.filter).SetHint(q.index))
 }
 
+// take adds the writes of other, whose size has started from that of w.
+func (w *writeSet) take(other *writeSet) {
+	w.deletes = append(w.deletes, other.deletes...)
+	w.updates = append(w.updates, other.updates...)
+	w.inserts = append(w.inserts, other.inserts...)
+	w.size = other.size
+	w.err = cmp.Or(w.err, other.err)
+}
+
 // flush sends the buffered writes.
 func (w *writeSet) flush(ctx context.Context) error {
 	writes := slices.Concat(w.deletes, w.updates, w.inserts)

@@ -56,10 +56,7 @@ func (e engine) Views(ctx context.Context) ([]string, error) {
 }
 
 func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
-	columns := func(entry *durable.StoredEntry) []any {
-		return []any{&entry.Pos, &entry.ID, &entry.Body, &entry.Trimmed}
-	}
-	return queryRows(ctx, e, columns, e.sql.identities, key, from, to, pageSize)
+	return e.readPage(ctx, e.idReads, key, from, to)
 }
 
 // RestoreLog commits the entries in log.Found, and sets the first offsets of the log and of its checkpoints in the

@@ -32,6 +32,6 @@ func TestCosts(t *testing.T) {
 	storetest.Costs(t, db.Engine("test"), func() storetest.Cost { return storetest.Cost(db.Stats()) }, map[string]storetest.Cost{
 		"delete":              {Transactions: 1},
 		"register a new view": {Transactions: 3}, "register it again": {Transactions: 1},
-		"trim": {Transactions: 1}, "delete a log": {Transactions: 3},
+		"trim": {Transactions: 1}, "delete a log": {Transactions: 1},
 	})
 }

@@ -1,16 +1,22 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ durable.SummaryLister = engine{}
+var (
+	_ durable.SummaryLister = engine{}
+	_ hint.SharedExpirer    = engine{}
+)
 
 // summariesAtOnce is the page size of ListSummaries.
 const summariesAtOnce = 1000
@@ -47,66 +53,174 @@ func (e engine) Now(ctx context.Context) (now time.Time, err error) {
 	return now, classify(ctx, err)
 }
 
-// expireSQL takes the kind, the key, the offset and ID of the last entry to expire, the offsets and the new bodies of
-// all entries to expire, and whether the transaction has locked the log. It returns no row for a conflict. Otherwise it
-// returns the name of a view that still needs one of these entries, in which case it changes nothing, or an empty name.
+// expireSQL takes for each operation the kind, the key, the offset and ID of the last entry to expire, whether the
+// transaction has locked the log, and the bounds of its slice of the entries; then the offsets and the new bodies of all
+// entries. No two operations may have the same log, because a statement does not see its own changes.
+//
+// It returns no row for an operation that conflicts. For any other it returns the name of a view that still needs one
+// of its entries, in which case it changes nothing of that log, or an empty name.
 const expireSQL = `
 WITH held AS MATERIALIZED (
-	SELECT id, first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text AND len - 1 > $3::bigint AND ($7::bool OR first > $3::bigint)
-	AND $4::text = (SELECT id FROM SCHEMA.entry WHERE entry.log = log.id AND pos BETWEEN $3::bigint AND $3::bigint ORDER BY pos LIMIT 1)
-), slowest AS MATERIALIZED (` + slowestView + `
+	SELECT n, op.kind, id, first, last, ($8::bigint[])[lo:hi] AS offsets, ($9::bytea[])[lo:hi] AS bodies
+	FROM unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::bool[], $6::int[], $7::int[])
+	WITH ORDINALITY AS op (kind, key, last, last_id, locked, lo, hi, n), LATERAL (` + logOfOp + `) AS log
+	WHERE len - 1 > last AND (locked OR first > last)
+	AND last_id = (SELECT id FROM SCHEMA.entry WHERE entry.log = log.id AND pos BETWEEN last AND last ORDER BY pos LIMIT 1)
 ), cut AS MATERIALIZED (
-	SELECT id, first, name AS lacking FROM held LEFT JOIN slowest ON greatest(first, until) <= $3::bigint
+	SELECT held.*, (SELECT name FROM (` + slowestView + `) AS slowest WHERE greatest(first, until) <= last) AS lacking FROM held
 ), expiring AS MATERIALIZED (
-	SELECT at, ($6::bytea[])[array_position($5::bigint[], pos)] AS body FROM cut, LATERAL (
-		SELECT ctid AS at, pos FROM SCHEMA.entry WHERE log = cut.id AND pos BETWEEN ($5::bigint[])[1] AND $3::bigint ORDER BY pos
+	SELECT at, bodies[array_position(offsets, pos)] AS body FROM cut, LATERAL (
+		SELECT ctid AS at, pos FROM SCHEMA.entry WHERE log = cut.id AND pos BETWEEN offsets[1] AND last ORDER BY pos
 	) AS entry WHERE lacking IS NULL
 ), forgotten AS (
 	DELETE FROM SCHEMA.entry WHERE ctid = ANY (ARRAY(SELECT at FROM expiring WHERE body = ''))
 ), stamped AS (
-	UPDATE SCHEMA.entry SET body = ($6::bytea[])[array_position($5::bigint[], pos)] WHERE ctid = ANY (ARRAY(SELECT at FROM expiring WHERE body <> ''))
+	UPDATE SCHEMA.entry SET body = expiring.body FROM expiring WHERE entry.ctid = ANY (ARRAY[at]) AND expiring.body <> ''
 ), advanced AS (
-	UPDATE SCHEMA.log SET first = $3::bigint + 1 WHERE id = (SELECT id FROM cut WHERE lacking IS NULL AND first <= $3::bigint)
+	UPDATE SCHEMA.log SET first = last + 1 FROM cut WHERE log.id = ANY (ARRAY[cut.id]) AND lacking IS NULL AND cut.first <= last
 )
-SELECT coalesce(lacking, '') FROM cut`
+SELECT n, coalesce(lacking, '') FROM cut`
+
+// lockLogsSQL takes kinds and keys. It is the statement lockLog for several logs.
+const lockLogsSQL = `
+WITH op AS MATERIALIZED (
+	SELECT * FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS op (kind, key, n) ` + inKeyOrder + `
+)
+SELECT count(*) FROM op, LATERAL (` + logOfOp + ` FOR NO KEY UPDATE) AS log`
+
+// expireOp is a call of ExpireLog and, once it is done, its result.
+type expireOp struct {
+	storeKey
+	lastID  string
+	offsets []int64
+	bodies  [][]byte
+	// needsLocks is false if the call only deletes entries that are already trimmed, and so need delay no commit.
+	// Otherwise it takes the same locks as TrimLog. Replacing the body of a trimmed entry needs these locks too: an
+	// UPDATE writes a new version of the table row, which a concurrent deletion of the log could miss.
+	needsLocks bool
+
+	lacking string
+}
+
+func (op *expireOp) lastOffset() int64 { return op.offsets[len(op.offsets)-1] }
+
+func (op *expireOp) size() int {
+	size := len(op.key)
+	for _, body := range op.bodies {
+		size += len(body)
+	}
+	return size
+}
+
+func (op *expireOp) target() lockTarget {
+	if !op.needsLocks {
+		return lockTarget{storeKey: op.storeKey, isLog: true, fence: neverLocked}
+	}
+	return lockTarget{storeKey: op.storeKey, isLog: true, fence: anyFence}
+}
+
+// SharesExpiry implements [hint.SharedExpirer].
+func (engine) SharesExpiry() {}
 
 // ExpireLog gives entries their new bodies, and deletes the ones whose new body is empty, which forgets their IDs.
 //
-// If it only deletes entries that are already trimmed, it does not lock the log, and so delays no commit. Otherwise it
-// takes the same locks as TrimLog. Replacing the body of a trimmed entry needs these locks too: an UPDATE writes a new
-// version of the table row, which a concurrent deletion of the log could miss.
+// Only the first entries of a log expire in a transaction that is shared with other keys. The commits of a busy key
+// would otherwise wait for the pages of all those keys.
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (lacking string, err error) {
-	last := entries[len(entries)-1]
-	if err := e.check(key, last.ID); err != nil {
-		return "", classify(ctx, err)
-	}
-
-	offsets := make([]int64, len(entries))
-	bodies := make([][]byte, len(entries))
-	needsLocks := false
-	for i, entry := range entries {
-		offsets[i] = entry.Pos
-		bodies[i] = nonNilCopy(entry.Body)
+	op := &expireOp{storeKey: storeKey{e.kind, key}, lastID: entries[len(entries)-1].ID}
+	for _, entry := range entries {
+		op.offsets = append(op.offsets, entry.Pos)
+		op.bodies = append(op.bodies, nonNilCopy(entry.Body))
 		if !entry.Trimmed || len(entry.Body) > 0 {
-			needsLocks = true
+			op.needsLocks = true
 		}
 	}
 
-	var locks []statement
-	if needsLocks {
-		locks = []statement{{sql: e.sql.lockViews}, {sql: e.sql.lockLog, args: []any{e.kind, key}}}
+	if err := e.check(key, op.lastID); err != nil {
+		return "", classify(ctx, err)
 	}
 
-	found := false
-	args := []any{e.kind, key, last.Pos, last.ID, offsets, bodies, needsLocks}
-	expire := statement{e.sql.expire, args, func(rows pgx.Rows) error {
-		found = true
-		return rows.Scan(&lacking)
+	if op.lastOffset() < hint.ShortLog {
+		err = e.expiries.do(ctx, e.DB, op)
+	} else {
+		errs := []error{&backends.Error{Class: backends.ErrConflict}}
+		err = e.transact(ctx, e.expireStatements([]*expireOp{op}, errs)...)
+		err = cmp.Or(err, errs[0])
+	}
+	if err != nil {
+		return "", classify(ctx, err) // Do not read op: if ctx has ended, the group may still be writing to it.
+	}
+	return op.lacking, nil
+}
+
+// expireLogs is the writeFunc for calls of ExpireLog.
+func (d *DB) expireLogs(ctx context.Context, lockTimeout time.Duration, batch []*expireOp) []error {
+	return runInParts(ctx, batch, func(ctx context.Context, ops []*expireOp, errs []error) error {
+		return d.transactOnce(ctx, lockTimeout, d.expireStatements(ops, errs)...)
+	})
+}
+
+// expireStatements returns the statements of a transaction that runs ops. They set errs[i] to nil unless ops[i]
+// conflicts.
+func (d *DB) expireStatements(ops []*expireOp, errs []error) (statements []statement) {
+	locking := slices.DeleteFunc(slices.Clone(ops), func(op *expireOp) bool { return !op.needsLocks })
+	if len(locking) > 0 {
+		kinds, keys := kindsAndKeys(locking)
+		statements = []statement{{sql: d.sql.lockViews}, {sql: d.sql.lockLogs, args: []any{kinds, keys}}}
+	}
+
+	// Operations for the same log go into separate statements.
+	for start := 0; start < len(ops); {
+		end := start + countDistinctLogs(ops[start:])
+		statements = append(statements, d.expireStatement(ops[start:end], errs[start:end]))
+		start = end
+	}
+	return statements
+}
+
+// countDistinctLogs returns how many operations precede the first one that repeats a log.
+func countDistinctLogs(ops []*expireOp) int {
+	seen := make(map[storeKey]bool, len(ops))
+	for i, op := range ops {
+		if seen[op.storeKey] {
+			return i
+		}
+		seen[op.storeKey] = true
+	}
+	return len(ops)
+}
+
+// expireStatement returns the statement expire for ops, which have distinct logs.
+func (d *DB) expireStatement(ops []*expireOp, errs []error) statement {
+	var (
+		lastOffsets, offsets []int64
+		lastIDs              []string
+		locked               []bool
+		bodies               [][]byte
+		starts, ends         []int32 // They are inclusive, and count from 1 as SQL does.
+	)
+	for _, op := range ops {
+		lastOffsets = append(lastOffsets, op.lastOffset())
+		lastIDs = append(lastIDs, op.lastID)
+		locked = append(locked, op.needsLocks)
+
+		starts = append(starts, int32(len(offsets)+1))
+		offsets = append(offsets, op.offsets...)
+		bodies = append(bodies, op.bodies...)
+		ends = append(ends, int32(len(offsets)))
+	}
+
+	kinds, keys := kindsAndKeys(ops)
+	args := []any{kinds, keys, lastOffsets, lastIDs, locked, starts, ends, offsets, bodies}
+	return statement{d.sql.expire, args, func(rows pgx.Rows) error {
+		var n int64
+		var lacking string
+		if err := rows.Scan(&n, &lacking); err != nil {
+			return err
+		}
+
+		ops[n-1].lacking = lacking
+		errs[n-1] = nil
+		return nil
 	}}
-
-	err = e.transact(ctx, append(locks, expire)...)
-	if err == nil && !found {
-		return "", &backends.Error{Class: backends.ErrConflict}
-	}
-	return lacking, classify(ctx, err)
 }

@@ -169,6 +169,9 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
 	noError(t, err)
 	must(e.ExpireLog(ctx, "hot", must(e.Identities(ctx, "hot", log.First, log.First+1))))
+	stamped := must(e.Identities(ctx, "hot", log.First+1, log.First+2))
+	stamped[0].Body = body
+	must(e.ExpireLog(ctx, "hot", stamped))
 	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
 	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
 	for _, from := range []string{"5", "hot"} {
@@ -185,6 +188,8 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	noError(t, err)
 	copied := durable.StoredLog{Len: 1, State: body, Marks: log.Marks, Found: []durable.StoredEntry{{ID: "a", Body: body}}}
 	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, copied))))
+	long := durable.StoredLog{First: hint.ShortLog + 1, State: body}
+	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, long))))
 	noError(t, errors.Join(db.FindLocked(ctx, "hot")...))
 	noError(t, e.RepairView(ctx, "hot", "v", writeNothing))
 	noError(t, e.RegisterKey(ctx, "hot", "new"))

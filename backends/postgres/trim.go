@@ -4,8 +4,6 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/goferry/goferry/backends"
 )
 
 // entriesAtOnce is how many entries one transaction trims or deletes.
@@ -39,43 +37,5 @@ func (e engine) trimOnce(key string, before int64, first *int64, done *bool, lac
 		{sql: e.sql.lockViews},
 		{e.sql.lockLog, []any{e.kind, key}, func(pgx.Rows) error { return nil }},
 		{e.sql.trimSome, []any{e.kind, key, before, entriesAtOnce}, scanResult},
-	}
-}
-
-// DeleteLog first removes the key from the log's row, and then deletes the log's data. So from the first step on, no
-// read or write finds the log, and the key may get a new log. If the second step is interrupted, the next DeleteLog of
-// any key of the same kind finishes it.
-func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
-	if err := e.check(key); err != nil {
-		return classify(ctx, err)
-	}
-
-	deleted := false
-	removeKey := statement{e.sql.deleteLog, []any{e.kind, key, int64(fence)}, noteRow(&deleted)}
-	if err := e.transact(ctx, removeKey); err != nil {
-		return classify(ctx, err)
-	}
-
-	// The purge also runs after a conflict, because this DeleteLog may be the retry of one that was interrupted after
-	// it had removed the key.
-	err := e.purgeDeletedLogs(ctx)
-	switch {
-	case !deleted:
-		return &backends.Error{Class: backends.ErrConflict}
-	case err != nil:
-		return &backends.Error{Class: backends.ErrUnknown, Err: err}
-	}
-	return nil
-}
-
-// purgeDeletedLogs deletes the data of the kind's logs that have no key any more, a page per transaction.
-func (e engine) purgeDeletedLogs(ctx context.Context) error {
-	for {
-		more := false
-		deletePage := statement{e.sql.deleteSome, []any{e.kind, entriesAtOnce}, noteRow(&more)}
-		err := e.transact(ctx, statement{sql: e.sql.lockMarks}, deletePage)
-		if err != nil || !more {
-			return err
-		}
 	}
 }

@@ -39,7 +39,7 @@ func TestCosts(t *testing.T) {
 	storetest.Costs(t, engine{db, "test"}, func() storetest.Cost {
 		stats := db.Stats()
 		return storetest.Cost{Operations: stats.Operations, Transactions: stats.Transactions}
-	}, map[string]storetest.Cost{"delete a log": {Operations: 3, Transactions: 3}})
+	}, nil)
 }
 
 func TestClosed(t *testing.T) {

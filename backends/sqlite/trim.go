@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // entriesPerPage is how many entries are trimmed or deleted in one transaction, so that other writes need
@@ -78,10 +79,21 @@ func (t *tx) trimPage(kind, key string, before int64) (first int64, lacking stri
 // DeleteLog implements durable.LogEngine. It first detaches the log from its key, so that no read finds the log and the
 // key may get a new one at once. Then it deletes the entries of all detached logs of the kind. It deletes those even if
 // detaching ended in a conflict, so that a retry finishes an interrupted DeleteLog.
+//
+// If the log is short and no other is detached, a single write does all that.
 func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
-	detachErr := e.submitWrite(ctx, key, 0, func(tx *tx) error {
-		return tx.execFenced(detachLog, e.kind, key, int64(fence))
+	var done bool
+	detachErr := e.submitWrite(ctx, key, 0, func(tx *tx) (err error) {
+		if err := tx.execFenced(detachLog, e.kind, key, int64(fence)); err != nil {
+			return err
+		}
+
+		done, err = tx.deleteShortLog(e.kind)
+		return err
 	})
+	if detachErr == nil && done {
+		return nil
+	}
 	if detachErr != nil && !errors.Is(detachErr, backends.ErrConflict) {
 		return detachErr
 	}
@@ -95,6 +107,24 @@ func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 		return &backends.Error{Class: backends.ErrUnknown, Err: err}
 	}
 	return nil
+}
+
+// deleteShortLog deletes a detached log of the kind if the first one that it finds is short. It reports done if no
+// detached log remains.
+func (t *tx) deleteShortLog(kind string) (done bool, err error) {
+	var logID, first, length int64
+	if err := t.scanRow(selectDetachedLog, []any{kind}, &logID, &first, &length); err != nil || length > hint.ShortLog {
+		return false, err
+	}
+	if _, err := t.deletePage(kind); err != nil {
+		return false, err
+	}
+
+	err = t.scanRow(selectDetachedLog, []any{kind}, &logID, &first, &length)
+	if errors.Is(err, errConflict) { // There is no detached log.
+		return true, nil
+	}
+	return false, err
 }
 
 // deletePage deletes up to entriesPerPage entries of a log that DeleteLog has detached from its key, and after the last
