@@ -182,7 +182,7 @@ func TestRetentionIsSharedPacedAndIsolated(t *testing.T) {
 		d.Retention, d.Logger = goferry.Retention{Entries: time.Hour, Rate: 100}, slog.New(slog.NewTextHandler(logged, nil))
 		all := []*Bank{open(t, db, d), open(t, db, d), open(t, db, d)}
 		time.Sleep(20 * time.Second)
-		equal(t, calls.Load() > 0 && calls.Load() <= 21*100/50, true) // Five calls for each key.
+		equal(t, calls.Load() > 0 && calls.Load() <= 21*100/40, true) // Four calls for each key.
 		submit(t, all[0], "hangs0", "more", Deposit{1}, nil)
 		time.Sleep(3 * time.Minute)
 		equal(t, calls.Load(), 60)
@@ -377,4 +377,29 @@ func TestRetentionAtTheAdvisedRate(t *testing.T) {
 			wantErr(t, s.Health(t.Context(), time.Second), nil)
 		})
 	}
+}
+
+// L111: the advice for Rate holds for finished keys, here two a second with two entries each.
+func TestFinishedKeysAtTheAdvisedRate(t *testing.T) {
+	const window, perSecond = 60, 2
+	synctest.Test(t, func(t *testing.T) {
+		d := bank()
+		d.Messages = nil
+		d.Retention = goferry.Retention{Entries: window * time.Second, IDs: 2 * window * time.Second, Rate: perSecond * 100}
+		d.Finished = func(int) bool { return true }
+		s := open(t, newKinds(), d)
+
+		for key := range 12 * window * perSecond {
+			submit(t, s, fmt.Sprint(key), 1, Deposit{1}, nil)
+			submit(t, s, fmt.Sprint(key), 2, Deposit{1}, nil)
+			time.Sleep(time.Second / perSecond)
+		}
+
+		keys, err := s.ListKeys(t.Context(), "", "", 1000)
+		wantErr(t, err, nil)
+		if most := 3 * window * perSecond; len(keys) > most {
+			t.Errorf("%d keys remain, want at most %d", len(keys), most)
+		}
+		wantErr(t, s.Health(t.Context(), time.Second), nil)
+	})
 }

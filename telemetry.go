@@ -2,6 +2,7 @@ package goferry
 
 import (
 	"context"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -29,6 +30,9 @@ type Pipeline struct {
 	// LeftoverLags queries the backlog of the routes and timers that are not in Lags, because only other builds have
 	// them. Their names can change while the service runs.
 	LeftoverLags func(context.Context) (map[string]backends.Lag, error)
+	// RetentionLag queries how long ago the pass of retention after the last complete one was due. It grows without
+	// limit if retention cannot keep up. It is nil unless the definition has a [Retention].
+	RetentionLag func(context.Context) (time.Duration, error)
 	// Sharing returns how well keys share transactions. It covers all services on the database, and is nil
 	// unless that is a [durable.SharingReporter].
 	Sharing func() durable.Sharing
@@ -60,6 +64,6 @@ func untypedInstrument(instrument func(Pipeline) (func() error, error)) func(ser
 	return func(p service.Pipeline) (func() error, error) {
 		trace := func(t Tracer) { p.Trace(service.Tracer{Metadata: t.Metadata, Deliver: t.Deliver}) }
 		return instrument(Pipeline{Name: p.Name, Observe: p.Observe, Trace: trace, Stats: p.Stats, Commands: p.Commands,
-			Lags: p.Lags, LeftoverLags: p.LeftoverLags, Sharing: p.Sharing, Sweepers: p.Sweepers})
+			Lags: p.Lags, LeftoverLags: p.LeftoverLags, RetentionLag: p.RetentionLag, Sharing: p.Sharing, Sweepers: p.Sweepers})
 	}
 }

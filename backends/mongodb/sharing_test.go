@@ -137,6 +137,7 @@ func TestShardedSharing(t *testing.T) {
 		h.wantCost(t, s, 4, false, cost{requests: 0.6, twoPhase: 0.05})
 	})
 	t.Run("conflicts", func(t *testing.T) { conflictsKeepSharing(t, c) })
+	t.Run("cleanups", func(t *testing.T) { concurrentCleanups(t, newDB(t, c)) })
 	t.Run("uneven", func(t *testing.T) {
 		check(t, c.AddShard(t.Context()))
 		h.moveRange(t, -3e18, -1e18, "shard2")

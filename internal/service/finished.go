@@ -77,5 +77,5 @@ func (s *Service) removeIfFinished(ctx context.Context, key string, read envelop
 	// Purge accepts only a deleted log, so mark this copy as deleted. If Purge conflicts with a commit and this
 	// function is retried, the comparison of the fences above leaves the key alone.
 	cur.State.Deleted = true
-	return s.admin().Key(key).Purge(ctx, cur.Log)
+	return s.purger.Purge(ctx, s.admin().Key(key), cur.Log)
 }

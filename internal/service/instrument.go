@@ -22,12 +22,14 @@ type Pipeline struct {
 	Observe func(ferry.Observer)
 	Trace   func(Tracer)
 
-	// These functions may be called at any time, and concurrently. Sharing is nil if the database cannot report it.
+	// These functions may be called at any time, and concurrently. Sharing is nil if the database cannot report it,
+	// and RetentionLag if the service has no retention policy.
 	Stats        func() ferry.Stats[string]
 	Commands     func() (accepted, rejected, duplicate uint64)
 	Lags         map[string]func(context.Context) (backends.Lag, error)
 	LeftoverLags func(context.Context) (map[string]backends.Lag, error)
 	Sharing      func() durable.Sharing
+	RetentionLag func(context.Context) (time.Duration, error)
 
 	// Sweepers has the sweepers by view name. They do not run yet, so Instrument may set their fields.
 	Sweepers map[string]*projected.Sweeper[string, string]
@@ -104,6 +106,9 @@ func (s *Service) pipeline(lanesExist *atomic.Bool) Pipeline {
 
 	if reporter, ok := durable.As[durable.SharingReporter](s.Engine); ok {
 		p.Sharing = reporter.Sharing
+	}
+	if s.retention != nil {
+		p.RetentionLag = s.retention.Lag
 	}
 	for _, view := range s.views {
 		p.Lags[view.Name] = s.lagOf(view)

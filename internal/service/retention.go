@@ -11,6 +11,8 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/retention"
+	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Package retention does the work of trimming entries and forgetting IDs, but knows nothing of states. This file
@@ -71,6 +73,7 @@ func (s *Service) openRetention(ctx context.Context) error {
 
 	s.retention = &retention.Worker{
 		Name:    s.model.Name,
+		Version: s.model.Version,
 		Entries: policy.Entries,
 		IDs:     policy.IDs,
 		Pace:    pace.New(policy.Rate),
@@ -97,7 +100,6 @@ func (s *Service) openRetention(ctx context.Context) error {
 
 		// The worker also removes whole keys: see finished.go.
 		s.retention.Remove = s.removeIfFinished
-		s.retention.Version = s.model.Version
 		s.retention.Senders = func(ctx context.Context) ([]string, error) {
 			return facts.Senders(s.factsOf(s.model.Name).Logs.Keys(ctx))
 		}
@@ -107,7 +109,16 @@ func (s *Service) openRetention(ctx context.Context) error {
 	// database has a clock.
 	s.retention.Hurry, _ = ctx.Value(retention.HurryKey{}).(int)
 	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
+	_, s.retention.Shared = durable.As[hint.SharedExpirer](s.Engine)
 	return nil
+}
+
+// runRetention runs the retention worker until ctx ends.
+func (s *Service) runRetention(ctx context.Context) {
+	s.purger = erase.NewPurger()
+	defer s.purger.Close()
+
+	s.retention.Run(ctx)
 }
 
 // checkRetention returns the problems of the retention worker for Health, if the service has one.

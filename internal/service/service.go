@@ -36,6 +36,7 @@ import (
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/service/retention"
 	"github.com/goferry/goferry/internal/service/route"
+	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -67,6 +68,7 @@ type Service struct {
 	rebuilds  rebuilds
 	followers *relay.Followers  // the running calls of Follow
 	retention *retention.Worker // nil without a retention policy
+	purger    *erase.Purger     // only for the visits of retention
 
 	unusableKey atomic.Pointer[string]    // a key that has failed with ErrVersion, if any, for Health
 	leftovers   atomic.Pointer[leftovers] // the result of the last search, or nil if there is no valid one
@@ -215,7 +217,7 @@ func (s *Service) Start(owner any) {
 		running.Go(func() { s.keepRoutesRegistered(s.background) })
 	}
 	if s.retention != nil {
-		running.Go(func() { s.retention.Run(workerContext(s.background, Background)) })
+		running.Go(func() { s.runRetention(workerContext(s.background, Background)) })
 	}
 
 	go func() {

@@ -11,6 +11,9 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+// DefaultRate is the number of entries per second that a rate of 0 stands for.
+const DefaultRate = 10_000
+
 // Pace is a rate limiter for entries. It is safe for concurrent use.
 //
 // A caller waits only for the entries of earlier callers, and its own entries delay the next caller. So a batch of
@@ -22,10 +25,10 @@ type Pace struct {
 	next time.Time // guarded by mu; when the time that has been reserved so far ends
 }
 
-// New returns a limiter for rate entries per second, or 10,000 if rate is 0. The unused capacity of the
+// New returns a limiter for rate entries per second, or [DefaultRate] if rate is 0. The unused capacity of the
 // last second is available as a burst.
 func New(rate int) *Pace {
-	return &Pace{perEntry: time.Second / time.Duration(cmp.Or(rate, 10_000))}
+	return &Pace{perEntry: time.Second / time.Duration(cmp.Or(rate, DefaultRate))}
 }
 
 // Wait blocks until the rate allows more entries, and reserves time for these. If the wait would outlast the
@@ -37,6 +40,15 @@ func (p *Pace) Wait(ctx context.Context, entries int) (bool, error) {
 		return false, nil
 	}
 	return true, schedule.Sleep(ctx, pause)
+}
+
+// Limiting reports whether the rate is what limits the callers at the moment. It is not if they have left more than half
+// a second of capacity unused.
+func (p *Pace) Limiting() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return time.Since(p.next) < time.Second/2
 }
 
 // reserve reserves time for entries, and returns how long the caller must wait first. If that wait would outlast

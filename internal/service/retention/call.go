@@ -16,12 +16,24 @@ const (
 	callTimeout = 30 * time.Second
 )
 
+// pace waits until the rate limit allows more work, and counts cost against it. If the engine can group calls, those
+// that wait continue in bursts. Calls that were spread evenly would each find the engine idle, and share nothing.
+func (w *Worker) pace(ctx context.Context, cost int) error {
+	wait := w.Pace.Wait
+	if w.Shared {
+		wait = w.Pace.WaitForBurst
+	}
+
+	_, err := wait(ctx, cost)
+	return err
+}
+
 // call makes one call to the store, within the worker's rate limit, with a timeout and with retries. It returns a
 // panic as an error.
 func call[T any](ctx context.Context, w *Worker, do func(context.Context) (T, error)) (zero T, err error) {
 	defer failure.Recover(&err)
 
-	if _, err := w.Pace.Wait(ctx, callCost); err != nil {
+	if err := w.pace(ctx, callCost); err != nil {
 		return zero, err
 	}
 

@@ -34,6 +34,12 @@
 //  6. Worker.finishPass stores the outcome for [Worker.Health]. After a pass without failures it also stores the
 //     cutoffs, so that later passes skip the idle keys that this one has examined.
 //
+// # Concurrency
+//
+// A visit makes one call at a time. For a short log those are mostly round trips, so if the engine groups concurrent
+// calls, many such logs are visited at once, and the rate limit releases their calls in bursts: see Worker.newSlots and
+// Worker.pace. Only a few long logs are visited at once, which leaves the database's connections to commands.
+//
 // # States of a pass
 //
 // The stored time of the lease's last renewal, progress.Renewed, gives the state of the latest pass:

@@ -105,7 +105,7 @@ func TestAVisitWithoutWorkWritesNothing(t *testing.T) {
 		p.pass()
 		assert.Equal(db, p.opsOn("single"), "read")
 		assert.Equal(db, p.opsOn("young"), "read, entries")
-		assert.Equal(db, p.opsOn("trimmed"), "read, entries, entries, secure, expire")
+		assert.Equal(db, p.opsOn("trimmed"), "read, entries, secure, expire")
 
 		p.passAfter(interval)
 		assert.Equal(db, p.opsOn("trimmed"), "read, entries, ids")

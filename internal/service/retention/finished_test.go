@@ -1,10 +1,13 @@
 package retention_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 func TestAKeyIsRemovedWhenItsLastIDHasExpired(t *testing.T) {
@@ -74,7 +77,7 @@ func TestAStateIsExaminedOncePerVersion(t *testing.T) {
 		p.pass()
 		assert.Equal(db, p.keysOf("read"), "")
 		p.passAfter(interval)
-		assert.Equal(db, p.opsOn("open"), "read, entries, entries, ids, remove")
+		assert.Equal(db, p.opsOn("open"), "read, entries, remove")
 		p.passAfter(interval)
 		assert.Equal(db, p.keysOf("read"), "")
 
@@ -184,4 +187,92 @@ func TestNoKeyIsRemovedWithoutTheListOfSenders(t *testing.T) {
 		p.passAfter(interval)
 		assert.Equal(db, p.keysOf("remove"), "single trimmed")
 	})
+}
+
+func TestRemovalReadsNothingTwice(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		name            string
+		length, trimmed int
+		want            string
+	}{
+		{"one entry", 1, 0, "read, entries, remove"},
+		{"a short log", hint.ShortLog, 0, "read, entries, secure, expire, remove"},
+		{"a trimmed log", 3, 2, "read, entries, ids, expire, remove"},
+		{"a long log", hint.ShortLog + 1, 0, "read, entries, entries, secure, expire, remove"},
+	}
+	for _, test := range tests {
+		runCase(t, test.name, func(db *database) {
+			db.fill("k", slices.Repeat(ages{ancient}, test.length)...)
+			db.trim(shop, "k", int64(test.trimmed))
+			p := db.process().removing()
+
+			p.pass()
+			assert.Equal(db, p.opsOn("k"), test.want)
+			assert.Equal(db, db.ids("k"), "")
+		})
+	}
+}
+
+// L165: a visit does not read the IDs again before it removes a key, so it must remember each one that it has kept.
+func TestAKeyStaysWhileAnyOfItsIDsMust(t *testing.T) {
+	t.Parallel()
+	const kept = "goferry:later:1" // An unknown kind of ID is never forgotten.
+	for position := range 3 {
+		for trimmed := range int64(3) {
+			runCase(t, fmt.Sprintf("offset %d with %d trimmed", position, trimmed), func(db *database) {
+				ids := []string{"a", "b", "c"}
+				ids[position] = kept
+				for _, id := range ids {
+					db.add("k", id, ancient)
+				}
+				db.trim(shop, "k", trimmed)
+				p := db.process().removing()
+
+				for range 3 {
+					p.passAfter(interval)
+					assert.Equal(db, p.keysOf("remove"), "")
+					wantText(db, db.ids("k"), kept)
+				}
+			})
+		}
+	}
+}
+
+// If another pass forgets the last ID of a page first, the store changes nothing. The page's other IDs are still there.
+func TestAKeyStaysWhileAPageOfItsIDsIsUnexamined(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", ancient, ancient, ancient)
+		db.trim(shop, "k", 2)
+		p := db.process().removing()
+		p.once("expire", "k", func() { db.forget("k", 1, 2) })
+
+		p.pass()
+		assert.Equal(db, db.ids("k"), "(0) 2")
+
+		p.passAfter(interval)
+		assert.Equal(db, db.ids("k"), "")
+	})
+}
+
+func TestAKeyIsRemovedAlthoughTheReplyToItsTrimIsLost(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", ancient, ancient)
+		p := db.process().removing()
+		p.once("expire", "k", func() { db.forget("k", 0, 1) }) // As an earlier attempt would have.
+
+		p.pass()
+		p.passAfter(interval)
+		assert.Equal(db, db.ids("k"), "")
+		assert.Equal(db, p.health(), "")
+	})
+}
+
+// forget trims a range of entries of a key of the shop, and forgets their IDs.
+func (db *database) forget(key string, from, to int64) {
+	rows, err := db.engine(shop).Identities(db.Context(), key, from, to)
+	assert.Must(db, err)
+	assert.Must(db, assert.Err(db.engine(shop).ExpireLog(db.Context(), key, rows)))
 }

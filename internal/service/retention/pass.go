@@ -10,6 +10,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 const (
@@ -19,6 +21,9 @@ const (
 	ratePerVisit = 2500
 	minVisits    = 4
 	maxVisits    = 32
+
+	// The visits of short logs have further slots if their calls share round trips: see newSlots.
+	maxSharedVisits = 128
 
 	// A visit that hangs for at least minSlowAfter stops counting towards the limit on concurrent visits. At most
 	// maxSlowVisits are exempt in this way at a time.
@@ -35,13 +40,36 @@ type milestone struct {
 	visitEnded chan error // nil at the start of a page
 }
 
+// slots limits the concurrent visits of a pass. If short is nil, all visits use long.
+type slots struct{ long, short *fair.Pool }
+
+// newSlots returns the slots for a pass.
+//
+// If the engine groups the calls for short logs, their visits get a pool of their own, with one slot for each call that
+// the rate allows in a burst. More would only make each visit slower, and a program that runs briefly might finish none.
+func (w *Worker) newSlots() slots {
+	long := fair.NewPool(min(max(w.Rate/ratePerVisit, minVisits), maxVisits), maxSlowVisits, minSlowAfter)
+	if !w.Shared {
+		return slots{long: long}
+	}
+
+	callsPerBurst := w.rate() / callCost / int(time.Second/pace.BurstInterval)
+	short := fair.NewPool(min(max(callsPerBurst, minVisits), maxSharedVisits), maxSlowVisits, minSlowAfter)
+	return slots{long: long, short: short}
+}
+
+// dueKey is a key that needs a visit.
+type dueKey struct {
+	name  string
+	short bool // Its summary shows a short log.
+}
+
 // runPass advances the horizons (see [horizon]), and then visits the keys that need a visit, from the position of p on.
 // It returns when all its visits have ended. Their failures are recorded in the progress, and are not returned.
 func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 	w.advanceHorizons(ctx, c, &p)
 
-	concurrency := min(max(w.Rate/ratePerVisit, minVisits), maxVisits)
-	slots := fair.NewPool(concurrency, maxSlowVisits, minSlowAfter)
+	slots := w.newSlots()
 
 	milestones := make(chan milestone, maxOvertaking)
 	var tracking sync.WaitGroup
@@ -61,7 +89,7 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 			if err != nil {
 				return err
 			}
-			milestones <- milestone{position{Cursor: at.Cursor, After: key}, visitEnded}
+			milestones <- milestone{position{Cursor: at.Cursor, After: key.name}, visitEnded}
 		}
 
 		if nextCursor == "" {
@@ -73,17 +101,23 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 }
 
 // startVisit waits for a concurrency slot, and visits key in a new goroutine. The channel receives the visit's result.
-func (w *Worker) startVisit(ctx context.Context, slots *fair.Pool, p *progress, key string) (chan error, error) {
-	slot, err := slots.Acquire(ctx)
+func (w *Worker) startVisit(ctx context.Context, slots slots, p *progress, key dueKey) (chan error, error) {
+	v := &visit{worker: w, logs: w.Data, key: key.name, pass: p}
+	pool := slots.long
+	if key.short && slots.short != nil {
+		pool = slots.short
+		v.longSlots = slots.long
+	}
+
+	slot, err := pool.Acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	ended := make(chan error, 1)
 	go func() {
-		v := &visit{worker: w, logs: w.Data, key: key, pass: p}
 		err := v.run(ctx)
-		slots.Release(slot, err == nil)
+		pool.Release(slot, err == nil)
 		ended <- err
 	}()
 	return ended, nil
@@ -110,15 +144,19 @@ func (w *Worker) trackPosition(ctx context.Context, milestones <-chan milestone)
 // cursor of the next page. If the engine cannot list summaries of logs, it returns all keys of the page.
 func (w *Worker) listKeysToVisit(
 	ctx context.Context, c clock, p progress, at position,
-) (keys []string, nextCursor string, err error) {
+) (keys []dueKey, nextCursor string, err error) {
+	var names []string
 	summaries, err := call(ctx, w, func(ctx context.Context) (summaries []durable.LogSummary, err error) {
 		if lister, ok := durable.As[durable.SummaryLister](w.Data.Engine); ok {
 			summaries, nextCursor, err = lister.ListSummaries(ctx, at.Cursor)
 		} else {
-			keys, nextCursor, err = w.Data.Engine.ListLogs(ctx, at.Cursor)
+			names, nextCursor, err = w.Data.Engine.ListLogs(ctx, at.Cursor)
 		}
 		return summaries, err
 	})
+	for _, name := range names {
+		keys = append(keys, dueKey{name: name})
+	}
 
 	farFuture := c.now().Add(max(w.Entries, clockTolerance)).UnixMicro()
 	lastDone := slices.IndexFunc(summaries, func(log durable.LogSummary) bool {
@@ -126,7 +164,7 @@ func (w *Worker) listKeysToVisit(
 	})
 	for _, log := range summaries[lastDone+1:] {
 		if w.needsVisit(&p, log) {
-			keys = append(keys, log.Key)
+			keys = append(keys, dueKey{name: log.Key, short: log.Len <= hint.ShortLog})
 			continue
 		}
 

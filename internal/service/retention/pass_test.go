@@ -53,7 +53,7 @@ func TestAnInterruptedPassResumesAtItsFirstUnfinishedVisit(t *testing.T) {
 // Each call of a visit fails in turn.
 func TestAFailedVisitIsReportedAndRepeated(t *testing.T) {
 	t.Parallel()
-	ops := []string{"read", "entries", "ids", "expire", "entries", "secure", "expire", "drop previous", "ids", "remove"}
+	ops := []string{"read", "entries", "ids", "expire", "secure", "expire", "drop previous", "remove"}
 	faults := []struct {
 		name    string
 		do      func(call) error
@@ -134,14 +134,14 @@ func TestTheRateCountsCallsAndEntries(t *testing.T) {
 		for _, c := range p.callsThat(func(c call) bool { return c.key == "k" }) {
 			paid = append(paid, c.at.Sub(began)/time.Second)
 		}
-		assert.Equal(db, p.opsOn("k"), "read, entries, ids, expire, entries, secure, expire")
-		assert.EqualSlices(db, paid, []time.Duration{10, 20, 30, 40 + 2, 50 + 2, 60 + 2, 70 + 2 + 4})
+		assert.Equal(db, p.opsOn("k"), "read, entries, ids, expire, secure, expire")
+		assert.EqualSlices(db, paid, []time.Duration{10, 20, 30, 40 + 2, 50 + 2, 60 + 2 + 4})
 	})
 }
 
 func TestAWorkerThatIsStoppedWhileItWaitsForItsRateMakesNoMoreCalls(t *testing.T) {
 	t.Parallel()
-	for _, after := range []time.Duration{15 * time.Second, 45 * time.Second} {
+	for _, after := range []time.Duration{15 * time.Second, 35 * time.Second} {
 		runCase(t, after.String(), func(db *database) {
 			db.fillKeys(1)
 			p := db.process()

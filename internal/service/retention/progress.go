@@ -22,6 +22,9 @@ type progress struct {
 	Previous time.Time `json:"previous,omitzero"`
 	// Renewed is when the lease was last renewed. It is zero once the latest pass has ended.
 	Renewed time.Time `json:"renewed"`
+	// Interval is the time between two passes under the policy of the process that has stored the record. Only tools
+	// read it, because they have no policy.
+	Interval time.Duration `json:"interval,omitempty"`
 
 	// Cutoffs holds the cutoffs that this process applies in the latest pass.
 	Cutoffs cutoffs `json:"-"`
@@ -60,14 +63,20 @@ func (w *Worker) load(ctx context.Context) (log envelope.Log, c clock, p progres
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 
-	log, err = w.Control.Store.Read(ctx, w.Name)
-	if err == nil && log.Len > 0 {
-		err = json.Unmarshal([]byte(log.State.State), &p)
-	}
+	log, p, err = readProgress(ctx, w.Control.Store, w.Name)
 	if err == nil {
 		c, err = w.readClock(ctx)
 	}
 	return log, c, p, err
+}
+
+// readProgress reads the control log of service, and the progress in it.
+func readProgress(ctx context.Context, control envelope.Store, service string) (log envelope.Log, p progress, err error) {
+	log, err = control.Read(ctx, service)
+	if err == nil && log.Len > 0 {
+		err = json.Unmarshal([]byte(log.State.State), &p)
+	}
+	return log, p, err
 }
 
 // renewLease stores the current progress, with a lease that begins at the given time.

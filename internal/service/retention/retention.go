@@ -46,6 +46,8 @@ type Worker struct {
 	// Pace limits the work per second. Rate is its limit, or zero for its default.
 	Pace *pace.Pace
 	Rate int
+	// Shared says that Data.Engine is a [hint.SharedExpirer].
+	Shared bool
 
 	// Data has the logs of the service, and Control has the logs of [Namespace].
 	Data, Control Logs
@@ -62,7 +64,8 @@ type Worker struct {
 	Remove func(ctx context.Context, key string, log envelope.Log) error
 	// Senders returns the services that may deliver to this one. It is called only if Remove is set.
 	Senders func(ctx context.Context) ([]string, error)
-	// Version is the service's Version, whose code Remove uses to judge whether a state is finished.
+	// Version is the service's Version, whose code Remove uses to judge whether a state is finished. Secure commits
+	// an entry if a state has another.
 	Version int
 
 	// Open returns the logs of a namespace of the database.
@@ -77,7 +80,8 @@ type Worker struct {
 	Retry  schedule.Schedule
 	Logger *slog.Logger
 
-	idle atomic.Bool // Run is waiting for the next pass.
+	idle       atomic.Bool // Run is waiting for the next pass.
+	quietUntil time.Time   // when warnIfBehind may log again; only Run uses it
 
 	mu       sync.Mutex
 	progress progress // guarded by mu during a pass; what the next renewal of the lease stores
@@ -128,31 +132,8 @@ func (w *Worker) Health(ctx context.Context, maxLag time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// checkLag returns an error if the last complete pass began too long ago, or if failures keep the first one from
-// beginning.
-func (w *Worker) checkLag(c clock, p progress, maxLag time.Duration) error {
-	began, why := p.Began, "none is running"
-	if p.unfinished() {
-		began = cmp.Or(p.Previous, p.Began) // The very first pass is judged by its own start.
-		why = "is Retention.Rate too low, or is the pass often interrupted?"
-	}
-
-	w.mu.Lock()
-	defer w.mu.Unlock()
-
-	if w.lastErr != nil {
-		why = w.lastErr.Error()
-	}
-	behind := c.now().Sub(began)
-
-	switch {
-	case began.IsZero() && w.lastErr != nil:
-		return fmt.Errorf("no pass has ever begun: %s", why)
-	case !began.IsZero() && behind-w.interval() > max(w.Entries, maxLag):
-		return fmt.Errorf("passes are %v behind: %s", behind.Round(time.Second), why)
-	}
-	return nil
-}
+// rate returns the limit of w.Pace.
+func (w *Worker) rate() int { return cmp.Or(w.Rate, pace.DefaultRate) }
 
 // interval returns the time between the starts of two passes. That is an eighth of w.Entries, and at most a day.
 //
@@ -201,6 +182,7 @@ func (w *Worker) passIfDue(ctx context.Context) (time.Duration, error) {
 		p.Earliest = p.Cutoffs
 	}
 	p.Earliest = p.Earliest.earlier(p.Cutoffs)
+	p.Interval = w.interval()
 	w.progress = p
 
 	return 0, w.passUnderLease(ctx, log, c, p)
@@ -239,6 +221,7 @@ func (w *Worker) passUnderLease(ctx context.Context, log envelope.Log, c clock, 
 				<-passEnded
 				return err
 			}
+			w.warnIfBehind(ctx, c)
 
 		case err := <-passEnded:
 			if err != nil {
@@ -263,7 +246,10 @@ func (w *Worker) finishPass(ctx context.Context, log envelope.Log) error {
 		p.Examined = p.Earliest
 	}
 
-	ended := progress{Began: p.Began, Previous: p.Previous, Examined: p.Examined, Failed: p.Failing, Horizons: p.Horizons}
+	ended := progress{
+		Began: p.Began, Previous: p.Previous, Interval: p.Interval,
+		Examined: p.Examined, Failed: p.Failing, Horizons: p.Horizons,
+	}
 	_, err := w.save(ctx, log, ended)
 	return err
 }

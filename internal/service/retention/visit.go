@@ -10,6 +10,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 const (
@@ -25,9 +27,16 @@ type visit struct {
 	logs   Logs
 	key    string
 	pass   *progress // has the cutoffs and horizons; shared by the visits of a pass, which only read it
+	// longSlots is the pool for the visits of long logs if this visit has a slot for a short one, and otherwise nil.
+	longSlots *fair.Pool
 
-	stateSecured    bool  // The key's state is known to be readable without its entries.
-	lastExpiredTime int64 // the time of the last expired entry that trim has read
+	firstPage    []durable.StoredEntry // the entries from the log's first offset on that readFirstPage has read
+	stateSecured bool                  // The key's state is known to be readable without its entries.
+	keepsIDs     bool                  // An ID before the log's last one may remain after this visit.
+
+	// The ID and the time of the last expired entry that trim has read.
+	lastExpiredID   string
+	lastExpiredTime int64
 }
 
 // run forgets the key's expired IDs, trims its expired entries, drops an outdated state that was kept for the service's
@@ -44,11 +53,13 @@ func (v *visit) run(ctx context.Context) error {
 		return nil // The last entry is removed only together with its key, and this pass removes no keys.
 	}
 
-	_, times, err := v.readEntries(ctx, log.First, log.First+1)
-	if err != nil || len(times) == 0 {
+	if err := v.readFirstPage(ctx, log); err != nil || len(v.firstPage) == 0 {
 		return err
 	}
-	firstTime := times[0]
+	firstTime, err := envelope.TimeOf(v.firstPage[0].Body)
+	if err != nil {
+		return err
+	}
 
 	if log.First > 0 && cutoffs.IDs != keepIDs {
 		if err := v.forgetIDs(ctx, log.First, firstTime); err != nil {
@@ -74,13 +85,35 @@ func (v *visit) run(ctx context.Context) error {
 	return v.removeKey(ctx, log)
 }
 
-// readEntries returns a page of entries with their times. The page is empty if the entry at the offset from was trimmed
-// meanwhile.
-func (v *visit) readEntries(ctx context.Context, from, to int64) ([]durable.StoredEntry, []int64, error) {
+// readFirstPage reads the first entry of log into v.firstPage. Of a short log it reads all entries, which saves trim a
+// call. Of a longer one it does not, because it is not yet known whether any has expired.
+func (v *visit) readFirstPage(ctx context.Context, log envelope.Log) (err error) {
+	to := log.First + 1
+	if log.Len <= hint.ShortLog {
+		to = log.Len
+	}
+
+	v.firstPage, err = v.fetchEntries(ctx, log.First, to)
+	return err
+}
+
+// fetchEntries reads a page of entries. The page is empty if the entry at the offset from was trimmed meanwhile.
+func (v *visit) fetchEntries(ctx context.Context, from, to int64) ([]durable.StoredEntry, error) {
 	rows, err := call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
 		return v.logs.Engine.Entries(ctx, v.key, from, to)
 	})
 	if err != nil || len(rows) == 0 || rows[0].Pos != from {
+		return nil, err
+	}
+	return rows, nil
+}
+
+// readEntries returns a page of entries with their times, as fetchEntries does. It makes no call if v.firstPage has the
+// whole page.
+func (v *visit) readEntries(ctx context.Context, from, to int64) (rows []durable.StoredEntry, _ []int64, err error) {
+	if from == v.firstPage[0].Pos && to-from <= int64(len(v.firstPage)) {
+		rows = slices.Clone(v.firstPage[:to-from])
+	} else if rows, err = v.fetchEntries(ctx, from, to); err != nil {
 		return nil, nil, err
 	}
 
@@ -115,6 +148,7 @@ func (v *visit) forgetIDs(ctx context.Context, first, firstTime int64) error {
 			return err
 		}
 		if !rows[len(rows)-1].Trimmed {
+			v.keepsIDs = true
 			return nil // The key has been deleted and used again, so this is another log.
 		}
 
@@ -125,6 +159,7 @@ func (v *visit) forgetIDs(ctx context.Context, first, firstTime int64) error {
 				stamp = firstTime
 			}
 			row.Body = v.trimmedBody(row.ID, stamp, stamp)
+			v.keepsIDs = v.keepsIDs || row.Body != nil
 			if row.Body == nil || !stamped {
 				changed = append(changed, row)
 			}
@@ -138,6 +173,7 @@ func (v *visit) forgetIDs(ctx context.Context, first, firstTime int64) error {
 
 		stored, err := v.expire(ctx, changed, len(rows))
 		if !stored || len(changed) == 0 {
+			v.keepsIDs = true
 			return err
 		}
 	}
@@ -186,6 +222,7 @@ func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, e
 		if len(rows) == 0 {
 			return expiredEnd, nil
 		}
+		v.lastExpiredID = rows[len(rows)-1].ID
 		v.lastExpiredTime = times[len(times)-1]
 
 		// All entries of the page get the page's latest time as their stamp (their new body), because engines write equal
@@ -194,6 +231,7 @@ func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, e
 		rows = rows[:min(int64(len(rows)), limit-expiredEnd)]
 		for i, row := range rows {
 			rows[i].Body = v.trimmedBody(row.ID, times[i], stamp)
+			v.keepsIDs = v.keepsIDs || rows[i].Body != nil
 		}
 
 		if len(rows) > 0 {
@@ -203,6 +241,10 @@ func (v *visit) trim(ctx context.Context, log envelope.Log) (expiredEnd int64, e
 		}
 		stored, err := v.expire(ctx, rows, len(rows))
 		if !stored {
+			if err == nil {
+				// The conflict may be with an earlier attempt whose reply was lost. No entry may be left to trim then.
+				v.examineAgain()
+			}
 			return expiredEnd, err
 		}
 
@@ -233,15 +275,35 @@ func (v *visit) secureState(ctx context.Context, log envelope.Log) error {
 		return nil
 	}
 
-	err := callWithoutResult(ctx, v.worker, func(ctx context.Context) error { return v.worker.Secure(ctx, v.key, log) })
+	secure := func(ctx context.Context) error { return v.worker.Secure(ctx, v.key, log) }
+	var err error
+	if log.State.Version == v.worker.Version {
+		err = callWithoutResult(ctx, v.worker, secure)
+	} else {
+		err = v.callToCommit(ctx, secure)
+	}
+
 	v.stateSecured = err == nil
 	return err
+}
+
+// callToCommit makes a call in which the service commits an entry. Such a call competes with commands for the service's
+// lanes and connections, so no more of them run at once than visits of long logs do.
+func (v *visit) callToCommit(ctx context.Context, do func(context.Context) error) (err error) {
+	if v.longSlots != nil {
+		slot, acquireErr := v.longSlots.Acquire(ctx)
+		if acquireErr != nil {
+			return acquireErr
+		}
+		defer func() { v.longSlots.Release(slot, err == nil) }()
+	}
+	return callWithoutResult(ctx, v.worker, do)
 }
 
 // expire trims rows, if there are any, and stores their new bodies. examined is the number of entries to count against
 // the rate limit. If the log has changed meanwhile, stored is false and there is no error.
 func (v *visit) expire(ctx context.Context, rows []durable.StoredEntry, examined int) (stored bool, err error) {
-	if _, err := v.worker.Pace.Wait(ctx, examined); err != nil {
+	if err := v.worker.pace(ctx, examined); err != nil {
 		return false, err
 	}
 	if len(rows) == 0 {
@@ -278,26 +340,21 @@ func (v *visit) dropPreviousState(ctx context.Context, previous envelope.Snapsho
 		return nil
 	}
 
-	return callWithoutResult(ctx, v.worker, func(ctx context.Context) error {
-		return v.worker.DropPrevious(ctx, v.key, expiredEnd)
-	})
+	return v.callToCommit(ctx, func(ctx context.Context) error { return v.worker.DropPrevious(ctx, v.key, expiredEnd) })
 }
 
 // removeKey removes an expired key if it is finished, has only the ID of its last entry left, and that ID may be
 // forgotten.
 func (v *visit) removeKey(ctx context.Context, log envelope.Log) error {
-	rows, err := v.readIDs(ctx, 0, log.Len)
-	if err != nil || len(rows) == 0 {
-		return err
-	}
-
-	oldest := rows[0]
-	hasEarlierIDs := oldest.Pos < log.Len-1
-	if hasEarlierIDs || !v.worker.mayForget(v.pass, oldest.ID, v.lastExpiredTime) {
-		// The key must not count as examined, so that the next pass visits it again.
-		v.worker.updateProgress(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, v.lastExpiredTime) })
+	if v.keepsIDs || !v.worker.mayForget(v.pass, v.lastExpiredID, v.lastExpiredTime) {
+		v.examineAgain()
 		return nil
 	}
 
 	return callWithoutResult(ctx, v.worker, func(ctx context.Context) error { return v.worker.Remove(ctx, v.key, log) })
+}
+
+// examineAgain keeps the key from counting as examined, so that the next pass visits it again to see if it is finished.
+func (v *visit) examineAgain() {
+	v.worker.updateProgress(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, v.lastExpiredTime) })
 }

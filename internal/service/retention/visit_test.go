@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 type ages = []time.Duration
@@ -240,7 +241,7 @@ func TestThePreviousStateIsDroppedOnceALaterEntryHasExpired(t *testing.T) {
 		assert.Equal(db, p.keysOf("drop previous"), "")
 
 		p.passAfter(keepEntries + tick)
-		assert.Equal(db, p.opsOn("k"), "read, entries, ids, entries, drop previous")
+		assert.Equal(db, p.opsOn("k"), "read, entries, ids, drop previous")
 		assert.EqualSlices(db, sizes(p.callsOf("drop previous")), []int64{3})
 
 		p.passAfter(interval)
@@ -311,7 +312,7 @@ func TestAVisitEndsWhenAnotherHasOvertakenIt(t *testing.T) {
 		assert.Equal(db, p.opsOn("k"), "read, entries")
 	})
 	runCase(t, "before the second read", func(db *database) {
-		db.fill("k", ancient, ancient, ancient)
+		db.fill("k", slices.Repeat(ages{ancient}, hint.ShortLog+1)...) // A short log is read only once.
 		p := db.process()
 		p.on("entries", "k", func(c call) error {
 			if c.size > 1 {
@@ -364,7 +365,7 @@ func TestAVisitYieldsToConcurrentChanges(t *testing.T) {
 		}, []string{"(0) (1) (2) (3) (4) 5", "(2) (3) (4) 5", "(3) (4) 5", "(4) 5"}},
 	}
 	for _, test := range changes {
-		for step := range 8 { // The ninth call removes the key.
+		for step := range 6 { // The seventh call removes the key.
 			runCase(t, test.name, func(db *database) {
 				db.fill("k", ancient, ancient, ancient, ancient)
 				db.trim(shop, "k", 2)

@@ -61,17 +61,18 @@ func (k Key) CheckDelete(ctx context.Context, log envelope.Log) error {
 // CheckPurge fails unless log is deleted, every view has projected the tombstone, and no key of the service can
 // deliver a message to it again. Routes and timers may be in other namespaces, so the caller checks those.
 func (k Key) CheckPurge(ctx context.Context, log envelope.Log) error {
+	if err := k.checkPurgeable(log); err != nil {
+		return err
+	}
+	return checkNoMessages(ctx, []Key{k})[0]
+}
+
+// checkPurgeable fails unless log is deleted, and every view has projected the tombstone.
+func (k Key) checkPurgeable(log envelope.Log) error {
 	if !log.State.Deleted {
 		return fmt.Errorf("%w: %s must be deleted first", backends.ErrInvalid, failure.Quote(k.Name))
 	}
-	if err := k.checkViews(log); err != nil {
-		return err
-	}
-
-	// A purge forgets the key's IDs, so even a message that was applied could be applied again.
-	anySender := func(string) bool { return true }
-	anyMessage := func(stuck.Command) (bool, error) { return true, nil }
-	return k.checkIncoming(ctx, anySender, anyMessage)
+	return k.checkViews(log)
 }
 
 // CheckDrop fails for the views that deliver the messages and timers of every build.
@@ -95,25 +96,36 @@ func (k Key) checkViews(log envelope.Log) error {
 // checkIncoming fails with [backends.ErrHeldUp] if a sender's checkpoint has not yet passed a message for k. It
 // looks only at the senders that includeSender accepts, and at the messages for which blocks returns true.
 func (k Key) checkIncoming(ctx context.Context, includeSender func(from string) bool, blocks func(stuck.Command) (bool, error)) error {
-	check := func(c stuck.Command) error {
+	return eachPendingMessage(ctx, k.Store, includeSender, func(c stuck.Command) error {
 		if c.To != k.Name {
 			return nil
 		}
 		if blocked, err := blocks(c); err != nil || !blocked {
 			return err
 		}
-		return k.heldUp("%q of %s has a message for the key at offset %d", c.View, failure.Quote(c.From), c.Offset)
-	}
+		return k.heldUpBy(c)
+	})
+}
 
-	for from, err := range k.Store.Behind(ctx, envelope.MessagesView) {
+// eachPendingMessage visits the messages that their senders' checkpoints have not yet passed, until visit fails. It
+// looks only at the senders that includeSender accepts.
+func eachPendingMessage(
+	ctx context.Context, store envelope.Store, includeSender func(from string) bool, visit func(stuck.Command) error,
+) error {
+	for from, err := range store.Behind(ctx, envelope.MessagesView) {
 		if err == nil && includeSender(from) {
-			err = stuck.Outbox{Store: k.Store, View: envelope.MessagesView}.EachOf(ctx, from, check)
+			err = stuck.Outbox{Store: store, View: envelope.MessagesView}.EachOf(ctx, from, visit)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// heldUpBy returns the error for a deletion that is rejected because the message c is pending.
+func (k Key) heldUpBy(c stuck.Command) error {
+	return k.heldUp("%q of %s has a message for the key at offset %d", c.View, failure.Quote(c.From), c.Offset)
 }
 
 // heldUp returns the error for a deletion that is rejected because work is pending.
