@@ -41,3 +41,9 @@ groups:
         for: 1m
         annotations:
           summary: The store rejects most attempts, because it is throttled, busy or down.
+      # Only a service with a retention policy has this metric. If Retention.Entries is less than a day, use that instead.
+      - alert: RetentionBehind
+        expr: max by (goferry_name) (goferry_retention_lag_seconds) > 86400
+        for: 10m
+        annotations:
+          summary: Retention is more than a day behind, so the database keeps growing. The log says whether to raise Retention.Rate.

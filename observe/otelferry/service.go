@@ -18,7 +18,7 @@ import (
 //
 //	wallet.Instrument = otelferry.Instrument(otelferry.Config{})
 //
-// It also counts the answers to commands, as goferry.commands.
+// It also counts the answers to commands, as goferry.commands, and reports goferry.retention.lag.
 // It adds the attribute goferry.name, and goferry.view to the metrics of views and sweepers.
 func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error) {
 	return func(p goferry.Pipeline) (func() error, error) {
@@ -41,6 +41,9 @@ func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error
 		}
 		if p.LeftoverLags != nil {
 			err = errors.Join(err, all.add(namedLags(cfg, p.LeftoverLags)))
+		}
+		if p.RetentionLag != nil {
+			err = errors.Join(err, all.add(retentionLag(cfg, p.RetentionLag)))
 		}
 		for view, sweeper := range p.Sweepers {
 			err = errors.Join(err, Sweeps(cfg.labelled("goferry.view", view), sweeper))

@@ -15,7 +15,7 @@ import (
 
 func statusCommands() []*cli.Command {
 	return []*cli.Command{{
-		Name: "status", Usage: "report each view's pending keys and lag", ArgsUsage: "STORE",
+		Name: "status", Usage: "report each view's pending keys and lag, and the lag of retention", ArgsUsage: "STORE",
 		Flags: []cli.Flag{jsonFlag, kindFlag,
 			&cli.DurationFlag{Name: "max-age", Usage: "exit with status 1 if a view's lag exceeds this"},
 		},
@@ -97,7 +97,8 @@ func logViewsNamed(views []view, name string) (found []view, err error) {
 
 // statusJSON is what status -json prints.
 type statusJSON struct {
-	Views []viewJSON `json:"views"`
+	Views     []viewJSON      `json:"views"`
+	Retention []retentionJSON `json:"retention,omitempty"`
 }
 
 type viewJSON struct {
@@ -127,7 +128,7 @@ func status(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	out, oldest := statusJSON{[]viewJSON{}}, time.Duration(0)
+	out, oldest := statusJSON{Views: []viewJSON{}}, time.Duration(0)
 	for _, v := range views {
 		lag, err := v.lag(ctx)
 		if err != nil {
@@ -136,11 +137,15 @@ func status(ctx context.Context, s *session) error {
 		oldest = max(oldest, lag.Age)
 		out.Views = append(out.Views, viewJSON{v, lag.Pending, lag.Age.Seconds(), lag.Parked, lag.Entries})
 	}
+	if out.Retention, err = s.retentions(ctx); err != nil {
+		return err
+	}
 	err = s.print(out, func(w io.Writer) {
 		fmt.Fprintln(w, "KIND\tVIEW\tPENDING\tOLDEST\tPARKED\tBACKLOG")
 		for _, v := range out.Views {
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%d\t%s\n", v.Kind, v.label(), v.Pending, v.oldest(), v.Parked, v.backlog())
 		}
+		printRetentions(w, out.Retention)
 	})
 	if err != nil {
 		return err

@@ -37,6 +37,9 @@ func CheckAlerts(t *testing.T, file string, warmUp ...func(url string)) {
 		t.Error("there are no rules")
 	}
 	for _, name := range names {
+		if strings.HasPrefix(name, "goferry_retention_") {
+			continue // The examples run without a retention policy, so this needs a test of its own.
+		}
 		if !regexp.MustCompile(`[\n{,]` + name + `[{=,}]`).MatchString(metrics) {
 			t.Errorf("%s is not among the metrics", name)
 		}

@@ -1,0 +1,73 @@
+package ctl_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// status returns the output of that command, with single spaces between columns.
+func (s shop) status(args ...string) string {
+	s.Helper()
+	out, err := exec.Command("ferryctl", append([]string{"status", s.path}, args...)...).Output()
+	s.must(err)
+	return regexp.MustCompile(` +`).ReplaceAllString(string(out), " ")
+}
+
+// storeProgress stores the progress of a service's retention, whose last pass began some time ago.
+func (s shop) storeProgress(service string, ago time.Duration, fields string) {
+	s.Helper()
+	state := fmt.Appendf(nil, `{"version":0,"state":{"began":%q%s}}`, time.Now().Add(-ago).Format(time.RFC3339), fields)
+	entries := []durable.StoredEntry{{ID: "0", Body: []byte(`{"time":1}`)}}
+
+	_, _, err := s.db.Kind("goferry.retention").CommitLog(s.Context(), service, 0, state, entries)
+	s.must(err)
+}
+
+func (s shop) wantText(got, want string, present bool) {
+	s.Helper()
+	if strings.Contains(got, want) != present {
+		s.Errorf("got %q, in which %q should be present: %v", got, want, present)
+	}
+}
+
+func TestStatusShowsTheLagOfRetention(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.run(counting(emptyRoute()), "k")
+	s.wantText(s.status(), "RETENTION", false)
+	s.wantText(s.status("-json"), "retention", false)
+
+	s.storeProgress("orders", 10*24*time.Hour+time.Hour, fmt.Sprintf(`,"interval":%d,"failed":{"keys":7}`, 24*time.Hour))
+	s.storeProgress("older", 5*24*time.Hour+time.Hour, "") // Earlier releases store no interval.
+
+	const table = "\n\nRETENTION LAG LAST PASS SKIPPED\nolder - 5 days ago 0\norders 9 days 10 days ago 7\n"
+	s.wantText(s.status("-max-age", "1h"), table, true)
+	s.wantText(s.status("-kind", "orders"), "orders 9 days", true)
+	s.wantText(s.status("-kind", "orders"), "older", false)
+}
+
+func TestStatusShowsTheRetentionOfARunningService(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.db = prefixed{s.db, "tenant."}
+	s.runRetention(counting())
+
+	var got struct {
+		Retention []struct {
+			Kind       string
+			LagSeconds *float64
+		}
+	}
+	s.must(json.Unmarshal([]byte(s.status("-json")), &got))
+
+	if r := got.Retention; len(r) != 1 || r[0].Kind != "tenant.orders" || r[0].LagSeconds == nil || *r[0].LagSeconds != 0 {
+		t.Errorf("got %+v, want tenant.orders without lag", r)
+	}
+}
