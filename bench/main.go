@@ -31,7 +31,7 @@ import (
 	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-var sections = append(slices.Clip(postings.Sections), retention, throughput, fairness, lookups, writes, records, growth, states)
+var sections = append(slices.Clip(postings.Sections), retention, removal, throughput, fairness, lookups, writes, records, growth, states)
 
 // settings are the values of the flags.
 type settings struct {

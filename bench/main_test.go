@@ -39,7 +39,7 @@ func TestSections(t *testing.T) {
 	t.Parallel()
 	for section, selection := range map[string]string{
 		"throughput": "-cells=two callers at no cost", "fairness": "-cells=16 hot keys", "writes": "-cells=2",
-		"records": "-only=memory", "growth": "-only=sqlite", "retention": "-only=SQLite", "states": "-only=sqlite",
+		"records": "-only=memory", "growth": "-only=sqlite", "retention": "-only=SQLite", "removal": "-only=SQLite", "states": "-only=sqlite",
 		"lookups": "-rounds=1",
 	} {
 		var out strings.Builder
