@@ -37,8 +37,9 @@
 // # Concurrency
 //
 // A visit makes one call at a time. For a short log those are mostly round trips, so if the engine groups concurrent
-// calls, many such logs are visited at once, and the rate limit releases their calls in bursts: see Worker.newSlots and
-// Worker.pace. Only a few long logs are visited at once, which leaves the database's connections to commands.
+// calls, many idle short logs are visited at once, and the rate limit releases their calls in bursts: see
+// Worker.newSlots and Worker.pace. Only a few other logs are visited at once, which leaves the database's connections
+// and locks to commands.
 //
 // # States of a pass
 //

@@ -60,8 +60,10 @@ func (w *Worker) newSlots() slots {
 
 // dueKey is a key that needs a visit.
 type dueKey struct {
-	name  string
-	short bool // Its summary shows a short log.
+	name string
+	// short means that its log is short, and that even the last entry has expired. A key that is in use does not count,
+	// because its commits would wait for a transaction that locks many other keys too.
+	short bool
 }
 
 // runPass advances the horizons (see [horizon]), and then visits the keys that need a visit, from the position of p on.
@@ -164,7 +166,8 @@ func (w *Worker) listKeysToVisit(
 	})
 	for _, log := range summaries[lastDone+1:] {
 		if w.needsVisit(&p, log) {
-			keys = append(keys, dueKey{name: log.Key, short: log.Len <= hint.ShortLog})
+			lastTime, _ := envelope.TimeOf(log.LastBody)
+			keys = append(keys, dueKey{name: log.Key, short: log.Len <= hint.ShortLog && lastTime < p.Cutoffs.Entries})
 			continue
 		}
 

@@ -19,6 +19,13 @@ func (p *process) sharing(rate int) *process {
 	return p
 }
 
+// fillIdleKeys gives n keys two expired entries each.
+func (db *database) fillIdleKeys(n int) {
+	for i := range n {
+		db.fill(fmt.Sprintf("k%03d", i), ancient, ancient)
+	}
+}
+
 func TestOnlyShortLogsOfASharingEngineAreVisitedManyAtOnce(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -50,11 +57,28 @@ func TestOnlyShortLogsOfASharingEngineAreVisitedManyAtOnce(t *testing.T) {
 	}
 }
 
+func TestKeysThatAreInUseAreVisitedFewAtOnce(t *testing.T) {
+	t.Parallel()
+	for lastAge, want := range map[time.Duration]int{keepEntries: 4, keepEntries + tick: 100} {
+		runCase(t, lastAge.String(), func(db *database) {
+			for i := range 150 {
+				db.fill(fmt.Sprint(i), ancient, lastAge)
+			}
+			p := db.process().sharing(0)
+			p.before = hangReads
+
+			p.start()
+			sleep(time.Second - tick)
+			assert.Equal(db, len(p.callsOf("read")), want)
+		})
+	}
+}
+
 func TestCallsThatWaitForTheRateContinueInBursts(t *testing.T) {
 	t.Parallel()
 	run(t, func(db *database) {
 		const keys, rate = 1000, pace.DefaultRate
-		db.fillKeys(keys)
+		db.fillIdleKeys(keys)
 		p := db.process().sharing(rate)
 		time.Sleep(37 * time.Millisecond) // Between two bursts.
 
@@ -80,12 +104,12 @@ func TestABriefProgramMakesProgressAtAnyRate(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []int{100, 200, 1000} {
 		runCase(t, fmt.Sprint(rate), func(db *database) {
-			keys := db.fillKeys(200)
+			db.fillIdleKeys(200)
 			stop := db.process().sharing(rate).start()
 			sleep(5 * time.Second)
 			stop()
 
-			assert.Equal(db, db.ids(keys[0]), "1")
+			assert.Equal(db, db.ids("k000"), "1")
 		})
 	}
 }
