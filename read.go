@@ -158,8 +158,8 @@ func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) i
 	}
 }
 
-// Keys yields every key that has entries and is not deleted, in no particular order. To find out, it
-// reads each key's stored state. It stops after an error.
+// Keys yields every key that has entries and is not deleted, in no particular order. That includes a key
+// whose commands were all rejected. It reads each key's stored state, and stops after an error.
 func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return s.core.Keys(ctx)
 }

@@ -6,8 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/golang-migrate/migrate/v4"
 	_ "github.com/golang-migrate/migrate/v4/database/pgx/v5" // The scheme pgx5.
@@ -106,31 +104,4 @@ func importBalances(ctx context.Context, app *sql.DB, wallets *goferry.Service[i
 		})
 	}
 	return errors.Join(rows.Err(), imports.Wait())
-}
-
-// Claim reserves or releases an address for a user.
-type Claim struct {
-	User    string
-	Release bool
-}
-
-const errTaken = goferry.Rejection("the address belongs to another user")
-
-// addresses has one key per address. Its state and its event are the owner, or "".
-var addresses = goferry.Define("addresses", func(owner string, c Claim) ([]string, error) {
-	switch {
-	case owner != "" && owner != c.User:
-		return nil, errTaken
-	case c.Release:
-		return []string{""}, nil
-	}
-	return []string{c.User}, nil
-}, func(_, owner string) string { return owner })
-
-// signUp may be repeated with the same requestID until it succeeds or is rejected.
-func signUp(ctx context.Context, claims *goferry.Service[string, Claim, string], requestID, user, email string, create func() error) error {
-	if _, err := claims.Submit(ctx, strings.ToLower(email), requestID, Claim{User: user}); err != nil {
-		return fmt.Errorf("reserving the address: %w", err)
-	}
-	return create()
 }

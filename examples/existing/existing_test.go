@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -66,29 +65,6 @@ func TestImportIntoASharedFile(t *testing.T) {
 	}
 	assert.Must(t, all.Wait())
 	wantRow(t, app, "SELECT sum(balance) || ' ' || max(balance) || ' ' || sum(logins) FROM account", "6050 1007 2000")
-}
-
-func TestOneUserGetsAnAddress(t *testing.T) {
-	t.Parallel()
-	claims := serve(t, goferry.Memory(), addresses)
-	var winners atomic.Int64
-	var all errgroup.Group
-	for n := range 8 {
-		user := fmt.Sprint("user", n)
-		all.Go(func() error {
-			err := signUp(t.Context(), claims, user, user, []string{"a@example.com", "A@example.com"}[n%2], func() error { winners.Add(1); return nil })
-			if errors.Is(err, errTaken) {
-				return nil
-			}
-			return err
-		})
-	}
-	if err := all.Wait(); err != nil || winners.Load() != 1 {
-		t.Errorf("got %d owners, %v, want 1", winners.Load(), err)
-	}
-	owner, _, stateErr := claims.State(t.Context(), "a@example.com")
-	_, err := claims.Submit(t.Context(), "a@example.com", "release", Claim{User: owner, Release: true})
-	assert.Must(t, errors.Join(stateErr, err, signUp(t.Context(), claims, "later", "other", "a@example.com", func() error { return nil })))
 }
 
 // layout describes the columns and indexes of a schema.

@@ -1,9 +1,8 @@
-// Package recipes has the code of docs/recipes.md. Copy what you need.
+// Package recipes has the code of docs/recipes.md and docs/deploying.md. Copy what you need.
 package recipes
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"net/url"
@@ -45,47 +44,6 @@ func (p Proto[M]) MarshalJSON() ([]byte, error) { return protojson.Marshal(p.Mes
 func (p *Proto[M]) UnmarshalJSON(data []byte) error {
 	p.Message = p.Message.ProtoReflect().New().Interface().(M)
 	return protojson.Unmarshal(data, p.Message)
-}
-
-// Totals is a read model in any database with a driver for database/sql.
-type Totals struct{ DB *sql.DB }
-
-// Write is the function of an AwaitedView.
-func (t Totals) Write(ctx context.Context, entries []goferry.Entry[Paid]) error {
-	tx, err := t.DB.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-
-	for _, entry := range entries {
-		if err := apply(ctx, tx, entry); err != nil {
-			return err
-		}
-	}
-
-	return tx.Commit()
-}
-
-func apply(ctx context.Context, tx *sql.Tx, entry goferry.Entry[Paid]) error {
-	marked, err := tx.ExecContext(ctx, "INSERT INTO applied (uid) VALUES ($1) ON CONFLICT DO NOTHING", entry.UID())
-	if err != nil {
-		return err
-	}
-
-	if rows, err := marked.RowsAffected(); err != nil || rows == 0 {
-		return err // Without an error, the entry is a duplicate.
-	}
-
-	for _, paid := range entry.Events {
-		_, err := tx.ExecContext(ctx, `INSERT INTO total (account, cents) VALUES ($1, $2)
-			ON CONFLICT (account) DO UPDATE SET cents = total.cents + excluded.cents`, entry.Key, paid.Cents)
-		if err != nil {
-			return err
-		}
-	}
-
-	return nil
 }
 
 // StateAt returns the state of key before its first entry that is later than at.

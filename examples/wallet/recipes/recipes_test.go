@@ -173,30 +173,11 @@ func TestOnPostgreSQL(t *testing.T) {
 
 	tables := stdlib.OpenDBFromPool(pool)
 	t.Cleanup(func() { assert.NoError(t, tables.Close()) })
-	assert.Must(t, assert.Err(tables.Exec(`CREATE TABLE applied (uid text PRIMARY KEY);
-		CREATE TABLE total (account text PRIMARY KEY, cents bigint NOT NULL); CREATE TABLE buyer (name text)`)))
+	assert.Must(t, assert.Err(tables.Exec("CREATE TABLE buyer (name text)")))
 
-	t.Run("database/sql", func(t *testing.T) { testTotals(t, db, tables) })
+	t.Run("database/sql", func(t *testing.T) { testSQLViews(t, db, tables) })
+	t.Run("repair", func(t *testing.T) { testRepairOfApplied(t, db, tables) })
 	t.Run("NUL", func(t *testing.T) { testNUL(t, db, tables) })
-}
-
-func testTotals(t *testing.T, db goferry.DB, tables *sql.DB) {
-	payments := counter[Paid]("payments")
-	payments.Views = append(payments.Views, goferry.AwaitedView("totals", Totals{tables}.Write))
-	s := open(t, db, payments)
-
-	for id := range int64(3) {
-		result, err := s.Submit(t.Context(), "alice", fmt.Sprint(id), Paid{id + 1})
-		assert.Must(t, errors.Join(err, result.ViewErr))
-	}
-
-	again, err := s.History(t.Context(), "alice", 0, 9)
-	assert.Must(t, err)
-	assert.Must(t, Totals{tables}.Write(t.Context(), again))
-
-	var cents int
-	assert.Must(t, tables.QueryRow("SELECT cents FROM total").Scan(&cents))
-	assert.Equal(t, cents, 6)
 }
 
 func testNUL(t *testing.T, db goferry.DB, tables *sql.DB) {

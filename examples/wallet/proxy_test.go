@@ -1,0 +1,31 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// The nginx configuration in docs/operations.md hashes all requests of a wallet alike, and different wallets differently.
+func TestTheProxyHashesTheWallet(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/operations.md")
+	assert.Must(t, err)
+
+	rule := regexp.MustCompile(`(?s)map \$request_uri \$wallet \{\s+~(\S+) +\$1;.*hash \$wallet consistent;`).FindSubmatch(page)
+	if rule == nil {
+		t.Fatal("the page does not hash a variable that it maps from the URI")
+	}
+
+	pattern := regexp.MustCompile(string(rule[1]))
+	for _, name := range []string{"alice", "bob", "acme%2Falice"} {
+		for _, operation := range []string{"", "?fresh=1", "/deposit", "/withdraw", "/transfer", "/history?before=2", "/requests/7"} {
+			uri := "/wallets/" + name + operation
+			if got := pattern.FindStringSubmatch(uri); len(got) != 2 || got[1] != name {
+				t.Errorf("%s: got the match %q, want %q", uri, got, name)
+			}
+		}
+	}
+}

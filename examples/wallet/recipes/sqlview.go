@@ -1,0 +1,65 @@
+package recipes
+
+import (
+	"context"
+	"database/sql"
+
+	"github.com/goferry/goferry"
+)
+
+const appliedTable = "CREATE TABLE applied (view text, uid text, PRIMARY KEY (view, uid))"
+
+// applyFunc writes one entry to a read model.
+type applyFunc[E any] func(context.Context, *sql.Tx, goferry.Entry[E]) error
+
+// sqlView returns a view in any database with a driver for database/sql. It applies each entry once.
+func sqlView[E any](db *sql.DB, name string, apply applyFunc[E]) goferry.View[E] {
+	return goferry.AwaitedView(name, func(ctx context.Context, entries []goferry.Entry[E]) error {
+		return applyOnce(ctx, db, name, entries, apply)
+	})
+}
+
+func applyOnce[E any](ctx context.Context, db *sql.DB, view string, entries []goferry.Entry[E], apply applyFunc[E]) error {
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+
+	for _, entry := range entries {
+		result, err := tx.ExecContext(ctx, "INSERT INTO applied (view, uid) VALUES ($1, $2) ON CONFLICT DO NOTHING", view, entry.UID())
+		if err != nil {
+			return err
+		}
+
+		inserted, err := result.RowsAffected()
+		if err != nil {
+			return err
+		}
+		if inserted == 0 {
+			continue // This view has already had the entry.
+		}
+
+		if err := apply(ctx, tx, entry); err != nil {
+			return err
+		}
+	}
+
+	return tx.Commit()
+}
+
+// addTo returns a function that adds each payment to its account's row in table, which must be a trusted name.
+func addTo(table string) applyFunc[Paid] {
+	upsert := "INSERT INTO " + table + " AS t (account, cents) VALUES ($1, $2) " +
+		"ON CONFLICT (account) DO UPDATE SET cents = t.cents + excluded.cents"
+
+	return func(ctx context.Context, tx *sql.Tx, entry goferry.Entry[Paid]) error {
+		for _, paid := range entry.Events {
+			if _, err := tx.ExecContext(ctx, upsert, entry.Key, paid.Cents); err != nil {
+				return err
+			}
+		}
+
+		return nil
+	}
+}

@@ -1,0 +1,30 @@
+package recipes
+
+import "errors"
+
+// room is a state that exists only once a command has created it.
+type room struct {
+	Exists bool
+	Guests int
+}
+
+// roomCommand creates a room, or adds guests to it. It is also the event.
+type roomCommand struct {
+	Create bool
+	Guests int
+}
+
+// errNoRoom is not a Rejection, so nothing is stored.
+var errNoRoom = errors.New("there is no such room")
+
+func decideRoom(r room, c roomCommand) ([]roomCommand, error) {
+	if !r.Exists && !c.Create {
+		return nil, errNoRoom
+	}
+
+	return []roomCommand{c}, nil
+}
+
+func evolveRoom(r room, c roomCommand) room {
+	return room{Exists: true, Guests: r.Guests + c.Guests}
+}
