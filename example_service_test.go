@@ -2,6 +2,7 @@ package goferry_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"log"
@@ -75,6 +76,99 @@ func ExampleRoute_timer() {
 		break
 	}
 	// Output: [-500] on time: true <nil>
+}
+
+// A transfer debits one wallet, and sends the credit to another. If that rejects it, the sender gets a refund.
+func ExampleMessage() {
+	type posting struct {
+		Cents int
+		To    string // The wallet that gets a debit's money.
+	}
+
+	wallet := goferry.Define("wallet", func(balance int, p posting) ([]posting, error) {
+		if next := balance + p.Cents; next < 0 || next > 500 {
+			return nil, goferry.Rejection("the balance must stay between 0 and 500")
+		}
+		return []posting{p}, nil
+	}, func(balance int, p posting) int { return balance + p.Cents })
+
+	wallet.Messages = func(_ string, p posting) []goferry.Message[posting, posting] {
+		if p.To == "" {
+			return nil
+		}
+		credit := posting{Cents: -p.Cents}
+		return []goferry.Message[posting, posting]{{To: p.To, Command: credit, IfRejected: []posting{credit}}}
+	}
+
+	ctx := context.Background()
+	wallets := must(goferry.Open(ctx, goferry.Memory(), wallet))
+	defer wallets.Close(ctx)
+
+	must(wallets.Submit(ctx, "alice", "salary", posting{Cents: 500}))
+	must(wallets.Submit(ctx, "bob", "salary", posting{Cents: 200}))
+	must(wallets.Submit(ctx, "alice", "gift-1", posting{Cents: -200, To: "bob"}))
+	must(wallets.Submit(ctx, "alice", "gift-2", posting{Cents: -200, To: "bob"})) // Bob would have too much.
+	if err := wallets.WaitIdle(ctx); err != nil {
+		log.Fatal(err)
+	}
+
+	for _, name := range []string{"alice", "bob"} {
+		balance, _, err := wallets.State(ctx, name)
+		fmt.Println(name, balance, err)
+	}
+	// Output:
+	// alice 300 <nil>
+	// bob 400 <nil>
+}
+
+// A client that has lost its replies asks what became of its requests.
+func ExampleService_Lookup() {
+	ctx := context.Background()
+	wallets := must(goferry.Open(ctx, goferry.Memory(), defineAccount("wallet")))
+	defer wallets.Close(ctx)
+
+	_, _ = wallets.Submit(ctx, "alice", "salary", 500)
+	_, _ = wallets.Submit(ctx, "alice", "rent", -900)
+
+	for _, id := range []string{"salary", "rent", "gift"} {
+		switch entry, found, err := wallets.Lookup(ctx, "alice", id); {
+		case err != nil:
+			log.Fatal(err)
+		case !found:
+			fmt.Println(id, "has not been committed so far")
+		case entry.Rejection != "":
+			fmt.Println(id, "was rejected:", entry.Rejection)
+		default:
+			fmt.Println(id, "has the events", entry.Events)
+		}
+	}
+	// Output:
+	// salary has the events [500]
+	// rent was rejected: insufficient funds
+	// gift has not been committed so far
+}
+
+// A statement gets one row for each event, in the transaction that commits it. Memory has no transactions, so
+// the version of this example that runs is in package backends/sqlite.
+func ExampleTxView() {
+	// Tx stands for the transaction type of your database. Write *sqlite.Tx, for example, in its place.
+	type Tx interface {
+		Exec(ctx context.Context, query string, args ...any) (sql.Result, error)
+	}
+
+	statement := goferry.TxView("statement", func(ctx context.Context, tx Tx, entries []goferry.Entry[int]) error {
+		for _, entry := range entries {
+			for _, cents := range entry.Events { // Each entry is applied exactly once, so a plain INSERT is enough.
+				if _, err := tx.Exec(ctx, "INSERT INTO statement VALUES (?, ?, ?)", entry.Key, entry.Offset, cents); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+
+	wallet := defineAccount("wallet")
+	wallet.Views = append(wallet.Views, statement)
 }
 
 func ExampleService_SubmitAll() {
