@@ -10,7 +10,7 @@ import (
 func TestLaws(t *testing.T) {
 	t.Parallel()
 	defined := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(?m)^\| (L[0-9]+) \|`).FindAllStringSubmatch(read(t, "laws.md"), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^\| (L[0-9]+) \|`).FindAllStringSubmatch(read(t, "dev/laws.md"), -1) {
 		if defined[m[1]] {
 			t.Errorf("laws.md has %s twice", m[1])
 		}

@@ -66,14 +66,14 @@ func hasAnchor(page, anchor string) bool {
 // The list of decisions has each of them.
 func TestDecisionsAreListed(t *testing.T) {
 	t.Parallel()
-	decisions, err := filepath.Glob("adr/[0-9]*.md")
+	decisions, err := filepath.Glob("dev/adr/[0-9]*.md")
 	if err != nil || len(decisions) == 0 {
 		t.Fatalf("got %d decisions: %v", len(decisions), err)
 	}
-	list := read(t, "adr/README.md")
+	list := read(t, "dev/adr/README.md")
 	for _, decision := range decisions {
 		if !strings.Contains(list, "]("+filepath.Base(decision)+")") {
-			t.Errorf("adr/README.md does not list %s", decision)
+			t.Errorf("dev/adr/README.md does not list %s", decision)
 		}
 	}
 }

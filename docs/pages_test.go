@@ -49,11 +49,11 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// pages are the README and the documents of this folder.
+// pages are the README and the documents of this folder and those below it.
 func pages(t *testing.T) []string {
 	t.Helper()
 	all := []string{"../README.md"}
-	for _, pattern := range []string{"*.md", "adr/*.md"} {
+	for _, pattern := range []string{"*.md", "dev/*.md", "dev/adr/*.md"} {
 		found, err := filepath.Glob(pattern)
 		assert.Must(t, err)
 		all = append(all, found...)

@@ -40,7 +40,7 @@ func TestOnlyUpgradingNamesReleases(t *testing.T) {
 	assert.EqualSlices(t, mentionsOfReleases("Release 0.3 took 0.5 s, as do 0.4 and later."), []string{"Release 0.3", "0.4 and later"})
 	texts := map[string]string{}
 	for _, page := range append(pages(t), "../CONTRIBUTING.md", "../examples/README.md") {
-		if page != "upgrading.md" && filepath.Dir(page) != "adr" {
+		if page != "upgrading.md" && filepath.Base(filepath.Dir(page)) != "adr" {
 			texts[page] = read(t, page)
 		}
 	}

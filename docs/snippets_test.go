@@ -19,7 +19,7 @@ func TestSnippets(t *testing.T) {
 		sources = append(sources, normalize(read(t, file)))
 	}
 	for _, page := range pages(t) {
-		if filepath.Dir(page) == "adr" {
+		if filepath.Base(filepath.Dir(page)) == "adr" {
 			continue // A decision may sketch an API that was rejected.
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/internal/modules"
 )
 
-// TestContextKeysAreListed checks that docs/context.md has a row for each key that the published
+// TestContextKeysAreListed checks that docs/dev/context.md has a row for each key that the published
 // modules pass to context.WithValue or to the Value of a context, and no other row.
 func TestContextKeysAreListed(t *testing.T) {
 	t.Parallel()
@@ -33,18 +33,18 @@ func TestContextKeysAreListed(t *testing.T) {
 			used[key] = true
 		}
 	}
-	page, err := os.ReadFile(root + "/docs/context.md")
+	page, err := os.ReadFile(root + "/docs/dev/context.md")
 	assert.Must(t, err)
 	for _, row := range regexp.MustCompile(`(?m)^\| (.*?) \|`).FindAllSubmatch(page, -1) {
 		for _, key := range regexp.MustCompile("`(.*?)`").FindAllStringSubmatch(string(row[1]), -1) {
 			if !used[key[1]] {
-				t.Errorf("docs/context.md lists %s, which is not a context key", key[1])
+				t.Errorf("docs/dev/context.md lists %s, which is not a context key", key[1])
 			}
 			delete(used, key[1])
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(used)) {
-		t.Errorf("%s is a context key: pass an argument instead, or add it to docs/context.md with the reason", key)
+		t.Errorf("%s is a context key: pass an argument instead, or add it to docs/dev/context.md with the reason", key)
 	}
 }
 

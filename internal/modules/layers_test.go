@@ -15,7 +15,7 @@ type layer struct {
 	uses string
 }
 
-// layers are those of docs/architecture.md, from the top down.
+// layers are those of docs/dev/architecture.md, from the top down.
 var layers = []layer{
 	{"tools", "audit cmd/ observe/ backends/sheets/ sim/ bench/ examples/ internal/tools/", "all"},
 	{"suites", "backends/durable/enginetest backends/internal/storetest/ backends/etcd/etcdtest backends/mongodb/mongotest " +

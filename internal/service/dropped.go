@@ -17,7 +17,7 @@ import (
 // This file brings back the routes that were dropped. Open does that for all routes of its build. A running process
 // does it for the routes on which it is sending commands, because dropping one of those was a mistake: without a
 // checkpoint, nothing delivers its new commands, or keeps retention from trimming them. An idle route stays dropped,
-// so that a deployment which removes it may drop it before the last old process has stopped. See docs/adr/0117.
+// so that a deployment which removes it may drop it before the last old process has stopped. See docs/dev/adr/0117.
 
 const (
 	// restoreInterval is how often a process checks its routes if no commit asks for that. It also limits one check. A

@@ -22,7 +22,7 @@ func (s *Service) requireFacts() error {
 }
 
 // openFacts stores what other builds and services must know before this service acts, including the return of each
-// route that was dropped. The views must already be registered. See docs/adr/0117.
+// route that was dropped. The views must already be registered. See docs/dev/adr/0117.
 //
 // A fact is written only if it changes, so an ordinary restart just reads them.
 func (s *Service) openFacts(ctx context.Context) error {

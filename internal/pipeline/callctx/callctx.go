@@ -1,6 +1,6 @@
 // Package callctx holds the context values that one package of goferry passes to another. They
 // travel in the context because the user's functions and store wrappers lie between the layers.
-// docs/context.md lists them all.
+// docs/dev/context.md lists them all.
 //
 // Package fold imports this package, so it may use only the standard library.
 package callctx

@@ -60,5 +60,5 @@
 //
 // [Followers] is independent of all this: it wakes the callers that follow a key's log.
 //
-// In docs/adr, 0066 explains ownership, 0087 detours, 0097 leases, 0101 witnesses and 0109 early starts.
+// In docs/dev/adr, 0066 explains ownership, 0087 detours, 0097 leases, 0101 witnesses and 0109 early starts.
 package relay

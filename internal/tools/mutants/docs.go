@@ -15,13 +15,13 @@ import (
 
 // The generated table lies between two headings of tablesPage.
 const (
-	lawsPage   = "docs/laws.md"
+	lawsPage   = "docs/dev/laws.md"
 	tablesPage = "sim/verification-tables.md"
 	tableBegin = "## Tests and mutants\n"
 	tableEnd   = "## What was explored\n"
 )
 
-// law is a row of docs/laws.md, with links to its tests and the names of its mutants.
+// law is a row of docs/dev/laws.md, with links to its tests and the names of its mutants.
 type law struct {
 	number         string
 	tests, mutants []string
@@ -118,7 +118,7 @@ func eachTest(root string, f func(file, test string, laws []string)) error {
 // table counts the tests and mutants of each law, and links to one test, preferably one named after it.
 func table(laws []*law) string {
 	var b strings.Builder
-	b.WriteString("\nTests cite a [guarantee](../docs/laws.md) in their name or comment. The [mutant archives](../internal/tools/mutants/testdata) say which rule\n" +
+	b.WriteString("\nTests cite a [guarantee](../docs/dev/laws.md) in their name or comment. The [mutant archives](../internal/tools/mutants/testdata) say which rule\n" +
 		"each mutant disables and which test kills it.\n\n| Guarantee | Mutants | Tests | Example |\n| --- | ---: | ---: | --- |\n")
 	for _, l := range laws {
 		named := slices.IndexFunc(l.tests, func(link string) bool { return strings.HasPrefix(link, "[Test"+l.number) })

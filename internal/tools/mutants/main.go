@@ -10,7 +10,7 @@
 // A mutant is a section "-- NAME --" of the archive testdata/PACKAGE.txtar. It has lines of the form
 // "key: value", and after them its edits:
 //
-//	law: L18                         the law of docs/laws.md that the rule belongs to, if the name has no -l18-
+//	law: L18                         the law of docs/dev/laws.md that the rule belongs to, if the name has no -l18-
 //	what: the rule that is switched off
 //	test: ./sim -run TestGate        arguments of go test, in the folder of dir
 //	says: law "truth" broken         what the output must have: this text, or TestNAME, which must fail, or

@@ -65,7 +65,7 @@ func TestLawsAreCovered(t *testing.T) {
 		{tested, both, "<nil>"},
 		{tested, both[:1], "L2 has 1 tests and 0 mutants, and needs one of each"},
 		{t.TempDir(), both, "L1 has 0 tests and 1 mutants, and needs one of each"},
-		{tested, append(both, mutant{name: "o", law: "L3"}), `o: its law is "L3", which docs/laws.md does not have`},
+		{tested, append(both, mutant{name: "o", law: "L3"}), `o: its law is "L3", which docs/dev/laws.md does not have`},
 	}
 	for _, tt := range tests {
 		if _, err := lawsOf(tt.root, page, tt.mutants); fmt.Sprint(err) != tt.want {

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/store"
 )
 
-// The laws. docs/laws.md has them under the same names, or under the numbers.
+// The laws. docs/dev/laws.md has them under the same names, or under the numbers.
 const (
 	Once      explore.Law = "once per identity"  // L44
 	Dense     explore.Law = "dense places"       // L45
