@@ -212,7 +212,7 @@ func TestDocumentedLoops(t *testing.T) {
 	_, loop, _ := strings.Cut(source, "{submit}\n\n")
 	loop, _, _ = strings.Cut(loop, "\treturn outcome, err")
 	loop = strings.ReplaceAll("\n"+loop, "\n\t", "\n")
-	for file, margin := range map[string]string{"retries.md": "", "../ferry/doc.go": "//\t"} {
+	for file, margin := range map[string]string{"pipelines.md": "", "../ferry/doc.go": "//\t"} {
 		if want := strings.TrimSuffix(strings.ReplaceAll(loop, "\n", "\n"+margin), margin); !strings.Contains(read(t, file), want) {
 			t.Errorf("%s does not show the loop:%s", file, want)
 		}

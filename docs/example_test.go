@@ -66,7 +66,7 @@ func Example_records() {
 	// 1 <nil>
 }
 
-// The recipe in records.md works, and fails without omitzero.
+// The recipe in deploying.md works, and fails without omitzero.
 func TestDeployingANewField(t *testing.T) {
 	t.Parallel()
 	type AccountV1 struct{ Cents int }

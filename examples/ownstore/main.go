@@ -44,6 +44,7 @@ func (s *store) read(_ context.Context, show string) (record, error) {
 	return s.records[show], nil
 }
 
+// commit writes the record, and leaves the view alone.
 func (s *store) commit(_ context.Context, show string, read, next record) (record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,15 +53,19 @@ func (s *store) commit(_ context.Context, show string, read, next record) (recor
 	}
 	next.version = read.version + 1
 	s.records[show] = next
-	if !next.pending {
-		s.view[show] = next.guests
-	}
 	return next, nil
 }
 
-func (s *store) project(ctx context.Context, show string, r record) error {
-	_, err := s.commit(ctx, show, r, record{guests: r.guests})
-	return err
+// project writes the view and clears the record's flag, unless the record has changed.
+func (s *store) project(_ context.Context, show string, r record) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.records[show].version != r.version {
+		return &backends.Error{Class: backends.ErrConflict}
+	}
+	s.view[show] = r.guests
+	s.records[show] = record{version: r.version + 1, guests: r.guests}
+	return nil
 }
 
 var (

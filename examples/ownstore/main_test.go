@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -51,11 +52,14 @@ func (s *store) pendingKeys(context.Context) iter.Seq2[string, error] {
 	}
 }
 
-func TestREADMEShowsTheProgram(t *testing.T) {
+func TestManualShowsTheProgram(t *testing.T) {
 	t.Parallel()
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/pipelines.md")
 	program, programErr := os.ReadFile("main.go")
-	if err := errors.Join(err, programErr); err != nil || !strings.Contains(string(readme), "```go\n"+string(program)+"```\n") {
-		t.Errorf("the README does not show all of main.go: %v", err)
+	if err := errors.Join(err, programErr); err != nil || !strings.Contains(string(page), "```go\n"+string(program)+"```\n") {
+		t.Errorf("pipelines.md does not show all of main.go: %v", err)
 	}
 }
+
+// The type that docs/pipelines.md spells out.
+var _ fold.FoldWrite[*store, error, string, booking, string, record, int] = commit

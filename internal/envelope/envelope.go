@@ -1,5 +1,5 @@
 // Package envelope defines what package goferry stores. The format is described in
-// docs/services.md, and every later release must read it.
+// docs/dev/formats.md, and every later release must read it.
 //
 // Users' values stay encoded inside an envelope. A build can therefore deduplicate requests and
 // read checkpoints without knowing every type, and no callback can modify what is stored.

@@ -42,7 +42,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// The README's example.
+// The example in docs/testing.md.
 func TestLostWrite(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
