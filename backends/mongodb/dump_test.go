@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 )
 
-// These tests follow the procedures in docs/mongodb.md.
+// These tests follow the procedures in docs/operations.md.
 
 func tool(t *testing.T, name string, args ...string) {
 	t.Helper()

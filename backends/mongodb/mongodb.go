@@ -19,6 +19,21 @@
 //
 // A process that dies or freezes inside a transaction blocks writes to its keys for about 10 s, until
 // a process of the same database user ends that transaction.
+//
+// # What is tested
+//
+// The make targets mongodb and mongodb-rest start their own servers with package mongotest. They cover:
+//
+//   - The conformance suites and the tests of stuck keys on a replica set, and the engine's suite also
+//     on two shards.
+//   - Two processes that write through killed and frozen primaries, a shard's failover, an added shard
+//     and range migrations. No acknowledged entry may be lost or duplicated, and every key must make
+//     progress.
+//   - Commits to existing keys on one shard while another shard is down.
+//   - Restoring the dump of a replica set and that of a sharded cluster.
+//   - A readWrite user with two routers, the strict Stable API and load-balanced mode.
+//
+// Not tested are versions other than 8.0.23, TLS, power cuts, Atlas and API-compatible services.
 package mongodb
 
 import (
