@@ -59,11 +59,14 @@ type Config struct {
 	// Collection is the name of the collection, which must hold nothing else. Default "goferry".
 	Collection string
 	// Timeout bounds a read of one key, a transaction with its retries, and separately its commit,
-	// so that callers without a deadline get past a frozen server. Keep it above ten times
-	// ViewTimeout. Default 20 s, or twenty times ViewTimeout if that is longer.
+	// so that callers without a deadline get past a frozen server. Once a commit was sent, its outcome
+	// is then unknown. A write that has waited this long for a document that another transaction has
+	// locked is rejected, and its key is set apart. Keep it above ten times ViewTimeout.
+	// Default 20 s, or twenty times ViewTimeout if that is longer.
 	Timeout time.Duration
-	// ViewTimeout is how long a transactional view may run inside a commit. After that the entries are
-	// committed without the view, which has five times as long to catch up. Default 1 s.
+	// ViewTimeout is how long a transactional view may run inside a commit. After that the entries of
+	// all keys in that transaction are committed without the view, which has five times as long to catch
+	// up. A frozen process keeps its locks for five times ViewTimeout plus 3 s. Default 1 s.
 	ViewTimeout time.Duration
 
 	_ struct{}

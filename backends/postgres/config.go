@@ -28,28 +28,34 @@ type Config struct {
 	// Durability is Full by default.
 	Durability Durability
 	// Writers is the number of connections that each type of grouped operation uses at once, such as
-	// reads of logs, commits that create a key, other commits, and projections. Default 2.
+	// reads of logs, commits that create a key, other commits, and projections. Three times as many may
+	// run while they are slow. Further keys wait, and share the next statement. Default 2.
 	Writers int
-	// MaxGroup bounds the number of reads or writes that share one statement. Default 128.
+	// MaxGroup bounds the number of reads or writes that share one statement. Further ones wait for
+	// the next. Default 128.
 	MaxGroup int
 	// MaxViewConns bounds the connections that run functions of projected.InTx views at once. Keep
 	// it below the size of the pool; if several DBs share a pool, keep their sum below it. Default:
 	// three quarters of the pool, and at least 1. Up to half of them may hold the turn of a key that
-	// several processes write.
+	// several processes write. Views that catch up may use two thirds of them, and keys that are set
+	// apart one third. Further views wait.
 	MaxViewConns int
 	// ViewTimeout is how long such a view may run inside a commit. After that the entries are committed
 	// without it, and it has five times as long to catch up. Default 1 s.
 	ViewTimeout time.Duration
 	// LockTimeout is how long the transaction of such a view waits for a lock, and a commit for one
 	// of those connections. After that the entries are committed without the view. A statement that
-	// keys share waits for a quarter of it. Default 1 s.
+	// keys share waits for a quarter of it, and the locked key is then set apart. That quarter also
+	// limits each statement of a [Batch] inside a commit. Default 1 s.
 	LockTimeout time.Duration
 	// IdleTxTimeout is how long the server waits for the next statement of a transaction before it
 	// ends the session, which releases the locks of a frozen process. Keep it above the time that a
 	// view may take to catch up. Default 10 s, or ten times ViewTimeout if that is longer.
 	IdleTxTimeout time.Duration
 	// Timeout bounds a read or write that keys share, so that callers without a deadline get past a
-	// frozen server. Default 20 s, or twenty times ViewTimeout if that is longer.
+	// frozen server. The outcome of such a write is unknown. A write is rejected if it has waited for
+	// half of Timeout for its key's row, which another session has locked.
+	// Default 20 s, or twenty times ViewTimeout if that is longer.
 	Timeout time.Duration
 	// LegacyKind is the kind that [Migrate] gives the records written before kinds
 	// existed, and the kind that [New] and [NewRows] use. Changing it after the migration moves

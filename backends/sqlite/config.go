@@ -23,11 +23,13 @@ type Config struct {
 	// Durability is Full by default.
 	Durability Durability
 	// BusyTimeout is how long a write waits for another process that is writing, and how long
-	// [Open] waits for a locked file. It is rounded down to milliseconds. Default 5 s.
+	// [Open] waits for a locked file. After that the write is rejected. It is rounded down to
+	// milliseconds. Default 5 s.
 	BusyTimeout time.Duration
 	// Readers bounds the connections for reading. Further reads wait for one. Default 4.
 	Readers int
-	// MaxGroup bounds the number of writes that share one transaction. Default 256.
+	// MaxGroup bounds the number of writes that share one transaction. Further writes share the next
+	// one. Default 256.
 	MaxGroup int
 	// ViewTimeout is how long a projected.InTx view may run inside a commit, during which nothing else is
 	// written. After that the entries are committed without it, and its key has five times as long to
