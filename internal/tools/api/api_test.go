@@ -139,9 +139,9 @@ func TestReleasesAreDocumented(t *testing.T) {
 
 func TestExceptionsAreDocumented(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/upgrading.md")
+	page, err := os.ReadFile("../../../CHANGELOG.md")
 	assert.Must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n## Exceptions\n")
+	_, section, _ := strings.Cut(string(page), "\n### Exceptions\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented := exceptions{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\| `(.+?)` \\| \\S.* \\|$").FindAllStringSubmatch(section, -1) {
@@ -149,6 +149,6 @@ func TestExceptionsAreDocumented(t *testing.T) {
 		slices.Sort(documented[row[1]])
 	}
 	if !maps.EqualFunc(documented, redefined, slices.Equal) {
-		t.Errorf("docs/upgrading.md has replacements for\n%v\nwant\n%v", documented, redefined)
+		t.Errorf("CHANGELOG.md has replacements for\n%v\nwant\n%v", documented, redefined)
 	}
 }
