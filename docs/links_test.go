@@ -12,7 +12,7 @@ import (
 
 var (
 	code        = regexp.MustCompile("(?s)```.*?```")
-	link        = regexp.MustCompile(`\]\(([\w./-]+)(#[^)]*)?\)`) // not those to other hosts
+	link        = regexp.MustCompile(`\]\(([\w./-]*)(#[^)]*)?\)`) // not those to other hosts
 	target      = regexp.MustCompile("(?:`|\n)make ([a-z-]+)(?:`| +[#A-Z])")
 	punctuation = regexp.MustCompile(`[^\w -]`)
 )
@@ -35,6 +35,9 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			seen++
 			file := filepath.Join(filepath.Dir(path), m[1])
+			if m[1] == "" {
+				file = path
+			}
 			if _, err := os.Stat(file); err != nil {
 				t.Errorf("%s: %v", path, err)
 			} else if m[2] != "" && filepath.Ext(file) == ".md" && !hasAnchor(read(t, file), m[2][1:]) {
