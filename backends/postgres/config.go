@@ -45,8 +45,8 @@ type Config struct {
 	ViewTimeout time.Duration
 	// LockTimeout is how long the transaction of such a view waits for a lock, and a commit for one
 	// of those connections. After that the entries are committed without the view. A statement that
-	// keys share waits for a quarter of it, and the locked key is then set apart. That quarter also
-	// limits each statement of a [Batch] inside a commit. Default 1 s.
+	// keys share waits for a quarter of it, and the locked key is then set apart. One statement of a
+	// [Batch] may run for ViewTimeout plus that quarter. Default 1 s.
 	LockTimeout time.Duration
 	// IdleTxTimeout is how long the server waits for the next statement of a transaction before it
 	// ends the session, which releases the locks of a frozen process. Keep it above the time that a
