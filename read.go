@@ -141,6 +141,9 @@ func (s *Service[S, C, E]) HistoryBefore(ctx context.Context, key string, before
 // It ends after yielding an error: that of ctx, [ferry.ErrClosed], [ErrTrimmed] if it would have to
 // skip other entries or the key was purged, or a store error that outlasted the retries. Unlike a
 // [Subscription] it stores no checkpoint.
+//
+// Shutting down an HTTP server does not cancel its requests, and waits for them. A handler that follows a key
+// must therefore end its own stream, for example through the server's RegisterOnShutdown.
 func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) iter.Seq2[Entry[E], error] {
 	return func(yield func(Entry[E], error) bool) {
 		var decodeErr error
@@ -155,8 +158,8 @@ func (s *Service[S, C, E]) Follow(ctx context.Context, key string, from int64) i
 	}
 }
 
-// Keys yields every key that has entries and is not deleted, in no particular order. To find out, it
-// reads each key's stored state. It stops after an error.
+// Keys yields every key that has entries and is not deleted, in no particular order. That includes a key
+// whose commands were all rejected. It reads each key's stored state, and stops after an error.
 func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return s.core.Keys(ctx)
 }

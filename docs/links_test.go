@@ -12,7 +12,7 @@ import (
 
 var (
 	code        = regexp.MustCompile("(?s)```.*?```")
-	link        = regexp.MustCompile(`\]\(([\w./-]+)(#[^)]*)?\)`) // not those to other hosts
+	link        = regexp.MustCompile(`\]\(([\w./-]*)(#[^)]*)?\)`) // not those to other hosts
 	target      = regexp.MustCompile("(?:`|\n)make ([a-z-]+)(?:`| +[#A-Z])")
 	punctuation = regexp.MustCompile(`[^\w -]`)
 )
@@ -35,6 +35,9 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			seen++
 			file := filepath.Join(filepath.Dir(path), m[1])
+			if m[1] == "" {
+				file = path
+			}
 			if _, err := os.Stat(file); err != nil {
 				t.Errorf("%s: %v", path, err)
 			} else if m[2] != "" && filepath.Ext(file) == ".md" && !hasAnchor(read(t, file), m[2][1:]) {
@@ -66,14 +69,14 @@ func hasAnchor(page, anchor string) bool {
 // The list of decisions has each of them.
 func TestDecisionsAreListed(t *testing.T) {
 	t.Parallel()
-	decisions, err := filepath.Glob("adr/[0-9]*.md")
+	decisions, err := filepath.Glob("dev/adr/[0-9]*.md")
 	if err != nil || len(decisions) == 0 {
 		t.Fatalf("got %d decisions: %v", len(decisions), err)
 	}
-	list := read(t, "adr/README.md")
+	list := read(t, "dev/adr/README.md")
 	for _, decision := range decisions {
 		if !strings.Contains(list, "]("+filepath.Base(decision)+")") {
-			t.Errorf("adr/README.md does not list %s", decision)
+			t.Errorf("dev/adr/README.md does not list %s", decision)
 		}
 	}
 }

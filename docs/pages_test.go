@@ -27,9 +27,9 @@ func TestMetricsAreDocumented(t *testing.T) {
 		slices.Sort(found)
 		return slices.Compact(found)
 	}
-	got, want := names("(?m)^\\| `", read(t, "metrics.md")), names(`\bi\.\w+\("`, source.String())
+	got, want := names("(?m)^\\| `", read(t, "operations.md")), names(`\bi\.\w+\("`, source.String())
 	if len(want) == 0 || !slices.Equal(got, want) {
-		t.Errorf("metrics.md lists %v, want %v", got, want)
+		t.Errorf("operations.md lists %v, want %v", got, want)
 	}
 }
 
@@ -49,11 +49,11 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// pages are the README and the documents of this folder.
+// pages are the README and the documents of this folder and those below it.
 func pages(t *testing.T) []string {
 	t.Helper()
 	all := []string{"../README.md"}
-	for _, pattern := range []string{"*.md", "adr/*.md"} {
+	for _, pattern := range []string{"*.md", "dev/*.md", "dev/adr/*.md"} {
 		found, err := filepath.Glob(pattern)
 		assert.Must(t, err)
 		all = append(all, found...)

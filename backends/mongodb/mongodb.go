@@ -19,6 +19,21 @@
 //
 // A process that dies or freezes inside a transaction blocks writes to its keys for about 10 s, until
 // a process of the same database user ends that transaction.
+//
+// # What is tested
+//
+// The make targets mongodb and mongodb-rest start their own servers with package mongotest. They cover:
+//
+//   - The conformance suites and the tests of stuck keys on a replica set, and the engine's suite also
+//     on two shards.
+//   - Two processes that write through killed and frozen primaries, a shard's failover, an added shard
+//     and range migrations. No acknowledged entry may be lost or duplicated, and every key must make
+//     progress.
+//   - Commits to existing keys on one shard while another shard is down.
+//   - Restoring the dump of a replica set and that of a sharded cluster.
+//   - A readWrite user with two routers, the strict Stable API and load-balanced mode.
+//
+// Not tested are versions other than 8.0.23, TLS, power cuts, Atlas and API-compatible services.
 package mongodb
 
 import (
@@ -45,11 +60,14 @@ type Config struct {
 	// Collection is the name of the collection, which must hold nothing else. Default "goferry".
 	Collection string
 	// Timeout bounds a read of one key, a transaction with its retries, and separately its commit,
-	// so that callers without a deadline get past a frozen server. Keep it above ten times
-	// ViewTimeout. Default 20 s, or twenty times ViewTimeout if that is longer.
+	// so that callers without a deadline get past a frozen server. Once a commit was sent, its outcome
+	// is then unknown. A write that has waited this long for a document that another transaction has
+	// locked is rejected, and its key is set apart. Keep it above ten times ViewTimeout.
+	// Default 20 s, or twenty times ViewTimeout if that is longer.
 	Timeout time.Duration
-	// ViewTimeout is how long a transactional view may run inside a commit. After that the entries are
-	// committed without the view, which has five times as long to catch up. Default 1 s.
+	// ViewTimeout is how long a transactional view may run inside a commit. After that the entries of
+	// all keys in that transaction are committed without the view, which has five times as long to catch
+	// up. A frozen process keeps its locks for five times ViewTimeout plus 3 s. Default 1 s.
 	ViewTimeout time.Duration
 
 	_ struct{}
