@@ -25,10 +25,10 @@ type retentionLoad struct {
 
 var retentionLoads = []retentionLoad{
 	{"busy keys", 2 * time.Second, busyKeys},
-	{"fixed keys with messages and a subscription", 5 * time.Second, paced(withMessages, false, false)},
-	{"fixed keys with a route", 5 * time.Second, paced(withRoute, false, false)},
-	{"short-lived keys", 5 * time.Second, paced(finishedAt(2), true, false)},
-	{"short-lived keys that are deleted", 5 * time.Second, paced(finishedAt(-1), true, true)},
+	{"fixed keys with messages and a subscription", 10 * time.Second, paced(withMessages, false, false)},
+	{"fixed keys with a route", 10 * time.Second, paced(withRoute, false, false)},
+	{"short-lived keys", 10 * time.Second, paced(finishedAt(2), true, false)},
+	{"short-lived keys that are deleted", 10 * time.Second, paced(finishedAt(-1), true, true)},
 }
 
 func busyKeys(ctx context.Context, db *database, policy goferry.Retention, c suite.Config) (load.Request, error) {
@@ -59,7 +59,7 @@ func finishedAt(sum int) func(*sumsDefinition) {
 }
 
 // paced is a load in which each caller submits two commands to a key every second, so that its rate does
-// not depend on the machine. The margins of the horizon are shortened as if the period were 5.5 hours.
+// not depend on the machine. The margins of the horizon are shortened as if the period were 11 hours.
 func paced(change func(*sumsDefinition), shortLived, deleted bool) func(context.Context, *database, goferry.Retention, suite.Config) (load.Request, error) {
 	return func(ctx context.Context, db *database, policy goferry.Retention, c suite.Config) (load.Request, error) {
 		d := sums(policy)
