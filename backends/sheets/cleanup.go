@@ -144,7 +144,7 @@ func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow, head i
 	if len(removed) > 0 {
 		ch = removal(st, removed, now)
 	}
-	ch.meta, ch.once = st.cursorsAfter(removed), true
+	ch.meta, ch.sendOnce = st.cursorsAfter(removed), true
 	ch.meta[cleanupKey] = jsonText(record)
 	if _, err = c.queue.commit(ctx, st, ch); err != nil {
 		return false, err
@@ -256,7 +256,7 @@ func removal(st *state, rows []queueRow, now time.Time) change {
 	return change{requests: requests, layout: true, edit: func(f *fence.State) {
 		head := f.Head
 		for _, r := range rows {
-			count(f, r.status, -1)
+			addToCount(f, r.status, -1)
 			f.RemovedSequence = max(f.RemovedSequence, r.sequence)
 			if int64(r.at) < head {
 				f.Head--

@@ -76,7 +76,7 @@ func (q *Queue) followCleanupLocked(st *state) bool {
 
 	st.unverified = &c
 	st.index = old.index.afterCleanup(c, st.fence.Number, st.fence.Layout)
-	st.from = c.rowAfter(old.from)
+	st.firstRow = c.rowAfter(old.firstRow)
 	st.tail = min(c.rowAfter(old.firstUnsettled()+1)-1, st.gridRows) // The load begins here.
 	for _, r := range old.rows {
 		if !c.Removed.contains(r.at) {

@@ -63,8 +63,8 @@ func (q *Queue) draft(st *state, ch change) draft {
 	q.mu.Lock()
 	d.edits = q.edited
 	q.mu.Unlock()
-	d.place(st)
-	d.advance(st, &d.next)
+	d.assignRows(st)
+	d.updateFence(st, &d.next)
 	d.meta, d.batch = st.meta.set(d.metaTexts(st, d.next))
 	d.batch = append(d.batch, d.queueRequests(st)...)
 	for _, t := range d.tables {
@@ -84,14 +84,14 @@ func (q *Queue) draft(st *state, ch change) draft {
 // lost.
 func (q *Queue) send(ctx context.Context, d draft) (*grid.View, error) {
 	commit := q.fence.Commit
-	if d.once {
+	if d.sendOnce {
 		commit = q.fence.CommitOnce
 	}
 	view, err := commit(ctx, d.from.fence, d.next, d.batch, d.ranges(d.from)...)
 	switch {
 	case err == nil:
 		return view, nil
-	case d.once:
+	case d.sendOnce:
 		return nil, &undiagnosed{error: q.failed(d.from, err), draft: d}
 	}
 	return nil, q.blame(ctx, d, q.failed(d.from, err))
@@ -103,7 +103,7 @@ func (q *Queue) settle(d draft, view *grid.View) *state {
 	q.mu.Lock()
 	q.edited -= d.edits
 	q.seen, q.lost = max(q.seen, d.next.Number), 0
-	q.applyNext = len(d.show) > 0
+	q.applyNext = len(d.readBackTables) > 0
 	if !q.applyNext {
 		q.leaveGap()
 	}
@@ -112,17 +112,17 @@ func (q *Queue) settle(d draft, view *grid.View) *state {
 		q.forget()
 		return nil
 	}
-	if d.seen != nil {
-		d.seen(view)
+	if d.onReadBack != nil {
+		d.onReadBack(view)
 	}
-	after := d.from.with(d.next, d.rows, d.added, d.meta)
+	after := d.from.afterCommit(d.next, d.rows, d.added, d.meta)
 	after.sent = d.sent
 	if view == nil {
 		q.keep(after)
 		q.outdate(after) // Only a read shows whether the commit was doubled, which later ones would hide.
 		return after
 	}
-	after.look(view, slices.DeleteFunc(slices.Clone(d.show), func(ref tableRef) bool {
+	after.look(view, slices.DeleteFunc(slices.Clone(d.readBackTables), func(ref tableRef) bool {
 		p := d.from.places[ref.name]
 		return p == nil || p != after.places[ref.name] // The view shows what the old places asked for.
 	}))

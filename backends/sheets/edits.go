@@ -80,7 +80,7 @@ func (t *table) undisturbed(view *grid.View) bool {
 // stand there. If a person moved rows between the read and the write, the neighbours have other
 // ids, or ids that the commit wrote elsewhere.
 func undisturbed(tab *grid.Tab, st *state, ch change) bool {
-	_, from, to := ch.lastCells()
+	_, from, to := ch.checksumCells()
 	if tab == nil || from == 0 {
 		return true
 	}

@@ -136,8 +136,8 @@ func (q *Queue) importChunk(ctx context.Context, v *view, t Table, m migration, 
 	ch, late := change{tables: []*table{to}}, false
 	if copied == 0 {
 		m.Status = completed
-		ch.look = []string{grid.RowRange(v.tab.Title, 1), grid.ColumnRange(v.tab.Title, from.columns[t.Key], 1, 0)}
-		ch.seen = func(view *grid.View) { late = view == nil || to.lacksRows(view.Tabs[v.tab.Title]) }
+		ch.readBack = []string{grid.RowRange(v.tab.Title, 1), grid.ColumnRange(v.tab.Title, from.columns[t.Key], 1, 0)}
+		ch.onReadBack = func(view *grid.View) { late = view == nil || to.lacksRows(view.Tabs[v.tab.Title]) }
 	}
 	ch.meta = m.text()
 	st, err := q.commit(ctx, v.st, ch)

@@ -186,7 +186,7 @@ func describe(s *fence.State, rows []queueRow, tail int) {
 	}
 	for _, r := range rows {
 		s.Counter = max(s.Counter, r.sequence)
-		count(s, r.status, 1)
+		addToCount(s, r.status, 1)
 	}
 }
 

@@ -33,7 +33,7 @@ func (q *Queue) fresh(ctx context.Context) (*state, error) { return q.readSince(
 // readSince is read for callers who must see everything that had been written at that time of
 // q.clock.
 func (q *Queue) readSince(ctx context.Context, asked int64) (*state, error) {
-	return q.newest(ctx, func(st *state) bool { return st.sent > asked && time.Since(st.taken) < freshFor })
+	return q.newest(ctx, func(st *state) bool { return st.sent > asked && time.Since(st.receivedAt) < freshFor })
 }
 
 // readWhole is readSince with an index that has the transactions that ended long ago, too. It reads
@@ -219,7 +219,7 @@ func (q *Queue) rewound() *Error {
 func (q *Queue) keep(st *state) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if last := q.last; st.tables == nil && last != nil && last.fence.Number == st.fence.Number && time.Since(last.taken) < freshFor {
+	if last := q.last; st.tables == nil && last != nil && last.fence.Number == st.fence.Number && time.Since(last.receivedAt) < freshFor {
 		st.tables = last.tables
 	}
 	for _, other := range st.fence.Others(q.seen) {
@@ -238,7 +238,7 @@ func (q *Queue) outdate(st *state) {
 	defer q.mu.Unlock()
 	if q.last != nil && q.last.fence.Number <= st.fence.Number {
 		old := *q.last
-		old.taken, old.sent = time.Time{}, 0
+		old.receivedAt, old.sent = time.Time{}, 0
 		q.last = &old
 	}
 }
@@ -292,7 +292,7 @@ func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Con
 		return nil, errMoved
 	}
 	tab := view.Tabs[queueTitle]
-	st.index, st.from = last.index, from
+	st.index, st.firstRow = last.index, from
 	st.rows, st.tail = decodeRows(tab, from)
 	st.places = last.follow(st.rows)
 	if err := q.trust(st.fence, q.intact(st.fence, tab, from, last) && st.tail >= int(st.fence.Tail)); err != nil {
@@ -371,7 +371,7 @@ func (q *Queue) stateOf(view *grid.View) (*state, error) {
 	if meta == nil || queue == nil {
 		return nil, errMoved
 	}
-	st := &state{fence: f, taken: time.Now(), meta: decodeMeta(meta), queueID: queue.ID, gridRows: queue.Rows}
+	st := &state{fence: f, receivedAt: time.Now(), meta: decodeMeta(meta), queueID: queue.ID, gridRows: queue.Rows}
 	var m mirror
 	q.mu.Lock()
 	behind := f.Number < max(q.seen, q.rivals)

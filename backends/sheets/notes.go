@@ -14,7 +14,7 @@ func (r *review) flag(row *tableRow, problem string) {
 
 // remove clears a row that is not saved, and repeats in its note what was entered.
 func (r *review) remove(row *tableRow, problem string) {
-	entered := r.entered(row, nil)
+	entered := r.editedColumns(row, nil)
 	if row.key != "" {
 		entered = append(entered, r.visible.keyHeader)
 	}

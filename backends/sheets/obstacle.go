@@ -25,7 +25,7 @@ func (q *Queue) blame(ctx context.Context, d draft, err error) error {
 		return err
 	}
 	requestNamed := known && failure.Request > 0
-	if !blocked && !requestNamed && slices.ContainsFunc(d.show, func(ref tableRef) bool { return d.from.places[ref.name] != nil }) {
+	if !blocked && !requestNamed && slices.ContainsFunc(d.readBackTables, func(ref tableRef) bool { return d.from.places[ref.name] != nil }) {
 		q.forget() // The batch may have been refused because it asks to see rows that are gone.
 		return errorOf(errMoved)
 	}

@@ -73,7 +73,7 @@ func (p *passing) next(ctx context.Context) (st *state, more bool, err error) {
 // step does what comes next after st, and reports whether there may be more to do.
 func (p *passing) step(ctx context.Context, st *state) (more bool, err error) {
 	switch d := p.plan(st); {
-	case d.prepares() || len(st.twins) > 0:
+	case d.prepares() || len(st.duplicates) > 0:
 		return true, p.prepare(ctx, st, d)
 	case len(d.run) > 0:
 		return true, p.run(ctx, st, d.run)

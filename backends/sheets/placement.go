@@ -122,8 +122,8 @@ func (s syncer) commitPlaced(ctx context.Context, ch change, to *table) (placed 
 	if to.keys == nil { // Next to a full read, the whole key column costs little.
 		keys, rowsStayed = []string{grid.ColumnRange(to.tab.Title, to.columns[to.keyHeader], 1, 0)}, to.inPlace
 	}
-	ch.once, ch.look = true, append(keys, grid.RowRange(to.tab.Title, 1))
-	ch.seen = func(view *grid.View) { placed = view != nil && to.columnsStayed(view) && rowsStayed(view) }
+	ch.sendOnce, ch.readBack = true, append(keys, grid.RowRange(to.tab.Title, 1))
+	ch.onReadBack = func(view *grid.View) { placed = view != nil && to.columnsStayed(view) && rowsStayed(view) }
 	err = s.commit(ctx, ch)
 	return placed, err
 }

@@ -223,7 +223,7 @@ func (s *state) follow(rows []queueRow) map[string]*places {
 	}
 	done := map[string][]queueRow{}
 	for _, r := range rows {
-		if name := r.task.Sheet; r.status == StatusDone && r.at >= s.from && !ended[r.at] && s.places[name] != nil {
+		if name := r.task.Sheet; r.status == StatusDone && r.at >= s.firstRow && !ended[r.at] && s.places[name] != nil {
 			done[name] = append(done[name], r)
 		}
 	}

@@ -30,7 +30,7 @@ func queued(id string, n int, change ...func(*queueRow)) []queueRow {
 
 // stateOf returns the state after commit 100, with these rows in the queue.
 func stateOf(rows ...queueRow) *state {
-	st := &state{fence: fence.State{Number: 100}, index: newIndex(100, 0, 2), meta: &metaSheet{}, from: 2, tail: 1, rows: rows}
+	st := &state{fence: fence.State{Number: 100}, index: newIndex(100, 0, 2), meta: &metaSheet{}, firstRow: 2, tail: 1, rows: rows}
 	for _, r := range rows {
 		st.tail = max(st.tail, r.at)
 	}
@@ -188,8 +188,8 @@ func TestCounts(t *testing.T) {
 		st.counter = 4
 		st.fence.Tail = tt.tail
 		next := fence.State{Counts: [4]int64{2, 2, 0, 0}}
-		tt.ch.place(st)
-		tt.ch.advance(st, &next)
+		tt.ch.assignRows(st)
+		tt.ch.updateFence(st, &next)
 		got := fence.State{Tail: next.Tail, Head: next.Head, Counter: next.Counter, Foreign: next.Foreign, Tampered: next.Tampered, Layout: next.Layout, Counts: next.Counts}
 		if !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)

@@ -18,9 +18,9 @@ func (p *passing) prepare(ctx context.Context, st *state, d plan) error {
 	}
 	now := time.Now()
 	var fits request
-	failed, recovered, tampered := 0, 0, int64(len(st.twins))
-	for _, twin := range st.twins {
-		fits.add((&group{rows: []queueRow{twin}}).set(now, StatusFailed, string(CodeDuplicateTask), "its task is done in another row"))
+	failed, recovered, tampered := 0, 0, int64(len(st.duplicates))
+	for _, duplicate := range st.duplicates {
+		fits.add((&group{rows: []queueRow{duplicate}}).set(now, StatusFailed, string(CodeDuplicateTask), "its task is done in another row"))
 	}
 	for _, f := range d.fails {
 		if fits.add(f.g.set(now, StatusFailed, string(f.code), f.why)) {

@@ -240,7 +240,7 @@ func TestTheNewestStateIsKept(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		state := func(number int64, tables map[string]*table) *state {
-			return &state{fence: fence.State{Number: number}, taken: time.Now(), sent: number, tables: tables}
+			return &state{fence: fence.State{Number: number}, receivedAt: time.Now(), sent: number, tables: tables}
 		}
 		q := &Queue{met: map[string]time.Time{}}
 		seven := state(7, map[string]*table{"T": {}})
@@ -260,7 +260,7 @@ func TestTheNewestStateIsKept(t *testing.T) {
 		if q.outdate(state(6, nil)); q.last != late {
 			t.Error("outdated by an older state")
 		}
-		if q.outdate(late); q.last == late || !q.last.taken.IsZero() || q.last.sent != 0 || late.sent == 0 {
+		if q.outdate(late); q.last == late || !q.last.receivedAt.IsZero() || q.last.sent != 0 || late.sent == 0 {
 			t.Errorf("still fresh: %+v", q.last)
 		}
 		if err := q.trust(fence.State{Number: 8}, false); err == nil || q.trust(fence.State{Number: 8}, true) != nil {

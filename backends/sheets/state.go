@@ -10,39 +10,40 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// state is the record of the spreadsheet as one commit left it: the fence row, the rows of the
-// queue from the first open transaction on, and an index of the others. It is not changed once it
-// is made.
+// state is a snapshot of the queue as one commit left it: the fence row, the rows from the first open transaction
+// on, and an index of the earlier ones. It is not changed once it is made.
 type state struct {
-	fence fence.State
-	taken time.Time // when the response that shows it arrived
-	sent  int64     // the time of Queue.clock at which the request for it was sent
-	meta  *metaSheet
-	index *index
+	fence      fence.State
+	receivedAt time.Time // when the response that shows this state arrived
+	sent       int64     // the value of Queue.clock when the request for it was sent
+	meta       *metaSheet
+	index      *index
 
-	queueID  int64
-	gridRows int
-	from     int        // the first row that rows may hold
-	rows     []queueRow // those from the row from on that are not blank
-	tail     int        // the last row that is not blank; 1, the header's, if there is none
-	counter  int64      // the last sequence that was given
+	queueID  int64      // the sheet ID of the queue
+	gridRows int        // the height of the queue's grid, including blank rows
+	firstRow int        // the number of the first row that rows covers
+	rows     []queueRow // the non-blank queue rows from firstRow on
+	tail     int        // the last non-blank row; 1, the header, if there is none
+	counter  int64      // the last sequence number that was assigned
 
-	groups []*group   // the open transactions, by sequence
-	twins  []queueRow // open rows whose task another row has, and is done there
+	groups     []*group   // the open transactions, by sequence
+	duplicates []queueRow // open rows whose task is already done in another row
 
 	places map[string]*places // where the rows of canonical sheets are, by table, as far as it is known
 	tables map[string]*table  // rows of canonical sheets that the same response showed, by table
 
-	// unverified is the cleanup across which index was carried, in a state that only a load begins with.
+	// unverified is set if index was carried over a cleanup by means of this record. Such a state is only the starting
+	// point of a load, which checks the index against the record.
 	unverified *cleanupRecord
 
-	added []enqueued // what step has accepted, for the next commit
+	added []enqueued // the transactions that step has accepted for the next commit
 }
 
 // pending reports whether a transaction is open.
-func (s *state) pending() bool { return s != nil && len(s.groups)+len(s.twins) > 0 }
+func (s *state) pending() bool { return s != nil && len(s.groups)+len(s.duplicates) > 0 }
 
-// dependsOnEnded reports whether an open transaction depends on one that the index does not have.
+// dependsOnEnded reports whether an open transaction depends on one that may be in the early rows of the queue, which
+// the index has not read yet.
 func (s *state) dependsOnEnded() bool {
 	return s.index.missing() > 2 && slices.ContainsFunc(s.groups, func(g *group) bool {
 		on := g.rows[0].dependsOn
@@ -50,45 +51,49 @@ func (s *state) dependsOnEnded() bool {
 	})
 }
 
-// head returns the first row of an open transaction, or the one below the last row.
+// head returns the first row of an open transaction. If there is none, it returns the row below the last one.
 func (s *state) head() int {
 	head := s.tail + 1
 	for _, g := range s.groups {
 		head = min(head, g.firstRow())
 	}
-	for _, r := range s.twins {
+	for _, r := range s.duplicates {
 		head = min(head, r.at)
 	}
 	return head
 }
 
-// firstUnsettled returns the row from which on a read must look for changes since s.
+// firstUnsettled returns the first row at which a read must look for changes since s.
 //
-// The next commits write below the rows of the last one. That may be above what people had written
-// there when s was read: it may be gone, or another process has not seen it yet.
+// That is no later than the tail of the last commit, which may be above s.tail if people have written below the queue.
+// The next commit may add its rows above theirs, because theirs may be gone by then, or because its process has not
+// seen them.
 func (s *state) firstUnsettled() int { return max(2, min(s.head(), s.tail, int(s.fence.Tail))) }
 
-// regroup works out groups and twins from the rows.
+// regroup computes s.groups and s.duplicates from s.rows.
 func (s *state) regroup() {
-	s.twins = nil
-	var own []queueRow
+	s.duplicates = nil
+	var originals []queueRow
 	for _, r := range s.rows {
 		fact, known := s.index.task(r.task.ID)
-		if twin := known && fact.at != r.at; twin && !r.status.terminal() && fact.status == StatusDone {
-			s.twins = append(s.twins, r)
+		doneElsewhere := known && fact.at != r.at && fact.status == StatusDone
+		if doneElsewhere && !r.status.terminal() {
+			s.duplicates = append(s.duplicates, r)
 		} else {
-			own = append(own, r)
+			originals = append(originals, r)
 		}
 	}
-	groups, _ := groupRows(own)
+
+	groups, _ := groupRows(originals)
 	s.groups = slices.DeleteFunc(groups, func(g *group) bool { return !g.open() })
 	for _, g := range s.groups {
-		s.judge(g)
+		s.failIfIDsReused(g)
 	}
 }
 
-// judge makes a group fail if other rows of the queue have its task ids or its transaction id.
-func (s *state) judge(g *group) {
+// failIfIDsReused marks g to fail if another transaction has one of its task IDs, or if an ended transaction has
+// its ID. In the first case the other transaction fails too, if it is open.
+func (s *state) failIfIDsReused(g *group) {
 	for _, r := range g.rows {
 		if fact, known := s.index.task(r.task.ID); known && fact.at != r.at && fact.transaction != g.id {
 			g.failWith(CodeDuplicateTask, "its task id is in the queue twice")
@@ -99,19 +104,25 @@ func (s *state) judge(g *group) {
 			}
 		}
 	}
+
 	for _, fact := range s.index.transaction(g.id) {
-		if fact.at < s.from {
+		if fact.at < s.firstRow {
 			g.fail("has the id of a transaction that has ended")
 		}
 	}
 }
 
-// with returns the state after a commit by this process, which wrote the fence row next and the
-// rows changed and added.
-func (s *state) with(next fence.State, changed, added []queueRow, meta *metaSheet) *state {
+// afterCommit returns the state after a commit by this process, which wrote the fence row next and the
+// rows changed and added. It also updates the index, which both states share.
+func (s *state) afterCommit(next fence.State, changed, added []queueRow, meta *metaSheet) *state {
 	after := *s
-	after.fence, after.meta, after.taken = next, meta, time.Now()
-	after.added, after.tables, after.places = nil, nil, s.follow(slices.Concat(changed, added))
+	after.fence = next
+	after.meta = meta
+	after.receivedAt = time.Now()
+	after.added = nil
+	after.tables = nil
+	after.places = s.follow(slices.Concat(changed, added))
+
 	byRow := map[int]queueRow{}
 	for _, r := range s.rows {
 		byRow[r.at] = r
@@ -123,20 +134,21 @@ func (s *state) with(next fence.State, changed, added []queueRow, meta *metaShee
 	after.tail = s.tail + len(added)
 	after.gridRows = grownBy(s.gridRows, s.tail+1, len(added))
 	after.counter = next.Counter
+
 	after.index.learn(next.Number, s.tail+1, slices.Concat(changed, added))
 	after.regroup()
 	after.trim()
 	return &after
 }
 
-// trim drops the rows above the first open transaction.
+// trim drops the rows above the first open transaction from s.rows, but keeps the last row of the queue.
 func (s *state) trim() {
-	s.from = max(2, min(s.head(), s.tail))
-	s.rows = slices.DeleteFunc(slices.Clone(s.rows), func(r queueRow) bool { return r.at < s.from })
+	s.firstRow = max(2, min(s.head(), s.tail))
+	s.rows = slices.DeleteFunc(slices.Clone(s.rows), func(r queueRow) bool { return r.at < s.firstRow })
 }
 
-// decodeRows returns the rows of the queue from the given one on that are not blank, and the number
-// of the last of them.
+// decodeRows returns the non-blank queue rows of tab, beginning at the row number from. tail is the number of the last
+// of them, or of the row above from if there are none.
 func decodeRows(tab *grid.Tab, from int) (rows []queueRow, tail int) {
 	tail = max(from-1, 1)
 	last := tab.Last()

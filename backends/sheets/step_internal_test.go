@@ -158,11 +158,11 @@ func TestTasksThatAreInTheQueueTwice(t *testing.T) {
 	}
 	for _, tt := range tests {
 		st := stateOf(tt.rows...)
-		st.from = tt.from
+		st.firstRow = tt.from
 		st.rows = slices.DeleteFunc(st.rows, func(r queueRow) bool { return r.at < tt.from })
 		st.regroup()
 		var got []string
-		for _, r := range st.twins {
+		for _, r := range st.duplicates {
 			got = append(got, fmt.Sprint("twin ", r.at))
 		}
 		for _, g := range st.groups {

@@ -110,7 +110,7 @@ func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 func (c *caller) appendToApply(ctx context.Context, _ string, read, next *state) (*state, error) {
 	ch := addition(next.added)
 	groups, _ := groupRows(ch.added)
-	ch.show = c.refs(read.meta, groups)
+	ch.readBackTables = c.refs(read.meta, groups)
 	after, err := c.commitInTurn(ctx, read, ch)
 	if err == nil && c.client.Backlog() > 0 {
 		c.pauseLane()

@@ -53,7 +53,7 @@ func (s syncer) run(ctx context.Context, full bool) error {
 }
 
 func (s syncer) commit(ctx context.Context, ch change) error {
-	if ch.once && s.queue.fence.Full(s.st.fence) { // Moving the fence takes too long to trust the read afterwards.
+	if ch.sendOnce && s.queue.fence.Full(s.st.fence) { // Moving the fence takes too long to trust the read afterwards.
 		_, err := s.queue.makeRoom(ctx, s.st)
 		s.queue.outdate(s.st)
 		return cmp.Or[error](err, errorOf(errMoved))
@@ -107,7 +107,7 @@ func (s syncer) readAll(ctx context.Context, extra ...string) (from, to *table, 
 func (s syncer) write(ctx context.Context, to *table, synced int64) (placed bool, err error) {
 	requests := to.requests()
 	for n := batchLength(requests); n < len(requests); n = batchLength(requests) {
-		if err := s.commit(ctx, change{requests: requests[:n], meta: s.meta(outdated), once: true}); err != nil {
+		if err := s.commit(ctx, change{requests: requests[:n], meta: s.meta(outdated), sendOnce: true}); err != nil {
 			return false, err
 		}
 		requests = requests[n:]

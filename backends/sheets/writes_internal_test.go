@@ -143,7 +143,7 @@ func TestNeighbours(t *testing.T) {
 	}
 	for _, tt := range tests {
 		st := knowing(slices.Concat(a, b, c)...)
-		tt.ch.place(st)
+		tt.ch.assignRows(st)
 		var rows [][]any
 		for _, id := range tt.ids {
 			rows = append(rows, []any{id})
@@ -170,7 +170,7 @@ func TestIntactRows(t *testing.T) {
 	var written [][]any
 	for _, r := range rows {
 		sheet[r.at-1] = r.values()
-		written = append(written, shown(r.values()))
+		written = append(written, asRead(r.values()))
 	}
 	f := fence.State{Number: 100, CheckedFrom: 4, CheckedTo: 5}.Sealed(written[2:])
 	tests := []struct {

@@ -1,13 +1,17 @@
 // Package fence makes an atomic batch of spreadsheet edits conditional: the service applies it only
 // as the direct successor of the commit that its writer has read.
 //
-// The service has no such condition. But to create a developer metadata entry with an id that is in
-// use fails, and with it the whole batch. Commits are numbered, and each batch creates the entry
-// whose id belongs to its number. So at most one batch of each number is ever applied, however late
-// it arrives, and however often it is sent.
+// The Sheets API has no conditional write. But creating a developer metadata entry fails if its ID is in
+// use, and the whole batch fails with it. Commits are numbered, and each batch creates the entry whose ID
+// belongs to its number. So at most one batch of each number is ever applied, however late it arrives,
+// and however often it is sent.
 //
-// The service does not promise that of batches that race. So each commit also keeps the fence row
-// that it replaces, which shows afterwards whether that was the one that its writer had read.
+// The value of that entry is the commit's random token. A writer that has lost a response reads the entry
+// to learn whose commit has the number. If it sees none, it sends a probe: an empty commit with the same
+// number. Once the probe is applied, the original batch never can be.
+//
+// The service does not promise that IDs are unique among concurrent batches. So each commit also keeps the
+// fence row that it replaces, which shows afterwards whether that was the row that its writer had read.
 package fence
 
 import (
@@ -25,11 +29,11 @@ import (
 // of processes may have one.
 type Fence struct {
 	client    *grid.Client
-	writer    string // the beginning of its tokens
-	rollAfter int64  // commits
+	writer    string // the prefix of all tokens that this Fence makes
+	rollAfter int64  // how many commits one fence sheet takes
 
-	// Look, if it is set, returns the newest fence row. It is for owners who read that anyway when
-	// another commit came first, and saves a request then.
+	// Look, if it is set, returns the newest fence row. It saves a request after a conflict, if the owner
+	// of the Fence has to read that row then anyway.
 	Look func(context.Context) (State, error)
 }
 
@@ -60,23 +64,31 @@ var (
 	ErrUnknown = errors.New("fence: outcome unknown")
 )
 
-// Guard returns the requests that let a batch be applied only as the successor of from, and that
-// move the fence row up to make room for next. They must come first in the batch.
+// Guard returns the requests that let a batch be applied only as the successor of from. They also move
+// the current fence row up, and write next below it. They must come first in the batch.
 func (f *Fence) Guard(from, next State) []*sheetsv4.Request {
 	id := sheetID(from)
-	return []*sheetsv4.Request{guard(from, next), grid.DeleteRows(id, 1, 1), grid.AddRows(id, 1), grid.Write(id, 2, 0, next.cells()[1:])}
+	return []*sheetsv4.Request{
+		guard(from, next),
+		grid.DeleteRows(id, 1, 1),
+		grid.AddRows(id, 1),
+		grid.Write(id, 2, 0, next.cells()[1:]),
+	}
 }
 
-func (f *Fence) row(s State) *sheetsv4.Request {
+// writeRow returns the request that fills a new fence sheet: a header, and the fence row s below it.
+func (f *Fence) writeRow(s State) *sheetsv4.Request {
 	return grid.Write(sheetID(s), 1, 0, s.cells())
 }
 
-// send sends a batch that makes the commit next, once. The error is a [*grid.Failure] or [ErrDoubled].
+// send makes one attempt to send the batch of the commit next. The error is a [*grid.Failure] or [ErrDoubled].
 func (f *Fence) send(ctx context.Context, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
 	view, err := f.client.Batch(ctx, batch, append([]string{Range()}, ranges...)...)
 	if err != nil {
 		return nil, err
 	}
+
+	// The batch was applied. Check that no concurrent batch was applied under the same number.
 	if now, err := f.Decode(view); err == nil && (now.Doubled || !now.Holds(next.Number, next.Token)) {
 		return nil, ErrDoubled
 	}
@@ -90,8 +102,9 @@ func (f *Fence) Replay(ctx context.Context, s State) error {
 	return err
 }
 
-// suspicious is how many responses in a row may prove nothing before the batch itself is suspected.
-const suspicious = 4
+// maxUnknownOutcomes is how many copies of a batch may end with an unknown outcome before commit stops resending it.
+// The batch itself may be the cause, because the service answers some bad requests with status 500.
+const maxUnknownOutcomes = 4
 
 // Commit sends requests as the successor of from, in one batch. If the error is nil they were
 // applied, and the view shows the ranges. The view is nil if the response that showed them was
@@ -117,38 +130,57 @@ func (f *Fence) CommitOnce(ctx context.Context, from, next State, requests []*sh
 	case failure.Kind == grid.Denied:
 		return nil, fmt.Errorf("%w: %w", ErrDenied, err)
 	}
+
 	return nil, f.settle(ctx, from, next, failure, 1)
 }
 
+// commit sends batch, which must begin with the guard of next, until its outcome is known or ctx ends. Resending is
+// safe, because the guard lets at most one copy be applied.
+//
+// A failed response can prove only that its own copy was not applied. That decides the commit in one case: the
+// first copy was denied access. Every other failure leaves a question open:
+//
+//   - After a refusal, the batch may be invalid, a rival may have the number, or an earlier copy of this batch may
+//     have it. Sending the batch again would not tell these apart, so settle finds out.
+//   - After a lost response, a server error or throttling, the copy may have been applied, or may still be. The
+//     batch is sent again after a backoff, and a copy that succeeds proves that no other was applied. If the outcome
+//     stays unknown, settle decides it with a probe. Throttling does not count towards that limit, because the probe
+//     would be throttled too.
 func (f *Fence) commit(ctx context.Context, from, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
-	waits := grid.Backoff().Start()
-	for tries, unclear := 1, 0; ; tries++ {
+	backoff := grid.Backoff().Start()
+	unknownOutcomes := 0
+
+	for copies := 1; ; copies++ {
 		view, err := f.send(ctx, next, batch, ranges...)
 		failure, failed := errors.AsType[*grid.Failure](err)
 		switch {
 		case !failed:
 			return view, err
-		case ctx.Err() != nil, failure.Kind == grid.Denied && tries > 1:
+		case ctx.Err() != nil, failure.Kind == grid.Denied && copies > 1:
+			// A copy may have been applied, and there is no time or no access left to find out.
 			return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
 		case failure.Kind == grid.Denied:
 			return nil, fmt.Errorf("%w: %w", ErrDenied, err)
 		case failure.Kind == grid.Refused:
-			return nil, f.settle(ctx, from, next, failure, tries)
+			return nil, f.settle(ctx, from, next, failure, copies)
 		case failure.Kind == grid.Unclear:
-			unclear++
+			unknownOutcomes++
 		}
-		if unclear == suspicious || unclear > 1 && f.visible(ctx, from) {
-			return nil, f.settle(ctx, from, next, failure, tries)
+
+		if unknownOutcomes == maxUnknownOutcomes || unknownOutcomes > 1 && f.numberIsTaken(ctx, from) {
+			return nil, f.settle(ctx, from, next, failure, copies)
 		}
-		if delay, _ := waits.Next(err); schedule.Sleep(ctx, delay) != nil {
+
+		delay, _ := backoff.Next(err)
+		if schedule.Sleep(ctx, delay) != nil {
 			return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
 		}
 	}
 }
 
-// visible reports whether the number after from is seen to be taken. A service that replies with a
-// 500 to every bad request would not say so.
-func (f *Fence) visible(ctx context.Context, from State) bool {
+// numberIsTaken reports whether a read shows a commit with the number after that of from. The response to a batch does
+// not always say so, because the service may answer a failed guard with status 500.
+func (f *Fence) numberIsTaken(ctx context.Context, from State) bool {
 	token, err := f.holder(ctx, from)
 	return err == nil && token != ""
 }
@@ -162,19 +194,27 @@ func (f *Fence) Roll(ctx context.Context, from State) (State, error) {
 	if from.swap {
 		return f.convert(ctx, from)
 	}
+
 	tabs, err := f.client.Tabs(ctx)
 	if err != nil {
 		return State{}, err
 	}
-	if standing := tabs.Tabs[Title]; standing == nil || standing.ID != sheetID(from) {
+	if current := tabs.Tabs[Title]; current == nil || current.ID != sheetID(from) {
 		return State{}, ErrConflict // Another writer rolled first, or this view is older than from.
 	}
+
 	block, err := f.freeBlock(ctx, from.BlockStart+blockSize)
 	if err != nil {
 		return State{}, err
 	}
+
+	// The roll itself uses an ID of the old block. The new block begins with the commit after it.
 	next := from.Next()
-	next.Epoch, next.BlockStart, next.BlockFirst = from.Epoch+1, block, next.Number+1
+	next.Epoch = from.Epoch + 1
+	next.BlockStart = block
+	next.BlockFirst = next.Number + 1
+
+	// The current sheet replaces the previous one. It is kept because its metadata entries reject late batches.
 	batch := []*sheetsv4.Request{guard(from, next)}
 	if prev := tabs.Tabs[PrevTitle]; prev != nil {
 		if prev.ID != sheetID(State{Epoch: from.Epoch - 1}) {
@@ -183,12 +223,13 @@ func (f *Fence) Roll(ctx context.Context, from State) (State, error) {
 		batch = append(batch, grid.DeleteTab(prev.ID))
 	}
 	batch = append(batch, grid.Rename(sheetID(from), PrevTitle))
-	batch = append(batch, f.sheet(next))
-	_, err = f.commit(ctx, from, next, append(batch, f.row(next)))
+	batch = append(batch, f.addSheet(next))
+
+	_, err = f.commit(ctx, from, next, append(batch, f.writeRow(next)))
 	return next, err
 }
 
-// sheet returns the request that makes the fence sheet of s, without its row.
-func (f *Fence) sheet(s State) *sheetsv4.Request {
+// addSheet returns the request that creates the empty fence sheet of s.
+func (f *Fence) addSheet(s State) *sheetsv4.Request {
 	return grid.AddTab(sheetID(s), Title, 2, columns, true)
 }

@@ -95,7 +95,8 @@ func (w world) commit(from fence.State, name string) (fence.State, error) {
 // refused, because the reply is a 500, or because reads do not show the rival yet.
 func (w world) settled(from, next fence.State, err error) error {
 	if errors.Is(err, fence.ErrUnknown) {
-		return w.Resolve(w.Context(), from, next.Token)
+		last, _ := errors.AsType[*grid.Failure](err)
+		return w.Settle(w.Context(), from, next, last, 2) // More than one copy may have been sent.
 	}
 	return err
 }
@@ -191,7 +192,7 @@ func TestAnUnknownCommitIsSettledForGood(t *testing.T) {
 		{"answer truncated", sheetstest.TruncatedAnswer, false, nil, []string{"mine"}},
 		{"junk answer", sheetstest.JunkAnswer, false, nil, []string{"mine"}},
 		{"past the deadline", sheetstest.HangApplied, false, nil, []string{"mine"}},
-		{"never arrived", sheetstest.HangUnapplied, false, fence.ErrRefused, nil},
+		{"never arrived", sheetstest.HangUnapplied, false, fence.ErrLost, nil},
 		{"never arrived, then a rival", sheetstest.HangUnapplied, true, fence.ErrConflict, []string{"rival"}},
 		{"applied, then a rival", sheetstest.CutAnswer, true, nil, []string{"mine"}},
 		{"late, before the probe", sheetstest.Late, false, nil, []string{"mine"}},
@@ -208,12 +209,15 @@ func TestAnUnknownCommitIsSettledForGood(t *testing.T) {
 						w.Errorf("rival committed: got %v, want %v (%v)", got, want, err)
 					}
 				}
-				for range 2 { // The outcome is final.
-					got := w.Resolve(w.Context(), s, mine.Token) // The second call takes the first one's probe for a rival.
-					if !errors.Is(got, tt.want) && !(errors.Is(tt.want, fence.ErrRefused) && errors.Is(got, fence.ErrConflict)) {
-						w.Fatalf("got %v, want %v", got, tt.want)
-					}
+				w.wantErr(w.Settle(w.Context(), s, mine, &grid.Failure{Kind: grid.Unclear}, 1), tt.want)
+
+				// The outcome is final, also after a server error, for which settle probes before it reads.
+				wantAgain := tt.want
+				if errors.Is(tt.want, fence.ErrLost) {
+					wantAgain = fence.ErrConflict // The second call takes the first one's probe for a rival.
 				}
+				w.wantErr(w.Settle(w.Context(), s, mine, &grid.Failure{Kind: grid.Unclear, Status: 500}, 1), wantAgain)
+
 				w.server.DeliverLate()
 				w.wantLog(tt.log...)
 			})

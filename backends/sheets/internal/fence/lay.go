@@ -18,6 +18,7 @@ func (f *Fence) First(ctx context.Context, number, epoch int64) (State, error) {
 	if err != nil {
 		return State{}, err
 	}
+
 	s := State{Number: number, Epoch: epoch + 1, BlockStart: block, Spreadsheet: f.client.ID(), writer: f.writer}.Next()
 	s.BlockFirst = s.Number
 	return s, nil
@@ -29,7 +30,7 @@ func (f *Fence) Ours(sheetID int64) bool {
 	return sheetID >= firstSheet && sheetID < firstSheet+span || sheetID >= swapSheet && sheetID < swapSheet+span
 }
 
-// Remains returns what can be read of a fence row that [Fence.Decode] refuses. Numbers that cannot
+// Remains returns what can still be read of a fence row that [Fence.Decode] rejects. Numbers that cannot
 // be read are 0.
 func (f *Fence) Remains(view *grid.View) State {
 	var s State
@@ -37,11 +38,14 @@ func (f *Fence) Remains(view *grid.View) State {
 	if tab == nil {
 		return s
 	}
+
 	for i, field := range s.fields() {
-		if !field.set(tab.At(2, i)) {
+		valid := field.set(tab.At(2, i))
+		if !valid {
 			field.set(0.0)
 		}
 	}
+
 	if tab.ID > firstSheet {
 		s.Epoch = max(s.Epoch, tab.ID-firstSheet)
 	}
@@ -49,7 +53,7 @@ func (f *Fence) Remains(view *grid.View) State {
 }
 
 // Marks returns how many metadata entries of commits there are. No commit has a higher number than
-// the last known one plus these.
+// the last known number plus this count.
 func (f *Fence) Marks(ctx context.Context) (int64, error) {
 	marks, err := f.client.Marks(ctx)
 	n := int64(0)
@@ -61,43 +65,49 @@ func (f *Fence) Marks(ctx context.Context) (int64, error) {
 	return n, err
 }
 
-// Lay makes the fence sheet of s, which it does not protect, and deletes the sheets old, in one
-// batch with requests. If two processes lay a fence at once, one gets [ErrConflict], because both
-// need the same ids.
+// Lay creates the fence sheet of s, which it does not protect. The same batch deletes the sheets whose ids are in old,
+// and applies requests. If two processes lay a fence at once, one gets [ErrConflict], because both need the same ids.
 func (f *Fence) Lay(ctx context.Context, s State, old []int64, requests []*sheetsv4.Request) error {
 	var batch []*sheetsv4.Request
 	for _, id := range old {
 		batch = append(batch, grid.DeleteTab(id))
 	}
-	batch = append(batch, f.sheet(s), newMark(s.BlockStart, s, s.Token), f.row(s))
+	batch = append(batch, f.addSheet(s), newMark(s.BlockStart, s, s.Token), f.writeRow(s))
 	batch = append(batch, requests...)
-	waits := grid.Backoff().Start()
-	for unsure := false; ; unsure = true {
+
+	// There is no fence yet on which a probe could commit. So after each failure, a read looks for the new fence. Only
+	// the failure of the first copy can prove that nothing was applied.
+	backoff := grid.Backoff().Start()
+	for resent := false; ; resent = true {
 		_, err := f.client.Batch(ctx, batch)
 		if err == nil {
 			return nil
 		}
 		failure, _ := errors.AsType[*grid.Failure](err)
-		if failure.Kind == grid.Denied && !unsure {
+		if failure.Kind == grid.Denied && !resent {
 			return fmt.Errorf("%w: %w", ErrDenied, err)
 		}
-		switch laid, err := f.laid(ctx, s); {
+
+		laid, readErr := f.isLaid(ctx, s)
+		switch {
 		case laid:
 			return nil
-		case err == nil:
+		case readErr == nil:
 			return ErrConflict
-		case failure.Kind == grid.Refused && !unsure:
+		case failure.Kind == grid.Refused && !resent:
 			return fmt.Errorf("%w: %w", ErrRefused, failure)
 		}
-		if delay, _ := waits.Next(err); schedule.Sleep(ctx, delay) != nil {
+
+		delay, _ := backoff.Next(err)
+		if schedule.Sleep(ctx, delay) != nil {
 			return fmt.Errorf("%w: %w", ErrUnknown, err)
 		}
 	}
 }
 
-// laid reports whether the fence of s stands. It returns an error if neither that one nor a later
-// one is seen.
-func (f *Fence) laid(ctx context.Context, s State) (bool, error) {
+// isLaid reports whether the current fence row remembers the commit s. It returns an error unless it sees a fence of the
+// epoch of s, or of a later one.
+func (f *Fence) isLaid(ctx context.Context, s State) (bool, error) {
 	view, err := f.client.Tabs(ctx)
 	if err != nil {
 		return false, err
@@ -105,13 +115,16 @@ func (f *Fence) laid(ctx context.Context, s State) (bool, error) {
 	if view.Tabs[Title] == nil {
 		return false, ErrMissing
 	}
-	if view, err = f.client.Read(ctx, Range()); err != nil {
+
+	view, err = f.client.Read(ctx, Range())
+	if err != nil {
 		return false, err
 	}
 	got, err := f.Decode(view)
 	if err != nil {
 		return false, err
 	}
+
 	if got.Epoch < s.Epoch {
 		return false, ErrMissing
 	}

@@ -13,15 +13,15 @@ import (
 const (
 	// firstSheet + epoch is the id of a fence sheet.
 	firstSheet = 1_700_000_000
-	// firstBlock is the first metadata id that is tried, and blockSize is how many belong to one
-	// epoch. Half of them stay unused, because the fence moves on after rollAfter commits.
+	// Each epoch has a block of blockSize metadata ids, and the search for a free block begins at firstBlock.
+	// Half of a block stays unused, because the fence moves to a new sheet after rollAfter commits.
 	firstBlock = 710_000_000
 	blockSize  = 2000
 	rollAfter  = 1000
 	markKey    = "f"
 )
 
-// sheetID returns the id of the sheet that holds the fence row s.
+// sheetID returns the id of the fence sheet of the epoch of s. Unlike [State.SheetID], it ignores swap fences.
 func sheetID(s State) int64 { return firstSheet + s.Epoch }
 
 // SheetID returns the id of the sheet that holds s.
@@ -63,6 +63,7 @@ func (f *Fence) freeBlock(ctx context.Context, start int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	for slices.ContainsFunc(marks, func(m grid.Mark) bool { return m.ID >= start && m.ID < start+blockSize }) {
 		start += blockSize
 	}

@@ -12,26 +12,30 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// staleness is how long a commit may stay invisible to reads.
-const staleness = time.Minute
+// maxStaleness is how long a commit is assumed to stay invisible to reads at most.
+const maxStaleness = time.Minute
 
-// Resolve finds out what became of the commit after from that was made with token: nil if it was
-// applied, [ErrConflict] if another commit has its number, and [ErrRefused] if the probe has. That is
-// an empty commit, which Resolve sends if none is visible: once it is applied, the other never can be.
+// settle finds out what became of the commit next, which follows from. Its batch was sent copies times, and the last
+// copy failed with last. If no commit with its number is visible, settle sends a probe: an empty commit with that
+// number. Once the probe is applied, the batch never can be.
 //
-// It tries until ctx ends, because that a commit is not visible proves nothing. Then it returns
-// [ErrUnknown], as it does if the account has lost its access.
-func (f *Fence) Resolve(ctx context.Context, from State, token string) error {
-	return resolution{Fence: f, from: from, token: token}.run(ctx)
-}
-
-// settle resolves the commit next, which was sent so many times, and whose last copy failed with last.
+// settle returns nil if the batch was applied, and [ErrConflict] if another commit has the number. If the probe has
+// it, the error is [ErrRefused] if last is a refusal, and otherwise [ErrLost].
+//
+// That no commit is visible proves nothing, so settle keeps trying until ctx ends or the account loses its access,
+// and then returns [ErrUnknown]. The exception is a batch whose only copy was refused, and so was not applied. If its
+// probe is refused or denied too, the error is [ErrBlocked] or [ErrDenied].
 func (f *Fence) settle(ctx context.Context, from, next State, last *grid.Failure, copies int) error {
+	passedGuard := last.Request > 1 // The guard is the first request of the batch.
+	oneServerError := copies == 1 && last.Status >= http.StatusInternalServerError
+
 	outcome := resolution{
-		Fence: f, from: from, token: next.Token,
-		probeFirst: last.Request > 1 || copies == 1 && last.Status >= http.StatusInternalServerError,
-		refused:    last.Kind == grid.Refused && copies == 1,
-	}.run(ctx)
+		Fence:           f,
+		from:            from,
+		token:           next.Token,
+		probeFirst:      passedGuard || oneServerError,
+		onlyCopyRefused: last.Kind == grid.Refused && copies == 1,
+	}.outcome(ctx)
 
 	switch {
 	case errors.Is(outcome, ErrRefused) && last.Kind != grid.Refused:
@@ -42,20 +46,23 @@ func (f *Fence) settle(ctx context.Context, from, next State, last *grid.Failure
 	return outcome
 }
 
-// resolution is one run of [Fence.Resolve].
+// resolution is the search for the outcome of one commit.
 type resolution struct {
 	*Fence
-	from  State
-	token string
-	// probeFirst says that the number is probably free, so that reading before the probe would only keep
+	from  State  // the state that the commit follows
+	token string // the token of the commit
+
+	// probeFirst means that the number is probably free, so that reading before the probe would only keep
 	// other operations waiting.
 	probeFirst bool
-	// refused says that the only copy of the batch was refused. Then it is known not to be applied, even
+	// onlyCopyRefused means that the batch was sent once, and refused. Then it is known not to be applied, even
 	// if no probe gets through.
-	refused bool
+	onlyCopyRefused bool
 }
 
-func (r resolution) run(ctx context.Context) error {
+// outcome returns nil if the commit was applied, [ErrRefused] if the probe has its number, and [ErrConflict] if
+// another commit has. Any other error means that the holder of the number was not found, or that the fence is damaged.
+func (r resolution) outcome(ctx context.Context) error {
 	probe := r.from.Next()
 	if r.probeFirst {
 		_, err := r.send(ctx, probe, r.Guard(r.from, probe))
@@ -64,35 +71,37 @@ func (r resolution) run(ctx context.Context) error {
 		}
 	}
 
-	held, err := r.findHolder(ctx, probe)
+	holder, err := r.findHolder(ctx, probe)
 	switch {
 	case err != nil:
 		return err
-	case held == r.token:
+	case holder == r.token:
 		return nil
-	case held == probe.Token:
+	case holder == probe.Token:
 		return ErrRefused
 	}
 	return ErrConflict
 }
 
-// findHolder returns the token of the commit that has the number. While none is visible it sends probe.
+// findHolder returns the token of the commit that has the number of probe. It alternates between reading that token
+// and sending probe, until one of the two succeeds.
 func (r resolution) findHolder(ctx context.Context, probe State) (string, error) {
 	if r.Look != nil {
 		now, err := r.Look(ctx)
 		if errors.Is(err, ErrDoubled) {
 			return "", err
 		}
-		if held := now.holder(probe.Number); held != "" {
-			return held, nil
+		if holder := now.holder(probe.Number); holder != "" {
+			return holder, nil
 		}
 	}
 
 	began := time.Now()
-	for waits := grid.Backoff().Start(); ; {
-		held, err := r.holder(ctx, r.from)
-		if held != "" || errors.Is(err, ErrForeign) {
-			return held, err
+	backoff := grid.Backoff().Start()
+	for {
+		holder, err := r.holder(ctx, r.from)
+		if holder != "" || errors.Is(err, ErrForeign) {
+			return holder, err
 		}
 
 		_, err = r.send(ctx, probe, r.Guard(r.from, probe))
@@ -101,18 +110,19 @@ func (r resolution) findHolder(ctx context.Context, probe State) (string, error)
 			return probe.Token, err
 		}
 
-		// A refusal of the first request may mean that a commit has the number, and is not visible yet.
-		mayBeTaken := failure.Request == 1 && time.Since(began) < staleness
+		// A refusal of the guard, the first request, may mean that a commit has the number and is not visible yet.
+		mayBeTaken := failure.Request == 1 && time.Since(began) < maxStaleness
 		switch {
-		case r.refused && failure.Kind == grid.Refused && !mayBeTaken:
+		case r.onlyCopyRefused && failure.Kind == grid.Refused && !mayBeTaken:
 			return "", fmt.Errorf("%w: %w", ErrBlocked, failure)
-		case r.refused && failure.Kind == grid.Denied:
+		case r.onlyCopyRefused && failure.Kind == grid.Denied:
 			return "", fmt.Errorf("%w: %w", ErrDenied, failure)
 		case failure.Kind == grid.Denied:
 			return "", ErrUnknown
 		}
 
-		if delay, _ := waits.Next(err); schedule.Sleep(ctx, delay) != nil {
+		delay, _ := backoff.Next(err)
+		if schedule.Sleep(ctx, delay) != nil {
 			return "", ErrUnknown
 		}
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // The titles of the fence sheet and of the one before it. The old one is kept until the next roll,
-// because late writers are refused by the entries on it. Readers need only Title.
+// because its metadata entries make the batches of late writers fail. Readers need only Title.
 const (
 	Title     = "_typed_sheets_fence"
 	PrevTitle = "_typed_sheets_fence_prev"
@@ -25,7 +25,7 @@ const (
 // ringSize is how many of the last commits a fence row remembers.
 const ringSize = 64
 
-// State is a fence row: the number and token of the last commit, and what the queue keeps beside
+// State is a fence row: the number and token of the last commit, and what the queue stores with
 // them. It is not changed once it is made.
 type State struct {
 	Number int64  // of the last commit, 0 before the first
@@ -34,31 +34,33 @@ type State struct {
 	// BlockStart is the metadata id that belongs to commit BlockFirst. The next commits have the
 	// next ids.
 	BlockStart, BlockFirst int64
-	Spreadsheet            string // the id of the spreadsheet, by which a copy is noticed
+	Spreadsheet            string // the id of the spreadsheet, which shows whether it was copied
 
-	Head, Tail int64 // first row that is not terminal, and last row, of the queue
-	Counter    int64 // the last sequence that was given
-	Layout     int64 // changes whenever rows of the queue move or come back to life
+	Head, Tail int64 // the first row of an open transaction, and the last row, of the queue
+	Counter    int64 // the last sequence number that was assigned
+	Layout     int64 // changes whenever rows of the queue move, or terminal rows are reopened
 	// Counts are the numbers of rows of the queue by status: pending, processing, done, failed.
 	Counts   [4]int64
-	Tampered int64 // how many edits by people were noticed
-	// RemovedSequence is the highest sequence that cleanup removed, and RemovedAt when.
+	Tampered int64 // how many manual edits of internal sheets were detected
+	// RemovedSequence is the highest sequence number that cleanup has removed, and RemovedAt is when.
 	RemovedSequence int64
 	RemovedAt       string
 
-	// CheckedFrom and CheckedTo are the rows that Checksum covers, 0 if none.
+	// CheckedFrom and CheckedTo are the first and the last queue row that Checksum covers, 0 if none.
 	CheckedFrom, CheckedTo int64
 	Checksum               string
-	// Foreign is 1 while rows of the queue may be open that no commit has written.
+	// Foreign is 1 while the queue may have open rows that no commit has written.
 	Foreign int64
-	// Doubled says that the row replaced another one than that of its predecessor: see [ErrDoubled].
+	// Doubled means that this row did not replace the row of its predecessor: see [ErrDoubled].
 	Doubled bool
-	swap    bool   // the row is on the sheet of a swap fence
-	ring    []mark // the last commits, oldest first
-	writer  string // the beginning of the tokens of the fence that made this value
+
+	swap   bool        // The row is on the sheet of a swap fence: see swapSheet.
+	ring   []ringEntry // the last commits, oldest first
+	writer string      // the token prefix of the Fence that made this value
 }
 
-type mark struct {
+// ringEntry is a recent commit that a fence row remembers.
+type ringEntry struct {
 	number int64
 	token  string
 }
@@ -68,8 +70,9 @@ func (s State) Next() State {
 	next := s
 	next.Number++
 	next.Token = newToken(s.writer)
-	next.ring = append(slices.Clone(s.ring[max(0, len(s.ring)-ringSize+1):]), mark{next.Number, next.Token})
-	next.CheckedFrom, next.CheckedTo = 0, 0
+	next.ring = append(slices.Clone(s.ring[max(0, len(s.ring)-ringSize+1):]), ringEntry{next.Number, next.Token})
+	next.CheckedFrom = 0
+	next.CheckedTo = 0
 	return next.Sealed(nil)
 }
 
@@ -86,7 +89,7 @@ func (s State) Intact(cells [][]any) bool { return s.Checksum == s.sum(cells) }
 // Holds reports whether the commit with that number was made with token. It is false for one that s
 // no longer remembers.
 func (s State) Holds(number int64, token string) bool {
-	return slices.Contains(s.ring, mark{number, token})
+	return slices.Contains(s.ring, ringEntry{number, token})
 }
 
 // holder returns the token of a commit, or "" if s does not remember it.
@@ -99,19 +102,20 @@ func (s State) holder(number int64) string {
 	return ""
 }
 
-// Others returns the other writers who made the commits after number, as far as s remembers them. A
-// writer is known by the beginning of its tokens.
+// Others returns the other writers that made the commits after number, once per commit, as far as s remembers them.
+// A writer is identified by the prefix of its tokens.
 func (s State) Others(number int64) []string {
 	var others []string
 	for _, m := range s.ring {
-		if writer := m.token[:min(writerSize, len(m.token))]; m.number > number && writer != s.writer {
+		writer := m.token[:min(writerSize, len(m.token))]
+		if m.number > number && writer != s.writer {
 			others = append(others, writer)
 		}
 	}
 	return others
 }
 
-// The first characters of a token are the same in all tokens of a writer.
+// A token has tokenSize characters. The first writerSize of them are the same in all tokens of a writer.
 const (
 	writerSize = 4
 	tokenSize  = 12
@@ -120,6 +124,7 @@ const (
 // newToken returns a random token of a writer.
 func newToken(writer string) string { return (writer + rand.Text())[:tokenSize] }
 
+// sum returns the checksum of the number, token, head, tail and counter of s, and of cells. It is part of the format.
 func (s State) sum(cells [][]any) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%d\x1f%s\x1f%d\x1f%d\x1f%d", s.Number, s.Token, s.Head, s.Tail, s.Counter)
@@ -146,12 +151,14 @@ func (s *State) fields() []field {
 	}
 }
 
+// field is a column of the fence row, bound to a field of a State.
 type field struct {
 	name string
-	get  func() any
-	set  func(any) bool
+	get  func() any     // returns the value of the cell
+	set  func(any) bool // sets the field from a cell, and reports whether the cell is valid
 }
 
+// integer returns a column that holds a non-negative integer.
 func integer(name string, p *int64) field {
 	return field{name, func() any { return float64(*p) }, func(v any) bool {
 		f, ok := ecma.Finite(v)
@@ -160,6 +167,7 @@ func integer(name string, p *int64) field {
 	}}
 }
 
+// text returns a column that holds a string. A blank cell is the empty string.
 func text(name string, p *string) field {
 	return field{name, func() any { return *p }, func(v any) bool {
 		s, ok := v.(string)
@@ -171,15 +179,19 @@ func text(name string, p *string) field {
 // columns is the width of a fence sheet. The last ones in use are those of the ring and of Foreign.
 const columns = 26
 
+// cells returns two rows: the header of a fence sheet, and the fence row s.
 func (s State) cells() [][]any {
 	var names, values []any
 	for _, f := range s.fields() {
-		names, values = append(names, f.name), append(values, f.get())
+		names = append(names, f.name)
+		values = append(values, f.get())
 	}
+
 	var ring []string
 	for _, m := range s.ring {
 		ring = append(ring, strconv.FormatInt(m.number, 10)+":"+m.token)
 	}
+
 	return [][]any{append(names, "ring", "foreign"), append(values, strings.Join(ring, " "), float64(s.Foreign))}
 }
 
@@ -200,7 +212,7 @@ var (
 	ErrForeign = errors.New("fence: its title or id is taken by something else")
 )
 
-// Unfit reports whether err is an error of [Fence.Decode]. The read may only have been stale.
+// Unfit reports whether err is an error of [Fence.Decode]. A stale read can cause such an error too.
 func Unfit(err error) bool {
 	return errors.Is(err, ErrMissing) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrCopied) || errors.Is(err, ErrForeign)
 }
@@ -211,23 +223,31 @@ func (f *Fence) Decode(view *grid.View) (State, error) {
 	if tab == nil {
 		return State{}, ErrMissing
 	}
+
 	s := State{writer: f.writer}
 	fields := s.fields()
 	for i, field := range fields {
-		if !field.set(tab.At(2, i)) {
+		valid := field.set(tab.At(2, i))
+		if !valid {
 			return State{}, ErrUnreadable
 		}
 	}
+
 	ring, _ := tab.At(2, len(fields)).(string)
-	if !s.readRing(ring) {
+	valid := s.readRing(ring)
+	if !valid {
 		return State{}, ErrUnreadable
 	}
-	if tab.At(2, len(fields)+1) != 0.0 {
+
+	if tab.At(2, len(fields)+1) != 0.0 { // A blank cell counts as 1 too.
 		s.Foreign = 1
 	}
+
+	// Row 1 is the fence row that the last commit has replaced. It must be that of the commit's predecessor.
 	if number, moved := tab.At(1, 0).(float64); moved { // A new sheet has a header there, as earlier releases write it.
 		s.Doubled = int64(number) != s.Number-1 || tab.At(1, 1) != s.holder(s.Number-1)
 	}
+
 	switch {
 	case s.Spreadsheet != view.ID:
 		return State{}, ErrCopied
@@ -239,8 +259,8 @@ func (f *Fence) Decode(view *grid.View) (State, error) {
 	return s, nil
 }
 
-// readRing reports whether the ring has no gaps and ends with the number and token of the row
-// itself. So an edit of one cell is noticed.
+// readRing parses the cell of the ring into s.ring. It reports whether the ring has no gaps and ends with the
+// number and token of the row itself, so that an edit of any one of these cells is detected.
 func (s *State) readRing(ring string) bool {
 	for entry := range strings.FieldsSeq(ring) {
 		number, token, ok := strings.Cut(entry, ":")
@@ -248,7 +268,7 @@ func (s *State) readRing(ring string) bool {
 		if !ok || err != nil || len(s.ring) > 0 && s.ring[len(s.ring)-1].number != n-1 {
 			return false
 		}
-		s.ring = append(s.ring, mark{n, token})
+		s.ring = append(s.ring, ringEntry{n, token})
 	}
-	return len(s.ring) > 0 && s.ring[len(s.ring)-1] == mark{s.Number, s.Token} && s.BlockFirst <= s.Number+1
+	return len(s.ring) > 0 && s.ring[len(s.ring)-1] == ringEntry{s.Number, s.Token} && s.BlockFirst <= s.Number+1
 }

@@ -16,8 +16,13 @@ func (f *Fence) convert(ctx context.Context, from State) (State, error) {
 	if err != nil {
 		return State{}, err
 	}
+
 	next := from.Next()
-	next.Epoch, next.BlockStart, next.BlockFirst, next.swap = from.Epoch+1, block, next.Number, false
+	next.Epoch = from.Epoch + 1
+	next.BlockStart = block
+	next.BlockFirst = next.Number
+	next.swap = false
+
 	err = f.Lay(ctx, next, []int64{from.SheetID()}, nil)
 	if errors.Is(err, ErrRefused) {
 		err = ErrConflict // The sheet is gone, although a read may not show its successor yet.
