@@ -55,7 +55,7 @@ func (e engine) MoveMarkWith(
 	write func(ctx context.Context, tx any) error,
 ) (backends.Mark, error) {
 	if hint.RetryRequested(read.Stall) {
-		e.stuck.pauses.requestRetry(e.viewKey(key, read.View))
+		e.stuck.backoffs.requestRetry(e.viewKey(key, read.View))
 	}
 
 	view := e.guard(ctx, key, read.View, write)

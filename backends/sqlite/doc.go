@@ -37,9 +37,9 @@
 // A projected.InTx function receives a [Tx] and runs in the commit's transaction. It blocks all
 // other writes, so it must not wait for anything else or write through another connection. It is
 // cancelled after Config.ViewTimeout. A key whose view has failed gets its own transactions until it
-// succeeds, with five times as long after a timeout. If that is not enough, the key rests for as long
-// as it has been hanging, up to ten minutes or until an operator requests a retry. If many keys time
-// out, further pauses leave about two thirds of the time to other writes.
+// succeeds, with five times as long after a timeout. If that is not enough, the key backs off for as
+// long as it has been hanging, up to ten minutes or until an operator requests a retry. If many keys
+// time out, the view backs off too, which leaves about two thirds of the time to other writes.
 //
 // Errors caused by its data are permanent for the entry: constraints (including a trigger's RAISE
 // and, with Config.ForeignKeys, foreign keys), type mismatches, size limits, integer overflow and

@@ -39,15 +39,15 @@ const rowOverhead = 100
 // it. So after an error w may still be running, and the caller must not read the variables that w sets.
 func (e engine) submitWrite(ctx context.Context, key string, size int, w write, views ...guardedView) error {
 	// A write that fails inside a transaction makes the writes before it run again. So a write that is
-	// bound to fail, because it is too large or its view is paused, is rejected here.
+	// bound to fail, because it is too large or its view is in a backoff, is rejected here.
 	if len(e.kind)+len(key)+size > e.maxRow-rowOverhead {
 		return &backends.Error{Class: backends.ErrRefused, Err: backends.ErrTooLarge}
 	}
 
 	queue := e.sharedWrites
 	for _, view := range views {
-		if view.pauseErr != nil {
-			return view.pauseErr
+		if view.backoffErr != nil {
+			return view.backoffErr
 		}
 		if view.isolated {
 			queue = e.isolatedWrites

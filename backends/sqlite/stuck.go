@@ -18,11 +18,11 @@ var errViewTooSlow = fmt.Errorf("the view has exceeded its time (see Config.View
 type viewFunc = func(ctx context.Context, tx any) error
 
 // stuckViews bounds the time for which hanging views hold the only writing connection. It limits the length of each
-// attempt (one run of a view for a key), and the field pauses decides when the next may begin.
+// attempt (one run of a view for a key), and the field backoffs decides when the next may begin.
 type stuckViews struct {
-	timeout time.Duration // Config.ViewTimeout
-	pending atomic.Int64  // The number of writes that are waiting or running.
-	pauses  *pauses
+	timeout  time.Duration // Config.ViewTimeout
+	pending  atomic.Int64  // The number of writes that are waiting or running.
+	backoffs *backoffs
 
 	// suspects remembers the keys whose view has failed and not succeeded since. If the failure was a timeout, it also
 	// remembers how long the view ran. A share.Gate can limit concurrency too, but that is unused here, because all
@@ -37,7 +37,7 @@ type attempt struct {
 	long  bool          // The key has timed out before, so it gets a longer limit in which to catch up.
 }
 
-// admit returns the next attempt of key, and an error if a pause forbids that attempt for now.
+// admit returns the next attempt of key, and an error if a backoff forbids that attempt for now.
 func (s *stuckViews) admit(key share.Key) (attempt, error) {
 	next := attempt{key: key, limit: s.timeout}
 	timedOutBefore := s.suspects.Took(key) > 0
@@ -46,7 +46,7 @@ func (s *stuckViews) admit(key share.Key) (attempt, error) {
 		next.long = true
 	}
 
-	if err := s.pauses.check(next); err != nil {
+	if err := s.backoffs.check(next); err != nil {
 		return next, &backends.Error{Class: backends.ErrRefused, Err: err}
 	}
 	return next, nil
@@ -60,9 +60,9 @@ type guardedView struct {
 	// isolated keeps the write out of shared transactions, so that no other write has to run again if the view fails.
 	// It is set if the view's last run for this key has failed (see stuckViews.suspects).
 	isolated bool
-	// pauseErr is set if the view is paused. The write then fails with this error before it is queued,
+	// backoffErr is set during a backoff of the key or the view. The write then fails with this error before it is queued,
 	// because inside a transaction it would only roll back the other writes.
-	pauseErr error
+	backoffErr error
 }
 
 // viewKey returns the key under which stuckViews tracks one view of one key.
@@ -70,7 +70,7 @@ func (e engine) viewKey(key, view string) share.Key {
 	return share.Key{Kind: e.kind, View: view, Key: key}
 }
 
-// guard wraps a view's function, the parameter write, in the time limits and pauses that apply to key.
+// guard wraps a view's function, the parameter write, in the time limits and backoffs that apply to key.
 func (e engine) guard(ctx context.Context, key, view string, write viewFunc) guardedView {
 	id := e.viewKey(key, view)
 	run := func(t *tx) error {
@@ -78,12 +78,12 @@ func (e engine) guard(ctx context.Context, key, view string, write viewFunc) gua
 		return e.stuck.run(viewCtx, id, func(ctx context.Context) error { return t.runView(ctx, write) })
 	}
 
-	_, pauseErr := e.stuck.admit(id)
-	return guardedView{name: view, run: run, isolated: e.stuck.suspects.Suspects(id), pauseErr: pauseErr}
+	_, backoffErr := e.stuck.admit(id)
+	return guardedView{name: view, run: run, isolated: e.stuck.suspects.Suspects(id), backoffErr: backoffErr}
 }
 
 // run calls view with a time limit, and records the outcome: a failure adds key to s.suspects, and a success removes
-// it. Although guard has checked the pauses, run checks them again, because a pause may have begun while the write was
+// it. Although guard has checked the backoffs, run checks them again, because one may have begun while the write was
 // queued.
 func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.Context) error) error {
 	attempt, err := s.admit(key)
@@ -102,7 +102,7 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 	err = view(limited)
 	if err == nil {
 		s.suspects.Clear(key)
-		s.pauses.succeeded(key)
+		s.backoffs.succeeded(key)
 		return nil
 	}
 
@@ -116,7 +116,7 @@ func (s *stuckViews) run(ctx context.Context, key share.Key, view func(context.C
 
 	if errors.Is(err, context.DeadlineExceeded) {
 		othersWaited := s.pending.Load() > 1
-		s.pauses.timedOut(attempt, took, othersWaited)
+		s.backoffs.timedOut(attempt, took, othersWaited)
 	}
 	return err
 }
