@@ -10,17 +10,19 @@ import (
 )
 
 const (
-	// A transaction is abandoned once it has waited for its client this much longer than a view may
-	// take. Ending one by mistake is safe: its commit fails and is retried.
+	// A transaction counts as abandoned once it has been idle for abandonedAfter longer than a view may
+	// run. Ending one by mistake is safe: its commit fails and is retried.
 	abandonedAfter = 3 * time.Second
-	// A mongos keeps listing a transaction that the shards have ended.
-	forgottenAfter = 5 * time.Minute
-	// abandonedPause is the time between two searches while writes keep conflicting.
-	abandonedPause = time.Second
+	// A transaction that has been idle for longer than maxAbandonedAge is ignored. The shards have ended it,
+	// although a mongos keeps listing it.
+	maxAbandonedAge = 5 * time.Minute
+	// abandonedSearchInterval is the time between two searches while writes keep conflicting.
+	abandonedSearchInterval = time.Second
 )
 
-// signature marks the transactions on this collection as their afterClusterTime. A time in 1970 has no
-// effect, and is all that a client can attach to what $currentOp reports about an idle transaction.
+// signature returns the afterClusterTime of every transaction on this collection, by which endAbandoned recognizes
+// them. That field is all that a client can attach to what $currentOp reports about an idle transaction. The time is
+// in 1970, so it has no effect on the transaction.
 func (d *DB) signature() *bson.Timestamp {
 	return &bson.Timestamp{T: 1, I: crc32.ChecksumIEEE([]byte(d.namespace()))}
 }
@@ -29,20 +31,34 @@ func (d *DB) signature() *bson.Timestamp {
 // server would keep their locks for up to 90 s. Every user may list and end its own sessions, so this
 // needs no rights. If it fails, the next write conflict repeats it.
 func (d *DB) endAbandoned(ctx context.Context) {
-	began, admin := time.Now(), d.ownDatabase("admin", readconcern.Local())
+	began := time.Now()
+	admin := d.ownDatabase("admin", readconcern.Local())
+	idleTime := bson.M{"$gt": (d.catchUpTimeout() + abandonedAfter).Microseconds(), "$lt": maxAbandonedAge.Microseconds()}
+
 	cursor, err := admin.Aggregate(ctx, []bson.M{
 		{"$currentOp": bson.M{"localOps": true}},
 		{"$match": bson.M{
 			"type": "idleSession",
 			"transaction.parameters.readConcern.afterClusterTime": d.signature(),
-			"transaction.timeInactiveMicros":                      bson.M{"$gt": (d.catchUpTime() + abandonedAfter).Microseconds(), "$lt": forgottenAfter.Microseconds()},
+			"transaction.timeInactiveMicros":                      idleTime,
 			"transaction.commitStartWallClockTime":                bson.M{"$exists": false},
 		}},
 		{"$project": bson.M{"id": "$lsid.id"}},
 	})
-	var sessions []bson.Raw
-	// After a slow answer, a session may already be serving another operation.
-	if err == nil && cursor.All(ctx, &sessions) == nil && len(sessions) > 0 && time.Since(began) < abandonedPause {
-		d.admin(ctx, bson.D{{Key: "killSessions", Value: sessions}}) // An empty list would end all of the user's.
+	if err != nil {
+		return
 	}
+
+	var sessions []bson.Raw
+	if err := cursor.All(ctx, &sessions); err != nil {
+		return
+	}
+	if len(sessions) == 0 {
+		return // With an empty list, killSessions would end all sessions of the user.
+	}
+	if time.Since(began) >= abandonedSearchInterval {
+		return // After a slow answer, a session may already be serving another operation.
+	}
+
+	d.admin(ctx, bson.D{{Key: "killSessions", Value: sessions}})
 }

@@ -34,12 +34,15 @@ func (b *Batch) Queue(collection string, writes ...mongo.WriteModel) {
 	}
 }
 
-// send leaves half of the transaction's time, so that keys can still try alone or without the view.
+// send runs the queued writes in the transaction of ctx, within limit. It uses at most half of the time that the
+// transaction has left, so that its keys can still try alone or without the view.
 func (b *Batch) send(ctx context.Context, database *mongo.Database, limit time.Duration) (err error) {
-	defer failure.Recover(&err)   // Encoding a value calls its methods.
+	defer failure.Recover(&err) // Encoding a value calls its methods, which may panic.
+
 	deadline, _ := ctx.Deadline() // Every transaction has one.
 	ctx, cancel := context.WithTimeout(ctx, min(limit, time.Until(deadline)/2))
 	defer cancel()
+
 	for collection, writes := range b.writes {
 		if _, err := database.Collection(collection).BulkWrite(ctx, writes); err != nil {
 			return err
@@ -56,7 +59,8 @@ func (e engine) ForTx(tx any) durable.TxEngine {
 	return e
 }
 
-// batchEngine runs views that take a [Batch]. Unlike the others, their keys share transactions.
+// batchEngine runs views that take a [Batch]. Such a view only queues writes, so its function runs before the
+// transaction, and its key can share that transaction with others.
 type batchEngine struct{ engine }
 
 func (e batchEngine) CommitLogWith(
@@ -70,12 +74,15 @@ func (e batchEngine) CommitLogWith(
 		}
 		views[i].step = e.batchStep(b, e.viewTimeout)
 	}
+
 	return e.commitWithViews(ctx, logCommit{key: key, fence: fence, state: state, added: added, shared: true}, views)
 }
 
-// batchStep adds the writes of b to those of a shared transaction, and otherwise sends them.
+// batchStep returns the part of a transaction that applies b. In a shared transaction it adds the writes of b to those
+// of the other keys. Otherwise it sends them, within limit.
 func (e batchEngine) batchStep(b *Batch, limit time.Duration) txFunc {
 	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database, limit) })
+
 	return func(ctx context.Context, w *writeSet) error {
 		if w.shared == nil {
 			return alone(ctx, w)
@@ -92,16 +99,17 @@ func (e batchEngine) MoveMarkWith(ctx context.Context, key string, read backends
 	if err := write(hint.WithViewTimeout(ctx, e.viewTimeout), b); err != nil {
 		return backends.Mark{}, refused(viewCause(err))
 	}
-	return e.move(ctx, key, read, move, e.batchStep(b, e.catchUpTime()), true)
+	return e.move(ctx, key, read, move, e.batchStep(b, e.catchUpTimeout()), true)
 }
 
-// RepairView calls write inside the transaction, because it checks the view under the lock.
+// RepairView calls write inside the transaction, unlike the other methods, because write checks the view while the
+// checkpoint is locked.
 func (e batchEngine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
 	return e.engine.RepairView(ctx, key, view, func(ctx context.Context, _ any) error {
 		var b Batch
 		if err := write(ctx, &b); err != nil {
 			return err
 		}
-		return b.send(ctx, e.database, e.catchUpTime())
+		return b.send(ctx, e.database, e.catchUpTimeout())
 	})
 }

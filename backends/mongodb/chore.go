@@ -10,15 +10,16 @@ import (
 // chore is background work that runs only on request, so an idle DB sends nothing.
 type chore chan struct{}
 
-// startChore runs work after a request, but at most once per pause, until the DB is closed.
+// startChore starts a goroutine that runs work after each request, until the DB is closed. It waits for pause before the
+// first run and after each one. Requests that arrive meanwhile are merged into one.
 func (d *DB) startChore(pause time.Duration, work func(context.Context)) chore {
 	requests := make(chore, 1)
 	d.chores.Go(func() {
-		for schedule.Sleep(d.life, pause) == nil {
+		for schedule.Sleep(d.choreCtx, pause) == nil {
 			select {
-			case <-d.life.Done():
+			case <-d.choreCtx.Done():
 			case <-requests:
-				ctx, cancel := context.WithTimeout(d.life, d.timeout)
+				ctx, cancel := context.WithTimeout(d.choreCtx, d.timeout)
 				work(ctx)
 				cancel()
 			}
@@ -27,7 +28,7 @@ func (d *DB) startChore(pause time.Duration, work func(context.Context)) chore {
 	return requests
 }
 
-// request never blocks, even if c is nil.
+// request asks for a run of the chore. It never blocks, even if c is nil.
 func (c chore) request() {
 	select {
 	case c <- struct{}{}:

@@ -37,7 +37,8 @@ func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 	}
 
 	// The purge also runs after a conflict, because this DeleteLog may be the retry of one that was interrupted.
-	if failed, ok := errors.AsType[*backends.Error](e.purgeAll(ctx)); ok {
+	purgeErr := e.purgeAll(ctx)
+	if failed, ok := errors.AsType[*backends.Error](purgeErr); ok {
 		return cmp.Or(err, unknown(failed.Err))
 	}
 	return err
@@ -55,7 +56,7 @@ func (e engine) purgeAll(ctx context.Context) error {
 	for {
 		op := &purgeOp{tombstones: e.deletedTag()}
 		if err := e.purges.Do(ctx, op); err != nil {
-			return rejected(ctx, err)
+			return classify(ctx, err)
 		}
 		if !op.more {
 			return nil

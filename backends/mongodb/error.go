@@ -58,28 +58,33 @@ var dataCodes = map[int]string{
 	11000: "DuplicateKey", 16755: "invalid geometry",
 }
 
+// hasCode reports whether err is or wraps a server error with one of the codes.
 func hasCode(err error, codes ...int) bool {
 	server, ok := errors.AsType[mongo.ServerError](err)
 	return ok && slices.ContainsFunc(codes, server.HasErrorCode)
 }
 
-// denied reports whether the user, or the client's API version, may not run a command.
-func denied(err error) bool { return hasCode(err, codeUnauthorized, codeAPIStrict, codeAtlas) }
+// isDenied reports whether the user, or the client's API version, may not run a command.
+func isDenied(err error) bool { return hasCode(err, codeUnauthorized, codeAPIStrict, codeAtlas) }
 
 // isTransient reports whether a transaction was aborted and may succeed if it is run again.
 func isTransient(err error) bool {
-	if hasCode(err, codeInterrupted) { // Another process took it for abandoned.
+	if hasCode(err, codeInterrupted) { // Another process may have ended the transaction as abandoned.
 		return !errors.Is(err, backends.ErrUnknown)
 	}
+
 	labeled, ok := errors.AsType[mongo.LabeledError](err)
 	return ok && labeled.HasErrorLabel("TransientTransactionError") && !errors.Is(err, backends.ErrUnknown)
 }
 
-// rejected classifies the error of an operation that sent no commit, unless it has a class.
-func rejected(ctx context.Context, err error) error {
+// classify gives a class to the error of an operation that has sent no commit. That class is [backends.ErrRefused],
+// unless the caller's context ctx has ended. Then it is [backends.ErrUnknown], because a group may still run the
+// operation. An error that already has a class is returned unchanged.
+func classify(ctx context.Context, err error) error {
 	if _, classified := errors.AsType[*backends.Error](err); classified || err == nil {
 		return err
 	}
+
 	switch {
 	case ctx.Err() != nil:
 		return unknown(err)
@@ -93,7 +98,10 @@ func rejected(ctx context.Context, err error) error {
 	return refused(err)
 }
 
+// refused returns err as a definite failure: nothing was written.
 func refused(err error) error { return &backends.Error{Class: backends.ErrRefused, Err: err} }
+
+// unknown returns err as an unknown outcome: the write may have happened, or still may.
 func unknown(err error) error { return &backends.Error{Class: backends.ErrUnknown, Err: err} }
 
 // commitError classifies the error of commitTransaction. The driver retries that command, so an
@@ -109,8 +117,8 @@ func commitError(err error) error {
 	return unknown(err)
 }
 
-// viewCause makes the error of a view function permanent if its data is at fault. It also hides
-// the server's message, which can quote values.
+// viewCause returns the cause to report for the error of a view function. It makes the error permanent if the view's
+// data is at fault. It also hides the server's message, which can quote values.
 func viewCause(err error) error {
 	if errors.Is(err, driver.ErrDocumentTooLarge) {
 		return fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
@@ -118,10 +126,12 @@ func viewCause(err error) error {
 	if _, ok := errors.AsType[mongo.MarshalError](err); ok {
 		return fmt.Errorf("%w: %w", backends.ErrInvalid, &redactedError{"a value cannot be encoded as BSON", err})
 	}
+
 	codes := mongo.ErrorCodes(err)
 	if len(codes) == 0 || codes[0] == 0 {
 		return err
 	}
+
 	named := func(name string) error {
 		return &redactedError{fmt.Sprintf("MongoDB error %d (%s)", codes[0], name), err}
 	}
@@ -137,6 +147,7 @@ func viewCause(err error) error {
 	return named("write error")
 }
 
+// redactedError replaces the text of cause, and keeps cause for errors.Is and errors.As.
 type redactedError struct {
 	text  string
 	cause error
@@ -145,8 +156,10 @@ type redactedError struct {
 func (e *redactedError) Error() string { return e.text }
 func (e *redactedError) Unwrap() error { return e.cause }
 
+// maxName is the most bytes that a key, an ID or a view name may have.
 const maxName = 4096
 
+// checkNames fails with [backends.ErrTooLarge] if a name is longer than maxName.
 func checkNames(names ...string) error {
 	if slices.ContainsFunc(names, func(name string) bool { return len(name) > maxName }) {
 		return refused(fmt.Errorf("%w: a key, ID or view name has more than %d bytes", backends.ErrTooLarge, maxName))

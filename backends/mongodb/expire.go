@@ -15,13 +15,14 @@ var _ durable.SummaryLister = engine{}
 // forgotten replaces the ID of an entry whose chunk still has others. No service accepts it as an ID.
 const forgotten = "\x00forgotten"
 
+// remains reports whether the ID of c is still stored.
 func (c chunkEntry) remains() bool { return string(c.ID) != forgotten }
 
 // Identities shares the read of a short log with other keys. For a longer log it makes further requests on the same
 // snapshot.
 func (e engine) Identities(ctx context.Context, key string, from, to int64) (page []durable.StoredEntry, err error) {
 	p := e.partition(key)
-	result, err := e.read(ctx, read{p: p, log: true, chunks: true})
+	result, err := e.read(ctx, readRequest{p: p, log: true, chunks: true})
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +49,7 @@ func (e engine) Identities(ctx context.Context, key string, from, to int64) (pag
 		}
 		return nil
 	})
-	return page, rejected(ctx, err)
+	return page, classify(ctx, err)
 }
 
 // identitiesIn returns the entries of chunks in a range of offsets, unless they are forgotten. Only trimmed entries have
@@ -73,7 +74,8 @@ func identitiesIn(chunks []chunkDoc, head headDoc, from, to int64) (page []durab
 	return page
 }
 
-// chunksAfterGap is remainingChunks from the first chunk on, however far that is.
+// chunksAfterGap is like remainingChunks, but begins at the first chunk that remains in the range, however many
+// forgotten entries precede it.
 func (d *DB) chunksAfterGap(ctx context.Context, p partition, from, to int64) ([]chunkDoc, error) {
 	next, err := find[chunkDoc](ctx, d, between(p, p.chunks().at(from).ID, p.chunks().end()).only("first").first(1))
 	if len(next) == 0 || next[0].First >= to {
@@ -90,7 +92,7 @@ func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.Sto
 
 	if x.trims {
 		// After this read, no snapshot has an older registry. So the trim sees every view that was registered before.
-		if _, err := latest[registryDoc](ctx, e.DB, e.registry()); err != nil {
+		if _, err := getLatest[registryDoc](ctx, e.DB, e.registry()); err != nil {
 			return "", err
 		}
 	}
@@ -144,7 +146,7 @@ func (x *expiry) runShared(ctx context.Context) error {
 		if errors.Is(err, share.ErrAlone) {
 			return err
 		}
-		return rejected(ctx, err)
+		return classify(ctx, err)
 	})
 }
 
@@ -196,13 +198,16 @@ func (x *expiry) advanceFirst(ctx context.Context, w *writeSet, l *logState, r r
 	if x.before >= l.head.Len {
 		return "", errConflict
 	}
+
 	if err := x.syncMarks(ctx, w, l, r); err != nil {
 		return "", err
 	}
 	for _, m := range l.marks {
 		w.lock(m.Doc.Ref) // As in trimPage.
 	}
-	if _, lacking, err = x.trimLimit(ctx, l, x.before); lacking == "" {
+
+	_, lacking, err = x.trimLimit(ctx, l, x.before)
+	if lacking == "" {
 		l.head.First = max(l.head.First, x.before)
 	}
 	x.putLog(w, l)
@@ -218,34 +223,49 @@ func cloneEntries(entries []durable.StoredEntry) []durable.StoredEntry {
 	return entries
 }
 
-// replaceEntries fails with a conflict unless the last of entries is stored.
+// replaceEntries replaces the stored bodies of entries, and forgets the entries whose new body is empty. It removes the
+// idDoc of a forgotten entry, and a chunk once all its entries are forgotten.
+//
+// It skips an entry that is not stored with its offset and ID, as when another process has forgotten it already. For the
+// last of entries, that is a conflict.
 func replaceEntries(ctx context.Context, w *writeSet, p partition, entries []durable.StoredEntry, source chunkSource) error {
-	var gone []ref
-	single := map[string][]ref{} // The chunks of one entry, by its new body.
-	for last := entries[len(entries)-1]; len(entries) > 0; {
+	var toRemove []ref
+	single := map[string][]ref{} // The chunks of one entry, by its new body. One write updates all with the same body.
+
+	last := entries[len(entries)-1]
+	for len(entries) > 0 {
 		chunks, err := source(ctx, entries[0].Pos, last.Pos+1)
 		if err != nil {
 			return err
-		} else if len(chunks) == 0 {
+		}
+		if len(chunks) == 0 {
 			return errConflict
 		}
+
 		for _, chunk := range chunks {
+			// Update the chunk in memory.
 			for ; len(entries) > 0 && entries[0].Pos < chunk.end(); entries = entries[1:] {
 				entry := entries[0]
-				switch i := entry.Pos - chunk.First; {
+				i := entry.Pos - chunk.First
+
+				switch {
 				case i < 0 || string(chunk.Entries[i].ID) != entry.ID:
 					if len(entries) == 1 {
 						return errConflict
 					}
 				case len(entry.Body) == 0:
-					chunk.Entries[i], gone = chunkEntry{ID: []byte(forgotten)}, append(gone, p.ids().child(entry.ID))
+					chunk.Entries[i] = chunkEntry{ID: []byte(forgotten)}
+					toRemove = append(toRemove, p.ids().child(entry.ID))
 				default:
 					chunk.Entries[i].Body = entry.Body
 				}
 			}
-			switch body := string(chunk.Entries[0].Body); {
+
+			// Choose the cheapest write for it.
+			body := string(chunk.Entries[0].Body)
+			switch {
 			case !slices.ContainsFunc(chunk.Entries, chunkEntry.remains):
-				gone = append(gone, chunk.Doc.Ref)
+				toRemove = append(toRemove, chunk.Doc.Ref)
 			case len(chunk.Entries) == 1 && body != "":
 				single[body] = append(single[body], chunk.Doc.Ref)
 			default:
@@ -253,10 +273,11 @@ func replaceEntries(ctx context.Context, w *writeSet, p partition, entries []dur
 			}
 		}
 	}
+
 	for body, chunks := range single {
 		w.setAll(among(chunks), "entries.0.body", []byte(body))
 	}
-	for page := range slices.Chunk(gone, pageLen) {
+	for page := range slices.Chunk(toRemove, pageLen) {
 		w.removeAll(among(page))
 	}
 	return nil

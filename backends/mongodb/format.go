@@ -15,7 +15,11 @@ import (
 // This file is the stored format. A change needs a new version, a migration and a fixture.
 const formatVersion = 1
 
-const idIndex, tagIndex = "_id_", "tags"
+// The names of the indexes that queries use.
+const (
+	idIndex  = "_id_"
+	tagIndex = "tags"
+)
 
 // partition is the shard key: KIND/KEY. Keys, IDs and view names are percent-encoded, so they
 // contain neither "/" nor "!".
@@ -25,6 +29,7 @@ func (e engine) partition(key string) partition {
 	return partition(e.kind + "/" + url.QueryEscape(key))
 }
 
+// key returns the user's key, which is the inverse of [engine.partition].
 func (p partition) key() (string, error) {
 	_, escaped, _ := strings.Cut(string(p), "/")
 	return url.QueryUnescape(escaped)
@@ -37,6 +42,9 @@ type ref struct {
 	Partition partition `bson:"k"`
 }
 
+// The methods below give the layout of a partition. The _ids form a tree, so that one range of _ids selects a
+// document with its descendants. Not every ref has a document: some are only parents.
+
 func (p partition) root() ref   { return ref{string(p), p} }
 func (p partition) record() ref { return p.root().child("record") } // A recordDoc.
 func (p partition) view() ref   { return p.record().child("view") } // A bodyDoc.
@@ -46,26 +54,30 @@ func (p partition) head() ref   { return p.log().child("head") }    // A headDoc
 func (p partition) ids() ref    { return p.log().child("ids") }     // An idDoc per ID.
 func (p partition) chunks() ref { return p.log().child("entries") } // Each chunkDoc at its last offset.
 
-// queue is a queueDoc. It follows the checkpoints, so one range has all that a read of a log needs.
+// queue addresses a queueDoc. Its _id sorts right after the checkpoints, so one range has all that a read of a log needs.
 func (p partition) queue() ref { return p.log().child("headQueue") }
 
-// skipped has a skipDoc per offset.
+// skipped is the parent of the skipDocs of a view, one per offset.
 func (p partition) skipped(view string) ref { return p.log().child("skipped").child(view) }
 
+// registry addresses the registryDoc of the kind. No key has its partition, because an encoded key contains no "!".
 func (e engine) registry() ref { return partition(e.kind + "/!views").root() }
 
+// formatRef addresses the formatDoc.
 var formatRef = partition("!format").root()
 
 func (r ref) child(name string) ref { return ref{r.ID + "/" + url.QueryEscape(name), r.Partition} }
 func (r ref) at(offset int64) ref   { return r.child(fmt.Sprintf("%016x", offset)) }
 func (r ref) doc() doc              { return doc{Ref: r} }
 
-// end is the first _id after r and its descendants: "0" follows "/".
+// end returns an upper bound for the _ids of the descendants of r. In ASCII, "0" follows "/".
 func (r ref) end() string { return r.ID + "0" }
 
+// name returns the name that was passed to child.
 func (r ref) name() (string, error) { return url.QueryUnescape(r.ID[strings.LastIndex(r.ID, "/")+1:]) }
 
-// tag names a listing. Only documents that are listed have an entry in the tag index.
+// tag names a listing, such as the pending checkpoints of a view. A document is in the listings whose tags it has, and
+// only documents with tags have an entry in the tag index.
 type tag string
 
 func (e engine) recordsTag() tag      { return tag(e.kind + "/records") }
@@ -75,17 +87,19 @@ func (e engine) viewTag(id int64) tag { return tag(fmt.Sprintf("%s/views/%x", e.
 func (t tag) pending() tag            { return t + "/pending" }
 func (t tag) parked() tag             { return t + "/parked" }
 
-// doc has the fields of all documents. Those that were locked also have a random "lock".
+// doc has the fields that all documents share. A document that [writeSet.lock] has locked also has a random "lock".
 type doc struct {
 	Ref  ref   `bson:",inline"`
 	Tags []tag `bson:"tags,omitempty"`
 }
 
+// formatDoc holds the version of the collection's format.
 type formatDoc struct {
 	Doc     doc `bson:",inline"`
 	Version int `bson:"version"`
 }
 
+// recordDoc is the record of a key, with its marker.
 type recordDoc struct {
 	Doc     doc            `bson:",inline"`
 	Fence   backends.Fence `bson:"fence"`
@@ -96,13 +110,14 @@ type recordDoc struct {
 	Since   bson.DateTime  `bson:"since,omitempty"` // Set while it is listed as pending.
 }
 
+// bodyDoc is the view of a record, one of its rows, or the counter of its rows. Seq orders the rows.
 type bodyDoc struct {
 	Doc  doc    `bson:",inline"`
 	Seq  int64  `bson:"seq,omitempty"`
 	Body []byte `bson:"body,omitempty"`
 }
 
-// headDoc has no fence while the key is only reserved, or its log is being deleted.
+// headDoc is the head of a log. Its fence is 0 while the key is only reserved, and while its log is being deleted.
 type headDoc struct {
 	Doc     doc            `bson:",inline"`
 	Fence   backends.Fence `bson:"fence"`
@@ -137,6 +152,7 @@ type markDoc struct {
 	Since    bson.DateTime  `bson:"since,omitempty"` // Set while it is listed as pending.
 }
 
+// skipDoc is an entry that a view has skipped.
 type skipDoc struct {
 	Doc    doc           `bson:",inline"`
 	Pos    int64         `bson:"offset"`
@@ -146,7 +162,8 @@ type skipDoc struct {
 	Parked bool          `bson:"parked,omitempty"`
 }
 
-// blockLen aligns chunks: none crosses a multiple of it, which bounds the _id range of a page.
+// blockLen aligns chunks: no chunk crosses a multiple of it. A chunk's _id has the offset of its last entry, so this
+// bounds the range of _ids in which the chunk of an offset can be.
 const blockLen = 256
 
 // chunkDoc has consecutive entries of one commit. Trimming removes only their bodies. See also forgotten.
@@ -161,6 +178,8 @@ type chunkEntry struct {
 	Body []byte `bson:"body,omitempty"`
 }
 
+// idDoc records that a log has an ID. Its unique _id makes a second commit of that ID fail. Chunk is the last offset of
+// the entry's chunk.
 type idDoc struct {
 	Doc   doc   `bson:",inline"`
 	Chunk int64 `bson:"chunk"`
@@ -170,19 +189,20 @@ type idDoc struct {
 type registryDoc struct {
 	Doc   doc            `bson:",inline"`
 	Views []registration `bson:"views"`
-	// Pass identifies the unfinished pass that applies the last change to all logs, or is 0. After
-	// is the last head that it has reached.
+	// Pass identifies the unfinished pass that applies the last change of Views to all logs, or is 0. After
+	// is the _id of the last head that the pass has handled.
 	Pass  int64  `bson:"pass,omitempty"`
 	After string `bson:"after,omitempty"`
 }
 
+// registration is a registered view.
 type registration struct {
 	Name  string        `bson:"name"`
 	ID    int64         `bson:"id"`              // A view that is dropped and registered again gets another.
 	Since bson.DateTime `bson:"since,omitempty"` // Set until every log has its checkpoint.
 }
 
-// randomID returns 63 random bits, never 0. A counter would be a document that all shards write.
+// randomID returns 63 random bits, never 0. A counter would need a document that all shards write.
 func randomID() int64 { return 1 + rand.Int64N(math.MaxInt64) }
 
 func newFence() backends.Fence { return backends.Fence(randomID()) }

@@ -14,23 +14,28 @@ import (
 type totals struct {
 	Group   int64         `bson:"_id"`
 	Count   int64         `bson:"count"`
-	Oldest  bson.DateTime `bson:"oldest"`
-	Entries int64         `bson:"entries"` // Of heads only.
-	Pending int64         `bson:"pending"` // Of checkpoints and records, as is Parked.
-	Parked  int64         `bson:"parked"`
+	Oldest  bson.DateTime `bson:"oldest"`  // The earliest time since which a document is pending.
+	Entries int64         `bson:"entries"` // For heads: the entries that are not trimmed.
+	Pending int64         `bson:"pending"` // For checkpoints and records: how many are pending.
+	Parked  int64         `bson:"parked"`  // For checkpoints and records: how many are parked, or have a parked entry.
 }
 
 // totalsBy summarizes the documents of q for each value of group, which is nil or an int64 field.
 func (d *DB) totalsBy(ctx context.Context, q query, group any) (map[int64]totals, error) {
 	cursor, err := d.docs.Aggregate(ctx, []bson.M{{"$match": q.filter}, {"$group": bson.M{
-		"_id": group, "count": bson.M{"$sum": 1}, "oldest": bson.M{"$min": "$since"},
+		"_id":     group,
+		"count":   bson.M{"$sum": 1},
+		"oldest":  bson.M{"$min": "$since"},
 		"entries": bson.M{"$sum": bson.M{"$subtract": bson.A{"$len", "$first"}}},
-		"pending": countIf("$since"), "parked": countIf("$parked"),
+		"pending": countIf("$since"),
+		"parked":  countIf("$parked"),
 	}}}, options.Aggregate().SetHint(q.index))
+
 	var all []totals
 	if err == nil {
 		err = cursor.All(ctx, &all)
 	}
+
 	groups := map[int64]totals{}
 	for _, t := range all {
 		groups[t.Group] = t
@@ -38,15 +43,16 @@ func (d *DB) totalsBy(ctx context.Context, q query, group any) (map[int64]totals
 	return groups, err
 }
 
+// total summarizes all documents of q.
 func (d *DB) total(ctx context.Context, q query) (totals, error) {
 	groups, err := d.totalsBy(ctx, q, nil)
 	return groups[0], err
 }
 
-// countIf counts the documents that have a field which is omitted when empty.
+// countIf returns an accumulator that counts the documents in which field is set. The field must be omitted when empty.
 func countIf(field string) bson.M { return bson.M{"$sum": bson.M{"$cond": bson.A{field, 1, 0}}} }
 
-// lag counts a pending key with a parked entry as both pending and parked.
+// lag returns t as a Lag. A pending key with a parked entry counts as both pending and parked.
 func (t totals) lag() backends.Lag {
 	lag := backends.Lag{Pending: t.Pending, Parked: t.Parked, Entries: t.Entries}
 	if t.Pending > 0 {
@@ -65,7 +71,7 @@ func unfinished(listings ...tag) query {
 }
 
 func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
-	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
+	err = e.withSnapshot(ctx, allShards, func(ctx context.Context) error {
 		t, err := e.total(ctx, unfinished(e.recordsTag()))
 		lag = t.lag()
 		return err
@@ -73,37 +79,47 @@ func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
 	return lag, err
 }
 
-// viewsBehind returns the logs that each view lacks, by its ID. Entries omits the backlog of its
-// checkpoints. Unless a view is being registered, it takes one request.
+// viewsBehind summarizes the logs in which each of views is behind, by the view's ID. Entries counts only the entries
+// of logs that have no checkpoint yet; backlog counts the others. It takes one request, and one more for each view that
+// is being registered.
 func (e engine) viewsBehind(ctx context.Context, r registryDoc, views ...string) (map[int64]totals, error) {
 	listings := make([]tag, len(views))
 	for i, view := range views {
 		listings[i] = e.viewTag(r.view(view).ID) // Nothing has the tag of an unknown view.
 	}
+
 	byID, err := e.totalsBy(ctx, unfinished(listings...), "$viewId")
 	for i := 0; i < len(views) && err == nil; i++ {
 		v := r.view(views[i])
 		if v.Since == 0 {
 			continue
 		}
+
+		// The view is being registered. The logs that have no checkpoint of it yet count as pending since that began.
 		var unreached totals
 		unreached, err = e.total(ctx, e.allLogs().where("_id", "$gt", r.After).where("views", "$ne", v.ID))
+
 		t := byID[v.ID]
 		if unreached.Count > 0 && (t.Pending == 0 || v.Since < t.Oldest) {
 			t.Oldest = v.Since
 		}
-		t.Count, t.Pending, t.Entries = t.Count+unreached.Count, t.Pending+unreached.Count, unreached.Entries
+		t.Count += unreached.Count
+		t.Pending += unreached.Count
+		t.Entries = unreached.Entries
 		byID[v.ID] = t
 	}
 	return byID, err
 }
 
+// lags returns the lag of each of views. The result has their length even after an error.
 func (e engine) lags(ctx context.Context, r registryDoc, views ...string) ([]backends.Lag, error) {
 	byID, err := e.viewsBehind(ctx, r, views...)
 	lags := make([]backends.Lag, len(views))
 	for i := 0; i < len(views) && err == nil; i++ {
 		id := r.view(views[i]).ID
-		if lags[i] = byID[id].lag(); lags[i].Pending > 0 {
+		lags[i] = byID[id].lag()
+
+		if lags[i].Pending > 0 {
 			var backlog int64
 			backlog, err = e.backlog(ctx, e.viewTag(id).pending())
 			lags[i].Entries += backlog
@@ -113,11 +129,12 @@ func (e engine) lags(ctx context.Context, r registryDoc, views ...string) ([]bac
 }
 
 func (e engine) LagOf(ctx context.Context, view string) (lag backends.Lag, err error) {
-	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
+	err = e.withSnapshot(ctx, allShards, func(ctx context.Context) error {
 		r, err := get[registryDoc](ctx, e.docs, e.registry())
 		if err != nil {
 			return err
 		}
+
 		lags, err := e.lags(ctx, r, view)
 		lag = lags[0]
 		return err
@@ -131,29 +148,36 @@ func (e engine) PollLags(ctx context.Context, views []string) (lags []backends.L
 	if err != nil {
 		return nil, err
 	}
-	err = e.recent(ctx, max(e.timeout, countTime), func(ctx context.Context) (err error) {
+
+	err = e.readRecent(ctx, max(e.timeout, scanTimeout), func(ctx context.Context) (err error) {
 		lags, err = e.lags(ctx, r, views...)
 		return err
 	})
 	return lags, err
 }
 
-// backlog joins checkpoints with their heads page by page. Across shards, $lookup would send one
-// request per checkpoint.
+// backlog returns how many entries the checkpoints with the tag t have yet to project, including the skipped ones. It
+// joins them with their heads page by page. Across shards, $lookup would send one request per checkpoint.
 func (d *DB) backlog(ctx context.Context, t tag) (entries int64, err error) {
-	for after := ""; ; {
+	after := ""
+	for {
 		marks, err := find[markDoc](ctx, d, tagged(t).where("_id", "$gt", after).first(pageLen))
 		if err != nil {
 			return 0, err
 		}
-		refs, done := make([]ref, len(marks)), map[partition]int64{}
+
+		refs := make([]ref, len(marks))
+		projected := map[partition]int64{}
 		for i, m := range marks {
-			refs[i], after = m.Doc.Ref.Partition.head(), m.Doc.Ref.ID
-			done[m.Doc.Ref.Partition] = m.Shown - int64(m.Retrying+m.Parked)
+			refs[i] = m.Doc.Ref.Partition.head()
+			projected[m.Doc.Ref.Partition] = m.Shown - int64(m.Retrying+m.Parked)
+			after = m.Doc.Ref.ID
 		}
+
 		heads, err := lookup[headDoc](ctx, d, refs, "len")
 		for _, head := range heads {
-			entries += max(0, head.Len-done[head.Doc.Ref.Partition]) // Without a snapshot, the log may have been deleted since.
+			// A poll has no snapshot, so the log may have been deleted since its checkpoint was read.
+			entries += max(0, head.Len-projected[head.Doc.Ref.Partition])
 		}
 		if err != nil || len(marks) < pageLen {
 			return entries, err
@@ -162,7 +186,7 @@ func (d *DB) backlog(ctx context.Context, t tag) (entries int64, err error) {
 }
 
 func (e engine) Progress(ctx context.Context, view string) (behind, logs int64, err error) {
-	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
+	err = e.withSnapshot(ctx, allShards, func(ctx context.Context) error {
 		all, err := e.total(ctx, e.allLogs())
 		if err != nil {
 			return err
@@ -171,10 +195,13 @@ func (e engine) Progress(ctx context.Context, view string) (behind, logs int64, 
 		if err != nil {
 			return err
 		}
+
 		byID, err := e.viewsBehind(ctx, r, view)
 		id := r.view(view).ID
-		if behind, logs = byID[id].Count, all.Count; id == 0 {
-			behind = logs
+		logs = all.Count
+		behind = byID[id].Count
+		if id == 0 {
+			behind = logs // No log has a checkpoint of an unknown view.
 		}
 		return err
 	})

@@ -21,6 +21,28 @@
 // a process of the same database user ends that transaction.
 package mongodb
 
+// A guide to the source
+//
+// format.go defines the documents. A log consists of a head, one checkpoint per view, chunks of entries, and one
+// document per ID. The head and each checkpoint have a fence of their own.
+//
+// A commit to a log, or a move of a checkpoint, is a logUpdate (update.go). One that may share a transaction goes through
+// these steps:
+//
+//  1. It joins a group of the key's shard (shard.go), which batches it with the updates of other keys.
+//  2. One transaction (session.go) reads the heads and checkpoints of the whole batch.
+//  3. Each update compares its fence in memory, and adds its writes to a writeSet (writes.go).
+//  4. The writeSet is sent, and the transaction is committed with a journaled majority.
+//  5. If the transaction is rolled back, it is retried and then split. A key that still fails is set apart, and gets
+//     transactions of its own until one succeeds.
+//
+// A read (read.go) is batched in the same way. It gets a cluster time that a majority has confirmed, and then reads
+// a snapshot at that time.
+//
+// Transactions have snapshot isolation: two of them conflict only if they write the same document. So a transaction
+// that relies on a document staying as it was read must write that document, or lock it with writeSet.lock. The fences
+// and these conflicts provide all safety. The arbiters, the turns and the placement affect only speed and fairness.
+
 import (
 	"cmp"
 	"context"
@@ -58,36 +80,36 @@ type Config struct {
 // DB uses one collection. Make one with [Open]. A DB is safe for concurrent use, and any number of
 // processes may share the collection.
 type DB struct {
-	database *mongo.Database // With the caller's options, for views.
-	docs     *mongo.Collection
+	database *mongo.Database   // With the caller's options, for views.
+	docs     *mongo.Collection // The collection, with this package's own options.
 	concern  *writeconcern.WriteConcern
 	timeout  time.Duration
 	sharded  bool
 
 	viewTimeout          time.Duration
-	writes, transactions atomic.Uint64
+	writes, transactions atomic.Uint64 // The counts that Sharing reports.
 
-	cluster       *shard // The replica set, or what spans all shards.
-	placement     atomic.Pointer[placement]
-	shards        *shardSet // Only the chore of the placement uses it, and Close after that.
-	keyConflicts  *keyArbiters
-	viewConflicts *arbiter // Keys of all shards may write the same document of a view.
+	cluster       *shard                    // Serves a replica set, or the reads that span the shards of a cluster.
+	placement     atomic.Pointer[placement] // Nil unless the cluster is sharded.
+	shards        *shardSet                 // Needs no lock: Open, the chore placementRefresh and Close use it one after the other.
+	keyConflicts  *keyArbiters              // Keeps the trims and the other updates of a key from overlapping.
+	viewConflicts *arbiter                  // One for the whole DB, because keys of all shards may write the same document of a view.
 	purges        *share.Group[*purgeOp]
 
 	*lifetime
-	chores                    sync.WaitGroup
-	placementUsed, conflicted chore
+	chores                            sync.WaitGroup
+	placementRefresh, abandonedSearch chore
 
-	mu        sync.Mutex
-	closed    bool           // Guarded by mu.
-	committed bson.Timestamp // Guarded by mu. The time of the last transaction.
-	sessions  sync.WaitGroup
+	mu             sync.Mutex
+	closed         bool           // Guarded by mu.
+	lastCommitTime bson.Timestamp // Guarded by mu. The cluster time of the newest transaction that this DB has committed.
+	sessions       sync.WaitGroup // The open sessions. None is added once closed is set.
 }
 
-// lifetime is that of the chores. It is behind a pointer so that [DB] stays comparable.
+// lifetime holds the context of the chores, which Close cancels. It is behind a pointer so that [DB] stays comparable.
 type lifetime struct {
-	life context.Context
-	stop context.CancelFunc
+	choreCtx   context.Context
+	stopChores context.CancelFunc
 }
 
 // Open returns a DB on a database of the caller's client. It writes no data. It fails with
@@ -104,11 +126,15 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	if err != nil {
 		return nil, fmt.Errorf("mongodb: open %s: %w", database.Name(), err)
 	}
+
 	d.lifetime = &lifetime{}
-	d.life, d.stop = context.WithCancel(context.Background())
+	d.choreCtx, d.stopChores = context.WithCancel(context.Background())
+
 	d.keyConflicts = &keyArbiters{inUse: map[partition]*usedArbiter{}}
-	d.conflicted, d.viewConflicts = d.startChore(abandonedPause, d.endAbandoned), newArbiter()
-	d.purges = share.New(share.Config[*purgeOp]{Workers: 1, Max: 2 * groupSize, Slow: slowTime, Run: d.purgePages})
+	d.viewConflicts = newArbiter()
+	d.abandonedSearch = d.startChore(abandonedSearchInterval, d.endAbandoned)
+	d.purges = share.New(share.Config[*purgeOp]{Workers: 1, Max: 2 * groupSize, Slow: slowAfter, Run: d.purgePages})
+
 	d.shards = &shardSet{byName: map[string]*shard{}}
 	if d.sharded {
 		d.cluster = d.newShard(allShardsSlots)
@@ -119,6 +145,7 @@ func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, er
 	return d, nil
 }
 
+// newDB returns the part of a DB that both Open and Migrate need, and checks the server. It starts no goroutine.
 func newDB(ctx context.Context, database *mongo.Database, config Config) (*DB, error) {
 	if database == nil {
 		panic("mongodb: database is nil")
@@ -129,6 +156,7 @@ func newDB(ctx context.Context, database *mongo.Database, config Config) (*DB, e
 	if config.ViewTimeout < 0 {
 		return nil, fmt.Errorf("Config.ViewTimeout is negative: %v", config.ViewTimeout)
 	}
+
 	d := &DB{
 		database:    database,
 		concern:     &writeconcern.WriteConcern{W: "majority", Journal: new(true)},
@@ -136,17 +164,20 @@ func newDB(ctx context.Context, database *mongo.Database, config Config) (*DB, e
 		viewTimeout: cmp.Or(config.ViewTimeout, time.Second),
 	}
 	d.docs = d.ownDatabase(database.Name(), readconcern.Majority()).Collection(cmp.Or(config.Collection, "goferry"))
-	d.committed = *d.signature()
+	d.lastCommitTime = *d.signature() // A valid time before all commits.
+
 	return d, d.checkServer(ctx)
 }
 
-// ownDatabase ignores the options of the client.
+// ownDatabase returns a database of the caller's client with this package's concerns, read preference and BSON
+// encoding, whatever options the client has.
 func (d *DB) ownDatabase(name string, level *readconcern.ReadConcern) *mongo.Database {
 	return d.database.Client().Database(name, options.Database().
 		SetWriteConcern(d.concern).SetReadConcern(level).SetReadPreference(readpref.Primary()).
 		SetRegistry(bson.NewRegistry()).SetBSONOptions(&options.BSONOptions{}))
 }
 
+// namespace returns MongoDB's full name of the collection.
 func (d *DB) namespace() string { return d.database.Name() + "." + d.docs.Name() }
 
 // Close rejects further operations and waits for those that are running. It does not disconnect
@@ -155,13 +186,16 @@ func (d *DB) Close() error {
 	d.mu.Lock()
 	d.closed = true
 	d.mu.Unlock()
-	d.stop()
+
+	d.stopChores()
 	d.chores.Wait()
+
 	d.purges.Close()
 	d.cluster.close()
 	for _, s := range d.shards.byName {
 		s.close()
 	}
+
 	d.sessions.Wait()
 	return nil
 }
@@ -180,8 +214,8 @@ type engine struct {
 	kind string
 }
 
-// count notes a transaction with so many writes.
-func (d *DB) count(writes int) {
+// countTransaction adds a transaction with this number of writes to what Sharing reports.
+func (d *DB) countTransaction(writes int) {
 	d.writes.Add(uint64(writes))
 	d.transactions.Add(1)
 }
@@ -193,9 +227,10 @@ func (e engine) Sharing() durable.Sharing {
 			shards[r.shard] = true
 		}
 	}
+
 	sharing := durable.Sharing{Writes: e.writes.Load(), Transactions: e.transactions.Load()}
 	for s := range shards {
-		sharing.KeysApart += s.alone.Len()
+		sharing.KeysApart += s.gate.Len()
 	}
 	return sharing
 }

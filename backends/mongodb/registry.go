@@ -1,11 +1,18 @@
 package mongodb
 
+// The registry
+//
+// One document per kind lists the registered views. Register and Drop change it, and then run a pass over all logs,
+// which locks each head and makes the log's checkpoints match the registry (sync.go). The registry records how far the
+// pass has got, so any process can continue it. Each change starts a new pass from the first log, which also completes
+// the earlier changes. engine.createLog explains why a pass cannot miss a new log.
+
 import (
 	"context"
 	"slices"
 )
 
-// view returns the zero registration for an unknown view.
+// view returns the registration of a view, or the zero registration if there is none.
 func (r registryDoc) view(name string) registration {
 	if i := slices.IndexFunc(r.Views, func(v registration) bool { return v.Name == name }); i >= 0 {
 		return r.Views[i]
@@ -13,8 +20,7 @@ func (r registryDoc) view(name string) registration {
 	return registration{}
 }
 
-// Register and Drop change the registry, and then run a resumable pass that makes the checkpoints
-// of every log match it.
+// Register adds view to the registry, and continues the pass until every log has its checkpoint.
 func (e engine) Register(ctx context.Context, view string) error {
 	r, err := e.addView(ctx, view)
 	for err == nil && r.view(view).Since != 0 {
@@ -35,6 +41,7 @@ func (e engine) Registering(ctx context.Context, view string) (bool, error) {
 	return r.view(view).Since != 0, err
 }
 
+// pollRegistry returns the registry, which may be stale: see [DB.readRecent].
 func (e engine) pollRegistry(ctx context.Context) (registryDoc, error) {
 	found, err := findRecent[registryDoc](ctx, e.DB, among([]ref{e.registry()}))
 	if len(found) == 0 {
@@ -43,45 +50,60 @@ func (e engine) pollRegistry(ctx context.Context) (registryDoc, error) {
 	return found[0], err
 }
 
+// addView adds view to the registry and starts a new pass, unless the view is there already. It returns the registry.
 func (e engine) addView(ctx context.Context, view string) (registryDoc, error) {
 	if err := checkNames(view); err != nil {
 		return registryDoc{}, err
 	}
-	if r, err := latest[registryDoc](ctx, e.DB, e.registry()); err != nil || r.view(view).ID != 0 {
+
+	if r, err := getLatest[registryDoc](ctx, e.DB, e.registry()); err != nil || r.view(view).ID != 0 {
 		return r, err
 	}
+
 	return e.changeRegistry(ctx, func(r *registryDoc) {
 		if r.view(view).ID == 0 {
 			r.Views = append(r.Views, registration{Name: view, ID: randomID(), Since: now()})
-			r.Pass, r.After = randomID(), ""
+			r.Pass = randomID()
+			r.After = ""
 		}
 	})
 }
 
+// Drop removes view from the registry, and continues the pass until it is complete.
 func (e engine) Drop(ctx context.Context, view string) error {
 	r, err := e.changeRegistry(ctx, func(r *registryDoc) {
 		if i := slices.Index(r.Views, r.view(view)); i >= 0 {
 			r.Views = slices.Delete(r.Views, i, i+1)
-			r.Pass, r.After = randomID(), ""
+			r.Pass = randomID()
+			r.After = ""
 		}
 	})
+
 	for err == nil && r.Pass != 0 {
 		r, err = e.continuePass(ctx, r)
 	}
 	return err
 }
 
+// changeRegistry applies change to the registry in a transaction, and returns the result. change may run more than once.
 func (e engine) changeRegistry(ctx context.Context, change func(*registryDoc)) (r registryDoc, err error) {
 	at := e.registry()
-	if _, err := e.read(ctx, read{p: at.Partition}); err != nil { // A mongos may otherwise choose an old snapshot.
+
+	// Without this read, a mongos may choose an old snapshot for the transaction.
+	if _, err := e.read(ctx, readRequest{p: at.Partition}); err != nil {
 		return r, err
 	}
+
 	err = e.transact(ctx, at.Partition, "", func(ctx context.Context, w *writeSet) (err error) {
-		if r, err = get[registryDoc](ctx, e.docs, at); err != nil {
+		r, err = get[registryDoc](ctx, e.docs, at)
+		if err != nil {
 			return err
 		}
+
 		r.Doc = at.doc()
-		if change(&r); len(r.Views) == 0 && r.Pass == 0 {
+		change(&r)
+
+		if len(r.Views) == 0 && r.Pass == 0 {
 			w.remove(at)
 		} else {
 			w.put(at, r)
@@ -91,7 +113,8 @@ func (e engine) changeRegistry(ctx context.Context, change func(*registryDoc)) (
 	return r, err
 }
 
-// continuePass handles one page of logs, including reserved keys, and saves its progress.
+// continuePass synchronizes the next page of logs, including reserved keys, and saves the progress of the pass. read is
+// the registry as it was last read, and the result is the new one.
 func (e engine) continuePass(ctx context.Context, read registryDoc) (registryDoc, error) {
 	partitions, next, err := e.partitionPage(ctx, tagged(e.logsTag()), read.After)
 	if err == nil {
@@ -100,13 +123,17 @@ func (e engine) continuePass(ctx context.Context, read registryDoc) (registryDoc
 	if err != nil {
 		return read, err
 	}
+
 	return e.changeRegistry(ctx, func(r *registryDoc) {
 		switch {
-		case r.Pass != read.Pass: // Another process has finished or restarted it.
+		case r.Pass != read.Pass:
+			// Another process has finished the pass, or started a new one.
 		case next != "":
 			r.After = max(r.After, next)
 		default:
-			r.Pass, r.After = 0, ""
+			// That was the last page, so every view is now completely registered.
+			r.Pass = 0
+			r.After = ""
 			for i := range r.Views {
 				r.Views[i].Since = 0
 			}

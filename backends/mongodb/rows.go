@@ -17,11 +17,13 @@ func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) e
 	return e.transact(ctx, p, "", func(ctx context.Context, w *writeSet) error { return e.addRows(ctx, w, p, rows) })
 }
 
-// addRows inserts the rows that are missing. The key's counter orders them, and serializes writers.
+// addRows inserts the rows that the view of p does not have yet. It numbers them from the key's counter, which gives
+// their order. Writing the counter also makes concurrent writers of the key's rows conflict.
 func (e engine) addRows(ctx context.Context, w *writeSet, p partition, rows []durable.StoredRow) error {
 	if len(rows) == 0 {
 		return nil
 	}
+
 	counter := p.rows()
 	refs := make([]ref, len(rows))
 	for i, row := range rows {
@@ -30,14 +32,16 @@ func (e engine) addRows(ctx context.Context, w *writeSet, p partition, rows []du
 		}
 		refs[i] = counter.child(row.ID)
 	}
+
 	found, err := lookup[bodyDoc](ctx, e.DB, append(refs, counter), "seq")
 	if err != nil {
 		return err
 	}
-	seqs := map[ref]int64{}
+	seqs := map[ref]int64{} // The numbers of the existing rows, and the last number under the ref of the counter.
 	for _, row := range found {
 		seqs[row.Doc.Ref] = row.Seq
 	}
+
 	for i, r := range refs {
 		if seqs[r] == 0 {
 			seqs[counter]++
@@ -49,7 +53,7 @@ func (e engine) addRows(ctx context.Context, w *writeSet, p partition, rows []du
 	return nil
 }
 
-// children omits names that are too long to have been stored.
+// children returns the refs of these children of r. It omits names that are too long to have been stored.
 func (r ref) children(names []string) []ref {
 	refs := make([]ref, 0, len(names))
 	for _, name := range names {
@@ -62,7 +66,7 @@ func (r ref) children(names []string) []ref {
 
 func (e engine) Present(ctx context.Context, key string, ids []string) (present []string, err error) {
 	p := e.partition(key)
-	err = e.snapshot(ctx, p, func(ctx context.Context) error {
+	err = e.withSnapshot(ctx, p, func(ctx context.Context) error {
 		found, err := lookup[ref](ctx, e.DB, p.rows().children(ids), "_id")
 		present = make([]string, len(found))
 		for i := 0; i < len(found) && err == nil; i++ {
@@ -77,6 +81,7 @@ func (e engine) Rows(ctx context.Context, key string) ([]durable.StoredRow, erro
 	p := e.partition(key)
 	found, err := findLatest[bodyDoc](ctx, e.DB, p, descendants(p.rows()))
 	slices.SortFunc(found, func(a, b bodyDoc) int { return cmp.Compare(a.Seq, b.Seq) })
+
 	rows := make([]durable.StoredRow, len(found))
 	for i := 0; i < len(found) && err == nil; i++ {
 		rows[i].Body = orEmpty(found[i].Body)

@@ -22,9 +22,11 @@ import (
 func (d *DB) startSession(opts *options.SessionOptionsBuilder) (*mongo.Session, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.closed {
 		return nil, ErrClosed
 	}
+
 	session, err := d.database.Client().StartSession(opts)
 	if err == nil {
 		d.sessions.Add(1)
@@ -47,21 +49,24 @@ func (d *DB) endSession(ctx context.Context, session *mongo.Session) {
 	d.sessions.Done()
 }
 
+// withoutSession hides any session in ctx, so that a request does not join the caller's transaction.
 func withoutSession(ctx context.Context) context.Context { return mongo.NewSessionContext(ctx, nil) }
 
-// allShards is the partition of reads that span keys.
+// allShards stands for a partition in reads that span keys.
 const allShards partition = ""
 
-// barrier returns a cluster time that includes every write to partitions acknowledged before the call.
+// barrier returns a cluster time that includes every write to partitions that was acknowledged before the call.
 //
 // It commits a read-only transaction. For that the server replicates a no-op, which a deposed primary
-// cannot. A linearizable read does the same, but does not flush the primary's journal, and so takes
+// cannot do. A linearizable read does the same, but does not flush the primary's journal, and so takes
 // up to 100 ms whenever the majority needs the primary.
 func (d *DB) barrier(ctx context.Context, partitions ...partition) (bson.Timestamp, error) {
-	filter := bson.M{"_id": ""} // No document has it.
+	// The filter matches no document. Its shard keys only decide which shards take part in the transaction.
+	filter := bson.M{"_id": ""}
 	if d.sharded && !slices.Contains(partitions, allShards) {
 		filter["k"] = bson.M{"$in": partitions}
 	}
+
 	var session *mongo.Session
 	err := d.retry(ctx, math.MaxInt, d.timeout, func(work context.Context) error {
 		return d.attempt(ctx, work, func(ctx context.Context, _ *writeSet) error {
@@ -70,146 +75,181 @@ func (d *DB) barrier(ctx context.Context, partitions ...partition) (bson.Timesta
 		})
 	})
 	if failed, ok := errors.AsType[*backends.Error](err); ok {
-		return bson.Timestamp{}, failed.Err // Without the class: nothing was written.
+		return bson.Timestamp{}, failed.Err // Drop the class, which may be "unknown", because nothing was written.
 	}
+
+	// The session began at the signature, so only a later time comes from the server.
 	if at := session.OperationTime(); at.After(*d.signature()) {
 		return *at, nil
 	}
 	return bson.Timestamp{}, errors.New("the server reported no operation time")
 }
 
-// countTime bounds reads across keys. It is how long the server keeps a snapshot.
-const countTime = 5 * time.Minute
+// scanTimeout bounds reads that span keys, unless Config.Timeout is longer. It is how long the server keeps a snapshot
+// by default.
+const scanTimeout = 5 * time.Minute
 
-// snapshot runs body on one majority-committed snapshot that is current for p.
-func (d *DB) snapshot(ctx context.Context, p partition, body func(context.Context) error) error {
-	current, err := d.read(ctx, read{p: p})
+// withSnapshot runs body on one majority-committed snapshot, which has every write to p that was acknowledged before
+// the call. p may be allShards.
+func (d *DB) withSnapshot(ctx context.Context, p partition, body func(context.Context) error) error {
+	current, err := d.read(ctx, readRequest{p: p})
 	if err != nil {
 		return err
 	}
+
 	timeout := d.timeout
 	if p == allShards {
-		timeout = max(timeout, countTime)
+		timeout = max(timeout, scanTimeout)
 	}
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return rejected(ctx, d.readAt(bounded, current.at, body))
+
+	return classify(ctx, d.readAt(bounded, current.at, body))
 }
 
+// readAt runs body on the snapshot at a cluster time. body must read through the context that it is given.
 func (d *DB) readAt(ctx context.Context, at bson.Timestamp, body func(context.Context) error) error {
 	session, err := d.startSession(options.Session().SetSnapshot(true).SetSnapshotTime(at))
 	if err != nil {
 		return err
 	}
 	defer d.endSession(ctx, session)
+
 	return body(mongo.NewSessionContext(ctx, session))
 }
 
-// txFunc is the body of a transaction. It reads through ctx, writes to w, and may run again.
+// txFunc is the body of a transaction. It reads through ctx and adds its writes to w. It runs again if the transaction
+// is retried.
 type txFunc func(ctx context.Context, w *writeSet) error
 
-// transact runs body in a transaction of its own, and retries transient errors such as write
+// transact runs body in a transaction that no other key shares, and retries transient errors such as write
 // conflicts. view is the transactional view that body may run, or "".
 //
-// The driver's WithTransaction would ignore ctx while committing, and hide whether it sent a commit.
+// The driver's WithTransaction is not used, because it would ignore ctx while committing, and hide whether it has sent
+// a commit.
 func (d *DB) transact(ctx context.Context, p partition, view string, body txFunc) error {
-	gate, wait := d.shardOf(p).alone, d.timeout
+	gate := d.shardOf(p).gate
+	maxWait := d.timeout
 	if view != "" {
-		wait = min(wait, d.catchUpTime()) // Then the caller commits without the view.
+		maxWait = min(maxWait, d.catchUpTimeout()) // After this wait, the caller commits without the view.
 	}
+
 	tries := 0
 	return d.retry(ctx, math.MaxInt, d.timeout, func(work context.Context) error {
+		tries++
+
 		run := func() error {
-			return rejected(ctx, gate.Do(work, p.in(view), wait, func(work context.Context) error {
-				d.count(1)
+			return classify(ctx, gate.Do(work, p.gateKey(view), maxWait, func(work context.Context) error {
+				d.countTransaction(1)
 				return d.attempt(ctx, work, body)
 			}))
 		}
-		if tries++; view == "" {
+		if view == "" {
 			return run()
 		}
-		return d.viewConflicts.run(work, tries == 2 && !d.viewConflicts.futile(), run)
+
+		// The views of several keys may write the same document. So the first retry runs exclusively.
+		exclusive := tries == 2 && !d.viewConflicts.lostRecently()
+		return d.viewConflicts.run(work, exclusive, run)
 	})
 }
 
 // maxBackoff keeps the retries of locked keys, three requests each, from loading the server.
 const maxBackoff = 500 * time.Millisecond
 
-// retry repeats try after a transient error. The context of try ends after limit.
+// retry calls try up to tries times, with a jittered backoff, as long as it fails with a transient error. The context
+// work is the same for all calls, and ends after limit. retry gives up early if too little of that time remains.
 func (d *DB) retry(ctx context.Context, tries int, limit time.Duration, try func(work context.Context) error) error {
 	deadline := time.Now().Add(limit)
 	work, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+
 	for backoff := 2 * time.Millisecond; ; backoff = min(2*backoff, maxBackoff) {
 		err := try(work)
-		if tries--; tries == 0 || !isTransient(err) || time.Until(deadline) < 2*backoff {
+		tries--
+		if tries == 0 || !isTransient(err) || time.Until(deadline) < 2*backoff {
 			return err
 		}
+
 		schedule.Sleep(ctx, rand.N(backoff))
 	}
 }
 
-// attempt runs one transaction. work, which derives from ctx, bounds it up to its commit. The commit
-// or abort continues after ctx is cancelled, or the server would keep the locks.
+// attempt runs body in one transaction, and returns a classified error.
+//
+// ctx is the caller's context. work derives from it, and bounds only the part before the commit, so a timeout of work
+// is a definite failure. If ctx ends, attempt returns an unknown outcome without waiting for the commit or abort.
+// That continues in the background, or the server would keep the locks.
 func (d *DB) attempt(ctx, work context.Context, body txFunc) error {
 	session, err := d.sessionAfter(d.signature())
 	if err != nil {
-		return rejected(ctx, err)
+		return classify(ctx, err)
 	}
-	failed := rejected(ctx, d.prepare(work, session, body))
-	if hasCode(failed, codeWriteConflict) {
-		d.conflicted.request()
+
+	bodyErr := classify(ctx, d.runBody(work, session, body))
+	if hasCode(bodyErr, codeWriteConflict) {
+		d.abandonedSearch.request() // The lock may belong to a dead process.
 	}
+
 	outcome := make(chan error, 1)
-	go func() { outcome <- d.finish(context.WithoutCancel(ctx), session, failed) }()
+	go func() { outcome <- d.commitOrAbort(context.WithoutCancel(ctx), session, bodyErr) }()
+
+	// Do not wait long for an abort. It may be waiting for an unavailable shard that only a view uses.
 	var slowAbort <-chan time.Time
-	if failed != nil { // The abort may be waiting for an unavailable shard that only a view uses.
+	if bodyErr != nil {
 		slowAbort = time.After(time.Second)
 	}
+
 	select {
 	case err := <-outcome:
 		return err
 	case <-slowAbort:
-		return failed
+		return bodyErr
 	case <-ctx.Done():
 		return unknown(ctx.Err())
 	}
 }
 
-// abortTime keeps the aborts for an unavailable shard from using up the client's connections.
-const abortTime = 3 * time.Second
+// abortTimeout bounds an abort, so that the aborts for an unavailable shard do not use up the client's connections.
+const abortTimeout = 3 * time.Second
 
-// finish commits the transaction of session, or aborts it if it has failed.
-func (d *DB) finish(ctx context.Context, session *mongo.Session, failed error) error {
+// commitOrAbort commits the transaction of session if bodyErr is nil. Otherwise it aborts it and returns bodyErr. Either
+// way it ends the session.
+func (d *DB) commitOrAbort(ctx context.Context, session *mongo.Session, bodyErr error) error {
 	limit := d.timeout
-	if failed != nil {
-		limit = min(limit, abortTime)
+	if bodyErr != nil {
+		limit = min(limit, abortTimeout)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer d.endSession(ctx, session)
-	if failed != nil {
-		return failed
+
+	if bodyErr != nil {
+		return bodyErr // Ending the session aborts the transaction.
 	}
 	if err := session.CommitTransaction(ctx); err != nil {
 		return commitError(err)
 	}
+
+	// Later polls must see this commit: see readRecent.
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if at := session.OperationTime(); at.After(d.committed) {
-		d.committed = *at
+	if at := session.OperationTime(); at.After(d.lastCommitTime) {
+		d.lastCommitTime = *at
 	}
 	return nil
 }
 
-// prepare runs a transaction up to its commit.
-func (d *DB) prepare(ctx context.Context, session *mongo.Session, body txFunc) error {
+// runBody starts a transaction, runs body, and sends the writes that are still buffered. It does not commit.
+func (d *DB) runBody(ctx context.Context, session *mongo.Session, body txFunc) error {
 	err := session.StartTransaction(options.Transaction().
 		SetReadConcern(readconcern.Snapshot()).SetReadPreference(readpref.Primary()).SetWriteConcern(d.concern))
 	if err != nil {
 		return err
 	}
-	ctx, w := mongo.NewSessionContext(ctx, session), &writeSet{docs: d.docs}
+
+	ctx = mongo.NewSessionContext(ctx, session)
+	w := &writeSet{docs: d.docs}
 	if err := body(ctx, w); err != nil {
 		return err
 	}

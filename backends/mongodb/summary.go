@@ -13,9 +13,11 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
+// summariesAtOnce is the number of logs in one page of ListSummaries.
 const summariesAtOnce = 1000
 
-// probe is a head with the first entry that remains from the offset From on.
+// probe is the head of a log, together with its first entry from the offset From on that is not forgotten. Found has
+// that entry, or is empty.
 type probe struct {
 	Head  headDoc `bson:",inline"`
 	From  int64   `bson:"from"`
@@ -26,23 +28,30 @@ type probe struct {
 	} `bson:"found"`
 }
 
-// probesOf is a pipeline that turns each of heads into a probe for each of its offsets 0, first and last.
+// probesOf returns an aggregation pipeline that turns each of heads into up to three probes: for the offset 0, for the
+// first entry that is not trimmed, and for the last entry.
 func (d *DB) probesOf(heads query) []bson.M {
-	start := bson.A{"$k", "/log/entries/"} // It is partition.chunks().at(from).
+	// start has the parts of the _id partition.chunks().at(from). The offset is converted to hex digit by digit.
+	start := bson.A{"$k", "/log/entries/"}
 	for shift := 60; shift >= 0; shift -= 4 {
 		digit := bson.M{"$mod": bson.A{bson.M{"$trunc": bson.M{"$divide": bson.A{"$from", int64(1) << shift}}}, 16}}
 		start = append(start, bson.M{"$substrBytes": bson.A{"0123456789abcdef", digit, 1}})
 	}
+
 	last := bson.M{"$max": bson.A{"$first", bson.M{"$subtract": bson.A{"$len", 1}}}}
+
+	// remains tests an index into the entries of a chunk: that entry is at or after the probe's offset, and not forgotten.
 	remains := bson.M{"$and": bson.A{
 		bson.M{"$gte": bson.A{bson.M{"$add": bson.A{"$first", "$$this"}}, "$$from"}},
 		bson.M{"$ne": bson.A{bson.M{"$getField": bson.M{"field": "id", "input": bson.M{"$arrayElemAt": bson.A{"$entries", "$$this"}}}}, []byte(forgotten)}},
 	}}
+
 	return []bson.M{
 		{"$match": heads.filter},
 		{"$project": bson.M{"k": 1, "first": 1, "len": 1, "from": bson.M{"$setUnion": bson.A{bson.A{0, "$first", last}}}}},
 		{"$unwind": "$from"},
 		{"$lookup": bson.M{
+			// Find the first chunk that ends at or after the offset, and in it the first entry that remains.
 			"from": d.docs.Name(), "localField": "k", "foreignField": "k", "as": "found",
 			"let": bson.M{"from": "$from", "start": bson.M{"$concat": start}, "end": bson.M{"$concat": bson.A{"$k", "/log/entries0"}}},
 			"pipeline": []bson.M{
@@ -59,16 +68,18 @@ func (d *DB) probesOf(heads query) []bson.M {
 	}
 }
 
-// ListSummaries joins on the server, because no other query can limit each of many ranges to one document.
-// It finds the end of the page first: after a $limit, one shard would make all joins over the network.
+// ListSummaries joins heads and chunks on the server, because no other query can limit each of many ranges to one
+// document. It finds the end of the page in a request of its own. After a $limit in the pipeline, one shard would make
+// all joins, over the network.
 func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
 	var probes []probe
-	err = e.snapshot(ctx, allShards, func(ctx context.Context) error {
+	err = e.withSnapshot(ctx, allShards, func(ctx context.Context) error {
 		q := e.allLogs().where("_id", "$gt", from)
 		heads, err := find[ref](ctx, e.DB, q.only().first(summariesAtOnce))
 		if len(heads) == 0 || err != nil {
 			return err
 		}
+
 		q.filter["_id"] = bson.M{"$gt": from, "$lte": heads[len(heads)-1].ID}
 		cursor, err := e.docs.Aggregate(ctx, e.probesOf(q), options.Aggregate().SetHint(q.index).SetBatchSize(4*summariesAtOnce))
 		if err != nil {
@@ -76,24 +87,31 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 		}
 		return cursor.All(ctx, &probes)
 	})
+
+	// Sorting brings the probes of a log together. next is the _id of the head whose summary is being filled in.
 	slices.SortFunc(probes, func(a, b probe) int { return strings.Compare(a.Head.Doc.Ref.ID, b.Head.Doc.Ref.ID) })
 	for i := 0; i < len(probes) && err == nil; i++ {
 		head := probes[i].Head
 		if head.Doc.Ref.ID != next {
-			logs, next = append(logs, durable.LogSummary{First: head.First, Len: head.Len}), head.Doc.Ref.ID
+			logs = append(logs, durable.LogSummary{First: head.First, Len: head.Len})
+			next = head.Doc.Ref.ID
 		}
 		err = probes[i].addTo(&logs[len(logs)-1])
 	}
+
 	if len(logs) < summariesAtOnce {
 		next = ""
 	}
 	return logs, next, err
 }
 
+// addTo sets the key of log, and those of its fields that the entry of p belongs in.
 func (p probe) addTo(log *durable.LogSummary) (err error) {
-	if log.Key, err = p.Head.Doc.Ref.Partition.key(); err != nil || len(p.Found) == 0 {
+	log.Key, err = p.Head.Doc.Ref.Partition.key()
+	if err != nil || len(p.Found) == 0 {
 		return err
 	}
+
 	found := p.Found[0]
 	body, err := hex.DecodeString(found.Body)
 	if found.Pos < log.First && p.From == 0 {
@@ -113,7 +131,7 @@ func (e engine) Now(ctx context.Context) (time.Time, error) {
 	var hello struct {
 		Now time.Time `bson:"localTime"`
 	}
-	err := e.recent(ctx, e.timeout, func(ctx context.Context) error {
+	err := e.readRecent(ctx, e.timeout, func(ctx context.Context) error {
 		return e.database.RunCommand(withoutSession(ctx), bson.M{"hello": 1}).Decode(&hello)
 	})
 	return hello.Now, err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -38,53 +37,67 @@ func (engine) CheckTx(t reflect.Type) error {
 	return fmt.Errorf("%v is neither *mongodb.Batch nor mongodb.Tx", t)
 }
 
+// viewFunc is the function of a transactional view. Its argument tx is a [Tx] or a *[Batch].
 type viewFunc = func(ctx context.Context, tx any) error
 
-// An operation runs its view again at most maxViewRuns times, and after Config.ViewTimeout only once.
-// Then it is rejected, so that a blocked view does not hold up a commit.
+// maxViewRuns is how often one operation may run its view. Once Config.ViewTimeout has passed, the limit is two runs.
+// The operation is then rejected, so that a blocked view does not hold up a commit.
 const maxViewRuns = 8
 
-func (d *DB) catchUpTime() time.Duration { return hint.CatchUpFactor * d.viewTimeout }
+// catchUpTimeout returns how long a view may run outside a commit.
+func (d *DB) catchUpTimeout() time.Duration { return hint.CatchUpFactor * d.viewTimeout }
 
-// viewStep returns the part of a transaction that runs write, after the buffered writes have taken
-// their locks. It serves one operation, including its retries.
+// viewStep returns the part of a transaction that runs write. The result serves one operation, and counts the runs over
+// that operation's retries.
 func (d *DB) viewStep(write viewFunc) txFunc {
-	runs, began := 0, time.Now()
-	cause := "a write conflict, or an error that the view ignored"
+	began := time.Now()
+	runs := 0
+	lastCause := "a write conflict, or an error that the view ignored"
+
 	return func(ctx context.Context, w *writeSet) error {
 		if runs == maxViewRuns || runs > 1 && time.Since(began) > d.viewTimeout {
-			return fmt.Errorf("the transaction of the view was aborted %d times: %s", runs, cause)
+			return fmt.Errorf("the transaction of the view was aborted %d times: %s", runs, lastCause)
 		}
+
+		// Send the buffered writes first, so that the view runs only once the transaction has their locks.
 		if err := w.flush(ctx); err != nil {
 			return err
 		}
+
 		runs++
 		session := mongo.SessionFromContext(ctx)
 		number := transactionNumber(session)
 		err := write(hint.WithViewTimeout(ctx, d.viewTimeout), Tx{d.database})
+
+		// The view can reach the session through its context, and may have committed or aborted the transaction.
 		if !session.TransactionRunning() || transactionNumber(session) != number {
 			return unknown(errors.New("the view ended the transaction"))
 		}
 		if err == nil {
 			return nil
 		}
+
 		err = viewCause(err)
-		cause = err.Error()
+		lastCause = err.Error()
 		return refused(err)
 	}
 }
 
-// transactionNumber reveals a view that has ended the transaction and started another, whose commit
-// would acknowledge entries that it does not have. The driver has no accessor for the number, and asking
-// the server would add a request to every view. It returns 0 if a later driver has moved the field.
+// transactionNumber returns the number of the session's transaction. It reveals a view that has ended the transaction
+// and started another, whose commit would acknowledge entries that it does not have.
+//
+// It uses reflection, because the driver has no accessor for the number, and asking the server would add a request to
+// every view. It returns 0 if a later driver has moved the field.
 func transactionNumber(session *mongo.Session) int64 {
 	v := reflect.ValueOf(session)
 	for _, field := range []string{"clientSession", "Server", "TxnNumber"} {
-		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+		v = reflect.Indirect(v)
+		if v.Kind() != reflect.Struct {
 			return 0
 		}
 		v = v.FieldByName(field)
 	}
+
 	if !v.CanInt() {
 		return 0
 	}
@@ -105,23 +118,35 @@ func (e engine) CommitLogWith(
 type commitView struct {
 	name  string
 	write viewFunc
-	step  txFunc // Runs write, or what that has queued.
+	step  txFunc // Runs write in the transaction. For a Batch it adds the writes that write has queued.
 }
 
-// viewsOf returns the view of CommitLogWith and those that join it, without their steps.
+// viewsOf returns the view of CommitLogWith, followed by those that the hints of ctx add. The caller sets their steps.
 func viewsOf(ctx context.Context, view string, write viewFunc) (views []commitView) {
 	hints := hint.Of(ctx)
 	for i, name := range append([]string{view}, hints.Views...) {
-		views = append(views, commitView{name: name, write: func(ctx context.Context, tx any) error { return hints.Run(ctx, i, write, tx) }})
+		writeView := func(ctx context.Context, tx any) error { return hints.Run(ctx, i, write, tx) }
+		views = append(views, commitView{name: name, write: writeView})
 	}
 	return views
 }
 
+// commitWithViews runs c, and in the same transaction those of views that are up to date. The checkpoints of those
+// advance over the new entries. The other views stay pending, and catch up later.
 func (e engine) commitWithViews(ctx context.Context, c logCommit, views []commitView) (backends.Fence, []backends.Mark, error) {
-	c.view, c.idle = views[0].name, hint.Of(ctx).Idle
+	c.view = views[0].name
+	c.idle = hint.Of(ctx).Idle
+
 	c.finish = func(ctx context.Context, w *writeSet, l *logState) error {
-		due := slices.DeleteFunc(slices.Clone(views), func(v commitView) bool { return !l.advanceOver(v.name, c.added) })
+		var due []commitView
+		for _, v := range views {
+			advanced := l.advanceOver(v.name, c.added)
+			if advanced {
+				due = append(due, v)
+			}
+		}
 		e.putLog(w, l)
+
 		for _, v := range due {
 			if err := v.step(ctx, w); err != nil {
 				return err
@@ -129,6 +154,7 @@ func (e engine) commitWithViews(ctx context.Context, c logCommit, views []commit
 		}
 		return nil
 	}
+
 	return e.commit(ctx, c)
 }
 
@@ -138,16 +164,21 @@ func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark
 
 // RepairView runs write while the checkpoint of view is locked.
 func (e engine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
-	step, at := e.viewStep(write), e.partition(key).head().child(view)
+	step := e.viewStep(write)
+	at := e.partition(key).head().child(view)
+
 	return e.transact(ctx, at.Partition, view, func(ctx context.Context, w *writeSet) error {
 		w.lock(at)
 		if err := w.flush(ctx); err != nil {
 			return err
 		}
+
 		m, err := get[markDoc](ctx, e.docs, at)
 		if err != nil || m.Fence == 0 {
 			return cmp.Or(err, errConflict)
 		}
+
+		// The new fence makes every move fail that was prepared before the repair.
 		m.Fence = newFence()
 		w.put(at, m)
 		return step(ctx, w)

@@ -13,20 +13,24 @@ import (
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
-// logFunc changes one log in a transaction.
+// logFunc changes one log in a transaction. It updates l, which is the log as the transaction sees it, and adds the
+// matching writes to w. It runs again, with a new l, if the transaction is retried.
 type logFunc func(ctx context.Context, w *writeSet, l *logState) error
 
 // logUpdate is a change to one log.
 type logUpdate struct {
 	p     partition
 	apply logFunc
-	view  string // The transactional view that apply may run.
-	// catchUp means that the view runs after the commit.
+
+	// view is the transactional view that apply may run, or "".
+	view string
+	// catchUp means that the view runs for entries that are already committed, and not inside their commit.
 	catchUp bool
 	// shared lets other keys into the transaction. apply must then be quick, and write nothing if it
-	// fails.
+	// fails, because the transaction is still committed for the others.
 	shared bool
-	// stateless promises that apply does not write the head without giving it a new state.
+	// stateless means that the log's state need not be read. apply must then not write the head without giving
+	// it a new state.
 	stateless bool
 
 	// cleanup means that apply expires or deletes the log. If it is shared, then only with other cleanups.
@@ -35,20 +39,26 @@ type logUpdate struct {
 	registry *ref
 }
 
-func (u *logUpdate) key() share.Key { return u.p.in(u.view) }
+// key returns the key under which a shard's gate sets u apart.
+func (u *logUpdate) key() share.Key { return u.p.gateKey(u.view) }
 
-// update runs u. After an error, u.apply may still be running.
+// update runs u, and returns a classified error. After an error, u.apply may still be running, so the caller must not
+// read what that sets.
 func (d *DB) update(ctx context.Context, u logUpdate) error {
 	return d.keyConflicts.run(ctx, u.p, false, func() error { return d.runUpdate(ctx, u) })
 }
 
+// runUpdate tries u in a shared transaction, if u allows that. It falls back to a transaction of its own if the key is
+// set apart, or fails in the shared one.
 func (d *DB) runUpdate(ctx context.Context, u logUpdate) error {
 	s := d.shardOf(u.p)
 	if u.shared {
-		if err := s.groupOf(&u).Do(ctx, &u); !errors.Is(err, share.ErrAlone) {
-			return rejected(ctx, err)
+		err := s.groupOf(&u).Do(ctx, &u)
+		if !errors.Is(err, share.ErrAlone) {
+			return classify(ctx, err)
 		}
 	}
+
 	alone := func() error {
 		return d.transact(ctx, u.p, u.view, func(ctx context.Context, w *writeSet) error {
 			logs, err := d.findLogs(ctx, !u.stateless, u.p)
@@ -59,80 +69,113 @@ func (d *DB) runUpdate(ctx context.Context, u logUpdate) error {
 		})
 	}
 	if u.catchUp {
-		return rejected(ctx, s.backlog.Run(ctx, share.Backlog, d.timeout, alone))
+		return classify(ctx, s.backlogGate.Run(ctx, share.Backlog, d.timeout, alone))
 	}
 	return alone()
 }
 
-// sharedTries is how often a shared transaction runs before it is split, and partTries how often each part
-// does. Most conflicts are with another shared transaction, and end with it.
-const sharedTries, partTries = 8, 2
+const (
+	// sharedTries is how often a shared transaction runs before it is split. Most conflicts are with another shared
+	// transaction, and end with it.
+	sharedTries = 8
+	// splitTries is how often each part runs after a split.
+	splitTries = 2
+)
 
-// sharedCall runs updates in one transaction, or in several if that is rolled back.
+// sharedCall runs a batch of updates in one transaction, or in several if that is rolled back. It is passed by value, so
+// each part of a split batch has its own tries and timeouts.
 type sharedCall struct {
 	*DB
 	shard    *shard
-	ends     time.Time
-	tries    int
-	timeouts int // Each has doubled the deadlines.
+	deadline time.Time // For the whole batch, including all its parts.
+	tries    int       // How often a transaction may run before it is split.
+	timeouts int       // How many timeouts have led to this part. Each doubles the time limit of a transaction.
 }
 
 var (
-	errOtherView     = errors.New("the update is for another view")
+	// errOtherView marks the updates that run splits off. It never reaches a caller.
+	errOtherView = errors.New("the update is for another view")
+
 	errSharedTimeout = refused(fmt.Errorf("a shared transaction: %w", context.DeadlineExceeded))
 )
 
-// run splits updates that were rolled back: by view, and then in halves. The server does not say which key is
-// locked or invalid, so only one that has failed by itself is set apart.
+// run returns one error per update. If their transaction is rolled back, it splits them: by view if the writes of a view
+// have failed, and otherwise in halves. The server does not say which key is locked or invalid, so only a key that has
+// failed by itself is set apart.
 func (c sharedCall) run(ctx context.Context, updates []*logUpdate) []error {
-	errs, inView, err := c.try(ctx, updates)
+	errs, failedInView, err := c.try(ctx, updates)
 	if err == nil {
 		return errs
 	}
+
 	first := updates[0].key()
 	switch {
 	case !errors.Is(err, backends.ErrRefused):
+		// The transaction may have committed, so it must not run again.
 		return slices.Repeat([]error{err}, len(updates))
-	case time.Now().After(c.ends): // Not err, which may be permanent and the fault of one key.
+	case time.Now().After(c.deadline):
+		// Do not return err, which may be permanent and the fault of only one key.
 		return slices.Repeat([]error{errSharedTimeout}, len(updates))
 	case len(updates) == 1:
-		c.shard.alone.Suspect(first, 0)
+		c.shard.gate.Suspect(first, 0)
 		return []error{share.ErrAlone}
 	}
-	if c.tries = partTries; mongo.IsTimeout(err) {
+
+	c.tries = splitTries
+	if mongo.IsTimeout(err) {
 		c.timeouts++
 	}
 	again := func(some []*logUpdate) []error { return c.run(ctx, some) }
+
+	// If the writes of a view have failed, separate the updates of the first view from the others.
 	clear(errs)
 	for i, u := range updates {
-		if key := u.key(); inView && (key.Kind != first.Kind || key.View != first.View) {
+		key := u.key()
+		if failedInView && (key.Kind != first.Kind || key.View != first.View) {
 			errs[i] = errOtherView
 		}
 	}
+
 	switch {
 	case slices.Contains(errs, errOtherView):
-		return share.Retry(updates, share.Retry(updates, errs, nil, again), errOtherView, again)
-	case inView && !updates[0].catchUp && (mongo.IsTimeout(err) || isTransient(err)):
-		return slices.Repeat([]error{err}, len(updates)) // They commit without the view, and its catch-up finds the cause.
+		errs = share.Retry(updates, errs, nil, again)
+		return share.Retry(updates, errs, errOtherView, again)
+	case failedInView && !updates[0].catchUp && (mongo.IsTimeout(err) || isTransient(err)):
+		// Splitting would keep the commits waiting. Their callers commit without the view instead, and the view's
+		// catch-up finds the key that is at fault.
+		return slices.Repeat([]error{err}, len(updates))
 	}
 	return share.Halves(updates, again)
 }
 
-// try runs one transaction, again after conflicts. inView means that the last failure was in the writes of views.
-func (c sharedCall) try(ctx context.Context, updates []*logUpdate) (errs []error, inView bool, err error) {
-	partitions, withState, catchUp := make([]partition, len(updates)), false, updates[0].catchUp
+// try runs updates in one transaction, and retries it after conflicts. If it commits, err is nil and errs has the result
+// of each update. Otherwise failedInView reports whether the last attempt failed in the writes of views.
+//
+// The updates come from one group, so either all or none of them have a view, and the same holds for catchUp.
+func (c sharedCall) try(ctx context.Context, updates []*logUpdate) (errs []error, failedInView bool, err error) {
+	catchUp := updates[0].catchUp
+	partitions := make([]partition, len(updates))
+	withState := false
 	for i, u := range updates {
-		partitions[i], withState = u.p, withState || !u.stateless
+		partitions[i] = u.p
+		withState = withState || !u.stateless
 	}
 	errs = make([]error, len(updates))
-	limit, viewLimit := sharedTime<<c.timeouts, c.viewTimeout
+
+	// limit bounds one attempt, and viewLimit the writes of views in it. Those get at most half of the time that
+	// remains (see Batch.send), so limit includes viewLimit twice.
+	limit := sharedTimeout << c.timeouts
+	viewLimit := c.viewTimeout
 	if catchUp {
-		viewLimit = min(viewLimit<<c.timeouts, c.catchUpTime())
+		viewLimit = min(viewLimit<<c.timeouts, c.catchUpTimeout())
 	}
 	if updates[0].view != "" {
 		limit += 2 * viewLimit
 	}
+
+	// These record where earlier attempts have failed. The next attempt then runs exclusively in the matching arbiter.
 	var logsFailed, viewsFailed bool
+
 	body := func(ctx context.Context, w *writeSet) error {
 		logs, err := c.findLogs(ctx, withState, partitions...)
 		if err != nil {
@@ -141,6 +184,7 @@ func (c sharedCall) try(ctx context.Context, updates []*logUpdate) (errs []error
 		if err := c.loadForExpiry(ctx, updates, logs); err != nil {
 			return err
 		}
+
 		w.shared = new(Batch)
 		for i, u := range updates {
 			if u.cleanup {
@@ -149,41 +193,55 @@ func (c sharedCall) try(ctx context.Context, updates []*logUpdate) (errs []error
 				errs[i] = u.apply(ctx, w, logs[u.p])
 			}
 		}
-		if !catchUp { // That locks the heads last, so commits do not wait for its view.
+
+		// A commit writes the logs before the views. A catch-up leaves them to the end of the transaction, so that it
+		// does not keep the heads locked while it waits for its view.
+		if !catchUp {
 			if err := w.flush(ctx); err != nil {
 				logsFailed = true
 				return err
 			}
 		}
+
 		err = w.shared.send(ctx, c.database, viewLimit)
-		inView, viewsFailed = err != nil, viewsFailed || err != nil
-		if inView && !mongo.IsTimeout(err) {
+		failedInView = err != nil
+		viewsFailed = viewsFailed || failedInView
+		if failedInView && !mongo.IsTimeout(err) {
 			return refused(viewCause(err))
 		}
 		return err
 	}
+
 	attempt := func(work context.Context) error {
 		work, cancel := context.WithTimeout(work, limit)
 		defer cancel()
-		c.count(len(updates))
-		inView = false
+
+		c.countTransaction(len(updates))
+		failedInView = false
 		err := c.attempt(ctx, work, body)
 		if mongo.IsTimeout(err) && errors.Is(err, backends.ErrRefused) {
 			return errSharedTimeout // The driver's error may be transient, and would be retried.
 		}
 		return err
 	}
-	err = c.retry(ctx, c.tries, time.Until(c.ends), func(work context.Context) error {
+
+	err = c.retry(ctx, c.tries, time.Until(c.deadline), func(work context.Context) error {
 		run := func() error {
-			return c.shard.conflicts.run(work, logsFailed && !c.shard.conflicts.futile(), func() error { return attempt(work) })
+			exclusive := logsFailed && !c.shard.conflicts.lostRecently()
+			return c.shard.conflicts.run(work, exclusive, func() error { return attempt(work) })
 		}
 		if updates[0].view == "" {
 			return run()
 		}
-		return c.viewConflicts.run(work, viewsFailed && !c.viewConflicts.futile(), run)
+
+		exclusive := viewsFailed && !c.viewConflicts.lostRecently()
+		return c.viewConflicts.run(work, exclusive, run)
 	})
-	for i := 0; err == nil && i < len(updates); i++ {
-		c.shard.alone.Clear(updates[i].key())
+
+	if err == nil {
+		for _, u := range updates {
+			c.shard.gate.Clear(u.key())
+		}
 	}
-	return errs, inView, err
+	return errs, failedInView, err
 }
