@@ -18,8 +18,8 @@ import (
 
 	"github.com/goferry/goferry/sim/internal/explore"
 	"github.com/goferry/goferry/sim/internal/gallery"
+	"github.com/goferry/goferry/sim/internal/records"
 	"github.com/goferry/goferry/sim/internal/store"
-	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // errBroken makes the program exit with status 1. The history has been printed before.
@@ -43,7 +43,7 @@ type options struct {
 	list                            bool
 	story, off, world, marker, html string
 	replay                          string
-	limits                          world.Limits
+	limits                          records.Limits
 	retries, random                 int
 	seed                            uint64
 	command                         string // The command that makes the same history again.
@@ -51,7 +51,7 @@ type options struct {
 }
 
 func run(args []string, stdout, stderr io.Writer) error {
-	o := options{stdout: stdout, progress: stderr, limits: world.Limits{Kinds: gallery.Usual}}
+	o := options{stdout: stdout, progress: stderr, limits: records.Limits{Kinds: gallery.Usual}}
 	flags := flag.NewFlagSet("ferrysim", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.BoolVar(&o.list, "list", false, "list the stories, the rules to switch off and the worlds")
@@ -119,8 +119,8 @@ func (o options) printList() error {
 		fmt.Fprintf(o.stdout, "  %s (%s)\n", v.Name, v.Law)
 	}
 	fmt.Fprintln(o.stdout, "laws:")
-	for _, law := range slices.Sorted(maps.Keys(world.Meaning)) {
-		fmt.Fprintf(o.stdout, "  %s: %s.\n", law, world.Meaning[law])
+	for _, law := range slices.Sorted(maps.Keys(records.Meaning)) {
+		fmt.Fprintf(o.stdout, "  %s: %s.\n", law, records.Meaning[law])
 	}
 	fmt.Fprintln(o.stdout, "worlds (-world): log, whole, rows, each with -marker flag or watermark:\n  two writers with two calls each, and a sweeper")
 	return nil
@@ -133,7 +133,7 @@ func (o options) tell() error {
 	}
 	scenario := story.Scenario()
 	scenario.Name = story.Name
-	return o.show(world.Run(scenario, &story.Script))
+	return o.show(records.Run(scenario, &story.Script))
 }
 
 func (o options) switchOff() error {
@@ -142,7 +142,7 @@ func (o options) switchOff() error {
 		return err
 	}
 	variant.Scenario.Name = variant.Name
-	report := world.Deepen(variant.Scenario, 0)
+	report := records.Deepen(variant.Scenario, 0)
 	if report.Failure == nil {
 		return fmt.Errorf("no law was broken: %v", report)
 	}
@@ -151,18 +151,18 @@ func (o options) switchOff() error {
 }
 
 // scenario returns the world that the flags describe.
-func (o options) scenario() (world.Scenario, error) {
-	s := world.Scenario{
+func (o options) scenario() (records.Scenario, error) {
+	s := records.Scenario{
 		Retries: o.retries, Limits: o.limits,
-		Processes: []world.Process{gallery.Writer("w1", "a", "b"), gallery.Writer("w2", "c", "d"), gallery.Sweeper("s", 1)},
+		Processes: []records.Process{gallery.Writer("w1", "a", "b"), gallery.Writer("w2", "c", "d"), gallery.Sweeper("s", 1)},
 	}
 	switch o.world {
 	case "log":
-		s.Layout, s.Processes = world.LogOnly, s.Processes[:2]
+		s.Layout, s.Processes = records.LogOnly, s.Processes[:2]
 	case "whole":
-		s.Layout = world.WholeRecord
+		s.Layout = records.WholeRecord
 	case "rows":
-		s.Layout = world.Rows
+		s.Layout = records.Rows
 	default:
 		return s, fmt.Errorf("-world %s: want log, whole or rows", o.world)
 	}
@@ -177,7 +177,7 @@ func (o options) scenario() (world.Scenario, error) {
 	return s, nil
 }
 
-func (o options) again(s world.Scenario) error {
+func (o options) again(s records.Scenario) error {
 	var schedule []int
 	for _, number := range strings.Split(o.replay, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(number))
@@ -186,12 +186,12 @@ func (o options) again(s world.Scenario) error {
 		}
 		schedule = append(schedule, n)
 	}
-	return o.show(world.Run(s, explore.Replay(schedule)))
+	return o.show(records.Run(s, explore.Replay(schedule)))
 }
 
-func (o options) byChance(s world.Scenario) error {
+func (o options) byChance(s records.Scenario) error {
 	rng := rand.New(rand.NewPCG(o.seed, 0))
-	c := world.NewChecker(s)
+	c := records.NewChecker(s)
 	defer c.Close()
 	every := o.everySecond()
 	for n := range o.random {
@@ -208,7 +208,7 @@ func (o options) byChance(s world.Scenario) error {
 	return nil
 }
 
-func (o options) everything(s world.Scenario) error {
+func (o options) everything(s records.Scenario) error {
 	preemptions := "any number"
 	if s.Limits.Preemptions != explore.Unbounded {
 		preemptions = strconv.Itoa(s.Limits.Preemptions)
@@ -218,7 +218,7 @@ func (o options) everything(s world.Scenario) error {
 		s.Limits.Faults, s.Limits.Crashes, s.Limits.Cancels, preemptions)
 
 	every := o.everySecond()
-	report := world.Explore(s, explore.Search{OnRun: func(runs, states int) {
+	report := records.Explore(s, explore.Search{OnRun: func(runs, states int) {
 		every(func() string { return fmt.Sprintf("%d histories run so far, %d distinct states", runs, states) })
 	}})
 	if report.Failure != nil {
@@ -227,7 +227,7 @@ func (o options) everything(s world.Scenario) error {
 	fmt.Fprintf(o.stdout, "OK: every guarantee held in all %.0f orders. %d had to be run, because the others lead to the same states.\n",
 		report.Interleavings, report.Runs)
 	if o.html != "" {
-		return o.draw(world.Run(s, explore.Replay(nil)))
+		return o.draw(records.Run(s, explore.Replay(nil)))
 	}
 	return nil
 }
@@ -245,7 +245,7 @@ func (o options) everySecond() func(line func() string) {
 }
 
 // showFound shows a history that a search has found, with the command that replays it without the search.
-func (o options) showFound(trace *world.Trace) error {
+func (o options) showFound(trace *records.Trace) error {
 	choices := make([]string, len(trace.Schedule))
 	for i, choice := range trace.Schedule {
 		choices[i] = strconv.Itoa(choice)
@@ -255,7 +255,7 @@ func (o options) showFound(trace *world.Trace) error {
 }
 
 // show prints a history, and draws it if -html is set.
-func (o options) show(trace *world.Trace) error {
+func (o options) show(trace *records.Trace) error {
 	if _, err := fmt.Fprintf(o.stdout, "%sTo see it again: %s\n", narrate(trace), o.command); err != nil {
 		return err
 	}
@@ -270,7 +270,7 @@ func (o options) show(trace *world.Trace) error {
 	return nil
 }
 
-func (o options) draw(trace *world.Trace) error {
+func (o options) draw(trace *records.Trace) error {
 	file, err := os.Create(o.html)
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim/internal/explore"
 	"github.com/goferry/goferry/sim/internal/gallery"
-	"github.com/goferry/goferry/sim/internal/world"
+	"github.com/goferry/goferry/sim/internal/records"
 )
 
 func TestRun(t *testing.T) {
@@ -57,13 +57,13 @@ func TestLostWrite(t *testing.T) {
 func TestEveryHistoryIsToldInWords(t *testing.T) {
 	t.Parallel()
 	jargon := regexp.MustCompile(`v\d+ m\d+|\[\]int|%!|\.  \(the law`)
-	var traces []*world.Trace
+	var traces []*records.Trace
 	for _, story := range gallery.Stories() {
-		traces = append(traces, world.Run(story.Scenario(), &story.Script))
+		traces = append(traces, records.Run(story.Scenario(), &story.Script))
 	}
 	for _, variant := range gallery.Variants() {
-		traces = append(traces, world.Run(variant.Scenario, explore.Replay(variant.Schedule)))
-		assert.Equal(t, world.Meaning[variant.Law] != "", true)
+		traces = append(traces, records.Run(variant.Scenario, explore.Replay(variant.Schedule)))
+		assert.Equal(t, records.Meaning[variant.Law] != "", true)
 	}
 
 	for _, trace := range traces {
@@ -78,10 +78,10 @@ func TestAFoundHistoryNamesItsReplay(t *testing.T) {
 	t.Parallel()
 	var found, replayed strings.Builder
 	o := options{stdout: &found, world: "whole", marker: "flag", retries: 1, command: commandLine(nil)}
-	o.limits = world.Limits{Kinds: gallery.Usual, Faults: 1, Preemptions: 3}
+	o.limits = records.Limits{Kinds: gallery.Usual, Faults: 1, Preemptions: 3}
 	scenario, err := o.scenario()
 	assert.Must(t, err)
-	assert.Must(t, o.showFound(world.Run(scenario, explore.Replay([]int{1, 0, 2}))))
+	assert.Must(t, o.showFound(records.Run(scenario, explore.Replay([]int{1, 0, 2}))))
 
 	_, args, _ := strings.Cut(found.String(), "go run ./cmd/ferrysim ")
 	assert.Must(t, run(strings.Fields(args), &replayed, &replayed))

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goferry/goferry/sim/internal/records"
 	"github.com/goferry/goferry/sim/internal/store"
-	"github.com/goferry/goferry/sim/internal/world"
 )
 
 // narrate returns a history as text for people: what it is about, its steps, and the verdict.
-func narrate(trace *world.Trace) string {
+func narrate(trace *records.Trace) string {
 	var text strings.Builder
 	n := narrator{out: &text, trace: trace, described: map[string]string{}}
 
@@ -25,7 +25,7 @@ func narrate(trace *world.Trace) string {
 
 type narrator struct {
 	out       io.Writer
-	trace     *world.Trace
+	trace     *records.Trace
 	described map[string]string // the last description of each key, which is repeated only if it changes
 	inTransit []string          // likewise
 }
@@ -39,14 +39,14 @@ func (n *narrator) introduce() {
 
 	fmt.Fprintf(n.out, "Scenario: %s\n", scenario.Name)
 	fmt.Fprintf(n.out, "Processes on one simulated store: %s.\nEach key has a record with a version and a log of entries (a, b, ...)", strings.Join(names, ", "))
-	if scenario.Layout != world.LogOnly {
+	if scenario.Layout != records.LogOnly {
 		fmt.Fprint(n.out, ",\nand a view that copies the log. A record is pending until it is marked as projected to the view")
 	}
 	fmt.Fprint(n.out, ".\n\n")
 }
 
 // role says what a process is, going by its first call.
-func role(p world.Process) string {
+func role(p records.Process) string {
 	switch {
 	case len(p.Calls) == 0:
 		return ""
@@ -58,13 +58,13 @@ func role(p world.Process) string {
 	return " (a writer)"
 }
 
-func (n *narrator) step(number int, s world.Step) {
+func (n *narrator) step(number int, s records.Step) {
 	detail := func(format string, args ...any) { fmt.Fprintf(n.out, "       "+format+"\n", args...) }
 
 	fmt.Fprintf(n.out, "%3d  %s\n", number, n.action(number, s))
 	for _, state := range s.After {
 		description := n.record(state.Cell.Record)
-		if n.trace.Scenario.Layout != world.LogOnly {
+		if n.trace.Scenario.Layout != records.LogOnly {
 			description += fmt.Sprintf("; view %v", state.Cell.View)
 		}
 
@@ -96,7 +96,7 @@ var verbs = map[string]string{
 }
 
 // action says who did what in a step, what was unusual about it, and what the store replied.
-func (n *narrator) action(number int, s world.Step) string {
+func (n *narrator) action(number int, s records.Step) string {
 	who := s.Process
 	for _, call := range n.trace.Calls {
 		if call.Began == number && call.Process == s.Process {
@@ -133,7 +133,7 @@ func (n *narrator) record(r store.Record) string {
 	text := fmt.Sprintf("version %d, log %v", r.Version, r.Log)
 
 	switch marker := scenario.Store.Marker; {
-	case scenario.Layout == world.LogOnly:
+	case scenario.Layout == records.LogOnly:
 		return text
 	case marker == store.Watermark:
 		return fmt.Sprintf("%s, %d marked as projected", text, r.Marker)
@@ -149,5 +149,5 @@ func (n *narrator) conclude() {
 		fmt.Fprintln(n.out, "\nOK: every guarantee held in this history.")
 		return
 	}
-	fmt.Fprintf(n.out, "\nBROKEN at step %d. %s (the law %q).\nWhat happened: %s.\n", len(n.trace.Steps), world.Meaning[v.Law], v.Law, v.Text)
+	fmt.Fprintf(n.out, "\nBROKEN at step %d. %s (the law %q).\nWhat happened: %s.\n", len(n.trace.Steps), records.Meaning[v.Law], v.Law, v.Text)
 }

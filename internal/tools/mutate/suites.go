@@ -27,9 +27,9 @@ var elsewhere = map[string][]suite{
 	"backends":           {{"backends/memory", nil}, {"backends/durable", nil}},
 	"backends/durable":   {{"backends/sqlite", nil}},
 	"backends/internal/": {{"backends/memory", nil}, {"backends/durable", nil}},
-	"fold":               {{"projected", nil}, worlds("fold")},
-	"projected":          {worlds("fold"), worlds("logs")},
-	"ferry":              {worlds("lanes")},
+	"fold":               {{"projected", nil}, scenarios("records")},
+	"projected":          {scenarios("records"), scenarios("logs")},
+	"ferry":              {scenarios("lanes")},
 
 	"backends/sheets/internal/": {{"backends/sheets", nil}, {"backends/sheets/tables", nil}, {"backends/sheets/sheetstore", nil}},
 	"cmd/ferryctl/internal/":    {{"cmd/ferryctl/ctl", nil}},
@@ -43,16 +43,16 @@ var elsewhere = map[string][]suite{
 	"internal/stable/share": {{"backends/durable/group", nil}},
 
 	"sim/internal/kit":     {{"sim", nil}},
-	"sim/internal/explore": {worlds("fold")},
-	"sim/internal/lanes":   {worlds("lanes")},
-	"sim/internal/logs":    {worlds("logs")},
-	"sim/internal/store":   {worlds("fold")},
-	"sim/internal/world":   {worlds("fold")},
+	"sim/internal/explore": {scenarios("records")},
+	"sim/internal/lanes":   {scenarios("lanes")},
+	"sim/internal/logs":    {scenarios("logs")},
+	"sim/internal/store":   {scenarios("records")},
+	"sim/internal/records": {scenarios("records")},
 }
 
-// worlds are the tests of simulated worlds, with few histories.
-func worlds(name string) suite {
-	return suite{"sim/worlds/" + name, []string{"-test.short", "-sim.histories=3000"}}
+// scenarios returns the tests of a simulator's scenarios, with few histories.
+func scenarios(simulator string) suite {
+	return suite{"sim/internal/" + simulator + "/scenarios", []string{"-test.short", "-sim.histories=3000"}}
 }
 
 // suitesOf returns the suites that judge the mutants of pkg, in order.

@@ -33,7 +33,7 @@ func Main(m *testing.M, histories int) {
 	}
 	debug.SetGCPercent(400) // Every history makes garbage, and little of it lives.
 	// A test that notices code which never ends leaves that code behind.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/goferry/goferry/sim/internal/world.(*process).abandon"))
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/goferry/goferry/sim/internal/records.(*process).abandon"))
 }
 
 // Drawn returns the Chooser that draws from t.

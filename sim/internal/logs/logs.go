@@ -4,7 +4,7 @@
 // views: "rows" and "state", which callers wait for, and "late", which is registered while others
 // write already.
 //
-// Package world does the same for records, and says more of such worlds.
+// Package records does the same for records, and says more of such worlds.
 package logs
 
 import (
