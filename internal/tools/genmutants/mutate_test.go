@@ -214,7 +214,7 @@ func TestCount(t *testing.T) { Count(2) }
 // TestMutate judges the mutants of a small package, changes it, and goes on.
 func TestMutate(t *testing.T) {
 	t.Parallel()
-	list := "internal/tools/mutate/equivalent.txt"
+	list := "internal/tools/genmutants/equivalent.txt"
 	root := write(t, map[string]string{"m/m.go": code, "m/m_test.go": proof, list: equal + "Either is right if they are equal.\n"})
 	replace := func(name, old, new string) {
 		t.Helper()

@@ -31,7 +31,7 @@ func (o options) run(ctx context.Context) ([]report, error) {
 	o.root = root
 	o.out = &lockedWriter{w: o.out}
 
-	equivalents, err := readEquivalents(filepath.Join(o.root, "internal/tools/mutate/equivalent.txt"))
+	equivalents, err := readEquivalents(filepath.Join(o.root, "internal/tools/genmutants/equivalent.txt"))
 	if err != nil {
 		return nil, err
 	}

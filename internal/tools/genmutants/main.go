@@ -1,10 +1,10 @@
-// Mutate makes mutants of packages by general rules, and reports those that no test notices:
+// Genmutants makes mutants of packages by general rules, and reports those that no test notices:
 //
-//	mutate ROOT                       all mutants of all shipped packages
-//	mutate ROOT . fold                those of the named packages; . is the root package
-//	mutate -base main ROOT            those on the lines that have changed since a commit
-//	mutate -n 200 -seed monday ROOT   a random sample
-//	mutate -for 15m ROOT              as many as fit into that time, in random order
+//	genmutants ROOT                       all mutants of all shipped packages
+//	genmutants ROOT . fold                those of the named packages; . is the root package
+//	genmutants -base main ROOT            those on the lines that have changed since a commit
+//	genmutants -n 200 -seed monday ROOT   a random sample
+//	genmutants -for 15m ROOT              as many as fit into that time, in random order
 //
 // The options can be combined. A mutant is the code with one slip: a condition is negated or off by
 // one, a statement or a branch is left out, a zero value is returned, two operands or arguments are
@@ -79,10 +79,10 @@ func main() {
 // parseOptions parses the command line. It explains a mistake on stderr.
 func parseOptions(args []string, stderr io.Writer) (options, error) {
 	var o options
-	flags := flag.NewFlagSet("mutate", flag.ContinueOnError)
+	flags := flag.NewFlagSet("genmutants", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.Usage = func() {
-		fmt.Fprintln(stderr, "usage: mutate [OPTION]... ROOT [PACKAGE]...")
+		fmt.Fprintln(stderr, "usage: genmutants [OPTION]... ROOT [PACKAGE]...")
 		flags.PrintDefaults()
 	}
 
