@@ -61,7 +61,7 @@ func loadSkipped[K comparable, S any, ID comparable, T any](
 
 // retrySkipped retries, one by one, the skipped entries whose backoff has ended. It returns nil if no skipped
 // entry remains, apart from those that were parked before.
-func (p entryProjection[R, K, S, ID, T]) retrySkipped(ctx context.Context) (cause error) {
+func (p *entryProjection[R, K, S, ID, T]) retrySkipped(ctx context.Context) (cause error) {
 	skipped, err := loadSkipped(p.env, ctx, p.key, p.cursor)
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func (p entryProjection[R, K, S, ID, T]) retrySkipped(ctx context.Context) (caus
 // retryEntry delivers one skipped entry again, and reports whether it is projected. If the view rejects it
 // permanently once more, the failure is counted, which may park the entry (see [Park]). The new failure history is
 // saved in the store, and returned in the result updated.
-func (p entryProjection[R, K, S, ID, T]) retryEntry(
+func (p *entryProjection[R, K, S, ID, T]) retryEntry(
 	ctx context.Context, entry backends.Left,
 ) (updated backends.Left, projected bool, err error) {
 	rows, _, err := p.readPage(ctx, entry.Pos, 1)

@@ -53,7 +53,7 @@ func Tail[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, 
 	}
 
 	writePage := func(
-		p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move,
+		p *entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move,
 	) ([]error, error) {
 		copies, _ := deepcopy.CopyAll(rows)
 		rowErrs := put(p.env, ctx, p.key, copies)
@@ -89,7 +89,7 @@ func entriesOf[S any, ID comparable, T any](log backends.Log[S, ID, T], ids []ID
 // If the view fails on any row, the checkpoint is not updated, and rowErrs has one element per row, which is
 // nil for a row that was written. Any other failure is returned as err.
 type writePageFunc[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] = func(
-	p entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move,
+	p *entryProjection[R, K, S, ID, T], ctx context.Context, rows []backends.At[ID, T], next backends.Move,
 ) (rowErrs []error, err error)
 
 // newEntryView returns a view with one row per entry, which writes its pages through writePage.
@@ -98,7 +98,7 @@ func newEntryView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comp
 ) LogView[R, K, ID, backends.Log[S, ID, T]] {
 	withSkipLimit := func(skipLimit int) LogView[R, K, ID, backends.Log[S, ID, T]] {
 		return newLogView(name, func(env R, ctx context.Context, key K, log backends.Log[S, ID, T], c *cursor) (cause, err error) {
-			p := entryProjection[R, K, S, ID, T]{env: env, key: key, log: log, cursor: c, writePage: writePage, skipLimit: skipLimit}
+			p := &entryProjection[R, K, S, ID, T]{env: env, key: key, log: log, cursor: c, writePage: writePage, skipLimit: skipLimit}
 			return p.run(ctx)
 		})
 	}
@@ -108,7 +108,8 @@ func newEntryView[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comp
 	return view
 }
 
-// entryProjection is one projection of one log to a view with one row per entry.
+// entryProjection is one projection of one log to a view with one row per entry. It is passed by pointer, because a
+// copy in each frame would make a delivery outgrow the stack that [growStack] provides.
 type entryProjection[R backends.LogStore[K, S, ID, T], K comparable, S any, ID comparable, T any] struct {
 	env       R
 	key       K
@@ -120,7 +121,7 @@ type entryProjection[R backends.LogStore[K, S, ID, T], K comparable, S any, ID c
 
 // run projects the entries from the checkpoint on, and in a visit then retries the skipped entries. The
 // results mean the same as those of a [projectLogFunc].
-func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err error) {
+func (p *entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err error) {
 	budget := visitPages * pageSize
 	if p.cursor.inCall() {
 		// The budget is the number of entries that may be read from the store. A Provided.Call that has read the log
@@ -143,7 +144,7 @@ func (p entryProjection[R, K, S, ID, T]) run(ctx context.Context) (cause, err er
 // page. The parameter budget is about how many entries it may read from the store before it stops with [ErrBehind].
 // The entries that the current [Provided.Call] has appended are in memory, and need no budget once the checkpoint has
 // reached them.
-func (p entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budget int) (cause, err error) {
+func (p *entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budget int) (cause, err error) {
 	start := p.cursor.Shown
 	pages := newPager(p.cursor.Stall != "")
 
@@ -197,7 +198,7 @@ func (p entryProjection[R, K, S, ID, T]) projectPages(ctx context.Context, budge
 
 // shouldStop reports whether ctx has ended, or whether the projection is a visit that has been asked to stop, because
 // a [Provided.Call] or another visit waits for the key.
-func (p entryProjection[R, K, S, ID, T]) shouldStop(ctx context.Context) bool {
+func (p *entryProjection[R, K, S, ID, T]) shouldStop(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return true
 	}
@@ -207,7 +208,7 @@ func (p entryProjection[R, K, S, ID, T]) shouldStop(ctx context.Context) bool {
 // readPage returns up to size entries. The parameter from is the offset of the first. inMemory reports that the
 // current [Provided.Call] has appended the entries itself, so that they were not read from the store. A page never
 // mixes the two kinds.
-func (p entryProjection[R, K, S, ID, T]) readPage(
+func (p *entryProjection[R, K, S, ID, T]) readPage(
 	ctx context.Context, from int64, size int,
 ) (rows []backends.At[ID, T], inMemory bool, err error) {
 	added := p.log.Added()
@@ -242,7 +243,7 @@ func (p entryProjection[R, K, S, ID, T]) readPage(
 
 // savePartialPage advances the checkpoint as far as a page with failed rows allows. The result cause is the error of
 // the row at which the checkpoint stops, and nil if every failed row was skipped.
-func (p entryProjection[R, K, S, ID, T]) savePartialPage(ctx context.Context, rowErrs []error) (cause, err error) {
+func (p *entryProjection[R, K, S, ID, T]) savePartialPage(ctx context.Context, rowErrs []error) (cause, err error) {
 	next, cause := p.cursor.advanceFor(rowErrs, p.skipLimit)
 	if next.Shown > p.cursor.Shown {
 		err = p.cursor.save(ctx, next)
@@ -251,7 +252,7 @@ func (p entryProjection[R, K, S, ID, T]) savePartialPage(ctx context.Context, ro
 }
 
 // save writes the checkpoint update for the entries that begin at the offset pos, in a transaction of its own.
-func (p entryProjection[R, K, S, ID, T]) save(ctx context.Context, pos int64, next backends.Move) error {
+func (p *entryProjection[R, K, S, ID, T]) save(ctx context.Context, pos int64, next backends.Move) error {
 	return p.saveWithRetry(ctx, pos, next, func(next backends.Move) error { return p.cursor.save(ctx, next) })
 }
 
@@ -261,7 +262,7 @@ func (p entryProjection[R, K, S, ID, T]) save(ctx context.Context, pos int64, ne
 // If pos is below the checkpoint, the update is for the retry of a skipped entry. On a busy key such an update often
 // conflicts, because every [Provided.Call] advances the checkpoint, but it is still valid. So the checkpoint is read
 // again and the update is retried, unless the entry is no longer skipped.
-func (p entryProjection[R, K, S, ID, T]) saveWithRetry(
+func (p *entryProjection[R, K, S, ID, T]) saveWithRetry(
 	ctx context.Context, pos int64, next backends.Move, save func(backends.Move) error,
 ) error {
 	for retries := 0; ; retries++ {
