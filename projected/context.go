@@ -18,9 +18,8 @@ type sweepValues struct {
 	park   Park          // Sweeper.Park
 	stalls *stalledMarks // collects the checkpoints at which the visit's views have failed to advance
 
-	// preempted is set in the projection of a visit, and ends when the visit should stop after its current page. That
-	// is when the visit's context ends, or earlier if a [Provided.Call] or another visit waits for the key: see
-	// [ticket].
+	// preempted is set in a visit that holds a [ticket], and ends when the visit should stop after its current page. That
+	// is when the visit's context ends, or earlier if a [Provided.Call] or another visit waits for the key.
 	preempted context.Context
 }
 
@@ -39,7 +38,7 @@ func sweepValuesOf(ctx context.Context) sweepValues {
 }
 
 // preemptionOf returns a context that ends when the visit of ctx should stop after its current page. Outside
-// a visit it returns ctx.
+// a visit that holds a ticket it returns ctx.
 func preemptionOf(ctx context.Context) context.Context {
 	if preempted := sweepValuesOf(ctx).preempted; preempted != nil {
 		return preempted

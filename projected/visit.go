@@ -13,13 +13,20 @@ import (
 // this process (see [tickets]), reads the record, projects it once, and counts a failure towards parking. It does not
 // recover from panics: the sweeper does.
 func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
-	preempted, preempt := context.WithCancel(ctx)
-	defer preempt()
+	// Without tickets nobody can preempt the visit, so it saves the two contexts.
+	if b.w.tickets != nil {
+		preempted, preempt := context.WithCancel(ctx)
+		defer preempt()
 
-	earlier, releaseTicket := b.w.tickets.take(ctx, b.storeKey(key), preempt)
-	defer releaseTicket()
-	if !waitForTickets(ctx, earlier) {
-		return nil, ErrBehind
+		earlier, releaseTicket := b.w.tickets.take(ctx, b.storeKey(key), preempt)
+		defer releaseTicket()
+		if !waitForTickets(ctx, earlier) {
+			return nil, ErrBehind
+		}
+
+		values := sweepValuesOf(ctx)
+		values.preempted = preempted
+		ctx = values.attachTo(ctx)
 	}
 
 	var record S
@@ -28,9 +35,7 @@ func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *w
 		return nil, err
 	}
 
-	values := sweepValuesOf(ctx)
-	values.preempted = preempted
-	pending, err := b.project(values.attachTo(ctx), key, &record)
+	pending, err := b.project(ctx, key, &record)
 
 	// If the pipeline had nothing to do for a log, the sweeper may have been given the PendingKeys of a view that the
 	// pipeline does not project.

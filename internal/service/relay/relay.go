@@ -59,8 +59,14 @@ func New(store envelope.Store, view envelope.View) *Relay {
 	}
 	readOnly := fold.New[*backends.Error](idOf, r.read, noStep, noCommit, schedule.Recurs(0))
 
-	pending := func(stored visitedLog) bool { return view.Pending(stored.Log) }
-	r.Sweeper = projected.NewSweeper(projected.New(readOnly, pending, r.project), store, r.pendingKeys)
+	// projected.New would make each visit queue up behind the key's calls and other visits. That costs time, and there
+	// are none: nobody calls this pipeline, and its only sweeper visits a key once at a time.
+	write := projected.ProjectedWrite[envelope.Store, *backends.Error, string, string, string, visitedLog, struct{}]{
+		Fold:    readOnly,
+		Pending: func(stored visitedLog) bool { return view.Pending(stored.Log) },
+		Project: r.project,
+	}
+	r.Sweeper = projected.NewSweeper(write, store, r.pendingKeys)
 	return r
 }
 
