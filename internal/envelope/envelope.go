@@ -76,6 +76,9 @@ type Entry struct {
 
 	// Witness is set in a new entry that a delivery adds. Its commit must pass it on: see [Witnessed].
 	Witness *hint.Witness `json:"-"`
+	// Epoch is set in a new entry. It is the epoch of its service's cache of heads when the entry was made, so a head
+	// of that or an earlier epoch lacks the entry's messages.
+	Epoch uint64 `json:"-"`
 }
 
 // Witnessed returns hints with the witnesses of the entries that next adds.

@@ -51,14 +51,16 @@ func (s *Service) guess(_ envelope.Store, key string, requests []request) (guess
 	}
 
 	ids := make([]string, 0, maxGuessedBatch)
+	maxEpoch := heads.AnyEpoch
 	for _, r := range requests {
 		if r.needsRead() {
 			return guessed, false
 		}
 		ids = append(ids, r.id)
+		maxEpoch = min(maxEpoch, r.maxHeadEpoch())
 	}
 
-	guessed.Log, ok = s.heads.Take(key, ids)
+	guessed.Log, ok = s.heads.Take(key, ids, maxEpoch)
 	if !ok {
 		return guessed, false
 	}
@@ -72,15 +74,22 @@ func (s *Service) guess(_ envelope.Store, key string, requests []request) (guess
 
 // needsRead reports whether r must see the stored entries, of which a cached head has none.
 func (r request) needsRead() bool {
-	// goferry has generated this request, as it does for a message or a routed command. Whether such a request is a
-	// duplicate depends on more than the one ID that the commit checks. The fence does not make up for that, because a
-	// trim leaves it unchanged.
-	if strings.HasPrefix(r.id, reservedPrefix) {
-		return true
-	}
 	// A request with a [link] must find out whether it is an old duplicate, because that decides which ID its successor
 	// has to look up.
 	return len(r.referencedIDs()) > 0 || r.link != nil
+}
+
+// maxHeadEpoch returns the epoch of the newest head from which r may start, or 0 if there is none.
+//
+// The commit checks the ID of r, which is enough for a caller's command. But a request that goferry has generated, such
+// as a message, must not be applied again even if retention forgets its ID just before the commit (L112). Forgetting
+// leaves the fence unchanged. So the head must be older than the sending entry: such a head lacks the message, and its
+// fence proves that nothing was appended since.
+func (r request) maxHeadEpoch() uint64 {
+	if strings.HasPrefix(r.id, reservedPrefix) {
+		return r.epoch
+	}
+	return heads.AnyEpoch
 }
 
 // cacheHead keeps the head (state, length, fence and checkpoints) that was just committed, so that the next batch of

@@ -77,7 +77,7 @@ func TestOnlyASmallBatchSkipsItsRead(t *testing.T) {
 	}
 }
 
-func TestDeliveriesAndLinkedRequestsAlwaysRead(t *testing.T) {
+func TestDeliveriesFromTheStoreAndLinkedRequestsAlwaysRead(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open()
 		b.apply("a", change{Add: 1})

@@ -83,6 +83,7 @@ func (s *Service) SubmitLetters(ctx context.Context, letters []relay.Letter) (ap
 			after:   letter.After,
 			routed:  letter.Service != "",
 			lease:   letter.Lease,
+			epoch:   letter.Epoch,
 		}
 	}
 

@@ -29,6 +29,7 @@ type request struct {
 	after  string      // the ID of a request that must be applied first, if any
 	routed bool        // It is the command of a route, whose ID gets a suffix if it is rejected.
 	lease  relay.Lease // Until it expires, a log that lacks the ID proves that the delivery is new.
+	epoch  uint64      // relay.Letter.Epoch
 
 	// These fields are for a caller's command.
 

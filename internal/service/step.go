@@ -125,6 +125,7 @@ func (s *Service) newRow(cur stream, r request) (envelope.Row, []any, error) {
 	entry.Time = max(entry.Time, cur.floor)
 	entry.Unused = cur.unused && cur.Len > 0 && len(events) == 0
 	entry.Witness = r.lease.Witness()
+	entry.Epoch = s.heads.Epoch()
 
 	row := envelope.Row{Pos: cur.Len, ID: r.id, Entry: &entry}
 	if r.routed && entry.Rejection != "" {

@@ -34,7 +34,7 @@ func TestTakeReturnsTheStoredHeadWithoutEntries(t *testing.T) {
 	c.Put("k", 8, stored, State{})
 	assert.Equal(t, c.has("other"), false)
 
-	log, ok := c.Take("k", []string{"new"})
+	log, ok := c.Take("k", []string{"new"}, AnyEpoch)
 	assert.Equal(t, ok, true)
 	assert.Equal(t, log.State, stored.State)
 	assert.Equal(t, log.First, 3)

@@ -6,7 +6,9 @@
 package heads
 
 import (
+	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
@@ -23,11 +25,16 @@ const (
 	checkpointOverhead = 80
 )
 
+// AnyEpoch lets [Cache.Take] return a head however new it is.
+const AnyEpoch uint64 = math.MaxUint64
+
 // Cache is a bounded cache of heads, by key. The zero value is empty. It is safe for concurrent use.
 //
 // It keeps the heads in two maps, the young and the old generation. Put adds to the young one. When that is full, it
 // becomes the old one, and the previous old generation is dropped. A key is in at most one of the two.
 type Cache struct {
+	epoch atomic.Uint64 // the number of calls of Put
+
 	mu         sync.Mutex
 	young, old map[string]*head // guarded by mu
 	bytes      int              // guarded by mu; the size of the heads in young
@@ -41,6 +48,7 @@ type head struct {
 	first, length int64
 	fence         backends.Fence
 	marks         []backends.Mark
+	epoch         uint64 // at least 1; see Cache.Epoch
 
 	// usable says whether Take may return the head. An unusable head stays cached for the next Put, which compares the
 	// head's fence with the fence that its commit has replaced. If they differ, another process writes the key.
@@ -53,14 +61,23 @@ func (h *head) size(key string) int {
 	return headOverhead + len(key) + len(h.State) + checkpointOverhead*len(h.marks)
 }
 
-// Take returns the cached log of key, as if a read had found none of ids. It returns each head only once, so that
-// the attempt after a failed commit reads the store.
-func (c *Cache) Take(key string, ids []string) (log envelope.Log, ok bool) {
+// Epoch returns the epoch of the newest head. Every head that is put afterwards gets a greater one, so a head of this
+// or an earlier epoch was committed before the call. No head has the epoch 0. c may be nil.
+func (c *Cache) Epoch() uint64 {
+	if c == nil {
+		return 0
+	}
+	return c.epoch.Load()
+}
+
+// Take returns the cached log of key, as if a read had found none of ids, unless its epoch is above maxEpoch. It
+// returns each head only once, so that the attempt after a failed commit reads the store.
+func (c *Cache) Take(key string, ids []string, maxEpoch uint64) (log envelope.Log, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	h := c.findLocked(key)
-	if h == nil || !h.usable {
+	if h == nil || !h.usable || h.epoch > maxEpoch {
 		return log, false
 	}
 	h.usable = false
@@ -82,6 +99,7 @@ func (c *Cache) Put(key string, read backends.Fence, stored envelope.Log, decode
 		length: stored.Len,
 		fence:  stored.Fence,
 		marks:  stored.Marks,
+		epoch:  c.epoch.Add(1),
 		usable: true,
 	}
 	size := h.size(key)

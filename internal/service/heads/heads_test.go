@@ -15,7 +15,7 @@ func logAt(fence backends.Fence, bytes int) envelope.Log {
 }
 
 func (c *Cache) has(key string) bool {
-	_, ok := c.Take(key, nil)
+	_, ok := c.Take(key, nil, AnyEpoch)
 	return ok
 }
 
@@ -43,4 +43,21 @@ func TestBounds(t *testing.T) {
 	if kept := (len(c.young) + len(c.old)) * bytes; kept > 2*maxBytes || kept < maxBytes*9/10 || !c.has(fmt.Sprint(keys-1)) {
 		t.Errorf("the cache has %d bytes, or lacks the latest head", kept)
 	}
+}
+
+func TestAHeadIsTakenOnlyFromItsEpochOn(t *testing.T) {
+	var c Cache
+	c.Put("other", 0, logAt(1, 1), State{})
+	before := c.Epoch()
+	c.Put("k", 0, logAt(2, 1), State{})
+
+	takes := func(key string, maxEpoch uint64) bool {
+		_, ok := c.Take(key, nil, maxEpoch)
+		return ok
+	}
+	assert.Equal(t, takes("other", 0), false)
+	assert.Equal(t, takes("other", before), true)
+	assert.Equal(t, takes("k", before), false)
+	assert.Equal(t, takes("k", c.Epoch()), true)
+	assert.Equal(t, (*Cache)(nil).Epoch(), 0)
 }

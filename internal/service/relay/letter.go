@@ -18,6 +18,9 @@ type Letter struct {
 	After string
 	// Queue groups the letters of a sender: those with the same Queue are applied in order. The default is To.
 	Queue string
+	// Epoch is the [envelope.Entry.Epoch] of a message's sending entry. It is zero if that entry was read from the store.
+	// It is also zero for a routed command, because the epochs of two services cannot be compared.
+	Epoch uint64
 
 	// Service is the destination of a routed command, and otherwise empty.
 	Service string
@@ -73,7 +76,7 @@ func Messages(submit Submit) Mail {
 func messageLetters(key string, row envelope.Row) ([]Letter, error) {
 	letters := make([]Letter, len(row.Entry.Messages))
 	for n, message := range row.Entry.Messages {
-		letters[n] = Letter{Message: message, ID: envelope.MessageID(key, row, n), From: key}
+		letters[n] = Letter{Message: message, ID: envelope.MessageID(key, row, n), From: key, Epoch: row.Entry.Epoch}
 	}
 	return letters, nil
 }
