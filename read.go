@@ -139,8 +139,8 @@ func (s *Service[S, C, E]) HistoryBefore(ctx context.Context, key string, before
 // before they were read.
 //
 // It ends after yielding an error: that of ctx, [ferry.ErrClosed], [ErrTrimmed] if it would have to
-// skip other entries or the key was purged, or a store error that outlasted the retries. Unlike a
-// [Subscription] it stores no checkpoint.
+// skip other entries or the key was purged, or a store error that outlasted the retries. It notices a
+// purge only after it has yielded an entry. Unlike a [Subscription] it stores no checkpoint.
 //
 // Shutting down an HTTP server does not cancel its requests, and waits for them. A handler that follows a key
 // must therefore end its own stream, for example through the server's RegisterOnShutdown.
