@@ -62,6 +62,17 @@ func TestTheProgressOfAnEarlierReleaseHasNoLag(t *testing.T) {
 	})
 }
 
+func TestDamagedProgressHasNoStatus(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		const state = `{"began":"2000-01-01T00:00:00Z","interval":"text"}`
+		db.commit(retention.Namespace, shop, "0", 0, envelope.Head{State: state})
+
+		_, err := retention.ReadStatus(db.Context(), db.store(retention.Namespace), shop, time.Now())
+		assert.Equal(db, err != nil, true)
+	})
+}
+
 func TestAPassThatFallsBehindIsLogged(t *testing.T) {
 	t.Parallel()
 	run(t, func(db *database) {

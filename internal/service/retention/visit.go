@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -20,6 +21,9 @@ const (
 	// stampSize is the length of a stamp: the time that replaces a trimmed entry's body, in big-endian Unix microseconds.
 	stampSize = 8
 )
+
+// errOtherLog means that the key has been removed and used again since its visit began.
+var errOtherLog = errors.New("the key has another log")
 
 // visit applies the policy to one key.
 type visit struct {
@@ -62,7 +66,11 @@ func (v *visit) run(ctx context.Context) error {
 	}
 
 	if log.First > 0 && cutoffs.IDs != keepIDs {
-		if err := v.forgetIDs(ctx, log.First, firstTime); err != nil {
+		err := v.forgetIDs(ctx, log.First, firstTime)
+		if errors.Is(err, errOtherLog) {
+			return nil // What this visit has read, including v.firstPage, says nothing about the key's new log.
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -148,8 +156,7 @@ func (v *visit) forgetIDs(ctx context.Context, first, firstTime int64) error {
 			return err
 		}
 		if !rows[len(rows)-1].Trimmed {
-			v.keepsIDs = true
-			return nil // The key has been deleted and used again, so this is another log.
+			return errOtherLog
 		}
 
 		var changed []durable.StoredEntry

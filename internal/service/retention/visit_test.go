@@ -344,6 +344,24 @@ func TestAVisitEndsWhenAnotherHasOvertakenIt(t *testing.T) {
 	})
 }
 
+// The store could not tell the entries of the new log from those that the visit has read.
+func TestAVisitEndsWhenItsKeyIsUsedAgainWithTheSameIDs(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("k", ancient, ancient, ancient)
+		db.trim(shop, "k", 1)
+		p := db.process()
+		p.once("ids", "k", func() {
+			db.purge(shop, "k")
+			db.fill("k", 0, 0, 0)
+		})
+
+		p.pass()
+		assert.Equal(db, db.ids("k"), "0 1 2")
+		assert.Equal(db, p.health(), "")
+	})
+}
+
 // Whatever happens to a key between two calls of a visit, no young entry or ID is lost, and nothing fails.
 func TestAVisitYieldsToConcurrentChanges(t *testing.T) {
 	t.Parallel()
