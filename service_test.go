@@ -155,8 +155,12 @@ func TestCloseDuringAnOutage(t *testing.T) {
 		wantErr(t, s.Close(ctx), nil)
 		caller.Wait()
 
+		// Once a service is open, it may deliver the transfer at any moment.
+		undelivered, err := db.Kind("bank").ReadLog(t.Context(), "bob", nil)
+		wantErr(t, err, nil)
+		equal(t, undelivered.Len, 0)
+
 		s = open(t, db, bank())
-		wantState(t, s, "bob", 0)
 		settle(t, s)
 		wantState(t, s, "alice", 6)
 		wantState(t, s, "bob", 4)

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 var _ durable.SummaryLister = engine{}
@@ -25,11 +24,6 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 	}
 	return logs, next, err
 }
-
-var _ hint.SharedExpirer = engine{}
-
-// SharesExpiry implements [hint.SharedExpirer]. All concurrent writes share a transaction.
-func (engine) SharesExpiry() {}
 
 // ExpireLog implements [durable.Expirer].
 func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.StoredEntry) (string, error) {
