@@ -25,7 +25,7 @@ const (
 const (
 	removalCallers = 256
 	// removalEntries is the number of entries in a round, however many keys have them.
-	removalEntries = 10_240
+	removalEntries = 5120
 )
 
 // entriesPerKey has the workloads of the section removal.

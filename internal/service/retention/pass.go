@@ -40,22 +40,29 @@ type milestone struct {
 	visitEnded chan error // nil at the start of a page
 }
 
-// slots limits the concurrent visits of a pass. If short is nil, all visits use long.
-type slots struct{ long, short *fair.Pool }
+// slots limits the concurrent visits of a pass.
+type slots struct {
+	long *fair.Pool // for all visits that do not use short
+
+	// These are nil unless the engine groups the calls for short logs.
+	short   *fair.Pool
+	commits *fair.Pool // see visit.callToCommit
+}
 
 // newSlots returns the slots for a pass.
 //
-// If the engine groups the calls for short logs, their visits get a pool of their own, with one slot for each call that
-// the rate allows in a burst. More would only make each visit slower, and a program that runs briefly might finish none.
+// The visits of short logs get one slot for each call that the rate allows in a burst. More would only make each visit
+// slower, and a program that runs briefly might finish none.
 func (w *Worker) newSlots() slots {
-	long := fair.NewPool(min(max(w.Rate/ratePerVisit, minVisits), maxVisits), maxSlowVisits, minSlowAfter)
-	if !w.Shared {
-		return slots{long: long}
-	}
+	poolOf := func(limit int) *fair.Pool { return fair.NewPool(max(limit, minVisits), maxSlowVisits, minSlowAfter) }
 
-	callsPerBurst := w.rate() / callCost / int(time.Second/pace.BurstInterval)
-	short := fair.NewPool(min(max(callsPerBurst, minVisits), maxSharedVisits), maxSlowVisits, minSlowAfter)
-	return slots{long: long, short: short}
+	s := slots{long: poolOf(min(w.Rate/ratePerVisit, maxVisits))}
+	if w.Shared {
+		callsPerBurst := w.rate() / callCost / int(time.Second/pace.BurstInterval)
+		s.short = poolOf(min(callsPerBurst, maxSharedVisits))
+		s.commits = poolOf(minVisits)
+	}
+	return s
 }
 
 // dueKey is a key that needs a visit.
@@ -104,11 +111,10 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 
 // startVisit waits for a concurrency slot, and visits key in a new goroutine. The channel receives the visit's result.
 func (w *Worker) startVisit(ctx context.Context, slots slots, p *progress, key dueKey) (chan error, error) {
-	v := &visit{worker: w, logs: w.Data, key: key.name, pass: p}
+	v := &visit{worker: w, logs: w.Data, key: key.name, pass: p, commits: slots.commits}
 	pool := slots.long
 	if key.short && slots.short != nil {
 		pool = slots.short
-		v.longSlots = slots.long
 	}
 
 	slot, err := pool.Acquire(ctx)

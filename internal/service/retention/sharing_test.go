@@ -121,7 +121,7 @@ func TestFewVisitsCommitAtOnce(t *testing.T) {
 		name, op      string
 		version, want int
 	}{
-		{"a state of this version", "secure", 1, 100},
+		{"a state of this version", "secure", 1, 120},
 		{"a state of another version", "secure", 2, 4},
 		{"a previous state", "drop previous", 1, 4},
 	}
@@ -131,7 +131,7 @@ func TestFewVisitsCommitAtOnce(t *testing.T) {
 				db.fill(fmt.Sprint(i), ancient)
 				db.upgraded(fmt.Sprint(i), ancient, 1)
 			}
-			p := db.process().sharing(0)
+			p := db.process().sharing(1_000_000)
 			p.Version = test.version
 			p.before = func(c call) error {
 				if c.is(test.op) {

@@ -31,8 +31,8 @@ type visit struct {
 	logs   Logs
 	key    string
 	pass   *progress // has the cutoffs and horizons; shared by the visits of a pass, which only read it
-	// longSlots is the pool for the visits of long logs if this visit has a slot for a short one, and otherwise nil.
-	longSlots *fair.Pool
+	// commits limits the concurrent calls of callToCommit, unless it is nil.
+	commits *fair.Pool
 
 	firstPage    []durable.StoredEntry // the entries from the log's first offset on that readFirstPage has read
 	stateSecured bool                  // The key's state is known to be readable without its entries.
@@ -295,14 +295,14 @@ func (v *visit) secureState(ctx context.Context, log envelope.Log) error {
 }
 
 // callToCommit makes a call in which the service commits an entry. Such a call competes with commands for the service's
-// lanes and connections, so no more of them run at once than visits of long logs do.
+// lanes and connections, so only a few may run at once, however many visits do.
 func (v *visit) callToCommit(ctx context.Context, do func(context.Context) error) (err error) {
-	if v.longSlots != nil {
-		slot, acquireErr := v.longSlots.Acquire(ctx)
+	if v.commits != nil {
+		slot, acquireErr := v.commits.Acquire(ctx)
 		if acquireErr != nil {
 			return acquireErr
 		}
-		defer func() { v.longSlots.Release(slot, err == nil) }()
+		defer func() { v.commits.Release(slot, err == nil) }()
 	}
 	return callWithoutResult(ctx, v.worker, do)
 }

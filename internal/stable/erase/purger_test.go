@@ -124,6 +124,19 @@ func TestAPurgeDoesNotJoinARunningScan(t *testing.T) {
 	})
 }
 
+func TestCheckPurge(t *testing.T) {
+	t.Parallel()
+	runPurging(t, func(p purging) {
+		k := p.key("k")
+		deleted := envelope.Log{State: envelope.Head{Deleted: true}}
+		assert.ErrorIs(p, k.CheckPurge(p.Context(), envelope.Log{}), backends.ErrInvalid)
+		assert.NoError(p, k.CheckPurge(p.Context(), deleted))
+
+		p.send("sender", "k")
+		assert.ErrorIs(p, k.CheckPurge(p.Context(), deleted), backends.ErrHeldUp)
+	})
+}
+
 func TestAFailedScanPurgesNothing(t *testing.T) {
 	t.Parallel()
 	faults := map[string]func() error{

@@ -6,6 +6,8 @@ const ShortLog = 32
 
 // SharedExpirer is an engine in which concurrent calls of Identities, ExpireLog and DeleteLog for short logs share
 // round trips, as commits do. Retention can then visit many short logs at once without using up its connections.
+//
+// SQLite is not one. It has a single writer, so commits would wait for the cleanups of all those logs.
 type SharedExpirer interface {
 	// SharesExpiry does nothing. It only marks the engine.
 	SharesExpiry()
