@@ -155,12 +155,10 @@ func TestCloseDuringAnOutage(t *testing.T) {
 		wantErr(t, s.Close(ctx), nil)
 		caller.Wait()
 
-		// Once a service is open, it may deliver the transfer at any moment.
-		undelivered, err := db.Kind("bank").ReadLog(t.Context(), "bob", nil)
-		wantErr(t, err, nil)
-		equal(t, undelivered.Len, 0)
-
-		s = open(t, db, bank())
+		// Every call takes a millisecond, so the first read ends before the service can deliver the transfer.
+		mix := faults.Mix{Latency: faults.Latency{Min: time.Millisecond, Max: time.Millisecond}}
+		s = open(t, goferry.WithFaults(db, faults.New(faults.Plan{Read: mix, List: mix, Commit: mix})), bank())
+		wantState(t, s, "bob", 0)
 		settle(t, s)
 		wantState(t, s, "alice", 6)
 		wantState(t, s, "bob", 4)
