@@ -28,7 +28,8 @@ func against(dir string) suite.Section {
 				row.Set(c+", entries/s", r.Rate(c))
 			}
 			last := r.Contenders[len(r.Contenders)-1]
-			row.Set("ratio: median (range)", r.Ratio(last).WithRange())
+			row.Set("by the clock: median (range)", r.Ratio(last).WithRange())
+			row.Set("by CPU: median (range)", postings.CPURatio(r, last).WithRange())
 			row.Set("errors", r.Errors(last))
 		},
 	}

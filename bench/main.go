@@ -2,7 +2,7 @@
 //
 //	go run . -write                          every published section, and updates the page
 //	go run . -quick                          the same, too briefly for the figures to mean anything
-//	go run . -section postings -only sqlite  one section on one database
+//	go run . -section stores -only sqlite    one section on one database
 //	go run . -against COMMIT -rounds 9       the working tree against another commit
 //
 // It starts its own servers, and needs PostgreSQL's programs and mongod for that. It fails if a

@@ -32,6 +32,12 @@ type chart struct {
 // Chart returns an SVG of the throughput relative to one transaction per request.
 func Chart(tables []suite.Result) []byte {
 	tables = slices.DeleteFunc(slices.Clone(tables), func(t suite.Result) bool { return t.Samples[transaction] == nil })
+	for i, t := range tables {
+		workload, network := splitNetwork(t.Workload)
+		tables[i].Database = t.Database + network
+		tables[i].Workload = workload
+	}
+
 	c, rows := &chart{least: 0.4, most: 2}, len(tables)
 	for i, t := range tables {
 		if i == 0 || t.Database != tables[i-1].Database {

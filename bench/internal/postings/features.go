@@ -46,18 +46,23 @@ func (p pg) addFeatures(s *server, accounts int) {
 	for i := range delivered {
 		subscribing.Views = append(subscribing.Views, subscriber(fmt.Sprint("subscriber", i), accounts, &delivered[i]))
 	}
+	var notified checksum
+	s.contenders = append(s.contenders, p.feature(oneSubscriber, "notified", define(subscriber("subscriber", accounts, &notified))))
 	s.contenders = append(s.contenders, p.feature(withMessages, "messages", sending), p.feature(tenViews, "views", viewing),
 		p.feature(noView, "bare", define()), p.feature(subscribed, "subscribed", subscribing))
 	s.statement = func(ctx context.Context, data string, each func(row)) error {
-		if data == "bare" || data == "subscribed" {
+		if data == "bare" || data == "notified" || data == "subscribed" {
 			return p.history(ctx, data, accounts, each)
 		}
 		return p.statement(ctx, data, each)
 	}
 	s.audit = func(ctx context.Context, acked map[string]*checksum) (err error) {
-		for i := range delivered {
-			if want := acked["subscribed"]; want != nil && delivered[i].sum.Load() != want.sum.Load() {
-				return fmt.Errorf("subscriber%d: %w: %d rows for %d acknowledged postings", i, errStatement, delivered[i].rows.Load(), want.rows.Load())
+		subscribers := map[string][]*checksum{"notified": {&notified}, "subscribed": {&delivered[0], &delivered[1], &delivered[2]}}
+		for data, sums := range subscribers {
+			for i, got := range sums {
+				if want := acked[data]; want != nil && got.sum.Load() != want.sum.Load() {
+					return fmt.Errorf("%s, subscriber %d: %w: %d rows for %d acknowledged postings", data, i, errStatement, got.rows.Load(), want.rows.Load())
+				}
 			}
 		}
 		copies := run{server: &server{statement: p.statement}, acked: map[string]*checksum{}}

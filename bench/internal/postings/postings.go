@@ -40,17 +40,20 @@ const warm = 250 * time.Millisecond
 // Sections lists the sections that do postings. MongoDB has fewer accounts, because seeding more
 // would take longer than the measurement.
 var Sections = []suite.Section{
-	{Name: "postings", Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostings, Suites: []suite.Suite{
-		onPostgres.suite(100_000, catchUp, uniform, zipf, hot, single, shared, transfers, uniform.remote(), single.remote(), besideStuck),
+	{Name: "postings", Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostgres, Suites: []suite.Suite{
+		onPostgres.suite(100_000, remoteThenLocal(uniform, zipf, hot, single, shared, transfers)...),
+	}},
+	{Name: "latency", Rounds: 3, Window: load.Window{Warm: warm, Measure: 3 * time.Second}, Summary: summarizeLatency, Suites: []suite.Suite{
+		onPostgres.suite(10_000, remoteThenLocal(openLoop(100), openLoop(1000))...),
+	}},
+	{Name: "stores", Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostings, Suites: []suite.Suite{
+		onPostgres.suite(100_000, catchUp, besideStuck),
 		onSQLite.suite(100_000, uniform, zipf, hot, single, shared, besideStuck),
 		onMongoDB.suite(10_000, uniform, zipf, hot, single, besideStuck),
 		onShards.suite(10_000, uniform, zipf),
 	}},
 	{Name: "features", Rounds: 7, Window: load.Window{Warm: warm, Measure: 2 * time.Second}, Summary: summarizeFeatures, Suites: []suite.Suite{
-		onPostgres.suite(10_000, deposits, manyViews, subscriptions),
-	}},
-	{Name: "latency", Rounds: 3, Window: load.Window{Warm: warm, Measure: 3 * time.Second}, Summary: summarizeLatency, Suites: []suite.Suite{
-		onPostgres.suite(10_000, openLoop(100), openLoop(1000)),
+		onPostgres.suite(10_000, deposits, manyViews, subscription, subscriptions),
 	}},
 	{Name: "sustained", Rounds: 8, Summary: summarizeSustained, Suites: []suite.Suite{
 		database{"postgres", "defaults", startScaled(128, 1024), nil}.suite(fullScale/32, sustained),
@@ -60,7 +63,8 @@ var Sections = []suite.Section{
 
 // Compared lists what the worker runs, when builds of two commits are compared.
 var Compared = []suite.Suite{
-	onPostgres.serviceOnly().suite(50_000, uniform, zipf, hot, single, shared),
+	onPostgres.serviceOnly().suite(50_000,
+		uniform, zipf, hot, single, shared, subscription.of(oneSubscriber), transfers.of(service), uniform.remote(), single.remote()),
 	onSQLite.serviceOnly().suite(50_000, uniform, zipf, hot, single, shared),
 	onMongoDB.serviceOnly().suite(5000, uniform),
 }
@@ -113,16 +117,17 @@ type server struct {
 
 // The names of contenders.
 const (
-	transaction  = "transaction"
-	oneStatement = "single statement"
-	groupCommit  = "hand-written group commit"
-	pipeline     = "goferry pipeline"
-	pipelineTx   = "goferry pipeline with Tx"
-	service      = "goferry service"
-	withMessages = "goferry service with Messages"
-	tenViews     = "goferry service with ten TxViews"
-	noView       = "goferry service without a view"
-	subscribed   = "goferry service with three Subscriptions"
+	transaction   = "transaction"
+	oneStatement  = "single statement"
+	groupCommit   = "hand-written group commit"
+	pipeline      = "goferry pipeline"
+	pipelineTx    = "goferry pipeline with Tx"
+	service       = "goferry service"
+	withMessages  = "goferry service with Messages"
+	tenViews      = "goferry service with ten TxViews"
+	noView        = "goferry service without a view"
+	subscribed    = "goferry service with three Subscriptions"
+	oneSubscriber = "goferry service with a Subscription"
 )
 
 // contender is one way to do the job.

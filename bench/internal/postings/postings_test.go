@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ func TestContendersDoTheJob(t *testing.T) {
 	}
 	config := suite.Config{Accounts: 50, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}}
 	for _, s := range []suite.Suite{
-		onPostgres.suite(0, catchUp, zipf, transfers, deposits, manyViews, subscriptions, openLoop(1000)),
+		onPostgres.suite(0, catchUp, zipf, transfers, deposits, manyViews, subscription, subscriptions, openLoop(1000)),
 		onSQLite.suite(0, zipf), onMongoDB.suite(0, zipf), onShards.suite(0, zipf),
 	} {
 		if _, err := s.Run(t.Context(), io.Discard, "", config); err != nil {
@@ -78,7 +79,42 @@ func TestSummaryAndChart(t *testing.T) {
 	var svg struct {
 		Texts []string `xml:"text"`
 	}
-	if err := xml.Unmarshal(Chart([]suite.Result{r}), &svg); err != nil || !strings.HasSuffix(strings.Join(svg.Texts, " "), "DB load 400 3.0× 0.25×") {
+	if err := xml.Unmarshal(Chart([]suite.Result{r}), &svg); err != nil || !strings.HasSuffix(strings.Join(svg.Texts, " "), "DB on loopback load 400 3.0× 0.25×") {
 		t.Errorf("got %q, %v, want the baseline and both ratios", svg.Texts, err)
+	}
+}
+
+func TestSummariesSeparateTheNetworks(t *testing.T) {
+	t.Parallel()
+	var throughput, latency report.Tables
+	for i, w := range remoteThenLocal(workload{name: "load"}) {
+		ms := time.Duration(2-i) * time.Millisecond
+		r := suite.Result{Database: "DB", Workload: w.name, Contenders: []string{service}, Samples: map[string][]load.Sample{
+			service: {{PerSecond: 100, P50: ms, P99: 3 * ms, Errors: i}},
+		}}
+		summarizePostgres(&throughput, r)
+		summarizeLatency(&latency, r)
+	}
+
+	words := strings.FieldsFunc(throughput.String()+latency.String(), func(r rune) bool { return strings.ContainsRune("|-: \n", r) })
+	const want = "DB at 1 ms service load 100 (6.00) DB on loopback service load 100 (3.00), 1 errors " +
+		"p50 (p99) in ms service at 1 ms service on loopback load 2.00 (6.00) 1.00 (3.00), 1 errors"
+	if got := strings.Join(words, " "); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestCPURatio(t *testing.T) {
+	t.Parallel()
+	using := func(client, server float64) load.Sample {
+		return load.Sample{Counts: map[string]float64{clientTime: client, serverTime: server}}
+	}
+	r := suite.Result{Contenders: []string{"old", "new"}, Samples: map[string][]load.Sample{
+		"old": {using(60, 40), using(10, 20)},
+		"new": {using(10, 40), using(20, 40)},
+	}}
+
+	if got, want := CPURatio(r, "new"), (suite.Rounds{2, 0.5}); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", []float64(got), []float64(want))
 	}
 }

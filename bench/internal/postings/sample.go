@@ -13,6 +13,9 @@ import (
 	"github.com/goferry/goferry/bench/internal/load"
 )
 
+// The names of the counts that hold the CPU time per entry.
+const clientTime, serverTime = "client µs", "server µs"
+
 // meter is a reading of all counters.
 type meter struct {
 	at                                  time.Time
@@ -40,7 +43,7 @@ func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait
 		PerSecond: float64(b.entries-a.entries) / b.at.Sub(a.at).Seconds(),
 		Counts: map[string]float64{
 			"trips": per(b.trips - a.trips), "transactions": per(b.transactions - a.transactions), "bytes": per(b.bytes - a.bytes),
-			"client µs": per((b.client - a.client).Microseconds()), "server µs": per(serverCPU().Microseconds()),
+			clientTime: per((b.client - a.client).Microseconds()), serverTime: per(serverCPU().Microseconds()),
 			"total heap MB": float64(heap[0].Value.Uint64()) / 1e6,
 		},
 	}, errors.Join(errBefore, errAfter)

@@ -2,7 +2,9 @@ package postings
 
 import (
 	"fmt"
+	"strings"
 
+	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 )
@@ -10,6 +12,23 @@ import (
 // headings are short, so that the table of the postings fits on a page.
 var headings = map[string]string{
 	transaction: transaction, oneStatement: oneStatement, groupCommit: "group commit", pipeline: "pipeline", service: "service", pipelineTx: "with Tx",
+}
+
+// splitNetwork returns the name of a workload without its network, and the words that name the network.
+func splitNetwork(name string) (workload, network string) {
+	if workload, remote := strings.CutSuffix(name, remoteSuffix); remote {
+		return workload, remoteSuffix
+	}
+	return name, " on loopback"
+}
+
+// summarizePostgres makes a table for each network.
+func summarizePostgres(t *report.Tables, r suite.Result) {
+	workload, network := splitNetwork(r.Workload)
+	row := t.Row(r.Database+network, workload)
+	for _, c := range r.Contenders {
+		row.Set(headings[c], cell(r, c))
+	}
 }
 
 func summarizePostings(t *report.Tables, r suite.Result) {
@@ -34,10 +53,27 @@ func cell(r suite.Result, contender string) string {
 	if contender == r.Contenders[0] {
 		text = fmt.Sprintf("%v (%v)", r.Rate(contender), r.P99(contender))
 	}
+	return text + errorsOf(r, contender)
+}
+
+// errorsOf returns the end of a cell: the number of a contender's errors, or nothing if it had none.
+func errorsOf(r suite.Result, contender string) string {
 	if n := r.Errors(contender); n > 0 {
-		text += fmt.Sprintf(", %d errors", n)
+		return fmt.Sprintf(", %d errors", n)
 	}
-	return text
+	return ""
+}
+
+// CPURatio returns a contender's entries per second of CPU time, relative to those of the baseline in the same round.
+// The time is that of client and server together.
+func CPURatio(r suite.Result, contender string) suite.Rounds {
+	perEntry := func(s load.Sample) float64 { return s.Counts[clientTime] + s.Counts[serverTime] }
+
+	var ratios suite.Rounds
+	for round, baseline := range r.Samples[r.Contenders[0]] {
+		ratios = append(ratios, perEntry(baseline)/perEntry(r.Samples[contender][round]))
+	}
+	return ratios
 }
 
 func summarizeFeatures(t *report.Tables, r suite.Result) {
@@ -49,11 +85,10 @@ func summarizeFeatures(t *report.Tables, r suite.Result) {
 }
 
 func summarizeLatency(t *report.Tables, r suite.Result) {
+	workload, network := splitNetwork(r.Workload)
+	row := t.Row("p50 (p99) in ms", workload)
 	for _, c := range r.Contenders {
-		row := t.Row("load", r.Workload+", "+c)
-		row.Set("p50 ms", r.P50(c))
-		row.Set("p99 ms", r.P99(c))
-		row.Set("errors", r.Errors(c))
+		row.Set(headings[c]+network, fmt.Sprintf("%v (%v)%s", r.P50(c), r.P99(c), errorsOf(r, c)))
 	}
 }
 

@@ -37,6 +37,7 @@ var (
 	transfers     = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, service)
 	deposits      = workload{name: "deposits with Messages set", keys: uniformKeys, drained: true}.of(service, withMessages)
 	manyViews     = workload{name: "ten TxViews", keys: uniformKeys, drained: true}.of(service, tenViews)
+	subscription  = workload{name: "one Subscription", keys: uniformKeys, drained: true}.of(noView, oneSubscriber)
 	subscriptions = workload{name: "three Subscriptions", keys: uniformKeys, drained: true}.of(noView, subscribed)
 )
 
@@ -49,10 +50,21 @@ func (w workload) of(contenders ...string) workload {
 	return w
 }
 
+// remoteSuffix ends the name of a workload that has a network between client and server.
+const remoteSuffix = " at 1 ms"
+
 // remote returns w with a network between client and server.
 func (w workload) remote() workload {
-	w.name, w.delay = w.name+" at 1 ms", time.Millisecond
+	w.name, w.delay = w.name+remoteSuffix, time.Millisecond
 	return w
+}
+
+// remoteThenLocal returns the workloads with a network, followed by the same ones on loopback.
+func remoteThenLocal(workloads ...workload) (all []workload) {
+	for _, w := range workloads {
+		all = append(all, w.remote())
+	}
+	return append(all, workloads...)
 }
 
 func uniformKeys(r *rand.Rand, accounts int) func() int {

@@ -32,9 +32,13 @@ func Origin(dir string) (describe func() string, err error) {
 		case share > tolerable:
 			busy = "**" + busy + "**"
 		}
-		return fmt.Sprintf("Measured %s on %d cores (%s, %s/%s, %s), while %s. An fsync takes %d µs.", begun.UTC().Format(time.DateOnly),
-			runtime.GOMAXPROCS(0), model(), runtime.GOOS, runtime.GOARCH, runtime.Version(), busy, sync.Microseconds())
+		return fmt.Sprintf("Measured %s on %s, while %s. An fsync takes %d µs.", begun.UTC().Format(time.DateOnly), Machine(), busy, sync.Microseconds())
 	}, err
+}
+
+// Machine describes the processor and the Go runtime.
+func Machine() string {
+	return fmt.Sprintf("%d cores (%s, %s/%s, %s)", runtime.GOMAXPROCS(0), model(), runtime.GOOS, runtime.GOARCH, runtime.Version())
 }
 
 // others returns the seconds of CPU time that were used, or taken from this machine by its host, for
