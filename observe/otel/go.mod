@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261229124652-8d360ca376f5
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261229040137-4d7121b74b7a
+	github.com/goferry/goferry v0.0.0-20261229160910-d05099fd2534
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261229160910-d05099fd2534
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
