@@ -91,7 +91,7 @@ func outcomeOf(err error) string {
 	return err.Error()
 }
 
-// ExpiresTogether checks that the concurrent cleanups of an empty [hint.SharedExpirer] affect only their own logs, and
+// ExpiresTogether checks that the concurrent cleanups of an empty engine affect only their own logs, and
 // that each gets its own result. Afterwards only the logs that were not deleted remain, and it returns their number.
 func ExpiresTogether(t *testing.T, e durable.Expirer) (remaining int) {
 	const copies = 8

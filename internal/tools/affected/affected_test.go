@@ -168,8 +168,8 @@ func TestTheTableOfThisRepository(t *testing.T) {
 	}
 
 	wantTargets(t, root, map[string]string{
-		"README.md":                    "",
-		"formal/configs.tsv":           "formal formal-large",
+		"README.md":          "",
+		"formal/configs.tsv": "formal formal-large",
 		"sim/internal/lanes/scenarios/new_test.go": "race-root sim-lanes sim-race",
 	})
 }
