@@ -188,6 +188,24 @@ func (c call) hang() error {
 	return c.ctx.Err()
 }
 
+// lockedText is a log that a test may read while its worker runs.
+type lockedText struct {
+	mu   sync.Mutex
+	text strings.Builder // guarded by mu
+}
+
+func (l *lockedText) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *lockedText) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 // process is a worker whose calls are recorded.
 type process struct {
 	*retention.Worker
@@ -200,7 +218,7 @@ type process struct {
 	// clockAhead is how far the clock of the database is ahead.
 	clockAhead time.Duration
 
-	logged strings.Builder
+	logged lockedText
 	cancel func()
 
 	mu    sync.Mutex
