@@ -53,33 +53,28 @@ func (e engine) Now(ctx context.Context) (now time.Time, err error) {
 	return now, classify(ctx, err)
 }
 
-// expireSQL takes for each operation the kind, the key, the offset and ID of the last entry to expire, whether the
-// transaction has locked the log, and the bounds of its slice of the entries; then the offsets and the new bodies of all
-// entries. No two operations may have the same log, because a statement does not see its own changes.
-//
-// It returns no row for an operation that conflicts. For any other it returns the name of a view that still needs one
-// of its entries, in which case it changes nothing of that log, or an empty name.
+// expireSQL takes the kind, the key, the offset and ID of the last entry to expire, the offsets and the new bodies of
+// all entries to expire, and whether the transaction has locked the log. It returns no row for a conflict. Otherwise it
+// returns the name of a view that still needs one of these entries, in which case it changes nothing, or an empty name.
 const expireSQL = `
 WITH held AS MATERIALIZED (
-	SELECT n, op.kind, id, first, last, ($8::bigint[])[lo:hi] AS offsets, ($9::bytea[])[lo:hi] AS bodies
-	FROM unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::bool[], $6::int[], $7::int[])
-	WITH ORDINALITY AS op (kind, key, last, last_id, locked, lo, hi, n), LATERAL (` + logOfOp + `) AS log
-	WHERE len - 1 > last AND (locked OR first > last)
-	AND last_id = (SELECT id FROM SCHEMA.entry WHERE entry.log = log.id AND pos BETWEEN last AND last ORDER BY pos LIMIT 1)
+	SELECT id, first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text AND len - 1 > $3::bigint AND ($7::bool OR first > $3::bigint)
+	AND $4::text = (SELECT id FROM SCHEMA.entry WHERE entry.log = log.id AND pos BETWEEN $3::bigint AND $3::bigint ORDER BY pos LIMIT 1)
+), slowest AS MATERIALIZED (` + slowestView + `
 ), cut AS MATERIALIZED (
-	SELECT held.*, (SELECT name FROM (` + slowestView + `) AS slowest WHERE greatest(first, until) <= last) AS lacking FROM held
+	SELECT id, first, name AS lacking FROM held LEFT JOIN slowest ON greatest(first, until) <= $3::bigint
 ), expiring AS MATERIALIZED (
-	SELECT at, bodies[array_position(offsets, pos)] AS body FROM cut, LATERAL (
-		SELECT ctid AS at, pos FROM SCHEMA.entry WHERE log = cut.id AND pos BETWEEN offsets[1] AND last ORDER BY pos
+	SELECT at, ($6::bytea[])[array_position($5::bigint[], pos)] AS body FROM cut, LATERAL (
+		SELECT ctid AS at, pos FROM SCHEMA.entry WHERE log = cut.id AND pos BETWEEN ($5::bigint[])[1] AND $3::bigint ORDER BY pos
 	) AS entry WHERE lacking IS NULL
 ), forgotten AS (
 	DELETE FROM SCHEMA.entry WHERE ctid = ANY (ARRAY(SELECT at FROM expiring WHERE body = ''))
 ), stamped AS (
-	UPDATE SCHEMA.entry SET body = expiring.body FROM expiring WHERE entry.ctid = ANY (ARRAY[at]) AND expiring.body <> ''
+	UPDATE SCHEMA.entry SET body = ($6::bytea[])[array_position($5::bigint[], pos)] WHERE ctid = ANY (ARRAY(SELECT at FROM expiring WHERE body <> ''))
 ), advanced AS (
-	UPDATE SCHEMA.log SET first = last + 1 FROM cut WHERE log.id = ANY (ARRAY[cut.id]) AND lacking IS NULL AND cut.first <= last
+	UPDATE SCHEMA.log SET first = $3::bigint + 1 WHERE id = (SELECT id FROM cut WHERE lacking IS NULL AND first <= $3::bigint)
 )
-SELECT n, coalesce(lacking, '') FROM cut`
+SELECT coalesce(lacking, '') FROM cut`
 
 // lockLogsSQL takes kinds and keys. It is the statement lockLog for several logs.
 const lockLogsSQL = `
@@ -169,58 +164,14 @@ func (d *DB) expireStatements(ops []*expireOp, errs []error) (statements []state
 		statements = []statement{{sql: d.sql.lockViews}, {sql: d.sql.lockLogs, args: []any{kinds, keys}}}
 	}
 
-	// Operations for the same log go into separate statements.
-	for start := 0; start < len(ops); {
-		end := start + countDistinctLogs(ops[start:])
-		statements = append(statements, d.expireStatement(ops[start:end], errs[start:end]))
-		start = end
+	// Each operation has its own statement, which sees the changes of an earlier one to the same log. One statement for
+	// all would need joins, whose plans can read whole tables.
+	for i, op := range ops {
+		args := []any{op.kind, op.key, op.lastOffset(), op.lastID, op.offsets, op.bodies, op.needsLocks}
+		statements = append(statements, statement{d.sql.expire, args, func(rows pgx.Rows) error {
+			errs[i] = nil
+			return rows.Scan(&op.lacking)
+		}})
 	}
 	return statements
-}
-
-// countDistinctLogs returns how many operations precede the first one that repeats a log.
-func countDistinctLogs(ops []*expireOp) int {
-	seen := make(map[storeKey]bool, len(ops))
-	for i, op := range ops {
-		if seen[op.storeKey] {
-			return i
-		}
-		seen[op.storeKey] = true
-	}
-	return len(ops)
-}
-
-// expireStatement returns the statement expire for ops, which have distinct logs.
-func (d *DB) expireStatement(ops []*expireOp, errs []error) statement {
-	var (
-		lastOffsets, offsets []int64
-		lastIDs              []string
-		locked               []bool
-		bodies               [][]byte
-		starts, ends         []int32 // They are inclusive, and count from 1 as SQL does.
-	)
-	for _, op := range ops {
-		lastOffsets = append(lastOffsets, op.lastOffset())
-		lastIDs = append(lastIDs, op.lastID)
-		locked = append(locked, op.needsLocks)
-
-		starts = append(starts, int32(len(offsets)+1))
-		offsets = append(offsets, op.offsets...)
-		bodies = append(bodies, op.bodies...)
-		ends = append(ends, int32(len(offsets)))
-	}
-
-	kinds, keys := kindsAndKeys(ops)
-	args := []any{kinds, keys, lastOffsets, lastIDs, locked, starts, ends, offsets, bodies}
-	return statement{d.sql.expire, args, func(rows pgx.Rows) error {
-		var n int64
-		var lacking string
-		if err := rows.Scan(&n, &lacking); err != nil {
-			return err
-		}
-
-		ops[n-1].lacking = lacking
-		errs[n-1] = nil
-		return nil
-	}}
 }
