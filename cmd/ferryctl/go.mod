@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/goferry/goferry v0.0.0-20261229162426-4291060049d0
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261229124652-8d360ca376f5
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261229164442-9fbeaaaccb0f
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261229171654-15176288450f
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261229160910-d05099fd2534
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
