@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"net/http"
 	"strconv"
 
@@ -48,7 +47,9 @@ func routes(wallets *Wallets) http.Handler {
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { respond(w, "ok", wallets.Live()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		respond(w, "ok", wallets.Health(r.Context(), math.MaxInt64)) // Lag is for alerts: fewer instances would not reduce it.
+		// Any key shows whether the database responds. Health is for alerts: one bad key can fail it in every instance.
+		_, _, err := wallets.State(r.Context(), "readyz")
+		respond(w, "ok", errors.Join(err, wallets.Live()))
 	})
 	mux.Handle("GET /metrics", promhttp.Handler())
 	return withDeadline(mux)
