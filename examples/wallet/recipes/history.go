@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -52,5 +53,13 @@ func importPostings(ctx context.Context, ledger *ledgerService, rows []oldPostin
 
 	_, errs := ledger.SubmitAll(ctx, requests)
 
-	return errors.Join(errs...)
+	var failed []error
+	for i, err := range errs {
+		// ErrTrimmed means that the row was imported earlier, and that its entry has been trimmed since.
+		if err != nil && !errors.Is(err, goferry.ErrTrimmed) {
+			failed = append(failed, fmt.Errorf("row %q: %w", rows[i].ID, err))
+		}
+	}
+
+	return errors.Join(failed...)
 }

@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,6 +45,25 @@ func TestImportingHistory(t *testing.T) {
 			}
 			assert.EqualSlices(t, times, []time.Time{longAgo, longAgo.Add(time.Hour), time.Now().UTC()})
 		}
+	})
+}
+
+func TestResumingAnImportAfterATrim(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		ctx := t.Context()
+		ledger := open(t, db, defineLedger("ledger"))
+		rows := []oldPosting{{"a", "ann", 1, longAgo}, {"b", "ann", 2, longAgo}, {"c", "ann", 4, longAgo}}
+
+		assert.Must(t, importPostings(ctx, ledger, rows[:2]))
+		assert.Must(t, assert.Err(ledger.Trim(ctx, "ann", 1)))
+		assert.Must(t, importPostings(ctx, ledger, rows))
+		assert.Equal(t, stateOf(t, ledger, "ann"), 7)
+
+		// Any other error is reported, with its row.
+		rows[1].Cents = 3
+		err := importPostings(ctx, ledger, rows)
+		assert.ErrorIs(t, err, goferry.ErrMismatch)
+		assert.Equal(t, strings.HasPrefix(err.Error(), `row "b": `), true)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -55,7 +56,10 @@ func pushState[S, C, E any](server *http.Server, s *goferry.Service[S, C, E]) ht
 		w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx holds the events back.
 
 		// Any error ends the response. The browser then reconnects, and gets the current state.
-		_ = watchState(ctx, s, r.PathValue("key"), func(state S) error { return writeEvent(w, state) })
+		err := watchState(ctx, s, r.PathValue("key"), func(state S) error { return writeEvent(w, state) })
+		if ctx.Err() == nil {
+			slog.Warn("a stream has ended", "error", err)
+		}
 	}
 }
 

@@ -39,6 +39,31 @@ func TestSplittingAnEvent(t *testing.T) {
 	})
 }
 
+func TestSplittingTheOnlyEventType(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		ctx := t.Context()
+
+		decide := func(_, next profile) ([]edited, error) { return []edited{edited(next)}, nil }
+		original := open(t, db, goferry.Define("profiles", decide, func(_ profile, e edited) profile { return profile(e) }))
+
+		definition := defineProfiles("profiles", decideEdited)
+		definition.Events = map[string]profileEvent{"": edited{}, "renamed": renamed{}, "moved": moved{}}
+		first := open(t, db, definition)
+
+		// Each build reads the event of the other.
+		assert.Must(t, assert.Err(original.Submit(ctx, "k", "1", profile{"Ann", "Oslo"})))
+		assert.Must(t, assert.Err(first.Submit(ctx, "k", "2", profile{"Anne", "Rome"})))
+
+		older, err := first.Submit(ctx, "k", "1", profile{"Ann", "Oslo"})
+		assert.Must(t, err)
+		assert.EqualSlices(t, older.Events, []profileEvent{edited{"Ann", "Oslo"}})
+
+		newer, err := original.Submit(ctx, "k", "2", profile{"Anne", "Rome"})
+		assert.Must(t, err)
+		assert.EqualSlices(t, newer.Events, []edited{{"Anne", "Rome"}})
+	})
+}
+
 func TestSplittingAnEventUnderFaults(t *testing.T) {
 	t.Parallel()
 	commands := rapid.SampledFrom([]profile{{"Ann", "Oslo"}, {"Ann", "Rome"}, {"Bob", "Oslo"}})

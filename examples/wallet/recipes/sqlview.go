@@ -7,7 +7,7 @@ import (
 	"github.com/goferry/goferry"
 )
 
-const appliedTable = "CREATE TABLE applied (view text, uid text, PRIMARY KEY (view, uid))"
+const appliedTable = "CREATE TABLE applied (view text NOT NULL, uid text NOT NULL, PRIMARY KEY (view, uid))"
 
 // applyFunc writes one entry to a read model.
 type applyFunc[E any] func(context.Context, *sql.Tx, goferry.Entry[E]) error
@@ -54,6 +54,11 @@ func addTo(table string) applyFunc[Paid] {
 		"ON CONFLICT (account) DO UPDATE SET cents = t.cents + excluded.cents"
 
 	return func(ctx context.Context, tx *sql.Tx, entry goferry.Entry[Paid]) error {
+		if entry.Deleted {
+			_, err := tx.ExecContext(ctx, "DELETE FROM "+table+" WHERE account = $1", entry.Key)
+			return err
+		}
+
 		for _, paid := range entry.Events {
 			if _, err := tx.ExecContext(ctx, upsert, entry.Key, paid.Cents); err != nil {
 				return err

@@ -47,6 +47,10 @@ func testSQLViews(t *testing.T, db goferry.DB, tables *sql.DB) {
 	payments.Views = append(payments.Views, sqlView(tables, "reports", addTo("report")))
 	s := open(t, db, payments)
 
+	// The views must forget this payment, as a rebuild does.
+	pay(t, s, "alice", 100)
+	assert.Must(t, errors.Join(settle(t, s), s.Delete(t.Context(), "alice")))
+
 	for _, cents := range []int64{1, 2, 2, 4} { // The third is a retry.
 		pay(t, s, "alice", cents)
 	}
@@ -167,14 +171,12 @@ func TestChangingAReadModel(t *testing.T) {
 
 			assert.Must(t, current.Close(ctx))
 			time.Sleep(time.Second)
-			stopped := time.Now()
+			deployed := time.Now()
 			time.Sleep(time.Second)
-			assert.ErrorIs(t, both.Health(ctx, time.Since(stopped)), projected.ErrLate)
+			assert.ErrorIs(t, both.Health(ctx, time.Since(deployed)), projected.ErrLate)
 
 			exec(t, tables, totalTable(newTable))
-			for both.Health(ctx, time.Since(stopped)) != nil && time.Since(stopped) < time.Hour {
-				time.Sleep(time.Second)
-			}
+			awaitDeployment(t, both, deployed)
 			assert.Equal(t, sumOf(t, tables, newTable), fmt.Sprint(sum))
 
 			current = open(t, db, counter("payments", version(n)))
@@ -183,9 +185,48 @@ func TestChangingAReadModel(t *testing.T) {
 			payThrough(current)
 
 			assert.Must(t, current.DropView(ctx, fmt.Sprint("totals@", n-1)))
-			exec(t, tables, "DROP TABLE "+oldTable)
+			exec(t, tables, "DROP TABLE "+oldTable, fmt.Sprintf("DELETE FROM applied WHERE view = 'totals@%d'", n-1))
 			assert.Must(t, errors.Join(settle(t, current), current.Health(ctx, time.Second)))
 			assert.Equal(t, sumOf(t, tables, newTable), fmt.Sprint(sum))
 		}
+
+		// A rollback beyond the last step builds the dropped view again, under its old name.
+		exec(t, tables, totalTable("total_2"))
+		assert.Must(t, settle(t, open(t, db, counter("payments", version(2), version(3)))))
+		assert.Equal(t, sumOf(t, tables, "total_2"), fmt.Sprint(sum))
 	})
+}
+
+// A single instance stops before its next build opens.
+func TestWaitingForADeploymentWithoutOverlap(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		ctx := t.Context()
+		tables := openTables(t, tempFile(t), appliedTable)
+
+		previous := open(t, db, counter[Paid]("payments"))
+		pay(t, previous, "alice", 5)
+		assert.Must(t, previous.Close(ctx))
+		stopped := time.Now()
+		time.Sleep(time.Second)
+
+		// Without its table, the view stands for a backfill that takes long.
+		next := open(t, db, counter("payments", sqlView(tables, "totals", addTo("total"))))
+		time.Sleep(time.Millisecond) // Open takes no virtual time.
+		deployed := time.Now()
+
+		time.Sleep(time.Minute)
+		assert.NoError(t, next.Health(ctx, time.Since(stopped))) // This is the mistake that the manual warns of.
+		assert.ErrorIs(t, next.Health(ctx, time.Since(deployed)), projected.ErrLate)
+
+		exec(t, tables, totalTable("total"))
+		awaitDeployment(t, next, deployed)
+		assert.Equal(t, sumOf(t, tables, "total"), "5")
+	})
+}
+
+// awaitDeployment waits as docs/deploying.md says, for at most an hour.
+func awaitDeployment(t *testing.T, s *goferry.Service[int, Paid, Paid], deployed time.Time) {
+	for s.Health(t.Context(), time.Since(deployed)) != nil && time.Since(deployed) < time.Hour {
+		time.Sleep(time.Second)
+	}
 }

@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/goferry/goferry"
@@ -110,7 +111,9 @@ func claimsOf(entry goferry.Entry[addressChange]) []goferry.Send[claim, addressC
 	return sends
 }
 
-// setAddress submits the change and waits for its result. After an error it is safe to repeat with the same requestID.
+// setAddress submits the change and waits for its result. The old address is released shortly afterwards.
+//
+// errTaken and errBusy are final for requestID. After any other error, call it again with the same requestID.
 func setAddress(ctx context.Context, users *userService, name, requestID, address string) error {
 	result, err := users.Submit(ctx, name, requestID, address)
 	if err != nil || len(result.Events) == 0 || result.Events[0].Step != requested {
@@ -141,10 +144,17 @@ func writeOwner(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[stri
 	const upsert = "INSERT INTO owner VALUES (?, ?) ON CONFLICT (address) DO UPDATE SET name = excluded.name"
 
 	for _, entry := range entries {
-		for _, owner := range entry.Events {
-			if _, err := tx.Exec(ctx, upsert, entry.Key, owner); err != nil {
-				return err
-			}
+		var err error
+
+		switch {
+		case entry.Deleted, slices.Contains(entry.Events, ""):
+			_, err = tx.Exec(ctx, "DELETE FROM owner WHERE address = ?", entry.Key)
+		case len(entry.Events) > 0:
+			_, err = tx.Exec(ctx, upsert, entry.Key, entry.Events[0])
+		}
+
+		if err != nil {
+			return err
 		}
 	}
 

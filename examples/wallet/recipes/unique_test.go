@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -61,6 +62,65 @@ func TestASignUpDuringAClaimIsRejected(t *testing.T) {
 		open(t, db, defineAddresses("addresses"))
 		assert.Must(t, <-first)
 		assert.ErrorIs(t, setAddress(t.Context(), users, "bob", "form-3", "a@example.com"), errTaken)
+	})
+}
+
+func TestClaimingTheAddressesThatUsersAlreadyHave(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		ctx := t.Context()
+
+		// The previous build has confirmed every address, including a duplicate.
+		confirm := func(u user, address string) ([]addressChange, error) {
+			return []addressChange{{confirmed, u.Address, address}}, nil
+		}
+		definition := goferry.Define("users", confirm, evolveUser)
+		previous := open(t, db, definition)
+		assert.Must(t, errors.Join(setAddress(ctx, previous, "ann", "1", "x"), setAddress(ctx, previous, "eve", "1", "x")))
+		assert.Must(t, previous.Close(ctx))
+
+		addresses := open(t, db, defineAddresses("addresses"))
+		assert.Must(t, assert.Err(addresses.Submit(ctx, "x", "import-ann", claim{User: "ann"})))
+		assert.ErrorIs(t, assert.Err(addresses.Submit(ctx, "x", "import-eve", claim{User: "eve"})), errTaken)
+
+		empty := func(goferry.Entry[addressChange]) []goferry.Send[claim, addressChange] { return nil }
+		definition.Views = append(definition.Views, goferry.Route("claims", "addresses", empty).Since(time.Now()))
+		assert.Must(t, open(t, db, definition).Close(ctx))
+
+		users := open(t, db, defineUsers("users", "addresses"))
+		assert.ErrorIs(t, setAddress(ctx, users, "bob", "1", "x"), errTaken)
+
+		// Removing the duplicate leaves the address with its owner.
+		assert.Must(t, errors.Join(setAddress(ctx, users, "eve", "2", "y"), settle(t, users)))
+		assert.Equal(t, stateOf(t, addresses, "x"), "ann")
+	})
+}
+
+func TestErasingAReleasedAddress(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		ctx := t.Context()
+
+		owners := defineAddresses("addresses")
+		owners.Retention = goferry.Retention{Entries: 10 * time.Minute, IDs: 20 * time.Minute}
+		owners.Finished = func(owner string) bool { return owner == "" }
+		addresses, users := open(t, db, owners), open(t, db, defineUsers("users", "addresses"))
+
+		for _, address := range []string{"expired", "deleted", "kept"} {
+			assert.Must(t, errors.Join(setAddress(ctx, users, "ann", address, address), settle(t, users)))
+		}
+
+		// This is the mistake that the manual warns of, and its remedy.
+		assert.Must(t, addresses.Delete(ctx, "deleted"))
+		assert.ErrorIs(t, setAddress(ctx, users, "bob", "1", "deleted"), errTaken)
+		assert.Must(t, assert.Err(addresses.Submit(ctx, "deleted", "reopen", claim{Release: true})))
+		assert.Must(t, setAddress(ctx, users, "bob", "2", "deleted"))
+
+		time.Sleep(3 * time.Hour)
+		keys, err := addresses.ListKeys(ctx, "", "", 9)
+		assert.Must(t, err)
+		assert.EqualSlices(t, keys, []string{"deleted", "kept"})
+
+		assert.ErrorIs(t, setAddress(ctx, users, "eve", "1", "kept"), errTaken)
+		assert.Must(t, setAddress(ctx, users, "eve", "2", "expired"))
 	})
 }
 
@@ -138,12 +198,17 @@ func TestARebuildHasNoOrderAcrossKeys(t *testing.T) {
 		exec(t, tables, "DELETE FROM owner", "DELETE FROM member")
 		addresses, users = build("second")
 		assert.Must(t, settle(t, addresses))
-		assert.Equal(t, query(t, tables, owners), "x=bob,y=ann,z=")
+		assert.Equal(t, query(t, tables, owners), "x=bob,y=ann")
 		assert.ErrorIs(t, settle(t, users), context.DeadlineExceeded)
 
 		// Without the constraint, the blocked key continues by itself.
 		exec(t, tables, "ALTER TABLE member RENAME TO old", "CREATE TABLE member (name text PRIMARY KEY, address text)", "INSERT INTO member SELECT * FROM old")
 		assert.Must(t, users.WaitIdle(ctx))
 		assert.Equal(t, query(t, tables, members), "x=bob,y=ann")
+
+		// A rejected claim leaves the row of an address, and a deletion removes it.
+		assert.ErrorIs(t, setAddress(ctx, users, "eve", "1", "x"), errTaken)
+		assert.Must(t, errors.Join(addresses.Delete(ctx, "y"), settle(t, addresses)))
+		assert.Equal(t, query(t, tables, owners), "x=bob")
 	})
 }

@@ -3,6 +3,7 @@ package recipes
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -24,6 +25,23 @@ func TestARejectionCreatesItsKey(t *testing.T) {
 		keys, err = ledger.ListKeys(t.Context(), "", "", 9)
 		assert.Must(t, err)
 		assert.Equal(t, len(keys), 0)
+	})
+}
+
+func TestRetentionRemovesAKeyWithOnlyRejections(t *testing.T) {
+	bubble(t, func(t *testing.T, db goferry.DB) {
+		definition := defineLedger("ledger")
+		definition.Retention = goferry.Retention{Entries: 10 * time.Minute, IDs: 20 * time.Minute}
+		definition.Finished = func(int64) bool { return false }
+
+		ledger := open(t, db, definition)
+		assert.ErrorIs(t, assert.Err(ledger.Submit(t.Context(), "typo", "1", posting{Cents: -1})), errFunds)
+		assert.Must(t, assert.Err(ledger.Submit(t.Context(), "ann", "1", posting{Cents: 1})))
+		time.Sleep(time.Hour)
+
+		keys, err := ledger.ListKeys(t.Context(), "", "", 9)
+		assert.Must(t, err)
+		assert.EqualSlices(t, keys, []string{"ann"})
 	})
 }
 
