@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
@@ -165,13 +166,14 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	noError(t, pairErr)
 	log := must(e.ReadLog(ctx, "hot", []string{key + "a"}))
 	mark := must(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
-	must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
+	mark = must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
 	noError(t, err)
 	must(e.ExpireLog(ctx, "hot", must(e.Identities(ctx, "hot", log.First, log.First+1))))
 	stamped := must(e.Identities(ctx, "hot", log.First+1, log.First+2))
 	stamped[0].Body = body
 	must(e.ExpireLog(ctx, "hot", stamped))
+	assert.Equal(t, hot().First, log.First+2) // A statement that a view holds up skips the costly part of its plan.
 	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
 	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
 	for _, from := range []string{"5", "hot"} {
@@ -179,6 +181,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 		noError(t, err)
 	}
 	must(e.Left(ctx, "hot", "v"))
+	must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Done: []int64{log.Len - 1}}))
 	must(e.Views(ctx))
 	must(e.LagOf(ctx, "v"))
 	listed(e.ListLogs(ctx, "5"))
