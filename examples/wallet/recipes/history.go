@@ -53,13 +53,12 @@ func importPostings(ctx context.Context, ledger *ledgerService, rows []oldPostin
 
 	_, errs := ledger.SubmitAll(ctx, requests)
 
-	var failed []error
 	for i, err := range errs {
 		// ErrTrimmed means that the row was imported earlier, and that its entry has been trimmed since.
 		if err != nil && !errors.Is(err, goferry.ErrTrimmed) {
-			failed = append(failed, fmt.Errorf("row %q: %w", rows[i].ID, err))
+			return fmt.Errorf("row %q: %w", rows[i].ID, err)
 		}
 	}
 
-	return errors.Join(failed...)
+	return nil
 }

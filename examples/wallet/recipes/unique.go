@@ -67,13 +67,14 @@ func defineUsers(name, addresses string) goferry.Definition[user, string, addres
 	return users
 }
 
-func decideAddress(u user, address string) ([]addressChange, error) {
-	address = strings.ToLower(address)
+// addressKey returns the key under which an address is claimed. Addresses with the same key count as equal.
+func addressKey(address string) string { return strings.ToLower(address) }
 
+func decideAddress(u user, address string) ([]addressChange, error) {
 	switch {
 	case u.Claiming:
 		return nil, errBusy
-	case address == u.Address:
+	case addressKey(address) == addressKey(u.Address):
 		return nil, nil
 	case address == "":
 		return []addressChange{{confirmed, u.Address, ""}}, nil
@@ -98,13 +99,16 @@ func claimsOf(entry goferry.Entry[addressChange]) []goferry.Send[claim, addressC
 		switch {
 		case change.Step == requested:
 			sends = append(sends, goferry.Send[claim, addressChange]{
-				To:         change.New,
+				To:         addressKey(change.New),
 				Command:    claim{User: entry.Key},
 				IfAccepted: []addressChange{{confirmed, change.Old, change.New}},
 				IfRejected: []addressChange{{declined, change.Old, change.New}},
 			})
 		case change.Step == confirmed && change.Old != "":
-			sends = append(sends, goferry.Send[claim, addressChange]{To: change.Old, Command: claim{User: entry.Key, Release: true}})
+			sends = append(sends, goferry.Send[claim, addressChange]{
+				To:      addressKey(change.Old),
+				Command: claim{User: entry.Key, Release: true},
+			})
 		}
 	}
 

@@ -75,12 +75,12 @@ func TestClaimingTheAddressesThatUsersAlreadyHave(t *testing.T) {
 		}
 		definition := goferry.Define("users", confirm, evolveUser)
 		previous := open(t, db, definition)
-		assert.Must(t, errors.Join(setAddress(ctx, previous, "ann", "1", "x"), setAddress(ctx, previous, "eve", "1", "x")))
+		assert.Must(t, errors.Join(setAddress(ctx, previous, "ann", "1", "X"), setAddress(ctx, previous, "eve", "1", "x")))
 		assert.Must(t, previous.Close(ctx))
 
 		addresses := open(t, db, defineAddresses("addresses"))
-		assert.Must(t, assert.Err(addresses.Submit(ctx, "x", "import-ann", claim{User: "ann"})))
-		assert.ErrorIs(t, assert.Err(addresses.Submit(ctx, "x", "import-eve", claim{User: "eve"})), errTaken)
+		assert.Must(t, assert.Err(addresses.Submit(ctx, addressKey("X"), "import-ann", claim{User: "ann"})))
+		assert.ErrorIs(t, assert.Err(addresses.Submit(ctx, addressKey("x"), "import-eve", claim{User: "eve"})), errTaken)
 
 		empty := func(goferry.Entry[addressChange]) []goferry.Send[claim, addressChange] { return nil }
 		definition.Views = append(definition.Views, goferry.Route("claims", "addresses", empty).Since(time.Now()))
@@ -92,6 +92,12 @@ func TestClaimingTheAddressesThatUsersAlreadyHave(t *testing.T) {
 		// Removing the duplicate leaves the address with its owner.
 		assert.Must(t, errors.Join(setAddress(ctx, users, "eve", "2", "y"), settle(t, users)))
 		assert.Equal(t, stateOf(t, addresses, "x"), "ann")
+
+		// Another spelling keeps the address, and giving it up releases it.
+		assert.Must(t, errors.Join(setAddress(ctx, users, "ann", "2", "x"), settle(t, users)))
+		assert.Equal(t, stateOf(t, addresses, "x"), "ann")
+		assert.Must(t, errors.Join(setAddress(ctx, users, "ann", "3", ""), settle(t, users)))
+		assert.Equal(t, stateOf(t, addresses, "x"), "")
 	})
 }
 
@@ -133,12 +139,12 @@ func TestAddressesStayUniqueUnderFaults(t *testing.T) {
 		states, owners := users.States(o), addresses.States(o)
 
 		for name, u := range states {
-			if u.Claiming || u.Address != "" && owners[u.Address] != name {
+			if u.Claiming || u.Address != "" && owners[addressKey(u.Address)] != name {
 				return fmt.Errorf("user %s is %+v, but the owners are %v", name, u, owners)
 			}
 		}
 		for address, owner := range owners {
-			if owner != "" && states[owner].Address != address {
+			if owner != "" && addressKey(states[owner].Address) != address {
 				return fmt.Errorf("%s is still claimed for %s", address, owner)
 			}
 		}
