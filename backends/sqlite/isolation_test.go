@@ -37,6 +37,8 @@ func TestL122Recovery(t *testing.T) {
 	var slowed atomic.Uint64 // The last transaction that was made slow.
 	isolation.Recover(t, isolation.Site{
 		DB: db,
+		// The race detector slows SQLite itself, which is Go code, so that the full load would saturate it without any fault.
+		Costly: underRaceDetector,
 		View: goferry.TxView("view", func(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[isolation.Command]) (err error) {
 			if hanging.Load() && isolation.Hangs(entries[0].Key) {
 				return schedule.Sleep(ctx, time.Hour)
