@@ -27,6 +27,7 @@ var releases = []release{
 	{commit: "c35639574c54524aad270bc1ffc20afe4fa59bbf"},
 	{commit: "6e9a90350ca58f2e45e424a377bffa121b52d335"},
 	{commit: "9764680bfa8f12a80cf97f432915750f98a7a0a6"},
+	{commit: "39af6d8d5ae836b881783fdc1fd6cda252ca585f"},
 }
 
 // redefined holds the names of 38d6b10 that b655c3e defines differently, and those built on them. No
