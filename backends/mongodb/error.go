@@ -21,6 +21,7 @@ var (
 	ErrSchema = errors.New("the collection does not have the expected format")
 	// ErrUnsafe is the error of [Open] and [Migrate] for a server that is standalone, older than 8.0,
 	// or does not journal majority writes. It is also the cause of any operation on a shard that does not.
+	// They also fail with it if the collection lacks its index, as after a restore that has not finished.
 	ErrUnsafe = errors.New("unsafe server")
 	// ErrClosed is the permanent cause of operations after [DB.Close].
 	ErrClosed = failure.New("mongodb: the DB is closed")
@@ -30,10 +31,14 @@ const journalSetting = "writeConcernMajorityJournalDefault"
 
 var errUnjournaled = fmt.Errorf("%w: majority writes are not journaled: set %s to true with rs.reconfig()", ErrUnsafe, journalSetting)
 
+var errNoIndex = fmt.Errorf("%w: the collection lacks the index %q, which a restore builds last: let the restore finish, or "+
+	"restore again into an empty database; create the index only if it was dropped (see docs/operations.md)", ErrUnsafe, tagIndex)
+
 var errConflict error = &backends.Error{Class: backends.ErrConflict}
 
 // Server error codes.
 const (
+	codeBadValue          = 2
 	codeUnauthorized      = 13
 	codeInvalidOptions    = 72
 	codeWriteConflict     = 112
@@ -92,6 +97,8 @@ func classify(ctx context.Context, err error) error {
 		err = ErrClosed
 	case hasCode(err, codeNotInTransaction) && strings.Contains(err.Error(), journalSetting):
 		err = errUnjournaled
+	case hasCode(err, codeBadValue) && strings.Contains(err.Error(), "hint provided does not correspond to an existing index"):
+		err = errNoIndex
 	case slices.ContainsFunc(mongo.ErrorCodes(err), func(code int) bool { return sizeCodes[code] != "" }):
 		err = fmt.Errorf("%w: %w", backends.ErrTooLarge, err)
 	}
@@ -99,10 +106,10 @@ func classify(ctx context.Context, err error) error {
 }
 
 // refused returns err as a definite failure: nothing was written.
-func refused(err error) error { return &backends.Error{Class: backends.ErrRefused, Err: err} }
+func refused(err error) error { return &backends.Error{Class: backends.ErrRefused, Err: redact(err)} }
 
 // unknown returns err as an unknown outcome: the write may have happened, or still may.
-func unknown(err error) error { return &backends.Error{Class: backends.ErrUnknown, Err: err} }
+func unknown(err error) error { return &backends.Error{Class: backends.ErrUnknown, Err: redact(err)} }
 
 // commitError classifies the error of commitTransaction. The driver retries that command, so an
 // error may follow an attempt that succeeded. Only NoSuchTransaction proves an abort, and the
@@ -132,29 +139,15 @@ func viewCause(err error) error {
 		return err
 	}
 
-	named := func(name string) error {
-		return &redactedError{fmt.Sprintf("MongoDB error %d (%s)", codes[0], name), err}
+	named := &redactedError{describeCode(codes[0], err), err}
+	switch {
+	case sizeCodes[codes[0]] != "":
+		return fmt.Errorf("%w: %w", backends.ErrTooLarge, named)
+	case dataCodes[codes[0]] != "":
+		return fmt.Errorf("%w: %w", backends.ErrInvalid, named)
 	}
-	if name, ok := sizeCodes[codes[0]]; ok {
-		return fmt.Errorf("%w: %w", backends.ErrTooLarge, named(name))
-	}
-	if name, ok := dataCodes[codes[0]]; ok {
-		return fmt.Errorf("%w: %w", backends.ErrInvalid, named(name))
-	}
-	if command, ok := errors.AsType[mongo.CommandError](err); ok {
-		return named(command.Name)
-	}
-	return named("write error")
+	return named
 }
-
-// redactedError replaces the text of cause, and keeps cause for errors.Is and errors.As.
-type redactedError struct {
-	text  string
-	cause error
-}
-
-func (e *redactedError) Error() string { return e.text }
-func (e *redactedError) Unwrap() error { return e.cause }
 
 // maxName is the most bytes that a key, an ID or a view name may have.
 const maxName = 4096

@@ -14,7 +14,7 @@ import (
 // Migrate creates the collection and its index, and shards the collection if the cluster is
 // sharded. It is safe to call again, also from several processes at once: do so after converting a
 // replica set to a sharded cluster. Only sharding the collection needs more than the readWrite role.
-// It panics if database is nil.
+// It fails with [ErrUnsafe] if an existing store lacks its index, and panics if database is nil.
 func Migrate(ctx context.Context, database *mongo.Database, config Config) error {
 	d, err := newDB(ctx, database, config)
 	if err == nil {
@@ -31,6 +31,8 @@ func (d *DB) migrate(ctx context.Context) error {
 	err := d.checkFormat(ctx)
 	if errors.Is(err, errNotMigrated) {
 		err = d.create(ctx)
+	} else if err == nil {
+		err = d.checkIndex(ctx)
 	}
 	if err == nil && d.sharded {
 		err = d.shardCollection(ctx)
@@ -52,7 +54,8 @@ func (d *DB) migrate(ctx context.Context) error {
 func (d *DB) create(ctx context.Context) error {
 	// If there is a document, check the format again, because a concurrent Migrate may have finished meanwhile.
 	if err := d.docs.FindOne(ctx, bson.M{}).Err(); err == nil && d.checkFormat(ctx) != nil {
-		return fmt.Errorf("%w: %s holds other documents: choose another Config.Collection", ErrSchema, d.docs.Name())
+		return fmt.Errorf("%w: %s holds other documents: choose another Config.Collection, or restore again if a restore has failed",
+			ErrSchema, d.docs.Name())
 	} else if err != nil && !errors.Is(err, mongo.ErrNoDocuments) {
 		return err
 	}
@@ -141,6 +144,18 @@ func (d *DB) checkFormat(ctx context.Context) error {
 		return fmt.Errorf("%w: %s has format %d and this build reads format %d: upgrade goferry", ErrSchema, d.docs.Name(), format.Version, formatVersion)
 	}
 	return nil
+}
+
+// checkIndex fails with [ErrUnsafe] unless queries can use the tag index. mongorestore builds it after it has loaded all
+// documents, so without it the collection may hold entries without their IDs. Creating it would only hide that.
+//
+// Unlike a listing of the indexes, the query needs no shard besides that of the format document.
+func (d *DB) checkIndex(ctx context.Context) error {
+	_, err := find[ref](withoutSession(ctx), d, tagged("!none").where("k", "$eq", formatRef.Partition))
+	if hasCode(err, codeBadValue) {
+		return errNoIndex
+	}
+	return err
 }
 
 // checkServer fails with [ErrUnsafe] if the server cannot provide durable transactions. It also sets d.sharded.

@@ -131,12 +131,15 @@ type lifetime struct {
 }
 
 // Open returns a DB on a database of the caller's client. It writes no data. It fails with
-// [ErrSchema] before [Migrate] has run, and with [ErrUnsafe] on an unsuitable server. It panics if
-// database is nil. Call [DB.Close] before disconnecting the client.
+// [ErrSchema] before [Migrate] has run, and with [ErrUnsafe] on an unsuitable server or without the
+// collection's index. It panics if database is nil. Call [DB.Close] before disconnecting the client.
 func Open(ctx context.Context, database *mongo.Database, config Config) (*DB, error) {
 	d, err := newDB(ctx, database, config)
 	if err == nil {
 		err = d.checkFormat(ctx)
+	}
+	if err == nil {
+		err = d.checkIndex(ctx)
 	}
 	if err == nil {
 		err = d.checkShards(ctx, formatRef.Partition) // A process must be able to start while another shard is down.
