@@ -23,6 +23,7 @@ var (
 func classifyView(err error) error {
 	code := resultCode(err)
 	message := err.Error()
+	err = redact(err)
 
 	switch {
 	case isInvalidData(code, message):
@@ -52,3 +53,20 @@ func exceedsLimit(code int, message string) bool {
 	}
 	return code == codes.SQLITE_ERROR && overLimit.MatchString(message)
 }
+
+// quotation matches the messages of SQLite and database/sql that quote a value, and all text after them.
+var quotation = regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|sql: Scan error on column index \d+)[:, ].*`)
+
+// redact ends the text of err before a quoted value, because that text is logged.
+func redact(err error) error {
+	if !quotation.MatchString(err.Error()) {
+		return err
+	}
+	return redactedError{err}
+}
+
+// redactedError has the text of an error without its quotation. errors.As still finds the driver's error in it.
+type redactedError struct{ err error }
+
+func (e redactedError) Error() string { return quotation.ReplaceAllString(e.err.Error(), "$1") }
+func (e redactedError) Unwrap() error { return e.err }
