@@ -144,6 +144,7 @@ func (e engine) appendEntries(ctx context.Context, w *writeSet, l *logState, c l
 		}
 	}
 
+	w.checkValue(c.state)
 	l.head.Fence = newFence()
 	l.head.State = c.state
 	l.head.Len += int64(len(c.added))

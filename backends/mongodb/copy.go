@@ -12,6 +12,7 @@ func (e engine) PutView(ctx context.Context, key string, fence backends.Fence, v
 	at := e.partition(key).view()
 	return e.withRecord(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
 		w.lock(r.Doc.Ref)
+		w.checkValue(view)
 		w.put(at, bodyDoc{Doc: at.doc(), Body: view})
 		return nil
 	})

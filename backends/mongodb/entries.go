@@ -39,6 +39,7 @@ func insertEntries(w *writeSet, p partition, entries []durable.StoredEntry) {
 		w.insert(chunk)
 
 		for _, entry := range entries[:len(chunk.Entries)] {
+			w.checkValue(entry.Body)
 			w.insert(idDoc{Doc: ids.child(entry.ID).doc(), Chunk: last})
 		}
 		entries = entries[len(chunk.Entries):]

@@ -84,6 +84,7 @@ func (e engine) putRecord(w *writeSet, r recordDoc) backends.Fence {
 
 func (e engine) Commit(ctx context.Context, key string, fence backends.Fence, next durable.StoredRecord) (stored durable.StoredRecord, err error) {
 	err = e.withRecord(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
+		w.checkValue(next.Body)
 		r.Body = next.Body
 		r.Behind = r.Behind || next.Behind // A commit never clears the marker.
 		r.Parked = false
@@ -113,6 +114,7 @@ func (e engine) Settle(ctx context.Context, key string, fence backends.Fence, vi
 	return e.withRecord(ctx, key, fence, func(ctx context.Context, w *writeSet, r recordDoc) error {
 		e.putRecord(w, recordDoc{Doc: r.Doc, Body: r.Body}) // This clears the marker and the refusal.
 		if view != nil {
+			w.checkValue(view)
 			w.put(p.view(), bodyDoc{Doc: p.view().doc(), Body: view})
 		}
 		return e.addRows(ctx, w, p, rows)

@@ -46,6 +46,7 @@ func (e engine) addRows(ctx context.Context, w *writeSet, p partition, rows []du
 		if seqs[r] == 0 {
 			seqs[counter]++
 			seqs[r] = seqs[counter]
+			w.checkValue(rows[i].Body)
 			w.insert(bodyDoc{Doc: r.doc(), Seq: seqs[r], Body: rows[i].Body})
 		}
 	}

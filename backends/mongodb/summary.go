@@ -2,7 +2,6 @@ package mongodb
 
 import (
 	"context"
-	"encoding/hex"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +23,7 @@ type probe struct {
 	Found []struct {
 		Pos  int64  `bson:"pos"`
 		ID   []byte `bson:"id"`
-		Body string `bson:"body"` // The first 32 bytes in hex, because the server can cut only strings.
+		Body []byte `bson:"body"` // See prefixOf.
 	} `bson:"found"`
 }
 
@@ -60,12 +59,35 @@ func (d *DB) probesOf(heads query) []bson.M {
 				{"$limit": 1},
 				{"$set": bson.M{"i": bson.M{"$first": bson.M{"$filter": bson.M{"input": bson.M{"$range": bson.A{0, bson.M{"$size": "$entries"}}}, "cond": remains, "limit": 1}}}}},
 				{"$project": bson.M{"pos": bson.M{"$add": bson.A{"$first", "$i"}}, "entry": bson.M{"$arrayElemAt": bson.A{"$entries", "$i"}}}},
-				{"$project": bson.M{"_id": 0, "pos": 1, "id": "$entry.id", "body": bson.M{"$substrBytes": bson.A{
-					bson.M{"$convert": bson.M{"input": "$entry.body", "to": "string", "format": "hex"}}, 0, 64,
-				}}}},
+				{"$project": bson.M{"_id": 0, "pos": 1, "id": "$entry.id", "body": "$entry.body"}},
 			},
 		}},
+
+		// This is not a stage of the join, whose pipeline the server parses again for each probe.
+		{"$set": bson.M{"found": bson.M{"$map": bson.M{
+			"input": "$found", "in": bson.M{"pos": "$$this.pos", "id": "$$this.id", "body": prefixOf("$$this.body")},
+		}}}},
 	}
+}
+
+// prefixLen is how many bytes of a body a summary has.
+const prefixLen = 32
+
+// prefixOf returns an expression for at least the first prefixLen bytes of the binary value body.
+//
+// The server can cut only strings, which may have 16 MiB. So a body is converted to hex if it is small enough for that,
+// and is otherwise taken as UTF-8, which the entries of a service are. A large body that is not UTF-8 stays whole.
+func prefixOf(body string) bson.M {
+	const maxForHex = 7 << 20
+
+	cutAs := func(format string, characters int) bson.M {
+		text := bson.M{"$convert": bson.M{"input": body, "to": "string", "format": format, "onError": nil}}
+		cut := bson.M{"$convert": bson.M{"input": bson.M{"$substrCP": bson.A{"$$text", 0, characters}}, "to": "binData", "format": format}}
+		return bson.M{"$let": bson.M{"vars": bson.M{"text": text}, "in": bson.M{"$cond": bson.A{"$$text", cut, body}}}}
+	}
+
+	isLarge := bson.M{"$gt": bson.A{bson.M{"$binarySize": body}, maxForHex}}
+	return bson.M{"$cond": bson.A{isLarge, cutAs("utf8", prefixLen), cutAs("hex", 2*prefixLen)}}
 }
 
 // ListSummaries joins heads and chunks on the server, because no other query can limit each of many ranges to one
@@ -113,7 +135,7 @@ func (p probe) addTo(log *durable.LogSummary) (err error) {
 	}
 
 	found := p.Found[0]
-	body, err := hex.DecodeString(found.Body)
+	body := append([]byte{}, found.Body[:min(len(found.Body), prefixLen)]...)
 	if found.Pos < log.First && p.From == 0 {
 		log.Oldest = durable.StoredEntry{Pos: found.Pos, ID: string(found.ID), Body: body, Trimmed: true}
 	}
@@ -123,7 +145,7 @@ func (p probe) addTo(log *durable.LogSummary) (err error) {
 	if found.Pos == max(log.First, log.Len-1) {
 		log.LastBody = body
 	}
-	return err
+	return nil
 }
 
 // Now implements [durable.Clock]. In a sharded cluster it is the time of a router.

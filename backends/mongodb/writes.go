@@ -13,13 +13,16 @@ import (
 )
 
 const (
-	// maxDocument leaves a margin below MongoDB's limit of 16 MiB.
-	maxDocument = 15 << 20
+	// valueLimit is the size from which a body, state, entry or row is rejected.
+	valueLimit = 15 << 20
+	// maxDocument leaves a margin below MongoDB's limit of 16 MiB. It exceeds valueLimit, because a document also has
+	// names, and grows after its commit: a head by each new view, and a record by a refusal.
+	maxDocument = valueLimit + 512<<10
 	// maxTransaction protects the server's cache, which must hold all writes of a transaction.
 	maxTransaction = 32 << 20
 )
 
-var errSize = fmt.Errorf("%w: a document may have %d MiB and a transaction %d MiB", backends.ErrTooLarge, maxDocument>>20, maxTransaction>>20)
+var errSize = fmt.Errorf("%w: a document may have %d MiB and a transaction %d MiB", backends.ErrTooLarge, valueLimit>>20, maxTransaction>>20)
 
 // writeSet buffers the writes of a transaction, to send one request per type of write: first
 // deletes, then updates, then inserts. So writes of different types do not keep their order, and a read
@@ -28,7 +31,7 @@ type writeSet struct {
 	docs                      *mongo.Collection
 	deletes, updates, inserts []mongo.WriteModel
 	size                      int   // The bytes of all documents so far, including those that were flushed.
-	err                       error // The first failure of encode, which flush reports.
+	err                       error // The first failure of encode or checkValue, which flush reports.
 
 	shared *Batch // The writes of views, if several keys share the transaction.
 }
@@ -43,6 +46,13 @@ func (w *writeSet) encode(document any) bson.Raw {
 
 	w.err = cmp.Or(w.err, err)
 	return raw
+}
+
+// checkValue records an error in w if value, which the caller is about to store, is too large.
+func (w *writeSet) checkValue(value []byte) {
+	if len(value) >= valueLimit {
+		w.err = cmp.Or(w.err, errSize)
+	}
 }
 
 // insert adds a document that must not exist yet.
