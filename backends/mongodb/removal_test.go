@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/stable/hint"
@@ -142,4 +143,12 @@ func TestCommitDuringAShortDeletion(t *testing.T) {
 	page, err := a.logs.Entries(t.Context(), "k", 0, 3)
 	check(t, err)
 	assert.Equal(t, len(page), 3)
+}
+
+// L166.
+func TestRemovalThroughAnOutage(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, mongotest.Config{})
+	h := newDB(t, c)
+	servicetest.RemovalThroughOutage(t, h, h.another(t, c), func() { check(t, c.Members(0)[0].Restart(t.Context())) })
 }

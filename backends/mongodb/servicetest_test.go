@@ -1,10 +1,7 @@
 package mongodb_test
 
 import (
-	"context"
 	"errors"
-	"net"
-	"sync/atomic"
 	"testing"
 
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
@@ -13,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
 func TestServiceCalls(t *testing.T) {
@@ -20,29 +18,12 @@ func TestServiceCalls(t *testing.T) {
 	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return newDB(t, replicaSet) }})
 }
 
-// meteredDialer counts the bytes that a client receives.
-type meteredDialer struct {
-	net.Conn
-	bytes *atomic.Int64
-}
-
-func (m meteredDialer) DialContext(ctx context.Context, network, address string) (_ net.Conn, err error) {
-	m.Conn, err = new(net.Dialer).DialContext(ctx, network, address)
-	return m, err
-}
-
-func (m meteredDialer) Read(b []byte) (int, error) {
-	n, err := m.Conn.Read(b)
-	m.bytes.Add(int64(n))
-	return n, err
-}
-
 // L101: these calls read the document that has the state.
 func TestOnlyReadLogReceivesTheState(t *testing.T) {
 	t.Parallel()
-	var bytes atomic.Int64
+	var meter proxy.Meter
 	ctx, state := t.Context(), make([]byte, 1<<20)
-	e := newDB(t, replicaSet, options.Client().SetDialer(meteredDialer{bytes: &bytes})).logs
+	e := newDB(t, replicaSet, options.Client().SetDialer(&meter)).logs
 	check(t, e.Register(ctx, "view"))
 	fence, _, err := e.CommitLog(ctx, "k", 0, state, []durable.StoredEntry{{ID: "a", Body: []byte("1")}})
 	check(t, err)
@@ -51,7 +32,7 @@ func TestOnlyReadLogReceivesTheState(t *testing.T) {
 	_, errMarks := e.(durable.MarkReader).ReadMarks(ctx, "k")
 	_, errEntries := e.Entries(ctx, "k", 0, 2)
 	_, errMove := e.MoveMark(ctx, "k", marks[0], backends.Move{Shown: 2})
-	received := bytes.Load()
+	received := meter.Received()
 	log, err := e.ReadLog(ctx, "k", nil)
 	check(t, errors.Join(errMarks, errEntries, errMove, err))
 	if received >= int64(len(state)) || len(log.State) != len(state) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 )
 
@@ -39,6 +40,8 @@ func TestSharded(t *testing.T) {
 	}
 	readsReplicate(t, c, 2)
 	migrateOpenClose(t, c)
+	t.Run("broken restore", func(t *testing.T) { brokenRestore(t, c) })
+	t.Run("sizes", func(t *testing.T) { storetest.VisitSizes(t, newDB(t, c).logs) })
 	t.Run("dump", func(t *testing.T) { dumpShards(t, c) })
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
 }

@@ -56,8 +56,8 @@
 // # Errors
 //
 // A write fails with [backends.ErrRefused] if the file is busy, full or read-only. The error is
-// permanent if a value and its key exceed 1 GB, or if the DB is closed or stopped. Any string is a
-// valid key.
+// permanent if a value and its key exceed 1 GB, or if the DB is closed or stopped. The stored failure
+// of a record's view counts towards the record's size. Any string is a valid key.
 //
 // After cancellation the outcome is unknown, because the shared transaction continues. It is also
 // unknown after any error not listed here.

@@ -5,9 +5,13 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ durable.SummaryLister = engine{}
+var (
+	_ durable.SummaryLister                  = engine{}
+	_ hint.PrefixReader[durable.StoredEntry] = engine{}
+)
 
 // summariesPerPage is the number of logs in a page of ListSummaries.
 const summariesPerPage = 1000
@@ -23,6 +27,11 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 		next = keyAfter(logs[len(logs)-1].Key)
 	}
 	return logs, next, err
+}
+
+// EntryPrefixes implements [hint.PrefixReader].
+func (e engine) EntryPrefixes(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
+	return queryAll(ctx, e, entryColumns, selectPrefixes, e.kind, key, from, to, pageSize)
 }
 
 // ExpireLog implements [durable.Expirer].

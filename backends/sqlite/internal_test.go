@@ -405,6 +405,7 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{selectHead, []any{"test", "k"}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?); SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN; SEARCH v USING INTEGER PRIMARY KEY (rowid=?) LEFT-JOIN"},
 		{selectFound, append([]any{1, 2}, slices.Repeat([]any{"a"}, idsPerLookup)...), "SEARCH entry USING INDEX entry_id (log=? AND id=? AND pos<?)"},
 		{selectEntries, []any{"test", "k", 1, 2, pageSize}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
+		{selectPrefixes, []any{"test", "k", 1, 2, pageSize}, "SEARCH entry USING PRIMARY KEY (log=? AND pos>? AND pos<?)"},
 		{selectBehindView, []any{"test", "view", 0, pageSize}, "SEARCH mark USING COVERING INDEX mark_behind (view=? AND log>?); "},
 		{updateLog, []any{1, 1, "", 1}, "SEARCH log USING INTEGER PRIMARY KEY (rowid=?)"},
 		{selectHasID, []any{1, "a"}, "SEARCH entry USING COVERING INDEX entry_id (log=? AND id=?"},

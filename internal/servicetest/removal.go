@@ -37,7 +37,7 @@ func RemovalCost(t *testing.T, limit float64, newDB func(t *testing.T) (db gofer
 			r.write(s)
 
 			before := requests()
-			r.remove(s)
+			removeKeys(s, counter(), r.keys, r.rate)
 			perKey := float64(requests()-before) / float64(r.keys)
 
 			t.Logf("%.2f requests per key", perKey)
@@ -76,24 +76,27 @@ func (r removal) write(s scene) {
 	}
 }
 
-// remove runs retention until no key is left.
-func (r removal) remove(s scene) {
+// removeKeys runs retention for d at this rate until none of so many keys is left.
+func removeKeys[S, C, E any](s scene, d goferry.Definition[S, C, E], keys, rate int) {
 	var examined atomic.Int64
-	d := counter()
-	d.Retention = goferry.Retention{Entries: removalAge, IDs: removalAge, Rate: r.rate}
-	d.Finished = func(int) bool {
+	d.Retention = goferry.Retention{Entries: removalAge, IDs: removalAge, Rate: rate}
+	d.Finished = func(S) bool {
 		examined.Add(1)
 		return true
 	}
 
-	// The service sends messages, so a key stays until their horizon has passed it.
-	service := openIn(context.WithValue(s.Context(), horizon.HurryKey{}, 100_000), s, d)
+	service := openHurried(s, d)
 	s.await("the keys to be removed", func() bool {
-		if examined.Load() < int64(r.keys) {
+		if examined.Load() < int64(keys) {
 			return false // Listing the keys would add to the requests.
 		}
-		keys, err := service.ListKeys(s.Context(), "", "", 1)
-		return err == nil && len(keys) == 0
+		remaining, err := service.ListKeys(s.Context(), "", "", 1)
+		return err == nil && len(remaining) == 0
 	})
 	s.wantErr(service.Close(s.Context()), nil)
+}
+
+// openHurried opens a service whose retention hardly waits for the horizon of its messages before it removes a key.
+func openHurried[S, C, E any](s scene, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
+	return openIn(context.WithValue(s.Context(), horizon.HurryKey{}, 100_000), s, d)
 }

@@ -267,3 +267,9 @@ func TestKeysWithSlashes(t *testing.T) {
 		t.Errorf("after the delete of a: got rows %v, %v of a/b, want both", rows, err)
 	}
 }
+
+func TestAtTheLimit(t *testing.T) {
+	t.Parallel()
+	const largest = 3<<19 - 1000 // The rest of the request is for the keys.
+	storetest.RecordAtTheLimit(t, open(t, common.Endpoints()...).Kind("test"), largest)
+}

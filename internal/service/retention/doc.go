@@ -38,8 +38,8 @@
 //
 // A visit makes one call at a time. For a short log those are mostly round trips, so if the engine groups concurrent
 // calls, many idle short logs are visited at once, and the rate limit releases their calls in bursts: see
-// Worker.newSlots and Worker.pace. Only a few other logs are visited at once, which leaves the database's connections
-// and locks to commands.
+// Worker.newSlots and Worker.pace. A budget of bytes lowers their number if they are large. Only a few other logs are
+// visited at once, which leaves the database's connections and locks to commands.
 //
 // # States of a pass
 //

@@ -270,6 +270,46 @@ func TestAKeyIsRemovedAlthoughTheReplyToItsTrimIsLost(t *testing.T) {
 	})
 }
 
+// The trim of a process that has died can still be committed while another resumes its pass.
+func TestAKeyIsRemovedAlthoughAnotherTrimOvertakesItsVisit(t *testing.T) {
+	t.Parallel()
+	for read := range 2 {
+		runCase(t, fmt.Sprint("before read ", read), func(db *database) {
+			const length = hint.ShortLog + 1
+			db.fill("k", slices.Repeat(ages{ancient}, length)...)
+			p := db.process().removing()
+
+			reads := 0
+			p.on("entries", "k", func(call) error {
+				if reads == read {
+					db.forget("k", 0, length-1)
+				}
+				reads++
+				return nil
+			})
+
+			p.pass()
+			assert.Equal(db, p.health(), "")
+			p.passAfter(interval)
+			assert.Equal(db, db.ids("k"), "")
+		})
+	}
+}
+
+func TestATrimOfABusyKeyCausesNoVisitsToIdleKeys(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		db.fill("open", ancient)
+		db.fill("busy", ancient, 0)
+		p := db.process().removing()
+		p.once("entries", "busy", func() { db.forget("busy", 0, 1) })
+
+		p.pass()
+		p.passAfter(interval)
+		assert.Equal(db, p.keysOf("read"), "")
+	})
+}
+
 // forget trims a range of entries of a key of the shop, and forgets their IDs.
 func (db *database) forget(key string, from, to int64) {
 	rows, err := db.engine(shop).Identities(db.Context(), key, from, to)

@@ -44,6 +44,8 @@ type milestone struct {
 type slots struct {
 	long *fair.Pool // for all visits that do not use short
 
+	memory budget
+
 	// These are nil unless the engine groups the calls for short logs.
 	short   *fair.Pool
 	commits *fair.Pool // see visit.callToCommit
@@ -56,7 +58,7 @@ type slots struct {
 func (w *Worker) newSlots() slots {
 	poolOf := func(limit int) *fair.Pool { return fair.NewPool(max(limit, minVisits), maxSlowVisits, minSlowAfter) }
 
-	s := slots{long: poolOf(min(w.Rate/ratePerVisit, maxVisits))}
+	s := slots{long: poolOf(min(w.Rate/ratePerVisit, maxVisits)), memory: newBudget()}
 	if w.Shared {
 		callsPerBurst := w.rate() / callCost / int(time.Second/pace.BurstInterval)
 		s.short = poolOf(min(callsPerBurst, maxSharedVisits))
@@ -68,9 +70,13 @@ func (w *Worker) newSlots() slots {
 // dueKey is a key that needs a visit.
 type dueKey struct {
 	name string
+	// lastTime is the time of its last entry, if the listing has that.
+	lastTime int64
 	// short means that its log is short, and that even the last entry has expired. A key that is in use does not count,
 	// because its commits would wait for a transaction that locks many other keys too.
 	short bool
+	// size is what the visit of a short log counts against the budget, in bytes.
+	size int64
 }
 
 // runPass advances the horizons (see [horizon]), and then visits the keys that need a visit, from the position of p on.
@@ -93,12 +99,16 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 			return err
 		}
 
-		for _, key := range keys {
-			visitEnded, err := w.startVisit(ctx, slots, &p, key)
-			if err != nil {
-				return err
+		for part := range slices.Chunk(keys, maxSharedVisits) {
+			w.measure(ctx, part)
+
+			for _, key := range part {
+				visitEnded, err := w.startVisit(ctx, slots, &p, key)
+				if err != nil {
+					return err
+				}
+				milestones <- milestone{position{Cursor: at.Cursor, After: key.name}, visitEnded}
 			}
-			milestones <- milestone{position{Cursor: at.Cursor, After: key.name}, visitEnded}
 		}
 
 		if nextCursor == "" {
@@ -109,14 +119,18 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 	}
 }
 
-// startVisit waits for a concurrency slot, and visits key in a new goroutine. The channel receives the visit's result.
+// startVisit waits for memory and a concurrency slot, and visits key in a new goroutine. The channel receives the
+// visit's result.
 func (w *Worker) startVisit(ctx context.Context, slots slots, p *progress, key dueKey) (chan error, error) {
-	v := &visit{worker: w, logs: w.Data, key: key.name, pass: p, commits: slots.commits}
+	v := &visit{worker: w, logs: w.Data, key: key.name, lastTime: key.lastTime, pass: p, commits: slots.commits}
 	pool := slots.long
 	if key.short && slots.short != nil {
 		pool = slots.short
 	}
 
+	if err := slots.memory.acquire(ctx, key.size); err != nil {
+		return nil, err
+	}
 	slot, err := pool.Acquire(ctx)
 	if err != nil {
 		return nil, err
@@ -126,6 +140,7 @@ func (w *Worker) startVisit(ctx context.Context, slots slots, p *progress, key d
 	go func() {
 		err := v.run(ctx)
 		pool.Release(slot, err == nil)
+		slots.memory.release(key.size)
 		ended <- err
 	}()
 	return ended, nil
@@ -173,7 +188,8 @@ func (w *Worker) listKeysToVisit(
 	for _, log := range summaries[lastDone+1:] {
 		if w.needsVisit(&p, log) {
 			lastTime, _ := envelope.TimeOf(log.LastBody)
-			keys = append(keys, dueKey{name: log.Key, short: log.Len <= hint.ShortLog && lastTime < p.Cutoffs.Entries})
+			short := log.Len <= hint.ShortLog && lastTime < p.Cutoffs.Entries
+			keys = append(keys, dueKey{name: log.Key, lastTime: lastTime, short: short})
 			continue
 		}
 

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -31,6 +32,8 @@ type visit struct {
 	logs   Logs
 	key    string
 	pass   *progress // has the cutoffs and horizons; shared by the visits of a pass, which only read it
+	// lastTime is the time of the last entry when the key was listed, or zero if the listing has no times.
+	lastTime int64
 	// commits limits the concurrent calls of callToCommit, unless it is nil.
 	commits *fair.Pool
 
@@ -105,13 +108,22 @@ func (v *visit) readFirstPage(ctx context.Context, log envelope.Log) (err error)
 	return err
 }
 
-// fetchEntries reads a page of entries. The page is empty if the entry at the offset from was trimmed meanwhile.
+// fetchEntries reads a page of entries, whose bodies may end after their times. The page is empty if the entry at the
+// offset from was trimmed meanwhile.
 func (v *visit) fetchEntries(ctx context.Context, from, to int64) ([]durable.StoredEntry, error) {
 	rows, err := call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
+		if reader, ok := durable.As[hint.PrefixReader[durable.StoredEntry]](v.logs.Engine); ok {
+			return reader.EntryPrefixes(ctx, v.key, from, to)
+		}
 		return v.logs.Engine.Entries(ctx, v.key, from, to)
 	})
-	if err != nil || len(rows) == 0 || rows[0].Pos != from {
+	if err != nil {
 		return nil, err
+	}
+
+	if len(rows) == 0 || rows[0].Pos != from {
+		v.examineAgain() // The other trim may have left nothing that would cause a further visit.
+		return nil, nil
 	}
 	return rows, nil
 }
@@ -363,5 +375,6 @@ func (v *visit) removeKey(ctx context.Context, log envelope.Log) error {
 
 // examineAgain keeps the key from counting as examined, so that the next pass visits it again to see if it is finished.
 func (v *visit) examineAgain() {
-	v.worker.updateProgress(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, v.lastExpiredTime) })
+	lastTime := cmp.Or(v.lastTime, v.lastExpiredTime)
+	v.worker.updateProgress(func(p *progress) { p.Earliest.Keys = min(p.Earliest.Keys, lastTime) })
 }
