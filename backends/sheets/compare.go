@@ -86,7 +86,8 @@ func (e *examination) misreadings(canonical, visible *table) {
 		}
 		for _, name := range columns {
 			declared, _ := coltype.Parse(visible.types[name])
-			if isDateForNumber(visible.cell(row.at, name), declared) {
+			cell := visible.cell(row.at, name)
+			if isDateForNumber(cell, declared) && !visible.isDuration(cell, name) {
 				found.add(name+problemDate, visible.placeOf(row.at, name))
 			}
 		}

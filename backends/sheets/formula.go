@@ -46,9 +46,6 @@ func totalsColumn(entered, sheet string, cell place, header string) bool {
 	if !aggregate.MatchString(formula) && !sumOfCells.MatchString(entered) {
 		return false
 	}
-	if strings.Contains(formula, "["+bareFormula(header)+"]") { // The footer of a table has =SUM(Table1[price]).
-		return true
-	}
 
 	cells := 0
 	for _, match := range reference.FindAllStringSubmatch(formula, -1) {
@@ -62,7 +59,12 @@ func totalsColumn(entered, sheet string, cell place, header string) bool {
 			cells++
 		}
 	}
-	return cells > 1
+	return cells > 1 || namesColumn(formula, header)
+}
+
+// namesColumn reports whether a formula uses the column with that header in a named table, as =SUM(Table1[price]) does.
+func namesColumn(formula, header string) bool {
+	return strings.Contains(bareFormula(formula), "["+bareFormula(header)+"]")
 }
 
 // bareFormula returns a formula in upper case, without spaces and without the marks of absolute references.

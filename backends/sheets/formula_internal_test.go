@@ -1,6 +1,9 @@
 package sheets
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestTotalsAreToldFromRecords(t *testing.T) {
 	t.Parallel()
@@ -60,6 +63,47 @@ func TestOnlyALiteralLabelIsAFixedKey(t *testing.T) {
 	for _, tt := range tests {
 		if got := linksTo(tt.formula, tt.key); got != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.formula, got, tt.want)
+		}
+	}
+}
+
+func TestKeyFormulasThatMoveWithTheirRow(t *testing.T) {
+	t.Parallel()
+	tests := map[string][]int{ // The formula is in row 2. nil means that its result may change.
+		`=H2&"-"&I2`:                      {7, 8},
+		`= lower( $aa2 )`:                 {26},
+		`=TEXTJOIN("-",TRUE,B2:D2)`:       {1, 2, 3},
+		`=TEXT(B2,"hh:mm")&"ROW(A1)"`:     {1},
+		`=$K$1&B2`:                        {1},
+		`='My settings'!$A$1&B2`:          {1},
+		`=VLOOKUP(B2,Lists!A:B,2,0)`:      {1},
+		`=VLOOKUP(B2,$K$2:$L$9,2,0)`:      {1},
+		`=HYPERLINK("https://x/"&B2,C2)`:  {1, 2},
+		`=INDEX(L!B:B,MATCH(B2,L!A:A,0))`: {1},
+		`="007"`:                          {},
+
+		`=A1+1`:                  nil,
+		`=B2&B22`:                nil,
+		`=B2&ROW(B2)`:            nil,
+		`=B2&SUM(C$2:C2)`:        nil,
+		`=B2&SUM($C$2:$C2)`:      nil,
+		`=B2&SUM(C2:C)`:          nil,
+		`=B2&SUM(C2:C3)`:         nil,
+		`=B2&MAX(C:C)`:           nil,
+		`=MATCH(B2,$B$2:$B$9,0)`: nil,
+		`=B2&MAX(Form[n])`:       nil,
+		`=B2&COUNTA(Form!A:A)`:   nil,
+		`=OFFSET(A2,-1,0)+1`:     nil,
+		`=B2&Form!A2`:            nil,
+		`=B2&TODAY()`:            nil,
+		`=B2&RANDBETWEEN(1,9)`:   nil,
+		`=UNIQUE(Form!A2:A)`:     nil,
+		`=NEWID()`:               nil,
+	}
+	for formula, want := range tests {
+		got, movable := inputsInRow(formula, 2)
+		if movable != (want != nil) || !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, %v, want %v", formula, got, movable, want)
 		}
 	}
 }

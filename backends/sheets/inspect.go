@@ -30,7 +30,7 @@ func inspect(t Table, sheet *table) error {
 	found.addKeys(sheet)
 	found.addMergedKeys(sheet, t.Columns)
 	for i, row := range sheet.order {
-		if i == len(sheet.order)-1 && labelsTotal(row.key) && !sheet.addsUp(row) {
+		if i == len(sheet.order)-1 && labelsTotal(row.key) && !sheet.addsUp(row, t.Columns) {
 			found.add("the last row looks like a total; clear its key to keep it out of the table, or move it up if it is a record", sheet.placeOf(row.at, t.Key))
 			continue
 		}

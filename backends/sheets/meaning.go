@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/coltype"
@@ -22,31 +23,51 @@ func isDateForNumber(cell grid.Cell, declared coltype.Type) bool {
 	return isNumber && (cell.Unit == grid.Date || cell.Unit == grid.Clock)
 }
 
-// isDeliberate reports whether a date or a time in a number column is no slip of the keyboard, because a formula
-// has computed it or the column holds durations. A table that relies on that must keep working once it is set up.
+// isDeliberate reports whether a date or a time in a number column is no slip of the keyboard. Adoption takes only
+// durations. A table that relies on dates from formulas must keep working once it is set up.
 func (t *table) isDeliberate(cell grid.Cell, header string) bool {
-	isComputed := cell.Formula != "" || cell.Spilled
-	return !t.adopting && (isComputed || cell.Unit == grid.Clock && t.durations[header])
+	return t.isDuration(cell, header) || isComputed(cell) && !t.adopting
 }
 
-// durationColumns returns the columns of a visible sheet in which several records have a number, all as durations.
-func (t *table) durationColumns(canonical *table) map[string]bool {
-	found := map[string]bool{}
-	for header := range t.columns {
-		numbers, durations := 0, 0
-		for _, row := range t.order {
-			if _, isNumber := t.at(row.at, header).(float64); !isNumber || canonical.rows[row.key] == nil {
-				continue
-			}
+func isComputed(cell grid.Cell) bool { return cell.Formula != "" || cell.Spilled }
 
-			numbers++
-			if t.cell(row.at, header).Unit == grid.Clock {
-				durations++
-			}
-		}
-		found[header] = durations > 1 && durations == numbers
+// isDuration reports whether a cell of a number column is meant as a duration or a time of day, as in a timesheet.
+func (t *table) isDuration(cell grid.Cell, header string) bool {
+	if cell.Unit != grid.Clock {
+		return false
 	}
-	return found
+
+	if t.durations == nil {
+		t.durations = map[string]bool{}
+		for name := range t.columns {
+			t.durations[name] = t.holdsDurations(name)
+		}
+	}
+	return isComputed(cell) || t.durations[header]
+}
+
+// holdsDurations reports whether a column of a visible sheet is one of durations or times. In a column of other
+// numbers, such as 8 hours, a typed 7:30 must not be read as 0.3125.
+//
+// A number below 1 is no evidence against durations, because that is how one looks in a cell that lacks the format.
+// The rows that the program adds may all lack it.
+func (t *table) holdsDurations(header string) bool {
+	durations, fractions, others := 0, 0, 0
+	for _, row := range t.order {
+		number, isNumber := t.at(row.at, header).(float64)
+		switch {
+		case !isNumber:
+		case t.cell(row.at, header).Unit == grid.Clock:
+			durations++
+		case math.Abs(number) < 1:
+			fractions++
+		default:
+			others++
+		}
+	}
+
+	isSingleSlip := durations == 1 && fractions > 1
+	return durations > others && !isSingleSlip
 }
 
 func (t *table) cell(at int, header string) grid.Cell {

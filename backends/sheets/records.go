@@ -15,7 +15,7 @@ const (
 // recordProblem returns why a row of a visible sheet with the given columns cannot be a record, or "".
 func (t *table) recordProblem(row *tableRow, columns []string) string {
 	switch {
-	case t.addsUp(row):
+	case t.addsUp(row, columns):
 		return problemTotal
 	case t.repeatsHeader(row, columns):
 		return problemHeaderCopy
@@ -25,15 +25,44 @@ func (t *table) recordProblem(row *tableRow, columns []string) string {
 	return ""
 }
 
-// addsUp reports whether a row has the total of a column in that column.
-func (t *table) addsUp(row *tableRow) bool {
+// addsUp reports whether a row has the total of a column in that column. columns are those of the table.
+func (t *table) addsUp(row *tableRow, columns []string) bool {
 	for header := range t.columns {
 		formula := t.cell(row.at, header).Formula
-		if formula != "" && header != t.keyHeader && totalsColumn(formula, t.tab.Title, t.placeOf(row.at, header), header) {
+		if formula == "" || header == t.keyHeader || !totalsColumn(formula, t.tab.Title, t.placeOf(row.at, header), header) {
+			continue
+		}
+
+		inSummaryBox := !slices.Contains(columns, header) && t.standsBesideRecord(row, header, columns)
+		sumsOtherTable := namesColumn(formula, header) && !t.isFooter(row, header)
+		if labelsTotal(row.key) || !inSummaryBox && !sumsOtherTable {
 			return true
 		}
 	}
 	return false
+}
+
+// standsBesideRecord reports whether a sum in one of people's own columns only happens to be in a row. That is so if
+// the row has a value besides its key in columns, or if the column of the sum ends above the last record.
+func (t *table) standsBesideRecord(row *tableRow, header string, columns []string) bool {
+	hasValue := slices.ContainsFunc(columns, func(name string) bool {
+		return name != t.keyHeader && name != versionHeader && t.at(row.at, name) != nil
+	})
+	last := t.order[len(t.order)-1]
+	return hasValue || t.at(last.at, header) == nil
+}
+
+// isFooter reports whether a sum like =SUM(Table1[price]) stands where the footer of a named table would: below all
+// records, none of which has such a formula. The formula itself does not say which sheet has the table.
+func (t *table) isFooter(row *tableRow, header string) bool {
+	last := len(t.order) - 1
+	if last == 0 || row != t.order[last] {
+		return false
+	}
+
+	return !slices.ContainsFunc(t.order[:last], func(above *tableRow) bool {
+		return namesColumn(t.cell(above.at, header).Formula, header)
+	})
 }
 
 // labelsTotal reports whether a key is the usual label of a total.
@@ -49,10 +78,10 @@ func (t *table) repeatsHeader(row *tableRow, columns []string) bool {
 	})
 }
 
-// hasComputedKey reports whether the key of a row is the result of a formula, a pivot table or a query.
+// hasComputedKey reports whether the key of a row is the result of a formula, a pivot table or a query, and may
+// change when the row moves.
 func (t *table) hasComputedKey(row *tableRow) bool {
-	cell := t.cell(row.at, t.keyHeader)
-	return cell.Spilled || cell.Formula != "" && !linksTo(cell.Formula, row.key)
+	return !movesWithRow(t.tab, t.placeOf(row.at, t.keyHeader))
 }
 
 // underMergedKey returns the rows that have values in columns, and whose key cell is merged with that of

@@ -44,7 +44,7 @@ func TestL150FormattedNumbersAreReadOrRefused(t *testing.T) {
 	}{
 		{"float64", "yyyy-mm-dd", 46145, "", notNumber},
 		{"float64", "yyyy-mm-dd hh:mm", 46145.5, "", notNumber},
-		{"float64", "hh:mm", 0.0625, "", notNumber},
+		{"float64", "hh:mm", 0.0625, "0.0625", ""},
 		{"int,optional", "yyyy-mm-dd", 46145, "", notNumber},
 		{"float64", "0%", 0.15, "0.15", ""},
 		{"float64", "$0.00", 3.5, "3.5", ""},
@@ -181,7 +181,8 @@ func TestATableWithDurationsKeepsWorking(t *testing.T) {
 	}{
 		"a column of durations": {0.75, []string{"hh:mm", "hh:mm", "hh:mm"}, "a|0.75|2"},
 		"a formula":             {computed("=18/24", 0.75), []string{"hh:mm"}, "a|0.75|2"},
-		"times among numbers":   {0.75, []string{"hh:mm", "hh:mm"}, "a|0.5|1"},
+		"mostly durations":      {0.75, []string{"hh:mm", "hh:mm"}, "a|0.75|2"},
+		"a time among numbers":  {0.75, []string{"hh:mm"}, "a|0.5|1"},
 		"a column of dates":     {46145, []string{"yyyy-mm-dd", "yyyy-mm-dd", "yyyy-mm-dd"}, "a|0.5|1"},
 	}
 	for name, tt := range tests {

@@ -42,7 +42,7 @@ type review struct {
 	// verified means that the last sync completed and no column was added since. Otherwise blank
 	// cells and missing rows may be the sync's own doing.
 	verified bool
-	// computedKeys means that some records of the table already have their keys from formulas. An earlier
+	// computedKeys means that some records of the table already have keys that change when rows move. An earlier
 	// release has allowed that, and people must still be able to add rows.
 	computedKeys bool
 
@@ -76,7 +76,6 @@ func newReview(v *view, config Table, canonical, visible *table, changes map[str
 		r.check = sameTypes(canonical, r.editable)
 	}
 
-	visible.durations = visible.durationColumns(canonical)
 	r.computedKeys = slices.ContainsFunc(visible.order, func(row *tableRow) bool {
 		return canonical.rows[row.key] != nil && r.stampAt(row.at) != "" && visible.hasComputedKey(row)
 	})

@@ -44,7 +44,7 @@ type table struct {
 	types     map[string]string // of a visible sheet: the declared types, by header
 	adopting  bool              // its rows are being imported for the first time
 
-	durations map[string]bool // the result of durationColumns, while edits are reviewed
+	durations map[string]bool // the results of holdsDurations by header, once one is needed
 }
 
 type tableRow struct {
