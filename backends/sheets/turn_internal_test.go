@@ -26,6 +26,9 @@ func TestRoomForOthers(t *testing.T) {
 		{"one other", []time.Duration{time.Second}, 0, slot},
 		{"two others, and busy for too long", []time.Duration{0, time.Second}, greed + time.Second, 2 * slot},
 		{"two others, and one that is gone", []time.Duration{0, patience, patience + 1}, 0, 2 * slot},
+		{"three others", make([]time.Duration, 3), 0, 3 * slot},
+		{"seven others, whose reads would use up the quota", make([]time.Duration, 7), 0, 11 * slot},
+		{"twelve others, within the patience", make([]time.Duration, 12), 0, patience / 4},
 	}
 	for _, tt := range tests {
 		synctest.Test(t, func(t *testing.T) {
