@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"log/slog"
 	"slices"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
@@ -14,8 +15,12 @@ type editedError struct{ commit int64 }
 func (e *editedError) Error() string { return "sheets: rows differ from what the last commit wrote" }
 
 // noteEdit counts an edit by a person. The next commit adds it to the fence row. The next read is
-// cold, and takes the rows of the given commit as they are.
+// cold, and takes the rows of the given commit as they are. A service that alters values or returns
+// old tables looks the same, so the warning names both causes.
 func (q *Queue) noteEdit(commit int64) {
+	slog.Warn("sheets: an internal sheet is not as it was written, so a transaction may be lost; if nobody has edited it, run sheetsq probe",
+		"spreadsheet", q.id)
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.edited++

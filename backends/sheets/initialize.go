@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
+
+	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -26,7 +29,7 @@ import (
 //
 // Initialize fails if the queue's fence is missing or broken: see [Queue.RepairFence]. Once per
 // spreadsheet it checks that the service refuses a repeated commit, and otherwise fails with
-// [CodeConfiguration].
+// [CodeConfiguration]. That check also logs a warning if the service alters values.
 func (q *Queue) Initialize(ctx context.Context) error {
 	for _, t := range q.config.Tables {
 		if err := t.check(); err != nil {
@@ -78,13 +81,28 @@ func (q *Queue) testFence(ctx context.Context) error {
 		case replayed == nil:
 			return &Error{Code: CodeConfiguration, Detail: "the service accepts a metadata ID that is in use, so the queue cannot keep writers apart; run sheetsq probe and report its result"}
 		case grid.Rejected(replayed):
-			_, err = q.commit(ctx, st, change{meta: map[string]string{testedKey: "true"}})
+			tested := q.valueTest(ctx, st)
+			tested.meta = map[string]string{testedKey: "true"}
+			_, err = q.commit(ctx, st, tested)
 		}
 	}
 	if errors.Is(err, &Error{Code: CodeSheetProtected}) || errors.Is(err, &Error{Code: CodeConfiguration}) {
 		return nil
 	}
 	return err
+}
+
+// valueTest returns a change that logs a warning if the service alters the values of cells.
+func (q *Queue) valueTest(ctx context.Context, st *state) change {
+	return change{
+		requests: []*sheetsv4.Request{fence.WriteSamples(st.fence)},
+		onReadBack: func(view *grid.View) {
+			if view != nil && !fence.HasSamples(view) {
+				slog.WarnContext(ctx, "sheets: the service does not return values as they were written; run sheetsq probe and report its result",
+					"spreadsheet", q.id)
+			}
+		},
+	}
 }
 
 // storeSettings records the format version, the protection policy and the column types, and hides the

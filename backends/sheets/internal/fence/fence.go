@@ -18,6 +18,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
@@ -31,6 +33,8 @@ type Fence struct {
 	client    *grid.Client
 	writer    string // the prefix of all tokens that this Fence makes
 	rollAfter int64  // how many commits one fence sheet takes
+
+	staleWarning sync.Once // logs the first response that is older than its batch
 
 	// Look, if it is set, returns the newest fence row. It saves a request after a conflict, if the owner
 	// of the Fence has to read that row then anyway.
@@ -82,6 +86,7 @@ func (f *Fence) writeRow(s State) *sheetsv4.Request {
 }
 
 // send makes one attempt to send the batch of the commit next. The error is a [*grid.Failure] or [ErrDoubled].
+// The view of an applied batch is nil if it is stale.
 func (f *Fence) send(ctx context.Context, next State, batch []*sheetsv4.Request, ranges ...string) (*grid.View, error) {
 	view, err := f.client.Batch(ctx, batch, append([]string{Range()}, ranges...)...)
 	if err != nil {
@@ -89,7 +94,17 @@ func (f *Fence) send(ctx context.Context, next State, batch []*sheetsv4.Request,
 	}
 
 	// The batch was applied. Check that no concurrent batch was applied under the same number.
-	if now, err := f.Decode(view); err == nil && (now.Doubled || !now.Holds(next.Number, next.Token)) {
+	now, err := f.Decode(view)
+	switch {
+	case err != nil:
+		return view, nil
+	case !now.Doubled && now.Number < next.Number:
+		// The view is older than the batch, so it proves as little as one that was lost.
+		f.staleWarning.Do(func() {
+			slog.WarnContext(ctx, "sheets: the response to a write shows old data; run sheetsq probe and report its result", "spreadsheet", f.client.ID())
+		})
+		return nil, nil
+	case now.Doubled || !now.Holds(next.Number, next.Token):
 		return nil, ErrDoubled
 	}
 	return view, nil
@@ -108,7 +123,7 @@ const maxUnknownOutcomes = 4
 
 // Commit sends requests as the successor of from, in one batch. If the error is nil they were
 // applied, and the view shows the ranges. The view is nil if the response that showed them was
-// lost.
+// lost, or is older than the commit.
 //
 // After a response that does not prove what became of the batch, Commit sends the same bytes again,
 // until it knows or ctx ends: at most one copy is ever applied. The error is or wraps

@@ -538,3 +538,29 @@ func TestChecksumNoticesEdits(t *testing.T) {
 		}
 	}
 }
+
+// The rival's commit is not visible yet, and the refusal of the probe does not say which request has failed.
+func TestARefusalWithoutItsTextMayBeAConflict(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, sheetstest.P1)
+		s := w.lay()
+		_, err := w.commit(s, "first")
+		w.wantErr(err, nil)
+
+		visibleAt := time.Now().Add(3 * time.Second)
+		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+			switch {
+			case c.Write:
+				return sheetstest.Fault{Kind: sheetstest.TruncatedAnswer}
+			case time.Now().Before(visibleAt):
+				return sheetstest.Fault{Stale: 1}
+			}
+			return sheetstest.Fault{}
+		})
+
+		_, err = w.commit(s, "second")
+		w.wantErr(err, fence.ErrConflict)
+		w.wantLog("first")
+	})
+}

@@ -111,7 +111,9 @@ func (r resolution) findHolder(ctx context.Context, probe State) (string, error)
 		}
 
 		// A refusal of the guard, the first request, may mean that a commit has the number and is not visible yet.
-		mayBeTaken := failure.Request == 1 && time.Since(began) < maxStaleness
+		// A refusal whose text did not arrive may be one of the guard.
+		mayBeGuard := failure.Request == 1 || failure.Cause == ""
+		mayBeTaken := mayBeGuard && time.Since(began) < maxStaleness
 		switch {
 		case r.onlyCopyRefused && failure.Kind == grid.Refused && !mayBeTaken:
 			return "", fmt.Errorf("%w: %w", ErrBlocked, failure)
