@@ -100,6 +100,26 @@ func TestL160ACleanupAfterAnUnseenEditForgetsNoTransaction(t *testing.T) {
 	})
 }
 
+// L160: a process that has slept through some transactions, and through their cleanup, must read the table's keys again.
+func TestL160AnIdleProcessInsertsNoKeyTwice(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		idle, busy := w.large(100), w.process()
+		w.bytesOfSubmit(idle, "last")
+
+		// The table keeps its length and its last key.
+		w.enqueue(busy, remove("d1", "k1", "x", 1), remove("d2", "last", "LAST", 1), insert("i1", "new", "x"), insert("i2", "last", "x"))
+		w.processAll(busy)
+		time.Sleep(8 * 24 * time.Hour)
+		_, err := busy.Cleanup(w.Context(), discardingConflicts)
+		w.must(err)
+
+		_, err = idle.Submit(w.Context(), insert("again", "new", "y"))
+		w.must(err)
+		assert.Equal(w, len(w.server.Rows(w.id, usersTitle))-1, 101)
+	})
+}
+
 func TestL160ProcessesAgreeAcrossCleanups(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
