@@ -75,14 +75,15 @@
 // whether a write that got a 429 or 500 was applied. Commits also need the ranges of a response to
 // be resolved after their batch has grown the grid.
 //
-// Write from one process until sheetsq probe has confirmed them. If the service applies two racing
-// commits, the queue stops with [CodeFenceBroken], and rows may have been overwritten.
+// Confirm them with sheetsq probe even if only one process writes, because a request can race with
+// its own resend. If the service applies two racing commits, the queue stops with [CodeFenceBroken],
+// and rows may have been overwritten.
 //
 // # Fairness and timeouts
 //
 // A process runs its operations in FIFO order, except that the syncs and cleanups of [Queue.Run] give
 // way to callers. After a commit it yields two seconds for each competing writer it has observed,
-// more if the service is slow. Reads do not wait for writers.
+// more if there are many or the service is slow. Reads do not wait for writers.
 //
 // An operation fails after two minutes without progress, retries included; longer operations get
 // that much per commit or read. [Queue.Submit] has another minute to apply its transaction, and may

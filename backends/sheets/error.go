@@ -160,7 +160,7 @@ var (
 
 const (
 	doubled     = "the service applied two racing commits, which may have overwritten each other's rows"
-	doubledCure = "stop all writers, check the tables, call RepairFence (sheetsq repair), and write from one process only"
+	doubledCure = "stop all writers, check the tables, call RepairFence (sheetsq repair), and run sheetsq probe before you write again"
 )
 
 // errorOf returns err as an *Error.

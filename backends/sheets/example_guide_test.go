@@ -45,7 +45,7 @@ func serve(ctx context.Context, service *sheetsv4.Service, spreadsheetID string,
 }
 
 func signUp(ctx context.Context, users tables.Table[User], email, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // Enough for one instance; allow 25 s for two.
 	defer cancel()
 	return users.Insert(ctx, &User{Email: email, Name: name})
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -24,6 +25,8 @@ import (
 )
 
 var sheetRows = flag.Int("rows", 0, "the number of rows for the tests of large sheets, instead of their small defaults")
+
+var maxInstances = flag.Int("instances", 2, "up to how many instances of the guide's program are measured")
 
 // network is a transport on which a call takes 0.5 s plus 0.75 s per MB, as reported for the live service.
 type network struct {
@@ -100,9 +103,20 @@ func (l live) guide(handle func(users tables.Table[User])) error {
 	})
 }
 
-// steadily starts n calls at intervals. It fails the test if one fails, and returns their durations in
-// ascending order.
+// steadily calls timeCalls and logs the times. It also fails the test if a request has exceeded the quota.
 func (l live) steadily(n int, every time.Duration, call func(i int) error) []time.Duration {
+	l.Helper()
+	took := l.timeCalls(n, every, call)
+	l.log("median %.1f s, longest %.1f s", took[n/2].Seconds(), took[n-1].Seconds())
+	if throttled := l.throttled.Load(); throttled > 0 {
+		l.Errorf("%d requests exceeded the quota", throttled)
+	}
+	return took
+}
+
+// timeCalls starts n calls at intervals. It fails the test if one fails, and returns their durations in
+// ascending order.
+func (l live) timeCalls(n int, every time.Duration, call func(i int) error) []time.Duration {
 	l.Helper()
 	took := make([]time.Duration, n)
 	var callers sync.WaitGroup
@@ -119,10 +133,6 @@ func (l live) steadily(n int, every time.Duration, call func(i int) error) []tim
 	callers.Wait()
 
 	slices.Sort(took)
-	l.log("median %.1f s, longest %.1f s", took[n/2].Seconds(), took[n-1].Seconds())
-	if throttled := l.throttled.Load(); throttled > 0 {
-		l.Errorf("%d requests exceeded the quota", throttled)
-	}
 	return took
 }
 
@@ -184,6 +194,37 @@ func TestL147TheGuideStaysWithinTheQuota(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Instances of the guide's program take turns and share the quota, so each further one needs a longer deadline. Their
+// backoff is random, so this only reports the times for the guide. No sign-up may fail.
+func TestTheGuideInSeveralInstances(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	for n := 2; n <= *maxInstances; n++ {
+		for _, every := range []time.Duration{time.Second, 5 * time.Second} {
+			inLive(t, func(l live) {
+				l.guides(n, func(instances []tables.Table[User]) {
+					took := l.timeCalls(120, every, func(i int) error {
+						return instances[rand.N(n)].Insert(l.Context(), &User{Email: address(i)})
+					})
+					t.Logf("%d instances, every %v: median %.1f s, longest %.1f s", n, every, took[len(took)/2].Seconds(), slices.Max(took).Seconds())
+				})
+			})
+		}
+	}
+}
+
+// guides runs n instances of the guide's program while handle uses their tables.
+func (l live) guides(n int, handle func(instances []tables.Table[User])) {
+	if n == 0 {
+		handle(nil)
+		return
+	}
+
+	l.must(l.guide(func(users tables.Table[User]) {
+		l.guides(n-1, func(others []tables.Table[User]) { handle(append(others, users)) })
+	}))
 }
 
 // A Find and an Update take up to two reads, of which the quota allows fewer than one a second.
