@@ -27,10 +27,13 @@ import (
 // A ferry with ranks keeps their order.
 //
 // If call fails with an error that is both [failure.Permanent] and [failure.NotWritten], the batch is split
-// until the input at fault fails alone. So a call that may have written some of its inputs, in an earlier
-// request or attempt, must not return such an error: it returns [InputErrors].
-// The batch is not split for joined errors or the [*Error] of another ferry, which speak only for some inputs.
-// An error that is a [failure.Divisible] decides for itself.
+// until the input at fault fails alone. That sends the other inputs again, and multiplies the calls even if only
+// 0.2 % of the inputs are bad. So a call that may have written some of its inputs, in an earlier request or attempt,
+// should return [InputErrors].
+//
+// The batch is not split if call returns outputs for some but not all of its inputs, joined errors, or the [*Error]
+// of another ferry. Every caller then gets the error, even if its input was written. An error that is a
+// [failure.Divisible] decides for itself.
 //
 // Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
 // unlimited by default. If call runs a pipeline, its callers get no result before it has returned, and its
@@ -43,7 +46,10 @@ func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error))
 	noKey := func(I) struct{} { return struct{}{} }
 	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) {
 		outs, err := call(ctx, inputs)
-		if len(inputs) > 1 && rejectsWholeBatch(err) {
+
+		// Partial outputs show that earlier chunks were written. A slice of full length may just have been allocated.
+		wroteSome := 0 < len(outs) && len(outs) < len(inputs)
+		if len(inputs) > 1 && !wroteSome && rejectsWholeBatch(err) {
 			return nil, &splitError{error: err, parts: divide(len(inputs), -1)}
 		}
 		return outs, err

@@ -160,6 +160,67 @@ func TestL170WhichErrorsSplitABatch(t *testing.T) {
 	}
 }
 
+// The function writes in chunks of two, and returns the outputs so far with the store's error.
+func TestL170EarlierChunksAreNotWrittenAgain(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct{ inputs, written []int }{
+		"the last chunk is rejected":  {[]int{1, 2, 3, 4, poison}, []int{1, 2, 3, 4}},
+		"a middle chunk is rejected":  {[]int{1, 2, poison, 4, 5, 6}, []int{1, 2}},
+		"the first chunk is rejected": {[]int{poison, 2, 3, 4}, []int{2, 3, 4}},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var written []int
+			f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) (outs []int, _ error) {
+				for chunk := range slices.Chunk(inputs, 2) {
+					if slices.Contains(chunk, poison) {
+						return outs, errTooLarge
+					}
+					written = append(written, chunk...)
+					outs = append(outs, chunk...)
+				}
+				return outs, nil
+			})
+
+			_, errs := f.SubmitAll(t.Context(), tt.inputs)
+
+			assert.EqualSlices(t, written, tt.written)
+			assert.ErrorIs(t, errs[slices.Index(tt.inputs, poison)], errTooLarge)
+			assert.Must(t, f.Close(t.Context()))
+		})
+	}
+}
+
+func TestL170OnlyPartialOutputsPreventASplit(t *testing.T) {
+	t.Parallel()
+	inputs := []int{1, 2, poison, 4}
+	tests := map[string]struct {
+		outputs int // at most
+		err     error
+		failed  []int
+	}{
+		"an empty slice":               {0, errTooLarge, []int{poison}},
+		"one output":                   {1, errTooLarge, inputs},
+		"a slice allocated in advance": {4, errTooLarge, []int{poison}},
+		"the error asks for a split":   {1, splittable{errTooLarge}, []int{poison}},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			f := ferry.Keyless(ferry.Config{}, func(_ context.Context, batch []int) ([]int, error) {
+				if slices.Contains(batch, poison) {
+					return make([]int, min(tt.outputs, len(batch))), tt.err
+				}
+				return batch, nil
+			})
+
+			_, errs := f.SubmitAll(t.Context(), inputs)
+
+			assert.EqualSlices(t, failedInputs(inputs, errs), tt.failed)
+			assert.Must(t, f.Close(t.Context()))
+		})
+	}
+}
+
 func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var inputs []int
