@@ -24,7 +24,11 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 		return err
 	}
 
-	id, err := s.admin().Delete(ctx, key)
+	// If the DB has no namespace for facts, those in memory still say whether this build removes keys.
+	operations := s.admin()
+	operations.Facts = s.factsOf(s.model.Name).Engine
+
+	id, err := operations.Delete(ctx, key)
 	if err != nil {
 		return fmt.Errorf("goferry: %w", err)
 	}

@@ -14,11 +14,18 @@ func (s *Service) factsOf(service string) Storage {
 	return s.namespace(erase.StartsOf(service))
 }
 
-// requireFacts fails if the database lacks the namespace for the facts of s. Call it before relying on a fact that
-// another process must see, because [Service.namespace] would keep that in memory.
-func (s *Service) requireFacts() error {
-	_, err := tryStorage(s.db, erase.StartsOf(s.model.Name))
-	return err
+// checkSendersCanBeRecorded fails if s removes finished keys, and the database lacks the namespace for its facts.
+// Another service would then record itself as a sender only in its own memory (see [Service.namespace]), and s could
+// remove a key while a command is on its way to it.
+func (s *Service) checkSendersCanBeRecorded() error {
+	if s.model.Finished == nil {
+		return nil
+	}
+
+	if _, err := tryStorage(s.db, erase.StartsOf(s.model.Name)); err != nil {
+		return fmt.Errorf("Definition.Finished needs to know which services send to %q: %w", s.model.Name, err)
+	}
+	return nil
 }
 
 // openFacts stores what other builds and services must know before this service acts, including the return of each

@@ -94,10 +94,6 @@ func (s *Service) openRetention(ctx context.Context) error {
 	}
 
 	if s.model.Finished != nil {
-		if err := s.requireFacts(); err != nil {
-			return fmt.Errorf("Definition.Finished needs to know which services send to this one: %w", err)
-		}
-
 		// The worker also removes whole keys: see finished.go.
 		s.retention.Remove = s.removeIfFinished
 		s.retention.Senders = func(ctx context.Context) ([]string, error) {

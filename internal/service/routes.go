@@ -113,6 +113,7 @@ func (s *Service) newRouter() *route.Router {
 		Submit:    s.SubmitLetters,
 		Encode:    s.model.encodeRoutedCommand,
 		EncodeAny: encodeByTypeName,
+		SenderErr: s.checkSendersCanBeRecorded(),
 		Open: func(namespace string) (envelope.Store, *route.Logs) {
 			other := OpenStorage(s.db, namespace)
 			return other.Store, other.Logs
@@ -170,8 +171,8 @@ func (s *Service) wireTimers() {
 	s.addSweeper(timers.Sweeper, view.Name, Background)
 }
 
-// checkRoutes fails if a new route lacks a Since that it needs, or if a route to or from a running service has the
-// wrong command type.
+// checkRoutes fails if a new route lacks a Since that it needs, or if a route to or from a running service is
+// invalid: see [route.Router.Check].
 func (s *Service) checkRoutes(ctx context.Context) error {
 	for _, view := range s.model.Views {
 		if view.Kind != Routed || view.Since != nil {

@@ -86,8 +86,8 @@ func newStorage(engine durable.LogEngine) Storage {
 // namespace returns another namespace of the service's database.
 //
 // A DB that the user has implemented may have only a fixed set of namespaces, and panic for any other name. No build
-// can have stored anything under such a name, so an in-memory namespace stands in for it. Whatever needs a stored fact
-// calls [Service.requireFacts] first.
+// can have stored anything under such a name, so an in-memory namespace stands in for it. No other service or process
+// sees what is written there: see [Service.checkSendersCanBeRecorded].
 func (s *Service) namespace(name string) Storage {
 	storage, err := tryStorage(s.db, name)
 	if err != nil {

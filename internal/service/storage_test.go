@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -64,21 +65,48 @@ func TestAServiceRunsOnADatabaseWithOnlyItsOwnNamespace(t *testing.T) {
 	})
 }
 
+// useLongPrefix acts like a wrapper whose tenant prefix makes the names of these namespaces too long.
+func (db *database) useLongPrefix(namespaces ...string) {
+	db.wrap = func(e engine) durable.Kind {
+		if slices.Contains(namespaces, e.namespace) {
+			durable.CheckKind(strings.Repeat("prefix", 8) + e.namespace)
+		}
+		return e
+	}
+}
+
+func TestFinishedNeedsNoStoredFactsWithoutASender(t *testing.T) {
+	run(t, func(db *database) {
+		db.useLongPrefix(factsNamespace, envelope.TimersOf(bankName))
+		db.hurry()
+		db.open(withName("shop"), withRoutes("own"))
+		b := db.open(removing)
+
+		b.apply("a", change{Note: "closed"})
+		sleep(expiry)
+		assert.Equal(db, db.log("a").Len, 0)
+		assert.NoError(db, b.Health(db.Context(), time.Minute))
+
+		b.delete("a") // L152: views may still have rows of the removed key.
+		assert.EqualSlices(db, db.ids("a"), []string{envelope.TombstoneID(0)})
+	})
+}
+
 // L153, L151.
 func TestNothingReliesOnFactsThatCannotBeStored(t *testing.T) {
 	run(t, func(db *database) {
-		db.wrap = func(e engine) durable.Kind {
-			if e.namespace == factsNamespace {
-				durable.CheckKind(strings.Repeat("prefix", 8) + e.namespace)
-			}
-			return e
-		}
+		db.useLongPrefix(factsNamespace)
+		sender := []option{withName("shop"), withViews(routeTo(bankName, "pay"))}
 
+		shop := db.open(sender...)
 		_, err := db.tryOpen(removing)
 		wantError(db, err, "Definition.Finished needs")
 		wantError(db, err, "1 to 64 letters")
+		db.open().close()
+		shop.close()
 
-		b := db.open(withRoutes("pay"))
+		b := db.open(removing, withRoutes("pay"))
+		wantError(db, assert.Err(db.tryOpen(sender...)), "Definition.Finished needs")
 		b.apply("a", change{Add: 5}, pay("pay", 3))
 		assert.Equal(db, b.balance("payee"), 3)
 		b.close()

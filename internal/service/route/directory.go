@@ -67,7 +67,8 @@ func (r *Router) find(service string) (*Router, error) {
 	return nil, r.notOpenError(service)
 }
 
-// Check returns an error if a route between the service and one that is running has the wrong type.
+// Check returns an error if a route between the service and one that is running has the wrong type, or if its
+// destination has a SenderErr.
 func (r *Router) Check() error {
 	if !r.hasComparableDB() {
 		if len(r.Routes) > 0 {
@@ -85,12 +86,15 @@ func (r *Router) Check() error {
 	return err
 }
 
-// checkRoutesTo returns an error if a route from r to the given service sends commands of a type that it does not take.
+// checkRoutesTo returns an error if a route from r to the given service sends commands that it cannot take.
 func (r *Router) checkRoutesTo(to *Router) error {
 	for _, route := range r.Routes {
 		if route.Service == to.Name && !route.Commands.AssignableTo(to.Commands) {
 			return fmt.Errorf("the route %q of %q sends %v, but the commands of %q are %v",
 				route.Name, r.Name, route.Commands, to.Name, to.Commands)
+		}
+		if route.Service == to.Name && r != to && to.SenderErr != nil {
+			return fmt.Errorf("the route %q of %q: %w", route.Name, r.Name, to.SenderErr)
 		}
 	}
 	return nil

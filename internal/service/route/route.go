@@ -72,6 +72,8 @@ type Router struct {
 	EncodeAny func(command any) (envelope.Value, error)
 	// Submit applies letters to the keys of this service.
 	Submit relay.Submit
+	// SenderErr, unless it is nil, is why no other service may have a route to this one.
+	SenderErr error
 
 	// Routes lists the routes on which this service sends.
 	Routes []Route
