@@ -174,12 +174,14 @@ func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
 		assign(t, s, "b", 2, 0, "w")
 		time.Sleep(10 * time.Second)
 		equal(t, results(t, w, "w"), "1 2")
+		assign(t, removed, "c", 3, 0, "w")
 		kill(s, w, removed)
 
+		// The old process has undone the drop, so the rule also runs for the entry of the build without the route.
 		time.Sleep(2 * time.Hour)
 		w, s = open(t, db, workers(nil)), open(t, db, dispatcher())
 		settle(t, s)
-		equal(t, results(t, w, "w"), "1 2")
+		equal(t, results(t, w, "w"), "1 2 3")
 		wantErr(t, s.Health(t.Context(), time.Hour), nil)
 	})
 }

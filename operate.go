@@ -60,9 +60,11 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 // It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either:
 // one that does would register it again, and deliver the whole retained history.
 //
-// A route that returns repeats no command. A process that still has it fails [Service.Health], and registers it
-// again if it sends commands on it. DropView fails with [backends.ErrHeldUp] while a route has stored commands to
-// deliver, or has not finished the history for which it was added.
+// A route need not be dropped: keep it with a rule that returns nil. Drop it only when no process or rollback can
+// have its old rule, because a process that has the route may register it again, and then runs its rule for the
+// entries of other builds. A route that returns repeats none of its own commands. DropView fails with
+// [backends.ErrHeldUp] while a route has stored commands to deliver, or has not finished the history for which it
+// was added.
 func (s *Service[S, C, E]) DropView(ctx context.Context, view string) error {
 	return s.core.DropView(ctx, view)
 }

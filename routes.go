@@ -37,6 +37,9 @@ type Send[C, E any] struct {
 // Send fails the command. Only for an entry that was committed without the route does it run later, in
 // any process; a failure then stops the route at that entry of the key.
 //
+// To remove a route, keep it with a rule that returns nil. To rename one, first deploy the new name with such a
+// rule, and then exchange the two rules: see docs/deploying.md.
+//
 // [Open] rejects a new route of a service that has entries unless it has [View.Since]. [Service.Lag]
 // lists the route as "goferry:route:" followed by name, and the timers that are due as "goferry:timers".
 func Route[C, E any](name, service string, rule func(entry Entry[E]) []Send[C, E]) View[E] {

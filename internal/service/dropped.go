@@ -17,7 +17,8 @@ import (
 // This file brings back the routes that were dropped. Open does that for all routes of its build. A running process
 // does it for the routes on which it is sending commands, because dropping one of those was a mistake: without a
 // checkpoint, nothing delivers its new commands, or keeps retention from trimming them. An idle route stays dropped,
-// so that a deployment which removes it may drop it before the last old process has stopped. See docs/dev/adr/0117.
+// so that a deployment which removes it may drop it before the last old process has stopped. So does a route that
+// may have been renamed. See docs/dev/adr/0117.
 
 const (
 	// restoreInterval is how often a process checks its routes if no commit asks for that. It also limits one check. A
@@ -99,7 +100,7 @@ func (s *Service) keepRoutesRegistered(ctx context.Context) {
 	}
 }
 
-// restoreRoutes registers the active routes that were dropped.
+// restoreRoutes registers the active routes that were dropped, unless they may have been renamed.
 func (s *Service) restoreRoutes(ctx context.Context) (err error) {
 	defer failure.Recover(&err)
 
@@ -108,7 +109,15 @@ func (s *Service) restoreRoutes(ctx context.Context) (err error) {
 
 	began := s.sending.now()
 	active := slices.Collect(s.sending.active)
-	dropped, err := s.prepareReturn(ctx, active)
+	log, err := s.registrationsOf(ctx, active)
+	if err != nil {
+		return err
+	}
+	if s.mayBeRenamed(log, active) {
+		return nil // The routes stay active, so they return if the other route is dropped.
+	}
+
+	dropped, err := s.prepareReturn(ctx, log, active)
 	if err != nil {
 		return err
 	}
@@ -135,17 +144,27 @@ func (s *Service) restoreRoutes(ctx context.Context) (err error) {
 	return nil
 }
 
-// prepareReturn takes the checkpoint names of routes, and returns those that are not registered. It makes sure that
-// [Service.resumeRoute] will give them a new time of return, so call it before registering them.
-func (s *Service) prepareReturn(ctx context.Context, views []string) (unregistered []string, err error) {
+// registrationsOf returns a log whose checkpoints show which of views are registered. Without views it reads nothing.
+func (s *Service) registrationsOf(ctx context.Context, views []string) (envelope.Log, error) {
 	if len(views) == 0 {
-		return nil, nil
+		return envelope.Log{}, nil
 	}
-	log, err := schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)
-	if err != nil {
-		return nil, err
-	}
+	return schedule.RetryFailures[*backends.Error](ctx, s.model.Retry, s.anyLog)
+}
 
+// mayBeRenamed reports whether log lacks one of views, and has a route that this build lacks. That may be the dropped
+// route under a new name. If both were registered, each would run its rule for the entries of the other's build, and
+// every command would be sent twice.
+func (s *Service) mayBeRenamed(log envelope.Log, views []string) bool {
+	isDropped := func(view string) bool { return envelope.Unregistered(log, view) }
+	isUnknown := func(mark backends.Mark) bool { return s.isUnknownRoute(mark.View) }
+
+	return slices.ContainsFunc(views, isDropped) && slices.ContainsFunc(log.Marks, isUnknown)
+}
+
+// prepareReturn takes the checkpoint names of routes, and returns those that are not registered in log. It makes sure
+// that [Service.resumeRoute] will give them a new time of return, so call it before registering them.
+func (s *Service) prepareReturn(ctx context.Context, log envelope.Log, views []string) (unregistered []string, err error) {
 	for _, view := range views {
 		if !envelope.Unregistered(log, view) {
 			continue

@@ -191,6 +191,36 @@ func TestACommandThatRacesWithADropIsDelivered(t *testing.T) {
 	}
 }
 
+// L155: the other route may be the dropped one under a new name.
+func TestARouteStaysDroppedWhileTheStoreHasAnUnknownOne(t *testing.T) {
+	run(t, func(db *database) {
+		db.payLongAgo()
+		b := db.open(withRoutes("pay"))
+		db.open(withViews(since(time.Now(), routeTo(bankName, "other")))).close()
+		db.dropPayRoute()
+
+		b.apply("a", pay("pay", 2))
+		sleep(3 * time.Minute)
+		assert.Equal(db, db.hasPayRoute(), false)
+		wantError(db, b.Health(db.Context(), time.Hour), "was dropped")
+
+		assert.Must(db, b.DropView(db.Context(), "goferry:route:other"))
+		sleep(2 * time.Minute)
+		assert.Equal(db, b.balance("payee"), 2)
+	})
+}
+
+func TestARouteBecomesIdleWhileTheStoreHasAnUnknownOne(t *testing.T) {
+	run(t, func(db *database) {
+		db.open(withRoutes("other")).close()
+		b := db.open(withRoutes("pay"))
+		b.apply("a", change{Add: 100}, pay("pay", 1))
+		sleep(2 * time.Minute)
+
+		assert.Equal(db, db.count(opList, func() { sleep(2 * time.Minute) }), 0)
+	})
+}
+
 // A deployment may drop an empty route before its last process has stopped.
 func TestAnEmptyRouteStaysDropped(t *testing.T) {
 	run(t, func(db *database) {

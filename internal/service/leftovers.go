@@ -192,7 +192,8 @@ func (s *Service) checkDroppedRoutes(ctx context.Context) error {
 
 	var errs []error
 	for _, view := range found.droppedRoutes {
-		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, although this process has it: restart or replace the process", view))
+		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, although this process has it: "+
+			"replace the process, or restart it only if the route should run again", view))
 	}
 	return errors.Join(errs...)
 }
@@ -200,7 +201,8 @@ func (s *Service) checkDroppedRoutes(ctx context.Context) error {
 // describeView names a view in an error of Health. For a route that this build lacks, it adds the remedy.
 func (s *Service) describeView(view string) string {
 	if s.isUnknownRoute(view) {
-		return fmt.Sprintf("view %q, which this build lacks (run a build that has it, or call DropView)", view)
+		return fmt.Sprintf("view %q, which this build lacks (run a build that has the route, even an empty one, "+
+			"or call DropView once no process or rollback can have its rule)", view)
 	}
 	return fmt.Sprintf("view %q", view)
 }

@@ -206,7 +206,8 @@ func TestHealthReportsARouteThatAnotherProcessHasDropped(t *testing.T) {
 		assert.Must(db, db.open().DropView(db.Context(), "goferry:route:ship"))
 
 		problems := fmt.Sprint(b.Health(db.Context(), time.Hour))
-		assert.Equal(db, problems, `goferry: view "goferry:route:ship" was dropped, although this process has it: restart or replace the process`)
+		assert.Equal(db, problems, `goferry: view "goferry:route:ship" was dropped, although this process has it: `+
+			"replace the process, or restart it only if the route should run again")
 	})
 }
 

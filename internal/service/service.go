@@ -129,8 +129,12 @@ func Open(ctx context.Context, db DB, definition Definition) (_ *Service, err er
 
 	// Store what other processes must know. The Since times of the views are stored only after the checks and the
 	// registration, so that a definition that is rejected leaves none behind.
-	if _, err := s.prepareReturn(ctx, s.sending.views); err != nil {
+	log, err := s.registrationsOf(ctx, s.sending.views)
+	if err != nil {
 		return nil, fmt.Errorf("check whether a route was dropped: %w", err)
+	}
+	if _, err := s.prepareReturn(ctx, log, s.sending.views); err != nil {
+		return nil, fmt.Errorf("prepare the return of a dropped route: %w", err)
 	}
 	if err := s.registerViews(ctx); err != nil {
 		return nil, err

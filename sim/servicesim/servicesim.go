@@ -31,7 +31,8 @@ var replays = 20
 // Kits with the same name are builds of one service, oldest first. Each process runs any of them, and
 // the last must finish the work; logs are trimmed only if it has Migrate. A service with one kit gets
 // a second build that differs only in its Version. If a build lacks a route of the one before it, the builds
-// are instead deployed and rolled back one step at a time, with the waits and the DropView that routes need.
+// are instead deployed and rolled back one step at a time, with the waits and the DropView of that cleanup.
+// Otherwise pass only builds that may run together, such as two successive steps of a route's renaming.
 //
 // The flags of rapid set the number of histories and replay a failure. A replay repeats the commands,
 // faults, latencies and jitter, but not the order of goroutines that wake at the same instant. It is
