@@ -21,9 +21,9 @@ func TestAClientThatDisconnectsLeavesALookupItsConnection(t *testing.T) {
 	client, disconnect := context.WithCancel(t.Context())
 	defer disconnect()
 
-	// The first row is larger than the server's buffer. So the response begins before the server pauses for key 0.
-	const query = `SELECT -1, repeat('x', 20000)
-		UNION ALL SELECT key, pg_sleep(CASE key WHEN 0 THEN 0.1 ELSE 0 END)::text FROM unnest($1::int[]) key`
+	// The first rows overflow the server's buffer. So the response begins before the server pauses for key 0.
+	const query = `SELECT -1, repeat('x', 1000) FROM generate_series(1, 20)
+		UNION ALL SELECT key, pg_sleep(CASE key WHEN 0 THEN 0.2 ELSE 0 END)::text FROM unnest($1::int[]) key`
 
 	f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(ctx context.Context, keys []int) (map[int]int, error) {
 		rows, err := conn.Query(ctx, query, keys)
