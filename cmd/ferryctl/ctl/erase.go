@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -61,6 +62,23 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 	if err != nil {
 		return "", key, err
 	}
+
+	// Retention has a log with the name of each service, which may also be one of the user's keys.
+	kind, key, err = s.storedKey(ctx, slices.DeleteFunc(slices.Clone(kinds), s.isUnaskedInternal))
+	if kind == "" && err == nil {
+		kind, key, err = s.storedKey(ctx, kinds)
+	}
+	if kind == "" && err == nil && s.Command.Name == "delete" && !s.Bool("purge") {
+		kind, key, err = s.removedKey(ctx, kinds)
+	}
+	if kind == "" && err == nil {
+		err = foundf("the store has no log %s%s", quoteKey(s.args[0]), s.quotedHint(s.args[0]))
+	}
+	return kind, key, err
+}
+
+// storedKey finds the one of kinds that has a log for the first argument. It returns no kind if none has.
+func (s *session) storedKey(ctx context.Context, kinds []string) (kind string, key erase.Key, err error) {
 	for _, name := range kinds {
 		logs, ok := s.Store.Kind(name).(durable.LogEngine)
 		if !ok {
@@ -75,13 +93,7 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 			kind, key = name, erase.KeyOf(logs, s.args[0], storeRetry)
 		}
 	}
-	if kind == "" && s.Command.Name == "delete" && !s.Bool("purge") {
-		kind, key, err = s.removedKey(ctx, kinds)
-	}
-	if kind == "" && err == nil {
-		err = foundf("the store has no log %s%s", quoteKey(s.args[0]), s.quotedHint(s.args[0]))
-	}
-	return kind, key, err
+	return kind, key, nil
 }
 
 // removedKey finds the one service among kinds whose retention may have removed the log of the first

@@ -83,7 +83,7 @@ func (s *session) pageOfKeys(ctx context.Context, logs durable.LogEngine, limit 
 	return service.PageAfter(ctx, prefix, last, limit)
 }
 
-// onlyLogs returns the one chosen kind that has logs, other than the timers and starts of a service.
+// onlyLogs returns the one chosen kind that has logs, other than the timers, starts and retention of a service.
 func (s *session) onlyLogs(ctx context.Context) (kind string, logs durable.LogEngine, err error) {
 	kinds, err := s.chosen(ctx)
 	if err != nil {
@@ -96,7 +96,7 @@ func (s *session) onlyLogs(ctx context.Context) (kind string, logs durable.LogEn
 		owns := func(service string) bool { return slices.Contains(companionsOf(service, kinds), name) }
 
 		engine, hasLogs := s.Store.Kind(name).(durable.LogEngine)
-		if !hasLogs || slices.ContainsFunc(kinds, owns) {
+		if !hasLogs || s.isUnaskedInternal(name) || slices.ContainsFunc(kinds, owns) {
 			continue
 		}
 

@@ -71,3 +71,32 @@ func TestStatusShowsTheRetentionOfARunningService(t *testing.T) {
 		t.Errorf("got %+v, want tenant.orders without lag", r)
 	}
 }
+
+// A pass that has not ended says nothing about the keys that it has yet to reach.
+func TestStatusCountsFromTheLastCompletePass(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+
+	interval := fmt.Sprintf(`,"interval":%d`, day)
+	previous := fmt.Sprintf(`,"previous":%q`, time.Now().Add(-9*day-time.Hour).Format(time.RFC3339))
+	running := fmt.Sprintf(`,"renewed":%q`, time.Now().Format(time.RFC3339))
+
+	s := newShop(t)
+	s.storeProgress("ahead", -day, interval)
+	s.storeProgress("ended", 4*day+time.Hour, interval+previous)
+	s.storeProgress("first", 4*day+time.Hour, interval+running)
+	s.storeProgress("running", 4*day+time.Hour, interval+previous+running)
+
+	const table = "ahead 0s 0s ago 0\nended 3 days 4 days ago 0\nfirst 3 days 4 days ago 0\nrunning 8 days 9 days ago 0\n"
+	s.wantText(s.status(), table, true)
+
+	var got struct {
+		Retention []struct{ LagSeconds, LastPassSeconds float64 }
+	}
+	s.must(json.Unmarshal([]byte(s.status("-json")), &got))
+
+	hours := func(seconds float64) int { return int(seconds / 3600) }
+	if r := got.Retention[3]; hours(r.LagSeconds) != 8*24+1 || hours(r.LastPassSeconds) != 9*24+1 {
+		t.Errorf("got %+v, want an hour more than 8 and 9 days", r)
+	}
+}

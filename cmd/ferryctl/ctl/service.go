@@ -50,10 +50,19 @@ func companionsOf(kind string, existing []string) []string {
 // isRetentionKind reports whether kind is retentionKind, with any prefix.
 func isRetentionKind(kind string) bool { return strings.HasSuffix(kind, retentionKind) }
 
+// isInternalKind reports whether kind has the facts of a service or the progress of retention.
+func isInternalKind(kind string) bool { return isRetentionKind(kind) || startsKind.MatchString(kind) }
+
+// isUnaskedInternal reports whether kind is internal, and -kind does not name it. Such a kind appears without the user's
+// doing, so it must not make a command ambiguous.
+func (s *session) isUnaskedInternal(kind string) bool {
+	return isInternalKind(kind) && !slices.Contains(s.StringSlice("kind"), kind)
+}
+
 // checkErasable fails if kind has the facts of a service or the progress of retention. Their logs look like the keys of
 // a service, but goferry.Service cannot reach them, and a route would repeat its commands without them.
 func checkErasable(kind string) error {
-	if isRetentionKind(kind) || startsKind.MatchString(kind) {
+	if isInternalKind(kind) {
 		return fmt.Errorf("%w: %s has goferry's own data, and not the keys of a service", backends.ErrInvalid, kind)
 	}
 	return nil

@@ -25,6 +25,7 @@ import (
 //	reset ADDRESS  drops both seeded views of logs, and registers "statement" again
 //	bank ADDRESS   runs a service with two state versions, a trimmed key and a stuck message
 //	routed ADDRESS runs a service with a stuck route and a waiting timer
+//	retain ADDRESS runs retention for the service "counter", whose only key is "counter" too
 //	odd ADDRESS    stores logs whose keys are printed with escapes: see oddKeys
 //	funds ADDRESS  prints the balance of that key as each version reads it
 func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
@@ -43,7 +44,7 @@ func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 		Dir: dir, Setup: vars, RequireExplicitExec: true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"seed": command(Seed), "serve": command(serve), "stall": command(stall), "reset": command(reset),
-			"bank": command(stickTransfer), "routed": command(stickRoute), "odd": command(seedOddKeys),
+			"bank": command(stickTransfer), "routed": command(stickRoute), "odd": command(seedOddKeys), "retain": command(runRetention),
 			"funds": func(ts *testscript.TestScript, not bool, args []string) {
 				command(func(ctx context.Context, s *stores.Store) error { return printFunds(ctx, s, ts.Stdout()) })(ts, not, args)
 			},
