@@ -87,6 +87,11 @@ func TestReleaseC609059(t *testing.T) {
 	resumeService(t, restored(t, "testdata/c609059.jsonl"))
 }
 
+func TestRelease39af6d8d(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume39af6d8d(t, restored(t, "testdata/39af6d8d.jsonl"))
+}
+
 func TestRelease9764680b(t *testing.T) {
 	t.Parallel()
 	servicetest.Resume9764680b(t, restored(t, "testdata/9764680b.jsonl"))

@@ -30,6 +30,11 @@ func TestReleaseC609059(t *testing.T) {
 	storetest.FixtureService(t, db)
 }
 
+func TestRelease39af6d8d(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume39af6d8d(t, fromRelease(t, "39af6d8d"))
+}
+
 func TestRelease9764680b(t *testing.T) {
 	t.Parallel()
 	servicetest.Resume9764680b(t, fromRelease(t, "9764680b"))

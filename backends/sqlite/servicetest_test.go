@@ -14,6 +14,11 @@ func TestServiceCalls(t *testing.T) {
 	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return open(t, newFile(t), sqlite.Config{}) }})
 }
 
+func TestRelease39af6d8d(t *testing.T) {
+	t.Parallel()
+	servicetest.Resume39af6d8d(t, open(t, fixture(t, "39af6d8d", ""), sqlite.Config{}))
+}
+
 func TestRelease9764680b(t *testing.T) {
 	t.Parallel()
 	servicetest.Resume9764680b(t, open(t, fixture(t, "9764680b", ""), sqlite.Config{}))

@@ -1,0 +1,63 @@
+package servicetest
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/operator"
+	worker "github.com/goferry/goferry/internal/service/retention"
+	"github.com/goferry/goferry/internal/stable/admin"
+)
+
+// Resume39af6d8d finishes the two handovers that release 39af6d8d left in db, and reads the lag of its retention.
+func Resume39af6d8d(t *testing.T, db goferry.DB) {
+	s := scene{T: t, db: db}
+
+	s.finishHandover("offered", operator.Offered)
+	s.finishHandover("taken", operator.Taken)
+
+	// No service with a policy is open, so only the stored interval says when the next pass was due.
+	all, err := admin.Retentions(s.Context(), db.Kind(worker.Namespace))
+	s.wantErr(err, nil)
+	if len(all) != 1 || !all[0].LagKnown || all[0].Age-all[0].Lag != time.Hour {
+		s.Errorf("got %+v, want one service whose pass was due an hour after the last", all)
+	}
+}
+
+// finishHandover checks that the stall of the key "busy" does not count as a failure. Otherwise an operator could
+// discard the next entry, and the subscription would get that entry alone.
+func (s scene) finishHandover(service, stall string) {
+	logs := durable.NewLogWith(s.db.Kind(service), envelope.Codecs())
+	checkpoint := func() backends.Mark {
+		log, err := logs.Read(s.Context(), "busy")
+		equal(s, err, nil)
+
+		mark, _ := log.Mark("mail")
+		return mark
+	}
+
+	stored := checkpoint()
+	equal(s, stored.Stall, stall)
+	s.wantErr(logs.Discard(s.Context(), "busy", "mail", stored.Shown), backends.ErrInvalid)
+
+	var calls []string
+	d := sums(service)
+	d.Views = append(d.Views, goferry.BatchSubscription("mail", func(_ context.Context, entries []goferry.Entry[int]) error {
+		calls = append(calls, fmt.Sprint(len(entries), " from ", entries[0].Offset))
+		equal(s, checkpoint().Stall, operator.Taken)
+		return nil
+	}))
+
+	successor := open(s, d)
+	s.settle(successor)
+	s.wantErr(successor.Close(s.Context()), nil)
+
+	equal(s, calls, []string{fmt.Sprint("3 from ", stored.Shown)})
+	equal(s, checkpoint().Stall, "")
+}
