@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -20,4 +21,18 @@ func TestServiceCalls(t *testing.T) {
 		t.Cleanup(pool.Close)
 		return open(t, pool, newSchema(t))
 	}})
+}
+
+// openCounter opens the service "counter", which adds up its commands.
+func openCounter(t *testing.T, db goferry.DB, views ...goferry.View[int]) *goferry.Service[int, int, int] {
+	t.Helper()
+
+	d := goferry.Define("counter", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
+	d.Views = views
+	d.Logger = slog.New(slog.DiscardHandler)
+
+	service := must(goferry.Open(t.Context(), db, d))
+	t.Cleanup(func() { noError(t, service.Close(context.Background())) })
+
+	return service
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
@@ -104,4 +105,20 @@ func TestViewErrors(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestResetAllIsNamedAsTheCause(t *testing.T) {
+	t.Parallel()
+
+	db := newDB(t, nil)
+	service := openCounter(t, db, goferry.TxView("resets", func(ctx context.Context, tx postgres.Tx, _ []goferry.Entry[int]) error {
+		_, err := tx.Exec(ctx, "RESET ALL")
+		return err
+	}))
+
+	_, err := service.Submit(t.Context(), "k", "1", 1)
+	if !errors.Is(err, backends.ErrUnknown) || !strings.Contains(err.Error(), "has run RESET ALL") {
+		t.Errorf("got %v, want an unknown outcome that names RESET ALL", err)
+	}
+	wantText(t, "0", must(db.Kind("counter").ReadLog(t.Context(), "k", nil)).Len)
 }
