@@ -124,6 +124,53 @@ func TestAFailedPurgeIsAnUnknownOutcome(t *testing.T) {
 	wantLogs(t, db, 0)
 }
 
+// L53: concurrent deletions share their work, but none succeeds before its own entries are gone. A foreign key that
+// pins one entry of each log shows that without a race.
+func TestConcurrentDeletionsAwaitTheirPurges(t *testing.T) {
+	t.Parallel()
+
+	const lastOffset = 1000 // It is on the second page.
+	tests := map[string]struct {
+		share  func(*postgres.DB, int)
+		pinned int
+		want   error
+	}{
+		"nothing fails":                   {(*postgres.DB).SharePurges, -1, nil},
+		"the shared page fails":           {(*postgres.DB).SharePurges, 0, backends.ErrUnknown},
+		"a later page fails":              {(*postgres.DB).SharePurges, lastOffset, backends.ErrUnknown},
+		"the logs were detached together": {(*postgres.DB).ShareDeletions, 0, backends.ErrUnknown},
+	}
+
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			db := newDB(t, nil)
+			engines := []durable.LogEngine{db.Engine("a"), db.Engine("a"), db.Engine("b")}
+
+			var fences []backends.Fence
+			for i, e := range engines {
+				fences = append(fences, storeLog(t, e, fmt.Sprint(i), lastOffset+1))
+			}
+			ids := texts(t, db.In("SELECT id::text FROM SCHEMA.log ORDER BY key"))
+			run(t, admin, db.In(`
+				CREATE TABLE SCHEMA.pins (log bigint, pos bigint, FOREIGN KEY (log, pos) REFERENCES SCHEMA.entry);
+				INSERT INTO SCHEMA.pins SELECT log, pos FROM SCHEMA.entry WHERE pos = `+fmt.Sprint(tt.pinned)))
+
+			tt.share(db, len(engines))
+			errs := concurrently(len(engines), func(i int) error {
+				err := engines[i].DeleteLog(t.Context(), fmt.Sprint(i), fences[i])
+				if err == nil {
+					wantText(t, "[0]", texts(t, db.In("SELECT count(*)::text FROM SCHEMA.entry WHERE log = "+ids[i])))
+				}
+				return err
+			})
+
+			for _, err := range errs {
+				assert.ErrorIs(t, err, tt.want)
+			}
+		})
+	}
+}
+
 // L166: the other keys of a shared cleanup do not wait for a key that another session has locked.
 func TestALockedKeyDelaysNoOtherCleanup(t *testing.T) {
 	t.Parallel()

@@ -186,6 +186,20 @@ func (d *DB) ShareMoves(n int) {
 	v.movingApart = v.moving
 }
 
+// ShareDeletions makes the next n deletions of logs share their first transaction.
+func (d *DB) ShareDeletions(n int) {
+	d.deletions.Close()
+	d.deletions.Group = gatherOnce(n, func(ctx context.Context, batch []*deleteOp) []error {
+		return d.deleteLogs(ctx, sessionLockTimeout, batch)
+	})
+}
+
+// SharePurges makes the next n deletions of long logs ask for the first page of their purges together.
+func (d *DB) SharePurges(n int) {
+	d.purges.Close()
+	d.purges = gatherOnce(n, d.purgePages)
+}
+
 // BesideStuckKeys calls f while it holds what stuck keys of the view "kit" do: the turn of the view, and a slot
 // for keys that are set apart.
 func (d *DB) BesideStuckKeys(ctx context.Context, f func() error) error {
