@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -186,12 +187,22 @@ func explainUniqueViolation(err error) error {
 		return err
 	}
 
-	switch pgErr.ConstraintName {
-	case "entry_id":
+	switch {
+	case isDuplicateID(pgErr):
 		return fmt.Errorf("%w: %w", backends.ErrCommitted, err)
-	case "log_pkey", "log_view_pkey":
+	case pgErr.ConstraintName == "log_pkey", pgErr.ConstraintName == "log_view_pkey":
 		behind := sequenceError(pgErr.TableName + "_id_seq")
 		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", behind, err)}
 	}
 	return err
+}
+
+// idColumns matches the detail of a unique violation in the columns log and id, in any language of the server.
+var idColumns = regexp.MustCompile(`^[^(]*\((log, id|id, log)\)=`)
+
+// isDuplicateID reports whether a unique violation is one of the index of IDs. That index has another name in each
+// partition, and may have been renamed, so its columns count too.
+func isDuplicateID(pgErr *pgconn.PgError) bool {
+	inTrigger := pgErr.Where != "" // The violation is then in a table of the application.
+	return pgErr.ConstraintName == "entry_id" || !inTrigger && idColumns.MatchString(pgErr.Detail)
 }

@@ -54,9 +54,10 @@ func (e engine) Now(ctx context.Context) (now time.Time, err error) {
 }
 
 // expireSQL takes the kind, the key, the offset and ID of the last entry to expire, the offsets and the new bodies of
-// all entries to expire, and whether the transaction has locked the log. It returns no row for a conflict. Otherwise it
-// returns the name of a view that still needs one of these entries, in which case it changes nothing, or an empty name.
-const expireSQL = `
+// all entries to expire, whether the transaction has locked the log, and those of the offsets whose new body is empty.
+// It returns no row for a conflict. Otherwise it returns the name of a view that still needs one of these entries, in
+// which case it changes nothing, or an empty name.
+var expireSQL = `
 WITH held AS MATERIALIZED (
 	SELECT id, first FROM SCHEMA.log WHERE kind = $1::text AND key = $2::text AND len - 1 > $3::bigint AND ($7::bool OR first > $3::bigint)
 	AND $4::text = (SELECT id FROM SCHEMA.entry WHERE entry.log = log.id AND pos BETWEEN $3::bigint AND $3::bigint ORDER BY pos LIMIT 1)
@@ -64,17 +65,22 @@ WITH held AS MATERIALIZED (
 ), cut AS MATERIALIZED (
 	SELECT id, first, name AS lacking FROM held LEFT JOIN slowest ON greatest(first, until) <= $3::bigint
 ), expiring AS MATERIALIZED (
-	SELECT at, ($6::bytea[])[array_position($5::bigint[], pos)] AS body FROM cut, LATERAL (
+	SELECT at, pos FROM cut, LATERAL (
 		SELECT ctid AS at, pos FROM SCHEMA.entry WHERE log = cut.id AND pos BETWEEN ($5::bigint[])[1] AND $3::bigint ORDER BY pos
 	) AS entry WHERE lacking IS NULL
 ), forgotten AS (
-	DELETE FROM SCHEMA.entry WHERE ctid = ANY (ARRAY(SELECT at FROM expiring WHERE body = ''))
+	DELETE FROM SCHEMA.entry WHERE ` + expiringAt(`pos = ANY ($8::bigint[])`) + `
 ), stamped AS (
-	UPDATE SCHEMA.entry SET body = ($6::bytea[])[array_position($5::bigint[], pos)] WHERE ctid = ANY (ARRAY(SELECT at FROM expiring WHERE body <> ''))
+	UPDATE SCHEMA.entry SET body = ($6::bytea[])[array_position($5::bigint[], pos)] WHERE ` + expiringAt(`pos = ANY ($5::bigint[]) AND pos <> ALL ($8::bigint[])`) + `
 ), advanced AS (
 	UPDATE SCHEMA.log SET first = $3::bigint + 1 WHERE id = (SELECT id FROM cut WHERE lacking IS NULL AND first <= $3::bigint)
 )
 SELECT coalesce(lacking, '') FROM cut`
+
+// expiringAt returns an SQL condition for expireSQL, which selects the expiring entries whose offset meets condition.
+func expiringAt(condition string) string {
+	return rowsAt(`SELECT at FROM expiring WHERE `+condition, `log = (SELECT id FROM cut) AND `+condition)
+}
 
 // lockLogsSQL takes kinds and keys. It is the statement lockLog for several logs.
 const lockLogsSQL = `
@@ -98,6 +104,17 @@ type expireOp struct {
 }
 
 func (op *expireOp) lastOffset() int64 { return op.offsets[len(op.offsets)-1] }
+
+// forgottenOffsets returns the offsets of the entries to delete. The result is never nil, which would be sent as NULL.
+func (op *expireOp) forgottenOffsets() []int64 {
+	offsets := []int64{}
+	for i, body := range op.bodies {
+		if len(body) == 0 {
+			offsets = append(offsets, op.offsets[i])
+		}
+	}
+	return offsets
+}
 
 func (op *expireOp) size() int {
 	size := len(op.key)
@@ -167,7 +184,7 @@ func (d *DB) expireStatements(ops []*expireOp, errs []error) (statements []state
 	// Each operation has its own statement, which sees the changes of an earlier one to the same log. One statement for
 	// all would need joins, whose plans can read whole tables.
 	for i, op := range ops {
-		args := []any{op.kind, op.key, op.lastOffset(), op.lastID, op.offsets, op.bodies, op.needsLocks}
+		args := []any{op.kind, op.key, op.lastOffset(), op.lastID, op.offsets, op.bodies, op.needsLocks, op.forgottenOffsets()}
 		statements = append(statements, statement{d.sql.expire, args, func(rows pgx.Rows) error {
 			errs[i] = nil
 			return rows.Scan(&op.lacking)

@@ -35,3 +35,12 @@ func eachPlannerSetting(format string) string {
 	}
 	return strings.Join(calls, ", ")
 }
+
+// rowsAt returns an SQL condition that selects rows by their physical addresses, which the query ctids returns. An UPDATE
+// or DELETE has no ORDER BY to select its index, so it leaves the search to that query.
+//
+// A ctid is unique only within a partition, and users may partition the tables. So hasKey must select the same rows by
+// their primary key. IS TRUE makes it a mere filter, for which the planner uses neither an index nor a join.
+func rowsAt(ctids, hasKey string) string {
+	return `ctid = ANY (ARRAY(` + ctids + `)) AND (` + hasKey + `) IS TRUE`
+}

@@ -52,6 +52,12 @@ func lockedIn(table string) string {
 	return `EXISTS (` + find + ` OFFSET 0) AND NOT EXISTS (` + find + ` FOR NO KEY UPDATE SKIP LOCKED)`
 }
 
+// askedRows is an SQL condition for removeRows, which selects the rows of the record held that have the IDs in $4.
+var askedRows = rowsAt(
+	`SELECT found.at FROM held, unnest($4::text[]) AS asked (id),
+		LATERAL (SELECT ctid AS at FROM SCHEMA.view_row WHERE kind = held.kind AND key = held.key AND id = asked.id OFFSET 0) AS found`,
+	`kind = $1::text AND key = $2::text AND id IN (SELECT unnest($4::text[]))`)
+
 // newQueries returns the statements for the tables in schema.
 func newQueries(schema string) queries {
 	r := strings.NewReplacer("SCHEMA", quoted(schema), "SALT", strings.ReplaceAll(salt, "SCHEMA", quoted(schema)))
@@ -154,8 +160,7 @@ SELECT 1::bigint FROM gone`),
 WITH held AS MATERIALIZED (
 	SELECT kind, key FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint FOR UPDATE
 ), rows AS (
-	DELETE FROM SCHEMA.view_row WHERE ctid = ANY (ARRAY(SELECT found.at FROM held, unnest($4::text[]) AS asked (id),
-		LATERAL (SELECT ctid AS at FROM SCHEMA.view_row WHERE kind = held.kind AND key = held.key AND id = asked.id OFFSET 0) AS found))
+	DELETE FROM SCHEMA.view_row WHERE ` + askedRows + `
 )
 SELECT 1::bigint FROM held`),
 
