@@ -78,8 +78,8 @@ func checkIndexes(ctx context.Context, db Tx, schema string) error {
 		return nil
 	}
 
-	return fmt.Errorf("%w: there is no valid unique index on %s, so rows may be duplicated: after a restore, restore again with "+
-		"pg_restore --clean --if-exists --single-transaction; otherwise create or reindex the indexes (see docs/operations.md)",
+	return fmt.Errorf("%w: there is no valid unique index on %s, so rows may be duplicated: after a restore, restore again "+
+		"into an empty database, with pg_restore --single-transaction; otherwise create or reindex the indexes (see docs/operations.md)",
 		ErrUnsafe, strings.Join(missing, ", "))
 }
 

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"context"
 	"embed"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
@@ -86,7 +88,7 @@ func (d database) commitEvent(key, data string) {
 	assert.Must(d.t, db.Close())
 }
 
-// fromManual returns the line of docs/operations.md that runs program.
+// fromManual returns the first line of docs/operations.md that runs program.
 func fromManual(t *testing.T, program string) string {
 	t.Helper()
 
@@ -113,6 +115,9 @@ func backedUp(t *testing.T) database {
 const (
 	releasedView = "testdata/releases/9764680b/events.sql"
 
+	// restoreInPlace begins the manual's command that restores only goferry's schema.
+	restoreInPlace = "pg_restore --schema=goferry"
+
 	// carelessRestore goes on after an error.
 	carelessRestore = `pg_restore --clean --dbname="$DATABASE_URL" goferry.dump`
 
@@ -138,7 +143,7 @@ func TestL161AFailedRestoreIsRefused(t *testing.T) {
 
 	// The remedy works on the damaged schema.
 	assert.Must(t, d.installView("events.sql"))
-	assert.Must(t, d.shell(fromManual(t, "pg_restore")))
+	assert.Must(t, d.shell(fromManual(t, restoreInPlace)))
 
 	d.commitEvent("new", "3")
 	assert.Equal(t, d.value(keysOfEvents), "kept new")
@@ -158,7 +163,7 @@ func TestL161TheManualsRestoreIsAtomic(t *testing.T) {
 	for _, obstacle := range obstacles {
 		run(t, d.pool, obstacle.create)
 
-		if err := d.shell(fromManual(t, "pg_restore")); err == nil || !strings.Contains(err.Error(), "mine depends on") {
+		if err := d.shell(fromManual(t, restoreInPlace)); err == nil || !strings.Contains(err.Error(), "mine depends on") {
 			t.Errorf("got %v, want an error that names the obstacle", err)
 		}
 
@@ -182,4 +187,77 @@ func TestL162TheViewBlocksNoRestoreOrMigration(t *testing.T) {
 
 	d.commitEvent("new", "3")
 	assert.Equal(t, d.value("SELECT string_agg(key, ' ' ORDER BY key) FROM report"), "kept new")
+}
+
+// newOwnedDatabase returns an empty database to which its owner is connected. An administrator has installed an
+// extension there, which the owner could not.
+func newOwnedDatabase(t *testing.T, owner string) database {
+	t.Helper()
+
+	name := fmt.Sprint("database", schemas.Add(1))
+	run(t, admin, fmt.Sprintf("CREATE DATABASE %s OWNER %s TEMPLATE template0", name, owner))
+	run(t, newPool(t, server.ConnString(name), nil), "CREATE EXTENSION pg_prewarm")
+
+	address := server.ConnString(name) + " user=" + owner
+	return database{t: t, address: address, pool: newPool(t, address, nil), dir: t.TempDir()}
+}
+
+// deploy runs a build with a transactional view for each of tables, and submits the IDs below requests.
+func (d database) deploy(requests int, tables ...string) {
+	d.t.Helper()
+	ctx := d.t.Context()
+
+	var views []goferry.View[int]
+	for _, table := range tables {
+		run(d.t, d.pool, "CREATE TABLE IF NOT EXISTS "+table+" (n serial, id text)")
+		views = append(views, goferry.TxView(table, func(_ context.Context, b *postgres.Batch, entries []goferry.Entry[int]) error {
+			for _, entry := range entries {
+				b.Queue("INSERT INTO "+table+" (id) VALUES ($1)", entry.ID)
+			}
+			return nil
+		}))
+	}
+
+	assert.Must(d.t, postgres.Migrate(ctx, d.pool, postgres.Config{}))
+	service := openCounter(d.t, open(d.t, d.pool, postgres.Config{}), views...)
+	for _, id := range numbered(requests) {
+		must(service.Submit(ctx, "k", id, 1))
+	}
+
+	assert.Must(d.t, service.WaitIdle(ctx))
+	assert.Must(d.t, service.Close(ctx))
+}
+
+// With --clean in the original database, the newer view would get each entry twice, and both the partitioned table and
+// the extension would make the command fail.
+func TestTheManualsRestoreKeepsViewsExact(t *testing.T) {
+	t.Parallel()
+
+	owner := fmt.Sprint("owner", schemas.Add(1))
+	run(t, admin, "CREATE ROLE "+owner+" LOGIN")
+
+	original := newOwnedDatabase(t, owner)
+	run(t, original.pool, `CREATE TABLE mine (n int PRIMARY KEY) PARTITION BY RANGE (n);
+		CREATE TABLE others PARTITION OF mine DEFAULT;
+		INSERT INTO mine VALUES (7)`)
+	original.deploy(2, "older")
+	assert.Must(t, original.installView("events.sql"))
+	assert.Must(t, original.shell(fromManual(t, "pg_dump")))
+	original.deploy(3, "older", "newer")
+
+	restored := newOwnedDatabase(t, owner)
+	assert.Must(t, original.shell(fmt.Sprintf("EMPTY_DATABASE_URL=%q; %s", restored.address, fromManual(t, "pg_restore"))))
+	assert.Equal(t, restored.value(keysOfEvents), "k k")
+	assert.Equal(t, restored.value("SELECT n::text FROM mine"), "7")
+
+	restored.deploy(4, "older", "newer")
+	for _, table := range []string{"older", "newer"} {
+		assert.Equal(t, restored.value("SELECT string_agg(id, ' ' ORDER BY n) FROM "+table), "0 1 2 3")
+	}
+
+	// The restore in place is not hindered by the application's objects, and leaves them alone.
+	run(t, original.pool, "UPDATE mine SET n = 8")
+	assert.Must(t, original.shell(fromManual(t, restoreInPlace)))
+	assert.Equal(t, original.value(keysOfEvents), "k k")
+	assert.Equal(t, original.value("SELECT n::text FROM mine"), "8")
 }
