@@ -11,7 +11,7 @@ import (
 )
 
 // It is not parallel, because it keeps the server busy.
-func TestAtTheLimit(t *testing.T) {
+func TestLargestValues(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes a gigabyte")
 	}
