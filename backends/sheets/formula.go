@@ -19,6 +19,8 @@ var (
 	// aggregate matches a formula that has a sum or an average, or only counts or selects.
 	// =MAX(A2:A4)+1 is not one: that is how people number their records.
 	aggregate = regexp.MustCompile(`\b(?:SUM|SUBTOTAL|AVERAGE)[A-Z]*\(|^=(?:COUNT[A-Z]*|MIN|MAX|MEDIAN)\([^()]*\)$`)
+	// conditional matches a formula that aggregates only some rows.
+	conditional = regexp.MustCompile(`\b(?:SUM|AVERAGE|COUNT)IFS?\(`)
 	// sumOfCells matches a formula that only adds cells. One with an absolute reference is a series with a fixed step.
 	sumOfCells = regexp.MustCompile(`(?i)^=[+\s]*[A-Z]+\d+(?:\s*\+\s*[A-Z]+\d+)+\s*$`)
 	// growingSum matches a sum whose end is computed, as in =SUM(C2:OFFSET(C9,-1,0)), and captures its column.

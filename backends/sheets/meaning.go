@@ -50,7 +50,8 @@ func (t *table) isDuration(cell grid.Cell, header string) bool {
 // numbers, such as 8 hours, a typed 7:30 must not be read as 0.3125.
 //
 // A number below 1 is no evidence against durations, because that is how one looks in a cell that lacks the format.
-// The rows that the program adds may all lack it.
+// The rows that the program adds may all lack it. A larger one is tolerated only as the single exception. A majority
+// would prove nothing, because new rows inherit the format that a rejected time has left in its cell.
 func (t *table) holdsDurations(header string) bool {
 	durations, fractions, others := 0, 0, 0
 	for _, row := range t.order {
@@ -66,8 +67,11 @@ func (t *table) holdsDurations(header string) bool {
 		}
 	}
 
+	if others > 0 {
+		return others+fractions == 1 && durations > 2
+	}
 	isSingleSlip := durations == 1 && fractions > 1
-	return durations > others && !isSingleSlip
+	return !isSingleSlip
 }
 
 func (t *table) cell(at int, header string) grid.Cell {

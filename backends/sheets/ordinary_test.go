@@ -1,6 +1,7 @@
 package sheets_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -58,10 +59,10 @@ var ordinarySheets = map[string][][]any{
 		{"c", 3, "sum", computed("=SUM(D2:D3)", 11.0)},
 		{"d", 4, "mean", computed("=(SUM(D2,D3))/2", 5.5)},
 	},
-	"summary box beside a bare key": {
-		{"a", 1, 5},
+	"summary box beside bare keys": {
+		{"a", nil, 5},
 		{"b", nil, computed("=SUM(C2:C2)", 5.0)},
-		{"c", 3},
+		{"c", nil},
 	},
 	"sums of another table by key": {
 		{"a", 1},
@@ -69,7 +70,11 @@ var ordinarySheets = map[string][][]any{
 	},
 	"sums of another table by a literal": {
 		{"a", computed(`=SUMIF(Orders[customer],"a",Orders[value])`, 1.0)},
-		{"b", computed(`=SUMIF(Orders[customer],"b",Orders[value])`, 2.0)},
+		{"b", computed(`=SUMIF(Orders[customer],"b",Orders[value])`, 1.0)},
+	},
+	"a sum for each of several tables": {
+		{"May", computed("=SUM(May[value])", 1.0)},
+		{"June", computed("=SUM(June[value])", 2.0)},
 	},
 	"sum of another table among values": {
 		{"rent", 1},
@@ -88,7 +93,7 @@ var ordinarySheets = map[string][][]any{
 	"timesheet":                      {{"a", clock{0.25}}, {"b", nil}, {"c", clock{1.5}}},
 	"timesheet with one row":         {{"a", clock{0.25}}},
 	"timesheet with a plain cell":    {{"a", clock{0.25}}, {"b", 0.5}},
-	"timesheet with a long duration": {{"a", clock{0.25}}, {"b", 1.5}, {"c", clock{0.5}}},
+	"timesheet with a long duration": {{"a", clock{0.25}}, {"b", 1.5}, {"c", clock{0.5}}, {"d", clock{1.25}}},
 	"timesheet with many plain rows": {{"a", clock{0.25}}, {"b", 0.5}, {"c", 0.5}, {"d", 0}, {"e", clock{0.5}}},
 	"computed duration":              {{"a", 8}, {"b", clock{computed("=(D3-C3)*24", 6.0)}, clock{0.25}, clock{0.5}}},
 
@@ -137,15 +142,19 @@ func TestL150MisleadingSheetsAreRefused(t *testing.T) {
 		problem string
 		rows    [][]any // below the first record
 	}{
-		"total of an own column":          {total, [][]any{{"North", nil, ownSum}}},
-		"subtotal of an own column":       {total, [][]any{{"North", nil, ownSum}, {"b", 1, 6}}},
-		"labelled total of an own column": {total, [][]any{{"Total", 8, ownSum}, {"b", 1}}},
-		"footer":                          {total, [][]any{{"Summe", footer}}},
-		"labelled footer above a record":  {total, [][]any{{"Total", footer}, {"b", 1}}},
-		"time among hours":                {time, [][]any{{"b", clock{0.3125}}}},
-		"key from the row above":          {key, [][]any{{computed("=A2&C3", "ax"), 1, "x"}}},
-		"key from a row number":           {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("=ROW()", 3.0)}}},
-		"key from an array formula":       {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("", 3.0)}}},
+		"total of an own column":           {total, [][]any{{"North", nil, ownSum}}},
+		"subtotal of an own column":        {total, [][]any{{"North", nil, ownSum}, {"b", 1, 6}}},
+		"labelled total of an own column":  {total, [][]any{{"Total", 8, ownSum}, {"b", 1}}},
+		"footer":                           {total, [][]any{{"Summe", footer}}},
+		"labelled footer above a record":   {total, [][]any{{"Total", footer}, {"b", 1}}},
+		"footer above a record":            {total, [][]any{{"Sum", footer}, {"b", 1}}},
+		"footer that includes a later row": {total, [][]any{{"Sum", computed("=SUM(Table1[value])", 9.0)}, {"b", 1}}},
+		"average above a record":           {total, [][]any{{"Mean", computed("=AVERAGE(Table1[value])", 4.5)}, {"b", 1}}},
+		"own total above a record":         {total, [][]any{{"North", nil, ownSum}, {"b", 1}}},
+		"time among hours":                 {time, [][]any{{"b", clock{0.3125}}}},
+		"key from the row above":           {key, [][]any{{computed("=A2&C3", "ax"), 1, "x"}}},
+		"key from a row number":            {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("=ROW()", 3.0)}}},
+		"key from an array formula":        {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("", 3.0)}}},
 	}
 	for name, tt := range tests {
 		subtest(t, name, one, func(w world) {
@@ -160,6 +169,34 @@ func TestL150MisleadingSheetsAreRefused(t *testing.T) {
 			w.shown(q)
 			w.wantRows(usersTitle, append([]string{"a|8|1"}, recordsOf(tt.rows[1:])...)...)
 			w.wantInSheet("Not saved: " + tt.problem)
+		})
+	}
+}
+
+// L150: rows inherit the format that a rejected time has left, and people repeat their mistakes.
+func TestL150AColumnOfHoursKeepsItsUnit(t *testing.T) {
+	t.Parallel()
+	for name, column := range map[string][]any{
+		"inherited formats": {8, 8, 8, clock{8}, clock{8}, clock{8}, clock{8}},
+		"a second slip":     {8, 6, clock{7.5}},
+		"parts of an hour":  {0.5, 1, 0.75, clock{0.5}, clock{0.25}},
+	} {
+		subtest(t, name, one, func(w world) {
+			q := w.keptByHand()
+			var rows [][]any
+			for i, cell := range column {
+				rows = append(rows, []any{fmt.Sprint("k", i), cell})
+				if formatted, ok := cell.(clock); ok {
+					cell = formatted.content
+				}
+				w.typeRecords(i, []any{rows[i][0], cell})
+			}
+			w.must(q.Initialize(w.Context()))
+
+			w.typeRecords(0, rows...)
+			w.typeRecords(0, []any{"k0", clock{0.3125}})
+			w.shown(q)
+			w.wantRows(usersTitle, recordsOf(rows)...)
 		})
 	}
 }

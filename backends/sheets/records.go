@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"math"
 	"slices"
 	"strings"
 )
@@ -33,7 +34,7 @@ func (t *table) addsUp(row *tableRow, columns []string) bool {
 			continue
 		}
 
-		inSummaryBox := !slices.Contains(columns, header) && t.standsBesideRecord(row, header, columns)
+		inSummaryBox := !slices.Contains(columns, header) && t.looksLikeRecord(row, columns)
 		sumsOtherTable := namesColumn(formula, header) && !t.isFooter(row, header)
 		if labelsTotal(row.key) || !inSummaryBox && !sumsOtherTable {
 			return true
@@ -42,27 +43,49 @@ func (t *table) addsUp(row *tableRow, columns []string) bool {
 	return false
 }
 
-// standsBesideRecord reports whether a sum in one of people's own columns only happens to be in a row. That is so if
-// the row has a value besides its key in columns, or if the column of the sum ends above the last record.
-func (t *table) standsBesideRecord(row *tableRow, header string, columns []string) bool {
-	hasValue := slices.ContainsFunc(columns, func(name string) bool {
-		return name != t.keyHeader && name != versionHeader && t.at(row.at, name) != nil
-	})
-	last := t.order[len(t.order)-1]
-	return hasValue || t.at(last.at, header) == nil
+// looksLikeRecord reports whether a row has a value besides its key in columns, or no row has one. A sum in one of
+// people's own columns then only happens to be in that row.
+func (t *table) looksLikeRecord(row *tableRow, columns []string) bool {
+	hasValue := func(row *tableRow) bool {
+		return slices.ContainsFunc(columns, func(name string) bool {
+			return name != t.keyHeader && name != versionHeader && t.at(row.at, name) != nil
+		})
+	}
+	return hasValue(row) || !slices.ContainsFunc(t.order, hasValue)
 }
 
-// isFooter reports whether a sum like =SUM(Table1[price]) stands where the footer of a named table would: below all
-// records, none of which has such a formula. The formula itself does not say which sheet has the table.
+// isFooter reports whether a formula like =SUM(Table1[price]) may be about its own column. The formula does not say
+// which sheet has the table. Nor does its position suffice, because a sync adds records below a footer.
 func (t *table) isFooter(row *tableRow, header string) bool {
-	last := len(t.order) - 1
-	if last == 0 || row != t.order[last] {
-		return false
+	formula := bareFormula(t.cell(row.at, header).Formula)
+	switch {
+	case conditional.MatchString(formula):
+		return false // A footer has no condition.
+	case t.equalsSumOfColumn(row, header):
+		return true
+	case namesColumn(t.cell(t.order[0].at, header).Formula, header):
+		return false // Such formulas are the column's ordinary content.
+	}
+	return row == t.order[len(t.order)-1] || !strings.HasPrefix(formula, "=SUM(")
+}
+
+// equalsSumOfColumn reports whether a cell has the sum of the numbers above it, or of all others in its column.
+func (t *table) equalsSumOfColumn(row *tableRow, header string) bool {
+	const tolerance = 1e-9
+	value, _ := t.at(row.at, header).(float64)
+
+	var above, below float64
+	for _, other := range t.order {
+		number, _ := t.at(other.at, header).(float64)
+		if other.at < row.at {
+			above += number
+		} else if other.at > row.at {
+			below += number
+		}
 	}
 
-	return !slices.ContainsFunc(t.order[:last], func(above *tableRow) bool {
-		return namesColumn(t.cell(above.at, header).Formula, header)
-	})
+	equals := func(sum float64) bool { return math.Abs(sum-value) < tolerance*math.Abs(value) }
+	return equals(above) || equals(above+below)
 }
 
 // labelsTotal reports whether a key is the usual label of a total.
