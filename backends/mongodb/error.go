@@ -32,7 +32,7 @@ const journalSetting = "writeConcernMajorityJournalDefault"
 var errUnjournaled = fmt.Errorf("%w: majority writes are not journaled: set %s to true with rs.reconfig()", ErrUnsafe, journalSetting)
 
 var errNoIndex = fmt.Errorf("%w: the collection lacks the index %q, which a restore builds last: let the restore finish, or "+
-	"restore again into an empty database; create the index only if it was dropped (see docs/operations.md)", ErrUnsafe, tagIndex)
+	"restore again into an empty database; create the index only if the data is complete (see docs/operations.md)", ErrUnsafe, tagIndex)
 
 var errConflict error = &backends.Error{Class: backends.ErrConflict}
 

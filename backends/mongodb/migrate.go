@@ -153,7 +153,7 @@ func (d *DB) checkFormat(ctx context.Context) error {
 func (d *DB) checkIndex(ctx context.Context) error {
 	_, err := find[ref](withoutSession(ctx), d, tagged("!none").where("k", "$eq", formatRef.Partition))
 	if hasCode(err, codeBadValue) {
-		return errNoIndex
+		return fmt.Errorf("%s: %w", d.docs.Name(), errNoIndex)
 	}
 	return err
 }

@@ -55,7 +55,7 @@ func exceedsLimit(code int, message string) bool {
 }
 
 // quotation matches the messages of SQLite and database/sql that quote a value, and all text after them.
-var quotation = regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|sql: Scan error on column index \d+)[:, ].*`)
+var quotation = regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|unknown special query|converting driver\.Value type \S+)[: ].*`)
 
 // redact ends the text of err before a quoted value, because that text is logged.
 func redact(err error) error {

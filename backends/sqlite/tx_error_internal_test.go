@@ -20,8 +20,10 @@ func TestTheErrorOfAViewQuotesNoValue(t *testing.T) {
 	for query, want := range map[string]string{
 		"SELECT json_extract('{}', ?)":            "bad JSON path",
 		"SELECT 1 FROM words WHERE words MATCH ?": "fts5: syntax error",
-		"SELECT ?":              "sql: Scan error on column index 0",
-		"SELECT ? FROM nowhere": "no such table: nowhere (1)",
+		"SELECT ?":              "converting driver.Value type string",
+		"SELECT nullif(?1, ?1)": "converting NULL to int is unsupported",
+		"SELECT 1 FROM words WHERE words MATCH '*' || ?": "unknown special query",
+		"SELECT ? FROM nowhere":                          "no such table: nowhere (1)",
 	} {
 		var original error
 		view := func(ctx context.Context, tx any) error {
