@@ -136,6 +136,9 @@ type LogSummary struct {
 	// FirstBody and LastBody are the bodies at the offsets First and Len-1. They are empty if the log has
 	// only trimmed entries. All three bodies may be cut off after 32 bytes.
 	FirstBody, LastBody []byte
+	// Size is the bytes of the state and the whole last body. An engine may leave it zero. Retention uses it to
+	// limit its memory.
+	Size int64
 
 	_ struct{}
 }

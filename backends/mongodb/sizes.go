@@ -2,6 +2,7 @@ package mongodb
 
 import (
 	"context"
+	"slices"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
@@ -15,6 +16,17 @@ var _ hint.Sizer = engine{}
 
 // VisitSizes implements [hint.Sizer].
 func (e engine) VisitSizes(ctx context.Context, keys []string) (map[string]int64, error) {
+	sizes := make(map[string]int64, len(keys))
+	for page := range slices.Chunk(keys, pageLen) {
+		if err := e.addSizes(ctx, sizes, page); err != nil {
+			return nil, err
+		}
+	}
+	return sizes, nil
+}
+
+// addSizes adds the sizes of a page of keys to sizes, in one request.
+func (e engine) addSizes(ctx context.Context, sizes map[string]int64, keys []string) error {
 	var partitions []partition
 	var ranges []bson.M
 	keyOf := map[partition]string{}
@@ -36,16 +48,15 @@ func (e engine) VisitSizes(ctx context.Context, keys []string) (map[string]int64
 		cursor, err := e.docs.Aggregate(ctx, []bson.M{
 			{"$match": q.filter},
 			{"$group": bson.M{"_id": "$k", "bytes": bson.M{"$sum": bson.M{"$bsonSize": "$$ROOT"}}}},
-		}, options.Aggregate().SetHint(q.index).SetBatchSize(pageLen))
+		}, options.Aggregate().SetHint(q.index).SetBatchSize(4*pageLen))
 		if err != nil {
 			return err
 		}
 		return cursor.All(ctx, &sums)
 	})
 
-	sizes := make(map[string]int64, len(sums))
 	for _, sum := range sums {
 		sizes[keyOf[sum.Partition]] = sum.Bytes
 	}
-	return sizes, err
+	return err
 }

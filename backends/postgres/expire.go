@@ -14,20 +14,25 @@ import (
 )
 
 var (
-	_ durable.SummaryLister = engine{}
-	_ hint.SharedExpirer    = engine{}
+	_ durable.SummaryLister                  = engine{}
+	_ hint.SharedExpirer                     = engine{}
+	_ hint.PrefixReader[durable.StoredEntry] = engine{}
 )
 
 // summariesAtOnce is the page size of ListSummaries.
 const summariesAtOnce = 1000
 
 // summariesSQL takes the kind, the first key and the size of the page. Each ORDER BY pos makes the planner use the
-// primary key of the table entry.
+// primary key of the table entry, and first > 0 saves that search in a log that was never trimmed.
 const summariesSQL = `
 SELECT key, first, len, coalesce(oldest.pos, 0), coalesce(oldest.id, ''), oldest.body, oldest.pos IS NOT NULL,
 	(SELECT substr(body, 1, 32) FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= first ORDER BY pos LIMIT 1),
-	(SELECT substr(body, 1, 32) FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= greatest(first, len - 1) ORDER BY pos LIMIT 1)
-FROM SCHEMA.log LEFT JOIN LATERAL (SELECT * FROM SCHEMA.entry WHERE entry.log = log.id AND pos < first ORDER BY pos LIMIT 1) AS oldest ON true
+	substr(newest.body, 1, 32), octet_length(state)::bigint + coalesce(octet_length(newest.body), 0)
+FROM SCHEMA.log LEFT JOIN LATERAL (
+	SELECT * FROM SCHEMA.entry WHERE first > 0 AND entry.log = log.id AND pos < first ORDER BY pos LIMIT 1
+) AS oldest ON true LEFT JOIN LATERAL (
+	SELECT body FROM SCHEMA.entry WHERE entry.log = log.id AND pos >= greatest(first, len - 1) ORDER BY pos LIMIT 1
+) AS newest ON true
 WHERE kind = $1::text AND key >= $2::text ORDER BY key LIMIT $3::int`
 
 func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.LogSummary, next string, err error) {
@@ -35,7 +40,7 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 		return []any{
 			&l.Key, &l.First, &l.Len,
 			&l.Oldest.Pos, &l.Oldest.ID, &l.Oldest.Body, &l.Oldest.Trimmed,
-			&l.FirstBody, &l.LastBody,
+			&l.FirstBody, &l.LastBody, &l.Size,
 		}
 	}
 
@@ -44,6 +49,11 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 		next = keyAfter(logs[len(logs)-1].Key)
 	}
 	return logs, next, err
+}
+
+// EntryPrefixes implements [hint.PrefixReader].
+func (e engine) EntryPrefixes(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
+	return e.readPage(ctx, e.prefixReads, key, from, to)
 }
 
 // Now implements [durable.Clock].

@@ -176,7 +176,6 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	assert.Equal(t, hot().First, log.First+2) // A statement that a view holds up skips the costly part of its plan.
 	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
 	must(e.EntryPrefixes(ctx, "hot", log.Len-2, log.Len))
-	must(e.VisitSizes(ctx, []string{"5", "hot"}))
 	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
 	for _, from := range []string{"5", "hot"} {
 		_, _, err = e.ListSummaries(ctx, from)

@@ -124,7 +124,7 @@ func commitLarge(t *testing.T, e durable.LogEngine, key string, n int64, body, s
 	return fence
 }
 
-// VisitSizes checks an engine that is a [hint.Sizer].
+// VisitSizes checks the sizes that an engine reports: as a [hint.Sizer], or else in its summaries.
 func VisitSizes(t *testing.T, e durable.LogEngine) {
 	const unit = 100_000
 	commitLarge(t, e, "k", 2, []byte("small"), nil)
@@ -132,12 +132,20 @@ func VisitSizes(t *testing.T, e durable.LogEngine) {
 	commitLarge(t, e, "entries", 3, filler(unit), nil)
 
 	want := map[string]int64{"k": 0, "k/state é": 2, "entries": 3, "absent": 0}
-	if _, cuts := e.(hint.PrefixReader[durable.StoredEntry]); cuts {
+	sizes := map[string]int64{}
+	if sizer, ok := e.(hint.Sizer); ok {
+		var err error
+		sizes, err = sizer.VisitSizes(t.Context(), []string{"k", "k/state é", "entries", "absent"})
+		assert.Must(t, err)
+	} else {
 		want["entries"] = 1
+		logs, _, err := e.(durable.SummaryLister).ListSummaries(t.Context(), "")
+		assert.Must(t, err)
+		for _, log := range logs {
+			sizes[log.Key] = log.Size
+		}
 	}
 
-	sizes, err := e.(hint.Sizer).VisitSizes(t.Context(), []string{"k", "k/state é", "entries", "absent"})
-	assert.Must(t, err)
 	for key, units := range want {
 		if sizes[key]/unit != units {
 			t.Errorf("%s: got %d bytes, want about %d", key, sizes[key], units*unit)

@@ -44,8 +44,8 @@ func (b budget) release(size int64) {
 	}
 }
 
-// measure sets the size of the short logs among keys, if the engine can tell it. If that call fails, they are visited
-// like long logs, a few at a time, so that one key cannot stop the pass.
+// measure corrects the sizes of the short logs among keys, if the engine is a [hint.Sizer]. If that call fails, they are
+// visited like long logs, a few at a time, so that one key cannot stop the pass.
 func (w *Worker) measure(ctx context.Context, keys []dueKey) {
 	var short []string
 	for _, key := range keys {
@@ -59,7 +59,7 @@ func (w *Worker) measure(ctx context.Context, keys []dueKey) {
 		if err != nil {
 			keys[i].short = false
 		} else {
-			keys[i].size = sizes[key.name]
+			keys[i].size = max(key.size, sizes[key.name])
 		}
 	}
 }

@@ -2,6 +2,7 @@ package retention_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -78,4 +79,33 @@ func TestFailedVisitsFreeTheirMemory(t *testing.T) {
 		sleep(31 * time.Second)
 		assert.Equal(db, len(p.callsOf("read")), 8)
 	})
+}
+
+// listingSizes is an engine whose summaries have a size of 1 MiB.
+type listingSizes struct{ durable.SummaryLister }
+
+func (l listingSizes) ListSummaries(ctx context.Context, from string) ([]durable.LogSummary, string, error) {
+	logs, next, err := l.SummaryLister.ListSummaries(ctx, from)
+	for i := range logs {
+		logs[i].Size = 1 << 20
+	}
+	return logs, next, err
+}
+
+func TestTheSizeInASummaryLimitsOnlySharedVisits(t *testing.T) {
+	t.Parallel()
+	for lastAge, want := range map[time.Duration]int{ancient: 16, 0: 32} {
+		runCase(t, lastAge.String(), func(db *database) {
+			for i := range 50 {
+				db.fill(fmt.Sprint(i), ancient, lastAge)
+			}
+			p := db.process().sharing(1_000_000)
+			p.Data.Engine = listingSizes{p.Data.Engine.(durable.SummaryLister)}
+			p.before = hangReads
+
+			p.start()
+			sleep(time.Second - tick)
+			assert.Equal(db, len(p.callsOf("read")), want)
+		})
+	}
 }

@@ -99,16 +99,14 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 			return err
 		}
 
-		for part := range slices.Chunk(keys, maxSharedVisits) {
-			w.measure(ctx, part)
+		w.measure(ctx, keys)
 
-			for _, key := range part {
-				visitEnded, err := w.startVisit(ctx, slots, &p, key)
-				if err != nil {
-					return err
-				}
-				milestones <- milestone{position{Cursor: at.Cursor, After: key.name}, visitEnded}
+		for _, key := range keys {
+			visitEnded, err := w.startVisit(ctx, slots, &p, key)
+			if err != nil {
+				return err
 			}
+			milestones <- milestone{position{Cursor: at.Cursor, After: key.name}, visitEnded}
 		}
 
 		if nextCursor == "" {
@@ -124,11 +122,13 @@ func (w *Worker) runPass(ctx context.Context, c clock, p progress) error {
 func (w *Worker) startVisit(ctx context.Context, slots slots, p *progress, key dueKey) (chan error, error) {
 	v := &visit{worker: w, logs: w.Data, key: key.name, lastTime: key.lastTime, pass: p, commits: slots.commits}
 	pool := slots.long
+	var size int64
 	if key.short && slots.short != nil {
 		pool = slots.short
+		size = key.size
 	}
 
-	if err := slots.memory.acquire(ctx, key.size); err != nil {
+	if err := slots.memory.acquire(ctx, size); err != nil {
 		return nil, err
 	}
 	slot, err := pool.Acquire(ctx)
@@ -140,7 +140,7 @@ func (w *Worker) startVisit(ctx context.Context, slots slots, p *progress, key d
 	go func() {
 		err := v.run(ctx)
 		pool.Release(slot, err == nil)
-		slots.memory.release(key.size)
+		slots.memory.release(size)
 		ended <- err
 	}()
 	return ended, nil
@@ -189,7 +189,7 @@ func (w *Worker) listKeysToVisit(
 		if w.needsVisit(&p, log) {
 			lastTime, _ := envelope.TimeOf(log.LastBody)
 			short := log.Len <= hint.ShortLog && lastTime < p.Cutoffs.Entries
-			keys = append(keys, dueKey{name: log.Key, lastTime: lastTime, short: short})
+			keys = append(keys, dueKey{name: log.Key, lastTime: lastTime, short: short, size: log.Size})
 			continue
 		}
 

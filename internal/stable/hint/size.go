@@ -9,11 +9,10 @@ type PrefixReader[Entry any] interface {
 	EntryPrefixes(ctx context.Context, key string, from, to int64) ([]Entry, error)
 }
 
-// Sizer is a [SharedExpirer] that can tell how large logs are without sending them. Retention then visits fewer logs at
-// once if they are large.
+// Sizer is a [SharedExpirer] that is no [PrefixReader]. Retention then holds all entries of a short log, which the size
+// in its summary does not cover. Adding them up is too costly for a listing, so it is done only for the logs to visit.
 type Sizer interface {
-	// VisitSizes returns about how many bytes it takes to hold the state and the entries of each of keys, whose logs are
-	// short. A [PrefixReader] counts only the last entry, because no other is read whole. The result may be outdated,
-	// and may omit a key that has no log.
+	// VisitSizes returns about how many bytes the state and the entries of each of keys have. Their logs are short. The
+	// result may be outdated, and may omit a key that has no log.
 	VisitSizes(ctx context.Context, keys []string) (map[string]int64, error)
 }
