@@ -83,6 +83,10 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		{"ReadLog", func() error { _, err := e.ReadLog(ctx, "l", []string{"1"}); return err }},
 		{"ReadLog with two IDs", func() error { _, err := e.ReadLog(ctx, "l", []string{"1", "2"}); return err }},
 		{"Entries", func() error { _, err := e.Entries(ctx, "l", 0, end); return err }},
+		{"EntryPrefixes", func() error {
+			_, err := e.(hint.PrefixReader[durable.StoredEntry]).EntryPrefixes(ctx, "l", 0, end)
+			return err
+		}},
 		{"Identities", func() error { _, err := e.Identities(ctx, "l", 0, end); return err }},
 		{"Views", func() error { _, err := e.Views(ctx); return err }},
 		{"MoveMark", func() error {
