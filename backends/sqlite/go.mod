@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261229162426-4291060049d0
+	github.com/goferry/goferry v0.0.0-20261230015138-afc25ccbf69b
 	modernc.org/sqlite v1.62.0
 )
 
