@@ -15,11 +15,11 @@ func narrate(trace *records.Trace) string {
 	var text strings.Builder
 	n := narrator{out: &text, trace: trace, described: map[string]string{}}
 
-	n.introduce()
+	fmt.Fprintf(&text, "Scenario: %s\n%s\n\n", trace.Scenario.Name, introduction(trace.Scenario))
 	for i, step := range trace.Steps {
 		n.step(i+1, step)
 	}
-	n.conclude()
+	fmt.Fprintf(&text, "\n%s\n", verdict(trace))
 	return text.String()
 }
 
@@ -30,19 +30,18 @@ type narrator struct {
 	inTransit []string          // likewise
 }
 
-func (n *narrator) introduce() {
-	scenario := n.trace.Scenario
+// introduction says who takes part in a scenario, and what its store holds.
+func introduction(scenario records.Scenario) string {
 	var names []string
 	for _, process := range scenario.Processes {
 		names = append(names, process.Name+role(process))
 	}
 
-	fmt.Fprintf(n.out, "Scenario: %s\n", scenario.Name)
-	fmt.Fprintf(n.out, "Processes on one simulated store: %s.\nEach key has a record with a version and a log of entries (a, b, ...)", strings.Join(names, ", "))
+	text := fmt.Sprintf("Processes on one simulated store: %s.\nEach key has a record with a version and a log of entries (a, b, ...)", strings.Join(names, ", "))
 	if scenario.Layout != records.LogOnly {
-		fmt.Fprint(n.out, ",\nand a view that copies the log. A record is pending until it is marked as projected to the view")
+		text += ",\nand a view that copies the log. A record is pending until it is marked as projected to the view"
 	}
-	fmt.Fprint(n.out, ".\n\n")
+	return text + "."
 }
 
 // role says what a process is, going by its first call.
@@ -63,11 +62,7 @@ func (n *narrator) step(number int, s records.Step) {
 
 	fmt.Fprintf(n.out, "%3d  %s\n", number, n.action(number, s))
 	for _, state := range s.After {
-		description := n.record(state.Cell.Record)
-		if n.trace.Scenario.Layout != records.LogOnly {
-			description += fmt.Sprintf("; view %v", state.Cell.View)
-		}
-
+		description := describeCell(n.trace.Scenario, state.Cell)
 		isAbsent := state.Cell.Record.Version == 0 && len(state.Cell.Record.Log)+len(state.Cell.View) == 0
 		if description != n.described[state.Key] && !isAbsent {
 			detail("the store now has %s: %s", state.Key, description)
@@ -104,32 +99,63 @@ func (n *narrator) action(number int, s records.Step) string {
 		}
 	}
 
-	action := who
-	switch verb := verbs[s.Op]; {
-	case s.Process == "":
+	if s.Process == "" {
 		return s.Event
-	case strings.Contains(verb, "%v"):
-		action += " " + fmt.Sprintf(verb, s.Key, s.IDs)
-	case verb != "":
-		action += " " + fmt.Sprintf(verb, s.Key)
 	}
 
+	action := strings.TrimSpace(who + " " + operation(s))
 	if s.Event != "" {
-		action += " (" + s.Event + ")"
+		action += " " + remark(s)
 	}
-	switch {
-	case s.Record != nil && s.Op == store.Commit.String():
-		action += " -> done"
-	case s.Record != nil:
-		action += " -> " + n.record(*s.Record)
-	case s.Answer != "":
-		action += " -> " + s.Answer
+	if answer := reply(n.trace.Scenario, s); answer != "" {
+		action += " -> " + answer
 	}
 	return action
 }
 
-func (n *narrator) record(r store.Record) string {
-	scenario := n.trace.Scenario
+// operation says what a step asked of the store, if anything.
+func operation(s records.Step) string {
+	switch verb := verbs[s.Op]; {
+	case strings.Contains(verb, "%v"):
+		return fmt.Sprintf(verb, s.Key, s.IDs)
+	case verb != "":
+		return fmt.Sprintf(verb, s.Key)
+	}
+	return ""
+}
+
+// remark says what was unusual about a step, if anything.
+func remark(s records.Step) string {
+	switch s.Event {
+	case "":
+		return ""
+	case records.Refuse.String():
+		// The refusal of a single write is what backends/faults calls a throttle.
+		return "(throttled)"
+	}
+	return "(" + s.Event + ")"
+}
+
+// reply says what the store replied in a step, if anything.
+func reply(scenario records.Scenario, s records.Step) string {
+	switch {
+	case s.Record == nil:
+		return s.Answer
+	case s.Op == store.Commit.String():
+		return "done"
+	}
+	return describeRecord(scenario, *s.Record)
+}
+
+func describeCell(scenario records.Scenario, cell store.Cell) string {
+	text := describeRecord(scenario, cell.Record)
+	if scenario.Layout != records.LogOnly {
+		text += fmt.Sprintf("; view %v", cell.View)
+	}
+	return text
+}
+
+func describeRecord(scenario records.Scenario, r store.Record) string {
 	text := fmt.Sprintf("version %d, log %v", r.Version, r.Log)
 
 	switch marker := scenario.Store.Marker; {
@@ -143,11 +169,11 @@ func (n *narrator) record(r store.Record) string {
 	return text + ", not pending"
 }
 
-func (n *narrator) conclude() {
-	v := n.trace.Violation
+// verdict says whether every guarantee held. If one did not, a second line says what happened.
+func verdict(trace *records.Trace) string {
+	v := trace.Violation
 	if v == nil {
-		fmt.Fprintln(n.out, "\nOK: every guarantee held in this history.")
-		return
+		return "OK: every guarantee held in this history."
 	}
-	fmt.Fprintf(n.out, "\nBROKEN at step %d. %s (the law %q).\nWhat happened: %s.\n", len(n.trace.Steps), records.Meaning[v.Law], v.Law, v.Text)
+	return fmt.Sprintf("BROKEN at step %d. %s (the law %q).\nWhat happened: %s.", len(trace.Steps), records.Meaning[v.Law], v.Law, v.Text)
 }

@@ -14,6 +14,8 @@ type Story struct {
 	Script    explore.Script
 	// Want has what the calls return, in the order in which they begin, and then the view.
 	Want []string
+	// LongName, if set, is a released name that begins with Name and still selects the story.
+	LongName string
 }
 
 // Scenario is the world of the story, in which anything may happen.
@@ -87,10 +89,11 @@ func Stories() []Story {
 			Want:      []string{"w1: a projected", "w2: b projected", "[b a]"},
 		},
 		{
-			Name:      "a throttled row is answered on its own, the sweeper writes it alone, and a late one is present",
+			Name:      "a throttled row is answered on its own, the sweeper writes it alone",
+			LongName:  "a throttled row is answered on its own, the sweeper writes it alone, and a late one is present",
 			Layout:    records.Rows,
 			Processes: []records.Process{Writer("w1", "abc"), Sweeper("s", 1)},
-			Script:    explore.Script{"w1 put b delayed", "w1 put c", "s read", "s put b", "s clear"},
+			Script:    explore.Script{"w1 put b refused", "w1 put c", "s read", "s put b", "s clear"},
 			Want:      []string{"w1: a projected, b committed, c projected", "s: nothing pending", "[a c b]"},
 		},
 		{
