@@ -16,10 +16,9 @@ import (
 func openTables(t *testing.T, path string, statements ...string) *sql.DB {
 	t.Helper()
 
-	tables, err := sql.Open("sqlite", path+"?_busy_timeout=5000&_txlock=immediate&_pragma=synchronous(NORMAL)&_pragma=journal_mode(WAL)")
+	tables, err := openPool("sqlite", path+"?_busy_timeout=5000&_txlock=immediate", 1)
 	assert.Must(t, err)
 	t.Cleanup(func() { assert.NoError(t, tables.Close()) })
-	tables.SetMaxOpenConns(1)
 	exec(t, tables, statements...)
 
 	return tables

@@ -1,4 +1,4 @@
-// Package recipes has the code of docs/recipes.md and docs/deploying.md. Copy what you need.
+// Package recipes has the code of docs/recipes.md, docs/deploying.md and docs/retention.md. Copy what you need.
 package recipes
 
 import (

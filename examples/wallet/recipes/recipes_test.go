@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
+	_ "github.com/jackc/pgx/v5/stdlib"
 	"google.golang.org/protobuf/types/known/apipb"
 
 	"github.com/goferry/goferry"
@@ -171,11 +171,14 @@ func TestOnPostgreSQL(t *testing.T) {
 	assert.Must(t, err)
 	t.Cleanup(func() { assert.NoError(t, db.Close()) })
 
-	tables := stdlib.OpenDBFromPool(pool)
+	tables, err := openPool("pgx", pool.Config().ConnString(), 8)
+	assert.Must(t, err)
 	t.Cleanup(func() { assert.NoError(t, tables.Close()) })
 	assert.Must(t, assert.Err(tables.Exec("CREATE TABLE buyer (name text)")))
 
 	t.Run("database/sql", func(t *testing.T) { testSQLViews(t, db, tables) })
+	t.Run("many keys", func(t *testing.T) { testManyKeysShareThePool(t, db, tables) })
+	t.Run("finished keys", func(t *testing.T) { testRevenueAfterATrim(t, db, tables) })
 	t.Run("repair", func(t *testing.T) { testRepairOfApplied(t, db, tables) })
 	t.Run("NUL", func(t *testing.T) { testNUL(t, db, tables) })
 }

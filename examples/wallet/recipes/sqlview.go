@@ -9,6 +9,20 @@ import (
 
 const appliedTable = "CREATE TABLE applied (view text NOT NULL, uid text NOT NULL, PRIMARY KEY (view, uid))"
 
+// openPool opens the database of the read models. Hundreds of keys may run a view at once, and database/sql would open
+// a connection for each. Pass 1 for SQLite, and about 8 for a server.
+func openPool(driver, address string, connections int) (*sql.DB, error) {
+	db, err := sql.Open(driver, address)
+	if err != nil {
+		return nil, err
+	}
+
+	db.SetMaxOpenConns(connections)
+	db.SetMaxIdleConns(connections)
+
+	return db, nil
+}
+
 // applyFunc writes one entry to a read model.
 type applyFunc[E any] func(context.Context, *sql.Tx, goferry.Entry[E]) error
 

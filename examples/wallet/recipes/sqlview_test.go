@@ -68,6 +68,33 @@ func testSQLViews(t *testing.T, db goferry.DB, tables *sql.DB) {
 	}
 }
 
+// Without the limit of openPool, each of these keys would open a connection.
+func testManyKeysShareThePool(t *testing.T, db goferry.DB, tables *sql.DB) {
+	exec(t, tables, "DROP TABLE IF EXISTS applied, total", appliedTable, totalTable("total"))
+
+	var exceeded atomic.Bool
+	add := func(ctx context.Context, tx *sql.Tx, entry goferry.Entry[Paid]) error {
+		if tables.Stats().OpenConnections > 8 {
+			exceeded.Store(true)
+		}
+
+		return addTo("total")(ctx, tx, entry)
+	}
+
+	var requests []goferry.Request[Paid]
+	for account := range 300 {
+		requests = append(requests, goferry.Request[Paid]{Key: fmt.Sprint(account), ID: "1", Command: Paid{1}})
+	}
+
+	s := open(t, db, counter("many", sqlView(tables, "totals", add)))
+	_, errs := s.SubmitAll(t.Context(), requests)
+	assert.Must(t, errors.Join(errs...))
+	assert.Must(t, settle(t, s))
+
+	assert.Equal(t, exceeded.Load(), false)
+	assert.Equal(t, sumOf(t, tables, "total"), "300")
+}
+
 // The statement in upgrading.md converts a table without the column view, while old processes keep writing to it.
 func testRepairOfApplied(t *testing.T, db goferry.DB, tables *sql.DB) {
 	const oldInsert = "INSERT INTO applied (uid) VALUES ('%s') ON CONFLICT DO NOTHING"
@@ -99,6 +126,7 @@ func testRepairOfApplied(t *testing.T, db goferry.DB, tables *sql.DB) {
 func TestSQLViewsUnderFaults(t *testing.T) {
 	t.Parallel()
 	tables := openTables(t, tempFile(t), appliedTable, totalTable("total"))
+	exec(t, tables, "PRAGMA journal_mode = WAL", "PRAGMA synchronous = NORMAL") // These only speed up the test.
 
 	payments := servicesim.For(counter[Paid]("payments"), rapid.SampledFrom([]Paid{{1}, {10}}))
 
