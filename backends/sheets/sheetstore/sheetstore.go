@@ -6,17 +6,37 @@
 //	db := sheetstore.New(queue)
 //	store := durable.New[string](db.Kind("accounts"), statement)
 //
+// That store is a [backends.ViewStore], and [durable.NewRows] makes a [backends.RowStore]. Records,
+// views and rows are stored as JSON in the kind's two [Tables].
+//
+// # Settings
+//
+// Keep edit import off for both tables, and run [sheets.Queue.Run] with sync and cleanup enabled.
+// Set [sheets.CleanupOptions].DiscardConflictsAfter: a race between processes leaves a failed
+// transaction in the queue, which the store has already retried. Because of the quota, set the
+// ferry's BatchTimeout to several minutes, and run the sweeper about once a minute.
+//
 // # Cost
 //
 // Concurrent operations on one kind share requests, whatever their keys. A batch of reads takes one
 // request and a batch of writes three. All count against the write quota, because only the response
-// to a write is known to be current. Listings, Lag, Rows and Delete read a whole table.
+// to a write is known to be current. So a pipeline's batch, with its read, commit and projection,
+// takes 7 of the 60 requests a minute, and a batch of a [LogView] takes three.
+//
+// Each commit, projection and row is a task in the queue until cleanup. Listings, Lag, Rows and
+// Delete read a whole table, so plan for thousands of keys.
 //
 // # Limits
 //
-// A body, a view or a row must fit one task of the queue: 50,000 characters of JSON. A key together
-// with a row's ID may have 999 characters. Delete is atomic, so it returns [backends.ErrTooLarge] for
-// a record with more rows than fit one request, about 1,000; call RemoveRows first.
+// A body, a view or a row must fit one task of the queue: just under 50,000 characters, escaped as a
+// JSON string. A key together with a row's ID may have 999 characters. Larger writes fail permanently.
+//
+// Delete is atomic, so it returns [backends.ErrTooLarge] for a record with more rows than fit one
+// request, about 1,000; call RemoveRows first. It leaves a row that marks the record as deleted.
+//
+// If services share the table of a [Subscription], two entries with the same key, ID, offset and
+// microsecond share one row, because a UID does not include the service. In virtual time, give the
+// services different IDs.
 package sheetstore
 
 import (

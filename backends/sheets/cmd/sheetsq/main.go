@@ -1,5 +1,5 @@
 // Sheetsq inspects, runs and repairs the queues that package sheets keeps in Google spreadsheets.
-// docs/sheets.md explains credentials and each command.
+// docs/sheets.md explains credentials, and the README in this folder explains CSV files.
 //
 //	sheetsq -h
 //	sheetsq status -spreadsheet 1AbC...
