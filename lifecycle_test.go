@@ -242,7 +242,7 @@ func TestDeleteReachesTheViewsOfARemovedKey(t *testing.T) {
 	}
 }
 
-// L124: release c356395 stored a timer without the entry that had sent it.
+// L124: release 0.6 stored a timer without the entry that had sent it.
 func TestAnOldTimerOfAKeyThatWasOnceDeletedGetsItsReply(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		s, _ := open(t, db, dispatcher()), open(t, db, workers(nil))

@@ -162,7 +162,7 @@ func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
 		}
 		for _, marker := range markers {
 			lag.Pending++
-			since, _ := strconv.ParseInt(string(marker.Value), 10, 64) // Those of release 38d6b10 are empty.
+			since, _ := strconv.ParseInt(string(marker.Value), 10, 64) // Those of release 0.1 are empty.
 			if since = cmp.Or(since, e.format.Adopted); since != 0 {
 				lag.Age = max(lag.Age, time.Since(time.UnixMilli(since)))
 			}

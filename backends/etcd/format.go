@@ -24,7 +24,7 @@ const formatVersion = 1
 // format describes the keys under a prefix. The first Open stores it, as JSON.
 type format struct {
 	Version int `json:"version"`
-	// LegacyKind is the kind that has the keys of release 38d6b10, if there were any.
+	// LegacyKind is the kind that has the keys of release 0.1, if there were any.
 	LegacyKind string `json:"legacyKind,omitempty"`
 	// Adopted is when those keys were found, in Unix milliseconds. Their markers have no time.
 	Adopted int64 `json:"adopted,omitempty"`

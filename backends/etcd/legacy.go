@@ -15,7 +15,7 @@ import (
 // unless Config.LegacyKind names another.
 const DefaultKind = "default"
 
-// sections are the folders of an [engine]. Release 38d6b10 kept them directly under the prefix,
+// sections are the folders of an [engine]. Release 0.1 kept them directly under the prefix,
 // and the kind that adopts its keys leaves them there. Moving them would take many transactions,
 // and change the revisions that are the fences of records and the order of rows.
 var sections = []string{"r", "p", "x", "v"}
@@ -47,7 +47,7 @@ func (f format) adopts(folder string) bool {
 	return f.LegacyKind != "" && slices.Contains(sections, folder)
 }
 
-// detectFormat looks for keys of release 38d6b10. It fails if adopting them would hide others.
+// detectFormat looks for keys of release 0.1. It fails if adopting them would hide others.
 func (d *DB) detectFormat(ctx context.Context) (format, error) {
 	legacy, clash, err := d.surveySections(ctx)
 	switch {
@@ -67,7 +67,7 @@ func (d *DB) detectFormat(ctx context.Context) (format, error) {
 	return format{Version: formatVersion, LegacyKind: kind, Adopted: time.Now().UnixMilli()}, nil
 }
 
-// surveySections reports whether there are keys of release 38d6b10, and returns a kind of a later
+// surveySections reports whether there are keys of release 0.1, and returns a kind of a later
 // release that is named like a section, if there is one.
 func (d *DB) surveySections(ctx context.Context) (legacy bool, clash string, err error) {
 	for _, name := range sections {

@@ -81,7 +81,7 @@ func writeService(t *testing.T, h *handle) {
 	check(t, newer.Close(t.Context()))
 }
 
-// The fixture is what release c609059 stored for writeHistory and writeService. Never edit it.
+// The fixture is what release 0.3 stored for writeHistory and writeService. Never edit it.
 func TestReleaseC609059(t *testing.T) {
 	t.Parallel()
 	resumeService(t, restored(t, "testdata/c609059.jsonl"))

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L162: the new view replaces that of release 9764680b in place, and takes no reader's access away, even an indirect one.
+// L162: the new view replaces that of release 0.8 in place, and takes no reader's access away, even an indirect one.
 func TestL162UpgradeOfTheView(t *testing.T) {
 	t.Parallel()
 

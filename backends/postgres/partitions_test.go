@@ -191,7 +191,7 @@ func lostEntries(t *testing.T, db *postgres.DB, condition string) []string {
 	return texts(t, "SELECT found::text FROM ("+inSchema+") AS found WHERE "+condition)
 }
 
-// Up to release 39af6d8d, the cleanup of a key could do each of these kinds of damage to the keys of other partitions.
+// Up to release 0.9, the cleanup of a key could do each of these kinds of damage to the keys of other partitions.
 func TestTheManualFindsLostEntries(t *testing.T) {
 	t.Parallel()
 

@@ -125,7 +125,7 @@ const (
 	keysOfEvents  = "SELECT string_agg(key, ' ' ORDER BY key) FROM goferry_events"
 )
 
-// L161: the view of release 9764680b keeps the tables from being dropped, and the dump is loaded on top of their rows.
+// L161: the view of release 0.8 keeps the tables from being dropped, and the dump is loaded on top of their rows.
 func TestL161AFailedRestoreIsRefused(t *testing.T) {
 	t.Parallel()
 

@@ -10,12 +10,12 @@ import (
 // unless Config.LegacyKind names another.
 const DefaultKind = "default"
 
-// legacyVersion stands for the schema of release 38d6b10, which has no kinds (namespaces). Its files say that they have
-// schema version 1, as do those of release b655c3e, whose schema differs. So a legacy file is recognized by its table
+// legacyVersion stands for the schema of release 0.1, which has no kinds (namespaces). Its files say that they have
+// schema version 1, as do those of release 0.2, whose schema differs. So a legacy file is recognized by its table
 // record, which lacks the column kind.
 const legacyVersion = -1
 
-// legacySchema is what release 38d6b10 has created. A restored dump of its files is recognized by this text.
+// legacySchema is what release 0.1 has created. A restored dump of its files is recognized by this text.
 const legacySchema = `
 CREATE TABLE record (
 	key    TEXT    NOT NULL PRIMARY KEY,

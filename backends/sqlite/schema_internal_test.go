@@ -10,8 +10,8 @@ import (
 func TestReleasedMigrationsAreUnchanged(t *testing.T) {
 	t.Parallel()
 	want := []string{
-		"2fc28aa75b4d686e41a5423ba1b0ca5a9a7234e922a29b17079949dac146eca1", // Release b655c3e.
-		"ffd637509f78364ae80ba8c44b9d38252172c5dc895c71656ea0e1b88dd4a3a6", // Release c609059.
+		"2fc28aa75b4d686e41a5423ba1b0ca5a9a7234e922a29b17079949dac146eca1", // Release 0.2.
+		"ffd637509f78364ae80ba8c44b9d38252172c5dc895c71656ea0e1b88dd4a3a6", // Release 0.3.
 	}
 	var got []string
 	for _, step := range migrations {

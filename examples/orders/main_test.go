@@ -133,7 +133,7 @@ func withRelease(t *testing.T, commit string) string {
 	return program
 }
 
-// The processes go through a rolling upgrade from c356395 and a change of a rule, each with a rollback.
+// The processes go through a rolling upgrade from 0.6 and a change of a rule, each with a rollback.
 func TestKillsConserveMoneyAndStock(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes and database servers")

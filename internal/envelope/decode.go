@@ -10,7 +10,7 @@ import (
 )
 
 // The deepest nesting of a user's value in each position. The envelope takes the remaining levels
-// of what encoding/json decodes, which is all that release c609059 can read.
+// of what encoding/json decodes, which is all that release 0.3 can read.
 const (
 	MaxStateDepth        = jsonvalue.MaxDepth - 1
 	MaxCommandDepth      = jsonvalue.MaxDepth - 2
@@ -68,7 +68,7 @@ func decodeEntry(stored []byte) (*Entry, error) {
 // lifted holds the values that were taken out of an envelope, by the numbers that stand in for them.
 type lifted map[JSON]JSON
 
-// liftIfDeep makes an envelope decodable that is too deep for encoding/json, as c609059 could store.
+// liftIfDeep makes an envelope decodable that is too deep for encoding/json, as 0.3 could store.
 // It replaces the value after each key with a number. A key cannot be mistaken for the contents of a
 // string, where its quotes would be escaped.
 func liftIfDeep(stored []byte, key string) (shallow []byte, values lifted) {

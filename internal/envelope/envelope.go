@@ -65,9 +65,9 @@ type Entry struct {
 	Rejection string    `json:"rejection,omitempty"`
 	Detail    string    `json:"detail,omitempty"` // the text of an error that wrapped the rejection
 	Messages  []Message `json:"messages,omitempty"`
-	Metadata  JSON      `json:"metadata,omitempty"` // an object of strings; release c609059 cannot read it
+	Metadata  JSON      `json:"metadata,omitempty"` // an object of strings; release 0.3 cannot read it
 	// Routes names the routes that the committing build has run, and Sends is their result. Release
-	// c609059 cannot read them either.
+	// 0.3 cannot read them either.
 	Routes []string `json:"routes,omitempty"`
 	Sends  []Send   `json:"sends,omitempty"`
 	// Unused says that no earlier entry of the key has had an effect. It is set only by a service that

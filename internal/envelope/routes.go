@@ -42,7 +42,7 @@ type Timer struct {
 	Send
 }
 
-// Cause is the entry that sent a command. It is zero in a timer that release c356395 has scheduled.
+// Cause is the entry that sent a command. It is zero in a timer that release 0.6 has scheduled.
 type Cause struct {
 	// ID is set only for a timer. Until any other command is answered, its sender cannot be purged.
 	ID     string `json:"id"`

@@ -15,7 +15,7 @@ import (
 //go:embed testdata/c356395/finished.txt
 var finishedC356395 string
 
-// ResumeC356395 finishes the work that release c356395 left in db, and checks that each part of it
+// ResumeC356395 finishes the work that release 0.6 left in db, and checks that each part of it
 // was done once. The file testdata/c356395/finished.txt lists the parts and the result.
 func ResumeC356395(t *testing.T, db goferry.DB) {
 	s := scene{T: t, db: db}

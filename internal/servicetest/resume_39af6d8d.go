@@ -15,7 +15,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/admin"
 )
 
-// Resume39af6d8d finishes the two handovers that release 39af6d8d left in db, and reads the lag of its retention.
+// Resume39af6d8d finishes the two handovers that release 0.9 left in db, and reads the lag of its retention.
 func Resume39af6d8d(t *testing.T, db goferry.DB) {
 	s := scene{T: t, db: db}
 

@@ -16,7 +16,7 @@ import (
 //go:embed testdata/6e9a9035/finished.txt
 var finished6e9a9035 string
 
-// Resume6e9a9035 finishes the work that release 6e9a9035 left in db. Its definitions have another rule and
+// Resume6e9a9035 finishes the work that release 0.7 left in db. Its definitions have another rule and
 // later starts than those that wrote db, so only what is stored leads to the result in
 // testdata/6e9a9035/finished.txt.
 func Resume6e9a9035(t *testing.T, db goferry.DB) {

@@ -28,7 +28,7 @@ var (
 	finished9764680b string
 )
 
-// Resume9764680b checks what release 9764680b left in db, and finishes its work. Each step runs before any build that
+// Resume9764680b checks what release 0.8 left in db, and finishes its work. Each step runs before any build that
 // would store the same fact again, so only the stored facts and the stored field "unused" lead from
 // testdata/9764680b/stored.txt to finished.txt.
 func Resume9764680b(t *testing.T, db goferry.DB) {

@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// Observer and Gauges are covered by the example of 38d6b10, which make api runs in this module. It
+// Observer and Gauges are covered by the example of 0.1, which make api runs in this module. It
 // needs the Prometheus requirements that this test keeps in go.mod.
 func TestSweeps(t *testing.T) {
 	t.Parallel()

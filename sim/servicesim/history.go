@@ -91,7 +91,7 @@ func (e engine) addsTimers(added []durable.StoredEntry) bool {
 	return strings.HasPrefix(added[0].ID, envelope.TimerPrefix) && e.run.build(e.service, e.setup) == nil
 }
 
-// asOldTimers returns the entries of a slot as release c356395 stores them, without the sending entry,
+// asOldTimers returns the entries of a slot as release 0.6 stores them, without the sending entry,
 // if the process imitates that release. e.run.mu is held.
 func (e engine) asOldTimers(added []durable.StoredEntry) []durable.StoredEntry {
 	if !e.run.hostile || !e.oldTimers || !e.addsTimers(added) {

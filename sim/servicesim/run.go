@@ -145,7 +145,7 @@ type world struct {
 type intervener interface {
 	// intervene performs a step with that action. p is the step's process.
 	intervene(r *run, s step, p *process)
-	// stranded reports whether the manual allows an intervention to have lost the routed commands of rec.
+	// stranded reports whether ADR 0117 allows an intervention to have lost the routed commands of rec.
 	stranded(rec record) bool
 }
 

@@ -92,7 +92,7 @@ func (s *shop) dropUnused(r *run, p *process) {
 	_ = orders.dropUnused(ctx, r.services[1])
 }
 
-// mayDrop observes two limits that the manual states in bold. The clock that dates a drop must not be behind the route's
+// mayDrop observes two limits that ADR 0117 states in bold. The clock that dates a drop must not be behind the route's
 // last command. And if the route returns, its rule runs again for the recent entries of builds without it, which during
 // a renaming have already sent their commands on the other route.
 func (s *shop) mayDrop(r *run, route string) bool {

@@ -173,7 +173,7 @@ func (s *session) checkRoutes(ctx context.Context, kind, key string) error {
 				continue
 			}
 			err = v.outbox().Each(ctx, func(c stuck.Command) error {
-				// The reply to a timer of release c356395 cannot tell that its key was purged.
+				// The reply to a timer of release 0.6 cannot tell that its key was purged.
 				replies := v.Kind == stuck.TimersOf(kind) && c.From == key && c.Cause.ID == "" && len(c.IfAccepted)+len(c.IfRejected) > 0
 				if c.ID == "" || replies || c.Service == kind && c.To == key {
 					return fmt.Errorf("%w: %s %s %s may still deliver to the key from offset %d", backends.ErrHeldUp, v.Kind, v.View, quoteKey(c.Key), c.Offset)

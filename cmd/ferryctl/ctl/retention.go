@@ -15,7 +15,7 @@ import (
 // retentionJSON is what status prints about the retention of one service.
 type retentionJSON struct {
 	Kind string `json:"kind"`
-	// LagSeconds is nil if the last process that ran a pass was of release 9764680b or an earlier one.
+	// LagSeconds is nil if the last process that ran a pass was of release 0.8 or an earlier one.
 	LagSeconds      *float64 `json:"lagSeconds"`
 	LastPassSeconds float64  `json:"lastPassSeconds"`
 	Skipped         int      `json:"skipped"`

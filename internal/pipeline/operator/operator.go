@@ -20,7 +20,7 @@ const rejectPrefix = retryPrefix + "(reject requested) "
 // Reject returns the stall that asks a route to reject the commands of the blocking entry.
 func Reject(reason string) string { return rejectPrefix + reason }
 
-// rejectAllPrefix is stored too. Release c356395 does not know it, and sees only the retry request.
+// rejectAllPrefix is stored too. Release 0.6 does not know it, and sees only the retry request.
 const rejectAllPrefix = retryPrefix + "(reject all requested) "
 
 // RejectAll returns the stall that asks for the rejection of every command of the key that fails once more.

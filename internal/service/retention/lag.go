@@ -89,7 +89,7 @@ func (w *Worker) warnIfBehind(ctx context.Context, c clock) {
 
 // Status describes the passes of one service for a tool that does not know its policy.
 type Status struct {
-	// Lag is that of [Worker.Lag]. LagKnown is false if the progress was stored by release 9764680b or an earlier one.
+	// Lag is that of [Worker.Lag]. LagKnown is false if the progress was stored by release 0.8 or an earlier one.
 	Lag      time.Duration
 	LagKnown bool
 	// Age is how long ago the last complete pass began or, if there is none, the first pass.

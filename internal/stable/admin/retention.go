@@ -13,7 +13,7 @@ import (
 type Retention struct {
 	Service string
 	// Lag is how long ago the pass after the last complete one was due. LagKnown is false if the progress was stored by
-	// release 9764680b or an earlier one.
+	// release 0.8 or an earlier one.
 	Lag      time.Duration
 	LagKnown bool
 	// Age is how long ago the last complete pass began or, if there is none, the first pass.

@@ -30,7 +30,7 @@ var releases = []release{
 	{commit: "39af6d8d5ae836b881783fdc1fd6cda252ca585f"},
 }
 
-// redefined holds the names of 38d6b10 that b655c3e defines differently, and those built on them. No
+// redefined holds the names of 0.1 that 0.2 defines differently, and those built on them. No
 // code can satisfy both releases. Do not add to it: deprecate a name instead of changing it.
 var redefined = exceptions{
 	"backends":         {"RowStore.ProjectRows"},
@@ -54,7 +54,7 @@ var redefined = exceptions{
 	"sim/lanes":   {wholePackage},
 }
 
-// reworded turns error messages of 38d6b10 into those of b655c3e, which quotes keys. It is applied to
+// reworded turns error messages of 0.1 into those of 0.2, which quotes keys. It is applied to
 // the expected output of the examples, never to their code.
 var reworded = strings.NewReplacer(
 	" acc-1: conflict", ` "acc-1": conflict`,

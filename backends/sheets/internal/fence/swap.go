@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// swapSheet plus the commit number is the sheet id of a swap fence, which release 38d6b10 offered:
+// swapSheet plus the commit number is the sheet id of a swap fence, which release 0.1 offered:
 // each commit deleted the sheet of its predecessor and added its own. It has the same fence row.
 const swapSheet = 1_100_000_000
 
