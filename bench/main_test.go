@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
-
-	"github.com/goferry/goferry/bench/internal/report"
 )
 
 func TestMain(m *testing.M) {
@@ -27,11 +25,7 @@ func TestMain(m *testing.M) {
 }
 
 func runWith(ctx context.Context, out io.Writer, args ...string) error {
-	s, err := parse(args)
-	if err != nil {
-		return err
-	}
-	return s.run(ctx, out)
+	return program.Run(ctx, out, args...)
 }
 
 // Each section that needs no server runs, gets no wrong result, and prints a summary.
@@ -40,7 +34,7 @@ func TestSections(t *testing.T) {
 	for section, selection := range map[string]string{
 		"throughput": "-cells=two callers at no cost", "fairness": "-cells=16 hot keys", "writes": "-cells=2",
 		"records": "-only=memory", "growth": "-only=sqlite", "retention": "-only=SQLite", "removal": "-only=SQLite", "states": "-only=sqlite",
-		"lookups": "-rounds=1",
+		"lookups": "-rounds=1", "retention-throughput": "-only=SQLite",
 	} {
 		var out strings.Builder
 		err := runWith(t.Context(), &out, "-quick", "-section", section, selection)
@@ -52,8 +46,8 @@ func TestSections(t *testing.T) {
 
 func TestPublishedSectionsAreOnThePage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(report.Page)
-	for _, s := range sections {
+	for _, s := range program.Sections {
+		page, err := os.ReadFile(program.Page(s))
 		if found := strings.Contains(string(page), "<!-- /"+s.Name+" -->"); err != nil || found == s.Unpublished {
 			t.Errorf("%s: got markers: %v, %v, want them if it is published", s.Name, found, err)
 		}

@@ -115,23 +115,35 @@ func policyOf(contender string, period time.Duration) goferry.Retention {
 	}[contender]
 }
 
-var retention = suite.Section{Name: "retention", Rounds: 1, Suites: retentionOn(onSQLite, onPostgres, onMongoDB), Summary: func(t *report.Tables, r suite.Result) {
-	if r.Workload != retentionCost {
+var retention = suite.Section{
+	Name:   "retention",
+	Rounds: 1,
+	Suites: retentionSuites(sizeWorkloads()...),
+	Summary: func(t *report.Tables, r suite.Result) {
 		t.Row("bytes after ten periods, to those after two", r.Workload).Set(r.Database, r.Count(twoWindows, "growth"))
-		return
-	}
-	for _, c := range r.Contenders[1:] {
-		t.Row("throughput, to that with "+r.Contenders[0], c).Set(r.Database, r.Ratio(c))
-	}
-}}
+	},
+}
 
-func retentionOn(engines ...engine) (suites []suite.Suite) {
-	var workloads []suite.Workload
+var retentionThroughput = suite.Section{
+	Name:   "retention-throughput",
+	Rounds: 1,
+	Suites: retentionSuites(suite.Workload{Name: retentionCost, Contenders: []string{noRetention, oneWindow, twoWindows}}),
+	Summary: func(t *report.Tables, r suite.Result) {
+		for _, c := range r.Contenders[1:] {
+			t.Row("throughput, to that with "+r.Contenders[0], c).Set(r.Database, r.Ratio(c))
+		}
+	},
+}
+
+func sizeWorkloads() (workloads []suite.Workload) {
 	for _, l := range retentionLoads {
 		workloads = append(workloads, suite.Workload{Name: l.name, Contenders: []string{twoWindows}})
 	}
-	workloads = append(workloads, suite.Workload{Name: retentionCost, Contenders: []string{noRetention, oneWindow, twoWindows}})
-	for _, e := range engines {
+	return workloads
+}
+
+func retentionSuites(workloads ...suite.Workload) (suites []suite.Suite) {
+	for _, e := range []engine{onSQLite, onPostgres, onMongoDB} {
 		suites = append(suites, e.suite(workloads, measureRetention))
 	}
 	return suites

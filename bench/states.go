@@ -26,7 +26,7 @@ var stateLoads = map[string]struct{ keys, callers int }{
 
 // states measures what the size of its state costs a service. Each command changes one seat of a show.
 var states = suite.Section{
-	Name: "states", Rounds: 3, Window: load.Window{Warm: time.Second, Measure: 2 * time.Second},
+	Name: "states", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: time.Second, Measure: 2 * time.Second},
 	Suites: []suite.Suite{statesOn(onSQLite), statesOn(onPostgres)},
 	Summary: func(t *report.Tables, r suite.Result) {
 		for _, c := range r.Contenders {

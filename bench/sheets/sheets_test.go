@@ -5,7 +5,7 @@
 //	go test ./sheets -v
 //	go test ./sheets -v -callers 1,64,1024 -rows 100,10000,100000 -write
 //
-// With -write it updates docs/benchmarks.md.
+// With -write it updates bench/README.md.
 package sheets_test
 
 import (

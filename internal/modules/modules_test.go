@@ -48,11 +48,12 @@ func TestOneVersion(t *testing.T) {
 	t.Parallel()
 	all, _ := scan(t)
 	requirement := regexp.MustCompile(`(?m)^(?:require |\t)(\S+) (v\S+)`)
+	exclusions := regexp.MustCompile(`(?ms)^exclude \(.*?^\)`)
 	versions := map[string]string{}
 	for module := range all {
 		text, err := os.ReadFile(path.Join(root, dirOf(module), "go.mod"))
 		assert.Must(t, err)
-		for _, match := range requirement.FindAllStringSubmatch(string(text), -1) {
+		for _, match := range requirement.FindAllStringSubmatch(exclusions.ReplaceAllString(string(text), ""), -1) {
 			dependency, version := match[1], match[2]
 			if other, seen := versions[dependency]; seen && other != version && !all[dependency] {
 				t.Errorf("%s requires %s %s, and another module %s: go get the later one in both", module, dependency, version, other)

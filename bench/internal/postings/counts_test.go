@@ -1,36 +1,17 @@
 package postings
 
 import (
-	"context"
 	"os"
 	"runtime"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// statements counts what a pool sends.
-type statements struct{ atomic.Int64 }
-
-func (s *statements) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	s.Add(1)
-	return ctx
-}
-
-func (s *statements) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
-	s.Add(int64(data.Batch.Len()))
-	return ctx
-}
-func (*statements) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)     {}
-func (*statements) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
-func (*statements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)     {}
-
-// The limits are those of "Cost of a request" in docs/benchmarks.md. The test is not parallel, because
+// The limits are those of "Cost of a request" in bench/README.md. The test is not parallel, because
 // it counts the allocations of the process.
 func TestCostOfARequest(t *testing.T) {
 	if testing.Short() {

@@ -14,7 +14,7 @@ import (
 type posting struct {
 	ID, Account string
 	Amount      int64
-	To          string `bson:"-"` // Makes it a transfer: Amount is negative, and this account is credited.
+	To          string `bson:"-" json:",omitempty"` // Makes it a transfer: Amount is negative, and this account is credited.
 }
 
 // result is the offset of a posting and the balance after it. It is zero for an overdraft.

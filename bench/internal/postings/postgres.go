@@ -29,8 +29,11 @@ ANALYZE plain.account`
 // pg is the administrator's pool of a server with one schema per data set.
 type pg struct{ *pgxpool.Pool }
 
+// roomy are the settings of a server that keeps a run in memory, and makes no checkpoint during it.
+var roomy = []string{"shared_buffers = 1GB", "max_wal_size = 8GB", "checkpoint_timeout = 30min"}
+
 func startPostgres(ctx context.Context, dir string, accounts int) (*server, error) {
-	return startPostgresWith(ctx, dir, accounts, "shared_buffers = 1GB", "max_wal_size = 8GB", "checkpoint_timeout = 30min")
+	return startPostgresWith(ctx, dir, accounts, roomy...)
 }
 
 // fullScale is the number of accounts that the settings of startScaled are meant for.
@@ -157,6 +160,16 @@ func (p pg) rewind(ctx context.Context) error {
 	_, err := p.Exec(ctx, `LOCK pipeline.mark; TRUNCATE pipeline.statement; UPDATE pipeline.mark SET shown = 0, behind = true WHERE shown > 0`)
 	if err == nil {
 		_, err = p.Exec(ctx, "VACUUM pipeline.mark")
+	}
+	return err
+}
+
+// vacuum cleans and analyzes the tables of one schema.
+func (p pg) vacuum(ctx context.Context, schema string) error {
+	var tables string
+	err := p.QueryRow(ctx, "SELECT string_agg(format('%I.%I', schemaname, tablename), ', ') FROM pg_tables WHERE schemaname = $1", schema).Scan(&tables)
+	if err == nil {
+		_, err = p.Exec(ctx, "VACUUM ANALYZE "+tables)
 	}
 	return err
 }

@@ -1,12 +1,11 @@
 // Package postings compares goferry with hand-written database code on one job: an idempotent
-// posting to an account, with a balance check and a statement row.
+// posting to an account, with a balance check and a statement row. [Peers] compares it with other libraries.
 //
 // To add a database, write a start function in a file of its own and list it in [Sections]. The
 // package must also compile against earlier commits of the library: see [Compared].
 package postings
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -83,10 +82,7 @@ func (d database) suite(accounts int, workloads ...workload) suite.Suite {
 		s.Workloads = append(s.Workloads, suite.Workload{Name: w.name, Contenders: w.contenders})
 	}
 	s.Start = func(ctx context.Context, dir string, c suite.Config) (suite.Session, error) {
-		r := run{accounts: cmp.Or(c.Accounts, accounts), window: c.Window, acked: map[string]*checksum{}}
-		if c.Quick {
-			r.accounts = min(r.accounts, 200)
-		}
+		r := newRun(c, accounts)
 		var err error
 		r.server, err = d.start(ctx, dir, r.accounts)
 		return suite.Session{

@@ -2,7 +2,6 @@ package postings
 
 import (
 	"context"
-	"encoding/xml"
 	"errors"
 	"io"
 	"slices"
@@ -63,7 +62,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-func TestSummaryAndChart(t *testing.T) {
+func TestSummary(t *testing.T) {
 	t.Parallel()
 	r := suite.Result{Database: "DB", Workload: "load", Contenders: []string{transaction, pipeline, service}, Samples: map[string][]load.Sample{
 		transaction: {{PerSecond: 400, P99: time.Second}},
@@ -75,12 +74,6 @@ func TestSummaryAndChart(t *testing.T) {
 	const want = "| DB, load | 400 (1000) | 3.00x (1.00) | 0.25x (2.00), 7 errors |"
 	if got := strings.Join(strings.Fields(summary.String()), " "); !strings.HasSuffix(got, want) {
 		t.Errorf("got %s, want the row %s", got, want)
-	}
-	var svg struct {
-		Texts []string `xml:"text"`
-	}
-	if err := xml.Unmarshal(Chart([]suite.Result{r}), &svg); err != nil || !strings.HasSuffix(strings.Join(svg.Texts, " "), "DB on loopback load 400 3.0× 0.25×") {
-		t.Errorf("got %q, %v, want the baseline and both ratios", svg.Texts, err)
 	}
 }
 

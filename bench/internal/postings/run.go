@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/suite"
 )
 
 // defaultCallers is the number of callers of most workloads.
@@ -24,6 +25,15 @@ type run struct {
 	accounts int
 	window   load.Window
 	acked    map[string]*checksum // By data set.
+}
+
+// newRun returns a run that has no server yet. It has so many accounts, unless c says otherwise.
+func newRun(c suite.Config, accounts int) run {
+	r := run{accounts: cmp.Or(c.Accounts, accounts), window: c.Window, acked: map[string]*checksum{}}
+	if c.Quick {
+		r.accounts = min(r.accounts, 200)
+	}
+	return r
 }
 
 func (r run) named(name string) contender {

@@ -2,6 +2,7 @@ package postings
 
 import (
 	"fmt"
+	"runtime/debug"
 	"strings"
 
 	"github.com/goferry/goferry/bench/internal/load"
@@ -97,4 +98,47 @@ func summarizeSustained(t *report.Tables, r suite.Result) {
 	for round, bytes := range r.Count(service, "bytes") {
 		t.Row("entries per account", r.Database+": WAL bytes per entry").Set(fmt.Sprint((round+1)*sustained.entries), report.Number(bytes))
 	}
+}
+
+// summarize makes a table of throughput, with the highest of each row in bold, and a table of costs.
+func (c *comparison) summarize(t *report.Tables, r suite.Result) {
+	workload, network := splitNetwork(r.Workload)
+	rates := t.Row("postings/s", workload+network)
+	costs := "PostgreSQL " + c.version
+
+	for _, name := range r.Contenders {
+		if r.Workload == idle {
+			t.Row(costs, idleStatements).Set(name, r.Count(name, idleStatements))
+			t.Row(costs, "version").Set(name, versionOf(c.peers[name].Module))
+			continue
+		}
+
+		rate := r.Rate(name).String()
+		if r.Rate(name).Median() == highestRate(r) {
+			rate = "**" + rate + "**"
+		}
+		rates.Set(name, fmt.Sprintf("%s (%v)%s", rate, r.P99(name), errorsOf(r, name)))
+		if network == remoteSuffix {
+			t.Row(costs, "WAL bytes, "+workload).Set(name, r.Count(name, "bytes"))
+		}
+	}
+}
+
+func highestRate(r suite.Result) (highest float64) {
+	for _, name := range r.Contenders {
+		highest = max(highest, r.Rate(name).Median())
+	}
+	return highest
+}
+
+// versionOf returns the version of a dependency of this program, or "" if it has no such dependency.
+func versionOf(module string) string {
+	if build, ok := debug.ReadBuildInfo(); ok {
+		for _, dependency := range build.Deps {
+			if dependency.Path == module {
+				return dependency.Version
+			}
+		}
+	}
+	return ""
 }

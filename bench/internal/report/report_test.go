@@ -45,23 +45,3 @@ func TestPublish(t *testing.T) {
 		t.Errorf("got %v and the page:\n%s", err, got)
 	}
 }
-
-func TestPublishNamesOnlyAnotherMachine(t *testing.T) {
-	t.Parallel()
-	const page = "Measured on %s.\n## Section\n<!-- a -->\n%s\n<!-- /a -->\n"
-	origin := "Measured today on " + report.Machine() + "."
-
-	for machine, want := range map[string]string{report.Machine(): "Measured today.", "another machine": origin} {
-		path := filepath.Join(t.TempDir(), "page.md")
-		if err := os.WriteFile(path, fmt.Appendf(nil, page, machine, "old"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if err := report.Publish(path, "a", origin); err != nil {
-			t.Fatal(err)
-		}
-
-		if got, err := os.ReadFile(path); err != nil || string(got) != fmt.Sprintf(page, machine, want) {
-			t.Errorf("got %v and the page:\n%s", err, got)
-		}
-	}
-}

@@ -24,8 +24,18 @@ type Section struct {
 	Window load.Window
 	// Summary adds a result to the section's tables.
 	Summary func(*report.Tables, Result)
+	// Chart returns an SVG, which is published with the tables. It may be nil.
+	Chart func([]Result) []byte
+	// Page is where the tables are published. The default is [report.Page].
+	Page string
 	// Unpublished sections have no place on the page, and run only when they are named.
 	Unpublished bool
+}
+
+// On returns the section with another Page.
+func (s Section) On(page string) Section {
+	s.Page = page
+	return s
 }
 
 // Suite is the workloads of a section on one database.
