@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
@@ -363,4 +364,40 @@ func TestADropRemovesTheStartThatAnOlderReleaseHasLeft(t *testing.T) {
 		assert.Must(db, err)
 		assert.Equal(db, start.Len, 0)
 	})
+}
+
+// L151: until its time of return is stored, the cutoff of a route moves with the clock.
+func TestARouteWhoseReturnWasInterruptedGetsItsTimeOfReturn(t *testing.T) {
+	for name, finish := range map[string]func(db *database, running bank){
+		"from the running process": func(*database, bank) { sleep(2 * time.Minute) },
+		"from the next Open": func(db *database, running bank) {
+			running.kill()
+			db.open(withRoutes("pay"))
+		},
+	} {
+		runCase(t, name, func(db *database) {
+			cutoffMoves := func() bool {
+				before, err := facts.LastDrop(db.Context(), db.logs(factsNamespace), payRoute)
+				assert.Must(db, err)
+				sleep(time.Second)
+				after, err := facts.LastDrop(db.Context(), db.logs(factsNamespace), payRoute)
+				assert.Must(db, err)
+				return before != after
+			}
+
+			db.payLongAgo()
+			b := db.open(withRoutes("pay"))
+			db.dropPayRoute()
+
+			db.fail(factsNamespace, opCommit)
+			b.apply("a", pay("pay", 2))
+			sleep(90 * time.Second)
+			assert.Equal(db, db.hasPayRoute(), true)
+			assert.Equal(db, cutoffMoves(), true)
+
+			db.heal()
+			finish(db, b)
+			assert.Equal(db, cutoffMoves(), false)
+		})
+	}
 }

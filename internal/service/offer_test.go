@@ -165,6 +165,28 @@ func TestAClosingProcessDeliversItsBacklogBeforeAnyOffer(t *testing.T) {
 	}
 }
 
+// L156. Each delivery is of one entry, so one of them ends just before the last.
+func TestAClosingProcessDeliversItsLastEntryBeforeAnyOffer(t *testing.T) {
+	run(t, func(db *database) {
+		other := db.open()
+		var stalls []string
+		slow := service.Subscription("mail", func(ctx context.Context, _ *service.Model, _ ...service.Part) error {
+			stalls = append(stalls, db.log("a").Marks[0].Stall)
+			if err := schedule.Sleep(ctx, 1010*time.Millisecond); err != nil {
+				return err
+			}
+			return assert.Err(other.submit("a", fmt.Sprint(len(stalls)), change{Add: 1}))
+		})
+
+		b := db.open(withViews(slow))
+		b.apply("a", slices.Repeat([]any{change{Add: 1}}, 4)...)
+		b.close()
+
+		assert.EqualSlices(db, stalls, make([]string, 4))
+		assert.Equal(db, db.log("a").Marks[0].Stall, operator.Offered)
+	})
+}
+
 func TestADeliveryThatFailsDuringCloseIsNotOffered(t *testing.T) {
 	run(t, func(db *database) {
 		d := newRollingDeployment(db)
