@@ -164,6 +164,6 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 	r.listTimeout = r.Timeout
 	r.pace = pace.New(s.Rate)
 	r.startsEarly = fair.StartsEarly(ctx, s)
-	r.configureQueues()
+	r.configureQueues(fair.YieldingOf(ctx, s))
 	return r
 }

@@ -60,3 +60,27 @@ func (r *sweep[K, ID]) slotAwaiter(slot *fair.Slot) fair.AwaitSlot {
 		return !withdrawn
 	}
 }
+
+// startPromptKeysLocked starts the woken keys that are not late yet, ahead of those that are. It is for a sweeper that
+// is yielding the store. If every key waited its turn, every visit would be late and need the extra store calls, and
+// the store might never have the capacity to catch up.
+func (r *sweep[K, ID]) startPromptKeysLocked() {
+	q := &r.queues[wokenQueue]
+
+	for ; len(q.waiting) > 0 && r.ctx.Err() == nil; q.waiting = q.waiting[:len(q.waiting)-1] {
+		newest := q.waiting[len(q.waiting)-1]
+		if !r.waitsInLocked(newest, wokenQueue) {
+			continue
+		}
+
+		e := r.keys[newest]
+		if time.Since(e.queuedAt) >= lateAfter {
+			return
+		}
+		slot, _ := q.slots.Take()
+		if slot == nil {
+			return
+		}
+		r.startLocked(newest, e, slot, false)
+	}
+}

@@ -68,10 +68,11 @@ func (q *visitQueue[K]) pop() {
 }
 
 // configureQueues sets the limits of each queue's slots.
-func (r *sweep[K, ID]) configureQueues() {
+func (r *sweep[K, ID]) configureQueues(yielding func() bool) {
 	for id := range queueCount {
 		slots := &r.queues[id].slots
 		slots.Limit = r.Concurrency
+		slots.Yielding = yielding
 		if r.Isolate {
 			slots.MaxSlow = maxSlowVisits
 			slots.MinPatience = minSlowAfter
@@ -135,6 +136,10 @@ func (r *sweep[K, ID]) fillSlotsLocked(id queueID) {
 	// Visits that have started without a slot (see sweep_early.go) get their slots before any new visit does.
 	grantWait := q.slots.Grant()
 	r.fillSlotsLaterLocked(id, grantWait)
+
+	if id == wokenQueue && q.slots.IsYielding() {
+		r.startPromptKeysLocked()
+	}
 
 	for !q.isEmpty() && r.ctx.Err() == nil {
 		key := q.peek()

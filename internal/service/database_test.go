@@ -38,6 +38,7 @@ const (
 	opEntries   = "entries"
 	opCommit    = "commit"
 	opCommitted = "committed" // the response to a commit that has succeeded
+	opMove      = "move"      // a write of a checkpoint
 	opRegister  = "register"
 	opList      = "list"
 	opScan      = "scan" // a listing of the pending keys of a view
@@ -310,6 +311,13 @@ func (e engine) CommitLog(
 		return 0, nil, err
 	}
 	return fence, marks, e.enter(ctx, opCommitted, key)
+}
+
+func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
+	if err := e.enter(ctx, opMove, key); err != nil {
+		return backends.Mark{}, err
+	}
+	return e.LogEngine.MoveMark(ctx, key, read, move)
 }
 
 func (e engine) Register(ctx context.Context, view string) error {

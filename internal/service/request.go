@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
@@ -33,10 +34,11 @@ type request struct {
 
 	// These fields are for a caller's command.
 
-	link            *link    // nil unless SubmitAll has queued the request with others of its key
-	expectedOffset  *int64   // the offset that the entry must get, or nil for any
-	staged          *staging // nil if and only if the request is not a caller's command
-	waitedForOutbox bool     // The caller has been through waitForOutbox, so backpressure no longer applies.
+	link            *link     // nil unless SubmitAll has queued the request with others of its key
+	expectedOffset  *int64    // the offset that the entry must get, or nil for any
+	staged          *staging  // nil if and only if the request is not a caller's command
+	waitingSince    time.Time // when the command began to wait for the store: see pressure.go
+	waitedForOutbox bool      // The caller has been through waitForOutbox, so backpressure no longer applies.
 }
 
 // key and idempotencyKey give the ferry and the fold access to the request.

@@ -233,6 +233,7 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 	if read.State.Version != s.model.Version {
 		s.rebuilds.forget(key) // The commit has stored the result of any rebuild, so its progress is not needed.
 	}
+	s.observeCommit(key, &next)
 	s.cacheHead(key, read.Log, next, stateCopy)
 	s.announceCommit(key, read.Len, next.Log)
 	return next, nil

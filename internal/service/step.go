@@ -28,6 +28,8 @@ type stream struct {
 	unread bool  // The log came from Service.guess, and not from a read of the store.
 	unused bool  // No entry has had an effect: see [leavesUnused]. It is false unless the service removes keys.
 	floor  int64 // the earliest time that the next entry may have: see [starts]
+
+	waitingSince time.Time // of the first command that this attempt has appended, or zero
 }
 
 // stepResult is the result of one request: the row with its ID, or the reason why none was stored.
@@ -99,6 +101,10 @@ func (s *Service) step(cur stream, r request) (stream, stepResult, bool) {
 			return cur, stepResult{row: row, err: errOutboxFull}, false
 		}
 		r.staged.record(row)
+
+		if cur.waitingSince.IsZero() {
+			cur.waitingSince = r.waitingSince
+		}
 	}
 
 	cur.unused = cur.unused && leavesUnused(row)

@@ -35,6 +35,8 @@ type sweeper struct {
 	*projected.Sweeper[string, string]
 	view string
 	kind ViewKind // Background for the sweeper of a relay, and otherwise Awaited
+
+	yielding func() bool // relay.Relay.Yielding; nil unless kind is Background
 }
 
 // wire creates the views and their sweepers, and returns the write that the lanes call.
@@ -54,14 +56,19 @@ func (s *Service) wireBackgroundViews() {
 	s.views = slices.Concat([]envelope.View{messages}, routes, subscriptions)
 
 	for _, view := range s.views {
-		r := relay.New(s.Store, view)
-		s.relays = append(s.relays, r)
-		s.addSweeper(r.Sweeper, view.Name, Background)
+		s.addRelay(relay.New(s.Store, view), view.Name)
+	}
+
+	for _, courier := range s.couriers {
+		courier.YieldTo(&s.pressure)
 	}
 
 	// The views that have a courier come first.
 	for _, r := range s.relays[:len(s.couriers)] {
 		r.Sweeper.Concurrency = courierConcurrency
+	}
+	for _, r := range s.relays[len(s.couriers):] {
+		r.Calls = &s.calls
 	}
 }
 
@@ -75,7 +82,7 @@ func (s *Service) wireAwaitedViews() batchWrite {
 
 	write := s.newWrite(s.awaited)
 	if len(views) > 0 {
-		s.addSweeper(projected.NewSweeper(write, s.Store, s.awaited.PendingKeys), s.awaited.Name, Awaited)
+		s.addSweeper(sweeper{Sweeper: projected.NewSweeper(write, s.Store, s.awaited.PendingKeys), view: s.awaited.Name, kind: Awaited})
 	}
 	return write
 }
@@ -99,10 +106,17 @@ func (s *Service) newWrite(view envelope.View) batchWrite {
 	return projected.New(commit, pending, project)
 }
 
+// addRelay adds the relay of a background view, and its sweeper.
+func (s *Service) addRelay(r *relay.Relay, view string) {
+	r.YieldTo(&s.pressure)
+	s.relays = append(s.relays, r)
+	s.addSweeper(sweeper{Sweeper: r.Sweeper, view: view, kind: Background, yielding: r.Yielding})
+}
+
 // addSweeper configures the sweeper of a view, and adds it to the sweepers that Start runs.
-func (s *Service) addSweeper(sw *projected.Sweeper[string, string], view string, kind ViewKind) {
-	s.configureSweeper(sw, view)
-	s.sweepers = append(s.sweepers, sweeper{Sweeper: sw, view: view, kind: kind})
+func (s *Service) addSweeper(sw sweeper) {
+	s.configureSweeper(sw.Sweeper, sw.view)
+	s.sweepers = append(s.sweepers, sw)
 }
 
 // configureSweeper gives the sweeper of a view the settings and the logger of the service.

@@ -24,6 +24,9 @@ const (
 // If enough operations have started early and a slot is free nonetheless, the operation borrows that slot.
 // So preparations that hang cannot stop all others.
 func (s *Slots) StartEarly() (*Slot, time.Duration) {
+	if s.early >= s.Limit && s.IsYielding() {
+		return nil, s.MinPatience
+	}
 	if s.early < s.earlyLimit() {
 		s.early++
 		return &Slot{began: time.Now(), early: true}, 0

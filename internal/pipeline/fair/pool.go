@@ -69,6 +69,14 @@ func (p *Pool) Release(slot *Slot, succeeded bool) {
 	}
 }
 
+// SetLimit changes [Slots].Limit. Waiting goroutines notice a higher limit at the next release.
+func (p *Pool) SetLimit(limit int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.slots.Limit = limit
+}
+
 // Patience returns the duration after which an operation is slow: see [Slots.Patience].
 func (p *Pool) Patience() time.Duration {
 	p.mu.Lock()

@@ -19,6 +19,9 @@ type Slots struct {
 	Limit, MaxSlow int
 	// MinPatience is the shortest time for which an operation counts.
 	MinPatience time.Duration
+	// Yielding, if it is not nil, reports whether the operations are being held back in favour of other work. More
+	// operations would then only wait too. So slow ones keep their slots, and at most Limit start early.
+	Yielding func() bool
 
 	counted list.List     // of *Slot; the operations that count against Limit, the oldest first
 	slow    int           // the operations that count against MaxSlow instead: the slow and the finished ones
@@ -63,7 +66,7 @@ func (s *Slots) Take() (*Slot, time.Duration) {
 // ensureCapacity reports whether one more operation may be counted. If the limit is reached and the oldest operation
 // has become slow, it stops counting that one. If free is false, wait is the time that [Slots.Take] returns.
 func (s *Slots) ensureCapacity() (free bool, wait time.Duration) {
-	if s.counted.Len() >= s.Limit {
+	for s.counted.Len() >= s.Limit { // It repeats only if Limit was lowered.
 		if s.slow >= s.MaxSlow {
 			return false, 0
 		}
@@ -71,6 +74,9 @@ func (s *Slots) ensureCapacity() (free bool, wait time.Duration) {
 		oldest, _ := s.counted.Front().Value.(*Slot)
 		if wait := s.Patience() - time.Since(oldest.began); wait > 0 {
 			return false, wait
+		}
+		if s.IsYielding() {
+			return false, s.MinPatience
 		}
 		s.markSlow(oldest)
 	}

@@ -156,7 +156,7 @@ func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, 
 	// unavoidable.
 	switch {
 	case mark.Stall != "":
-		return true // A retry after a failure repeats entries anyway.
+		return !r.mayHaveMissedRetry(mark) // A retry after a failure repeats entries anyway.
 	case r.view.Name == envelope.TimersView:
 		return true // No process owns a bucket of timers that has just become due.
 	case envelope.Sends(r.view.Name):
@@ -167,6 +167,21 @@ func (r *Relay) mayDeliver(ctx context.Context, key string, mark backends.Mark, 
 		}
 	}
 	return false
+}
+
+// rereadTime is how long a relay that has yielded the store may need to read all pending keys.
+const rereadTime = time.Minute
+
+// mayHaveMissedRetry reports whether another process may be retrying the failed checkpoint mark unnoticed, so that
+// this one should watch the fence first.
+//
+// A process normally reads a key within a scan of its failure, and so notices every later retry. One that has yielded
+// may first read the key after the outage, while another process is delivering it with success.
+func (r *Relay) mayHaveMissedRetry(mark backends.Mark) bool {
+	if envelope.Sends(r.view.Name) || operator.HasRetry(mark.Stall) {
+		return false // A repeated letter is harmless, and an operator is waiting for a requested retry.
+	}
+	return r.catchUp.pressure.sinceLate() < rereadTime
 }
 
 // abandoned reports whether the checkpoint's fence has been unchanged for so long that the key may be taken over.

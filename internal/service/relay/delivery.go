@@ -43,14 +43,14 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	defer cancel()
 
 	// Most deliveries end before the first heartbeat is due. Starting the heartbeat from a timer saves them a goroutine.
-	done := make(chan struct{})
+	running, finish := context.WithCancel(context.Background())
 	heartbeatEnded := make(chan struct{})
 	firstHeartbeat := time.AfterFunc(heartbeatInterval, func() {
 		defer close(heartbeatEnded)
-		d.heartbeat(ctx, done, cancel)
+		d.heartbeat(ctx, running, cancel)
 	})
 	defer func() {
-		close(done)
+		finish()
 		started := !firstHeartbeat.Stop()
 		if started {
 			<-heartbeatEnded
@@ -64,18 +64,24 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	return err
 }
 
-// heartbeat keeps other processes from taking the key over until done is closed. If one has done so anyway, it calls
-// onTakeover and returns.
-func (d *delivery) heartbeat(ctx context.Context, done <-chan struct{}, onTakeover func()) {
+// heartbeat keeps other processes from taking the key over until running ends, which does not cancel a write. If one
+// has taken the key anyway, it calls onTakeover and returns.
+func (d *delivery) heartbeat(ctx, running context.Context, onTakeover func()) {
 	for ctx.Err() == nil {
+		slot, err := d.relay.heartbeats.enter(running)
+		if err != nil {
+			return
+		}
 		pause, err := d.renewFenceIfDue(ctx)
+		d.relay.heartbeats.leave(slot)
+
 		if failure.IsConflict(err) {
 			onTakeover()
 			return
 		}
 
 		select {
-		case <-done:
+		case <-running.Done():
 			return
 		case <-time.After(pause):
 		}
@@ -85,6 +91,10 @@ func (d *delivery) heartbeat(ctx context.Context, done <-chan struct{}, onTakeov
 // renewFenceIfDue makes one heartbeat, and returns the time until the next. The projection's writes of the checkpoint
 // count as heartbeats. Another write right after one of them would only delay the key's next delivery.
 func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, err error) {
+	if d.relay.savesWrites() {
+		return heartbeatInterval, nil
+	}
+
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 
@@ -96,6 +106,12 @@ func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, er
 
 // renewFence rewrites the checkpoint so that only its fence changes. It also takes an offer.
 func (d *delivery) renewFence(ctx context.Context) error {
+	slot, err := d.relay.catchUp.enter(ctx)
+	if err != nil {
+		return errNoSlot
+	}
+	defer d.relay.catchUp.leave(slot)
+
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 
@@ -136,6 +152,10 @@ func (d *delivery) Entries(ctx context.Context, key string, from, to int64) iter
 // Move writes the checkpoint for the projection. It ignores the checkpoint that the projection passes, whose fence
 // the heartbeat may have replaced.
 func (d *delivery) Move(ctx context.Context, _ string, _ backends.Mark, move backends.Move) (backends.Mark, error) {
+	// The wait for a running heartbeat and the write count as two calls, because each may take a round trip.
+	waitBegan := d.relay.Calls.Begin()
+	defer d.relay.Calls.End(waitBegan)
+
 	if move.Shown == d.log.Len {
 		// The handler is done, so the visit gives up its concurrency slot before this last write.
 		fair.Finishing(ctx)
@@ -143,6 +163,9 @@ func (d *delivery) Move(ctx context.Context, _ string, _ backends.Mark, move bac
 
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
+
+	writeBegan := d.relay.Calls.Begin()
+	defer d.relay.Calls.End(writeBegan)
 
 	err := d.writeCheckpointLocked(ctx, move)
 	return d.mark, err

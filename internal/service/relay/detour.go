@@ -72,7 +72,7 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (nextAf
 	defer cancel()
 
 	lease := NewLease()
-	log, err := envelope.ReadMarks(readCtx, c.store, key)
+	log, err := c.readCheckpoints(readCtx, key)
 	if err != nil {
 		return 0, err
 	}
@@ -107,6 +107,17 @@ func (c *Courier) makeDetour(ctx context.Context, key string, s *sender) (nextAf
 		}
 	}
 	return minBackoff, nil // The next detour reads the checkpoint again, with a new lease.
+}
+
+// readCheckpoints makes the first read of a detour, which yields to late commands.
+func (c *Courier) readCheckpoints(ctx context.Context, key string) (envelope.Log, error) {
+	slot, err := c.detourReads.enter(ctx)
+	if err != nil {
+		return envelope.Log{}, err
+	}
+	defer c.detourReads.leave(slot)
+
+	return envelope.ReadMarks(ctx, c.store, key)
 }
 
 // canResume reports whether the progress in d is still valid for the log of key, which now has the given checkpoint and

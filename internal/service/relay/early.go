@@ -18,7 +18,7 @@ import (
 // entries.
 const maxReadAhead = 16
 
-// errNoSlot ends a delivery that has started early, and has not got its concurrency slot in time.
+// errNoSlot ends a delivery that has waited too long for its concurrency slot, or at a [gate].
 var errNoSlot = errors.New("the delivery got no slot")
 
 // awaitSlot blocks until the delivery has a concurrency slot, and may call its view. A delivery that has started

@@ -30,9 +30,13 @@ const (
 type Relay struct {
 	// Sweeper does the deliveries. The caller configures and runs it.
 	Sweeper *projected.Sweeper[string, string]
+	// Calls is nil unless the view is a subscription. The caller sets it before it runs Sweeper.
+	Calls *Calls
 
 	store envelope.Store
 	view  envelope.View
+
+	catchUp, heartbeats *gate // see gate.go
 
 	mu     sync.Mutex
 	claims map[string]*claim // guarded by mu; one for each pending key that this process knows
@@ -48,6 +52,9 @@ func New(store envelope.Store, view envelope.View) *Relay {
 		view:   view,
 		claims: map[string]*claim{},
 		handed: handover{tails: map[string]tail{}},
+
+		catchUp:    newGate(maxCatchUpCalls),
+		heartbeats: newGate(maxHeartbeats),
 	}
 
 	// NewSweeper requires a complete ProjectedWrite, but the sweeper uses it only to read and to project. So the fold

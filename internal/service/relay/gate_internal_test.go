@@ -1,0 +1,173 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/projected"
+)
+
+// makeLate reports enough late commands to p, and returns it.
+func makeLate(p *Pressure) *Pressure {
+	for key := range lateKeys {
+		p.Late(fmt.Sprint(key))
+	}
+	return p
+}
+
+func TestWhenCommandsAreLate(t *testing.T) {
+	const quick = 10 * time.Millisecond
+	for name, test := range map[string]struct {
+		usual, slow time.Duration
+		slowEvery   int
+		slowKeys    int
+		want        bool
+	}{
+		"every second one is slow":  {quick, quick + LateAfter, 2, 100, true},
+		"every eighth one is slow":  {quick, time.Minute, 8, 8, true},
+		"every tenth one is slow":   {quick, time.Minute, 10, 100, false},
+		"only seven keys are slow":  {quick, time.Minute, 2, 7, false},
+		"they are not slow enough":  {quick, LateAfter, 2, 100, false},
+		"the store was never quick": {3 * time.Second, 4 * time.Second, 2, 100, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				var p Pressure
+				for i := range 1000 {
+					if i%test.slowEvery == 0 {
+						p.Committed(fmt.Sprint(i/test.slowEvery%test.slowKeys), test.slow)
+					} else {
+						p.Committed("other", test.usual)
+					}
+				}
+				assert.Equal(t, p.sinceLate() == 0, test.want)
+			})
+		})
+	}
+}
+
+// L174.
+func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		const callers = 100
+		g := newGate(2)
+		g.pressure = makeLate(new(Pressure))
+
+		var inFlight atomic.Int64
+		var load sync.WaitGroup
+		t.Cleanup(load.Wait)
+		for range callers {
+			load.Go(func() {
+				for t.Context().Err() == nil {
+					slot, _ := g.enter(t.Context()) // It fails only when the test is over.
+					inFlight.Add(1)
+					time.Sleep(300 * time.Millisecond)
+					inFlight.Add(-1)
+					g.leave(slot)
+				}
+			})
+		}
+
+		time.Sleep(time.Second)
+		for _, want := range []int64{2, 4, 8, 16, 32, callers} {
+			synctest.Wait()
+			assert.Equal(t, inFlight.Load(), want)
+			time.Sleep(widenEvery)
+		}
+
+		makeLate(g.pressure)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		assert.Equal(t, inFlight.Load(), 2)
+	})
+}
+
+// fill takes every slot of g with a call that hangs.
+func fill(t *testing.T, g *gate) {
+	for range g.limit {
+		assert.Must(t, assert.Err(g.enter(t.Context())))
+	}
+}
+
+func TestCallsThatHangDoNotCloseAGate(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		g := newGate(2)
+		g.pressure = makeLate(new(Pressure))
+		fill(t, g)
+
+		ctx, cancel := context.WithTimeout(t.Context(), LateAfter+time.Millisecond)
+		defer cancel()
+		assert.NoError(t, assert.Err(g.enter(ctx)))
+	})
+}
+
+// L174: the gates are full, and stay so for longer than the visit lasts.
+func TestWhichCallsWaitAtAGate(t *testing.T) {
+	commit := func(p *process) { p.commit(1) }
+	commitEarlier := func(p *process) {
+		p.commit(1)
+		time.Sleep(heartbeatInterval)
+	}
+	commitForASlowHandler := func(p *process) {
+		p.commit(1)
+		p.handle = func(context.Context) error {
+			time.Sleep(1200 * time.Millisecond)
+			return nil
+		}
+	}
+
+	for name, test := range map[string]struct {
+		view    string
+		prepare func(*process)
+		err     error
+		calls   string
+	}{
+		"a prompt delivery does not": {"mail", commit, nil, "handle:0-0 move:1"},
+		"a late message does not":    {envelope.MessagesView, commitEarlier, nil, "read entries handle:0-0 move:1"},
+		"a heartbeat does":           {"mail", commitForASlowHandler, nil, "handle:0-0 move:1"},
+		"a claim does":               {"mail", commitEarlier, projected.ErrBehind, ""},
+		"a read does":                {"mail", func(p *process) { p.commitElsewhere(1) }, projected.ErrBehind, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				p := newProcess(t, test.view)
+				test.prepare(p)
+
+				p.YieldTo(makeLate(new(Pressure)))
+				fill(t, p.catchUp)
+				fill(t, p.heartbeats)
+
+				ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+				defer cancel()
+				assert.ErrorIs(t, p.visitWith(ctx), test.err)
+				assert.Equal(t, p.calls.take(), test.calls)
+			})
+		})
+	}
+}
+
+func TestAProcessThatHasYieldedWatchesAFailedKeyBeforeItRetries(t *testing.T) {
+	for sinceLate, waits := range map[time.Duration]bool{rereadTime - time.Second: true, rereadTime: false} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProcess(t, "mail")
+			_, stored := appendEntries(t, p.shared, "k", emptyEntries(1)...)
+			assert.Must(t, assert.Err(p.shared.Move(t.Context(), "k", stored.Marks[0], backends.Move{Stall: "down"})))
+
+			p.YieldTo(makeLate(new(Pressure)))
+			time.Sleep(sinceLate)
+			if waits {
+				p.wantVisit(projected.ErrBehind, "read")
+				time.Sleep(takeoverAfter)
+			}
+			p.wantVisit(nil, "read move:0 entries handle:0-0 move:1")
+		})
+	}
+}
