@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 
@@ -54,6 +55,28 @@ func concurrentCleanups(t *testing.T, h *handle) {
 	ofLogs := bson.M{"_id": bson.M{"$regex": "/log/"}}
 	check(t, h.database.Collection("goferry").Distinct(t.Context(), "k", ofLogs).Decode(&partitions))
 	assert.Equal(t, len(partitions), remaining)
+}
+
+// L166: in one transaction, both deletions would see the log, and both would succeed.
+func TestTwoDeletionsOfALogInOneBatch(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	h.PairCleanups()
+	fence := h.add(t, "k", 2).Fence
+
+	ctx := within(t, time.Minute)
+	var first, second error
+	var both sync.WaitGroup
+	both.Go(func() { first = h.logs.DeleteLog(ctx, "k", fence) })
+	both.Go(func() { second = h.logs.DeleteLog(ctx, "k", fence) })
+	both.Wait()
+
+	if first != nil {
+		first, second = second, first
+	}
+	check(t, first)
+	wantError(t, second, backends.ErrConflict)
+	assert.Equal(t, h.documents(t), 1)
 }
 
 func TestAShortLogIsDeletedInOneTransaction(t *testing.T) {
