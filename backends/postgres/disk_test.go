@@ -19,6 +19,9 @@ import (
 // writes that succeeded are there, and none of a write that was refused.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("kills a server")
+	}
 	dir := t.TempDir()
 	disk, err := mishap.DiskFor(t, dir)
 	if err != nil {

@@ -120,6 +120,9 @@ func TestServerIsDown(t *testing.T) {
 // After a failover the pool connects to a standby. Reads and writes are refused, and so is Open.
 func TestStandby(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
 	config := newSchema(t)
 	standby, err := server.Standby()
 	if err != nil {

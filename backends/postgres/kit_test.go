@@ -41,6 +41,9 @@ func newLogs(db *postgres.DB) *logs {
 // TestKit runs the kit of the sim package.
 func TestKit(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("kills servers")
+	}
 	t.Run("views", func(t *testing.T) {
 		t.Parallel()
 		s := schema[*views]{of: newViews, config: newSchema(t), server: server}
@@ -69,6 +72,9 @@ func TestKit(t *testing.T) {
 // The stores also pass the kit with each of modes.
 func TestModes(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("runs the kit in each mode")
+	}
 	for name, set := range modes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,6 +19,9 @@ const longLog = 100_000
 // TestLongLog also kills the server after the two processes that write, or cuts its power.
 func TestLongLog(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("writes a very long log")
+	}
 	var serving *pgserver.Server // Nil unless processes write.
 	serve := func(t *testing.T, dir string) *pgserver.Server {
 		t.Helper()

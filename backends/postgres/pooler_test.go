@@ -17,6 +17,9 @@ import (
 // transaction, in each query mode that the documentation allows.
 func TestPooler(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("repeats the suites")
+	}
 	pooler, err := server.Pooler()
 	if err != nil {
 		t.Fatal(err)

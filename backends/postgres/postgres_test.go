@@ -156,5 +156,8 @@ func TestStore(t *testing.T) {
 
 func TestCancelledCommits(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("makes thousands of commits")
+	}
 	storetest.Cancelled(t, kinds[0].Of(newDB(t, nil)), 5000)
 }

@@ -121,6 +121,9 @@ func writeShown(db *postgres.DB) error { return shownKit(nil, inTable).WriteFore
 // commits are those of the store.
 func TestInTxKit(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("kills servers")
+	}
 	testViewKit(t, inTable, "serve and write shown")
 }
 
