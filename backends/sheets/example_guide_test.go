@@ -80,7 +80,7 @@ func ExampleEditPolicy() {
 	id := server.Create("Shop")
 	table := tables.Schema[User]()
 	table.Edits = sheets.ImportEdits
-	queue := sheets.Open(service, id, sheets.Config{Tables: []sheets.Table{table}, Sync: sheets.SyncSweeper})
+	queue := sheets.Open(service, id, sheets.Config{Quota: -1, Tables: []sheets.Table{table}, Sync: sheets.SyncSweeper})
 	err = errors.Join(
 		queue.Initialize(ctx),
 		server.Edit(id, func(e *sheetstest.Editor) { e.Tab("Users").SetRow(1, 0, "bob@example.com", "Bob") }),
