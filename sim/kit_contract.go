@@ -96,6 +96,7 @@ func addName(log []string, name string) (next []string, place int, changed bool)
 // fillInNames sets what is the same for all stores of names.
 func fillInNames[R, S any](k *Kit[R, *backends.Error, string, string, string, S, int], open func(*testing.T) R, pending func(R, context.Context) iter.Seq2[string, error]) {
 	k.Open, k.PendingKeys = open, pending
+	k.ownState = true
 	k.Failure = func() *backends.Error { return &backends.Error{Op: "store", Class: backends.ErrRefused} }
 	k.Key = AnyBytes
 	k.Input = func(_ string, n int) string { return AnyText(n) } // JSON, the default codec, takes only text.

@@ -21,6 +21,10 @@ type faults struct {
 	server Server[*kit.Store]
 	// childTried says that the parts with a child have been run before.
 	childTried bool
+	// unreached names the functions that did not fail when their context expired.
+	unreached []string
+	// ownState says that the kit has defined the record.
+	ownState bool
 }
 
 // run tries each fault that the fields of the Kit allow, in a subtest. At the end it logs what was
@@ -37,6 +41,8 @@ func (f faults) run(t *testing.T) {
 	}{
 		{"a view", "ForProjected or ForRows", f.has.View, nil},
 		{"crashes between row writes", "ForRows", f.has.Rows || !f.has.View, nil},
+		{"state other than IDs", "ForStep with Codec", f.ownState, nil},
+		{"errors inside " + strings.Join(f.unreached, ", "), "Server.Dial, or requests that fail when their context ends", len(f.unreached) == 0 || f.server.Dial != nil, nil},
 		{"delete and create again", "Delete", f.has.Delete, nil},
 		{"parked records", "Park", f.has.Park, nil},
 		{"durability over a restart", "Reopen", f.has.Reopen, nil},
@@ -64,10 +70,9 @@ func (f faults) run(t *testing.T) {
 			})
 		}
 	}
+	not("a replica that lags", "no field adds this: make sure that reads are current")
 	table.Flush() // Writes to a Builder, which never fails.
-	if untried.Len() > 0 {
-		t.Logf("sim: not tried:%s", untried.String())
-	}
+	t.Logf("sim: not tried:%s", untried.String())
 }
 
 func (f faults) checkLimits(t *testing.T) error {

@@ -28,8 +28,8 @@ type NameLog struct {
 // entries below its checkpoint, except those recorded as skipped. It sets Delete if the store has
 // that method. See also [ForViewStore].
 //
-// Finally it registers the view "kit-late" and checks Register, Lag and duplicate IDs, as well as
-// Keys, Trim and Drop if the store has them. For an engine of package durable, also run
+// Finally it registers the view "kit-late" and checks the stored state, Register, Lag and duplicate IDs,
+// as well as Keys, Trim and Drop if the store has them. For an engine of package durable, also run
 // [github.com/goferry/goferry/backends/durable/enginetest].
 func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *testing.T) R) *LogKit[R] {
 	view := projected.Tail("kit", func(_ R, _ context.Context, _ string, rows []backends.At[string, string]) []error {
@@ -152,6 +152,9 @@ func withNames[R backends.LogStore[string, int, string, string]](store R, ctx co
 	return func(log backends.Log[int, string, string], err error) (NameLog, error) {
 		if err != nil {
 			return NameLog{}, err
+		}
+		if log.Len == 0 { // An error of Entries would hide that the read has taken its own for an absent key.
+			return NameLog{Log: log}, nil
 		}
 		all, err := names(store, ctx, key, log.Len)
 		return NameLog{log, all}, err

@@ -31,6 +31,7 @@ func testLogContract[R backends.LogStore[string, int, string, string]](t *testin
 			c.ids = append(c.ids, k.Input(c.key, n))
 		}
 		must(t, c.commit(c.ids[:3]...))
+		c.keepsContents()
 		c.rejectsDuplicates()
 		c.listsKeys()
 		c.registersOldKeys()
@@ -69,6 +70,20 @@ func (c logContract) listedIn(keys iter.Seq2[string, error]) bool {
 		}
 	}
 	return false
+}
+
+// keepsContents checks the state and the entries, because histories compare only IDs.
+func (c logContract) keepsContents() {
+	if state := c.read().State; state != 3 {
+		c.Fatalf("Commit must store the state, and ReadFor must return it: got %d, want 3", state)
+	}
+
+	for at, err := range c.store.Entries(c.Context(), c.key, 0, 3) {
+		must(c.T, err)
+		if at.Entry != at.ID {
+			c.Fatalf("Commit must store each entry, and Entries must return it: got %q, want %q", at.Entry, at.ID)
+		}
+	}
 }
 
 func (c logContract) rejectsDuplicates() {

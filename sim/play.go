@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/goferry/goferry/sim/internal/kit"
@@ -27,7 +28,13 @@ type Scenario struct {
 // History is what happened to one key in a call of [Kit.Play].
 type History struct {
 	// Err names the law that was broken and says what to fix. It is nil if no law was broken.
-	Err  error
+	Err error
+	// ScriptErr names the first step of a [Script] that never happened. It is separate from Err,
+	// because a script may have spare steps on purpose, as when it serves several stores. It is nil
+	// if a law was broken, or if the script was wrapped in another function. Play also prints the
+	// first ScriptErr of a Kit to standard error.
+	ScriptErr error
+
 	text string
 }
 
@@ -47,7 +54,8 @@ func (h *History) String() string { return h.text }
 //			return rapid.IntRange(0, len(options)-1).Draw(t, "next")
 //		})
 //		if history.Err != nil {
-//			t.Fatal(history)
+//			t.Log(history)
+//			t.FailNow() // rapid shrinks only if the message repeats, and each history has a new key.
 //		}
 //	})
 //
@@ -67,11 +75,24 @@ func (k *Kit[R, E, K, I, ID, S, O]) Play(env R, s Scenario, next func(options []
 	for _, calls := range s.Writers {
 		cast.Writers = append(cast.Writers, callsOf(calls))
 	}
+
+	steps := stepsOf(next)
 	h, v := kit.Play(context.Background(), k.subject.Open(env), cast, next)
-	if v == nil {
-		return &History{text: table(h)}
+	if v != nil {
+		return &History{Err: v, text: describe(v)}
 	}
-	return &History{v, describe(v)}
+
+	var events []string
+	for _, step := range h.Steps {
+		events = append(events, step.Name())
+	}
+	scriptErr := checkScript(steps, events)
+	if scriptErr != nil && !k.warnedOfScript {
+		// Play has no test to log to, and examples compare their standard output.
+		fmt.Fprintln(os.Stderr, scriptErr)
+		k.warnedOfScript = true
+	}
+	return &History{ScriptErr: scriptErr, text: table(h)}
 }
 
 // callsOf parses the calls of a writer.
@@ -87,19 +108,4 @@ func callsOf(words string) (calls [][]int) {
 		calls = append(calls, ns)
 	}
 	return calls
-}
-
-// Script returns a function for [Kit.Play]. It chooses an option whose name begins with the first
-// of steps as soon as there is one, then waits for the second in the same way, and so on. In
-// between it chooses the first option, so that nothing goes wrong.
-func Script(steps ...string) func(options []string) int {
-	return func(options []string) int {
-		for i, option := range options {
-			if len(steps) > 0 && strings.HasPrefix(option, steps[0]) {
-				steps = steps[1:]
-				return i
-			}
-		}
-		return 0
-	}
 }

@@ -108,12 +108,18 @@ func TestPurse(t *testing.T) {
 	t.Parallel()
 	store, kit := newPurse()
 	scenario := sim.Scenario{Writers: []string{"ab c", "d ae"}, Sweepers: 1, Retries: 2, Faults: 2, Crashes: 1}
-	rapid.Check(t, func(t *rapid.T) {
-		history := kit.Play(store, scenario, func(options []string) int {
+	rapid.Check(t, playProperty(kit.Play, store, scenario))
+}
+
+// playProperty is the property that the documentation of Play shows.
+func playProperty[R any](play func(R, sim.Scenario, func([]string) int) *sim.History, store R, scenario sim.Scenario) func(*rapid.T) {
+	return func(t *rapid.T) {
+		history := play(store, scenario, func(options []string) int {
 			return rapid.IntRange(0, len(options)-1).Draw(t, "next")
 		})
 		if history.Err != nil {
-			t.Fatal(history)
+			t.Log(history)
+			t.FailNow() // rapid shrinks only if the message repeats, and each history has a new key.
 		}
-	})
+	}
 }

@@ -123,6 +123,9 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 		Failure: func() error { return s.Failure() },
 		Typed:   func(err error) bool { _, ok := errors.AsType[E](err); return ok },
 	}
+	if s.Fold.ReadFor != nil {
+		store.ReadWithoutIDs = func(ctx context.Context, key any) (any, error) { return s.Fold.Read(env, ctx, key.(K)) }
+	}
 	if s.Delete != nil {
 		store.Delete = func(ctx context.Context, key, record any) error {
 			return s.Delete(env, ctx, key.(K), record.(S))

@@ -30,7 +30,8 @@ var (
 		kinds:   []fault{fail, lose, late, refuse},
 	}
 	// lagging is large with reads and listings that return what the store held before. The fences
-	// must prevent that this does harm.
+	// must keep the stored data right. They cannot keep the status Projected true, so that is not
+	// checked for a call that got such a read.
 	lagging = scenario{actors: large.actors, retries: 2, kinds: []fault{stale, lose, late}, lists: true}
 )
 
@@ -74,7 +75,9 @@ func Simulate(t T, effort Effort) {
 		}
 		searched := s.inOrder(s.left / 2)
 		drawn := s.atRandom()
-		t.Logf("sim: %d histories in order, %d at random from seed %d, %d of them with outdated reads", searched, drawn, effort.Seed, s.misled)
+		t.Logf("sim: %d histories in order, %d at random from seed %d, %d of them with an injected outdated read. "+
+			"That checks only the fences: your own reads must be current, or an input can be Projected although the view lacks it",
+			searched, drawn, effort.Seed, s.misled)
 		if s.found != nil {
 			t.Broken(s.found)
 		}

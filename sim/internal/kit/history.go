@@ -34,6 +34,14 @@ type Step struct {
 	Out []string
 }
 
+// Name returns the name of the option of [Play] that leads to the step.
+func (s Step) Name() string {
+	if s.Event == landsLate {
+		return s.Who + "'s " + s.Op + " lands"
+	}
+	return strings.TrimSpace(s.Who + " " + s.Op + " " + s.Event)
+}
+
 // State is what the store holds for the key: the log and the view, and how often the log and the
 // marker have changed.
 type State struct {

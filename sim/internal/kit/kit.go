@@ -3,7 +3,8 @@
 // It uses a store through functions whose types are erased: see [Store]. It tests a store in three
 // ways: [Conform] runs one short script for each law, [Simulate] makes histories of writers and a
 // sweeper, one operation at a time and with faults, and [Stress] lets many goroutines use the store
-// at once. The first two check every operation against the same laws, in a session.
+// at once. The first two check every operation against the same laws, in a session. [Expire] then
+// makes requests fail inside the user's functions.
 //
 // Faults outside of the store are made by the caller of this package. A [Witness] compares what
 // writers were acknowledged with what the store still holds, a [Wire] makes calls through a network
@@ -41,6 +42,9 @@ type Store struct {
 	Write       func(ctx context.Context, key, read, next any) (any, error)
 	View        func(ctx context.Context, key any) ([]any, error)
 	PendingKeys func(ctx context.Context) iter.Seq2[any, error]
+
+	// ReadWithoutIDs is the user's Read if Read above is the user's ReadFor, and otherwise nil.
+	ReadWithoutIDs func(ctx context.Context, key any) (any, error)
 
 	// Project brings the view of record up to date. Each of its operations is performed by do.
 	Project func(do Do, ctx context.Context, key, record any) (left map[any]error, err error)
@@ -114,6 +118,10 @@ type Op struct {
 	// Recall makes a read or a listing return what it would have returned for record, which the
 	// store held before. It is nil for other operations.
 	Recall func(record any)
+	// RowErrs returns what a put has returned for each of IDs. It is nil for other operations.
+	RowErrs func() []error
+	// IDsNow computes the IDs of a missing from its record again. It is nil for other operations.
+	IDsNow func() []any
 }
 
 // Do performs an operation, or makes it fail.
@@ -151,19 +159,21 @@ type Effort struct {
 // Has says which functions the stores under test have.
 type Has struct{ View, Rows, Delete, Park, Reopen, Second bool }
 
-// Test runs Conform, Simulate and Stress. It stops after the first of them that fails, because the
-// others rely on it.
-func Test(t T, has Has, effort Effort) {
+// Test runs Conform, Simulate, Stress and Expire. It stops after the first of them that fails, because
+// the others rely on it. It returns the result of Expire.
+func Test(t T, has Has, effort Effort) (unreached []string) {
 	t.Helper()
 	for _, part := range []func(){
 		func() { Conform(t, has) },
 		func() { Simulate(t, effort) },
 		func() { Stress(t, has, effort) },
+		func() { unreached = Expire(t) },
 	} {
 		if t.Failed() {
 			t.Logf("sim: the rest was not run, because it relies on what failed")
-			return
+			break
 		}
 		part()
 	}
+	return unreached
 }

@@ -24,6 +24,7 @@ func TestSoundStoresPass(t *testing.T) {
 	}{
 		{"whole record", rules{}, false},
 		{"rows", rules{}, true},
+		{"missing names every row", rules{allMissing: true}, true},
 		{"a conflict that does not say that nothing was written", rules{unsureConflict: true}, false},
 	}
 	for _, tt := range tests {
@@ -36,7 +37,7 @@ func TestSoundStoresPass(t *testing.T) {
 				for name, violations := range rec.all {
 					t.Errorf("%s: %v", name, violations)
 				}
-				if said := rec.logs.String(); !strings.Contains(said, "at random from seed") || strings.Contains(said, " 0 of them with outdated reads") {
+				if said := rec.logs.String(); !strings.Contains(said, "at random from seed") || strings.Contains(said, " 0 of them with") {
 					t.Errorf("the simulation did not run, or nobody was misled: %s", said)
 				}
 			})
@@ -79,7 +80,6 @@ func TestScriptsFindBrokenRules(t *testing.T) {
 		{broken{"the clear of rows gives no new fence", rules{projectsTwice: true}, true, kit.NewFence}, 1, "the clear of w2 was for a record whose marker has been cleared since, and was not refused"},
 		{broken{"the marker is cleared without a view", rules{noView: true}, false, kit.Honest}, 12, "the record is not pending, but the view is [] and the log [\"a\"]"},
 		{broken{"the marker is cleared with a row missing", rules{nothingMissing: true}, true, kit.Absences}, 12, "missing returned [] to last sweeper for the entries [\"a\"], and the view is []"},
-		{broken{"every row is missing for ever", rules{allMissing: true}, true, kit.Absences}, 8, "missing returned [\"a\" \"b\" \"c\"] to w2 for the entries [\"a\" \"b\" \"c\"], and the view is [\"a\" \"b\"]"},
 		{broken{"rows are written unconditionally", rules{putsTwice: true}, true, kit.Once}, 2, "the view is [\"a\" \"a\"]"},
 		{broken{"rows are not written", rules{putsNothing: true}, true, kit.ReadBack}, 14, "the put of last sweeper succeeded for the rows [\"a\"], and the view is []"},
 		{broken{"put returns one error for all rows", rules{putAnswersOne: true}, true, kit.PutAnswers}, 1, "w1 got 1 errors for a put of 3 rows"},
@@ -269,6 +269,7 @@ func TestWhatApplies(t *testing.T) {
 	}{
 		{kit.Has{}, []string{
 			kit.Absent.Name, kit.ReadBack.Name, kit.StaleCommit.Name, kit.Replay.Name, kit.Pure.Name, kit.Ended.Name, kit.Mangled.Name, "simulation",
+			"a failed request is reported",
 			"at once: " + kit.AddUp.Name, "at once: " + kit.Neighbours.Name, "at once: " + kit.Definite.Name, "at once: " + kit.Linear.Name,
 		}},
 		{kit.Has{View: true}, []string{

@@ -69,10 +69,22 @@ var (
 
 // The laws of rows.
 var (
-	Absences = Law{"missing answers exactly the rows that are absent",
-		"Missing must look at the rows of the key, and return exactly the entries of the record that have no row."}
+	Absences = Law{"missing names every row that is absent",
+		"Missing must return every entry of the record that has no row under this key. It may also return entries that have one."}
+	Untouched = Law{"missing changes no record in place",
+		"Missing must collect its result in a new slice. Filtering the record's own (s[:0], slices.DeleteFunc) changes the record that put and clear are about to use."}
+	PutAgain = Law{"put accepts a row that is present",
+		"Put must return nil for a row that is already there, because retries and other processes write the same rows. Treat the store's \"already exists\" as success."}
 	PutAnswers = Law{"put answers one error per row",
 		"Put must return exactly one error for each row, in the order of the rows. The error is nil if the row is there now."}
+)
+
+// The laws of failed requests.
+var (
+	ReadFails = Law{"a failed read returns an error",
+		"Only the store's \"not found\" means that something is absent. Return every other error, also that of an ended context or of an iteration that stops early."}
+	WriteFails = Law{"a row that was not written has an error",
+		"Return the error of every write that failed. If put stops early, also for an ended context, it must return an error for each remaining row, because nil means that the row is in the view."}
 )
 
 // The laws of the user's functions and of whole calls.
@@ -81,6 +93,8 @@ var (
 		"Records share memory, also the spare capacity of slices. The step must make new slices and maps (append(slices.Clip(s), x), maps.Clone) and never write to those of the record."}
 	Replay = Law{"a step finds what the record already holds",
 		"The step must look for the identity of its input in the record. If it is there, the step must not apply the input again, and must return changed false."}
+	Window = Law{"a record keeps the IDs of the whole test",
+		fmt.Sprintf("The kit cannot tell an ID that has left a deduplication window, such as fold.Recent, from a lost write. In this test, use a window of at least %d. With Kit.Child or Kit.Server, use one that never fills, such as math.MaxInt.", writers*each)}
 	Truth = Law{"an answer is as it is in the store",
 		"After a call without an error, its inputs must be in the log, and those with the status Projected must be in the view. The step must accept the inputs that the test makes, in any order."}
 )

@@ -121,8 +121,8 @@ func TestAnswerLaws(t *testing.T) {
 		{"a read that fails", Op{Kind: Read}, now, pending, pending, refused, "an operation that nobody disturbs succeeds: the read of w failed, although no other write was in its way and no fault was injected: rejected"},
 
 		{"missing", Op{Kind: Missing, IDs: letters("ab"), Answered: answers("b", false)}, now, pending, pending, nil, ""},
-		{"missing says too little", Op{Kind: Missing, IDs: letters("ab"), Answered: answers("", false)}, now, pending, pending, nil, "missing answers exactly the rows that are absent: missing returned [] to w for the entries [\"a\" \"b\"], and the view is [\"a\"]"},
-		{"missing says too much", Op{Kind: Missing, IDs: letters("ab"), Answered: answers("ab", false)}, now, pending, pending, nil, "missing answers exactly the rows that are absent: missing returned [\"a\" \"b\"] to w for the entries [\"a\" \"b\"], and the view is [\"a\"]"},
+		{"missing says too little", Op{Kind: Missing, IDs: letters("ab"), Answered: answers("", false)}, now, pending, pending, nil, "missing names every row that is absent: missing returned [] to w for the entries [\"a\" \"b\"], and the view is [\"a\"]"},
+		{"missing says too much", Op{Kind: Missing, IDs: letters("ab"), Answered: answers("ab", false)}, now, pending, pending, nil, ""},
 
 		{"a put", Op{Kind: Put, IDs: letters("b")}, now, pending, held("ab", "ab", true), nil, ""},
 		{"a put of nothing", Op{Kind: Put, IDs: letters("b")}, now, pending, pending, nil, "an answered write is read back: the put of w succeeded for the rows [\"b\"], and the view is [\"a\"]"},

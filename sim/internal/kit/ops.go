@@ -51,6 +51,7 @@ func (s *Store) missing(do Do, ctx context.Context, key, record any) (absent []a
 		Kind: Missing, IDs: s.Want(record),
 		Run:      func(ctx context.Context) (err error) { absent, err = s.Rows.Missing(ctx, key, record); return err },
 		Answered: func() ([]any, bool) { return absent, false },
+		IDsNow:   func() []any { return s.Want(record) },
 	})
 	return absent, err
 }
@@ -65,11 +66,13 @@ func (s *Store) put(do Do, ctx context.Context, key, record any, ids []any) []er
 }
 
 func (s *Store) putOp(key, record any, ids []any) Op {
-	return Op{Kind: Put, IDs: ids, Run: func(ctx context.Context) error {
+	var rowErrs []error
+	return Op{Kind: Put, IDs: ids, RowErrs: func() []error { return rowErrs }, Run: func(ctx context.Context) error {
 		answers := s.Rows.Put(ctx, key, record, ids)
 		if len(answers) != len(ids) {
 			return &countError{len(answers), len(ids)}
 		}
+		rowErrs = answers
 		for _, err := range answers {
 			if err != nil {
 				return err
@@ -78,6 +81,23 @@ func (s *Store) putOp(key, record any, ids []any) Op {
 		return nil
 	}}
 }
+
+// rowsWith returns the rows of a put whose errors match. The put must have returned.
+func (op Op) rowsWith(matches func(error) bool) (ids []any) {
+	if op.RowErrs == nil {
+		return nil
+	}
+
+	for i, err := range op.RowErrs() {
+		if matches(err) {
+			ids = append(ids, op.IDs[i])
+		}
+	}
+	return ids
+}
+
+func noError(err error) bool  { return err == nil }
+func anyError(err error) bool { return err != nil }
 
 func (s *Store) clear(do Do, ctx context.Context, key, record any) error {
 	return do(ctx, Op{Kind: Clear, IDs: s.Log(record), Run: func(ctx context.Context) error {

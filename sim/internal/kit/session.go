@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/goferry/goferry/failure"
@@ -19,6 +20,8 @@ type session struct {
 	broken  *Violation
 	// held is the record of state, and former the one before it. They are nil if there is none.
 	held, former *stamped
+	// modified says how missing has first changed its record in place. It is empty if it has not.
+	modified string
 }
 
 // stamped is a record, and the state at which it was seen.
@@ -35,7 +38,7 @@ func newSession(store *Store) *session {
 // broke keeps the first violation, with the history that led to it.
 func (s *session) broke(law Law, format string, args ...any) {
 	if s.broken == nil {
-		s.broken = broke(law, format, args...)
+		s.broken = s.diagnose(broke(law, format, args...))
 		s.broken.History = s.history
 	}
 }
@@ -50,6 +53,9 @@ func (s *session) perform(ctx context.Context, who string, op Op, event string, 
 	}
 	before := s.state
 	err := run(ctx, op)
+	if op.IDsNow != nil && s.modified == "" && !same(op.IDs, op.IDsNow()) {
+		s.modified = fmt.Sprintf("missing changed the entries of its record from %q to %q", op.IDs, op.IDsNow())
+	}
 	if op.Kind.writes() {
 		s.look(context.WithoutCancel(ctx))
 	}
@@ -132,9 +138,12 @@ func answerOf(op Op, err error) (text string, ids []any) {
 // checkAnswer compares what an operation returned with the store before and after it.
 func (s *session) checkAnswer(ctx context.Context, who string, op Op, seen stamp, before State, err error) {
 	changed := before.stamp != s.state.stamp || len(before.View) != len(s.state.View)
+	failedRows := op.rowsWith(anyError)
 	switch {
 	case err == nil:
 		s.checkSuccess(who, op, seen, before)
+	case len(failedRows) > 0 && contains(before.View, failedRows[:1]) && ctx.Err() == nil:
+		s.broke(PutAgain, "the put of %s failed for the row %q, which was in the view already: %s", who, failedRows[0], firstLine(err))
 	case op.Kind.writes() && changed && failure.IsNotWritten(err):
 		s.broke(Definite, "the error of the %s of %s says that nothing was written (%s), but it was written", op.Kind, who, firstLine(err))
 	case errors.As(err, new(*countError)):
@@ -153,7 +162,7 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 	case Read:
 		s.checkRead(who, op)
 	case Missing:
-		if got, _ := op.Answered(); !same(got, without(op.IDs, after.View)) {
+		if got, _ := op.Answered(); !contains(got, without(op.IDs, after.View)) {
 			s.broke(Absences, "missing returned %q to %s for the entries %q, and the view is %q", got, who, op.IDs, after.View)
 		}
 	case Put:

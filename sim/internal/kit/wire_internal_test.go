@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -285,6 +286,71 @@ func TestHarm(t *testing.T) {
 				t.Errorf("got %d faults, %d unknown and %d definite outcomes, and %d writes, want 25, 20 together, and 10", w.Faults, w.Unknown, w.Definite, w.Landed)
 			}
 		})
+	}
+}
+
+// TestHarmWithARequestPerRow has puts of which a fault hits only some rows.
+func TestHarmWithARequestPerRow(t *testing.T) {
+	t.Parallel()
+	refused := &backends.Error{Op: "put", Class: backends.ErrRefused}
+	tests := []struct {
+		name string
+		// after returns the error of a row that follows a failed one. put writes the row.
+		after func(put func() error) error
+		want  string
+	}{
+		{"goes on", func(put func() error) error { return put() }, ""},
+		{"refuses the rest", func(func() error) error { return refused }, ""},
+		{"reports the rest as written", func(func() error) error { return nil }, WriteFails.Name},
+		{"writes the rest and refuses it", func(put func() error) error { put(); return refused }, Definite.Name},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			w := newWire(t, nil)
+			putAll := w.Far.Rows.Put
+			w.Far.Rows.Put = func(ctx context.Context, key, record any, ids []any) []error {
+				errs := make([]error, len(ids))
+				for i := range ids {
+					put := func() error { return putAll(ctx, key, record, ids[i:i+1])[0] }
+					if cmp.Or(errs...) == nil {
+						errs[i] = put()
+					} else {
+						errs[i] = test.after(put)
+					}
+				}
+				return errs
+			}
+
+			v := w.Harm(t.Context())
+			if law, _, _ := strings.Cut(textOf(v), ":"); law != test.want {
+				t.Errorf("got %v, want the law %q", v, test.want)
+			}
+		})
+	}
+}
+
+// The refusal of one row says nothing about the others.
+func TestJudgeTakesEachRowAlone(t *testing.T) {
+	t.Parallel()
+	refused := &rejection{sure: true}
+	put := Op{Kind: Put, IDs: letters("abc"), RowErrs: func() []error { return []error{refused, nil, refused} }}
+	v := &victim{session: &session{history: &History{}, state: holds("abc", "ab", true)}, w: &Wire{}}
+	if v.judge(put, holds("abc", "a", true), refused); v.broken != nil || v.w.Definite != 1 {
+		t.Errorf("got %v and %d definite outcomes, want no law broken and 1", v.broken, v.w.Definite)
+	}
+}
+
+func TestALostReadIsNoAbsentKey(t *testing.T) {
+	t.Parallel()
+	w := newWire(t, nil)
+	read := w.Far.Read
+	w.Far.Read = func(ctx context.Context, key any) (any, error) {
+		record, _ := read(ctx, key)
+		return record, nil
+	}
+	if v := w.Harm(t.Context()); v == nil || v.Law != ReadFails {
+		t.Errorf("got %v, want the law %q", v, ReadFails.Name)
 	}
 }
 

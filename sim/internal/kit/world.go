@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/schedule"
@@ -140,10 +139,10 @@ func (w *world) names() []string {
 	for i, o := range w.options {
 		if o.p == nil {
 			l := w.network[o.letter]
-			names[i] = fmt.Sprintf("%s's %s lands", l.from, l.op.Kind)
+			names[i] = Step{Who: l.from, Op: string(l.op.Kind), Event: landsLate}.Name()
 			continue
 		}
-		names[i] = strings.TrimSpace(fmt.Sprint(o.p.name, " ", o.p.op.Kind, " ", o.fault))
+		names[i] = Step{Who: o.p.name, Op: string(o.p.op.Kind), Event: o.fault.String()}.Name()
 	}
 	return names
 }
@@ -323,9 +322,12 @@ func (w *world) noteNetwork() {
 	}
 }
 
+// landsLate is the event of a delayed write that is performed.
+const landsLate = "lands late"
+
 // deliver performs a delayed write. No process gets its result, but it is checked against the laws.
 func (w *world) deliver(l letter) {
-	w.perform(l.ctx, l.from, l.op, "lands late", l.seen)
+	w.perform(l.ctx, l.from, l.op, landsLate, l.seen)
 	w.noteNetwork()
 }
 

@@ -1,0 +1,46 @@
+package kit
+
+import (
+	"slices"
+
+	"github.com/goferry/goferry/failure"
+)
+
+// diagnose returns the cause of a violation if that is known, and otherwise the violation itself. Neither cause
+// fails a store by itself: a window may be large enough, and a changed record may never be used again.
+func (s *session) diagnose(v *Violation) *Violation {
+	if s.modified != "" {
+		return broke(Untouched, "%s, and after that: %s", s.modified, v.Text)
+	}
+
+	lostEntries := slices.Contains([]Law{Grows, Follows, AddUp, Durable, Whole}, v.Law)
+	if lostEntries && s.held != nil {
+		if full, err := s.windowIsFull(s.held.record); full && err == nil {
+			return broke(Window, "the step keeps only %d IDs", len(s.state.Log))
+		}
+	}
+	return v
+}
+
+// windowIsFull reports whether the step drops an ID of record to make room for another. The error is a panic of
+// the step.
+func (s *session) windowIsFull(record any) (full bool, err error) {
+	defer failure.Recover(&err)
+
+	before := s.store.Log(record)
+	known := setOf(before)
+	unused := 0
+	for unused < len(before) && known[s.store.ID(s.key, unused)] {
+		unused++
+	}
+
+	next, changed := s.store.Step(record, s.key, unused)
+	if !changed {
+		return false, nil
+	}
+	after := s.store.Log(next)
+	return len(after) <= len(before) && !contains(after, before), nil
+}
+
+// namesCause reports whether the law is more precise than that of any script.
+func (l Law) namesCause() bool { return l == Untouched || l == Window || l == PutAgain }
