@@ -29,8 +29,8 @@ type NameLog struct {
 // that method. See also [ForViewStore].
 //
 // Finally it registers the view "kit-late" and checks the stored state, Register, Lag and duplicate IDs,
-// as well as Keys, Trim and Drop if the store has them. For an engine of package durable, also run
-// [github.com/goferry/goferry/backends/durable/enginetest].
+// as well as Keys, Trim and Drop if the store has them. For an engine of package durable,
+// also run [github.com/goferry/goferry/backends/durable/enginetest].
 func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *testing.T) R) *LogKit[R] {
 	view := projected.Tail("kit", func(_ R, _ context.Context, _ string, rows []backends.At[string, string]) []error {
 		return make([]error, len(rows))
@@ -73,6 +73,9 @@ func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *
 // ForLogView is [ForLogStore] with your own view, and a function that returns the names in a key's
 // view. The kit inspects the state between a commit and its projection: give a view of
 // [projected.InTx] the store's Commit, except in a [Child] process.
+//
+// The kit expects the view and its checkpoint to change together. So it can wrongly fail a
+// [projected.Tail] whose rows were written before the update of its checkpoint was refused.
 func ForLogView[R backends.LogStore[string, int, string, string]](
 	open func(t *testing.T) R,
 	view projected.LogView[R, string, string, backends.Log[int, string, string]],
