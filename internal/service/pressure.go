@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/service/relay"
 )
 
@@ -20,11 +19,11 @@ func (s *Service) observeCommit(key string, committed *stream) {
 	}
 }
 
-// observeFailure reports a command that the lanes have failed with err, if it has failed for want of time or capacity.
-// Under overload the lanes serve the newest commands first, so the commits alone may all look prompt.
+// observeFailure reports a command that the lanes have failed with err, if its caller has given up after a long wait.
+// Under overload the lanes serve the newest commands first, so the commits alone may show nothing.
 func (s *Service) observeFailure(r request, err error) {
-	gaveUp := errors.Is(err, context.Canceled) && time.Since(r.waitingSince) >= relay.LateAfter
-	if gaveUp || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ferry.ErrOverloaded) {
+	gaveUp := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	if gaveUp && time.Since(r.waitingSince) >= relay.LateAfter {
 		s.pressure.Late(r.To)
 	}
 }

@@ -22,7 +22,8 @@ func TestWhichCommandsMakeABacklogYield(t *testing.T) {
 		yields                bool
 	}{
 		"a slow commit":         {commit: 2 * time.Second, deadline: never, cancelAfter: never, yields: true},
-		"a missed deadline":     {commit: time.Second, deadline: time.Second / 2, cancelAfter: never, yields: true},
+		"a missed deadline":     {commit: time.Minute, deadline: 2 * time.Second, cancelAfter: never, yields: true},
+		"a short deadline":      {commit: time.Second, deadline: time.Second / 2, cancelAfter: never},
 		"a late cancellation":   {commit: time.Minute, deadline: never, cancelAfter: 2 * time.Second, yields: true},
 		"an early cancellation": {commit: time.Second, deadline: never, cancelAfter: time.Second / 2},
 		"a commit of a second":  {commit: time.Second, deadline: never, cancelAfter: never},
@@ -78,4 +79,30 @@ func (db *database) readsOfANewBacklog() int {
 		}
 	}
 	return reads
+}
+
+func TestAClosingServiceDoesNotYield(t *testing.T) {
+	run(t, func(db *database) {
+		m := &mailer{sent: map[string]int{}}
+		b := db.open(withViews(service.Subscription("mail", m.send)))
+		b.apply("quick", change{Add: 1})
+
+		db.delay(opCommit, 2*time.Second)
+		var commands sync.WaitGroup
+		for key := range 8 {
+			commands.Go(func() { assert.NoError(db, assert.Err(b.submit(fmt.Sprint(key), "id", change{Add: 1}))) })
+		}
+		commands.Wait()
+		db.heal()
+
+		writer := db.open()
+		for key := range 300 {
+			writer.apply(fmt.Sprint("old", key), change{Add: 1})
+		}
+		db.delay(opMarks, 200*time.Millisecond)
+		db.delay(opMove, 200*time.Millisecond)
+
+		b.close()
+		assert.Equal(db, len(m.sent), 1+8+300)
+	})
 }

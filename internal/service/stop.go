@@ -8,14 +8,16 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+// stopTime is what finishCalls leaves to the rest of Close, so that its wait does not make Close miss a deadline. A
+// cancelled delivery may try for a second to write its checkpoint.
+const stopTime = 1500 * time.Millisecond
+
 // finishCalls is the last step of Close before it cancels the background work. It lets no further call of a
 // subscription begin, and waits for the running ones and for their checkpoints: see [relay.Calls].
-//
-// It leaves half of the time of ctx to the rest of Close, so that the wait cannot make Close fail.
 func (s *Service) finishCalls(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-stopTime))
 		defer cancel()
 	}
 

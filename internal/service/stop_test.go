@@ -79,7 +79,7 @@ func TestCloseWithABacklogRepeatsNothing(t *testing.T) {
 func TestCloseWaitsForACallOnlyWithinLimits(t *testing.T) {
 	for name, test := range map[string]struct{ deadline, want time.Duration }{
 		"until the call is two seconds old": {deadline: time.Hour, want: 6500 * time.Millisecond},
-		"for half of the remaining time":    {deadline: 6 * time.Second, want: 5500 * time.Millisecond},
+		"until shortly before the deadline": {deadline: 7 * time.Second, want: 5500 * time.Millisecond},
 	} {
 		runCase(t, name, func(db *database) {
 			m := &mailer{takes: 4500 * time.Millisecond, sent: map[string]int{}}

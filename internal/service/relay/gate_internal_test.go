@@ -26,21 +26,24 @@ func makeLate(p *Pressure) *Pressure {
 func TestWhenCommandsAreLate(t *testing.T) {
 	const quick = 10 * time.Millisecond
 	for name, test := range map[string]struct {
-		usual, slow time.Duration
-		slowEvery   int
-		slowKeys    int
-		want        bool
+		quickest, usual, slow time.Duration
+		slowEvery             int
+		slowKeys              int
+		want                  bool
 	}{
-		"every second one is slow":  {quick, quick + LateAfter, 2, 100, true},
-		"every eighth one is slow":  {quick, time.Minute, 8, 8, true},
-		"every tenth one is slow":   {quick, time.Minute, 10, 100, false},
-		"only seven keys are slow":  {quick, time.Minute, 2, 7, false},
-		"they are not slow enough":  {quick, LateAfter, 2, 100, false},
-		"the store was never quick": {3 * time.Second, 4 * time.Second, 2, 100, false},
+		"every second one is slow":  {quick, time.Second, quick + LateAfter, 2, 100, true},
+		"every eighth one is slow":  {quick, time.Second, time.Minute, 8, 8, true},
+		"every tenth one is slow":   {quick, time.Second, time.Minute, 10, 100, false},
+		"only seven keys are slow":  {quick, time.Second, time.Minute, 2, 7, false},
+		"they are not slow enough":  {quick, time.Second, LateAfter, 2, 100, false},
+		"the store was never quick": {3 * time.Second, 4 * time.Second, 4 * time.Second, 2, 100, false},
+		"the others are quick":      {quick, quickMargin, time.Minute, 2, 100, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				var p Pressure
+				p.Committed("first", test.usual)
+				p.Committed("second", test.quickest)
 				for i := range 1000 {
 					if i%test.slowEvery == 0 {
 						p.Committed(fmt.Sprint(i/test.slowEvery%test.slowKeys), test.slow)

@@ -17,6 +17,9 @@ const (
 	// hot key, a locked key or an occasional slow call says nothing about the store as a whole.
 	lateKeys   = 8
 	lateWindow = 64
+
+	// A commit within quickMargin of the quickest shows that the store has no queue, however many keys hang.
+	quickMargin = 100 * time.Millisecond
 )
 
 // Pressure knows when the commands of a service were last late, so that its deliveries can yield the store to them:
@@ -32,14 +35,21 @@ type Pressure struct {
 
 // Committed records a commit to key, and how long the first of its commands has waited for it.
 func (p *Pressure) Committed(key string, waited time.Duration) {
-	switch quickest := p.quickest.Load(); {
-	case quickest == nil || waited < *quickest:
+	var delay time.Duration
+	if quickest := p.quickest.Load(); quickest != nil && waited >= *quickest {
+		delay = waited - *quickest
+	} else {
 		p.quickest.CompareAndSwap(quickest, new(waited)) // If a concurrent commit wins, its wait is short too.
-	case waited >= *quickest+LateAfter:
-		p.Late(key)
-		return
 	}
-	p.observations.Add(1)
+
+	switch {
+	case delay >= LateAfter:
+		p.Late(key)
+	case delay < quickMargin:
+		p.observations.Add(lateWindow) // The late commands before this one no longer count.
+	default:
+		p.observations.Add(1)
+	}
 }
 
 // Late records a late command of key.
@@ -56,6 +66,13 @@ func (p *Pressure) Late(key string) {
 
 	if len(p.lastLate) >= lateKeys {
 		p.lateAt.Store(new(time.Now()))
+	}
+}
+
+// Relieve opens the gates at once. It is for a closing service, which has no commands left to yield to.
+func (p *Pressure) Relieve() {
+	if p.sinceLate() < openAfter {
+		p.lateAt.Store(new(time.Now().Add(-openAfter)))
 	}
 }
 
