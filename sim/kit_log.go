@@ -73,9 +73,6 @@ func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *
 // ForLogView is [ForLogStore] with your own view, and a function that returns the names in a key's
 // view. The kit inspects the state between a commit and its projection: give a view of
 // [projected.InTx] the store's Commit, except in a [Child] process.
-//
-// The kit expects the view and its checkpoint to change together. So it can wrongly fail a
-// [projected.Tail] whose rows were written before the update of its checkpoint was refused.
 func ForLogView[R backends.LogStore[string, int, string, string]](
 	open func(t *testing.T) R,
 	view projected.LogView[R, string, string, backends.Log[int, string, string]],
@@ -115,6 +112,7 @@ func ForLogView[R backends.LogStore[string, int, string, string]](
 		return NameLog{Log: log}, err
 	}
 	k.subject.OwnMarks = true
+	k.subject.Checkpoint = projectedEntries
 	fillInNames(k, open, view.PendingKeys)
 	if open != nil {
 		k.Open = func(t *testing.T) R {
@@ -126,6 +124,16 @@ func ForLogView[R backends.LogStore[string, int, string, string]](
 	k.Log = func(log NameLog) []string { return log.all }
 	k.View = shown
 	return k
+}
+
+// projectedEntries returns how many entries the checkpoints of log record as projected. It adds up
+// all checkpoints, because a view made by [projected.Views] has several.
+func projectedEntries(log NameLog) int64 {
+	var count int64
+	for _, mark := range log.Marks {
+		count += mark.Shown - int64(mark.Left)
+	}
+	return count
 }
 
 // leaveAndShow moves a mark to the end of its log. Of the entries that the view lacks, it leaves

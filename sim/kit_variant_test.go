@@ -228,7 +228,6 @@ func (v logVariant) test(t *testing.T) {
 	kit := sim.ForLogStore(open)
 	if v.put != nil {
 		kit = sim.ForLogView(open, projected.Tail("rows", logVariant.putEntries), logVariant.shown)
-		kit.Seed = 1 // A rare history fails a correct Tail: see ForLogView.
 	}
 	kit.VirtualTime, kit.Histories = true, variantHistories
 	kit.Test(t)

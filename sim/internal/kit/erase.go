@@ -36,8 +36,9 @@ type Subject[R any, E error, K comparable, I any, ID comparable, S, O any] struc
 	Delete func(R, context.Context, K, S) error
 	Park   func(R, context.Context, K, S) error
 
-	// OwnMarks is that of [Store].
-	OwnMarks bool
+	// OwnMarks and Checkpoint are those of [Store].
+	OwnMarks   bool
+	Checkpoint func(S) int64
 
 	keys  int // given out
 	known map[K]int
@@ -125,6 +126,9 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 	}
 	if s.Fold.ReadFor != nil {
 		store.ReadWithoutIDs = func(ctx context.Context, key any) (any, error) { return s.Fold.Read(env, ctx, key.(K)) }
+	}
+	if s.OwnMarks {
+		store.Checkpoint = func(record any) int64 { return s.Checkpoint(record.(S)) }
 	}
 	if s.Delete != nil {
 		store.Delete = func(ctx context.Context, key, record any) error {

@@ -48,8 +48,9 @@ type State struct {
 	Log, View []any
 	Pending   bool
 	stamp
-	want   []any
-	parked bool
+	want       []any
+	parked     bool
+	checkpoint int64
 }
 
 // Writes returns how many changes there have been.

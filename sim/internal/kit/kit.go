@@ -37,6 +37,9 @@ type Store struct {
 	// OwnMarks says that the marker is not under the record's fence, as that of a log is not: an
 	// older record may be projected, and what came later stays pending.
 	OwnMarks bool
+	// Checkpoint returns how many entries a log records as projected. It is set only with OwnMarks.
+	// The view may have more, because its rows may be written first.
+	Checkpoint func(record any) int64
 
 	Read        func(ctx context.Context, key any) (any, error)
 	Write       func(ctx context.Context, key, read, next any) (any, error)

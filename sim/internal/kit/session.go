@@ -102,9 +102,12 @@ func (s *session) look(ctx context.Context) {
 	before := s.state
 	s.state.Log, s.state.View = s.store.Log(record), view
 	s.state.Pending, s.state.want = s.store.Pending(record), s.store.Want(record)
+	if s.store.OwnMarks {
+		s.state.checkpoint = s.store.Checkpoint(record)
+	}
 	if !same(before.Log, s.state.Log) {
 		s.state.logs++
-	} else if before.Pending != s.state.Pending || s.store.OwnMarks && len(before.View) != len(view) {
+	} else if before.Pending != s.state.Pending || before.checkpoint != s.state.checkpoint {
 		s.state.marks++
 	}
 	if s.held == nil || s.held.at != s.state.stamp {
@@ -137,7 +140,9 @@ func answerOf(op Op, err error) (text string, ids []any) {
 
 // checkAnswer compares what an operation returned with the store before and after it.
 func (s *session) checkAnswer(ctx context.Context, who string, op Op, seen stamp, before State, err error) {
-	changed := before.stamp != s.state.stamp || len(before.View) != len(s.state.View)
+	// The projection of a log may write rows before the update of its checkpoint is refused.
+	mayLeaveRows := op.Kind == Project && s.store.OwnMarks
+	changed := before.stamp != s.state.stamp || !mayLeaveRows && len(before.View) != len(s.state.View)
 	failedRows := op.rowsWith(anyError)
 	switch {
 	case err == nil:
