@@ -10,23 +10,23 @@ var (
 	Absent = Law{"an absent key is the zero record",
 		"For a key that the store does not hold, Read must return the zero record and no error. That record must not be pending, and the key must not be in the list of pending keys."}
 	ReadBack = Law{"an answered write is read back",
-		"Return from a write only when the record is stored, and return the record as it is stored, with its new fence. Read from the place that you write to, not from a replica or a cache."}
+		"Return from a write only when all of it is stored. A commit must return the record as it is stored, with its new fence. Read from the place that you write to, not from a replica or a cache."}
 	StaleCommit = Law{"a stale commit is refused",
 		"Write must compare the fence of the record that was read with that of the stored record, and write, in one atomic step (update ... where version = ?). Of two writes that create a record, the second must be refused too."}
 	StaleProjection = Law{"a stale projection is refused",
-		"Project, or Clear, must compare the fence of the record that it is given with that of the stored record, and write, in one atomic step. Otherwise it clears the marker of a newer commit."}
+		"Project, or Clear, must compare the fence of the record that it is given with that of the stored record, and write, in one atomic step. Otherwise it clears the marker of a newer commit. It must also return the error of a write that was refused."}
 	NewFence = Law{"every write gives a new fence",
 		"Give the record a new fence also when its marker is cleared, or compare the marker as well as the fence, because the stored record is no longer the one that was read."}
 	Marker = Law{"a commit never moves the marker backwards",
 		"A record must be pending after a commit. Do not write back the marker that was read, because a projection may have changed it since: keep the stored marker, or let the commit compare the marker as well as the fence."}
 	Definite = Law{"a definite refusal wrote nothing",
-		"If the NotWritten method of an error returns true, nothing may have been written, and nothing may be written later. If the store cannot know (the context ended, a reply was lost, a driver sent the write twice), NotWritten must return false, or not exist."}
+		"If the NotWritten method of an error returns true, nothing may have been written, and nothing may be written later. If the store cannot know (the context ended, a reply was lost, a driver sent the write twice), NotWritten must return false, or not exist. If the projection is a projected.Rows, test it with ForRows, which tells its writes apart."}
 	Typed = Law{"a conflict is a typed failure",
 		"The error of a refused write must be, or wrap, the failure type of the fold (the first type argument of fold.New), because any other error is a defect, which is never retried."}
 	Accepted = Law{"an operation that nobody disturbs succeeds",
 		"A write on the record that the store holds must succeed, and so must a read. Look for a fence that is not the same in the record that Read returns, in the record that Write returns, and in the store. If the store or its codec rejects a key or an input as invalid, set Kit.Key or Kit.Input to values that it takes."}
 	Ended = Law{"a write under an ended context is answered honestly",
-		"When the context has ended, either fail without writing, or return an error that leaves the outcome unknown: its NotWritten method returns false, or does not exist."}
+		"When the context has ended, either fail without writing, or return an error that leaves the outcome unknown: its NotWritten method returns false, or does not exist. The kit cannot follow a write that lands after its call has returned, so check ctx.Err() before you send a request in the background."}
 	NewLife = Law{"a deleted key begins a new life",
 		"Delete must compare the fence, and remove the view and the marker as well. A key that is created again must get fences that it never had: take them from one counter, or keep a tombstone."}
 	Parked = Law{"a parked record is listed again by a commit",
@@ -40,7 +40,7 @@ var (
 // The laws of states.
 var (
 	Once = Law{"no entry is twice",
-		"If the entry is twice in the log, the step does not find replays, or a write does not compare the fence. If it is twice in the view, write a row only if it is absent (insert ... on conflict do nothing), or replace the whole view."}
+		"If the entry is twice in the log, the step does not find replays, or a write does not compare the fence. If it is twice in the view, put must write a row only if it is absent (insert ... on conflict do nothing), or replace the whole view."}
 	Grows = Law{"what was written stays",
 		"No entry may vanish from the log or the view. Look for a write that does not compare the fence, or for a projection that writes an older view over a newer one."}
 	Follows = Law{"the view shows only what the log holds",
