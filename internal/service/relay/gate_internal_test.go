@@ -12,7 +12,9 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
 )
 
 // makeLate reports enough late commands to p, and returns it.
@@ -171,6 +173,63 @@ func TestAProcessThatHasYieldedWatchesAFailedKeyBeforeItRetries(t *testing.T) {
 				time.Sleep(takeoverAfter)
 			}
 			p.wantVisit(nil, "read move:0 entries handle:0-0 move:1")
+		})
+	}
+}
+
+func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := newProcess(t, envelope.MessagesView)
+		p.YieldTo(makeLate(new(Pressure)))
+		p.handle = func(ctx context.Context) error { return schedule.Sleep(ctx, 3*heartbeatInterval) }
+
+		p.commit(1)
+		p.wantVisit(nil, "handle:0-0 move:1")
+	})
+}
+
+// L174.
+func TestADetourWaitsAtItsGate(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := NewCourier(newStore(t, envelope.MessagesView), Messages(nil))
+		c.YieldTo(makeLate(new(Pressure)))
+		fill(t, c.detourReads)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		assert.ErrorIs(t, assert.Err(c.makeDetour(ctx, "k", &sender{})), context.DeadlineExceeded)
+	})
+}
+
+// One key at a time is delivered, and "b" has become late when "c" is committed.
+func TestAYieldingSweeperServesNewKeysFirst(t *testing.T) {
+	for yielding, want := range map[bool]string{false: "a b c", true: "a c b"} {
+		synctest.Test(t, func(t *testing.T) {
+			var order journal
+			put := func(_ envelope.Store, _ context.Context, key string, rows []envelope.Row) []error {
+				order.add(key)
+				time.Sleep(800 * time.Millisecond)
+				return make([]error, len(rows))
+			}
+			store := newStore(t, "mail")
+			r := New(store, projected.Tail("mail", put).Strict())
+			r.Sweeper.Isolate = true
+			r.Sweeper.Concurrency = 1
+
+			ctx := fair.WithYielding(t.Context(), r.Sweeper, func() bool { return yielding })
+			go func() { _ = r.Sweeper.Run(ctx) }() // It ends only with its context.
+
+			commitAfter := func(pause time.Duration, key string) {
+				time.Sleep(pause)
+				before, stored := appendEntries(t, store, key, emptyEntries(1)...)
+				r.Committed(key, before, stored)
+			}
+			commitAfter(time.Millisecond, "a")
+			commitAfter(time.Millisecond, "b")
+			commitAfter(700*time.Millisecond, "c")
+
+			time.Sleep(5 * time.Second)
+			assert.Equal(t, order.take(), want)
 		})
 	}
 }

@@ -465,3 +465,16 @@ func TestCloseAdoptsALimitedNumberOfKeys(t *testing.T) {
 		assert.Equal(t, len(p.claims), maxAdopted)
 	})
 }
+
+// A claim would make the other processes wait for a key that this one is not going to deliver.
+func TestAStoppedRelayClaimsNoKey(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := newProcess(t, "mail")
+		p.commit(1)
+		time.Sleep(takeoverAfter)
+
+		p.Calls = new(Calls)
+		p.Calls.Stop()
+		p.wantVisit(projected.ErrBehind, "")
+	})
+}
