@@ -244,3 +244,26 @@ func TestServicesShareALogTable(t *testing.T) {
 		}
 	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text", "_origin"}})
 }
+
+// L43: the writer lacks the view, so the tombstone and the entry after it are delivered together.
+func TestATombstoneLeavesTheLaterRowsOfItsKey(t *testing.T) {
+	inBubble(t, func(t *testing.T, b book) {
+		db := goferry.Memory()
+		notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
+		writer, err := goferry.Open(t.Context(), db, notes)
+		assert.Must(t, err)
+		assert.Must(t, assert.Err(writer.Submit(t.Context(), "ann", "1", "secret")))
+		assert.Must(t, writer.Delete(t.Context(), "ann"))
+		assert.Must(t, assert.Err(writer.Submit(t.Context(), "ann", "2", "anew")))
+		assert.Must(t, writer.Close(t.Context()))
+
+		notes.Views = append(notes.Views, sheetstore.Subscription(b.open(t), "Notes", noteRow))
+		service, err := goferry.Open(t.Context(), db, notes)
+		assert.Must(t, err)
+		assert.Must(t, errors.Join(service.WaitIdle(t.Context()), service.Close(t.Context())))
+
+		if cells := fmt.Sprint(b.Rows(b.id, b.title("_typed_sheets_data_Notes"))); !strings.Contains(cells, "anew") {
+			t.Errorf("got %s, want the new note", cells)
+		}
+	}, sheetstore.LogTable("Notes", "text"))
+}
