@@ -28,6 +28,7 @@ var releases = []release{
 	{commit: "6e9a90350ca58f2e45e424a377bffa121b52d335"},
 	{commit: "9764680bfa8f12a80cf97f432915750f98a7a0a6"},
 	{commit: "39af6d8d5ae836b881783fdc1fd6cda252ca585f"},
+	{commit: "00096c9a3023400d642562a60367080b12298bdd"},
 }
 
 // redefined holds the names of 0.1 that 0.2 defines differently, and those built on them. No
