@@ -41,7 +41,7 @@ var (
 
 // Error is the error of all stores.
 type Error struct {
-	// Op is the operation that failed: read, commit, list, project, missing, put, clear, view,
+	// Op is the operation that failed: read, commit, list, project, missing, find, put, clear, view,
 	// rows, delete, lag, refuse, parked, unpark, and of logs entries, move, left, register, progress,
 	// discard, drop or trim.
 	Op string

@@ -40,6 +40,8 @@
 //
 // To keep a process from starving on a contended key, an Engine or LogEngine implements [TurnEngine].
 //
+// To look up rows by ID without reading the others, an Engine implements [RowFinder].
+//
 // To save work, a LogEngine may implement:
 //
 //   - [KeyRegistrar], to register a view for one log without visiting the others.

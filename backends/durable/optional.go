@@ -174,6 +174,16 @@ type TurnEngine interface {
 	TakeTurn(ctx context.Context, key string, wait, hold time.Duration) (release func())
 }
 
+// RowFinder is an [Engine] that can look up rows by ID.
+//
+// Without it, [RowStore.Find] reads all rows of the key whenever one of the IDs has a row.
+type RowFinder interface {
+	// FindRows returns the rows of key that have one of ids, in any order. ids has no repetitions. It sees
+	// every write that had returned before it was called. If the engine could not store a row with one of
+	// the IDs, it should fail permanently, so that such an entry is rejected before it is committed.
+	FindRows(ctx context.Context, key string, ids []string) ([]StoredRow, error)
+}
+
 // KeyRegistrar is a [LogEngine] that can create the checkpoint of a view for a single log.
 //
 // Without it, a call that finds no checkpoint waits until Register has visited every log.

@@ -14,6 +14,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
+var _ durable.RowFinder = engine{}
+
 // insert writes those of rows that the view does not have, and runs the operations last in the same
 // transaction as the last of them. If all rows fit into one transaction, it sends them all.
 // Otherwise it first reads which are missing, and sends only these.
@@ -131,6 +133,34 @@ func (e engine) found(ctx context.Context, ids []string, name func(id string) st
 	return present, nil
 }
 
+// FindRows implements [durable.RowFinder].
+func (e engine) FindRows(ctx context.Context, key string, ids []string) (rows []durable.StoredRow, err error) {
+	gets := make([]clientv3.Op, len(ids))
+	for i, id := range ids {
+		gets[i] = clientv3.OpGet(e.row(key, id))
+	}
+
+	below := e.row(key, "")
+	for _, part := range e.split(gets, 0) {
+		answer, err := e.txn(ctx, nil, part...)
+		if err != nil {
+			return nil, err
+		}
+		for _, response := range answer.Responses {
+			for _, kv := range response.GetResponseRange().Kvs {
+				rows = append(rows, rowOf(kv, below))
+			}
+		}
+	}
+	return rows, nil
+}
+
+// rowOf returns the row that kv holds, whose key is below the prefix.
+func rowOf(kv *mvccpb.KeyValue, prefix string) durable.StoredRow {
+	_, n := binary.Uvarint(kv.Value)
+	return durable.StoredRow{ID: nameOf(kv, prefix), Body: bodyOf(kv)[max(n, 0):]}
+}
+
 func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow, err error) {
 	var held []*mvccpb.KeyValue
 	below := e.row(key, "")
@@ -146,8 +176,7 @@ func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow,
 		return cmp.Or(cmp.Compare(a.CreateRevision, b.CreateRevision), cmp.Compare(place(a), place(b)))
 	})
 	for _, kv := range held {
-		_, n := binary.Uvarint(kv.Value)
-		rows = append(rows, durable.StoredRow{ID: nameOf(kv, below), Body: bodyOf(kv)[max(n, 0):]})
+		rows = append(rows, rowOf(kv, below))
 	}
 	return rows, nil
 }

@@ -321,6 +321,11 @@ func TestWhatIsDeletedIsForgotten(t *testing.T) {
 	storetest.Deleted(t, memory.NewRows[string](storetest.Of, storetest.Entry.Ident))
 }
 
+func TestRowsAreFoundByID(t *testing.T) {
+	t.Parallel()
+	storetest.Finds(t, memory.NewRows[string](storetest.Of, storetest.Entry.Ident))
+}
+
 func TestCompared(t *testing.T) {
 	t.Parallel()
 	storetest.Compared(t, memory.New[string](storetest.Show), memory.NewRows[string](storetest.Of, storetest.Entry.Ident))

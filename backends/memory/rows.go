@@ -23,8 +23,13 @@ type RowStore[K comparable, B any, ID comparable, Row any] struct {
 
 // rows is the view of one key.
 type rows[ID comparable, Row any] struct {
-	present map[ID]bool
+	byID    map[ID]Row
 	inOrder []Row // in the order in which they were first written
+}
+
+func (r *rows[ID, Row]) has(id ID) bool {
+	_, ok := r.byID[id]
+	return ok
 }
 
 // NewRows makes an empty store. Only the key type must be written: NewRows[string](of, id). of
@@ -52,9 +57,28 @@ func (s *RowStore[K, B, ID, Row]) Missing(ctx context.Context, key K, record bac
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if view := s.views[key]; view != nil {
-		ids = slices.DeleteFunc(ids, func(id ID) bool { return view.present[id] })
+		ids = slices.DeleteFunc(ids, view.has)
 	}
 	return ids, nil
+}
+
+// Find returns the rows of key that have one of these IDs. Use it in a fold's ReadFor, after reading
+// the record, to detect duplicates of any age.
+func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (map[ID]Row, error) {
+	if err := backends.Ended(ctx, "find", key); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	found := map[ID]Row{}
+	view := s.views[key]
+	for _, id := range ids {
+		if view != nil && view.has(id) {
+			found[id] = view.byID[id]
+		}
+	}
+	return found, nil
 }
 
 // Put atomically inserts the rows of added whose IDs are not yet in the view. It returns one error
@@ -78,12 +102,12 @@ func (s *RowStore[K, B, ID, Row]) Put(ctx context.Context, key K, added []Row) [
 func (s *RowStore[K, B, ID, Row]) insert(key K, ids []ID, added []Row) {
 	view := s.views[key]
 	if view == nil {
-		view = &rows[ID, Row]{present: map[ID]bool{}}
+		view = &rows[ID, Row]{byID: map[ID]Row{}}
 		s.views[key] = view
 	}
 	for i, id := range ids {
-		if !view.present[id] {
-			view.present[id] = true
+		if !view.has(id) {
+			view.byID[id] = added[i]
 			view.inOrder = append(view.inOrder, added[i])
 		}
 	}
@@ -153,9 +177,9 @@ func (s *RowStore[K, B, ID, Row]) RemoveRows(ctx context.Context, key K, record 
 			return
 		}
 		for _, id := range ids {
-			delete(view.present, id)
+			delete(view.byID, id)
 		}
-		view.inOrder = slices.DeleteFunc(slices.Clone(view.inOrder), func(row Row) bool { return !view.present[s.id(row)] })
+		view.inOrder = slices.DeleteFunc(slices.Clone(view.inOrder), func(row Row) bool { return !view.has(s.id(row)) })
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
+var _ durable.RowFinder = engine{}
+
 func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) error {
 	if err := checkNames(key); err != nil {
 		return err
@@ -76,6 +78,32 @@ func (e engine) Present(ctx context.Context, key string, ids []string) (present 
 		return err
 	})
 	return present, err
+}
+
+// FindRows implements [durable.RowFinder]. It shares its requests with other reads of the shard.
+func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
+	if err := cmp.Or(checkNames(key), checkNames(ids...)); err != nil {
+		return nil, err
+	}
+
+	p := e.partition(key)
+	refs := p.rows().children(ids)
+	result, err := e.read(ctx, readRequest{p: p, docs: refs})
+	if err != nil {
+		return nil, err
+	}
+
+	var rows []durable.StoredRow
+	for i, r := range refs {
+		row, err := decode[bodyDoc](result, r)
+		if err != nil {
+			return nil, err
+		}
+		if row.Doc.Ref.ID != "" {
+			rows = append(rows, durable.StoredRow{ID: ids[i], Body: orEmpty(row.Body)})
+		}
+	}
+	return rows, nil
 }
 
 func (e engine) Rows(ctx context.Context, key string) ([]durable.StoredRow, error) {

@@ -142,6 +142,7 @@ func useRecords(t *testing.T, db *postgres.DB, key string) {
 	must(e.View(ctx, key))
 	must(e.Rows(ctx, key))
 	must(e.Present(ctx, "hot", both))
+	must(e.FindRows(ctx, "hot", both))
 	must(e.Lag(ctx))
 	must(db.Kinds(ctx))
 	for _, of := range []durable.Listing{durable.AllKeys, durable.PendingKeys, durable.ParkedKeys} {

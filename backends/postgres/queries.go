@@ -25,8 +25,8 @@ type queries struct {
 	remove, removeRows, refuse, putView string
 
 	// Reads and listings of records.
-	read, view, rows, present string
-	keys, behind, parked, lag string
+	read, view, rows, present, find string
+	keys, behind, parked, lag       string
 
 	// Statements for both records and logs.
 	nextKind, takeTurn, locked string
@@ -184,6 +184,11 @@ SELECT id, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text OR
 		present: r.Replace(`
 SELECT found.id FROM (SELECT DISTINCT unnest($3::text[])) AS asked (id),
 LATERAL (SELECT id FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = asked.id OFFSET 0) AS found`),
+
+		// Arguments: kinds, keys; and for the rows: the numbers of their operations, ids.
+		find: r.Replace(`
+SELECT n, found.id, body FROM unnest($3::bigint[], $4::text[]) AS asked (n, id),
+LATERAL (SELECT id, body FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id OFFSET 0) AS found`),
 
 		// Arguments of the three listings: kind, first key, page size.
 		keys: r.Replace(`

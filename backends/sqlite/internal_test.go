@@ -399,6 +399,7 @@ func TestLookupsUseTheIndex(t *testing.T) {
 		{selectKeys, []any{"test", "", pageSize}, "SEARCH record USING COVERING INDEX sqlite_autoindex_record_1 (kind=? AND key>?)"},
 		{selectRecord, []any{"test", "k"}, "SEARCH record USING INDEX sqlite_autoindex_record_1 (kind=? AND key=?)"},
 		{selectPresent, append([]any{"test", "k"}, slices.Repeat([]any{"a"}, idsPerLookup)...), "SEARCH row USING COVERING INDEX sqlite_autoindex_row_1 (kind=? AND key=? AND id=?)"},
+		{selectRowsByID, append([]any{"test", "k"}, slices.Repeat([]any{"a"}, rowsPerLookup)...), "SEARCH row USING INDEX sqlite_autoindex_row_1 (kind=? AND key=? AND id=?)"},
 		{selectLog, []any{"test", "k", "a", false}, "SEARCH entry USING INDEX entry_id (log=? AND id=?) LEFT-JOIN"},
 		{selectLog, []any{"test", "k", "a", false}, "SEARCH mark USING PRIMARY KEY (log=?) LEFT-JOIN"},
 		{selectLog, []any{"test", "k", "a", false}, "SEARCH log USING INDEX sqlite_autoindex_log_1 (kind=? AND key=?)"},

@@ -38,12 +38,12 @@ func (e engine) queryLag(ctx context.Context, stmt statement, args ...any) (lag 
 	return lag, e.classifyRead(err)
 }
 
-// lookupArgs splits ids into chunks of idsPerLookup, and yields the arguments of one statement for each
+// lookupArgs splits ids into chunks of size, and yields the arguments of one statement for each
 // chunk: the values of prefix, followed by the IDs. The last chunk is padded with NULL, which matches no ID.
-func lookupArgs(ids []string, prefix ...any) iter.Seq[[]any] {
+func lookupArgs(ids []string, size int, prefix ...any) iter.Seq[[]any] {
 	return func(yield func([]any) bool) {
-		for chunk := range slices.Chunk(ids, idsPerLookup) {
-			args := make([]any, len(prefix)+idsPerLookup)
+		for chunk := range slices.Chunk(ids, size) {
+			args := make([]any, len(prefix)+size)
 			copy(args, prefix)
 			for i, id := range chunk {
 				args[len(prefix)+i] = id

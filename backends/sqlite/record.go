@@ -7,6 +7,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
+var _ durable.RowFinder = engine{}
+
 // Read implements [durable.Engine].
 func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
 	var record durable.StoredRecord
@@ -119,7 +121,7 @@ func (e engine) View(ctx context.Context, key string) ([]byte, error) {
 // Present implements [durable.Engine].
 func (e engine) Present(ctx context.Context, key string, ids []string) ([]string, error) {
 	var present []string
-	for args := range lookupArgs(ids, e.kind, key) {
+	for args := range lookupArgs(ids, idsPerLookup, e.kind, key) {
 		found, err := queryColumn[string](ctx, e, selectPresent, args...)
 		if err != nil {
 			return nil, err
@@ -129,11 +131,25 @@ func (e engine) Present(ctx context.Context, key string, ids []string) ([]string
 	return present, nil
 }
 
+// FindRows implements [durable.RowFinder].
+func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
+	var rows []durable.StoredRow
+	for args := range lookupArgs(ids, rowsPerLookup, e.kind, key) {
+		found, err := queryAll(ctx, e, rowColumns, selectRowsByID, args...)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, found...)
+	}
+	return rows, nil
+}
+
 // Rows implements [durable.Engine].
 func (e engine) Rows(ctx context.Context, key string) ([]durable.StoredRow, error) {
-	columns := func(r *durable.StoredRow) []any { return []any{&r.ID, &r.Body} }
-	return queryAll(ctx, e, columns, selectRows, e.kind, key)
+	return queryAll(ctx, e, rowColumns, selectRows, e.kind, key)
 }
+
+func rowColumns(r *durable.StoredRow) []any { return []any{&r.ID, &r.Body} }
 
 // RemoveRows implements [durable.Engine].
 func (e engine) RemoveRows(ctx context.Context, key string, fence backends.Fence, ids []string) error {

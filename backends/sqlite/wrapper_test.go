@@ -56,7 +56,7 @@ func TestWrappersKeepCapabilities(t *testing.T) {
 	if got, want := enginetest.Lacks(wrap(kind)), []string{"TxChooser", "CongestionReporter", "LagPoller", "Clock"}; !slices.Equal(got, want) {
 		t.Errorf("a wrapper lacks %v, want %v", got, want)
 	}
-	want := []string{"TxEngine", "KeyRegistrar", "MarkReader", "TurnEngine", "StopReporter", "Scrubber", "CongestionReporter", "SharingReporter", "LagPoller", "Copier", "LogCopier", "Expirer"}
+	want := []string{"TxEngine", "KeyRegistrar", "MarkReader", "TurnEngine", "StopReporter", "Scrubber", "CongestionReporter", "SharingReporter", "LagPoller", "RowFinder", "Copier", "LogCopier", "Expirer"}
 	if got := enginetest.Lacks(struct{ durable.Kind }{kind}); !slices.Equal(got, want) {
 		t.Errorf("a wrapper without Unwrap lacks %v, want %v", got, want)
 	}

@@ -47,7 +47,7 @@ func (o Options) largeValue(t *testing.T) int {
 }
 
 // Records checks a [durable.Engine]: conditional writes, both view types, listings, lag, parking,
-// deletion and audits. It also checks [durable.Copier] if the engine has it.
+// deletion and audits. It also checks [durable.RowFinder] and [durable.Copier] if the engine has them.
 func Records[E durable.Engine](t *testing.T, kind func(name string) E, options Options) {
 	t.Helper()
 	open, large := numbered(t, "records", kind), options.largeValue(t)
@@ -57,6 +57,9 @@ func Records[E durable.Engine](t *testing.T, kind func(name string) E, options O
 	storetest.Test(t, storetest.Kinds(views, rows), func(*testing.T) E { return open() })
 	t.Run("empty values", func(t *testing.T) { storetest.NoBytes(t, open()) })
 	t.Run("deleted", func(t *testing.T) { storetest.Deleted(t, rows(open())) })
+	t.Run("found", func(t *testing.T) {
+		storetest.Finds(t, durable.NewRows[string](open(), storetest.Of, storetest.Entry.Ident))
+	})
 	t.Run("compared", func(t *testing.T) { storetest.Compared(t, views(open()), rows(open())) })
 	if copier, ok := durable.As[durable.Copier](open()); ok {
 		t.Run("copies", func(t *testing.T) { storetest.TakesViews(t, copier) })

@@ -23,6 +23,7 @@ var optionals = []struct {
 	{"CongestionReporter", is[any], has[durable.CongestionReporter]},
 	{"SharingReporter", is[any], has[durable.SharingReporter]},
 	{"LagPoller", is[durable.LogEngine], has[durable.LagPoller]},
+	{"RowFinder", is[durable.Engine], has[durable.RowFinder]},
 	{"Copier", is[durable.Engine], has[durable.Copier]},
 	{"LogCopier", is[durable.LogEngine], has[durable.LogCopier]},
 	{"Expirer", is[durable.LogEngine], has[durable.Expirer]},

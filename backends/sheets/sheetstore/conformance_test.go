@@ -12,6 +12,7 @@ func TestEngineContract(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, book){
 		"empty values": func(t *testing.T, b book) { storetest.NoBytes(t, b.engine(t)) },
 		"deleted":      func(t *testing.T, b book) { storetest.Deleted(t, rowStore(b.engine(t))) },
+		"found":        func(t *testing.T, b book) { storetest.Finds(t, rowStore(b.engine(t)).(storetest.FindingRows)) },
 		"compared": func(t *testing.T, b book) {
 			storetest.Compared(t, viewStore(b.engine(t)), rowStore(newBook(t, sheetstest.Options{}).engine(t)))
 		},

@@ -10,6 +10,8 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 )
 
+var _ durable.RowFinder = engine{}
+
 // engine implements [durable.Engine] on the two tables of a kind.
 type engine struct {
 	db            *DB
@@ -47,6 +49,27 @@ func (e engine) Present(ctx context.Context, key string, ids []string) ([]string
 		return nil, err
 	}
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return seen.row(e.rows, rowKey(key, id)) == nil }), nil
+}
+
+// FindRows implements [durable.RowFinder].
+func (e engine) FindRows(ctx context.Context, key string, ids []string) (rows []durable.StoredRow, err error) {
+	seen, err := e.db.read(ctx, e.records, selectRows(e.deletions(key, ids)...))
+	if err != nil {
+		return nil, err
+	}
+
+	for _, id := range ids {
+		row := seen.row(e.rows, rowKey(key, id))
+		if row == nil {
+			continue
+		}
+		d := newDecoder(row)
+		rows = append(rows, durable.StoredRow{ID: id, Body: d.bytes(columnBody)})
+		if d.err != nil {
+			return nil, d.err
+		}
+	}
+	return rows, nil
 }
 
 // scan returns all rows of a table in the order of the sheet.
