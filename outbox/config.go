@@ -1,0 +1,52 @@
+package outbox
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/goferry/goferry/schedule"
+)
+
+// Config has the limits of a pipeline. Zero means the default, and no number may be negative.
+type Config struct {
+	// MaxRows bounds the rows that wait in the outbox of one key. Default 1,000.
+	MaxRows int
+	// MaxBytes bounds their size as JSON, with their IDs. The record also holds the state and the window,
+	// so leave room for those below the store's limit. Default 256 KiB.
+	MaxBytes int
+	// MaxRequest bounds the entries of one [Table].Insert and the IDs of one [Table].Find. Default 100.
+	MaxRequest int
+
+	// Window, if positive, detects duplicates without reading the rows: the record keeps the key's last
+	// Window rows, and a duplicate that is older is applied again. Every write of the record rewrites them,
+	// so keep it small. By default there is no window.
+	Window int
+
+	// Retry is the schedule for failed commits and projections. The default makes ten retries, with
+	// jittered pauses that grow from 10 to 200 ms.
+	Retry schedule.Schedule
+
+	_ struct{}
+}
+
+// withDefaults panics if a field is negative.
+func (c Config) withDefaults() Config {
+	switch {
+	case c.MaxRows < 0:
+		panic("outbox: Config.MaxRows is negative")
+	case c.MaxBytes < 0:
+		panic("outbox: Config.MaxBytes is negative")
+	case c.MaxRequest < 0:
+		panic("outbox: Config.MaxRequest is negative")
+	case c.Window < 0:
+		panic("outbox: Config.Window is negative")
+	}
+
+	c.MaxRows = cmp.Or(c.MaxRows, 1000)
+	c.MaxBytes = cmp.Or(c.MaxBytes, 256<<10)
+	c.MaxRequest = cmp.Or(c.MaxRequest, 100)
+	if c.Retry.IsZero() {
+		c.Retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
+	}
+	return c
+}

@@ -1,0 +1,31 @@
+// Package outbox is the per-row pipeline, ready made: a state per key, and one row per accepted input.
+//
+// You write a step, and for a store of your own the five requests of a [Table]. [OnEngine] and
+// [InMemory] provide them for the bundled stores. [New] returns an ordinary projected.ProjectedWrite:
+//
+//	var write = outbox.New(Deposit.Ident, book, outbox.Config{})
+//
+//	lanes := ferry.PerKey(ferry.Config{}, Deposit.Key, write.Provide(table).Call)
+//	go outbox.NewSweeper(write, table).Run(ctx)
+//
+// The package owns the record of each key. A commit stores the new state together with the new rows,
+// which wait in the record's outbox. The projection inserts them into the table and then removes them from
+// the record, so a record stays as small as its state, however long its history is.
+//
+// # Duplicates
+//
+// An input is applied once per key and ID. A duplicate of any age is found in the outbox or in the
+// table, and gets its first row. Commits therefore fail while the rows cannot be read, and deleting a
+// row forgets its ID. For a view that cannot be read back, such as a topic, set [Config].Window.
+//
+// # Failures
+//
+// A row that is written leaves the outbox even if others fail, so rows may reach the table in any order.
+// An input whose row has failed is Committed, with that row's error, and the key's next batch or a sweeper
+// tries again. A row is never dropped: one that always fails stays in the outbox, and keeps its key pending.
+//
+// The outbox is bounded. A batch that does not fit fails with [ErrFull], and succeeds once rows have left.
+//
+// A driver may resend any request. A failed [Table].Swap therefore counts as an unknown outcome, which
+// the next read resolves.
+package outbox

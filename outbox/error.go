@@ -1,0 +1,50 @@
+package outbox
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/goferry/goferry/backends"
+)
+
+// ErrFull is wrapped by the error of a batch that does not fit beside the rows that wait in its key's outbox.
+// That error also wraps the reason why the oldest row waits. It is transient: submit the inputs again later.
+//
+// A batch whose own rows exceed the bound fails permanently instead, with backends.ErrTooLarge. A ferry then
+// splits it.
+var ErrFull = errors.New("outbox: full")
+
+// fullError wraps [ErrFull]. Its methods keep the cause, which is about a row, from classifying the commit.
+type fullError struct {
+	waiting int
+	limit   string
+	cause   error // nil if the rows have just been written
+}
+
+func (e *fullError) Error() string {
+	text := fmt.Sprintf("%v: %d rows were waiting, and the new ones would exceed %s", ErrFull, e.waiting, e.limit)
+	if e.cause == nil {
+		return text
+	}
+	return fmt.Sprintf("%s: %v", text, e.cause)
+}
+
+func (e *fullError) Is(target error) bool { return target == ErrFull }
+func (e *fullError) Unwrap() error        { return e.cause }
+func (e *fullError) NotWritten() bool     { return true }
+func (e *fullError) Conflict() bool       { return false }
+func (e *fullError) Permanent() bool      { return false }
+
+// refusedError is the error of a write that has not happened and never will.
+type refusedError struct{ error }
+
+func (e *refusedError) Unwrap() error    { return e.error }
+func (e *refusedError) NotWritten() bool { return true }
+
+// unknownError is the error of a write that may have happened, whatever its cause says. Even a conflict may be
+// one with the write's own first copy, whose reply was lost.
+type unknownError struct{ error }
+
+func (e *unknownError) Unwrap() error    { return e.error }
+func (e *unknownError) NotWritten() bool { return false }
+func (e *unknownError) Conflict() bool   { return errors.Is(e.error, backends.ErrConflict) }

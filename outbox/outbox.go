@@ -1,0 +1,80 @@
+package outbox
+
+import (
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/projected"
+)
+
+// Pipeline is what [New] returns, for the state S, the input I and the row Row.
+type Pipeline[S, I, Row any] = projected.ProjectedWrite[Table[Row], error, string, I, string, Record[S, Row], Result[Row]]
+
+// Outcome is what the caller of a [Pipeline] gets for an input.
+type Outcome[Row any] = projected.Outcome[error, Result[Row]]
+
+// Result says what became of an input.
+type Result[Row any] struct {
+	_ struct{} // First, because at the end it would need memory.
+
+	// Row is the row that the step made when it accepted the input's ID. It is zero after a rejection.
+	Row Row
+	// Duplicate says that the ID had been accepted before. That may have been by an earlier attempt of the
+	// same call, whose reply was lost.
+	Duplicate bool
+	// Rejection is the step's error. Nothing of the input is stored, so a resubmission is decided again.
+	Rejection error
+}
+
+// New returns the pipeline of a step. id returns an input's idempotency key, which must be unique within
+// its key, and the same on every retry.
+//
+// step gets the state, which is zero for a new key, and an input that is no duplicate. It returns the next
+// state and the input's row, or an error to reject the input. Put into the row whatever the caller must be
+// told, because a duplicate gets that row too. step must be pure, and must not modify the state in place.
+//
+// States and waiting rows are stored with [codec.JSON]. New panics if that does not support S or Row, if a
+// function is nil, or if config has a negative number.
+func New[S, I, Row any](
+	id func(input I) string, step func(state S, input I) (next S, row Row, rejection error), config Config,
+) Pipeline[S, I, Row] {
+	switch {
+	case id == nil:
+		panic("outbox: New: id is nil")
+	case step == nil:
+		panic("outbox: New: step is nil")
+	}
+
+	p := &pipeline[S, I, Row]{
+		id:      id,
+		step:    step,
+		config:  config.withDefaults(),
+		records: codec.JSON[storedRecord[S, Row]](),
+		entries: codec.JSON[[]Entry[Row]](),
+	}
+
+	commit := fold.New[error](id, p.read, p.apply, p.commit, p.config.Retry)
+	if p.config.Window == 0 {
+		commit = commit.For(p.readFor)
+	}
+	return projected.New(commit, Record[S, Row].Pending, p.project)
+}
+
+// NewSweeper returns the sweeper of write on table. Run it in at least one process, or the rows that a crash
+// or an outage has left wait for their key's next batch.
+func NewSweeper[S, I, Row any](write Pipeline[S, I, Row], table Table[Row]) *projected.Sweeper[string, string] {
+	return projected.NewSweeper(write, table, Table[Row].PendingKeys)
+}
+
+// pipeline has the functions of a [Pipeline]. It is immutable: the table holds all progress.
+//
+// Safety rests on one invariant: an entry leaves the outbox only after its row is in the table, by a write that
+// changes the record's token. So a reader of first the record and then the rows sees every entry that was committed
+// up to that token, and a commit on that token cannot apply one of them again.
+type pipeline[S, I, Row any] struct {
+	id     func(I) string
+	step   func(S, I) (S, Row, error)
+	config Config
+
+	records codec.Codec[storedRecord[S, Row], []byte]
+	entries codec.Codec[[]Entry[Row], []byte]
+}

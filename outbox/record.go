@@ -1,0 +1,144 @@
+package outbox
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/fold"
+)
+
+// Record is what a [Pipeline] has read for one key. To get the current state, call its Fold.Read:
+//
+//	record, err := write.Fold.Read(table, ctx, key)
+type Record[S, Row any] struct {
+	// State includes every committed input, whether or not its row is in the table yet.
+	State S
+
+	token   string
+	version int64
+	outbox  rowsByID[Row] // The entries that are not known to have a row.
+	window  rowsByID[Row] // See Config.Window.
+
+	// readFor sets one of these, for the IDs of a batch. They are not stored.
+	found   map[string]Row
+	findErr error
+}
+
+// rowsByID is an immutable map that remembers the order of insertion.
+type rowsByID[Row any] = fold.Recent[string, Row]
+
+// unbounded is the window of a [rowsByID] that never evicts.
+const unbounded = math.MaxInt
+
+// Pending reports whether rows are waiting in the record.
+func (r Record[S, Row]) Pending() bool { return r.outbox != rowsByID[Row]{} }
+
+// find returns the row of an ID that was accepted before, as far as r knows.
+func (r Record[S, Row]) find(id string) (Row, bool) {
+	if row, ok := r.outbox.Find(id); ok {
+		return row, true
+	}
+	if row, ok := r.window.Find(id); ok {
+		return row, true
+	}
+	row, ok := r.found[id]
+	return row, ok
+}
+
+// waiting returns the entries of the outbox, the oldest first.
+func (r Record[S, Row]) waiting() []Entry[Row] {
+	ids := r.outbox.IDs()
+	entries := make([]Entry[Row], len(ids))
+	for i, id := range ids {
+		row, _ := r.outbox.Find(id)
+		entries[i] = Entry[Row]{ID: id, Row: row}
+	}
+	return entries
+}
+
+// storedRecord is the format of a record's body. Later releases must keep reading it.
+type storedRecord[S, Row any] struct {
+	// Outbox must come first: see withoutOutbox.
+	Outbox []Entry[Row] `json:"outbox,omitempty"`
+	// Version counts the writes, so that a body never repeats and its hash is a safe token.
+	Version int64         `json:"version"`
+	State   S             `json:"state"`
+	Window  rowsByID[Row] `json:"window,omitzero"`
+}
+
+// withoutOutbox returns the body of a record with an empty outbox. It does not look at the other fields.
+func withoutOutbox(body []byte) []byte {
+	rest, hasOutbox := bytes.CutPrefix(body, []byte(`{"outbox":`))
+	if !hasOutbox {
+		return body
+	}
+
+	decoder := json.NewDecoder(bytes.NewReader(rest))
+	if decoder.Decode(new(json.RawMessage)) != nil {
+		return body // Decoding the record reports the damage.
+	}
+	otherFields := bytes.TrimPrefix(rest[decoder.InputOffset():], []byte(","))
+	return append([]byte("{"), otherFields...)
+}
+
+var errNoToken = failure.New("outbox: Get returned a record without a token")
+
+// read returns the record of key, or the zero record if there is none.
+func (p *pipeline[S, I, Row]) read(table Table[Row], ctx context.Context, key string) (Record[S, Row], error) {
+	var none Record[S, Row]
+	body, token, err := table.Get(ctx, key)
+	switch {
+	case err != nil:
+		return none, err
+	case token == "" && len(body) > 0:
+		return none, errNoToken
+	case token == "":
+		return none, nil
+	}
+
+	stored, err := p.records.Decode(body)
+	if err == nil && stored.Version < 1 {
+		err = errors.New("it has no version")
+	}
+	if err != nil {
+		return none, fmt.Errorf("outbox: %w: %w", backends.ErrUndecodable, err)
+	}
+
+	record := Record[S, Row]{State: stored.State, token: token, version: stored.Version}
+	for _, entry := range stored.Outbox {
+		record.outbox = record.outbox.Add(entry.ID, entry.Row, unbounded)
+	}
+	if p.config.Window > 0 {
+		record.window = stored.Window
+	}
+	return record, nil
+}
+
+// encode returns the body that replaces r in the store, with these entries as its outbox.
+func (p *pipeline[S, I, Row]) encode(r Record[S, Row], outbox []Entry[Row]) ([]byte, error) {
+	body, err := p.records.Encode(storedRecord[S, Row]{Outbox: outbox, Version: r.version + 1, State: r.State, Window: r.window})
+	if err != nil {
+		return nil, &refusedError{fmt.Errorf("outbox: %w: %w", backends.ErrInvalid, err)}
+	}
+	return body, nil
+}
+
+// swap replaces the record that has this token, and gives a failure its true class.
+func swap[Row any](table Table[Row], ctx context.Context, key, token string, body []byte, pending bool) (string, error) {
+	next, err := table.Swap(ctx, key, token, body, pending)
+
+	_, neverResends := table.(*Store[Row])
+	switch {
+	case err == nil || neverResends:
+		return next, err
+	case errors.Is(err, backends.ErrTooLarge), errors.Is(err, backends.ErrInvalid):
+		return "", &refusedError{err} // The store has rejected the content, and so any earlier copy of the request too.
+	}
+	return "", &unknownError{err}
+}

@@ -1,0 +1,180 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strconv"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/projected"
+)
+
+var _ Table[int] = (*Store[int])(nil)
+
+// Store is the [Table] of a bundled store. Make one with [OnEngine] or [InMemory]; the zero value is not
+// usable. It is safe for concurrent use. Its Swap takes only the bodies that a [Pipeline] writes.
+//
+// A pipeline that is given a Store inserts rows and empties the outbox in one transaction. If you wrap
+// the Store, for example to inject faults, it makes the five requests instead.
+type Store[Row any] struct {
+	rows rowStore[Row]
+}
+
+// rowStore is what a [Store] needs of memory.RowStore and durable.RowStore.
+//
+// Their commits never clear the pending marker, and their projections never change the body. So the marker decides
+// whether the outbox in a body counts: once it is cleared, those rows are in the table.
+type rowStore[Row any] interface {
+	backends.RowStore[string, storedBody[Row], string, Entry[Row]]
+
+	Find(ctx context.Context, key string, ids []string) (map[string]Entry[Row], error)
+	Rows(ctx context.Context, key string) ([]Entry[Row], error)
+}
+
+// storedBody is the body of a [rowStore]'s record. A commit sets encoded, and a projection sets entries.
+type storedBody[Row any] struct {
+	encoded []byte
+	entries []Entry[Row]
+}
+
+func (b storedBody[Row]) rows() iter.Seq2[string, Entry[Row]] {
+	return func(yield func(string, Entry[Row]) bool) {
+		for _, entry := range b.entries {
+			if !yield(entry.ID, entry) {
+				return
+			}
+		}
+	}
+}
+
+func (e Entry[Row]) id() string { return e.ID }
+
+// InMemory returns an empty store without durability, for tests and demos.
+func InMemory[Row any]() *Store[Row] {
+	return &Store[Row]{memory.NewRows[string](storedBody[Row].rows, Entry[Row].id)}
+}
+
+// OnEngine returns a store on the records and rows of engine, such as db.Kind("accounts") of SQLite,
+// PostgreSQL, MongoDB, etcd or Google Sheets. Give it a kind of its own.
+//
+// Rows are stored with [codec.JSON]. OnEngine panics if that does not support Row, or if engine is nil.
+func OnEngine[Row any](engine durable.Engine) *Store[Row] {
+	rows := codec.JSON[Row]()
+	codecs := durable.RowCodecs[string, storedBody[Row], string, Entry[Row]]{
+		Bodies: codec.Codec[storedBody[Row], []byte]{
+			Encode: func(body storedBody[Row]) ([]byte, error) { return body.encoded, nil },
+			Decode: func(encoded []byte) (storedBody[Row], error) { return storedBody[Row]{encoded: encoded}, nil },
+		},
+		// The engine stores the ID beside the row, so the row's body does not repeat it.
+		Rows: codec.Codec[Entry[Row], []byte]{
+			Encode: func(entry Entry[Row]) ([]byte, error) { return rows.Encode(entry.Row) },
+			Decode: func(encoded []byte) (Entry[Row], error) {
+				row, err := rows.Decode(encoded)
+				return Entry[Row]{Row: row}, err
+			},
+		},
+	}
+	return &Store[Row]{durable.NewRowsWith(engine, storedBody[Row].rows, Entry[Row].id, codecs)}
+}
+
+// Get implements [Table].
+func (s *Store[Row]) Get(ctx context.Context, key string) (body []byte, token string, err error) {
+	record, err := s.rows.Read(ctx, key)
+	switch {
+	case err != nil || record.Fence == 0:
+		return nil, "", err
+	case record.Behind:
+		return record.Body.encoded, tokenOf(record.Fence), nil
+	}
+	return withoutOutbox(record.Body.encoded), tokenOf(record.Fence), nil
+}
+
+// Swap implements [Table]. A pipeline's Swap that is not pending only empties the outbox, so it is enough
+// to clear the record's marker. That returns no token, and the next Swap needs a new Get.
+func (s *Store[Row]) Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error) {
+	read, err := recordAt[Row](key, token)
+	if err != nil {
+		return "", err
+	}
+	if !pending {
+		return "", s.rows.Clear(ctx, key, read)
+	}
+
+	stored, err := s.rows.Commit(ctx, key, read, backends.Record[storedBody[Row]]{Body: storedBody[Row]{encoded: body}, Behind: true})
+	if err != nil {
+		return "", err
+	}
+	return tokenOf(stored.Fence), nil
+}
+
+// settle inserts entries and empties the outbox in one transaction, if the record still has this token. If some
+// rows are rejected permanently, it inserts the others, returns the rejections, and leaves the record as it is.
+func (s *Store[Row]) settle(ctx context.Context, key, token string, entries []Entry[Row]) (projected.Projection[string], error) {
+	read, err := recordAt[Row](key, token)
+	if err != nil {
+		return nil, err
+	}
+
+	read.Body.entries = entries
+	return s.rows.ProjectRows(ctx, key, read)
+}
+
+// Insert implements [Table].
+func (s *Store[Row]) Insert(ctx context.Context, key string, entries []Entry[Row]) []error {
+	return s.rows.Put(ctx, key, entries)
+}
+
+// Find implements [Table].
+func (s *Store[Row]) Find(ctx context.Context, key string, ids []string) (map[string]Row, error) {
+	entries, err := s.rows.Find(ctx, key, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	rows := make(map[string]Row, len(entries))
+	for id, entry := range entries {
+		rows[id] = entry.Row
+	}
+	return rows, nil
+}
+
+// PendingKeys implements [Table].
+func (s *Store[Row]) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
+	return s.rows.PendingKeys(ctx)
+}
+
+// Rows returns all rows of key, in the order in which they were first written. It omits those that
+// still wait in the outbox.
+func (s *Store[Row]) Rows(ctx context.Context, key string) ([]Row, error) {
+	entries, err := s.rows.Rows(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+
+	rows := make([]Row, len(entries))
+	for i, entry := range entries {
+		rows[i] = entry.Row
+	}
+	return rows, nil
+}
+
+func tokenOf(fence backends.Fence) string { return strconv.FormatUint(uint64(fence), 10) }
+
+// recordAt returns a record with the fence that token stands for.
+func recordAt[Row any](key, token string) (record backends.Record[storedBody[Row]], err error) {
+	if token == "" {
+		return record, nil
+	}
+
+	fence, err := strconv.ParseUint(token, 10, 64)
+	if err != nil {
+		cause := fmt.Errorf("%w: the token is not one of this store", backends.ErrInvalid)
+		return record, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: cause}
+	}
+	record.Fence = backends.Fence(fence)
+	return record, nil
+}

@@ -1,0 +1,41 @@
+package outbox
+
+import (
+	"context"
+	"iter"
+)
+
+// Table is a store with one record per key, and one row per key and ID. Test yours with sim.ForOutbox.
+//
+// Its methods must be safe for concurrent use, and return soon after their context ends. They may return
+// the errors of a driver as they are, and the driver may retry. Every error is retried unless it is a
+// failure.Permanent. Wrap backends.ErrTooLarge or backends.ErrInvalid if the store will never take a
+// record, a row or an ID, so that the input at fault fails alone.
+type Table[Row any] interface {
+	// Get returns the record of key and its version token, which may be a number or an ETag. The token
+	// is "" if there is no record. Get must see every write that was applied before it was called.
+	Get(ctx context.Context, key string) (body []byte, token string, err error)
+
+	// Swap stores body and pending if the record of key still has this token, or, if token is "", if there
+	// is no record. It returns a token that the key has never had. A hash of body will do, because no
+	// body is stored twice. If the condition does not hold, the error wraps backends.ErrConflict.
+	Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error)
+
+	// Insert writes the rows that are absent, and returns one error per entry, in order. It is nil if the
+	// table now has the row, even if it had it before. There are at most [Config].MaxRequest entries.
+	Insert(ctx context.Context, key string, entries []Entry[Row]) []error
+
+	// Find returns the rows of key that have one of ids, by ID. It must see every write that was applied
+	// before it was called, and fail unless it has an answer for every ID. There are at most
+	// [Config].MaxRequest IDs, all different. Find is never called if [Config].Window is set.
+	Find(ctx context.Context, key string, ids []string) (map[string]Row, error)
+
+	// PendingKeys yields every key whose last Swap was pending. It may lag, as a secondary index does.
+	PendingKeys(ctx context.Context) iter.Seq2[string, error]
+}
+
+// Entry is a row with the ID of its input.
+type Entry[Row any] struct {
+	ID  string `json:"id"`
+	Row Row    `json:"row"`
+}
