@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"context"
+	"math"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/outbox"
+)
+
+// ForOutbox returns the Kit of the five requests of an [outbox.Table], with every field that a Kit needs:
+//
+//	sim.ForOutbox(openTable, config, func(id string) Receipt { return Receipt{Note: id} }).Test(t)
+//
+// open returns a table, and config is that of your pipeline. row returns the row of an ID, which Find must
+// return unchanged. Fill in all its fields, and make the rows of different IDs differ.
+//
+// Keys and IDs come from [AnyText]. Set Key and Input if your store takes less. If config has a Window, the
+// Kit does not call Find, so set View to a function that returns each delivered ID once.
+//
+// The Kit first checks each request by itself, and then runs a pipeline on them. In its reports of that
+// pipeline, a read is Get and Find, a commit is Swap, and a projection is Insert and Swap.
+func ForOutbox[T outbox.Table[Row], Row any](
+	open func(t *testing.T) T, config outbox.Config, row func(id string) Row,
+) *Kit[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]] {
+	if open == nil || row == nil {
+		panic("sim: ForOutbox: open or row is nil")
+	}
+
+	// The Kit needs room for its own batches, and a window that never fills.
+	config.MaxRows, config.MaxBytes = 0, 0
+	if config.Window > 0 {
+		config.Window = math.MaxInt
+	}
+
+	itself := func(id string) string { return id }
+	step := func(ids []string, id string) ([]string, Row, error) {
+		return append(slices.Clip(ids), id), row(id), nil
+	}
+	write := outbox.New(itself, step, config)
+
+	k := ForProjected(write)
+	k.Open = func(t *testing.T) outbox.Table[Row] { return open(t) }
+	k.Failure = func() error { return &backends.Error{Op: "store", Class: backends.ErrRefused} }
+	k.Key = AnyText
+	k.Input = func(_ string, n int) string { return AnyText(n) }
+	k.Log = func(record outbox.Record[[]string, Row]) []string { return record.State }
+	k.PendingKeys = outbox.Table[Row].PendingKeys
+
+	checks := tableChecks[Row]{write: write, row: row, maxRequest: requestSize(config), finds: config.Window == 0}
+	if checks.finds {
+		k.View = checks.view
+	}
+	k.requests = func(t *testing.T) {
+		newKey := func() string {
+			_, key := k.subject.NumberedKey()
+			return key.(string)
+		}
+		checks.run(t, k.Open(t), newKey, k.Input)
+	}
+	return k
+}
+
+func (k *Kit[R, E, K, I, ID, S, O]) testRequests(t *testing.T) {
+	if k.VirtualTime {
+		synctest.Test(t, k.requests)
+		return
+	}
+	k.requests(t)
+}
+
+// view returns the IDs in the state of key that have a row.
+func (c tableChecks[Row]) view(table outbox.Table[Row], ctx context.Context, key string) ([]string, error) {
+	record, err := c.write.Fold.Read(table, ctx, key)
+	if err != nil {
+		return nil, err
+	}
+
+	var present []string
+	for ids := range slices.Chunk(record.State, c.maxRequest) {
+		rows, err := table.Find(ctx, key, slices.Clone(ids))
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range ids {
+			if _, ok := rows[id]; ok {
+				present = append(present, id)
+			}
+		}
+	}
+	return present, nil
+}

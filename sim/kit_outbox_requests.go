@@ -1,0 +1,145 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/outbox"
+)
+
+// tableChecks checks the requests of an [outbox.Table] one by one, so that a failure can name the request. They
+// also cover what a pipeline's histories do not show: the contents of rows, and requests of the largest size.
+type tableChecks[Row any] struct {
+	write      outbox.Pipeline[[]string, string, Row]
+	row        func(id string) Row
+	maxRequest int
+	finds      bool // The table implements Find.
+}
+
+// requestSize returns the size of the largest Insert and Find of a pipeline, which the default of MaxRows bounds too.
+func requestSize(config outbox.Config) int { return min(cmp.Or(config.MaxRequest, 100), 1000) }
+
+func (c tableChecks[Row]) run(t *testing.T, table outbox.Table[Row], newKey func() string, id func(key string, n int) string) {
+	t.Helper()
+	key, other := newKey(), newKey()
+	ids := make([]string, c.maxRequest+1)
+	for n := range ids {
+		ids[n] = id(key, n)
+	}
+
+	err := c.checkRecords(t.Context(), table, key, ids[0])
+	if err == nil {
+		err = c.checkRows(t.Context(), table, key, other, ids)
+	}
+	if err != nil {
+		t.Errorf("sim: %v", err)
+	}
+}
+
+// checkRecords checks Get and Swap. It leaves the record of key with the row of id, and not pending.
+func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[Row], key, id string) error {
+	if body, token, err := table.Get(ctx, key); len(body) > 0 || token != "" || err != nil {
+		return fmt.Errorf("Table.Get of a new key returned %d bytes, the token %q and the error %s, want none of them", len(body), token, errorText(err))
+	}
+
+	commit := c.write.Fold
+	var absent outbox.Record[[]string, Row]
+	next, _, _ := commit.Step(absent, id)
+	if _, err := commit.Write(table, ctx, key, absent, next); err != nil {
+		return fmt.Errorf("Table.Swap did not create a record: %w", err)
+	}
+	body, first, err := table.Get(ctx, key)
+	if first == "" || err != nil {
+		return fmt.Errorf("Table.Get of a stored record returned the token %q and the error %s", first, errorText(err))
+	}
+
+	if left, err := c.write.Provide(table).Resume(ctx, key); err != nil || len(left) > 0 {
+		return fmt.Errorf("Table.Insert and Swap did not project one row: %w", cmp.Or(err, left[id]))
+	}
+	for _, stale := range []string{"", first} {
+		if _, err := table.Swap(ctx, key, stale, body, true); !errors.Is(err, backends.ErrConflict) {
+			return fmt.Errorf("Table.Swap with the stale token %q returned the error %s, want one that wraps backends.ErrConflict", stale, errorText(err))
+		}
+	}
+	return nil
+}
+
+// checkRows checks Insert and Find. Only the first of ids has a row, and there is one more than fits into a request.
+func (c tableChecks[Row]) checkRows(ctx context.Context, table outbox.Table[Row], key, other string, ids []string) error {
+	request, absent := ids[:len(ids)-1], ids[len(ids)-1]
+	for _, situation := range []string{"the first of which is present", "which are all present"} {
+		var entries []outbox.Entry[Row]
+		for _, id := range request {
+			entries = append(entries, outbox.Entry[Row]{ID: id, Row: c.row(id)})
+		}
+
+		errs := table.Insert(ctx, key, entries)
+		if len(errs) != len(request) {
+			return fmt.Errorf("Table.Insert of %d rows returned %d errors, want one per row, which is nil for a success", len(request), len(errs))
+		}
+		if err := cmp.Or(errs...); err != nil {
+			return fmt.Errorf("Table.Insert of %d rows, %s, failed; a row that is present is a success, and MaxRequest sets the size: %w", len(request), situation, err)
+		}
+	}
+	if !c.finds {
+		return nil
+	}
+
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	if rows, err := table.Find(ended, key, slices.Clone(request)); err == nil && len(rows) < len(request) {
+		return errors.New("Table.Find omitted rows when its context had ended, and returned no error: their duplicates would be applied again")
+	}
+
+	return cmp.Or(
+		c.checkFind(ctx, table, key, request, request),
+		c.checkFind(ctx, table, key, append([]string{absent}, request[1:]...), request[1:]),
+		c.checkFind(ctx, table, other, request, nil),
+	)
+}
+
+// checkFind checks that Find returns exactly the rows of want for the IDs asked.
+func (c tableChecks[Row]) checkFind(ctx context.Context, table outbox.Table[Row], key string, asked, want []string) error {
+	rows, err := table.Find(ctx, key, slices.Clone(asked))
+	if err != nil {
+		return fmt.Errorf("Table.Find of %d IDs failed; MaxRequest sets that number: %w", len(asked), err)
+	}
+
+	rows = maps.Clone(rows)
+	for _, id := range want {
+		row, ok := rows[id]
+		if !ok {
+			return fmt.Errorf("Table.Find of %d IDs lacks the row of %q, for which Insert returned no error", len(asked), id)
+		}
+
+		// A pipeline promises no more of a row than its JSON has, such as the monotonic reading of a time.
+		got, _ := json.Marshal(row)
+		inserted, _ := json.Marshal(c.row(id))
+		if !bytes.Equal(got, inserted) {
+			return fmt.Errorf("Table.Find returned %s for %q, and Insert was given %s: a duplicate would get a wrong result", got, id, inserted)
+		}
+		delete(rows, id)
+	}
+
+	for _, id := range asked {
+		if _, ok := rows[id]; ok {
+			return fmt.Errorf("Table.Find returned a row for %q, which the key %q does not have: that input would be dropped", id, key)
+		}
+	}
+	return nil
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return "nil"
+	}
+	return fmt.Sprintf("%q", err)
+}
