@@ -1,0 +1,74 @@
+// Package outboxtest tests package outbox on a bundled store.
+package outboxtest
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim"
+)
+
+// Payment is an input. It pays in, or with negative cents pays out.
+type Payment struct {
+	ID    string
+	Cents int
+	// Call tells the submissions of one ID apart.
+	Call int
+}
+
+// Ident returns the idempotency key.
+func (p Payment) Ident() string { return p.ID }
+
+// Account is the state of a key.
+type Account struct{ Entries, Cents int }
+
+// Receipt is the row of a payment.
+type Receipt struct {
+	Payment Payment
+	After   Account
+}
+
+// ErrOverdrawn is the rejection of a payment that the account does not cover.
+var ErrOverdrawn = errors.New("overdrawn")
+
+// Book is the step.
+func Book(a Account, p Payment) (Account, Receipt, error) {
+	if a.Cents+p.Cents < 0 {
+		return a, Receipt{}, ErrOverdrawn
+	}
+
+	a = Account{Entries: a.Entries + 1, Cents: a.Cents + p.Cents}
+	return a, Receipt{Payment: p, After: a}, nil
+}
+
+// ReceiptOf returns a row for sim.ForOutbox.
+func ReceiptOf(id string) Receipt {
+	return Receipt{Payment: Payment{ID: id, Cents: len(id)}, After: Account{Entries: 1, Cents: 2}}
+}
+
+// Test runs the kit and the simulation, each with this many histories. open returns an empty store, whose
+// name it is given.
+func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Receipt]) {
+	t.Helper()
+
+	t.Run("kit", func(t *testing.T) {
+		opened := 0
+		kit := sim.ForOutbox(func(*testing.T) *outbox.Store[Receipt] {
+			opened++
+			return open(fmt.Sprint("outbox-kit-", opened))
+		}, outbox.Config{}, ReceiptOf)
+		kit.Histories = histories
+		kit.Test(t)
+	})
+
+	t.Run("simulation", func(t *testing.T) {
+		store := open("outbox-simulation")
+		for seed := range uint64(histories) {
+			if err := Simulate(t.Context(), store, seed); err != nil {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
+		}
+	})
+}
