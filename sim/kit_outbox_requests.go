@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 
@@ -50,15 +49,22 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 		return fmt.Errorf("Table.Get of a new key returned %d bytes, the token %q and the error %s, want none of them", len(body), token, errorText(err))
 	}
 
-	commit := c.write.Fold
+	commit, watched := c.write.Fold, &lastToken[Row]{Table: table}
 	var absent outbox.Record[[]string, Row]
 	next, _, _ := commit.Step(absent, id)
-	if _, err := commit.Write(table, ctx, key, absent, next); err != nil {
+	if _, err := commit.Write(watched, ctx, key, absent, next); err != nil {
 		return fmt.Errorf("Table.Swap did not create a record: %w", err)
 	}
+
 	body, first, err := table.Get(ctx, key)
 	if first == "" || err != nil {
 		return fmt.Errorf("Table.Get of a stored record returned the token %q and the error %s", first, errorText(err))
+	}
+	if watched.token != first {
+		return fmt.Errorf("Table.Swap returned the token %q, and Get then %q", watched.token, first)
+	}
+	if _, token, err := table.Get(cancelled(ctx), key); token == "" && err == nil {
+		return errors.New("Table.Get returned no record when its context had ended, and no error: an error does not mean absence")
 	}
 
 	if left, err := c.write.Provide(table).Resume(ctx, key); err != nil || len(left) > 0 {
@@ -93,9 +99,7 @@ func (c tableChecks[Row]) checkRows(ctx context.Context, table outbox.Table[Row]
 		return nil
 	}
 
-	ended, cancel := context.WithCancel(ctx)
-	cancel()
-	if rows, err := table.Find(ended, key, slices.Clone(request)); err == nil && len(rows) < len(request) {
+	if rows, err := table.Find(cancelled(ctx), key, slices.Clone(request)); err == nil && len(rows) < len(request) {
 		return errors.New("Table.Find omitted rows when its context had ended, and returned no error: their duplicates would be applied again")
 	}
 
@@ -113,7 +117,6 @@ func (c tableChecks[Row]) checkFind(ctx context.Context, table outbox.Table[Row]
 		return fmt.Errorf("Table.Find of %d IDs failed; MaxRequest sets that number: %w", len(asked), err)
 	}
 
-	rows = maps.Clone(rows)
 	for _, id := range want {
 		row, ok := rows[id]
 		if !ok {
@@ -126,15 +129,31 @@ func (c tableChecks[Row]) checkFind(ctx context.Context, table outbox.Table[Row]
 		if !bytes.Equal(got, inserted) {
 			return fmt.Errorf("Table.Find returned %s for %q, and Insert was given %s: a duplicate would get a wrong result", got, id, inserted)
 		}
-		delete(rows, id)
 	}
 
 	for _, id := range asked {
-		if _, ok := rows[id]; ok {
+		if _, ok := rows[id]; ok && !slices.Contains(want, id) {
 			return fmt.Errorf("Table.Find returned a row for %q, which the key %q does not have: that input would be dropped", id, key)
 		}
 	}
 	return nil
+}
+
+// lastToken remembers what Swap has returned.
+type lastToken[Row any] struct {
+	outbox.Table[Row]
+	token string
+}
+
+func (l *lastToken[Row]) Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error) {
+	l.token, err = l.Table.Swap(ctx, key, token, body, pending)
+	return l.token, err
+}
+
+func cancelled(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return ctx
 }
 
 func errorText(err error) string {
