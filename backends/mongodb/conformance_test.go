@@ -2,6 +2,7 @@ package mongodb_test
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -16,6 +17,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -27,8 +30,12 @@ func TestConformance(t *testing.T) {
 func conformance(t *testing.T, c *mongotest.Cluster) {
 	limits := enginetest.Options{LargeValue: 16 << 20}
 	for name, test := range map[string]func(*testing.T, *handle){
-		"records":  func(t *testing.T, h *handle) { enginetest.Records(t, h.Kind, limits) },
-		"logs":     func(t *testing.T, h *handle) { enginetest.Logs(t, h.Kind, limits) },
+		"records": func(t *testing.T, h *handle) { enginetest.Records(t, h.Kind, limits) },
+		"logs":    func(t *testing.T, h *handle) { enginetest.Logs(t, h.Kind, limits) },
+		"outbox": func(t *testing.T, h *handle) {
+			outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
+		},
+		"long ID":  func(t *testing.T, h *handle) { outboxtest.RejectsID(t, h.Kind("test"), strings.Repeat("x", 5000)) },
 		"copies":   func(t *testing.T, h *handle) { storetest.Copies(t, h, h.Kind) },
 		"kinds":    func(t *testing.T, h *handle) { storetest.KindsApart(t, h.Kind) },
 		"in tx":    func(t *testing.T, h *handle) { inTx(t, h, writeNow) },

@@ -2,10 +2,15 @@
 package outboxtest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
 
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
@@ -63,12 +68,31 @@ func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Rece
 		kit.Test(t)
 	})
 
-	t.Run("simulation", func(t *testing.T) {
-		store := open("outbox-simulation")
-		for seed := range uint64(histories) {
-			if err := Simulate(t.Context(), store, seed); err != nil {
-				t.Fatalf("seed %d: %v", seed, err)
-			}
-		}
-	})
+	t.Run("simulation", func(t *testing.T) { Simulate(t, histories, open("outbox-simulation")) })
+}
+
+// OnEngines is [Test] on the engines that kind returns.
+func OnEngines[E durable.Engine](t *testing.T, histories int, kind func(name string) E) {
+	t.Helper()
+	Test(t, histories, func(name string) *outbox.Store[Receipt] { return outbox.OnEngine[Receipt](kind(name)) })
+}
+
+// RejectsID checks that an ID which engine cannot store is rejected before its entry is committed, where it would
+// wait for ever, and that the rest of its batch succeeds.
+func RejectsID(t *testing.T, engine durable.Engine, id string) {
+	t.Helper()
+	store := outbox.OnEngine[Receipt](engine)
+	write := outbox.New(Payment.Ident, Book, outbox.Config{})
+	lanes := ferry.PerKey(ferry.Config{}, func(Payment) string { return "k" }, write.Provide(store).Call)
+	defer lanes.Close(context.Background())
+
+	_, errs := lanes.SubmitAll(t.Context(), []Payment{{ID: "a"}, {ID: id}, {ID: "b"}})
+	if errs[0] != nil || errs[2] != nil || !failure.IsPermanent(errs[1]) || !failure.IsNotWritten(errs[1]) {
+		t.Errorf("got %v, want a permanent rejection of the second input alone", errs)
+	}
+
+	record, err := write.Fold.Read(store, t.Context(), "k")
+	assert.Must(t, err)
+	assert.Equal(t, record.State, Account{Entries: 2})
+	assert.Equal(t, record.Pending(), false)
 }

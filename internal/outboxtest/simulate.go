@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"slices"
+	"testing"
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
@@ -38,9 +39,19 @@ type history struct {
 	violations []error
 }
 
-// Simulate plays one history on a key of its own, and returns what went wrong in it. Three processes submit batches
-// and sweep, one request at a time. Requests fail, lose their replies, are resent or arrive late, and processes crash.
-func Simulate(ctx context.Context, store *outbox.Store[Receipt], seed uint64) error {
+// Simulate plays seeded histories, each on a key of its own. Three processes submit batches and sweep, one request
+// at a time. Requests fail, lose their replies, are resent or arrive late, and processes crash.
+func Simulate(t *testing.T, histories int, store *outbox.Store[Receipt]) {
+	t.Helper()
+	for seed := range uint64(histories) {
+		if err := play(t.Context(), store, seed); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+// play returns what went wrong in one history.
+func play(ctx context.Context, store *outbox.Store[Receipt], seed uint64) error {
 	h := &history{
 		ctx: ctx, store: store, key: fmt.Sprint("key-", seed),
 		random: rand.New(rand.NewPCG(seed, 0)), told: map[string]Receipt{},

@@ -6,6 +6,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
 )
 
 func TestEngineContract(t *testing.T) {
@@ -13,6 +15,9 @@ func TestEngineContract(t *testing.T) {
 		"empty values": func(t *testing.T, b book) { storetest.NoBytes(t, b.engine(t)) },
 		"deleted":      func(t *testing.T, b book) { storetest.Deleted(t, rowStore(b.engine(t))) },
 		"found":        func(t *testing.T, b book) { storetest.Finds(t, rowStore(b.engine(t)).(storetest.FindingRows)) },
+		"outbox": func(t *testing.T, b book) {
+			outboxtest.Simulate(t, 1, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
+		},
 		"compared": func(t *testing.T, b book) {
 			storetest.Compared(t, viewStore(b.engine(t)), rowStore(newBook(t, sheetstest.Options{}).engine(t)))
 		},
