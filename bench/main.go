@@ -13,13 +13,14 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/bench/internal/command"
+	"github.com/goferry/goferry/bench/internal/perrow"
 	"github.com/goferry/goferry/bench/internal/postings"
 )
 
 var program = command.Program{
 	Root: "..",
 	Sections: append(slices.Clip(postings.Sections),
-		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, growth, states),
+		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, perrow.Section, growth, states),
 	Against:      against,
 	BuildWorkers: buildWorkers,
 }

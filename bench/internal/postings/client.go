@@ -3,15 +3,14 @@ package postings
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends/durable/group"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/bench/internal/load"
 )
 
 // poolSize is the number of connections of all processes together.
@@ -19,12 +18,12 @@ const poolSize = 16
 
 // client is what a contender needs to open a process.
 type client struct {
+	load.Network
+
 	data    string
 	conns   int
-	delay   time.Duration
 	faults  *faults.Faults
 	tracer  pgx.QueryTracer // May be nil.
-	trips   atomic.Int64
 	closers []func() error
 }
 
@@ -36,34 +35,6 @@ func (c *client) close() (err error) {
 		err = errors.Join(err, f())
 	}
 	return err
-}
-
-// DialContext returns a connection that counts and delays its round trips.
-func (c *client) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return &meteredConn{Conn: conn, client: c}, nil
-}
-
-type meteredConn struct {
-	net.Conn
-	client  *client
-	sending atomic.Bool
-}
-
-func (m *meteredConn) Write(b []byte) (int, error) {
-	if !m.sending.Swap(true) {
-		m.client.trips.Add(1)
-		time.Sleep(m.client.delay)
-	}
-	return m.Conn.Write(b)
-}
-
-func (m *meteredConn) Read(b []byte) (int, error) {
-	defer m.sending.Store(false)
-	return m.Conn.Read(b)
 }
 
 // grouped returns a process that commits all waiting postings together. commit sets their results.

@@ -97,9 +97,9 @@ func TestCostOfARequest(t *testing.T) {
 		name              string
 		statements, trips int64
 	}{{"one caller", 12, 3}, {"one caller with cached heads", 10, 2}} {
-		statements, trips := sent.Load(), c.trips.Load()
+		statements, trips := sent.Load(), c.Trips.Load()
 		wave(p, 1, 0, 200, false)
 		within(tt.name, "statements", sent.Load()-statements, 200, tt.statements)
-		within(tt.name, "round trips", c.trips.Load()-trips, 200, tt.trips)
+		within(tt.name, "round trips", c.Trips.Load()-trips, 200, tt.trips)
 	}
 }

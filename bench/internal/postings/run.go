@@ -43,7 +43,7 @@ func (r run) named(name string) contender {
 // with opens the processes of a workload, calls f, and closes them.
 func (c contender) with(ctx context.Context, w workload, f func(*client, []process) error) (err error) {
 	processes := make([]process, max(w.processes, 1))
-	cl := &client{data: c.data, conns: poolSize / len(processes), delay: w.delay, faults: w.faults}
+	cl := &client{data: c.data, conns: poolSize / len(processes), Network: load.Network{Delay: w.delay}, faults: w.faults}
 	for i := 0; i < len(processes) && err == nil; i++ {
 		processes[i], err = c.open(ctx, cl)
 	}

@@ -29,7 +29,7 @@ func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait
 		if r.written != nil {
 			m.transactions, m.bytes, err = r.written(ctx)
 		}
-		m.at, m.entries, m.trips, m.client = time.Now(), int64(entries.Load()), c.trips.Load(), load.CPU()
+		m.at, m.entries, m.trips, m.client = time.Now(), int64(entries.Load()), c.Trips.Load(), load.CPU()
 		return m, err
 	}
 	serverCPU := watchServers()

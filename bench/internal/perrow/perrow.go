@@ -1,0 +1,179 @@
+// Package perrow compares ways to book entries to accounts, once per ID and with a row for each.
+package perrow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/bench/internal/suite"
+)
+
+const (
+	transaction = "transaction"
+	viaOutbox   = "outbox"
+	windowRows  = "rows, window 1000"
+	wholeRecord = "whole record, window 100"
+
+	shortHistory = "20,000 entries"
+	longHistory  = "200,000 entries"
+
+	callers  = 64
+	walBytes = "WAL bytes"
+)
+
+// workload is a load, and the ways to serve it.
+type workload struct {
+	name       string
+	keys       int
+	delay      time.Duration
+	contenders []string
+}
+
+var (
+	designs = []string{transaction, viaOutbox, windowRows, wholeRecord}
+
+	spread       = workload{"20 keys", 20, 0, designs}
+	hot          = workload{"one hot key", 1, 0, designs}
+	remoteSpread = workload{"20 keys at 1 ms", 20, time.Millisecond, designs}
+	remoteHot    = workload{"one hot key at 1 ms", 1, time.Millisecond, designs}
+	history      = workload{"history", 20, 0, []string{shortHistory, longHistory}}
+)
+
+// Section measures each round on a new database, so that all rounds start from the same history.
+var Section = suite.Section{
+	Name: "rows", Rounds: 5, Window: load.Window{Warm: 250 * time.Millisecond, Measure: time.Second}, Summary: summarize,
+	Suites: []suite.Suite{
+		suiteOf("sqlite", "SQLite", startSQLite, spread, hot, history),
+		suiteOf("postgres", "PostgreSQL", startPostgres, spread, hot, remoteSpread, remoteHot, history),
+	},
+}
+
+func summarize(t *report.Tables, r suite.Result) {
+	table, row := "entries/s", r.Title()
+	if r.Workload == history.name {
+		table, row = "outbox's entries/s after", r.Database
+	}
+
+	t.Row(table, row).Set(r.Contenders[0], r.Rate(r.Contenders[0]))
+	for _, c := range r.Contenders[1:] {
+		t.Row(table, row).Set(c, r.Ratio(c).String()+"x")
+	}
+
+	if r.Workload == remoteSpread.name || r.Workload == remoteHot.name {
+		return
+	}
+	for _, c := range r.Contenders {
+		if wal := r.Count(c, walBytes); wal.Median() > 0 {
+			t.Row(table, row+": WAL bytes per entry").Set(c, wal)
+		}
+	}
+}
+
+func suiteOf(name, title string, start func(context.Context, string) (server, error), workloads ...workload) suite.Suite {
+	s := suite.Suite{Name: name, Title: title}
+	byName := map[string]workload{}
+	for _, w := range workloads {
+		s.Workloads = append(s.Workloads, suite.Workload{Name: w.name, Contenders: w.contenders})
+		byName[w.name] = w
+	}
+
+	s.Start = func(ctx context.Context, dir string, config suite.Config) (suite.Session, error) {
+		server, err := start(ctx, dir)
+		if err != nil {
+			return suite.Session{}, err
+		}
+
+		rounds := 0
+		round := func(ctx context.Context, selected suite.Workload, contender string) (load.Sample, error) {
+			rounds++
+			r := round{server: server, config: config, workload: byName[selected.Name], database: fmt.Sprint("db", rounds)}
+			return r.run(ctx, contender)
+		}
+		return suite.Session{Round: round, Close: server.close}, nil
+	}
+	return s
+}
+
+// round is one measurement of one contender.
+type round struct {
+	workload
+	server   server
+	config   suite.Config
+	database string
+}
+
+// run returns an error unless the store ends up with exactly the entries that were acknowledged.
+func (r round) run(ctx context.Context, contender string) (sample load.Sample, err error) {
+	keys := make([]string, r.keys)
+	for i := range keys {
+		keys[i] = strconv.Itoa(i)
+	}
+
+	l, err := r.open(ctx, contender, keys)
+	if err != nil {
+		return sample, err
+	}
+	defer func() { err = errors.Join(err, l.close()) }()
+
+	before, errBefore := l.count(ctx)
+	walBefore, errWAL := r.server.wal(ctx)
+	var booked atomic.Int64
+	sample, err = load.Run(ctx, r.config.Window, load.Group{Callers: callers, Request: func(ctx context.Context, _, _ int) error {
+		defer booked.Add(1)
+		return l.book(ctx, newEntry(keys[rand.N(len(keys))]))
+	}})
+	if err := errors.Join(errBefore, errWAL, err); err != nil {
+		return sample, err
+	}
+
+	walAfter, errWAL := r.server.wal(ctx)
+	sample.Counts[walBytes] = float64(walAfter-walBefore) / float64(booked.Load())
+
+	after, err := l.count(ctx)
+	if err == nil && int64(after-before) != booked.Load() {
+		err = fmt.Errorf("%d entries were acknowledged, and %d stored", booked.Load(), after-before)
+	}
+	return sample, errors.Join(errWAL, err)
+}
+
+// open returns the ledger of a contender. Its window, if it has one, is full.
+func (r round) open(ctx context.Context, contender string, keys []string) (ledger, error) {
+	if contender == transaction {
+		return r.server.openPlain(ctx, r.database, r.delay, keys)
+	}
+
+	db, err := r.server.openEngine(ctx, r.database, r.delay)
+	if err != nil {
+		return ledger{}, err
+	}
+
+	var l ledger
+	var earlier int
+	switch contender {
+	case windowRows:
+		l, earlier = withWindowAndRows(db, keys), 1000*len(keys)
+	case wholeRecord:
+		l, earlier = withWholeRecord(db, keys), 100*len(keys)
+	case longHistory:
+		l, earlier = withOutbox(db, keys), 200_000
+	case shortHistory:
+		l, earlier = withOutbox(db, keys), 20_000
+	default:
+		l = withOutbox(db, keys)
+	}
+	if r.config.Quick {
+		earlier /= 100
+	}
+
+	if err := l.preload(ctx, keys, earlier); err != nil {
+		return ledger{}, errors.Join(err, l.close())
+	}
+	return l, nil
+}
