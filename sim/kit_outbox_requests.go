@@ -107,7 +107,21 @@ func (c tableChecks[Row]) checkRows(ctx context.Context, table outbox.Table[Row]
 		c.checkFind(ctx, table, key, request, request),
 		c.checkFind(ctx, table, key, append([]string{absent}, request[1:]...), request[1:]),
 		c.checkFind(ctx, table, other, request, nil),
+		c.checkFailedInsert(ctx, table, key, absent),
 	)
+}
+
+// checkFailedInsert checks that an Insert whose context has ended returns an error, unless it writes the row.
+func (c tableChecks[Row]) checkFailedInsert(ctx context.Context, table outbox.Table[Row], key, id string) error {
+	errs := table.Insert(cancelled(ctx), key, []outbox.Entry[Row]{{ID: id, Row: c.row(id)}})
+	if len(errs) != 1 || errs[0] != nil {
+		return nil // A pipeline takes a wrong number of errors for a failure.
+	}
+
+	if err := c.checkFind(ctx, table, key, []string{id}, []string{id}); err != nil {
+		return fmt.Errorf("after an Insert whose context had ended: %w", err)
+	}
+	return nil
 }
 
 // checkFind checks that Find returns exactly the rows of want for the IDs asked.

@@ -228,7 +228,7 @@ func TestMistakesInFiveRequestsAreNamed(t *testing.T) {
 		insertReturnsNil:  "returned 0 errors for 1 rows",
 		insertOnlyNew:     "a row that is present is a success",
 		insertCutsOff:     "for which Insert returned no error",
-		insertHidesErrors: "as written, which are not in the view",
+		insertHidesErrors: "after an Insert whose context had ended",
 		findCutsOff:       "Table.Find of 100 IDs lacks the row",
 		findDropsField:    "a duplicate would get a wrong result",
 		findIgnoresKey:    "that input would be dropped",
