@@ -1,0 +1,100 @@
+// Dynamodb keeps a ledger in DynamoDB with package outbox. table.go has the five requests, and ledger.go the step.
+//
+// It has run only on the emulator moto, never on AWS. Unlike DynamoDB, moto has no stale reads and no index that lags.
+// make dynamodb installs moto and runs the tests. After that, start it in this directory:
+//
+//	../../.cache/moto/bin/python emulator/serve.py 8000
+//
+// Then run the example in another terminal. A second run finds the accepted postings to be duplicates.
+//
+//	AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any go run . -endpoint http://127.0.0.1:8000 -region us-east-1 -create
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"sync"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
+)
+
+var postings = []posting{
+	{Account: "ann", ID: "p1", Cents: 5000, Memo: "salary"},
+	{Account: "ann", ID: "p2", Cents: -1200, Memo: "books"},
+	{Account: "ann", ID: "p1", Cents: 5000, Memo: "salary"},
+	{Account: "ann", ID: "p3", Cents: -9000, Memo: "bicycle"},
+}
+
+func main() {
+	s, err := parseSettings(os.Args[1:], os.Getenv)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := run(context.Background(), open(s), s.create, os.Stdout); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context, ledger *table, create bool, out io.Writer) (err error) {
+	if create {
+		if err := ledger.create(ctx); err != nil {
+			return err
+		}
+	}
+
+	stopSweeper := startSweeper(ctx, ledger)
+	defer stopSweeper()
+
+	lanes := ferry.PerKey(ferry.Config{}, posting.key, write.Provide(ledger).Call)
+	defer func() { err = errors.Join(err, lanes.Close(ctx)) }()
+
+	for _, p := range postings {
+		outcome, err := lanes.Submit(ctx, p)
+		if err != nil {
+			// It may be booked all the same. Unless failure.IsPermanent(err), submit it again with the same ID.
+			return fmt.Errorf("posting %s: %w", p.ID, err)
+		}
+		fmt.Fprintf(out, "%s: %s\n", p.ID, describe(outcome))
+	}
+	return nil
+}
+
+func describe(outcome outbox.Outcome[line]) string {
+	result := outcome.Result
+	if result.Rejection != nil {
+		return fmt.Sprintf("rejected: %v", result.Rejection)
+	}
+
+	answer := fmt.Sprintf("line %d, balance %d", result.Row.Number, result.Row.Balance)
+	if result.Duplicate {
+		answer += " (duplicate)"
+	}
+	if outcome.Status == projected.Committed { // It is as durable as a Projected one. Do not submit it again.
+		answer += fmt.Sprintf("; its row follows later: %v", outcome.Err)
+	}
+	return answer
+}
+
+// startSweeper writes the rows that a crash or an outage has left in their records.
+func startSweeper(ctx context.Context, ledger *table) (stop func()) {
+	sweeper := outbox.NewSweeper(write, ledger)
+	sweeper.OnRound = func(_ projected.Round, err error) {
+		if err != nil {
+			log.Print("sweeper: ", err)
+		}
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { _ = sweeper.Run(ctx) }) // It returns only when ctx ends.
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
