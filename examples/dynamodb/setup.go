@@ -15,6 +15,8 @@ const pendingIndex = "pending"
 
 // open returns a table whose client has the SDK's default retries, and uses only this endpoint and these credentials.
 // On AWS you would pass the result of config.LoadDefaultConfig to dynamodb.NewFromConfig instead.
+//
+// Those retries wait up to seven seconds on a throttled row, and the next batch of its account waits with them.
 func open(s settings) *table {
 	client := dynamodb.New(dynamodb.Options{
 		BaseEndpoint: &s.endpoint,
