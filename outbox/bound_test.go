@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
@@ -39,6 +40,8 @@ func TestL176AFullOutboxRefusesUntilItsRowsAreWritten(t *testing.T) {
 				l.mustCall(payments(3, 5)...)
 
 				_, err := l.call(payments(5, 6)...)
+				failed, _ := errors.AsType[*fold.Error](err)
+				assert.Equal(t, failed.Attempts, 1)
 				assert.ErrorIs(t, err, outbox.ErrFull)
 				assert.ErrorIs(t, err, cause)
 				if failure.IsPermanent(err) || failure.IsConflict(err) || !failure.IsNotWritten(err) {

@@ -130,5 +130,5 @@ func (p *pipeline[S, I, Row]) makeRoom(table Table[Row], ctx context.Context, ke
 			cause = failed[id]
 		}
 	}
-	return &fullError{waiting: len(ids), limit: limit, cause: cause}
+	return &fullError{waiting: len(ids), limit: limit, cause: cause, stuck: len(failed) == len(ids)}
 }

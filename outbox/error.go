@@ -19,6 +19,13 @@ type fullError struct {
 	waiting int
 	limit   string
 	cause   error // nil if the rows have just been written
+	stuck   bool  // None of them could be written.
+}
+
+// isStuck ends the retries of a commit. Each would wait for the failing rows again, and hold up the key's lane.
+func isStuck(err error) bool {
+	full, ok := errors.AsType[*fullError](err)
+	return ok && full.stuck
 }
 
 func (e *fullError) Error() string {

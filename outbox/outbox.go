@@ -52,7 +52,7 @@ func New[S, I, Row any](
 		entries: codec.JSON[[]Entry[Row]](),
 	}
 
-	commit := fold.New[error](id, p.read, p.apply, p.commit, p.config.Retry)
+	commit := fold.New[error](id, p.read, p.apply, p.commit, p.config.Retry.Until(isStuck))
 	if p.config.Window == 0 {
 		commit = commit.For(p.readFor)
 	}

@@ -10,7 +10,8 @@ import (
 // Its methods must be safe for concurrent use, and return soon after their context ends. They may return
 // the errors of a driver as they are, and the driver may retry. Every error is retried unless it is a
 // failure.Permanent. Wrap backends.ErrTooLarge or backends.ErrInvalid if the store will never take a
-// record, a row or an ID, so that the input at fault fails alone.
+// record, a row or an ID, so that the input at fault fails alone. A key may have any bytes, so reject those
+// that are not UTF-8 if the driver would replace them.
 type Table[Row any] interface {
 	// Get returns the record of key and its version token, which may be a number or an ETag. The token
 	// is "" if there is no record. Get must see every write that was applied before it was called.
@@ -27,7 +28,10 @@ type Table[Row any] interface {
 
 	// Find returns the rows of key that have one of ids, by ID. It must see every write that was applied
 	// before it was called, and fail unless it has an answer for every ID. There are at most
-	// [Config].MaxRequest IDs, all different. Find is never called if [Config].Window is set.
+	// [Config].MaxRequest IDs, all different.
+	//
+	// Reject an ID here if no row can have it. Otherwise its input is committed, and its row waits for ever.
+	// Find is never called if [Config].Window is set, and the step must then reject such IDs.
 	Find(ctx context.Context, key string, ids []string) (map[string]Row, error)
 
 	// PendingKeys yields every key whose last Swap was pending. It may lag, as a secondary index does.

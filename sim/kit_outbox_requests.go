@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/schedule"
 )
 
 // tableChecks checks the requests of an [outbox.Table] one by one, so that a failure can name the request. They
@@ -37,6 +38,9 @@ func (c tableChecks[Row]) run(t *testing.T, table outbox.Table[Row], newKey func
 	err := c.checkRecords(t.Context(), table, key, ids[0])
 	if err == nil {
 		err = c.checkRows(t.Context(), table, key, other, ids)
+	}
+	if err == nil {
+		err = c.checkInvalidKeys(t.Context(), table, other, ids[0])
 	}
 	if err != nil {
 		t.Errorf("sim: %v", err)
@@ -74,6 +78,18 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 		if _, err := table.Swap(ctx, key, stale, body, true); !errors.Is(err, backends.ErrConflict) {
 			return fmt.Errorf("Table.Swap with the stale token %q returned the error %s, want one that wraps backends.ErrConflict", stale, errorText(err))
 		}
+	}
+	return nil
+}
+
+// checkInvalidKeys checks that two keys which differ only in bytes that are not UTF-8 are rejected or kept apart.
+func (c tableChecks[Row]) checkInvalidKeys(ctx context.Context, table outbox.Table[Row], prefix, id string) error {
+	once := c.write
+	once.Fold.Retry = schedule.Recurs(0)
+	_, _ = once.Provide(table).Call(ctx, prefix+"\xff", []string{id}) // The table may reject the key.
+
+	if _, token, err := table.Get(ctx, prefix+"\xfe"); token != "" && err == nil {
+		return fmt.Errorf("the keys %q and %q share a record: reject keys that are not UTF-8 with backends.ErrInvalid", prefix+"\xff", prefix+"\xfe")
 	}
 	return nil
 }

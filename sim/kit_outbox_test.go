@@ -49,6 +49,7 @@ const (
 	findIgnoresKey    = "Find returns the rows of any key"
 	findInvents       = "Find returns zero rows for absent IDs"
 	findHidesErrors   = "Find takes an error for absence"
+	replacesBytes     = "keys lose the bytes that are not UTF-8"
 	takesOnly25       = "requests are limited to 25"
 	cannotFind        = "there is no Find"
 )
@@ -62,11 +63,19 @@ type fiveRequests struct {
 	rows    map[[2]string]tableRow
 }
 
+// sent returns key as it reaches the store.
+func (f *fiveRequests) sent(key string) string {
+	if f.mistake == replacesBytes {
+		return strings.ToValidUTF8(key, "\ufffd")
+	}
+	return key
+}
+
 func (f *fiveRequests) Get(ctx context.Context, key string) ([]byte, string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	record, exists := f.records[key]
+	record, exists := f.records[f.sent(key)]
 	switch err := ctx.Err(); {
 	case err != nil && f.mistake == getHidesErrors:
 		return nil, "", nil
@@ -82,6 +91,7 @@ func (f *fiveRequests) Swap(ctx context.Context, key, token string, body []byte,
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
+	key = f.sent(key)
 	held := f.records[key]
 	switch err := ctx.Err(); {
 	case err != nil:
@@ -234,6 +244,7 @@ func TestMistakesInFiveRequestsAreNamed(t *testing.T) {
 		findIgnoresKey:    "that input would be dropped",
 		findInvents:       "that input would be dropped",
 		findHidesErrors:   "Table.Find omitted rows",
+		replacesBytes:     "share a record",
 		takesOnly25:       "MaxRequest sets the size",
 	} {
 		t.Run(mistake, func(t *testing.T) {
