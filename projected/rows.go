@@ -35,7 +35,8 @@ func (e *CountError) Permanent() bool { return true }
 //   - of yields the entries of a record, each with its row, in the order in which the rows are to
 //     be written. It does not yield entries that need no row. A row must depend on its entry alone.
 //   - missing returns the entries of the record that have no row in the view. It may also return
-//     entries that have one, which saves looking them up. It must not modify the record.
+//     entries that have one, which saves looking them up. But then all rows must succeed in one
+//     attempt: on a store that throttles, a long record never clears. It must not modify the record.
 //   - put writes rows, each only if it is absent, and returns one error for each, in their order.
 //     For a row that is there already the error is nil.
 //   - clear clears the marker, only if the store still holds the record, with the same fence and

@@ -15,6 +15,9 @@
 //		kit.Test(t)
 //	}
 //
+// If you write rows with your own put, also set [Kit.RefuseRow], so that its handling of throttled
+// and unprocessed rows is tested.
+//
 // A failure names the broken invariant ("law"), suggests a fix and prints the history.
 //
 // [Kit.Play] runs one history of a [Scenario], with faults chosen by a [Script]. [ForStep] returns

@@ -23,6 +23,8 @@ type faults struct {
 	childTried bool
 	// unreached names the functions that did not fail when their context expired.
 	unreached []string
+	// gaps are what the check of a backlog could not try.
+	gaps []kit.Gap
 	// ownState says that the kit has defined the record.
 	ownState bool
 }
@@ -69,6 +71,9 @@ func (f faults) run(t *testing.T) {
 				}
 			})
 		}
+	}
+	for _, gap := range f.gaps {
+		not(gap.What, gap.Why)
 	}
 	not("a replica that lags", "no field adds this: make sure that reads are current")
 	table.Flush() // Writes to a Builder, which never fails.

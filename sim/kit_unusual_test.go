@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/sim"
 )
 
 // Every store here is correct, so no new check of the kit may fail it.
@@ -44,6 +45,41 @@ func TestUnusualStoresPass(t *testing.T) {
 		"a log has no optional methods":                        logVariant{}.test,
 		"the put of a log stops and fails the rest":            logVariant{put: putUntilError}.test,
 		"the put of a log retries":                             logVariant{put: putAgain}.test,
+
+		"an outbox":                                ledgers{}.test,
+		"the outbox is the marker":                 ledgers{pending: ledger.hasOutbox}.test,
+		"an outbox with the smallest window":       ledgers{step: postInWindow(60)}.test,
+		"an outbox with ReadFor":                   ledgers{readFor: loadFor}.test,
+		"a full outbox refuses commits":            ledgers{write: saveUpTo(60, errThrottled)}.test,
+		"a full outbox refuses them permanently":   ledgers{write: saveUpTo(60, errTooMany)}.test,
+		"a full outbox makes commits wait":         ledgers{write: saveWhenThereIsRoom(60)}.test,
+		"a full outbox rejects inputs":             ledgers{step: postUpTo(60)}.test,
+		"a full outbox would cut its rows off":     ledgers{of: firstRows(64), write: saveUpTo(64, errTooMany)}.test,
+		"there are 64 inputs, which repeat":        ledgers{input: func(n int) string { return sim.AnyText(n % 64) }}.test,
+		"there are 64 inputs, and then a panic":    ledgers{input: inputOf64}.test,
+		"View returns its first page":              ledgers{view: firstPageOfRows}.test,
+		"put is meant for RowsChunked":             ledgers{put: insertBatch}.test,
+		"such a put panics for too many rows":      ledgers{put: insertOrPanic}.test,
+		"such a put retries too many rows":         ledgers{put: insertBatchUntilDone}.test,
+		"put is slow":                              ledgers{put: insertSlowly}.test,
+		"a row depends on the state":               ledgers{step: postRowless(func(n int) bool { return n >= 20 }), alwaysFlags: true}.test,
+		"the first commit has nothing to project":  ledgers{step: postRowless(func(n int) bool { return n == 0 })}.test,
+		"the second commit has nothing to project": ledgers{step: postRowless(func(n int) bool { return n%2 == 1 })}.test,
+		"three commits have nothing to project":    ledgers{step: postRowless(func(n int) bool { return n < 3 })}.test,
+		"a listing lags":                           ledgers{keys: laggingBy(20 * time.Millisecond)}.test,
+		"the listing of a projection lags":         ledgers{keys: laggingBy(20 * time.Millisecond), atOnce: true}.test,
+		"every other listing lags":                 ledgers{keys: laggingSometimes}.test,
+		"a filtered scan has empty pages":          ledgers{keys: scanToEnd}.test,
+
+		"refusals: put reports unprocessed rows":       ledgers{refuses: true}.test,
+		"refusals: a projection reports them":          ledgers{refuses: true, atOnce: true}.test,
+		"refusals: the put of a log reports them":      testRefusingLog(insertChunks),
+		"refusals: put resends until it succeeds":      ledgers{put: insertUntilDone(time.Second), refuses: true}.test,
+		"refusals: put does so without a pause":        ledgers{put: insertUntilDone(0), refuses: true}.test,
+		"refusals: put does so without its context":    ledgers{put: withoutContext(insertUntilDone(time.Second)), refuses: true}.test,
+		"refusals: put is slow":                        ledgers{put: insertSlowly, refuses: true}.test,
+		"refusals: the store takes 100 rows at a time": ledgers{missing: missingExactly, put: insertFirst(100, errThrottled), refuses: true}.test,
+		"refusals: a small window and a full outbox":   ledgers{step: postInWindow(60), write: saveUpTo(100, errTooMany), refuses: true}.test,
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

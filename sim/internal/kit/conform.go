@@ -2,7 +2,9 @@ package kit
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"time"
 )
 
 // check is a script of operations in which a store may break a law. Most scripts do not say what
@@ -191,19 +193,60 @@ func (s *script) index() {
 }
 
 // listings ends one listing early, and uses the store while another one yields.
+//
+// A listing that lags also lacks keys. So the script is repeated for such a store: first when the keys have been
+// listed once, and then some time after that, because not every replica of an index lags equally.
 func (s *script) listings() {
 	pending := map[any]*script{}
+	s.addPending(pending)
+	s.visitAfterEarlyEnd(pending)
+
+	for _, settle := range []time.Duration{0, 2 * time.Second} {
+		if len(pending) == 0 || s.broken != nil || !s.store.lag.allowed() {
+			break
+		}
+		s.addPending(pending)
+		keys := slices.Collect(maps.Keys(pending))
+		s.store.listUntil(s.ctx, func(listed []any) bool { return contains(listed, keys) }) // visit reports errors.
+		sleep(s.ctx, settle)
+		s.visitAfterEarlyEnd(pending)
+	}
+
+	for key := range pending {
+		s.broke(Cursor, "the key %q is pending, and a listing did not have it: an earlier listing had been ended early, and the store was used during this one", key)
+	}
+}
+
+// addPending makes a dozen new keys pending, and adds their scripts to pending.
+func (s *script) addPending(pending map[any]*script) {
 	for range 12 {
 		other := s.other()
-		other.w1.commit(other.w1.read(), 0)
-		pending[other.key] = other
+		for n := 0; n < inputsToPend && !other.state.Pending; n++ {
+			other.w1.commit(other.w1.read(), n)
+		}
+		if other.state.Pending || other.broken != nil {
+			pending[other.key] = other
+		}
 	}
+}
+
+func (s *script) visitAfterEarlyEnd(pending map[any]*script) {
 	for range s.store.PendingKeys(s.ctx) {
 		break
 	}
 	s.visit(pending)
-	for key := range pending {
-		s.broke(Cursor, "the key %q is pending, and a listing did not have it: an earlier listing had been ended early, and the store was used during this one", key)
+}
+
+// sweepInListing is a sweep that does not wait for a listing that lags, because that would look like being stuck.
+func (s *script) sweepInListing() {
+	if s.store.lag == nil {
+		s.sweep(s.ctx)
+		return
+	}
+
+	s.resume(s.ctx)
+	if _, err := collect(s.store.PendingKeys(s.ctx)); err != nil {
+		s.broke(Accepted, "the pending keys could not be listed: %v", err)
 	}
 }
 
@@ -224,7 +267,7 @@ func (s *script) visit(pending map[any]*script) {
 			stuck = s.impatient()
 		}
 		swept := make(chan struct{})
-		go func() { defer close(swept); other.sweep(s.ctx) }()
+		go func() { defer close(swept); other.sweepInListing() }()
 		select {
 		case <-swept:
 			s.adopt(other)
@@ -302,7 +345,7 @@ func (s *script) rowByRow() {
 		put(want[:i+1]...)
 		missing()
 	}
-	s.store.clear(s.w1.at(record.at), s.ctx, s.key, record.record)
+	s.w1.settle(record)
 	other.w2.project(other.w2.read())
 	s.adopt(other)
 }
@@ -313,7 +356,10 @@ func (s *script) putAnswers() {
 		return
 	}
 	want := s.store.Want(record.record)
-	for _, ids := range [][]any{want[:min(1, len(want))], want, want} {
+	if len(want) == 0 {
+		return // A pipeline never calls put without rows.
+	}
+	for _, ids := range [][]any{want[:1], want, want} {
 		op := s.store.putOp(s.key, record.record, ids)
 		s.perform(s.ctx, "w1", op, "", record.at)
 	}
@@ -332,7 +378,7 @@ func (s *script) newLife() {
 	s.w1.commit(s.w1.read(), 2)
 	for _, former := range []held{first, second, last} {
 		s.w2.commit(former, 3)
-		s.w2.settle(former)
+		s.w2.settleAnyway(former)
 		s.w2.remove(former)
 	}
 	s.sweep(s.ctx)

@@ -43,4 +43,4 @@ func (s *session) windowIsFull(record any) (full bool, err error) {
 }
 
 // namesCause reports whether the law is more precise than that of any script.
-func (l Law) namesCause() bool { return l == Untouched || l == Window || l == PutAgain }
+func (l Law) namesCause() bool { return l == Untouched || l == Window || l == PutAgain || l == Outbox }

@@ -36,18 +36,26 @@ type Subject[R any, E error, K comparable, I any, ID comparable, S, O any] struc
 	Delete func(R, context.Context, K, S) error
 	Park   func(R, context.Context, K, S) error
 
+	RefuseRow func(R, K, ID) (allow func())
+	// ListingsMayLag says that Keys may be eventually consistent.
+	ListingsMayLag bool
+
 	// OwnMarks and Checkpoint are those of [Store].
 	OwnMarks   bool
 	Checkpoint func(S) int64
 
 	keys  int // given out
 	known map[K]int
+	lag   *listingLag
 }
 
 // Prepare must be called once, before the first store is opened. It returns an error if a function
 // of the user is wrong.
 func (s *Subject[R, E, K, I, ID, S, O]) Prepare() error {
 	s.known = map[K]int{}
+	if s.ListingsMayLag {
+		s.lag = &listingLag{}
+	}
 	if _, ok := errors.AsType[E](error(s.Failure())); !ok {
 		return errors.New("the error that Failure returns is not of the type that the fold retries")
 	}
@@ -99,11 +107,18 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 		Log:      ids,
 		Want:     ids,
 		OwnMarks: s.OwnMarks,
+		lag:      s.lag,
 		Read: func(ctx context.Context, key any) (any, error) {
 			if s.Fold.ReadFor == nil {
 				return s.Fold.Read(env, ctx, key.(K))
 			}
 			return s.Fold.ReadFor(env, ctx, key.(K), s.firstIDs(key.(K)))
+		},
+		ReadFor: func(ctx context.Context, key any, ns []int) (any, error) {
+			if s.Fold.ReadFor == nil || len(ns) == 0 {
+				return s.Fold.Read(env, ctx, key.(K))
+			}
+			return s.Fold.ReadFor(env, ctx, key.(K), s.idsOf(key.(K), ns))
 		},
 		Write: func(ctx context.Context, key, read, next any) (any, error) {
 			return s.Fold.Write(env, ctx, key.(K), read.(S), next.(S))
@@ -139,6 +154,9 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 		store.Park = func(ctx context.Context, key, record any) error {
 			return s.Park(env, ctx, key.(K), record.(S))
 		}
+	}
+	if s.RefuseRow != nil {
+		store.RefuseRow = func(key, id any) func() { return s.RefuseRow(env, key.(K), id.(ID)) }
 	}
 	if s.rows() {
 		store.Want = func(record any) []any { return erased(s.Of(record.(S))) }
@@ -229,6 +247,15 @@ func (s *Subject[R, E, K, I, ID, S, O]) firstIDs(key K) []ID {
 	ids := make([]ID, 128)
 	for n := range ids {
 		ids[n] = s.Fold.ID(s.Input(key, n))
+	}
+	return ids
+}
+
+// idsOf returns the IDs of the inputs with these numbers.
+func (s *Subject[R, E, K, I, ID, S, O]) idsOf(key K, ns []int) []ID {
+	ids := make([]ID, len(ns))
+	for i, n := range ns {
+		ids[i] = s.Fold.ID(s.Input(key, n))
 	}
 	return ids
 }

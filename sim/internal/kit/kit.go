@@ -4,7 +4,7 @@
 // ways: [Conform] runs one short script for each law, [Simulate] makes histories of writers and a
 // sweeper, one operation at a time and with faults, and [Stress] lets many goroutines use the store
 // at once. The first two check every operation against the same laws, in a session. [Expire] then
-// makes requests fail inside the user's functions.
+// makes requests fail inside the user's functions, and [Backlog] lets many rows wait for one projection.
 //
 // Faults outside of the store are made by the caller of this package. A [Witness] compares what
 // writers were acknowledged with what the store still holds, a [Wire] makes calls through a network
@@ -48,6 +48,11 @@ type Store struct {
 
 	// ReadWithoutIDs is the user's Read if Read above is the user's ReadFor, and otherwise nil.
 	ReadWithoutIDs func(ctx context.Context, key any) (any, error)
+	// ReadFor reads the record as a call with these inputs does, or as a sweeper does if there are none.
+	ReadFor func(ctx context.Context, key any, ns []int) (any, error)
+
+	// lag is nil if listings must be current.
+	lag *listingLag
 
 	// Project brings the view of record up to date. Each of its operations is performed by do.
 	Project func(do Do, ctx context.Context, key, record any) (left map[any]error, err error)
@@ -66,11 +71,13 @@ type Store struct {
 	Failure func() error
 	Typed   func(error) bool
 
-	// Delete, Park, Reopen and Second are nil if the user gave no such function.
+	// Delete, Park, Reopen, Second and RefuseRow are nil if the user gave no such function.
 	Delete func(ctx context.Context, key, record any) error
 	Park   func(ctx context.Context, key, record any) error
 	Reopen func() *Store
 	Second func() *Store
+
+	RefuseRow func(key, id any) (allow func())
 }
 
 // Rows has the functions of a view with one row per entry.
@@ -125,6 +132,9 @@ type Op struct {
 	RowErrs func() []error
 	// IDsNow computes the IDs of a missing from its record again. It is nil for other operations.
 	IDsNow func() []any
+	// Rows returns the entries that need a row in the record that a commit was given. It is nil for other
+	// operations, and for a store without Rows.
+	Rows func() []any
 }
 
 // Do performs an operation, or makes it fail.
@@ -160,7 +170,7 @@ type Effort struct {
 }
 
 // Has says which functions the stores under test have.
-type Has struct{ View, Rows, Delete, Park, Reopen, Second bool }
+type Has struct{ View, Rows, Delete, Park, Reopen, Second, RefuseRow bool }
 
 // Test runs Conform, Simulate, Stress and Expire. It stops after the first of them that fails, because
 // the others rely on it. It returns the result of Expire.

@@ -18,7 +18,7 @@ var (
 	NewFence = Law{"every write gives a new fence",
 		"Give the record a new fence also when its marker is cleared, or compare the marker as well as the fence, because the stored record is no longer the one that was read."}
 	Marker = Law{"a commit never moves the marker backwards",
-		"A record must be pending after a commit. Do not write back the marker that was read, because a projection may have changed it since: keep the stored marker, or let the commit compare the marker as well as the fence."}
+		"A record must be pending after a commit. With ForRows, it need not be if the view has all of its rows. Do not write back the marker that was read, because a projection may have changed it since: keep the stored marker, or let the commit compare the marker as well as the fence."}
 	Definite = Law{"a definite refusal wrote nothing",
 		"If the NotWritten method of an error returns true, nothing may have been written, and nothing may be written later. If the store cannot know (the context ended, a reply was lost, a driver sent the write twice), NotWritten must return false, or not exist. If the projection is a projected.Rows, test it with ForRows, which tells its writes apart."}
 	Typed = Law{"a conflict is a typed failure",
@@ -46,21 +46,23 @@ var (
 	Follows = Law{"the view shows only what the log holds",
 		"Make the view only from the committed record, and write it only if the commit succeeded."}
 	Honest = Law{"a record that is not pending has a complete view",
-		"Clear the marker in the same write as the view, or after every row was written, and compare the fence when you do. Every commit must set the marker."}
+		"Clear the marker in the same write as the view, or after every row was written, and compare the fence when you do. Every commit that adds to the view must set the marker."}
 	Forgets = Law{"a record keeps an entry until its row is in the view",
 		"Let a step drop entries only of a record that is not pending, as backends.StepForgetting does. Nobody else knows the rows that are still missing."}
 	Mangled = Law{"keys and identities are kept as they are",
 		"Store every byte of keys and identities: do not trim them, and do not ignore their case. Do not join several into one string that is split again: keep them in columns, or with their lengths."}
 )
 
+var lagAdvice = fmt.Sprintf("With ForProjected or ForRows, a listing may lag by up to %v, as an index that the store maintains does.", maxLag)
+
 // The laws of listings.
 var (
 	Listed = Law{"every pending key is listed",
-		"Change the list of pending keys in the same write as the marker. It must have every key whose record is pending."}
+		"Change the list of pending keys in the same write as the marker. It must have every key whose record is pending. " + lagAdvice}
 	Pages = Law{"a listing continues past its first page",
-		"Fetch pages until one is empty, each starting after the last key of the one before. Otherwise keys that keep failing hide all later ones from the sweeper."}
+		"Fetch pages until the store says that there are no more, each with the token that came with the one before. A page of a filtered scan may be short or empty although others follow. Otherwise keys that keep failing hide all later ones from the sweeper."}
 	Strays = Law{"a listing has only pending keys",
-		"Remove a key from the list in the write that clears its marker."}
+		"Remove a key from the list in the write that clears its marker. " + lagAdvice}
 	Cursor = Law{"a listing is a query and never a cursor",
 		"List all pending keys each time, even if they were listed before. The caller may stop early, and may use the store during the listing."}
 	HoldsUp = Law{"a listing holds nobody up",
@@ -70,13 +72,21 @@ var (
 // The laws of rows.
 var (
 	Absences = Law{"missing names every row that is absent",
-		"Missing must return every entry of the record that has no row under this key. It may also return entries that have one."}
+		"Missing must return every entry of the record that has no row under this key. It may also return entries that have one, but then all rows must succeed in one attempt: on a store that throttles, a long record never clears."}
 	Untouched = Law{"missing changes no record in place",
 		"Missing must collect its result in a new slice. Filtering the record's own (s[:0], slices.DeleteFunc) changes the record that put and clear are about to use."}
 	PutAgain = Law{"put accepts a row that is present",
 		"Put must return nil for a row that is already there, because retries and other processes write the same rows. Treat the store's \"already exists\" as success."}
 	PutAnswers = Law{"put answers one error per row",
 		"Put must return exactly one error for each row, in the order of the rows. The error is nil if the row is there now."}
+	Outbox = Law{"a record is stored with all its rows",
+		"Write must store, and Read must return, everything that the rows are made from, because a sweeper has only the stored record. Look for a field that is not exported or not encoded. To bound the rows that wait, refuse the commit: never cut them off in the step, in Write or in the function that yields them."}
+	ManyRows = Law{"a put of many rows writes each or returns its error",
+		"If the store limits a request, put must split its rows, send every chunk, and place each error at the chunk's offset plus the row's index in the chunk. If the rows are in fact stored, Kit.View returns only its first page."}
+	Refusals = Law{"a row that the store refuses has an error",
+		"Only the store's \"already exists\" for this very row means that it is there. Throttling, a cancelled transaction and every other refusal are errors. So is a row that a successful reply lists as unprocessed: send it again, or return an error at its index in the whole put."}
+	Drains = Law{"a long record is projected in the end",
+		"After an outage, one projection gets all rows of a record. Split them in missing and in put if the store limits a request. If your pipeline does that with projected.RowsChunked, give ForRows a put that splits them in the same way. If the store throttles, missing must leave out the rows that are there, or all rows have to succeed in one attempt."}
 )
 
 // The laws of failed requests.

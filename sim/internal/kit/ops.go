@@ -38,11 +38,15 @@ func (s *Store) lists(do Do, ctx context.Context, key any) (listed bool, err err
 }
 
 func (s *Store) write(do Do, ctx context.Context, key, read, next any) (stored any, err error) {
-	err = do(ctx, Op{
+	op := Op{
 		Kind: Commit, IDs: s.Log(next),
 		Run:      func(ctx context.Context) (err error) { stored, err = s.Write(ctx, key, read, next); return err },
 		Answered: func() ([]any, bool) { return s.Log(stored), s.Pending(stored) },
-	})
+	}
+	if s.Rows != nil {
+		op.Rows = func() []any { return s.Want(next) }
+	}
+	err = do(ctx, op)
 	return stored, err
 }
 
@@ -94,6 +98,14 @@ func (op Op) rowsWith(matches func(error) bool) (ids []any) {
 		}
 	}
 	return ids
+}
+
+// rowsToProject returns the rows of a commit that view lacks. known is false if the store has no Rows.
+func (op Op) rowsToProject(view []any) (ids []any, known bool) {
+	if op.Rows == nil {
+		return nil, false
+	}
+	return without(op.Rows(), view), true
 }
 
 func noError(err error) bool  { return err == nil }

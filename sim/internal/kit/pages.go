@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"slices"
 	"time"
 
 	"github.com/goferry/goferry/failure"
@@ -13,6 +14,9 @@ const (
 	pagesTime            = time.Second / 4
 )
 
+// inputsToPend is how many inputs a script commits to make a key pending. The first may have nothing to project.
+const inputsToPend = 4
+
 // pages checks that a listing has all of many pending keys. The keys have no sessions, which would list
 // them all after each projection.
 func (s *script) pages() {
@@ -20,28 +24,51 @@ func (s *script) pages() {
 		return
 	}
 
-	keys, listed, err := s.listMany()
-	if err != nil {
+	if err := s.listMany(); err != nil {
 		s.broke(Accepted, "many keys could not be written, listed and projected: %s", firstLine(err))
-		return
-	}
-
-	missing := 0
-	for _, key := range keys {
-		if !listed[key] {
-			missing++
-		}
-	}
-	if missing > 0 {
-		s.broke(Pages, "%d keys are pending, and a listing had only %d of them", len(keys), len(keys)-missing)
 	}
 }
 
 // listMany makes many keys pending, lists them, and projects them, so that later listings are short again.
-func (s *script) listMany() (keys []any, listed map[any]bool, err error) {
+func (s *script) listMany() (err error) {
 	defer failure.Recover(&err)
 
+	keys, err := s.createMany()
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+
+	listed, err := s.store.listUntil(s.ctx, func(listed []any) bool { return len(without(keys, listed)) == 0 })
+	if err != nil {
+		return err
+	}
+	if missing := without(keys, listed); len(missing) > 0 {
+		s.broke(Pages, "%d keys are pending, and a listing had only %d of them", len(keys), len(keys)-len(missing))
+		return s.resumeAll(keys)
+	}
+
+	// If only the key that came last stays pending, a filtered scan has empty pages before it.
+	inOrder := among(listed, keys)
+	last := inOrder[len(inOrder)-1]
+	others := without(keys, []any{last})
+	if err := s.resumeAll(others); err != nil {
+		return err
+	}
+
+	listed, err = s.store.listUntil(s.ctx, func(listed []any) bool { return slices.Contains(listed, last) })
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(listed, last) {
+		s.broke(Pages, "the key %q is pending, and was no longer listed when the %d keys before it had been projected", last, len(others))
+	}
+	return s.resumeAll([]any{last})
+}
+
+// createMany commits an input to each of many keys, and returns those that are pending then.
+func (s *script) createMany() (pending []any, err error) {
 	// All keys are drawn, so that those of later checks do not depend on the speed of the store.
+	var keys []any
 	for range maxListed {
 		keys = append(keys, s.store.NewKey())
 	}
@@ -49,37 +76,36 @@ func (s *script) listMany() (keys []any, listed map[any]bool, err error) {
 	began := time.Now()
 	for i, key := range keys {
 		if i >= minListed && time.Since(began) >= pagesTime {
-			keys = keys[:i]
 			break
 		}
-		if err := s.create(key); err != nil {
-			return nil, nil, err
-		}
-	}
 
-	listed = map[any]bool{}
-	for key, err := range s.store.PendingKeys(s.ctx) {
+		isPending, err := s.create(key)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		listed[key] = true
-	}
-
-	for _, key := range keys {
-		if _, err := s.store.Resume(Direct, never, s.ctx, key); err != nil {
-			return nil, nil, err
+		if isPending {
+			pending = append(pending, key)
 		}
 	}
-	return keys, listed, nil
+	return pending, nil
 }
 
-// create commits the first input of key, and does not project it.
-func (s *script) create(key any) error {
-	absent, err := s.store.Read(s.ctx, key)
-	if err != nil {
-		return err
+// create commits the first input of key, and does not project it. If that has nothing to project, it adds a few more.
+func (s *script) create(key any) (pending bool, err error) {
+	record, err := s.store.Read(s.ctx, key)
+	for n := 0; n < inputsToPend && err == nil && !pending; n++ {
+		next, _ := s.store.Step(record, key, n)
+		record, err = s.store.Write(s.ctx, key, record, next)
+		pending = err == nil && s.store.Pending(record)
 	}
-	next, _ := s.store.Step(absent, key, 0)
-	_, err = s.store.Write(s.ctx, key, absent, next)
-	return err
+	return pending, err
+}
+
+func (s *script) resumeAll(keys []any) error {
+	for _, key := range keys {
+		if _, err := s.store.Resume(Direct, never, s.ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
 }

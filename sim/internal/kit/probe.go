@@ -74,6 +74,10 @@ func (s *Store) probeMissing(ctx context.Context, key, record any) error {
 
 func (s *Store) probePut(ctx context.Context, key, record any) error {
 	op := s.putOp(key, record, s.Want(record))
+	if len(op.IDs) == 0 {
+		return nil // A pipeline never calls put without rows.
+	}
+
 	err := op.Run(ctx)
 	if errors.As(err, new(*countError)) {
 		return broke(PutAnswers, "put returned %s", err)

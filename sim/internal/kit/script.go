@@ -56,18 +56,31 @@ func (w *writer) commit(read held, ns ...int) held {
 	return held{stored, w.s.state.stamp}
 }
 
+// mayProject reports whether a pipeline would project record. A commit that has nothing to project may
+// leave it without a marker.
+func (w *writer) mayProject(record held) bool {
+	return w.s.broken == nil && w.store.Pending(record.record)
+}
+
 func (w *writer) project(record held) {
-	if w.s.broken == nil {
+	if w.mayProject(record) {
 		w.store.Project(w.at(record.at), w.s.ctx, w.s.key, record.record)
 	}
 }
 
 // settle projects without a look at which rows are missing.
 func (w *writer) settle(record held) {
+	if w.mayProject(record) {
+		w.settleAnyway(record)
+	}
+}
+
+// settleAnyway is settle, also for a record that is not pending.
+func (w *writer) settleAnyway(record held) {
 	switch {
 	case w.s.broken != nil:
 	case w.store.Rows == nil:
-		w.project(record)
+		w.store.Project(w.at(record.at), w.s.ctx, w.s.key, record.record)
 	default:
 		w.store.clear(w.at(record.at), w.s.ctx, w.s.key, record.record)
 	}
@@ -75,7 +88,7 @@ func (w *writer) settle(record held) {
 
 // putRows puts every row of record, and does not clear its marker.
 func (w *writer) putRows(record held) {
-	if w.s.broken == nil && w.store.Rows != nil {
+	if w.mayProject(record) && w.store.Rows != nil {
 		w.store.put(w.at(record.at), w.s.ctx, w.s.key, record.record, w.store.Want(record.record))
 	}
 }
@@ -88,7 +101,7 @@ func (w *writer) remove(record held) {
 }
 
 func (w *writer) park(record held) {
-	if w.s.broken == nil {
+	if w.mayProject(record) {
 		w.at(record.at)(w.s.ctx, w.store.parkOp(w.s.key, record.record))
 	}
 }

@@ -176,6 +176,8 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 		}
 	case Commit:
 		answered, pending := op.Answered()
+		waiting, known := op.rowsToProject(after.View)
+		needsMarker := !s.store.Viewless && (!known || len(waiting) > 0)
 		switch {
 		case seen.logs != before.logs:
 			s.broke(StaleCommit, "%s committed on a record that had been changed since it was read, and was not refused", who)
@@ -183,7 +185,9 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 			s.broke(ReadBack, "the commit of %s succeeded with the log %q, and a read after it returned %q", who, op.IDs, after.Log)
 		case !same(answered, op.IDs):
 			s.broke(ReadBack, "the commit of %s returned a record with the log %q, and had been given %q", who, answered, op.IDs)
-		case (!after.Pending || !pending) && !s.store.Viewless:
+		case !contains(after.want, waiting):
+			s.broke(Outbox, "the commit of %s succeeded with the rows %q, and a read after it returned a record with the rows %q", who, waiting, after.want)
+		case needsMarker && (!after.Pending || !pending):
 			s.broke(Marker, "the record was not pending after the commit of %s", who)
 		}
 	case Delete:
@@ -239,22 +243,21 @@ func (s *session) checkState(before State) {
 	}
 }
 
-// checkIndex checks that the key is listed if its record is pending, and only then.
+// checkIndex checks that the key is listed if its record is pending, and only then. It waits for a
+// listing that may lag.
 func (s *session) checkIndex(ctx context.Context) {
 	if s.broken != nil {
 		return
 	}
-	listed := 0
-	for key, err := range s.store.PendingKeys(ctx) {
-		if err != nil {
-			s.broke(Accepted, "the pending keys could not be listed: %v", err)
-			return
-		}
-		if key == s.key {
-			listed++
-		}
+	want := 0
+	if s.state.Pending && !s.state.parked {
+		want = 1
 	}
+	keys, err := s.store.listUntil(ctx, func(keys []any) bool { return count(keys, s.key) == want })
+	listed := count(keys, s.key)
 	switch {
+	case err != nil:
+		s.broke(Accepted, "the pending keys could not be listed: %v", err)
 	case listed > 0 && s.state.parked:
 		s.broke(Strays, "the record of the key %q is parked, and the key is listed", s.key)
 	case listed == 0 && s.state.Pending && !s.state.parked:
@@ -266,8 +269,14 @@ func (s *session) checkIndex(ctx context.Context) {
 	}
 }
 
-// sweep resumes the key, as a sweeper does while nobody else uses it.
+// sweep resumes the key, and checks that it is no longer listed.
 func (s *session) sweep(ctx context.Context) {
+	s.resume(ctx)
+	s.checkIndex(ctx)
+}
+
+// resume resumes the key, as a sweeper does while nobody else uses it.
+func (s *session) resume(ctx context.Context) {
 	if s.broken != nil {
 		return
 	}
@@ -276,7 +285,6 @@ func (s *session) sweep(ctx context.Context) {
 	if s.broken == nil && (err != nil || len(left) > 0) {
 		s.broke(Accepted, "a sweep left %d entries pending, although nobody else used the key: %v", len(left), err)
 	}
-	s.checkIndex(ctx)
 }
 
 // handle is a process that uses the store in a session, and the state that it saw last.
@@ -304,12 +312,30 @@ func same(a, b []any) bool {
 
 // without returns those of ids that are not among others.
 func without(ids, others []any) (rest []any) {
+	isOther := func(id any) bool { return slices.Contains(others, id) }
+	if min(len(ids), len(others)) > 64 { // A set costs more than it saves for the short lists of a history.
+		set := setOf(others)
+		isOther = func(id any) bool { return set[id] }
+	}
+
 	for _, id := range ids {
-		if !slices.Contains(others, id) {
+		if !isOther(id) {
 			rest = append(rest, id)
 		}
 	}
 	return rest
+}
+
+// among returns those of ids that are among others.
+func among(ids, others []any) []any { return without(ids, without(ids, others)) }
+
+func count(ids []any, id any) (n int) {
+	for _, other := range ids {
+		if other == id {
+			n++
+		}
+	}
+	return n
 }
 
 func repeats(ids []any) bool {

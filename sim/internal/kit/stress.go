@@ -119,10 +119,13 @@ func (c crowd) increments() *Violation {
 }
 
 // pause waits for a millisecond, so that others can go on.
-func pause(ctx context.Context) {
+func pause(ctx context.Context) { sleep(ctx, time.Millisecond) }
+
+// sleep waits for d, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(time.Millisecond):
+	case <-time.After(d):
 	}
 }
 
@@ -228,6 +231,9 @@ func (c crowd) projectTogether() *Violation {
 	record, err := c.store.Read(c.ctx, c.key)
 	if err != nil {
 		return broke(Accepted, "a read failed: %v", err)
+	}
+	if c.store.Rows != nil && !c.store.Pending(record) {
+		return c.complete(3) // None of the inputs has a row.
 	}
 	errs := make([]error, many)
 	together(many, func(i int) { _, errs[i] = c.store.Project(Direct, c.ctx, c.key, record) })
