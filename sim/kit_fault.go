@@ -27,6 +27,8 @@ type faults struct {
 	gaps []kit.Gap
 	// ownState says that the kit has defined the record.
 	ownState bool
+	// ownPipeline says that the pipeline is that of package outbox, which the user need not test.
+	ownPipeline bool
 }
 
 // run tries each fault that the fields of the Kit allow, in a subtest. At the end it logs what was
@@ -42,8 +44,8 @@ func (f faults) run(t *testing.T) {
 		try         func(*testing.T) error // Nil if an earlier part of the test has tried it.
 	}{
 		{"a view", "ForProjected or ForRows", f.has.View, nil},
-		{"crashes between row writes", "ForRows", f.has.Rows || !f.has.View, nil},
-		{"state other than IDs", "ForStep with Codec", f.ownState, nil},
+		{"crashes between row writes", "ForRows", f.has.Rows || !f.has.View || f.ownPipeline, nil},
+		{"state other than IDs", "ForStep with Codec", f.ownState || f.ownPipeline, nil},
 		{"errors inside " + strings.Join(f.unreached, ", "), "Server.Dial, or requests that fail when their context ends", len(f.unreached) == 0 || f.server.Dial != nil, nil},
 		{"delete and create again", "Delete", f.has.Delete, nil},
 		{"parked records", "Park", f.has.Park, nil},

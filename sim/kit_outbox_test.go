@@ -34,24 +34,25 @@ func (r tableRecord) token() string {
 
 // The mistakes of a [fiveRequests].
 const (
-	getHidesErrors    = "Get takes an error for absence"
-	getFailsIfAbsent  = "Get fails for an absent key"
-	swapAlwaysCreates = "Swap creates without a condition"
-	swapIsUnmarked    = "Swap does not mark its conflicts"
-	swapKeepsToken    = "Swap returns the old token"
-	swapDropsFlag     = "Swap does not store the flag"
-	insertReturnsNil  = "Insert returns nil for a success"
-	insertOnlyNew     = "Insert fails for a row that is present"
-	insertCutsOff     = "Insert writes only 25 rows"
-	insertHidesErrors = "Insert drops its errors"
-	findCutsOff       = "Find reads only 25 rows"
-	findDropsField    = "Find loses a field"
-	findIgnoresKey    = "Find returns the rows of any key"
-	findInvents       = "Find returns zero rows for absent IDs"
-	findHidesErrors   = "Find takes an error for absence"
-	replacesBytes     = "keys lose the bytes that are not UTF-8"
-	takesOnly25       = "requests are limited to 25"
-	cannotFind        = "there is no Find"
+	getHidesErrors        = "Get takes an error for absence"
+	getFailsIfAbsent      = "Get fails for an absent key"
+	swapAlwaysCreates     = "Swap creates without a condition"
+	swapIsUnmarked        = "Swap does not mark its conflicts"
+	swapKeepsToken        = "Swap returns the old token"
+	swapDropsFlag         = "Swap does not store the flag"
+	insertReturnsNil      = "Insert returns nil for a success"
+	insertOnlyNew         = "Insert fails for a row that is present"
+	insertCutsOff         = "Insert writes only 25 rows"
+	insertHidesErrors     = "Insert drops its errors"
+	insertIgnoresRefusals = "Insert ignores unprocessed rows"
+	findCutsOff           = "Find reads only 25 rows"
+	findDropsField        = "Find loses a field"
+	findIgnoresKey        = "Find returns the rows of any key"
+	findInvents           = "Find returns zero rows for absent IDs"
+	findHidesErrors       = "Find takes an error for absence"
+	replacesBytes         = "keys lose the bytes that are not UTF-8"
+	takesOnly25           = "requests are limited to 25"
+	cannotFind            = "there is no Find"
 )
 
 // fiveRequests is an outbox.Table whose tokens are numbers. It has at most one mistake.
@@ -61,6 +62,19 @@ type fiveRequests struct {
 	mu      sync.Mutex
 	records map[string]tableRecord
 	rows    map[[2]string]tableRow
+	refused map[[2]string]bool
+}
+
+func refuseTableRow(table outbox.Table[tableRow], key, id string) (allow func()) {
+	f := table.(*fiveRequests)
+	set := func(refused bool) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.refused[[2]string{key, id}] = refused
+	}
+
+	set(true)
+	return func() { set(false) }
 }
 
 // sent returns key as it reaches the store.
@@ -125,6 +139,10 @@ func (f *fiveRequests) Insert(ctx context.Context, key string, entries []outbox.
 			errs[i] = err
 		case len(entries) > 25 && f.mistake == takesOnly25:
 			errs[i] = errOver25
+		case f.refused[[2]string{key, entry.ID}]:
+			if f.mistake != insertIgnoresRefusals {
+				errs[i] = backends.ErrRefused
+			}
 		case present && f.mistake == insertOnlyNew:
 			errs[i] = os.ErrExist
 		default:
@@ -200,10 +218,13 @@ func delivered(table outbox.Table[tableRow], _ context.Context, key string) (ids
 
 func testFiveRequests(t *testing.T, mistake string, config outbox.Config) {
 	open := func(*testing.T) *fiveRequests {
-		return &fiveRequests{mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]tableRow{}}
+		return &fiveRequests{
+			mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]tableRow{}, refused: map[[2]string]bool{},
+		}
 	}
 	kit := sim.ForOutbox(open, config, func(id string) tableRow { return tableRow{Note: id, Extra: "x"} })
 	kit.VirtualTime, kit.Histories = true, 20
+	kit.RefuseRow = refuseTableRow
 	if mistake == cannotFind {
 		kit.View = delivered
 	}
@@ -229,23 +250,24 @@ func TestMistakesInFiveRequestsAreNamed(t *testing.T) {
 	}
 
 	for mistake, want := range map[string]string{
-		getHidesErrors:    "Table.Get returned no record",
-		getFailsIfAbsent:  "Table.Get of a new key",
-		swapAlwaysCreates: `Table.Swap with the stale token "" returned the error nil`,
-		swapIsUnmarked:    "wraps backends.ErrConflict",
-		swapKeepsToken:    "Table.Swap returned the token",
-		swapDropsFlag:     "is pending, and the key is not listed",
-		insertReturnsNil:  "returned 0 errors for 1 rows",
-		insertOnlyNew:     "a row that is present is a success",
-		insertCutsOff:     "for which Insert returned no error",
-		insertHidesErrors: "after an Insert whose context had ended",
-		findCutsOff:       "Table.Find of 100 IDs lacks the row",
-		findDropsField:    "a duplicate would get a wrong result",
-		findIgnoresKey:    "that input would be dropped",
-		findInvents:       "that input would be dropped",
-		findHidesErrors:   "Table.Find omitted rows",
-		replacesBytes:     "share a record",
-		takesOnly25:       "MaxRequest sets the size",
+		getHidesErrors:        "Table.Get returned no record",
+		getFailsIfAbsent:      "Table.Get of a new key",
+		swapAlwaysCreates:     `Table.Swap with the stale token "" returned the error nil`,
+		swapIsUnmarked:        "wraps backends.ErrConflict",
+		swapKeepsToken:        "Table.Swap returned the token",
+		swapDropsFlag:         "is pending, and the key is not listed",
+		insertReturnsNil:      "returned 0 errors for 1 rows",
+		insertOnlyNew:         "a row that is present is a success",
+		insertCutsOff:         "for which Insert returned no error",
+		insertHidesErrors:     "after an Insert whose context had ended",
+		findCutsOff:           "Table.Find of 100 IDs lacks the row",
+		findDropsField:        "a duplicate would get a wrong result",
+		findIgnoresKey:        "that input would be dropped",
+		findInvents:           "that input would be dropped",
+		findHidesErrors:       "Table.Find omitted rows",
+		replacesBytes:         "share a record",
+		insertIgnoresRefusals: "while the store refused the row",
+		takesOnly25:           "MaxRequest sets the size",
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			if os.Getenv(isFailing) != "" {
