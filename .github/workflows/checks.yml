@@ -1,4 +1,4 @@
-# Runs the targets of some kinds in .ci/checks, each in a job of its own.
+# Runs the targets of some kinds in .ci/checks, each in a job of its own, and make test on the last two releases of Go.
 name: Checks
 
 on:
@@ -60,3 +60,23 @@ jobs:
           init-shell: none
       # As root, to install packages and to cut the power of disks.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run "$TARGET"
+
+  go:
+    name: test (${{ matrix.go }} Go)
+    strategy:
+      fail-fast: false
+      matrix:
+        go: [oldstable, stable]
+    runs-on: ubuntu-latest
+    timeout-minutes: 25
+    env:
+      RAPID_SEED: ${{ inputs.seed }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ matrix.go }}
+          cache-dependency-path: "**/go.sum"
+      - run: make test

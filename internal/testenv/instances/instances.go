@@ -1,3 +1,5 @@
+//go:build unix
+
 // Package instances runs the HTTP examples as processes that tests can kill and restart.
 package instances
 
