@@ -10,6 +10,9 @@
 //	defer db.Close()
 //	store := durable.New[string](db.Kind("accounts"), totals)
 //
+// In a container, mount the directory and not just the file, because the latest writes are in
+// accounts.db-wal.
+//
 // # Durability
 //
 // An acknowledged write survives a crash or power cut. Every connection's settings and SQLite
@@ -52,6 +55,20 @@
 // system. One writes at a time; the others wait up to Config.BusyTimeout. Reads do not wait.
 // After a conflict, the writers of a key take turns, through a temporary folder FILE-turn-* next to
 // the file.
+//
+// # Temporary files
+//
+// Large statements use temporary files, in SQLITE_TMPDIR, TMPDIR, /var/tmp, /usr/tmp, /tmp or the
+// working directory. If Open finds none of these writable, as in some containers, they use memory
+// instead (temp_store). Nothing limits that memory, so provide a directory before you delete or
+// migrate much data:
+//
+//	Peak memory of the process                       With a directory   Without
+//	Service.Delete of 50,000 entries of 1 kB              90 MB         102 MB
+//	Service.Delete of 1,000 entries of 200 kB             90 MB         928 MB
+//	Migrating 200,000 rows of 1 kB, oldest schema         87 MB         716 MB
+//
+// BenchmarkTempStore measured these resident sizes on linux/amd64, with a new process for each.
 //
 // # Errors
 //

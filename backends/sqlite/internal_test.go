@@ -293,7 +293,7 @@ func TestFullFile(t *testing.T) {
 func TestTransactionsBeginImmediate(t *testing.T) {
 	t.Parallel()
 	db, path := openFile(t)
-	connector, err := newConnector(path, Config{BusyTimeout: time.Millisecond}, false)
+	connector, err := newConnector(path, Config{BusyTimeout: time.Millisecond}, tempInFiles, false)
 	if err != nil {
 		t.Fatal(err)
 	}
