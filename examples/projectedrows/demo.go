@@ -4,40 +4,36 @@ import (
 	"context"
 	"time"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/examples/internal/ledger"
+	"github.com/goferry/goferry/projected"
 )
 
 const (
 	viewName = "the row view"
-	intro    = "Clients book entries to accounts, and a view gets one row per entry, but throttles one row in nine and goes down for a while.\n" +
+	intro    = "Clients book entries to accounts, and a view gets one row per entry, but throttles one row in nine and takes no writes for a while.\n" +
 		"This run shows that bookings continue, and that every entry gets exactly one row in the end."
 )
 
-func init() { write.Fold.Retry = retry.Tap(demo.CountRetry) }
-
 // build runs the pipeline of main.go on a store with faults.
 func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
-	disk, end, err := demo.OpenRows(ctx, o.Store, rows, Entry.id, upgrade)
+	disk, archive, end, err := demo.OpenRows(ctx, o.Store, rows, Row.id)
 	if err != nil {
 		return demo.Parts{}, err
 	}
 	f := faults.New(plan(o))
-	store := faults.Rows(f, disk)
-	lanes := newLanes(store, demo.Lanes.Observer)
+	store := faultyStore{faults.Rows(f, disk), disk}
+	l := Start(forDemo(archive), store, Hooks{Lanes: demo.Lanes.Observer, OnVisit: demo.CountVisit})
 
 	return demo.Parts{
-		Intro: intro,
-		Submit: func(ctx context.Context, e ledger.Entry) (demo.Outcome, error) {
-			outcome, err := lanes.Submit(ctx, Entry(e))
-			return forReport(outcome), err
-		},
-		Close: lanes.Close,
-		Sweep: func(ctx context.Context) error { return sweep(ctx, store, demo.CountVisit) },
-		Heal:  func() { f.Heal() },
-		Disk:  disk,
-		End:   end,
+		Intro:  intro,
+		Submit: l.submit,
+		Close:  l.Close,
+		Heal:   func() { f.Heal() },
+		Disk:   disk,
+		End:    end,
 		Statement: func(ctx context.Context, account string) (ledger.Statement, error) {
 			record, err := disk.Read(ctx, account)
 			return ledger.Statement(record.Body.Statement), err
@@ -49,29 +45,49 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 				return err
 			}
 			entries := make([]ledger.Entry, len(stored))
-			for i, e := range stored {
-				entries[i] = ledger.Entry(e)
+			for i, row := range stored {
+				entries[i] = ledger.Entry{ID: row.ID, Account: row.Account, Cents: row.Cents}
 			}
 			return told.CheckRows(now, entries)
 		},
 	}, nil
 }
 
-// forReport converts an outcome to the type that all examples report.
-func forReport(o Outcome) demo.Outcome {
-	answer := ledger.Answer{Receipt: ledger.Receipt(o.Result.Receipt), Replay: o.Result.Duplicate}
-	return demo.Outcome{Status: o.Status, Result: answer, Err: o.Err}
+// faultyStore adds Find, which has no faults, to the store that [faults.Rows] returns.
+type faultyStore struct {
+	backends.RowStore[string, Account, string, Row]
+	disk Store
 }
 
-// upgrade converts an account of the first release, which kept all entries and so recognized all of them.
-func upgrade(entries []ledger.Entry) Account {
-	a := Account{Imported: map[string]Receipt{}}
-	for number, e := range entries {
-		a.Imported[e.ID] = Receipt{Number: number, Cents: e.Cents}
-		a.Statement = Statement{Entries: number + 1, Cents: a.Statement.Cents + e.Cents}
-		a.New = append(a.New, Entry(e)) // Any of them may still lack its row.
+func (s faultyStore) Find(ctx context.Context, account string, ids []string) (map[string]Row, error) {
+	return s.disk.Find(ctx, account, ids)
+}
+
+// forDemo returns a copy of write that counts its retries, and recognizes the entries that are in archive.
+func forDemo(archive demo.Archive) Pipeline {
+	w := write
+	w.Fold.Retry = retry.Tap(demo.CountRetry)
+	w.Fold.Step = func(record Record, e Entry) (Record, Answer, bool) {
+		if receipt, ok := archive.Find(e.Account, e.ID); ok {
+			return record, Answer{Receipt: Receipt(receipt), Duplicate: true}, false
+		}
+		return write.Fold.Step(record, e)
 	}
-	return a
+	return w
+}
+
+// submit books an entry, with the types that all examples report.
+func (l *Ledger) submit(ctx context.Context, e ledger.Entry) (demo.Outcome, error) {
+	answer, inView, err := l.Book(ctx, Entry(e))
+	if err != nil {
+		return demo.Outcome{}, err
+	}
+
+	status := projected.Committed
+	if inView {
+		status = projected.Projected
+	}
+	return demo.Outcome{Status: status, Result: ledger.Answer{Receipt: ledger.Receipt(answer.Receipt), Replay: answer.Duplicate}}, nil
 }
 
 // plan makes the store slow, throttles one row in nine, and now and then loses a reply.

@@ -1,13 +1,19 @@
 // Projectedrows books entries to accounts, and keeps one row per entry as their view. The view throttles one
-// row in nine and goes down for a while: bookings continue, and the sweeper writes the missing rows.
+// row in nine and takes no writes for a while: bookings continue, and the missing rows are written later.
 //
-// This file is the whole pipeline: copy it, and write your own main. demo.go adds the faults and the checks.
+// Duplicates of any age are found in the rows, so an entry costs the same however long its account's history is.
+// In return, bookings fail while the rows cannot be read, and deleting a row forgets its ID. Package outbox is
+// this pipeline ready made, and also bounds the rows that wait during an outage.
+//
+// This file is the whole pipeline: copy it, and let your own main call Start, Book and Close, as example_test.go
+// does. demo.go adds the faults and the checks.
 package main
 
 import (
 	"context"
 	"iter"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -46,103 +52,156 @@ type Answer struct {
 	Duplicate bool
 }
 
-// window is how many of its latest entries an account recognizes as duplicates.
-const window = 1000
+// Row is a booked entry in the view. It has all that a duplicate must be told.
+type Row struct {
+	ID      string `json:"id"`
+	Account string `json:"account"`
+	Cents   int64  `json:"cents"`
+	Number  int    `json:"n"`
+}
 
-// Account is the record of one key.
+func (r Row) id() string       { return r.ID }
+func (r Row) receipt() Receipt { return Receipt{Number: r.Number, Cents: r.Cents} }
+
+// Account is the body of a key's record.
 type Account struct {
-	Statement Statement                    `json:"statement"`
-	Recent    fold.Recent[string, Receipt] `json:"recent"`
-	New       []Entry                      `json:"new,omitempty"`      // These may have no row yet.
-	Imported  map[string]Receipt           `json:"imported,omitempty"` // Only in files of the first release.
+	Statement Statement      `json:"statement"`
+	Outbox    []Row          `json:"outbox"` // The rows that are not known to be in the view.
+	Found     map[string]Row `json:"-"`      // The rows that readFor has found in the view, by ID.
+}
+
+// Record is an Account with its version and its pending marker.
+type Record = backends.Record[Account]
+
+// Store keeps records, and a view of one row per entry. On SQLite, make one with
+//
+//	durable.NewRows[string](db.Kind("accounts"), rows, Row.id)
+type Store interface {
+	backends.RowStore[string, Account, string, Row]
+	Find(ctx context.Context, account string, ids []string) (map[string]Row, error)
+}
+
+// readFor reads a record, and then the rows of a batch's IDs. In the other order, a row that leaves the outbox
+// between the two reads would be seen in neither, and its entry would be booked again.
+//
+// It also looks up the outbox, and drops each row that has been written. Waiting until all are written would
+// not do: a busy account nearly always has a throttled row, so its record would keep growing.
+func readFor(store Store, ctx context.Context, account string, ids []string) (Record, error) {
+	record, err := store.Read(ctx, account)
+	if err != nil {
+		return Record{}, err
+	}
+
+	var outbox []Row // If the record is not pending, all of its rows have been written.
+	if record.Pending() {
+		outbox = slices.Clone(record.Body.Outbox) // Records may share memory.
+	}
+	ids = slices.Clone(ids)
+	for _, row := range outbox {
+		ids = append(ids, row.ID)
+	}
+
+	found, err := store.Find(ctx, account, ids)
+	if err != nil {
+		return Record{}, err
+	}
+	record.Body.Found = found
+	record.Body.Outbox = slices.DeleteFunc(outbox, func(row Row) bool {
+		_, written := found[row.ID]
+		return written
+	})
+	return record, nil
 }
 
 // book is the step: it applies one entry, or finds the receipt of a duplicate. It must be pure.
 func book(a Account, e Entry) (next Account, answer Answer, changed bool) {
-	receipt, booked := a.Recent.Find(e.ID)
-	if !booked {
-		receipt, booked = a.Imported[e.ID]
+	if row, ok := a.Found[e.ID]; ok {
+		return a, Answer{Receipt: row.receipt(), Duplicate: true}, false
 	}
-	if booked {
-		return a, Answer{Receipt: receipt, Duplicate: true}, false
+	if i := slices.IndexFunc(a.Outbox, func(row Row) bool { return row.ID == e.ID }); i >= 0 {
+		return a, Answer{Receipt: a.Outbox[i].receipt(), Duplicate: true}, false
 	}
 
-	receipt = Receipt{Number: a.Statement.Entries, Cents: e.Cents}
+	row := Row{ID: e.ID, Account: e.Account, Cents: e.Cents, Number: a.Statement.Entries}
 	a.Statement = Statement{Entries: a.Statement.Entries + 1, Cents: a.Statement.Cents + e.Cents}
-	a.Recent = a.Recent.Add(e.ID, receipt, window)
-	a.New = append(slices.Clip(a.New), e) // Clipped, because records may share memory.
-	return a, Answer{Receipt: receipt}, true
-}
-
-// forget drops the entries once all have their rows, so that a record does not grow.
-func forget(a Account) Account {
-	a.New = nil
-	return a
+	a.Outbox = append(slices.Clip(a.Outbox), row) // Clipped, because records may share memory.
+	return a, Answer{Receipt: row.receipt()}, true
 }
 
 // rows is the projection: it yields the rows of a record by their IDs.
-func rows(a Account) iter.Seq2[string, Entry] {
-	return func(yield func(string, Entry) bool) {
-		for _, e := range a.New {
-			if !yield(e.ID, e) {
+func rows(a Account) iter.Seq2[string, Row] {
+	return func(yield func(string, Row) bool) {
+		for _, row := range a.Outbox {
+			if !yield(row.ID, row) {
 				return
 			}
 		}
 	}
 }
 
-// put writes rows, and tries those that failed once more. A record forgets its entries only when all of their
-// rows are in the view, which would hardly ever be so with one row in nine throttled.
-func put(store Store, ctx context.Context, account string, rows []Entry) []error {
-	errs := store.Put(ctx, account, rows)
-	var again []Entry
-	for i, err := range errs {
-		if err != nil {
-			again = append(again, rows[i])
-		}
-	}
-	if len(again) == 0 {
-		return errs
-	}
-
-	next := store.Put(ctx, account, again)
-	for i, err := range errs {
-		if err != nil {
-			errs[i], next = next[0], next[1:]
-		}
-	}
-	return errs
-}
-
-// Store keeps records, and a view of one row per entry. On SQLite, make one with
-//
-//	durable.NewRows[string](db.Kind("accounts"), rows, Entry.id)
-type Store = backends.RowStore[string, Account, string, Entry]
-
 var (
 	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
-	commit = fold.New[*backends.Error](Entry.id, Store.Read, backends.StepForgetting(book, forget), Store.Commit, retry)
+	commit = fold.New[*backends.Error](Entry.id, Store.Read, backends.Step(book), Store.Commit, retry).For(readFor)
 
 	// write commits, and then writes the rows that are missing.
-	write = projected.New(commit, backends.Record[Account].Pending, projected.Rows(backends.RowsOf(rows), Store.Missing, put, Store.Clear))
+	write = projected.New(commit, Record.Pending, projected.Rows(backends.RowsOf(rows), Store.Missing, Store.Put, Store.Clear))
 )
 
-// Outcome is an Answer with the status of the view: Projected if it has the entry, Committed if it will get it later.
-type Outcome = projected.Outcome[*backends.Error, Answer]
+// Pipeline is the type of write.
+type Pipeline = projected.ProjectedWrite[Store, *backends.Error, string, Entry, string, Record, Answer]
 
-// newLanes makes the ferry, which batches the entries of each account. Call its Submit, and Close it at shutdown.
-func newLanes(store Store, observer ferry.Observer) *ferry.Ferry[string, Entry, Outcome] {
-	return ferry.PerKey(ferry.Config{Observer: observer}, Entry.key, write.Provide(store).Call)
+// Ledger is a running pipeline. It is safe for concurrent use.
+type Ledger struct {
+	lanes       *ferry.Ferry[string, Entry, projected.Outcome[*backends.Error, Answer]]
+	stopSweeper context.CancelFunc
+	sweeping    sync.WaitGroup
 }
 
-// sweep runs the sweeper, which finishes interrupted projections, until ctx ends. Give it a goroutine.
-func sweep(ctx context.Context, store Store, onVisit func(string, projected.Projection[string], error)) error {
+// Hooks are for your metrics and logs. They may be zero.
+type Hooks struct {
+	Lanes   ferry.Observer
+	OnVisit func(account string, pending projected.Projection[string], err error)
+}
+
+// Start starts the lanes, which batch the entries of each account, and the sweeper, which finishes the
+// projections that an outage or a crash has interrupted.
+func Start(write Pipeline, store Store, hooks Hooks) *Ledger {
 	sweeper := projected.NewSweeper(write, store, Store.PendingKeys)
 	sweeper.Every, sweeper.MaxBackoff = schedule.Spaced(50*time.Millisecond), time.Second // The defaults are slower.
-	sweeper.OnVisit = onVisit
-	return sweeper.Run(ctx)
+	sweeper.OnVisit = hooks.OnVisit
+
+	ctx, stop := context.WithCancel(context.Background())
+	l := &Ledger{
+		lanes:       ferry.PerKey(ferry.Config{Observer: hooks.Lanes}, Entry.key, write.Provide(store).Call),
+		stopSweeper: stop,
+	}
+	l.sweeping.Go(func() { _ = sweeper.Run(ctx) }) // It returns only when ctx ends.
+	return l
+}
+
+// Book books an entry, and reports whether its row is in the view yet. After an error the entry may be booked
+// or not, so submit it again with the same ID.
+func (l *Ledger) Book(ctx context.Context, e Entry) (answer Answer, inView bool, err error) {
+	outcome, err := l.lanes.Submit(ctx, e)
+	switch {
+	case err != nil:
+		return Answer{}, false, err
+	case outcome.Status == projected.Committed:
+		// The entry is durable, so this is a success. outcome.Err says why its row comes later.
+		return outcome.Result, false, nil
+	default: // projected.Projected
+		return outcome.Result, true, nil
+	}
+}
+
+// Close finishes the submitted entries, and stops the sweeper. The next start projects what is still pending.
+func (l *Ledger) Close(ctx context.Context) error {
+	err := l.lanes.Close(ctx)
+	l.stopSweeper()
+	l.sweeping.Wait()
+	return err
 }
 
 func main() { demo.Main(viewName, build) }

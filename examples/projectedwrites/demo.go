@@ -3,43 +3,42 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/examples/internal/ledger"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/projected"
 )
 
 const (
 	viewName = "the view"
 	intro    = "Clients book entries to accounts, and each account has a view, its statement, which goes down for a while.\n" +
 		"This run shows that bookings continue, that the view catches up by itself, and what batching gains."
+	windowCost = "Answers get slower until the windows are full: an account's record keeps its last %d IDs to recognize duplicates,\n" +
+		"and every commit decodes and rewrites them all. The examples projectedrows and logs need no window."
 )
-
-func init() { write.Fold.Retry = retry.Tap(demo.CountRetry) }
 
 // build runs the pipeline of main.go on a store with faults.
 func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
-	disk, end, err := demo.OpenView(ctx, o.Store, statement, upgrade)
+	disk, archive, end, err := demo.OpenView(ctx, o.Store, statement)
 	if err != nil {
 		return demo.Parts{}, err
 	}
 	f := faults.New(plan(o))
 	store := faults.View(f, disk)
-	lanes := newLanes(store, demo.Lanes.Observer)
+	l := Start(forDemo(archive), store, Hooks{Lanes: demo.Lanes.Observer, OnVisit: demo.CountVisit})
 
 	return demo.Parts{
-		Intro: intro,
-		Submit: func(ctx context.Context, e ledger.Entry) (demo.Outcome, error) {
-			outcome, err := lanes.Submit(ctx, Entry(e))
-			return forReport(outcome), err
-		},
-		Close: lanes.Close,
-		Sweep: func(ctx context.Context) error { return sweep(ctx, store, demo.CountVisit) },
-		Heal:  func() { f.Heal() },
-		Disk:  disk,
-		End:   end,
+		Intro:  intro,
+		Note:   fmt.Sprintf(windowCost, window),
+		Submit: l.submit,
+		Close:  l.Close,
+		Heal:   func() { f.Heal() },
+		Disk:   disk,
+		End:    end,
 		Statement: func(ctx context.Context, account string) (ledger.Statement, error) {
 			record, err := disk.Read(ctx, account)
 			return ledger.Statement(record.Body.Statement), err
@@ -58,13 +57,14 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 
 // newTrial runs the same pipeline on a new store that is as slow but has no faults.
 func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial, error) {
-	disk, end, err := demo.OpenView(ctx, o.Store, statement, upgrade)
+	disk, _, end, err := demo.OpenView(ctx, o.Store, statement)
 	if err != nil {
 		return demo.Trial{}, err
 	}
 	f := faults.New(faults.Plan{Seed: o.Seed, Read: slow, Commit: slow, Project: slow, Hook: func(faults.Event) { countCall() }})
 	store := faults.View(f, disk)
-	lanes, direct := newLanes(store, ferry.Observer{}), write.Provide(store)
+	direct := write.Provide(store)
+	lanes := ferry.PerKey(ferry.Config{}, Entry.key, direct.Call) // Without a sweeper, whose calls would be counted.
 
 	return demo.Trial{
 		WithLanes: func(ctx context.Context, e ledger.Entry) error {
@@ -79,20 +79,31 @@ func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial
 	}, nil
 }
 
-// forReport converts an outcome to the type that all examples report.
-func forReport(o Outcome) demo.Outcome {
-	answer := ledger.Answer{Receipt: ledger.Receipt(o.Result.Receipt), Replay: o.Result.Duplicate}
-	return demo.Outcome{Status: o.Status, Result: answer, Err: o.Err}
+// forDemo returns a copy of write that counts its retries, and recognizes the entries that are in archive.
+func forDemo(archive demo.Archive) Pipeline {
+	w := write
+	w.Fold.Retry = retry.Tap(demo.CountRetry)
+	w.Fold.Step = func(record Record, e Entry) (Record, Answer, bool) {
+		if receipt, ok := archive.Find(e.Account, e.ID); ok {
+			return record, Answer{Receipt: Receipt(receipt), Duplicate: true}, false
+		}
+		return write.Fold.Step(record, e)
+	}
+	return w
 }
 
-// upgrade converts an account of the first release, which kept all entries and so recognized all of them.
-func upgrade(entries []ledger.Entry) Account {
-	a := Account{Imported: map[string]Receipt{}}
-	for number, e := range entries {
-		a.Imported[e.ID] = Receipt{Number: number, Cents: e.Cents}
-		a.Statement = Statement{Entries: number + 1, Cents: a.Statement.Cents + e.Cents}
+// submit books an entry, with the types that all examples report.
+func (l *Ledger) submit(ctx context.Context, e ledger.Entry) (demo.Outcome, error) {
+	answer, inView, err := l.Book(ctx, Entry(e))
+	if err != nil {
+		return demo.Outcome{}, err
 	}
-	return a
+
+	status := projected.Committed
+	if inView {
+		status = projected.Projected
+	}
+	return demo.Outcome{Status: status, Result: ledger.Answer{Receipt: ledger.Receipt(answer.Receipt), Replay: answer.Duplicate}}, nil
 }
 
 var slow = faults.Mix{Latency: faults.Latency{Min: time.Millisecond, Max: 3 * time.Millisecond}}

@@ -1,11 +1,13 @@
 // Projectedwrites books entries to accounts, and keeps a statement of each account as its view. The view goes
 // down for a while: bookings continue, and the sweeper catches the view up afterwards.
 //
-// This file is the whole pipeline: copy it, and write your own main. demo.go adds the faults and the checks.
+// This file is the whole pipeline: copy it, and let your own main call Start, Book and Close, as example_test.go
+// does. demo.go adds the faults and the checks.
 package main
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -44,27 +46,26 @@ type Answer struct {
 	Duplicate bool
 }
 
-// window is how many of its latest entries an account recognizes as duplicates.
+// window is how many of its latest entries an account recognizes as duplicates. Every commit decodes and
+// rewrites them all, so choose the smallest window that covers your clients' retries.
 const window = 1000
 
-// Account is the record of one key.
+// Account is the body of a key's record.
 type Account struct {
 	Statement Statement                    `json:"statement"`
 	Recent    fold.Recent[string, Receipt] `json:"recent"`
-	Imported  map[string]Receipt           `json:"imported,omitempty"` // Only in files of the first release.
 }
+
+// Record is an Account with its version and its pending marker.
+type Record = backends.Record[Account]
 
 // book is the step: it applies one entry, or finds the receipt of a duplicate. It must be pure.
 func book(a Account, e Entry) (next Account, answer Answer, changed bool) {
-	receipt, booked := a.Recent.Find(e.ID)
-	if !booked {
-		receipt, booked = a.Imported[e.ID]
-	}
-	if booked {
+	if receipt, ok := a.Recent.Find(e.ID); ok {
 		return a, Answer{Receipt: receipt, Duplicate: true}, false
 	}
 
-	receipt = Receipt{Number: a.Statement.Entries, Cents: e.Cents}
+	receipt := Receipt{Number: a.Statement.Entries, Cents: e.Cents}
 	a.Statement = Statement{Entries: a.Statement.Entries + 1, Cents: a.Statement.Cents + e.Cents}
 	a.Recent = a.Recent.Add(e.ID, receipt, window)
 	return a, Answer{Receipt: receipt}, true
@@ -85,23 +86,62 @@ var (
 	commit = fold.New[*backends.Error](Entry.id, Store.Read, backends.Step(book), Store.Commit, retry)
 
 	// write commits, and then writes the view.
-	write = projected.WholeRecord(commit, backends.Record[Account].Pending, Store.Project)
+	write = projected.WholeRecord(commit, Record.Pending, Store.Project)
 )
 
-// Outcome is an Answer with the status of the view: Projected if it has the entry, Committed if it will get it later.
-type Outcome = projected.Outcome[*backends.Error, Answer]
+// Pipeline is the type of write.
+type Pipeline = projected.ProjectedWrite[Store, *backends.Error, string, Entry, string, Record, Answer]
 
-// newLanes makes the ferry, which batches the entries of each account. Call its Submit, and Close it at shutdown.
-func newLanes(store Store, observer ferry.Observer) *ferry.Ferry[string, Entry, Outcome] {
-	return ferry.PerKey(ferry.Config{Observer: observer}, Entry.key, write.Provide(store).Call)
+// Ledger is a running pipeline. It is safe for concurrent use.
+type Ledger struct {
+	lanes       *ferry.Ferry[string, Entry, projected.Outcome[*backends.Error, Answer]]
+	stopSweeper context.CancelFunc
+	sweeping    sync.WaitGroup
 }
 
-// sweep runs the sweeper, which finishes interrupted projections, until ctx ends. Give it a goroutine.
-func sweep(ctx context.Context, store Store, onVisit func(string, projected.Projection[string], error)) error {
+// Hooks are for your metrics and logs. They may be zero.
+type Hooks struct {
+	Lanes   ferry.Observer
+	OnVisit func(account string, pending projected.Projection[string], err error)
+}
+
+// Start starts the lanes, which batch the entries of each account, and the sweeper, which finishes the
+// projections that an outage or a crash has interrupted.
+func Start(write Pipeline, store Store, hooks Hooks) *Ledger {
 	sweeper := projected.NewSweeper(write, store, Store.PendingKeys)
 	sweeper.Every, sweeper.MaxBackoff = schedule.Spaced(50*time.Millisecond), time.Second // The defaults are slower.
-	sweeper.OnVisit = onVisit
-	return sweeper.Run(ctx)
+	sweeper.OnVisit = hooks.OnVisit
+
+	ctx, stop := context.WithCancel(context.Background())
+	l := &Ledger{
+		lanes:       ferry.PerKey(ferry.Config{Observer: hooks.Lanes}, Entry.key, write.Provide(store).Call),
+		stopSweeper: stop,
+	}
+	l.sweeping.Go(func() { _ = sweeper.Run(ctx) }) // It returns only when ctx ends.
+	return l
+}
+
+// Book books an entry, and reports whether the view includes it yet. After an error the entry may be booked
+// or not, so submit it again with the same ID.
+func (l *Ledger) Book(ctx context.Context, e Entry) (answer Answer, inView bool, err error) {
+	outcome, err := l.lanes.Submit(ctx, e)
+	switch {
+	case err != nil:
+		return Answer{}, false, err
+	case outcome.Status == projected.Committed:
+		// The entry is durable, so this is a success. outcome.Err says why the view is behind.
+		return outcome.Result, false, nil
+	default: // projected.Projected
+		return outcome.Result, true, nil
+	}
+}
+
+// Close finishes the submitted entries, and stops the sweeper. The next start projects what is still pending.
+func (l *Ledger) Close(ctx context.Context) error {
+	err := l.lanes.Close(ctx)
+	l.stopSweeper()
+	l.sweeping.Wait()
+	return err
 }
 
 func main() { demo.Main(viewName, build) }

@@ -19,3 +19,7 @@ func TestBadOptions(t *testing.T) { demotest.BadOptions(t, viewName, build) }
 func TestUpgrade(t *testing.T)    { demotest.Upgrade(t, "testdata/38d6b10.sql") }
 func TestCopyable(t *testing.T)   { demotest.Copyable(t) }
 func TestBatching(t *testing.T)   { demotest.Batching(t, viewName, build) }
+
+func TestTheOutputExplainsTheWindow(t *testing.T) {
+	demotest.Says(t, viewName, build, `^Answers get slower .* its last 1000 IDs .*\nand every commit decodes and rewrites them all`)
+}

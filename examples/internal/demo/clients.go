@@ -110,7 +110,7 @@ func (r *run) progress(ctx context.Context) {
 		r.mu.Lock()
 		saved, ahead := r.projected+r.committed, r.committed
 		r.mu.Unlock()
-		r.say("  %d entries saved so far, %d of them while their view was unavailable", saved, ahead)
+		r.say("  %d entries saved so far, %d of them before their view could take them", saved, ahead)
 	}
 }
 

@@ -44,10 +44,14 @@ type Disk interface {
 // Parts are what an example brings along.
 type Parts struct {
 	// Intro says in two sentences what the run will show.
-	Intro  string
+	Intro string
+	// Note may be empty. Otherwise it follows the table of results, and explains them.
+	Note   string
 	Submit func(context.Context, ledger.Entry) (Outcome, error)
-	Close  func(context.Context) error
-	Sweep  func(context.Context) error
+	// Close is called once nothing is pending, or when the run has failed.
+	Close func(context.Context) error
+	// Sweep runs the sweeper. It is nil if the example has started one, which Close stops.
+	Sweep func(context.Context) error
 	// Break and Heal begin and end the outage.
 	Break, Heal func()
 	Disk        Disk
@@ -84,7 +88,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	flags.Uint64Var(&o.Seed, "seed", 0, "seed of the entries and of the faults; 0 is another one each time")
 	flags.StringVar(&o.Input, "input", "", "`file` of entries as JSON lines instead of generated ones; - is standard input")
 	flags.StringVar(&o.Store, "store", "sqlite",
-		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (a record recognizes its last 1000 entries, a log all); memory; "+
+		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (projectedwrites recognizes the last 1000 entries of an account, the others all); memory; "+
 			"or, except for logs, sheets (a fake of Google Sheets) or sheets:ID (with application-default credentials)")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -140,7 +144,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 // writeAndCheck does the work, and returns how many lines were bad.
 func (r *run) writeAndCheck(ctx context.Context, source iter.Seq2[ledger.Entry, error], stdout io.Writer) (badLines int, err error) {
 	if err := r.readBefore(ctx); err != nil {
-		return 0, err
+		return 0, errors.Join(err, r.Close(ctx))
 	}
 	r.phase("%d clients book entries, and send one in fifty twice", r.options.Clients)
 	badLines = r.writeAll(ctx, source)
@@ -157,6 +161,9 @@ func (r *run) writeAndCheck(ctx context.Context, source iter.Seq2[ledger.Entry, 
 	}
 
 	r.table(stdout)
+	if r.Note != "" {
+		fmt.Fprintf(stdout, "\n%s\n", r.Note)
+	}
 	if gain != nil {
 		gain.print(stdout)
 	}
@@ -185,7 +192,9 @@ type run struct {
 func (r *run) writeAll(ctx context.Context, source iter.Seq2[ledger.Entry, error]) (badLines int) {
 	sweeping, stop := context.WithCancel(ctx)
 	r.stop = stop
-	r.sweeper.Go(func() { _ = r.Sweep(sweeping) })
+	if r.Sweep != nil {
+		r.sweeper.Go(func() { _ = r.Sweep(sweeping) })
+	}
 	r.sweeper.Go(func() { r.progress(sweeping) })
 	entries := make(chan ledger.Entry)
 	var clients sync.WaitGroup
@@ -228,23 +237,20 @@ func (r *run) outage(ctx context.Context) {
 	r.phase("%s is back, and catches up through new bookings and the sweeper", r.broken)
 }
 
-// finish closes the lanes and waits until the sweeper has left nothing pending.
+// finish waits until the sweeper has left nothing pending, and closes the pipeline.
 func (r *run) finish(ctx context.Context) error {
 	defer r.sweeper.Wait()
 	defer r.stop()
-	if err := r.Close(ctx); err != nil {
-		return err
-	}
 	_, err := schedule.Repeat(ctx, schedule.Spaced(20*time.Millisecond), func(ctx context.Context) (int, error) {
 		for _, err := range r.Disk.PendingKeys(ctx) {
 			return 0, err
 		}
 		return 0, errDone
 	})
-	if !errors.Is(err, errDone) {
-		return err
+	if errors.Is(err, errDone) {
+		err = nil
 	}
-	return nil
+	return errors.Join(err, r.Close(ctx))
 }
 
 var errDone = errors.New("nothing is pending")
@@ -254,6 +260,9 @@ func (r *run) readBefore(ctx context.Context) error {
 	for account, err := range r.Disk.Keys(ctx) {
 		if err != nil {
 			return err
+		}
+		if account == archiveKey {
+			continue
 		}
 		before, err := r.Statement(ctx, account)
 		if err != nil {

@@ -24,6 +24,16 @@ type statementLike interface {
 	}
 }
 
+// rowLike is an example's own copy of [numberedRow].
+type rowLike interface {
+	~struct {
+		ID      string `json:"id"`
+		Account string `json:"account"`
+		Cents   int64  `json:"cents"`
+		Number  int    `json:"n"`
+	}
+}
+
 // ViewDisk is a store of accounts A with statements V.
 type ViewDisk[A, V any] interface {
 	backends.ViewStore[string, A]
@@ -35,6 +45,7 @@ type ViewDisk[A, V any] interface {
 type RowDisk[A, Row any] interface {
 	backends.RowStore[string, A, string, Row]
 	Disk
+	Find(ctx context.Context, account string, ids []string) (map[string]Row, error)
 	Rows(ctx context.Context, account string) ([]Row, error)
 }
 
@@ -65,38 +76,51 @@ func (d *LogDisk) Keys(ctx context.Context) iter.Seq2[string, error] { return d.
 // PendingKeys is Pending.
 func (d *LogDisk) PendingKeys(ctx context.Context) iter.Seq2[string, error] { return d.Pending(ctx) }
 
-// OpenView opens what the flag -store names, and returns how to close it. upgrade makes an account of the
-// entries that the first release stored.
+// OpenView opens what the flag -store names, and returns how to close it. It converts the accounts of earlier
+// releases, and the example must recognize the entries in archive as duplicates.
 func OpenView[A any, V statementLike](
-	ctx context.Context, name string, view func(A) V, upgrade func([]ledger.Entry) A,
-) (disk ViewDisk[A, V], end func() error, err error) {
+	ctx context.Context, name string, view func(A) V,
+) (disk ViewDisk[A, V], archive Archive, end func() error, err error) {
 	if name == "memory" {
-		return memory.New[string](view), func() error { return nil }, nil
+		return memory.New[string](view), nil, func() error { return nil }, nil
 	}
-	engine, end, err := openAccounts(ctx, name)
+	engine, archive, end, err := openUpgraded(ctx, name, upgradeForView)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	return durable.NewWith(engine, view, durable.Codecs[string, A, V]{
-		Bodies: upgrading(func(old oldAccount) A { return upgrade(old.Entries) }),
-		Views:  upgrading(func(old oldStatement) V { return V{Entries: len(old.IDs), Cents: old.Cents} }),
-	}), end, nil
+		Views: upgrading(func(old oldStatement) V { return V{Entries: len(old.IDs), Cents: old.Cents} }),
+	}), archive, end, nil
 }
 
 // OpenRows is [OpenView] for a view of rows.
-func OpenRows[A, Row any](
-	ctx context.Context, name string, rows func(A) iter.Seq2[string, Row], id func(Row) string, upgrade func([]ledger.Entry) A,
-) (disk RowDisk[A, Row], end func() error, err error) {
+func OpenRows[A any, Row rowLike](
+	ctx context.Context, name string, rows func(A) iter.Seq2[string, Row], id func(Row) string,
+) (disk RowDisk[A, Row], archive Archive, end func() error, err error) {
 	if name == "memory" {
-		return memory.NewRows[string](rows, id), func() error { return nil }, nil
+		return memory.NewRows[string](rows, id), nil, func() error { return nil }, nil
 	}
-	engine, end, err := openAccounts(ctx, name)
+	engine, archive, end, err := openUpgraded(ctx, name, upgradeForRows)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
-	return durable.NewRowsWith(engine, rows, id, durable.RowCodecs[string, A, string, Row]{
-		Bodies: upgrading(func(old oldAccount) A { return upgrade(old.Entries) }),
-	}), end, nil
+	return durable.NewRowsWith(engine, rows, id, durable.RowCodecs[string, A, string, Row]{Rows: rowCodec[Row]()}), archive, end, nil
+}
+
+// openUpgraded opens the records that the flag -store names, and converts those of earlier releases.
+func openUpgraded(ctx context.Context, name string, upgrade upgradeFunc) (engine durable.Engine, archive Archive, end func() error, err error) {
+	engine, end, err = openAccounts(ctx, name)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	if err := upgradeAll(ctx, engine, upgrade); err != nil {
+		return nil, nil, nil, errors.Join(err, end())
+	}
+	archive, err = readArchive(ctx, engine)
+	if err != nil {
+		return nil, nil, nil, errors.Join(err, end())
+	}
+	return engine, archive, end, nil
 }
 
 // OpenLogs opens what the flag -store names, and returns how to close it.

@@ -88,6 +88,12 @@ func Batching(t *testing.T, broken string, build Build) {
 	assert.Equal(t, strings.Contains(stdout, "with lanes"), false)
 }
 
+// Says checks that the results of a run match pattern.
+func Says(t *testing.T, broken string, build Build, pattern string) {
+	_, stdout, _ := run(t, broken, build, "", "-entries", "10")
+	wantMatches(t, stdout, pattern)
+}
+
 // Copyable checks that main.go uses the examples' helpers only in its function main.
 func Copyable(t *testing.T) {
 	source, err := os.ReadFile("main.go")
