@@ -12,6 +12,7 @@ package main
 import (
 	"context"
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -81,36 +82,36 @@ type Store interface {
 	Find(ctx context.Context, account string, ids []string) (map[string]Row, error)
 }
 
+// read returns a record without the rows that have been written. Keeping them until all are written would not
+// do: a busy account nearly always has a throttled row, so its record would keep growing.
+func read(store Store, ctx context.Context, account string) (Record, error) {
+	record, err := store.Read(ctx, account)
+	if err != nil || !record.Pending() {
+		record.Body.Outbox = nil
+		return record, err
+	}
+
+	missing, err := store.Missing(ctx, account, record)
+	if err != nil {
+		return Record{}, err
+	}
+	byID := maps.Collect(rows(record.Body))
+	record.Body.Outbox = nil
+	for _, id := range missing {
+		record.Body.Outbox = append(record.Body.Outbox, byID[id])
+	}
+	return record, nil
+}
+
 // readFor reads a record, and then the rows of a batch's IDs. In the other order, a row that leaves the outbox
 // between the two reads would be seen in neither, and its entry would be booked again.
-//
-// It also looks up the outbox, and drops each row that has been written. Waiting until all are written would
-// not do: a busy account nearly always has a throttled row, so its record would keep growing.
 func readFor(store Store, ctx context.Context, account string, ids []string) (Record, error) {
-	record, err := store.Read(ctx, account)
+	record, err := read(store, ctx, account)
 	if err != nil {
 		return Record{}, err
 	}
-
-	var outbox []Row // If the record is not pending, all of its rows have been written.
-	if record.Pending() {
-		outbox = slices.Clone(record.Body.Outbox) // Records may share memory.
-	}
-	ids = slices.Clone(ids)
-	for _, row := range outbox {
-		ids = append(ids, row.ID)
-	}
-
-	found, err := store.Find(ctx, account, ids)
-	if err != nil {
-		return Record{}, err
-	}
-	record.Body.Found = found
-	record.Body.Outbox = slices.DeleteFunc(outbox, func(row Row) bool {
-		_, written := found[row.ID]
-		return written
-	})
-	return record, nil
+	record.Body.Found, err = store.Find(ctx, account, ids)
+	return record, err
 }
 
 // book is the step: it applies one entry, or finds the receipt of a duplicate. It must be pure.
@@ -139,14 +140,23 @@ func rows(a Account) iter.Seq2[string, Row] {
 	}
 }
 
+// unwritten returns the IDs of the whole outbox. It need not ask the store, because read has done that.
+func unwritten(_ Store, _ context.Context, _ string, record Record) ([]string, error) {
+	var ids []string
+	for _, row := range record.Body.Outbox {
+		ids = append(ids, row.ID)
+	}
+	return ids, nil
+}
+
 var (
 	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
-	commit = fold.New[*backends.Error](Entry.id, Store.Read, backends.Step(book), Store.Commit, retry).For(readFor)
+	commit = fold.New[*backends.Error](Entry.id, read, backends.Step(book), Store.Commit, retry).For(readFor)
 
 	// write commits, and then writes the rows that are missing.
-	write = projected.New(commit, Record.Pending, projected.Rows(backends.RowsOf(rows), Store.Missing, Store.Put, Store.Clear))
+	write = projected.New(commit, Record.Pending, projected.Rows(backends.RowsOf(rows), unwritten, Store.Put, Store.Clear))
 )
 
 // Pipeline is the type of write.

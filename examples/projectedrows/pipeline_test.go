@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/internal/assert"
@@ -92,6 +93,29 @@ func (unreadableStore) Find(context.Context, string, []string) (map[string]Row, 
 	return nil, errUnreadable
 }
 
+func TestNoRowIsDroppedWhileTheOutboxCannotBeLookedUp(t *testing.T) {
+	t.Parallel()
+	store, f := newStore(faults.Plan{})
+	f.Break(faults.Put, faults.Missing)
+	bookOne(t, store, "a", 10)
+
+	_, err := read(store, t.Context(), "ann")
+
+	assert.ErrorIs(t, err, backends.ErrRefused)
+}
+
+func TestASettledRecordDropsItsRows(t *testing.T) {
+	t.Parallel()
+	store, _ := newStore(faults.Plan{})
+	bookOne(t, store, "a", 10)
+	bookOne(t, store, "b", 20)
+
+	record, err := store.Read(t.Context(), "ann")
+
+	assert.Must(t, err)
+	assert.EqualSlices(t, record.Body.Outbox, []Row{{ID: "b", Account: "ann", Cents: 20, Number: 1}})
+}
+
 func TestNothingIsBookedWhileTheRowsCannotBeRead(t *testing.T) {
 	t.Parallel()
 	store, _ := newStore(faults.Plan{})
@@ -110,18 +134,23 @@ type meteredStore struct {
 	cost
 }
 
-func (s *meteredStore) Commit(ctx context.Context, account string, read, next Record) (Record, error) {
+func (s *meteredStore) Commit(ctx context.Context, account string, old, next Record) (Record, error) {
 	body, err := json.Marshal(next.Body)
 	if err != nil {
 		return Record{}, err
 	}
 	s.recordBytes += len(body)
-	return s.Store.Commit(ctx, account, read, next)
+	return s.Store.Commit(ctx, account, old, next)
 }
 
 func (s *meteredStore) Find(ctx context.Context, account string, ids []string) (map[string]Row, error) {
 	s.idsLookedUp += len(ids)
 	return s.Store.Find(ctx, account, ids)
+}
+
+func (s *meteredStore) Missing(ctx context.Context, account string, record Record) ([]string, error) {
+	s.idsLookedUp += len(record.Body.Outbox)
+	return s.Store.Missing(ctx, account, record)
 }
 
 func (s *meteredStore) Put(ctx context.Context, account string, rows []Row) []error {

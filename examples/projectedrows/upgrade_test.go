@@ -73,6 +73,9 @@ func TestEntriesThatLeftTheWindowDuringAnOutageKeepTheirReceipts(t *testing.T) {
 
 func TestAnInterruptedUpgradeLosesNothing(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("it converts a full window six times")
+	}
 	tests := map[string]string{
 		"the rows":    "INSERT ON row WHEN NEW.key <> ''",
 		"the archive": "INSERT ON row WHEN NEW.key = ''",
