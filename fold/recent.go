@@ -33,6 +33,9 @@ import (
 //
 // A Recent is immutable and safe for concurrent use. The zero value is empty and ready to use. Two
 // with the same contents are equal under [reflect.DeepEqual]. It is stored as JSON.
+//
+// An encoder that ignores MarshalJSON, such as DynamoDB's attributevalue, stores a Recent as empty,
+// without an error, so duplicates are applied again.
 type Recent[ID comparable, O any] struct {
 	chains         *chains[ID, O] // nil if the window is empty; never modified
 	oldest, newest ID             // the ends of the list that applied.next forms
@@ -209,6 +212,9 @@ func (r Recent[ID, O]) MarshalJSON() ([]byte, error) { return json.Marshal(r.sto
 
 // UnmarshalJSON decodes the output of MarshalJSON, and rejects fields that O does not have. It
 // implements [json.Unmarshaler].
+//
+// An ID that occurs twice is an error, unless it contains U+FFFD. encoding/json writes that in place
+// of bytes that are not UTF-8, so different IDs can be stored as one. Such an ID keeps its first result.
 func (r *Recent[ID, O]) UnmarshalJSON(text []byte) error {
 	var s storedRecent[ID, O]
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -234,21 +240,33 @@ func (s storedRecent[ID, O]) recent() (r Recent[ID, O], err error) {
 		return r, nil
 	}
 
-	last := len(s.IDs) - 1
 	var c chains[ID, O]
+	var newest *applied[ID, O]
+	count := 0
 	for at, id := range s.IDs {
 		i, j := bucketOf(id)
 		if c[i] == nil {
 			c[i] = new(leaf[ID, O])
 		}
 		if c[i][j].find(id) != nil {
+			if hasReplacement(id) {
+				continue
+			}
 			return r, fmt.Errorf("fold: Recent: the id %d of %d is there twice", at+1, len(s.IDs))
 		}
 
-		c[i][j] = &applied[ID, O]{id: id, output: s.Outputs[at], older: c[i][j]}
-		if at < last {
-			c[i][j].next = s.IDs[at+1]
+		if newest != nil {
+			newest.next = id
 		}
+		newest = &applied[ID, O]{id: id, output: s.Outputs[at], older: c[i][j]}
+		c[i][j] = newest
+		count++
 	}
-	return Recent[ID, O]{chains: &c, oldest: s.IDs[0], newest: s.IDs[last], count: len(s.IDs)}, nil
+	return Recent[ID, O]{chains: &c, oldest: s.IDs[0], newest: newest.id, count: count}, nil
+}
+
+// hasReplacement reports whether any text in id has the character U+FFFD.
+func hasReplacement[ID comparable](id ID) bool {
+	text, err := json.Marshal(&id)
+	return err == nil && bytes.Contains(text, []byte("\ufffd"))
 }

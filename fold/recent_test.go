@@ -129,6 +129,30 @@ func TestRecentRefuses(t *testing.T) {
 	}
 }
 
+// encoding/json stores an ID that is not UTF-8 with a replacement, so its retry was not found and was added again.
+func TestRecentKeepsTheFirstResultOfAReplacedID(t *testing.T) {
+	t.Parallel()
+	var empty fold.Recent[string, int]
+	const replaced = "caf\ufffd"
+	tests := map[string]fold.Recent[string, int]{
+		`{"ids":["caf\ufffd","caf\ufffd"],"outputs":[1,2]}`:                           empty.Add(replaced, 1, 9),
+		`{"ids":["a","` + replaced + `","b","` + replaced + `"],"outputs":[1,2,3,4]}`: empty.Add("a", 1, 9).Add(replaced, 2, 9).Add("b", 3, 9),
+		`{"ids":["caf\ufffd","caf\ufffd","a","caf\ufffd","b"],"outputs":[1,2,3,4,5]}`: empty.Add(replaced, 1, 9).Add("a", 3, 9).Add("b", 5, 9),
+	}
+	for stored, want := range tests {
+		var got fold.Recent[string, int]
+		if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v, want %+v", stored, got.ForJSON(), err, want.ForJSON())
+		}
+	}
+
+	var compound fold.Recent[struct{ Shop, Order string }, int]
+	stored := `{"ids":[{"Order":"\ufffd"},{"Order":"\ufffd"}],"outputs":[1,2]}`
+	if err := json.Unmarshal([]byte(stored), &compound); err != nil || len(compound.IDs()) != 1 {
+		t.Errorf("got %+v, %v, want one ID", compound.IDs(), err)
+	}
+}
+
 // BenchmarkRecent is a commit of 64 inputs without the store: the record is read from JSON, the
 // inputs are looked up and added, and the record is written as JSON.
 func BenchmarkRecent(b *testing.B) {
