@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"reflect"
 	"sync"
 )
 
@@ -29,7 +30,7 @@ func (d *decoder) decode(stored []byte, pointer any) (reusable bool, err error) 
 	d.input.Reset(stored)
 	start := d.InputOffset()
 	if err := d.Decode(pointer); err != nil {
-		return false, err
+		return false, withoutPayload(err, reflect.TypeOf(pointer).Elem())
 	}
 	rest := stored[d.InputOffset()-start:]
 	if len(bytes.Trim(rest, " \t\r\n")) > 0 {

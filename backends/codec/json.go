@@ -1,14 +1,13 @@
 package codec
 
 import (
-	"bytes"
-	"encoding"
 	"encoding/json"
 	"fmt"
 	"math"
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
@@ -22,12 +21,18 @@ import (
 // into, unless such a type also has a method ForJSON() any that returns what it hands to
 // encoding/json, as fold.Recent has. A field with the tag `json:"-"` is left out on purpose.
 //
+// From Go 1.27 on, encoding/json also calls MarshalJSONTo, UnmarshalJSONFrom and AppendText, which
+// json.Number and other embedded fields may supply, and obeys the tag option embed. JSON follows
+// the rules of the release that it is built with. See docs/stores.md for the types that two
+// releases store differently.
+//
 // Encode returns an error for text that is not UTF-8, which encoding/json would replace; for floats
 // that are infinite or not a number; and for an any that holds a value of a type which JSON
 // refuses. What an any holds is read back as encoding/json decodes it, numbers as float64, for
 // example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
 // It also rejects cycles, and nesting beyond the 10,000 levels that encoding/json decodes.
-// Decode returns an error for unknown fields, and for anything that follows the value.
+// Decode returns an error for unknown fields, and for anything that follows the value. If a value
+// does not fit its type, the error names the field, but neither the value nor the keys of maps.
 func JSON[T any]() Codec[T, []byte] {
 	return typed[T](marshalerOf(reflect.TypeFor[T]()), unmarshal)
 }
@@ -50,8 +55,8 @@ func marshalerOf(t reflect.Type) func(pointer any) ([]byte, error) {
 		panic("codec: JSON: " + err.Error())
 	}
 	return func(pointer any) ([]byte, error) {
+		value := reflect.ValueOf(pointer).Elem()
 		if shape.dynamic {
-			value := reflect.ValueOf(pointer).Elem()
 			err := jsonvalue.CheckBounds(value, math.MaxInt) // A cycle would overflow the stack of checkHeld.
 			if err == nil {
 				err = checkHeld(value, t.String())
@@ -60,55 +65,25 @@ func marshalerOf(t reflect.Type) func(pointer any) ([]byte, error) {
 				return nil, fmt.Errorf("codec: JSON: %w", err)
 			}
 		}
-		stored, err := json.Marshal(pointer)
-		switch {
-		case err != nil:
+		stored, metInvalid, err := jsonvalue.Marshal(pointer)
+		if err == nil {
+			err = shape.checkWritten(value, stored, metInvalid)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("codec: a %v: %w", t, err)
-		case jsonvalue.Deeper(stored, jsonvalue.MaxDepth):
-			return nil, fmt.Errorf("codec: a %v: %w", t, jsonvalue.ErrTooDeep)
-		case hasReplacement(stored) && !roundTrips(t, stored):
-			return nil, fmt.Errorf("codec: a %v: text in it is not UTF-8", t)
 		}
 		return stored, nil
 	}
 }
 
-// replacement is what encoding/json writes for bytes that are not UTF-8. If the text holds the
-// character U+FFFD itself, encoding/json writes that without escaping it.
-var replacement = []byte(`\ufffd`)
-
-// hasReplacement reports whether stored holds a replacement. It skips those whose backslash belongs
-// to an escaped backslash: they are text that looks like a replacement.
-func hasReplacement(stored []byte) bool {
-	for {
-		at := bytes.Index(stored, replacement)
-		if at < 0 {
-			return false
-		}
-		before := stored[:at]
-		if (len(before)-len(bytes.TrimRight(before, `\`)))%2 == 0 {
-			return true
-		}
-		stored = stored[at+1:]
-	}
-}
-
-// roundTrips reports whether a t that is decoded from stored is encoded as stored again. If so, the
-// replacement in stored was in the value, as it may be in a json.RawMessage. A string would hold
-// the character instead, which is written without an escape.
-func roundTrips(t reflect.Type, stored []byte) bool {
-	pointer := reflect.New(t).Interface()
-	if unmarshal(stored, pointer) != nil {
-		return false
-	}
-	again, err := json.Marshal(pointer)
-	return err == nil && bytes.Equal(again, stored)
-}
-
 // shape looks in a type for what encoding/json would lose.
 type shape struct {
-	seen    map[place]bool
-	dynamic bool // There is an any, whose types are seen only when it is encoded.
+	seen     map[place]bool
+	names    []string // of all fields, in JSON
+	dynamic  bool     // There is an any, whose types are seen only when it is encoded.
+	opaque   bool     // A type marshals itself, and may call json.Marshal for that.
+	quoting  bool     // A type puts a string into the JSON without encoding it.
+	doubtful bool     // A type loses only some of its values, so each must be checked.
 }
 
 // place is a type, and whether its value has an address. If it has none, as the values of a map,
@@ -126,15 +101,18 @@ func (s *shape) check(at place, path string) error {
 	}
 	s.seen[at] = true
 	if at.Kind() != reflect.Pointer && at.marshals() {
-		if err := checkMarshaler(at.Type, path); err != nil {
+		if err := checkMarshaler(at, path); err != nil {
 			return err
 		}
+		s.opaque = s.opaque || !isVerbatim(at.Type)
+		s.doubtful = s.doubtful || appendsUnasked(at.Type, at.method())
 		if parts, ok := partsOf(reflect.Zero(at.Type)); ok {
 			return s.check(place{parts.Type(), false}, path)
 		}
+		s.quoting = s.quoting || quotesByHand(at)
 		return nil
 	}
-	if at.Kind() != reflect.Pointer && (place{at.Type, true}).marshals() {
+	if at.Kind() != reflect.Pointer && needsAddress(at.Type) {
 		return fmt.Errorf("%s is a %v, which encoding/json would write without its methods there: use a pointer", path, at.Type)
 	}
 	switch at.Kind() {
@@ -148,6 +126,8 @@ func (s *shape) check(at place, path string) error {
 		if key := at.Key(); !isMapKey(key) {
 			return fmt.Errorf("%s has keys of type %v, which encoding/json cannot write", path, key)
 		}
+		s.opaque = s.opaque || jsonvalue.KeyMethodOf(at.Key()) != jsonvalue.NoMethod
+		s.doubtful = s.doubtful || isDoubtfulKey(at.Key())
 		return s.check(place{at.Elem(), false}, path)
 	case reflect.Interface:
 		if at.NumMethod() > 0 {
@@ -166,34 +146,52 @@ func (s *shape) check(at place, path string) error {
 func (s *shape) checkFields(at place, path string, names map[string]string) error {
 	var embedded []reflect.StructField
 	for _, f := range kept(at.Type) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name := jsonvalue.Name(f)
 		field := path + "." + f.Name
 		switch {
-		case f.Anonymous && name == "" && embeddedStruct(f) != nil:
+		case isEmbedded(f):
 			embedded = append(embedded, f)
 			continue
 		case !f.IsExported() && strings.HasPrefix(f.Type.PkgPath(), "google.golang.org/protobuf/"):
 			return fmt.Errorf("%s is a protobuf message: wrap it in a type whose MarshalJSON and UnmarshalJSON call protojson", path)
 		case !f.IsExported():
 			return fmt.Errorf("%s is unexported, and encoding/json would leave it out", field)
-		case name == "":
-			name = f.Name
 		}
 		if other, taken := names[name]; taken {
 			return fmt.Errorf("%s and %s are both %q in JSON, and encoding/json would leave one out", other, field, name)
 		}
 		names[name] = field
+		s.names = append(s.names, name)
 		if err := s.check(place{f.Type, at.addressable}, field); err != nil {
 			return err
 		}
 	}
 	for _, f := range embedded {
-		inner := place{embeddedStruct(f), at.addressable || f.Type.Kind() == reflect.Pointer}
-		if err := s.checkFields(inner, path+"."+f.Name, names); err != nil {
+		inner := place{jsonvalue.Embedded(f), at.addressable || f.Type.Kind() == reflect.Pointer}
+		check := s.checkFields
+		if inner.Kind() != reflect.Struct {
+			check = s.checkCatchAll
+		}
+		if err := check(inner, path+"."+f.Name, names); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkCatchAll is checkFields for an embedded map or json.RawMessage, which gets the members that match no
+// field. A struct can have only one. It takes the empty name, which no field has.
+func (s *shape) checkCatchAll(at place, path string, names map[string]string) error {
+	if other, taken := names[""]; taken {
+		return fmt.Errorf("%s and %s are both embedded for other names, and encoding/json would leave one out", other, path)
+	}
+	names[""] = path
+	s.doubtful = true
+
+	if at.Kind() != reflect.Map {
+		return nil
+	}
+	return s.check(place{at.Elem(), false}, path)
 }
 
 // kept returns the fields of a struct that are not left out on purpose.
@@ -203,51 +201,10 @@ func kept(t reflect.Type) []reflect.StructField {
 	})
 }
 
-// embeddedStruct returns the struct type that f embeds, or nil if encoding/json does not treat its
-// fields as those of the outer struct. It returns nil for a pointer to an unexported type, because
-// encoding/json cannot set that.
-func embeddedStruct(f reflect.StructField) reflect.Type {
-	switch t := f.Type; {
-	case t.Kind() == reflect.Struct:
-		return t
-	case t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct && f.IsExported():
-		return t.Elem()
-	}
-	return nil
-}
-
-var (
-	marshalers   = []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()}
-	unmarshalers = []reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
-)
-
-// marshals reports whether encoding/json calls a method of the type to write it.
-func (p place) marshals() bool {
-	return p.Kind() != reflect.Interface &&
-		(slices.ContainsFunc(marshalers, p.Implements) || p.addressable && slices.ContainsFunc(marshalers, reflect.PointerTo(p.Type).Implements))
-}
-
-// checkMarshaler returns an error for a type that cannot read what it writes. It also does for a
-// struct that embeds a type with such methods, because these may write the embedded value in place
-// of the whole struct, and leave out its other fields.
-func checkMarshaler(t reflect.Type, path string) error {
-	if !slices.ContainsFunc(unmarshalers, reflect.PointerTo(t).Implements) {
-		return fmt.Errorf("%s is a %v, which marshals itself and does not unmarshal itself", path, t)
-	}
-	if t.Kind() != reflect.Struct || t.NumField() == 1 {
-		return nil
-	}
-	for _, f := range kept(t) {
-		if f.Anonymous && (place{f.Type, true}).marshals() {
-			return fmt.Errorf("%s embeds %v, whose methods may write it in place of all fields: give that field a name", path, f.Type)
-		}
-	}
-	return nil
-}
-
-func isMapKey(t reflect.Type) bool {
-	return t.Kind() == reflect.String || t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr ||
-		t.Implements(marshalers[1]) && reflect.PointerTo(t).Implements(unmarshalers[1])
+// isEmbedded reports whether encoding/json treats the members of f as those of the outer struct. It is
+// false for a pointer to an unexported type, because encoding/json cannot set that.
+func isEmbedded(f reflect.StructField) bool {
+	return jsonvalue.Embedded(f) != nil && (f.IsExported() || f.Type.Kind() != reflect.Pointer)
 }
 
 // partsOf returns what a value that marshals itself hands to encoding/json, if it says so.
@@ -261,7 +218,10 @@ func partsOf(v reflect.Value) (parts reflect.Value, ok bool) {
 
 // checkHeld checks the types of the values that interfaces in v hold.
 func checkHeld(v reflect.Value, path string) error {
-	if (place{v.Type(), v.CanAddr()}).marshals() {
+	if v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil
+	}
+	if v.CanInterface() && (place{v.Type(), v.CanAddr()}).marshals() {
 		if parts, ok := partsOf(v); ok {
 			return checkHeld(parts, path)
 		}
@@ -274,10 +234,7 @@ func checkHeld(v reflect.Value, path string) error {
 		}
 		held := v.Elem()
 		if v.Kind() == reflect.Interface {
-			if err := newShape().check(place{held.Type(), false}, path); err != nil {
-				return err
-			}
-			if err := checkNumbers(held.Interface(), path); err != nil {
+			if err := checkAny(held, path); err != nil {
 				return err
 			}
 		}
@@ -302,4 +259,30 @@ func checkHeld(v reflect.Value, path string) error {
 		}
 	}
 	return nil
+}
+
+// checkAny checks held, the value of an any, except for the values of further interfaces in it.
+func checkAny(held reflect.Value, path string) error {
+	switch held.Interface().(type) {
+	case string, bool, float64, []any, map[string]any: // These are what decoding puts there.
+		return nil
+	}
+
+	shape := newShape()
+	if err := shape.check(place{held.Type(), false}, path); err != nil {
+		return err
+	}
+
+	text, err := json.Marshal(held.Interface())
+	switch {
+	case err != nil:
+	case !utf8.Valid(text): // Raw JSON is decoded here, and so does not keep its bytes.
+		err = errNotUTF8
+	case shape.doubtful:
+		err = inspect(held, &inspection{inAny: true})
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return checkNumbers(text, path)
 }

@@ -8,17 +8,9 @@ import (
 	"strings"
 )
 
-// checkNumbers returns an error if held, the value of an any, contains a number that loses digits
-// as a float64. It inspects the JSON rather than the value, to cover types that marshal themselves.
-func checkNumbers(held any, path string) error {
-	switch held.(type) {
-	case string, bool, float64, []any, map[string]any: // checkHeld visits the elements.
-		return nil
-	}
-	text, err := json.Marshal(held)
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
+// checkNumbers returns an error if text, the JSON of the value of an any, contains a number that loses
+// digits as a float64. It inspects the JSON rather than the value, to cover types that marshal themselves.
+func checkNumbers(text []byte, path string) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	for token, err := d.Token(); err == nil; token, err = d.Token() {

@@ -106,7 +106,7 @@ func (b *budget) spendElements(v reflect.Value, levels, hops int) error {
 
 // layout is what CheckBounds needs to know about a type.
 type layout struct {
-	raw      bool  // The type is json.RawMessage.
+	raw      bool  // The type is json.RawMessage or json.Number.
 	opaque   bool  // The type marshals itself.
 	named    []int // the indexes of a struct's encoded fields that are not embedded
 	embedded []int // the indexes of its embedded fields
@@ -119,12 +119,13 @@ func layoutOf(t reflect.Type) *layout {
 		return l.(*layout)
 	}
 
-	l := &layout{raw: t == reflect.TypeFor[json.RawMessage](), opaque: hasAny(t, marshalers)}
+	isRaw := t == reflect.TypeFor[json.RawMessage]() || t == reflect.TypeFor[json.Number]()
+	l := &layout{raw: isRaw, opaque: hasAny(t, marshalers)}
 	if t.Kind() == reflect.Struct {
 		for field := range t.Fields() {
 			switch {
 			case field.Tag.Get("json") == "-":
-			case field.Anonymous:
+			case field.Anonymous, Embedded(field) != nil:
 				l.embedded = append(l.embedded, field.Index[0])
 			case field.IsExported():
 				l.named = append(l.named, field.Index[0])

@@ -1,16 +1,14 @@
-// Package jsonvalue predicts what encoding/json does with a value without encoding it: whether the
-// value is too large or too deep, and whether it would be decoded unchanged.
+// Package jsonvalue predicts what encoding/json does with a value without encoding it: which methods
+// and names it uses, whether the value is too large or too deep, and whether it would be decoded unchanged.
+//
+// encoding/json has two implementations, and [V2] tells which one this build has. They write the same bytes for
+// ordinary types. The newer one calls more methods, reads tags differently, and replaces invalid text without a trace.
 package jsonvalue
 
-import (
-	"encoding"
-	"encoding/json"
-	"reflect"
-	"slices"
-)
+import "reflect"
 
 // MaxDepth is the deepest nesting of objects and arrays that encoding/json decodes. Its encoder has
-// no such limit.
+// that limit only if [V2] is set.
 const MaxDepth = 10_000
 
 // Scan returns the length and the nesting depth of the value at the start of text, which must be
@@ -47,16 +45,6 @@ func Deeper[Text ~string | ~[]byte](text Text, limit int) bool {
 	return depth > limit
 }
 
-var (
-	marshalers = []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()}
-	zeroers    = []reflect.Type{reflect.TypeFor[interface{ IsZero() bool }]()}
-	// hooks are the methods by which a type changes its encoding or decoding.
-	hooks = append([]reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}, marshalers...)
-)
-
-// hasAny reports whether a pointer to t implements one of the interfaces.
-func hasAny(t reflect.Type, interfaces []reflect.Type) bool {
-	return slices.ContainsFunc(interfaces, reflect.PointerTo(t).Implements)
-}
+var zeroers = []reflect.Type{reflect.TypeFor[interface{ IsZero() bool }]()}
 
 func isScalar(kind reflect.Kind) bool { return kind >= reflect.Bool && kind <= reflect.Float64 }

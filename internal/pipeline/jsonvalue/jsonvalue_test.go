@@ -101,6 +101,7 @@ func TestCheckBounds(t *testing.T) {
 		"2^100 leaves":   {wide, jsonvalue.ErrTooLong},
 		"string":         {struct{ S string }{strings.Repeat("x", 1<<20)}, jsonvalue.ErrTooLong},
 		"raw JSON":       {make(json.RawMessage, 1<<20), jsonvalue.ErrTooLong},
+		"number":         {json.Number(strings.Repeat("1", 1<<20)), jsonvalue.ErrTooLong},
 		"unstored cycle": {struct{ unexported any }{cycle}, nil},
 	}
 	for name, tt := range tests {
