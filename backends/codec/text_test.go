@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
 type (
@@ -181,5 +183,46 @@ func TestAMismatchNamesOnlyFields(t *testing.T) {
 	_, err := codec.JSON[wrapping]().Decode([]byte(`{"secret":true}`))
 	if !errors.Is(err, errWrapping) {
 		t.Errorf("got %v, want it to wrap the type's own error", err)
+	}
+}
+
+type (
+	// latin1 makes invalid text out of valid text.
+	latin1 string
+	// unreadable cannot read what it writes.
+	unreadable struct{ text string }
+	// loose is read back with other types than it had.
+	loose struct{ held any }
+	// peer has the methods of its address, which is read back in the form with 16 bytes.
+	peer struct{ net.IP }
+)
+
+func (l latin1) MarshalJSON() ([]byte, error) {
+	return json.Marshal(strings.ReplaceAll(string(l), "ë", "\xeb"))
+}
+
+func (l *latin1) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, (*string)(l)) }
+
+func (u unreadable) MarshalJSON() ([]byte, error) { return json.Marshal(u.text) }
+func (u *unreadable) UnmarshalJSON([]byte) error  { return errors.ErrUnsupported }
+
+func (l loose) MarshalJSON() ([]byte, error)     { return json.Marshal(l.held) }
+func (l *loose) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &l.held) }
+
+func TestL37OnlyInvalidTextCountsAgainstALossyMarshaler(t *testing.T) {
+	t.Parallel()
+	const valid = "\ufffd\\ufffd"
+	assert.NoError(t, encodes(unreadable{"\ufffd"}))
+	assert.NoError(t, encodes(loose{entry{valid}}))
+	assert.NoError(t, encodes(peer{net.IP{10, 0, 0, 1}}))
+
+	refusals := []error{encodes(unreadable{"\xff"}), encodes(loose{entry{valid + "\xff"}})}
+	if !jsonvalue.V2 { // Otherwise neither the JSON nor the value shows what the method has done.
+		refusals = append(refusals, encodes(latin1("Zoë")))
+	}
+	for i, err := range refusals {
+		if err == nil || !strings.Contains(err.Error(), "not UTF-8") {
+			t.Errorf("%d: got %v, want an error about UTF-8", i, err)
+		}
 	}
 }
