@@ -3,35 +3,86 @@ package durable
 import (
 	"context"
 	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Find returns the rows of key that have one of these IDs. It sees every write that had returned before it
-// was called. Use it in a fold's ReadFor to detect duplicates of any age. Read the record first and the rows
-// afterwards: in the other order, an entry that moves from the record to the rows in between is seen in neither.
+// was called. It may fail permanently if the store could not hold a row with one of the IDs.
 //
-// It may fail permanently if the store could not hold a row with one of the IDs.
+// To detect duplicates, read the record first and the rows afterwards, as [RowStore.ReadFor] does. In the other
+// order, an entry that moves from the record to the rows in between is seen in neither.
 func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (map[ID]Row, error) {
-	keyText, err := prepareKey(ctx, "find", s.keys, key)
+	keyText, idTexts, err := s.prepareLookup(ctx, key, ids)
 	if err != nil || len(ids) == 0 {
 		return nil, err
 	}
 
-	idTexts := make([]string, len(ids))
-	for i, id := range ids {
-		idTexts[i], err = s.ids.Encode(id)
-		if err != nil {
-			return nil, invalidError("find", key, err)
-		}
-	}
-	slices.Sort(idTexts)
-
-	storedRows, err := findRows(ctx, s.engine, keyText, slices.Compact(idTexts))
+	rows, err := findRows(ctx, s.engine, keyText, idTexts)
 	if err != nil {
 		return nil, engineError(ctx, "find", key, err)
 	}
+	return s.decodeByID(key, rows)
+}
 
-	found := make(map[ID]Row, len(storedRows))
-	for _, stored := range storedRows {
+// ReadFor is Read followed by [RowStore.Find], in one request if the database allows that.
+func (s *RowStore[K, B, ID, Row]) ReadFor(ctx context.Context, key K, ids []ID) (backends.Record[B], map[ID]Row, error) {
+	reader, ok := As[hint.RowReader[StoredRecord, StoredRow]](s.engine)
+	if !ok {
+		record, err := s.Read(ctx, key)
+		if err != nil {
+			return record, nil, err
+		}
+		found, err := s.Find(ctx, key, ids)
+		return record, found, err
+	}
+
+	var none backends.Record[B]
+	keyText, idTexts, err := s.prepareLookup(ctx, key, ids)
+	if err != nil {
+		return none, nil, err
+	}
+
+	var stored StoredRecord
+	var rows []StoredRow
+	readInTurn(ctx, s.engine, keyText, func() (contended bool) {
+		stored, rows, err = reader.ReadWithRows(ctx, keyText, idTexts)
+		return stored.Contended
+	})
+	if err != nil {
+		return none, nil, engineError(ctx, "read", key, err)
+	}
+
+	record, err := s.decodeRecord(key, stored)
+	if err != nil {
+		return none, nil, err
+	}
+	found, err := s.decodeByID(key, rows)
+	return record, found, err
+}
+
+// prepareLookup is prepareKey, and also returns the texts of ids, sorted and without repetitions.
+func (s *RowStore[K, B, ID, Row]) prepareLookup(ctx context.Context, key K, ids []ID) (keyText string, idTexts []string, err error) {
+	keyText, err = prepareKey(ctx, "find", s.keys, key)
+	if err != nil {
+		return "", nil, err
+	}
+
+	idTexts = make([]string, len(ids))
+	for i, id := range ids {
+		idTexts[i], err = s.ids.Encode(id)
+		if err != nil {
+			return "", nil, invalidError("find", key, err)
+		}
+	}
+	slices.Sort(idTexts)
+	return keyText, slices.Compact(idTexts), nil
+}
+
+func (s *RowStore[K, B, ID, Row]) decodeByID(key K, rows []StoredRow) (map[ID]Row, error) {
+	found := make(map[ID]Row, len(rows))
+	for _, stored := range rows {
 		id, err := s.ids.Decode(stored.ID)
 		if err != nil {
 			return nil, undecodableError("find", key, err)

@@ -49,6 +49,10 @@ func (s *recordStore[K, B]) Read(ctx context.Context, key K) (record backends.Re
 	if err != nil {
 		return record, engineError(ctx, "read", key, err)
 	}
+	return s.decodeRecord(key, stored)
+}
+
+func (s *recordStore[K, B]) decodeRecord(key K, stored StoredRecord) (record backends.Record[B], err error) {
 	if stored.Fence == 0 {
 		return record, nil
 	}

@@ -62,8 +62,18 @@ func (s *RowStore[K, B, ID, Row]) Missing(ctx context.Context, key K, record bac
 	return ids, nil
 }
 
-// Find returns the rows of key that have one of these IDs. Use it in a fold's ReadFor, after reading
-// the record, to detect duplicates of any age.
+// ReadFor is Read followed by [RowStore.Find]. That is the order in which a fold can detect duplicates
+// of any age.
+func (s *RowStore[K, B, ID, Row]) ReadFor(ctx context.Context, key K, ids []ID) (backends.Record[B], map[ID]Row, error) {
+	record, err := s.Read(ctx, key)
+	if err != nil {
+		return record, nil, err
+	}
+	found, err := s.Find(ctx, key, ids)
+	return record, found, err
+}
+
+// Find returns the rows of key that have one of these IDs.
 func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (map[ID]Row, error) {
 	if err := backends.Ended(ctx, "find", key); err != nil {
 		return nil, err

@@ -84,17 +84,23 @@ func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, err
 	}
 
 	op := &recordRead{storeKey: storeKey{e.kind, key}}
+	if err := e.readRecord(ctx, op); err != nil {
+		return durable.StoredRecord{}, err
+	}
+	return op.record, nil
+}
+
+// readRecord runs op. After an error, op must not be read, because the group may still be writing to it.
+func (e engine) readRecord(ctx context.Context, op *recordRead) error {
 	if err := e.recordReads.Do(ctx, op); err != nil {
-		return durable.StoredRecord{}, classify(ctx, err)
+		return classify(ctx, err)
 	}
 
 	exists := op.record.Fence != 0
 	if op.replicated && exists {
-		if err := e.confirmRecord(ctx, key); err != nil {
-			return durable.StoredRecord{}, classify(ctx, err)
-		}
+		return classify(ctx, e.confirmRecord(ctx, op.key))
 	}
-	return op.record, nil
+	return nil
 }
 
 func (e engine) Commit(

@@ -2,67 +2,56 @@ package postgres
 
 import (
 	"context"
-
-	"github.com/jackc/pgx/v5"
+	"slices"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ durable.RowFinder = engine{}
+var (
+	_ durable.RowFinder                                       = engine{}
+	_ hint.RowReader[durable.StoredRecord, durable.StoredRow] = engine{}
+)
 
-// FindRows implements [durable.RowFinder]. The lookups of several keys share one statement.
+// FindRows implements [durable.RowFinder].
 func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
-	op := &rowLookup{storeKey: storeKey{e.kind, key}, ids: ids}
-	if err := e.checkWrite(key, op.size(), ids); err != nil {
-		return nil, classify(ctx, err)
-	}
-
-	if err := e.rowLookups.Do(ctx, op); err != nil {
-		return nil, classify(ctx, err) // Do not read op: if ctx has ended, the group may still be writing to it.
-	}
-	return op.found, nil
+	_, rows, err := e.readRows(ctx, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids, rowsOnly: true})
+	return rows, err
 }
 
-// rowLookup is the lookup of a key's rows by ID and, once it is done, the result.
-type rowLookup struct {
-	storeKey
-	ids []string
-
-	found []durable.StoredRow
+// ReadWithRows implements [hint.RowReader].
+func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (durable.StoredRecord, []durable.StoredRow, error) {
+	return e.readRows(ctx, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids})
 }
 
-func (op *rowLookup) size() int {
-	size := len(op.key)
-	for _, id := range op.ids {
-		size += len(id)
+// readRows runs a read that has IDs. It rejects those that no row can have.
+func (e engine) readRows(ctx context.Context, op *recordRead) (durable.StoredRecord, []durable.StoredRow, error) {
+	if err := e.checkWrite(op.key, op.size(), op.ids); err != nil {
+		return durable.StoredRecord{}, nil, classify(ctx, err)
 	}
-	return size
+
+	if err := e.readRecord(ctx, op); err != nil {
+		return durable.StoredRecord{}, nil, err
+	}
+	return op.record, op.rows, nil
 }
 
-// lookUpRows runs a batch of the group rowLookups.
-func (d *DB) lookUpRows(ctx context.Context, batch []*rowLookup) []error {
-	return runInParts(ctx, batch, func(ctx context.Context, ops []*rowLookup, errs []error) error {
-		var numbers []int64
-		var ids []string
-		for i, op := range ops {
-			op.found = nil // A failed attempt may have left a partial result.
-			for _, id := range op.ids {
-				numbers = append(numbers, int64(i+1))
-				ids = append(ids, id)
-			}
+// recordsStatement returns the SQL and the arguments that read what ops ask for.
+func (d *DB) recordsStatement(ops []*recordRead) (sql string, args []any) {
+	kinds, keys := kindsAndKeys(ops)
+	if !slices.ContainsFunc(ops, func(op *recordRead) bool { return len(op.ids) > 0 }) {
+		return d.sql.read, []any{kinds, keys}
+	}
+
+	rowsOnly := make([]bool, len(ops))
+	var numbers []int64
+	var ids []string
+	for i, op := range ops {
+		rowsOnly[i] = op.rowsOnly
+		for _, id := range op.ids {
+			numbers = append(numbers, int64(i+1))
+			ids = append(ids, id)
 		}
-
-		clear(errs) // A read cannot conflict.
-		kinds, keys := kindsAndKeys(ops)
-		_, err := d.query(ctx, statement{d.sql.find, []any{kinds, keys, numbers, ids}, func(rows pgx.Rows) error {
-			var n int64
-			var row durable.StoredRow
-			if err := rows.Scan(&n, &row.ID, &row.Body); err != nil {
-				return err
-			}
-			ops[n-1].found = append(ops[n-1].found, row)
-			return nil
-		}})
-		return err
-	})
+	}
+	return d.sql.readWithRows, []any{kinds, keys, rowsOnly, numbers, ids}
 }

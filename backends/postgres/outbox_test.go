@@ -3,13 +3,41 @@ package postgres_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
 )
 
 func TestL175Outbox(t *testing.T) {
 	t.Parallel()
 	outboxtest.OnEngines(t, 20, newDB(t, nil).Kind)
+}
+
+// The record and the rows are read together, so a batch takes one read, one commit and one projection.
+func TestRoundTripsOfAnOutbox(t *testing.T) {
+	t.Parallel()
+	config := newSchema(t)
+	config.LockTimeout = storetest.Patience
+
+	synctest.Test(t, func(t *testing.T) {
+		var sent statements
+		pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
+		store := outbox.OnEngine[outboxtest.Receipt](open(t, pool, config).Kind("test"))
+		write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{}).Provide(store)
+		synctest.Wait()
+
+		var trips []int64
+		for _, id := range []string{"a", "b", "a"} {
+			sent.trips.Store(0)
+			must(write.Call(t.Context(), "k", []outboxtest.Payment{{ID: id}}))
+			trips = append(trips, sent.trips.Load())
+		}
+		wantText(t, "[3 3 1]", trips)
+	})
 }
 
 func TestOutboxRejectsIDsThatNoRowCanHave(t *testing.T) {

@@ -25,8 +25,8 @@ type queries struct {
 	remove, removeRows, refuse, putView string
 
 	// Reads and listings of records.
-	read, view, rows, present, find string
-	keys, behind, parked, lag       string
+	read, view, rows, present, readWithRows string
+	keys, behind, parked, lag               string
 
 	// Statements for both records and logs.
 	nextKind, takeTurn, locked string
@@ -185,9 +185,14 @@ SELECT id, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text OR
 SELECT found.id FROM (SELECT DISTINCT unnest($3::text[])) AS asked (id),
 LATERAL (SELECT id FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = asked.id OFFSET 0) AS found`),
 
-		// Arguments: kinds, keys; and for the rows: the numbers of their operations, ids.
-		find: r.Replace(`
-SELECT n, found.id, body FROM unnest($3::bigint[], $4::text[]) AS asked (n, id),
+		// Arguments: kinds, keys, whether the record is omitted; and for the rows: the numbers of their operations, ids.
+		// The result has the columns of read. A row has the fence 0, and its id in place of the refusal.
+		readWithRows: r.Replace(`
+SELECT n, fence # SALT, behind, coalesce(refusal, ''), body, ` + contended + `
+FROM unnest($1::text[], $2::text[], $3::bool[]) WITH ORDINALITY AS op (kind, key, omitted, n),
+LATERAL (SELECT * FROM SCHEMA.record WHERE NOT omitted AND kind = op.kind AND key = op.key OFFSET 0) AS record
+UNION ALL
+SELECT n, 0, false, found.id, body, false FROM unnest($4::bigint[], $5::text[]) AS asked (n, id),
 LATERAL (SELECT id, body FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id OFFSET 0) AS found`),
 
 		// Arguments of the three listings: kind, first key, page size.

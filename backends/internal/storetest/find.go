@@ -14,9 +14,10 @@ import (
 type FindingRows interface {
 	Rows
 	Find(ctx context.Context, key string, ids []string) (map[string]Entry, error)
+	ReadFor(ctx context.Context, key string, ids []string) (Record, map[string]Entry, error)
 }
 
-// Finds checks that Find returns exactly the stored rows of one key that it was asked for.
+// Finds checks that Find and ReadFor return exactly the stored rows of one key that they were asked for.
 func Finds(t *testing.T, s FindingRows) {
 	t.Helper()
 	ctx := t.Context()
@@ -41,6 +42,9 @@ func Finds(t *testing.T, s FindingRows) {
 	put("key", Entry{ID: ids[1], N: -1})
 	put("other", Entry{ID: ids[0]}, Entry{ID: ids[1], N: -2})
 
+	committed, err := s.Commit(ctx, "key", Record{}, Record{Behind: true})
+	assert.Must(t, err)
+
 	for _, asked := range [][]string{nil, ids[:1], ids[1:2], {ids[2], ids[1], ids[2]}, ids[:9], ids} {
 		found, err := s.Find(ctx, "key", asked)
 		assert.Must(t, err)
@@ -50,8 +54,17 @@ func Finds(t *testing.T, s FindingRows) {
 		if !maps.Equal(found, want) {
 			t.Errorf("asked for %d IDs: got the rows %v, want %v", len(asked), found, want)
 		}
+
+		record, found, err := s.ReadFor(ctx, "key", asked)
+		assert.Must(t, err)
+		if record.Fence != committed.Fence || !record.Behind || !maps.Equal(found, want) {
+			t.Errorf("read for %d IDs: got %+v and the rows %v, want %+v and %v", len(asked), record, found, committed, want)
+		}
 	}
 
+	if record, found, err := s.ReadFor(ctx, "other", ids[:3]); record.Fence != 0 || len(found) != 2 || err != nil {
+		t.Errorf("rows without a record: got %+v, %v, %v, want two rows", record, found, err)
+	}
 	if found, err := s.Find(ctx, "absent", ids[:3]); len(found) > 0 || err != nil {
 		t.Errorf("a key without rows: got %v, %v, want nothing", found, err)
 	}
