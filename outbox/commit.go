@@ -14,6 +14,14 @@ import (
 // readFor reads the record of key, and then the rows of ids. In the other order, an entry that leaves the outbox
 // between the two reads would be seen in neither, and be applied again.
 func (p *pipeline[S, I, Row]) readFor(table Table[Row], ctx context.Context, key string, ids []string) (Record[S, Row], error) {
+	// After a permanent error, the separate requests below tell whether the record or an ID is at fault.
+	if store, ok := table.(*Store[Row]); ok {
+		record, err := p.readAtOnce(store, ctx, key, ids)
+		if !failure.IsPermanent(err) {
+			return record, err
+		}
+	}
+
 	record, err := p.read(table, ctx, key)
 	if err != nil {
 		return record, err
@@ -42,6 +50,17 @@ func (p *pipeline[S, I, Row]) readFor(table Table[Row], ctx context.Context, key
 	return record, nil
 }
 
+func (p *pipeline[S, I, Row]) readAtOnce(store *Store[Row], ctx context.Context, key string, ids []string) (Record[S, Row], error) {
+	body, token, found, err := store.getAndFind(ctx, key, ids)
+	if err != nil {
+		return Record[S, Row]{}, err
+	}
+
+	record, err := p.decode(body, token)
+	record.found = found
+	return record, err
+}
+
 // apply is the fold's step.
 func (p *pipeline[S, I, Row]) apply(r Record[S, Row], input I) (next Record[S, Row], result Result[Row], changed bool) {
 	if r.findErr != nil {
@@ -60,9 +79,6 @@ func (p *pipeline[S, I, Row]) apply(r Record[S, Row], input I) (next Record[S, R
 
 	r.State = state
 	r.outbox = r.outbox.Add(id, row, unbounded)
-	if p.config.Window > 0 {
-		r.window = r.window.Add(id, row, p.config.Window)
-	}
 	return r, Result[Row]{Row: row}, true
 }
 
@@ -76,13 +92,21 @@ func (p *pipeline[S, I, Row]) commit(
 	}
 
 	outbox := next.waiting()
+	added := outbox[len(read.outbox.IDs()):]
+	if p.config.Window > 0 {
+		// The window holds at least this batch, or a retry after a lost reply could apply a part of it again.
+		size := max(p.config.Window, len(added))
+		for _, entry := range added {
+			next.window = next.window.Add(entry.ID, entry.Row, size)
+		}
+	}
+
 	body, err := p.encode(next, outbox)
 	if err != nil {
 		return none, err
 	}
 
 	if limit := p.exceededLimit(outbox, len(body)); limit != "" {
-		added := outbox[len(read.outbox.IDs()):]
 		if limit := p.exceededLimit(added, len(body)); limit != "" {
 			return none, &refusedError{fmt.Errorf("outbox: %w: the new rows alone exceed %s", backends.ErrTooLarge, limit)}
 		}
@@ -90,11 +114,14 @@ func (p *pipeline[S, I, Row]) commit(
 	}
 
 	next.token, err = swap(table, ctx, key, read.token, body, len(outbox) > 0)
-	if errors.Is(err, backends.ErrTooLarge) && read.Pending() {
+	tooLarge := errors.Is(err, backends.ErrTooLarge)
+	switch {
+	case tooLarge && read.Pending():
 		// The record may fit once the waiting rows have left it. An outage must not cause a permanent error.
 		return none, p.makeRoom(table, ctx, key, read, "the store's limit for a record")
-	}
-	if err != nil {
+	case tooLarge && p.config.Window > 0:
+		return none, fmt.Errorf("outbox: a record of %d bytes, with %d rows in its Window: %w", len(body), len(next.window.IDs()), err)
+	case err != nil:
 		return none, err
 	}
 

@@ -18,8 +18,9 @@ type Config struct {
 	MaxRequest int
 
 	// Window, if positive, detects duplicates without reading the rows: the record keeps the key's last
-	// Window rows, and a duplicate that is older is applied again. Every write of the record rewrites them,
-	// so keep it small. By default there is no window.
+	// Window rows, or its last batch if that is larger. A duplicate that is older is applied again, so the
+	// window must cover what all processes commit to the key while a call is retried. Every write of the
+	// record rewrites it. By default there is no window.
 	Window int
 
 	// Retry is the schedule for failed commits and projections. The default makes ten retries, with

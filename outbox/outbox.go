@@ -1,6 +1,8 @@
 package outbox
 
 import (
+	"context"
+
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
@@ -56,11 +58,16 @@ func New[S, I, Row any](
 	if p.config.Window == 0 {
 		commit = commit.For(p.readFor)
 	}
-	return projected.New(commit, Record[S, Row].Pending, p.project)
+
+	write := projected.New(commit, Record[S, Row].Pending, p.project)
+	write.Find = func(_ Table[Row], _ context.Context, _ string, r Record[S, Row], id string) (projected.Status, error) {
+		return r.status(id)
+	}
+	return write
 }
 
 // NewSweeper returns the sweeper of write on table. Run it in at least one process, or the rows that a crash
-// or an outage has left wait for their key's next batch.
+// or an outage has left wait for their key's next batch. Do not set its Park: these records cannot be parked.
 func NewSweeper[S, I, Row any](write Pipeline[S, I, Row], table Table[Row]) *projected.Sweeper[string, string] {
 	return projected.NewSweeper(write, table, Table[Row].PendingKeys)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
@@ -126,9 +127,10 @@ func TestAWindowReplacesFind(t *testing.T) {
 	t.Parallel()
 	table := newTable()
 	l := newLedger(t, table, outbox.Config{Window: 3})
-	first := l.mustCall(payments(0, 4)...)
+	l.mustCall(payments(0, 1)...)
+	first := l.mustCall(payments(1, 4)...)
 
-	assert.Equal(t, l.mustCall(payments(1, 2)...)[0].Result, outbox.Result[Receipt]{Row: first[1].Result.Row, Duplicate: true})
+	assert.Equal(t, l.mustCall(payments(1, 2)...)[0].Result, outbox.Result[Receipt]{Row: first[0].Result.Row, Duplicate: true})
 	assert.Equal(t, l.mustCall(payments(0, 1)...)[0].Result.Duplicate, false)
 
 	// An outbox may be longer than the window.
@@ -139,7 +141,62 @@ func TestAWindowReplacesFind(t *testing.T) {
 
 	table.rowFault = nil
 	newLedger(t, table, outbox.Config{}).mustCall(payments(20, 21)...)
-	assert.Equal(t, string(table.records["k"]), `{"version":7,"state":{"Entries":16,"Cents":16}}`)
+	assert.Equal(t, string(table.records["k"]), `{"version":9,"state":{"Entries":16,"Cents":16}}`)
+}
+
+func TestAWindowCoversAWholeBatch(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t, newTable(), outbox.Config{Window: 3})
+	l.mustCall(payments(0, 10)...)
+	l.mustCall(payments(0, 10)...)
+	assert.Equal(t, l.record().State.Entries, 10)
+
+	// A new input evicts nothing while its own batch is decided.
+	l.mustCall(slices.Concat(payments(10, 11), payments(0, 10))...)
+	assert.Equal(t, l.record().State.Entries, 11)
+
+	assert.Equal(t, l.mustCall(payments(8, 9)...)[0].Result.Duplicate, true)
+	assert.Equal(t, l.mustCall(payments(7, 8)...)[0].Result.Duplicate, false)
+}
+
+func TestAWindowThatIsTooLargeIsNamed(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	l := newLedger(t, table, outbox.Config{Window: 100})
+	l.mustCall(payments(0, 20)...)
+
+	table.maxRecord = 1000
+	_, err := l.call(payments(20, 21)...)
+	if !failure.IsPermanent(err) || !failure.IsNotWritten(err) || !strings.Contains(fmt.Sprint(err), "21 rows in its Window") {
+		t.Errorf("got %v, want a permanent refusal that names the window", err)
+	}
+	newLedger(t, table, outbox.Config{Window: 2}).mustCall(payments(20, 21)...)
+}
+
+func TestAwait(t *testing.T) {
+	t.Parallel()
+	for _, config := range []outbox.Config{{}, {Window: 5}} {
+		synctest.Test(t, func(t *testing.T) {
+			table := newTable()
+			l := newLedger(t, table, config)
+			await := func(id string) projected.Status {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				status, err := l.write.Provide(table).Await(ctx, "k", id)
+				assert.Must(t, err)
+				return status
+			}
+
+			table.rowFault = down
+			l.mustCall(Payment{ID: "a"})
+			assert.Equal(t, await("a"), projected.Committed)
+
+			table.rowFault = nil
+			l.resume()
+			assert.Equal(t, await("a"), projected.Projected)
+			assert.Equal(t, await("b"), projected.Unknown)
+		})
+	}
 }
 
 // submitAll submits payments as one batch of a ferry, and returns their errors.

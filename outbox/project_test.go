@@ -106,6 +106,29 @@ func TestABacklogDrainsOnATableOfLimitedCapacity(t *testing.T) {
 	}
 }
 
+// The rows use up the quota just before the record is written.
+func TestABacklogDrainsIfRowsAndRecordsShareAQuota(t *testing.T) {
+	t.Parallel()
+	for _, entries := range []int{100, 101, 250} {
+		synctest.Test(t, func(t *testing.T) {
+			table := newTable()
+			table.rowFault = down
+			l := newLedger(t, table, outbox.Config{})
+			l.mustCall(payments(0, entries)...)
+
+			quota := perSecond(100)
+			table.rowFault = quota
+			table.swapFault = func() error { return quota(Entry{}) }
+			for range 3 {
+				l.resume()
+				time.Sleep(2 * time.Second)
+			}
+			assert.Equal(t, len(table.rows), entries)
+			assert.Equal(t, l.record().Pending(), false)
+		})
+	}
+}
+
 func TestAnOutageCostsOneRequestPerProjection(t *testing.T) {
 	t.Parallel()
 	table := newTable()

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/projected"
 )
 
 // Record is what a [Pipeline] has read for one key. To get the current state, call its Fold.Read:
@@ -49,6 +50,17 @@ func (r Record[S, Row]) find(id string) (Row, bool) {
 	}
 	row, ok := r.found[id]
 	return row, ok
+}
+
+// status says whether the entry with this ID has its row, as far as r knows.
+func (r Record[S, Row]) status(id string) (projected.Status, error) {
+	if _, waits := r.outbox.Find(id); waits {
+		return projected.Committed, nil
+	}
+	if _, accepted := r.find(id); accepted {
+		return projected.Projected, nil
+	}
+	return projected.Unknown, r.findErr
 }
 
 // waiting returns the entries of the outbox, the oldest first.
@@ -91,11 +103,16 @@ var errNoToken = failure.New("outbox: Get returned a record without a token")
 
 // read returns the record of key, or the zero record if there is none.
 func (p *pipeline[S, I, Row]) read(table Table[Row], ctx context.Context, key string) (Record[S, Row], error) {
-	var none Record[S, Row]
 	body, token, err := table.Get(ctx, key)
+	if err != nil {
+		return Record[S, Row]{}, err
+	}
+	return p.decode(body, token)
+}
+
+func (p *pipeline[S, I, Row]) decode(body []byte, token string) (Record[S, Row], error) {
+	var none Record[S, Row]
 	switch {
-	case err != nil:
-		return none, err
 	case token == "" && len(body) > 0:
 		return none, errNoToken
 	case token == "":

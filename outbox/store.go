@@ -32,6 +32,7 @@ type rowStore[Row any] interface {
 	backends.RowStore[string, storedBody[Row], string, Entry[Row]]
 
 	Find(ctx context.Context, key string, ids []string) (map[string]Entry[Row], error)
+	ReadFor(ctx context.Context, key string, ids []string) (backends.Record[storedBody[Row]], map[string]Entry[Row], error)
 	Rows(ctx context.Context, key string) ([]Entry[Row], error)
 }
 
@@ -84,13 +85,31 @@ func OnEngine[Row any](engine durable.Engine) *Store[Row] {
 // Get implements [Table].
 func (s *Store[Row]) Get(ctx context.Context, key string) (body []byte, token string, err error) {
 	record, err := s.rows.Read(ctx, key)
-	switch {
-	case err != nil || record.Fence == 0:
+	if err != nil {
 		return nil, "", err
-	case record.Behind:
-		return record.Body.encoded, tokenOf(record.Fence), nil
 	}
-	return withoutOutbox(record.Body.encoded), tokenOf(record.Fence), nil
+	body, token = bodyAndToken(record)
+	return body, token, nil
+}
+
+// getAndFind is Get followed by Find, which saves a round trip on some databases.
+func (s *Store[Row]) getAndFind(ctx context.Context, key string, ids []string) (body []byte, token string, found map[string]Row, err error) {
+	record, entries, err := s.rows.ReadFor(ctx, key, ids)
+	if err != nil {
+		return nil, "", nil, err
+	}
+	body, token = bodyAndToken(record)
+	return body, token, rowsOf(entries), nil
+}
+
+func bodyAndToken[Row any](record backends.Record[storedBody[Row]]) (body []byte, token string) {
+	switch {
+	case record.Fence == 0:
+		return nil, ""
+	case record.Behind:
+		return record.Body.encoded, tokenOf(record.Fence)
+	}
+	return withoutOutbox(record.Body.encoded), tokenOf(record.Fence)
 }
 
 // Swap implements [Table]. A pipeline's Swap that is not pending only empties the outbox, so it is enough
@@ -134,12 +153,15 @@ func (s *Store[Row]) Find(ctx context.Context, key string, ids []string) (map[st
 	if err != nil {
 		return nil, err
 	}
+	return rowsOf(entries), nil
+}
 
+func rowsOf[Row any](entries map[string]Entry[Row]) map[string]Row {
 	rows := make(map[string]Row, len(entries))
 	for id, entry := range entries {
 		rows[id] = entry.Row
 	}
-	return rows, nil
+	return rows
 }
 
 // PendingKeys implements [Table].

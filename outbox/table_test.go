@@ -42,6 +42,7 @@ type table struct {
 	maxRecord int                  // 0 for no limit
 	rowFault  func(e Entry) error  // It is called with mu held.
 	findFault func([]string) error // Likewise.
+	swapFault func() error         // Likewise.
 	resends   bool                 // Each Swap is sent twice.
 
 	mu      sync.Mutex
@@ -90,6 +91,11 @@ func (t *table) Get(ctx context.Context, key string) (body []byte, token string,
 func (t *table) Swap(ctx context.Context, key, token string, body []byte, pending bool) (string, error) {
 	apply := func() error {
 		t.swaps++
+		if t.swapFault != nil {
+			if err := t.swapFault(); err != nil {
+				return err
+			}
+		}
 		if t.maxRecord > 0 && len(body) > t.maxRecord {
 			return backends.ErrTooLarge
 		}
