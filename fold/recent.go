@@ -28,8 +28,10 @@ import (
 // inputs that a key receives while a client may still retry. If retries may come at any time, keep
 // every ID.
 //
-// Keep the window to at most 1,000 inputs, because it is read and written with the record.
-// BenchmarkRecent measures the cost.
+// Every commit reads, decodes and rewrites the whole window. With 1,000 UUIDs and small results that is
+// about 60 kB. Unless batches are large, the pipeline is then several times slower than one SQL
+// transaction per input. So keep the window to about 100 inputs. For more, use package outbox or a log,
+// which find duplicates of any age in the store. BenchmarkRecent measures the cost of the encoding alone.
 //
 // A Recent is immutable and safe for concurrent use. The zero value is empty and ready to use. Two
 // with the same contents are equal under [reflect.DeepEqual]. It is stored as JSON.

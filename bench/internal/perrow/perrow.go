@@ -18,11 +18,11 @@ import (
 const (
 	transaction = "transaction"
 	viaOutbox   = "outbox"
-	windowRows  = "rows, window 1000"
-	wholeRecord = "whole record, window 100"
+	windowRows  = "rows with a window"
+	wholeRecord = "whole record"
 
-	shortHistory = "20,000 entries"
-	longHistory  = "200,000 entries"
+	shortHistory = "20000 entries"
+	longHistory  = "200000 entries"
 
 	callers  = 64
 	walBytes = "WAL bytes"
