@@ -11,6 +11,7 @@ import (
 type Whole interface {
 	durable.Engine
 	durable.TxEngine
+	durable.RowFinder
 	durable.Copier
 	durable.LogCopier
 	durable.KeyRegistrar
@@ -62,6 +63,10 @@ var Calls = []Call{
 	{"PutView", "key", true, func(e Whole, a Args) error { return e.PutView(a, a.Key, 1, []byte{}) }},
 	{"Present", "key text", false, func(e Whole, a Args) error {
 		_, err := e.Present(a, a.Key, []string{a.Text})
+		return err
+	}},
+	{"FindRows", "key text", false, func(e Whole, a Args) error {
+		_, err := e.FindRows(a, a.Key, []string{a.Text})
 		return err
 	}},
 	{"Rows", "key", false, func(e Whole, a Args) error {

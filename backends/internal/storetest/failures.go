@@ -72,6 +72,13 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			}
 			return err
 		}},
+		{"FindRows", func() error {
+			got, err := e.FindRows(ctx, "a", []string{"1", "absent"})
+			if err == nil && (len(got) != 1 || got[0].ID != "1") {
+				return fmt.Errorf("got %v, want the row that is there", got)
+			}
+			return err
+		}},
 		{"Rows", func() error { _, err := e.Rows(ctx, "a"); return err }},
 		{"RemoveRows", func() error { return e.RemoveRows(ctx, "a", record.Fence, []string{"1"}) }},
 		{"Kinds", func() error { _, err := kinds(ctx); return err }},
