@@ -32,7 +32,9 @@ import (
 // example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
 // It also rejects cycles, and nesting beyond the 10,000 levels that encoding/json decodes.
 // Decode returns an error for unknown fields, and for anything that follows the value. If a value
-// does not fit its type, the error names the field, but neither the value nor the keys of maps.
+// does not fit its type, the error names the field, but neither the value nor the keys of maps. Three
+// errors may still quote data: that of a type's own unmarshal method, that for a number in a string,
+// and that for an unknown field, whose name was a key if the type has changed from a map to a struct.
 func JSON[T any]() Codec[T, []byte] {
 	return typed[T](marshalerOf(reflect.TypeFor[T]()), unmarshal)
 }
