@@ -68,15 +68,16 @@ func TestL37JSONCodecTakesOnV1(t *testing.T) {
 type everything struct {
 	base
 	*Public
-	Texts    []string
-	Bytes    []byte
-	Array    [2]byte
-	Ints     map[int64]uint64
-	Floats   []float64
-	Small    []float32
-	Quoted   int64         `json:"quoted,string"`
-	Phrase   string        `json:"a-phrase,string"`
-	Amount   json.Number   `json:"größe,string"`
+	Texts  []string
+	Bytes  []byte
+	Array  [2]byte
+	Ints   map[int64]uint64
+	Floats []float64
+	Small  []float32
+	Quoted int64       `json:"quoted,string"`
+	Phrase string      `json:"a-phrase,string"`
+	Amount json.Number `json:"größe,string"`
+	//lint:ignore SA5008 Both releases of Go must ignore the misplaced option.
 	Nested   number        `json:",string"`
 	Omitted  []int         `json:",omitempty"`
 	Never    time.Time     `json:",omitzero"`
