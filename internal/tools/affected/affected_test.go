@@ -170,6 +170,6 @@ func TestTheTableOfThisRepository(t *testing.T) {
 	wantTargets(t, root, map[string]string{
 		"README.md":          "",
 		"formal/configs.tsv": "formal formal-large",
-		"sim/internal/lanes/scenarios/new_test.go": "race-root sim-lanes sim-race",
+		"sim/internal/lanes/scenarios/new_test.go": "race-root platforms sim-lanes sim-race",
 	})
 }
