@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/goferry/goferry/failure"
 )
@@ -32,8 +33,8 @@ import (
 // should return [InputErrors].
 //
 // The batch is not split if call returns outputs for some but not all of its inputs, joined errors, or the [*Error]
-// of another ferry. Every caller then gets the error, even if its input was written. An error that is a
-// [failure.Divisible] decides for itself.
+// of another ferry. Every caller then gets the error, even if its input was written. So a call that has rolled back
+// should return no outputs. An error that is a [failure.Divisible] decides for itself.
 //
 // Everything else is as in [PerKey], with struct{}{} as the key of every input. Config.MaxQueuedPerKey is
 // unlimited by default. If call runs a pipeline, its callers get no result before it has returned, and its
@@ -47,12 +48,16 @@ func Keyless[I, O any](cfg Config, call func(context.Context, []I) ([]O, error))
 	callWithoutKey := func(ctx context.Context, _ struct{}, inputs []I) ([]O, error) {
 		outs, err := call(ctx, inputs)
 
-		// Partial outputs show that earlier chunks were written. A slice of full length may just have been allocated.
-		wroteSome := 0 < len(outs) && len(outs) < len(inputs)
-		if len(inputs) > 1 && !wroteSome && rejectsWholeBatch(err) {
-			return nil, &splitError{error: err, parts: divide(len(inputs), -1)}
+		if len(inputs) == 1 || !rejectsWholeBatch(err) {
+			return outs, err
 		}
-		return outs, err
+
+		// Partial outputs show that earlier chunks were written. A slice of full length may just have been allocated.
+		if 0 < len(outs) && len(outs) < len(inputs) {
+			return outs, fmt.Errorf("%w (the batch was not split, because the call also returned outputs for %d of its %d inputs; "+
+				"after a rollback, return none)", err, len(outs), len(inputs))
+		}
+		return nil, &splitError{error: err, parts: divide(len(inputs), -1)}
 	}
 	cfg.MaxQueuedPerKey = cmp.Or(cfg.MaxQueuedPerKey, -1)
 

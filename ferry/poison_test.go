@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -216,6 +217,9 @@ func TestL170OnlyPartialOutputsPreventASplit(t *testing.T) {
 			_, errs := f.SubmitAll(t.Context(), inputs)
 
 			assert.EqualSlices(t, failedInputs(inputs, errs), tt.failed)
+			assert.ErrorIs(t, errs[2], errTooLarge)
+			saysWhy := strings.Contains(errs[2].Error(), "not split, because the call also returned outputs for 1 of its 4 inputs")
+			assert.Equal(t, saysWhy, len(tt.failed) > 1)
 			assert.Must(t, f.Close(t.Context()))
 		})
 	}
