@@ -20,7 +20,10 @@ var (
 // Each link of a document leads to a file, and each command of make that it names is there.
 func TestDocumentsNameWhatExists(t *testing.T) {
 	t.Parallel()
-	makefile, seen := read(t, "../Makefile"), 0
+	makefile, seen := "", 0
+	for _, file := range makefiles(t) {
+		makefile += read(t, file)
+	}
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			if slices.Contains([]string{".git", ".cache", "bin"}, d.Name()) {

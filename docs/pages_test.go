@@ -40,7 +40,7 @@ func TestCommands(t *testing.T) {
 	for _, file := range files(t, "_test.go") {
 		tests.WriteString(read(t, file))
 	}
-	for _, page := range append(pages(t), "../Makefile") {
+	for _, page := range append(pages(t), makefiles(t)...) {
 		for _, command := range regexp.MustCompile(`(?:-run |-skip |:= |\|)['^(]*(Test\w+)`).FindAllStringSubmatch(read(t, page), -1) {
 			if !strings.Contains(tests.String(), "\nfunc "+command[1]) {
 				t.Errorf("%s runs %s, which does not exist", page, command[1])
@@ -59,6 +59,14 @@ func pages(t *testing.T) []string {
 		all = append(all, found...)
 	}
 	return all
+}
+
+// makefiles are the Makefile and the files that it includes.
+func makefiles(t *testing.T) []string {
+	t.Helper()
+	targets, err := filepath.Glob("../.ci/targets/*.mk")
+	assert.Must(t, err)
+	return append(targets, "../Makefile", "../.ci/settings.mk")
 }
 
 // files returns the files of the repository whose name ends so.

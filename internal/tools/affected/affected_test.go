@@ -153,8 +153,7 @@ func TestTheTableOfThisRepository(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../../..")
 	assert.Must(t, err)
-	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
-	assert.Must(t, err)
+	makefile := readMakefiles(t, root)
 	checks, err := readChecks(root)
 	assert.Must(t, err)
 
@@ -172,4 +171,19 @@ func TestTheTableOfThisRepository(t *testing.T) {
 		"formal/configs.tsv": "formal formal-large",
 		"sim/internal/lanes/scenarios/new_test.go": "race-root platforms sim-lanes sim-race",
 	})
+}
+
+// readMakefiles returns the text of the Makefile, and of the files with its other targets.
+func readMakefiles(t *testing.T, root string) []byte {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root, ".ci", "targets", "*.mk"))
+	assert.Must(t, err)
+
+	var all []byte
+	for _, file := range append(files, filepath.Join(root, "Makefile")) {
+		text, err := os.ReadFile(file)
+		assert.Must(t, err)
+		all = append(all, text...)
+	}
+	return all
 }

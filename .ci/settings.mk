@@ -1,0 +1,41 @@
+# The environment of every target, and the variables that several files in .ci/targets share.
+
+# Every module is tested on its own, as its users get it, also beside a go.work of your own.
+export GOWORK := off
+
+# With -trimpath, builds in other directories, as in the install test, share the build cache.
+# Tests do not run vet, because lint does.
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -vet=off
+
+# The compiler and the tests make much garbage and keep little. The benchmarks keep the default.
+ifeq ($(filter bench,$(MAKECMDGOALS)),)
+export GOGC ?= 400
+endif
+
+# Type checkers spend much of their time collecting garbage.
+lint api: export GOGC := 300
+lint api: export GOMEMLIMIT := 3GiB
+
+# Modules that need nothing but Go, those whose tests need a server or more time, and the rest.
+PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe/otel cmd/ferryctl
+SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/existing examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
+MODULES  := $(PURE) $(SERVICES) backends/mongodb bench bench/peers examples/dynamodb internal/tools
+TOOLS    := $(addprefix bin/,staticcheck go-errorlint godot)
+
+# The tests of other modules that need MongoDB. In -skip this must come last, or it hides the patterns after it.
+ON_MONGODB := TestMongoDB|Test/^mongodb$$
+
+# Tests on servers mostly wait, so more of them run at once than there are cores.
+WAITING := -parallel=12
+
+# The packages of the module $m, without the simulators, which have targets of their own.
+PACKAGES = $$(go -C $$m list -e ./... | grep -vE '/sim/internal/')
+
+# Lists the Go files of the working tree, including new ones and without deleted ones.
+SOURCES = git ls-files --cached --others --exclude-standard '*.go' | grep -vxF "$$(git ls-files --deleted)"
+
+# The targets of one kind in .ci/checks.
+checks = $(shell awk '/^[a-z]/ && $$2 == "$1" { print $$1 }' .ci/checks)
+
+# Stops a target that needs BASE if there is none.
+base = $(or $(BASE),$(error name the commit that the change starts from, as in: make $@ BASE=main))

@@ -1,0 +1,10 @@
+# The benchmarks.
+
+.PHONY: bench peers
+
+bench: ## side-by-side benchmarks; updates docs/benchmarks.md
+	go -C bench run . -write
+	go -C bench/peers run . -write
+
+peers: ## Watermill, River and DBOS do the benchmark's job (downloads them; needs PostgreSQL's programs)
+	go -C bench/peers test -count=1 -timeout=20m .

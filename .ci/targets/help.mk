@@ -1,0 +1,18 @@
+# make help prints each target whose line has a description after ##.
+
+.PHONY: help
+
+# The groups of make help.
+EVERYDAY := demo test lint preflight check check-changed mutants-changed stress tidy pin
+STAGES    = $(filter-out $(EVERYDAY),$(call checks,check) $(call checks,background))
+LONG      = $(call checks,long) $(call checks,all)
+OTHERS    = $(filter-out $(EVERYDAY) $(STAGES) $(LONG),$(shell grep -ho '^[a-z-]*:' $(MAKEFILE_LIST) | tr -d :))
+
+# Prints the heading $1, and the targets $2 with their descriptions.
+describe = echo "$1:"; for t in $2; do grep -h "^$$t:.*\#\#" $(MAKEFILE_LIST); done | awk -F ':.*\#\# ' '{ printf "  %-17s%s\n", $$1, $$2 }'
+
+help: ## show this list
+	@$(call describe,Every day,$(EVERYDAY))
+	@echo; $(call describe,The other stages of CI,$(STAGES))
+	@echo; $(call describe,Long checks,$(LONG))
+	@echo; $(call describe,Other targets,$(OTHERS))

@@ -1,0 +1,62 @@
+# The tests under the race detector.
+
+.PHONY: race race-virtual race-build race-all race-root race-sheets race-modules race-servers race-mongodb
+
+# The modules whose quick tests CI runs under the race detector.
+LIBRARIES := . backends/sheets backends/sqlite observe/otelferry
+
+# The tests of package sheets that run in real time. All others use synctest, or have no deadline.
+REAL_TIME := TestMissingCertificatesAreNamed|^Example
+
+# -race also checks each conversion of an unsafe pointer. SQLite is translated from C and full of those, so the checks
+# alone make it four times as slow. It is still instrumented for races.
+RACE := -race -gcflags=modernc.org/...=-d=checkptr=0
+
+# The race detector compiles everything again anyway, so CI's race stages also check the newest Go. The go command
+# downloads it. If your own Go is at least as new, they use that.
+NEWEST_GO := go1.27.3
+OWN_GO    := $(filter go1%,$(shell go env GOVERSION))
+ifneq ($(OWN_GO),$(lastword $(shell printf '%s\n' $(OWN_GO) $(NEWEST_GO) | sort -V)))
+race race-virtual race-build: export GOTOOLCHAIN := $(NEWEST_GO)
+endif
+
+race: ## the libraries' quick tests, and PostgreSQL's conformance and service suites, under the race detector of the newest Go
+	@go version
+	@set -e; for m in $(LIBRARIES); do echo "== $$m"; \
+		go -C $$m test $(RACE) -short -timeout=20m $$(echo "$(PACKAGES)" | grep -v '/backends/sheets$$'); done
+	go -C backends/sheets test $(RACE) -short -run '$(REAL_TIME)' .
+	@# -short skips these two, which have the most concurrency.
+	go test $(RACE) -run '^(TestL18OverloadIsShed|TestL121OverloadWithTheDocumentedSettings)$$' ./ferry
+	go -C backends/postgres test $(RACE) -short -run '^(TestStore|TestLogs|TestInTx|TestInBatch|TestServiceCalls)$$' .
+
+race-virtual: ## the quick tests that race leaves out: those of package sheets in virtual time
+	go -C backends/sheets test $(RACE) -short -timeout=60m -skip '$(REAL_TIME)' .
+
+# Compiles the tests of race, and runs none.
+race-build:
+	@set -e; for m in $(LIBRARIES) backends/postgres; do go -C $$m list $(RACE) -test -export $(PACKAGES) >/dev/null; done
+
+race-all: race-root race-sheets race-modules race-servers race-mongodb ## the full tests under the race detector, also on servers
+
+# The full tests of the modules $1 under the race detector. It makes a log of 100,000 entries, or a value of 128 MiB, ten times as slow.
+raced = set -e; for m in $1; do echo "== $$m"; go -C $$m test -count=1 $(RACE) -timeout=30m -skip 'TestLongLog|TestLargestValues|$(ON_MONGODB)' $(PACKAGES); done
+
+race-root: ## the full tests of the root module under the race detector
+	@$(call raced,.)
+
+race-sheets: ## those of Google Sheets
+	@$(call raced,backends/sheets)
+	@# Of sheetstore's conformance suite, only the concurrent checks are quick enough for it. grep fails if none ran.
+	@out=$$(go -C backends/sheets test -count=1 -race -tags concurrent -v -run '^TestConformance$$/P1/rows/rows_at_once/^at_once' ./sheetstore) \
+		&& echo "$$out" | grep 'PASS: .*/at_once' || { echo "$$out"; exit 1; }
+
+race-modules: ## those of SQLite and the other modules that need no server
+	@$(call raced,$(filter-out . backends/sheets,$(PURE)))
+
+race-servers: ## those on PostgreSQL and etcd
+	@# It makes the servers in etcdtest three times as slow.
+	@$(call raced,$(filter-out backends/etcd/etcdtest,$(SERVICES)))
+
+race-mongodb: ## those on MongoDB
+	@# It would take the CPU that MongoDB's clusters need.
+	go -C backends/mongodb test -count=1 -race -timeout=30m -skip 'TestKit|TestFailover|TestShard' .

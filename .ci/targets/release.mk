@@ -1,0 +1,24 @@
+# Compatibility, pins and releases.
+
+.PHONY: api old-tests pin release tools-test install-test release-test
+
+api: ## programs of every release still compile
+	go -C internal/tools run ./api "$(CURDIR)"
+
+old-tests: ## the last release's quick tests still pass; also RELEASE=COMMIT and PKG="fold ferry"
+	@.ci/old-tests "$(RELEASE)" $(PKG)
+
+pin: ## commit go.mod files that require the current code of their sibling modules; once, before merging
+	go -C internal/tools run ./release "$(CURDIR)" -pin
+
+release: ## commit and tag a release of every module, VERSION=v0.11.0, and publish nothing
+	go -C internal/tools run ./release "$(CURDIR)" "$(VERSION)"
+
+tools-test: ## the tests of the tools behind api, check-changed, mutants-all, pin and release
+	go -C internal/tools test -count=1 -skip 'TestInstallFromGit|TestStrangers' ./affected ./api ./changes ./genmutants ./release
+
+install-test: ## install every module from git, as the README says
+	go -C internal/tools test -count=1 -timeout=60m -run TestInstallFromGit ./release
+
+release-test: ## release a clone, and run the examples of each published module
+	go -C internal/tools test -count=1 -timeout=20m -run TestStrangers ./release

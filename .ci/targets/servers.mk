@@ -1,0 +1,59 @@
+# The tests that start database servers or emulators.
+
+.PHONY: services postgres-rest postgres-oldest postgres-newest mongodb mongodb-rest demo-mongodb recovery clients dynamodb
+
+# The tests of backends/mongodb that CI leaves out. Each starts clusters of its own.
+CLUSTERS := TestShard|TestDump
+
+# The tests of PostgreSQL that CI leaves out: two of the four query modes behind a pooler, a very long
+# log, the largest values, the suites on partitioned tables, and upgrades beside programs of old releases.
+# CI runs the newest such upgrade, in examples/orders.
+VARIANTS := TestLongLog|TestLargestValues|TestSuitesOnPartitions|TestMigrateUnderWriters|TestRollingUpgrade|TestPooler$$/^(simple_protocol|cache_describe)$$
+
+services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBouncer and strace)
+	@set -e; for m in $(SERVICES); do echo "== $$m"; go -C $$m test $(WAITING) -timeout=20m -skip '$(VARIANTS)|$(ON_MONGODB)' ./...; done
+	go -C bench test -run 'TestCounts|TestSyncs|TestCostOfARequest' . ./internal/postings
+
+postgres-rest: ## the remaining pooler modes, a very long log, the largest values, partitioned tables, and upgrades beside old releases
+	go -C backends/postgres test -count=1 $(WAITING) -timeout=20m -run '$(VARIANTS)' .
+	go -C examples/wallet test -count=1 -timeout=20m -run '$(VARIANTS)' .
+
+postgres-oldest: POSTGRES := 12
+postgres-newest: POSTGRES := 18
+postgres-oldest: ## the tests of backends/postgres on PostgreSQL 12 (needs micromamba or conda)
+postgres-newest: ## the same on PostgreSQL 18
+postgres-oldest postgres-newest:
+	.ci/with-postgres $(POSTGRES) go -C backends/postgres test -count=1 $(WAITING) -timeout=20m ./...
+
+mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and PostgreSQL's programs)
+	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
+	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
+
+mongodb-rest: ## sharded clusters, dumps, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
+	go -C backends/mongodb test -count=1 -timeout=20m -run '$(CLUSTERS)' .
+	go -C examples/wallet test -count=1 -run '/^mongodb$$' -skip TestRollingUpgrade .
+	go -C examples/orders test -count=1 -run '/^mongodb$$' .
+	go -C bench test -count=1 -run TestContendersDoTheJob ./internal/postings
+
+demo-mongodb: ## two wallet instances on a sharded MongoDB cluster that loses a primary (needs mongod and mongos)
+	go -C examples/wallet run ./failover
+
+recovery: ## random combinations of faults, on SQLite, PostgreSQL and MongoDB
+	@set -e; for m in backends/sqlite backends/postgres backends/mongodb; do echo "== $$m"; \
+		go -C $$m test -count=1 -timeout=20m -run TestL122Recovery . -args -recovery.random=8; done
+
+clients: .cache/python/installed ## gspread and Google's client for Python against the fake of Google Sheets (needs python3 with venv)
+	go -C backends/sheets run ./sheetstest/clients "$(CURDIR)/.cache/python/bin/python"
+
+.cache/python/installed: backends/sheets/sheetstest/clients/requirements.txt
+	python3 -m venv --clear .cache/python
+	.cache/python/bin/python -m pip install --quiet --disable-pip-version-check -r $<
+	touch $@
+
+dynamodb: .cache/moto/installed ## examples/dynamodb on the emulator moto (downloads it and the AWS SDK; needs python3 with venv)
+	go -C examples/dynamodb test -count=1 $(WAITING) -timeout=20m . -args -python="$(CURDIR)/.cache/moto/bin/python"
+
+.cache/moto/installed: examples/dynamodb/emulator/requirements.txt
+	python3 -m venv --clear .cache/moto
+	.cache/moto/bin/python -m pip install --quiet --disable-pip-version-check --no-compile -r $<
+	touch $@

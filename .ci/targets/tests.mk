@@ -1,0 +1,46 @@
+# The tests that need nothing but Go.
+
+.PHONY: test-full test-root test-modules test-sheets test-others test-examples stress capacity timers metering
+
+# The full tests of SQLite need spare CPU, so they wait for those of Sheets.
+test-full: ## the full tests of the modules that need nothing but Go, and the quick tests of the benchmarks
+	@$(MAKE) --no-print-directory -j2 test-root test-modules
+	go test ./sim/internal/kit/...
+	go -C bench test -short ./...
+
+# Tests the modules $1, one after another.
+tested = set -e; for m in $1; do go -C $$m test $(SHORT) -timeout=20m $(PACKAGES); done
+
+# The parts of test and test-full. One uses the CPU while another waits, or runs its last package.
+test-root:
+	@$(call tested,.)
+	@# The test cache does not notice changes outside the module, where the mutated files are.
+	@go -C internal/tools test -count=1 ./mutants
+
+test-modules:
+	@$(call tested,$(filter-out .,$(PURE)))
+
+test-sheets:
+	@$(call tested,backends/sheets)
+
+test-others:
+	@$(call tested,$(filter-out . backends/sheets examples,$(PURE)))
+
+# It starts last, when the modules that the examples import have been compiled.
+test-examples:
+	@$(call tested,examples)
+
+# How often stress repeats the tests.
+ROUNDS := 10
+
+stress: ## repeat the tests of PKG=ferry under CPU load with new seeds; also ROUNDS=10 and ARGS="-race -run TestKit"
+	@.ci/stress "$(PKG)" "$(ROUNDS)" $(value ARGS)
+
+capacity: ## commands and deliveries on a store of limited capacity, with and without faults
+	go test -count=1 -timeout=30m ./internal/service/capacity -args -all
+
+timers: ## the idle cost of a million waiting timers
+	go test -count=1 -timeout=20m -run TestL116 . -args -timers=1000000
+
+metering: ## examples/metering on a million records, killed and restarted
+	go -C examples test -count=1 -timeout=20m -run TestKilledAndRestarted ./metering -args -records=1000000
