@@ -1,9 +1,17 @@
-// Package sim is a conformance suite for custom stores and steps.
+// Package sim tests your store or your step through the failures that a write pipeline must survive:
 //
-// A [Kit] drives a real store through a pipeline while injecting faults. Use [ForViewStore],
-// [ForRowStore] or [ForLogStore] for a store that implements an interface of package backends.
-// Otherwise pass your pipeline to [ForProjected] (one view object per record), [ForRows] (one row
-// per entry) or [ForFold] (no view).
+//   - A lost write: two writers read the same record, and one must not overwrite the other's commit.
+//   - A throttle: the view rejects a write, and the input stays committed until a retry projects it.
+//   - A crash: a process stops between its commit and its projection, and another one finishes.
+//
+// [Kit.Play] runs one history of a [Scenario]. A property test with [rapid] chooses its faults and
+// the order of its steps, and shrinks a history that fails. A [Script] names them instead.
+// [Kit.Test] runs a whole conformance suite.
+//
+// A [Kit] drives a real store through a pipeline. Use [ForOutbox] for an outbox.Table, and
+// [ForViewStore], [ForRowStore] or [ForLogStore] for a store that implements an interface of package
+// backends. Otherwise pass your pipeline to [ForProjected] (one view object per record), [ForRows]
+// (one row per entry) or [ForFold] (no view).
 //
 //	func TestStore(t *testing.T) {
 //		kit := sim.ForProjected(write)
@@ -20,6 +28,7 @@
 //
 // A failure names the broken invariant ("law"), suggests a fix and prints the history.
 //
-// [Kit.Play] runs one history of a [Scenario], with faults chosen by a [Script]. [ForStep] returns
-// a [StepKit], which property-tests a step without a store.
+// [ForStep] returns a [StepKit], which property-tests a step without a store.
+//
+// [rapid]: https://pkg.go.dev/pgregory.net/rapid
 package sim

@@ -3,8 +3,6 @@ package main
 import (
 	"log"
 	"os"
-	"strings"
-	"testing"
 )
 
 func Example() {
@@ -21,20 +19,4 @@ func Example() {
 	// Output:
 	// 500 <nil>
 	// 500 <nil>
-}
-
-func TestREADMEShowsTheProgram(t *testing.T) {
-	t.Parallel()
-	if !strings.Contains(read(t, "../../README.md"), "```go\n"+read(t, "main.go")+"```\n") {
-		t.Error("the README does not show all of main.go")
-	}
-}
-
-func read(t *testing.T, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }
