@@ -141,7 +141,7 @@ func TestExceptionsAreDocumented(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../CHANGELOG.md")
 	assert.Must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n### Exceptions\n")
+	_, section, _ := strings.Cut(string(page), "\n## Exceptions\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	documented := exceptions{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\| `(.+?)` \\| \\S.* \\|$").FindAllStringSubmatch(section, -1) {
