@@ -34,7 +34,7 @@ func deposit(a Account, d Deposit) (next Account, balance int, changed bool) {
 		return a, balance, false // A duplicate gets its original result.
 	}
 	a.Cents += d.Cents
-	a.Recent = a.Recent.Add(d.ID, a.Cents, 1000)
+	a.Recent = a.Recent.Add(d.ID, a.Cents, 100)
 	return a, a.Cents, true
 }
 

@@ -77,6 +77,8 @@
 //
 // # Cost
 //
-// An idle key holds no goroutine, timer or memory. Workers are shared by all keys and exit after
-// 100 ms without work. An idle ferry can then be garbage-collected, even without Close.
+// An idle key holds no goroutine or timer. It holds memory only if its batch has timed out or its
+// projection has failed: the ferry remembers up to 4,096 such keys, each for five minutes. Workers are
+// shared by all keys and exit after 100 ms without work. An idle ferry can then be garbage-collected,
+// even without Close.
 package ferry
