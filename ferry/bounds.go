@@ -66,7 +66,7 @@ func (f *Ferry[K, I, O]) fitsQueueLocked(w *waiter[K, I, O]) bool {
 // a key may take one only if it has fewer inputs queued than there are free places. So however many keys are flooded,
 // they stop while about as many places are free as each of them holds.
 //
-// A key whose batch has stalled (see stall.go) may not use this reserve, because many such keys with small backlogs
+// A key whose batch has stalled (see stuck_stall.go) may not use this reserve, because many such keys with small backlogs
 // would exhaust it.
 func (f *Ferry[K, I, O]) fitsCountLimitLocked(w *waiter[K, I, O]) bool {
 	free := f.cfg.MaxQueued - f.queuedInputs

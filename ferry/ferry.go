@@ -59,7 +59,7 @@ type Ferry[K comparable, I, O any] struct {
 	lastReturn     time.Duration               // when the batch function last returned, for any key
 
 	// The state for calls of the batch function that are stuck, and for views that hang. A follow-up is the projection
-	// that such a call runs after its commit. See stall.go, followup.go and history.go.
+	// that such a call runs after its commit. See stuck_stall.go, stuck_followup.go and stuck_history.go.
 	watched          timeline[*callContext[K, I, O]] // calls in flight that are scheduled for checkStallLocked
 	stalledCommits   int                             // the number of calls whose slot state is stalledCommit
 	stalledFollowUps int                             // the number of calls whose slot state is stalledFollowUp

@@ -16,7 +16,7 @@ const (
 	holdsSlot                        // The call counts towards Config.MaxInFlight.
 	paused                           // The call is in backoff, and in Ferry.pausing.
 	awaitsSlot                       // The backoff is over, and the call's lane is in Ferry.dispatchQueue.
-	stalledCommit                    // The call was too slow and has lost its slot permanently: see stall.go.
+	stalledCommit                    // The call was too slow and has lost its slot permanently: see stuck_stall.go.
 	stalledFollowUp                  // The call has lost its slot permanently while it waited for its projection.
 )
 

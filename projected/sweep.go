@@ -163,7 +163,9 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 	r.pauses = r.Every.Start()
 	r.listTimeout = r.Timeout
 	r.pace = pace.New(s.Rate)
-	r.startsEarly = fair.StartsEarly(ctx, s)
-	r.configureQueues(fair.YieldingOf(ctx, s))
+
+	options := fair.OptionsOf(ctx, s)
+	r.startsEarly = options.StartsEarly
+	r.configureQueues(options.Yielding)
 	return r
 }

@@ -36,7 +36,7 @@ func (r *sweep[K, ID]) admitLocked(e *keyEntry) (slot *fair.Slot, early bool, wa
 }
 
 // slotAwaiter returns the function with which an early visit waits for its slot.
-func (r *sweep[K, ID]) slotAwaiter(slot *fair.Slot) fair.AwaitSlot {
+func (r *sweep[K, ID]) slotAwaiter(slot *fair.Slot) func(context.Context) bool {
 	slots := &r.queues[wokenQueue].slots
 
 	return func(ctx context.Context) bool {

@@ -32,10 +32,12 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 	values := sweepValues{pace: r.pace, park: r.Park, stalls: new(stalledMarks)}
 	if queue == wokenQueue {
 		values.pace = nil // Rate does not apply to woken keys.
-		ctx = context.WithValue(ctx, fair.FinishKey{}, r.slotFinisher(slot))
-	}
-	if early {
-		ctx = fair.WithAwaitSlot(ctx, r.slotAwaiter(slot))
+
+		visit := fair.Visit{Finish: r.slotFinisher(slot)}
+		if early {
+			visit.AwaitSlot = r.slotAwaiter(slot)
+		}
+		ctx = fair.WithVisit(ctx, visit)
 	}
 
 	var pending Projection[ID]

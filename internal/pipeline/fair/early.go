@@ -1,7 +1,6 @@
 package fair
 
 import (
-	"context"
 	"math"
 	"time"
 )
@@ -104,34 +103,4 @@ func (s *Slots) Grant() time.Duration {
 		close(slot.granted)
 	}
 	return 0
-}
-
-type earlyStartKey struct{ sweeper any }
-
-// WithEarlyStart is for the Run of a sweeper. It promises that every visit uses [AwaitSlotOf], so that the
-// sweeper may start visits early.
-func WithEarlyStart(ctx context.Context, sweeper any) context.Context {
-	return context.WithValue(ctx, earlyStartKey{sweeper}, true)
-}
-
-// StartsEarly reports whether ctx comes from [WithEarlyStart] for the sweeper.
-func StartsEarly(ctx context.Context, sweeper any) bool {
-	return ctx.Value(earlyStartKey{sweeper}) != nil
-}
-
-// AwaitSlot blocks until an operation that has started early has its slot. It may be called once. If it
-// returns false, ctx has ended or the wait was too long, and the operation must end without doing its work.
-type AwaitSlot func(ctx context.Context) bool
-
-type awaitSlotKey struct{}
-
-// WithAwaitSlot returns the context for an operation that has started early.
-func WithAwaitSlot(ctx context.Context, await AwaitSlot) context.Context {
-	return context.WithValue(ctx, awaitSlotKey{}, await)
-}
-
-// AwaitSlotOf returns the function of [WithAwaitSlot], or nil if the operation started with a slot.
-func AwaitSlotOf(ctx context.Context) AwaitSlot {
-	await, _ := ctx.Value(awaitSlotKey{}).(AwaitSlot)
-	return await
 }

@@ -3,7 +3,6 @@ package fair
 
 import (
 	"container/list"
-	"context"
 	"errors"
 	"time"
 )
@@ -114,16 +113,8 @@ func (s *Slots) Finish(slot *Slot) {
 	}
 }
 
-// FinishKey is the key of a context value of type func(), which calls [Slots.Finish] for the
-// operation that has the context.
-type FinishKey struct{}
-
-// Finishing calls the function of [FinishKey], if ctx has one.
-func Finishing(ctx context.Context) {
-	if finish, ok := ctx.Value(FinishKey{}).(func()); ok {
-		finish()
-	}
-}
+// IsYielding reports whether s.Yielding is set, and returns true.
+func (s *Slots) IsYielding() bool { return s.Yielding != nil && s.Yielding() }
 
 // Release frees slot. Only an operation that has succeeded updates the typical duration. Its duration is capped at
 // [Slots.Patience], so that an outlier cannot distort the average.

@@ -45,7 +45,7 @@ type Courier struct {
 	sendSlots   *fair.Pool     // Every parcel needs one.
 	fanOutSlots *fair.Pool     // If a sender has several parcels to send, each needs one of these too.
 	detourSlots *fair.Pool     // Every detour needs one.
-	detourReads *gate          // Every detour begins with a read.
+	detourReads *limiter       // Every detour begins with a read.
 	detourWork  sync.WaitGroup // the goroutines of detours
 
 	mu           sync.Mutex
@@ -70,7 +70,7 @@ func NewCourier(store envelope.Store, mail Mail) *Courier {
 		sendSlots:    fair.NewPool(maxSending, maxSlow, minSlowAfter),
 		fanOutSlots:  fair.NewPool(maxFanOut, maxSlow, minSlowAfter),
 		detourSlots:  fair.NewPool(maxDetours, maxSlow, minSlowAfter),
-		detourReads:  newGate(maxCatchUpCalls),
+		detourReads:  newLimiter(maxCatchUpCalls),
 		senders:      map[string]*sender{},
 		destinations: map[address]*destination{},
 	}

@@ -156,9 +156,9 @@ func (d *delivery) Move(ctx context.Context, _ string, _ backends.Mark, move bac
 	waitBegan := d.relay.Calls.Begin()
 	defer d.relay.Calls.End(waitBegan)
 
-	if move.Shown == d.log.Len {
+	if finish := fair.VisitOf(ctx).Finish; finish != nil && move.Shown == d.log.Len {
 		// The handler is done, so the visit gives up its concurrency slot before this last write.
-		fair.Finishing(ctx)
+		finish()
 	}
 
 	d.lock <- struct{}{}

@@ -18,13 +18,13 @@ import (
 // entries.
 const maxReadAhead = 16
 
-// errNoSlot ends a delivery that has waited too long for its concurrency slot, or at a [gate].
+// errNoSlot ends a delivery that has waited too long for its concurrency slot, or at a [limiter].
 var errNoSlot = errors.New("the delivery got no slot")
 
 // awaitSlot blocks until the delivery has a concurrency slot, and may call its view. A delivery that has started
 // early first reads its entries, which begin at the offset from.
 func (d *delivery) awaitSlot(ctx context.Context, from int64) error {
-	await := fair.AwaitSlotOf(ctx)
+	await := fair.VisitOf(ctx).AwaitSlot
 	if await == nil {
 		return nil // The visit has started with a slot.
 	}

@@ -65,7 +65,8 @@ func startBusySink(t *testing.T, latency, handling time.Duration) *busySink {
 	s.relay.Sweeper.Concurrency, s.relay.Sweeper.Isolate = sinkSlots, true
 
 	var running sync.WaitGroup
-	running.Go(func() { _ = s.relay.Sweeper.Run(fair.WithEarlyStart(t.Context(), s.relay.Sweeper)) }) // It ends only with its context.
+	ctx := fair.WithOptions(t.Context(), s.relay.Sweeper, fair.Options{StartsEarly: true})
+	running.Go(func() { _ = s.relay.Sweeper.Run(ctx) }) // It ends only with its context.
 	t.Cleanup(running.Wait)
 	synctest.Wait()
 	return s

@@ -23,7 +23,7 @@ const (
 )
 
 // Pressure knows when the commands of a service were last late, so that its deliveries can yield the store to them:
-// see gate.go. It is safe for concurrent use, and the zero value is ready.
+// see yield.go. It is safe for concurrent use, and the zero value is ready.
 type Pressure struct {
 	observations atomic.Uint64
 	quickest     atomic.Pointer[time.Duration] // the shortest wait for a commit; nil before the first
@@ -69,7 +69,7 @@ func (p *Pressure) Late(key string) {
 	}
 }
 
-// Relieve opens the gates at once. It is for a closing service, which has no commands left to yield to.
+// Relieve opens the limiters at once. It is for a closing service, which has no commands left to yield to.
 func (p *Pressure) Relieve() {
 	if p.sinceLate() < openAfter {
 		p.lateAt.Store(new(time.Now().Add(-openAfter)))

@@ -36,7 +36,7 @@ type Relay struct {
 	store envelope.Store
 	view  envelope.View
 
-	catchUp, heartbeats *gate // see gate.go
+	catchUp, heartbeats *limiter // see yield.go
 
 	mu     sync.Mutex
 	claims map[string]*claim // guarded by mu; one for each pending key that this process knows
@@ -53,8 +53,8 @@ func New(store envelope.Store, view envelope.View) *Relay {
 		claims: map[string]*claim{},
 		handed: handover{tails: map[string]tail{}},
 
-		catchUp:    newGate(maxCatchUpCalls),
-		heartbeats: newGate(maxHeartbeats),
+		catchUp:    newLimiter(maxCatchUpCalls),
+		heartbeats: newLimiter(maxHeartbeats),
 	}
 
 	// NewSweeper requires a complete ProjectedWrite, but the sweeper uses it only to read and to project. So the fold

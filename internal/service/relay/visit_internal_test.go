@@ -18,7 +18,7 @@ func (p *process) visitEarly(granted bool) error {
 		p.calls.add("await")
 		return granted
 	}
-	return p.visitWith(fair.WithAwaitSlot(p.t.Context(), await))
+	return p.visitWith(fair.WithVisit(p.t.Context(), fair.Visit{AwaitSlot: await}))
 }
 
 func TestAnEarlyVisitReadsOnlyAShortBacklogAhead(t *testing.T) {

@@ -10,11 +10,11 @@ import (
 )
 
 // A store that is short of capacity serves each kind of work in proportion to its calls in flight. Commands have a few
-// hundred, and a view in trouble may have thousands. So while commands are late, gates bound the calls that grow with a
-// view's trouble: heartbeats, and the reads and claims with which a retry, a backlog or a detour begins.
+// hundred, and a view in trouble may have thousands. So while commands are late, limiters bound the calls that grow
+// with a view's trouble: heartbeats, and the reads and claims with which a retry, a backlog or a detour begins.
 //
-// A prompt delivery passes no gate, because it begins without a store call. Nor does the write that records a delivery,
-// because delaying that would save nothing and could cause a repeat. See docs/dev/adr/0127.
+// A prompt delivery passes no limiter, because it begins without a store call. Nor does the write that records a
+// delivery, because delaying that would save nothing and could cause a repeat. See docs/dev/adr/0127.
 const (
 	// maxCatchUpCalls bounds the reads and claims of one view's visits, and separately the reads of its detours. Each
 	// leads to two or three more calls.
@@ -29,45 +29,45 @@ const (
 	openAfter  = 5 * widenEvery
 )
 
-// gate bounds one kind of store call while commands are late.
-type gate struct {
-	pressure *Pressure // With nil, the gate is always open.
+// limiter bounds one kind of store call while commands are late.
+type limiter struct {
+	pressure *Pressure // With nil, the limiter is always open.
 	limit    int
 	slots    *fair.Pool
 	waiting  atomic.Int64
 }
 
-func newGate(limit int) *gate {
+func newLimiter(limit int) *limiter {
 	// A call that hangs, as on a locked key, stops counting.
-	return &gate{limit: limit, slots: fair.NewPool(limit, maxSlow, LateAfter)}
+	return &limiter{limit: limit, slots: fair.NewPool(limit, maxSlow, LateAfter)}
 }
 
-func (g *gate) isOpen() bool { return g.pressure.sinceLate() >= openAfter }
+func (l *limiter) isOpen() bool { return l.pressure.sinceLate() >= openAfter }
 
 // enter waits until a call may begin, or returns the error of ctx. When the call has ended, pass the slot to leave. It
-// is nil if the gate is open.
-func (g *gate) enter(ctx context.Context) (*fair.Slot, error) {
-	if g.isOpen() {
+// is nil if the limiter is open.
+func (l *limiter) enter(ctx context.Context) (*fair.Slot, error) {
+	if l.isOpen() {
 		return nil, nil
 	}
 
-	g.waiting.Add(1)
-	defer g.waiting.Add(-1)
+	l.waiting.Add(1)
+	defer l.waiting.Add(-1)
 
-	g.updateLimit()
-	return g.slots.Acquire(ctx)
+	l.updateLimit()
+	return l.slots.Acquire(ctx)
 }
 
-func (g *gate) leave(slot *fair.Slot) {
+func (l *limiter) leave(slot *fair.Slot) {
 	if slot != nil {
-		g.updateLimit()
-		g.slots.Release(slot, true)
+		l.updateLimit()
+		l.slots.Release(slot, true)
 	}
 }
 
-func (g *gate) updateLimit() {
-	doublings := min(g.pressure.sinceLate(), openAfter) / widenEvery
-	g.slots.SetLimit(g.limit << doublings)
+func (l *limiter) updateLimit() {
+	doublings := min(l.pressure.sinceLate(), openAfter) / widenEvery
+	l.slots.SetLimit(l.limit << doublings)
 }
 
 // YieldTo makes the relay's deliveries yield the store while commands are late. Call it before the sweeper runs.
@@ -76,7 +76,7 @@ func (r *Relay) YieldTo(pressure *Pressure) {
 	r.heartbeats.pressure = pressure
 }
 
-// Yielding reports whether visits are waiting at a gate: see [fair.Slots].Yielding.
+// Yielding reports whether visits are waiting at a limiter: see [fair.Slots].Yielding.
 func (r *Relay) Yielding() bool { return r.catchUp.waiting.Load() > 0 }
 
 // savesWrites reports whether the relay does without heartbeats and claims, because commands are late. Only messages

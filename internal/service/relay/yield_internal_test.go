@@ -63,8 +63,8 @@ func TestWhenCommandsAreLate(t *testing.T) {
 func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		const callers = 100
-		g := newGate(2)
-		g.pressure = makeLate(new(Pressure))
+		l := newLimiter(2)
+		l.pressure = makeLate(new(Pressure))
 
 		var inFlight atomic.Int64
 		var load sync.WaitGroup
@@ -72,11 +72,11 @@ func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
 		for range callers {
 			load.Go(func() {
 				for t.Context().Err() == nil {
-					slot, _ := g.enter(t.Context()) // It fails only when the test is over.
+					slot, _ := l.enter(t.Context()) // It fails only when the test is over.
 					inFlight.Add(1)
 					time.Sleep(300 * time.Millisecond)
 					inFlight.Add(-1)
-					g.leave(slot)
+					l.leave(slot)
 				}
 			})
 		}
@@ -88,7 +88,7 @@ func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
 			time.Sleep(widenEvery)
 		}
 
-		makeLate(g.pressure)
+		makeLate(l.pressure)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		assert.Equal(t, inFlight.Load(), 2)
@@ -96,25 +96,25 @@ func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
 }
 
 // fill takes every slot of g with a call that hangs.
-func fill(t *testing.T, g *gate) {
-	for range g.limit {
-		assert.Must(t, assert.Err(g.enter(t.Context())))
+func fill(t *testing.T, l *limiter) {
+	for range l.limit {
+		assert.Must(t, assert.Err(l.enter(t.Context())))
 	}
 }
 
 func TestCallsThatHangDoNotCloseAGate(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		g := newGate(2)
-		g.pressure = makeLate(new(Pressure))
-		fill(t, g)
+		l := newLimiter(2)
+		l.pressure = makeLate(new(Pressure))
+		fill(t, l)
 
 		ctx, cancel := context.WithTimeout(t.Context(), LateAfter+time.Millisecond)
 		defer cancel()
-		assert.NoError(t, assert.Err(g.enter(ctx)))
+		assert.NoError(t, assert.Err(l.enter(ctx)))
 	})
 }
 
-// L174: the gates are full, and stay so for longer than the visit lasts.
+// L174: the limiters are full, and stay so for longer than the visit lasts.
 func TestWhichCallsWaitAtAGate(t *testing.T) {
 	commit := func(p *process) { p.commit(1) }
 	commitEarlier := func(p *process) {
@@ -216,7 +216,7 @@ func TestAYieldingSweeperServesNewKeysFirst(t *testing.T) {
 			r.Sweeper.Isolate = true
 			r.Sweeper.Concurrency = 1
 
-			ctx := fair.WithYielding(t.Context(), r.Sweeper, func() bool { return yielding })
+			ctx := fair.WithOptions(t.Context(), r.Sweeper, fair.Options{Yielding: func() bool { return yielding }})
 			go func() { _ = r.Sweeper.Run(ctx) }() // It ends only with its context.
 
 			commitAfter := func(pause time.Duration, key string) {
