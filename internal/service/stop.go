@@ -12,14 +12,19 @@ import (
 // cancelled delivery may try for a second to write its checkpoint.
 const stopTime = 1500 * time.Millisecond
 
+// maxFinishTime limits the wait of finishCalls. It covers a handler call and two writes of two seconds each. Without it,
+// older calls that return one after another would keep Close waiting for their checkpoints.
+const maxFinishTime = 6 * time.Second
+
 // finishCalls is the last step of Close before it cancels the background work. It lets no further call of a
 // subscription begin, and waits for the running ones and for their checkpoints: see [relay.Calls].
 func (s *Service) finishCalls(ctx context.Context) {
+	limit := maxFinishTime
 	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-stopTime))
-		defer cancel()
+		limit = min(limit, time.Until(deadline)-stopTime)
 	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 
 	// Busy may miss the instant between a handler's return and its checkpoint. A cancelled delivery still gets a second
 	// for that write.

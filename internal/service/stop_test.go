@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -105,5 +106,27 @@ func TestCloseBeginsNoCallAfterFiveSeconds(t *testing.T) {
 		b.close()
 		assert.Equal(db, len(m.sent), 167)
 		assert.Equal(db, db.checkpoint("a", "mail"), 167)
+	})
+}
+
+// The calls end one after another over 40 s, and each is followed by a slow write.
+func TestCloseDoesNotWaitForOneOldCallAfterAnother(t *testing.T) {
+	run(t, func(db *database) {
+		var began atomic.Int64
+		mail := service.Subscription("mail", func(ctx context.Context, _ *service.Model, _ ...service.Part) error {
+			return schedule.Sleep(ctx, time.Duration(began.Add(1))*time.Second)
+		})
+		db.delay(opMove, 1500*time.Millisecond)
+
+		b := db.open(withViews(mail))
+		for key := range 40 {
+			b.apply(fmt.Sprint(key), change{Add: 1})
+		}
+
+		closing := time.Now()
+		b.close()
+
+		// After 11 s Close cancels the deliveries, which then get one more second for their checkpoints.
+		assert.Equal(db, time.Since(closing), 12*time.Second)
 	})
 }
