@@ -85,7 +85,8 @@ func (s *Sweeper[K, ID]) Live() error {
 
 	for _, since := range r.running {
 		if time.Since(since)-r.Timeout > hungAfter {
-			return errors.New("projected: a visit of the sweeper ignores the end of its context")
+			return errors.New("projected: a visit of the sweeper ignores the end of its context: " +
+				"the view's function or a call of the store has not returned")
 		}
 	}
 	return nil

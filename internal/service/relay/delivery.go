@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/pipeline/operator"
@@ -62,46 +61,6 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	}
 	_, err := d.relay.view.Project(d, ctx, d.key, withoutOffer(d.log.Log))
 	return err
-}
-
-// heartbeat keeps other processes from taking the key over until running ends, which does not cancel a write. If one
-// has taken the key anyway, it calls onTakeover and returns.
-func (d *delivery) heartbeat(ctx, running context.Context, onTakeover func()) {
-	for ctx.Err() == nil {
-		slot, err := d.relay.heartbeats.enter(running)
-		if err != nil {
-			return
-		}
-		pause, err := d.renewFenceIfDue(ctx)
-		d.relay.heartbeats.leave(slot)
-
-		if failure.IsConflict(err) {
-			onTakeover()
-			return
-		}
-
-		select {
-		case <-running.Done():
-			return
-		case <-time.After(pause):
-		}
-	}
-}
-
-// renewFenceIfDue makes one heartbeat, and returns the time until the next. The projection's writes of the checkpoint
-// count as heartbeats. Another write right after one of them would only delay the key's next delivery.
-func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, err error) {
-	if d.relay.savesWrites() {
-		return heartbeatInterval, nil
-	}
-
-	d.lock <- struct{}{}
-	defer func() { <-d.lock }()
-
-	if age := time.Since(d.writtenAt); age < heartbeatInterval {
-		return heartbeatInterval - age, nil
-	}
-	return heartbeatInterval, d.renewFenceLocked(ctx)
 }
 
 // renewFence rewrites the checkpoint so that only its fence changes. It also takes an offer.

@@ -1,0 +1,75 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+)
+
+// maxOverdue is how long after the deadline of its visit a handler keeps its key. Such a handler ignores its context,
+// but may still succeed. If it lost the key, so would the next process, and none would ever record the entry. After this
+// time the sweeper's Live fails, and the handler is taken to hang.
+const maxOverdue = time.Minute
+
+// heartbeat keeps other processes from taking the key over until running ends, which does not cancel a write. If one
+// has taken the key anyway, it calls onTakeover and returns. ctx is that of the visit.
+func (d *delivery) heartbeat(ctx, running context.Context, onTakeover func()) {
+	for ctx.Err() == nil || d.keepsKeyOverdue(ctx) {
+		slot, err := d.relay.heartbeats.enter(running)
+		if err != nil {
+			return
+		}
+		pause, err := d.renewFenceIfDue(ctx)
+		d.relay.heartbeats.leave(slot)
+
+		if failure.IsConflict(err) {
+			onTakeover()
+			return
+		}
+
+		select {
+		case <-running.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+// keepsKeyOverdue reports whether the heartbeat continues although the visit's context has ended.
+func (d *delivery) keepsKeyOverdue(ctx context.Context) bool {
+	deadline, _ := ctx.Deadline()
+	return d.outlastsDeadline() && errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(deadline) < maxOverdue
+}
+
+// outlastsDeadline reports whether heartbeats may pass the deadline of the visit. That is only for subscriptions, since
+// other views run no handler of the user's, and only until the service closes.
+func (d *delivery) outlastsDeadline() bool {
+	return d.relay.Calls != nil && !d.relay.Calls.Stopped()
+}
+
+// renewFenceIfDue makes one heartbeat, and returns the time until the next. The projection's writes of the checkpoint
+// count as heartbeats. Another write right after one of them would only delay the key's next delivery.
+func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, err error) {
+	if d.relay.savesWrites() {
+		return heartbeatInterval, nil
+	}
+
+	d.lock <- struct{}{}
+	defer func() { <-d.lock }()
+
+	if age := time.Since(d.writtenAt); age < heartbeatInterval {
+		return heartbeatInterval - age, nil
+	}
+
+	// The deadline must not cut a write short. The store might apply it nevertheless, and the delivery would then hold an
+	// outdated fence. A write that takes longer than takeoverAfter comes too late anyway.
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline && time.Until(deadline) < takeoverAfter && d.outlastsDeadline() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), takeoverAfter)
+		defer cancel()
+	}
+	return heartbeatInterval, d.renewFenceLocked(ctx)
+}
