@@ -54,8 +54,18 @@ func (sc scene) checkRecovery(t *testing.T) {
 	}
 
 	// A call that hangs may reach its timeout, and a pause of the store looks like a crash of the owner.
-	if mayRepeat := sc.fault == subscriberHangs || sc.fault == storePauses; res.repeated > 0 && !mayRepeat {
-		t.Errorf("%d entries were repeated", res.repeated)
+	if sc.fault == subscriberHangs || sc.fault == storePauses {
+		return
+	}
+
+	// A process watches for the retries of others only in the minute after commands were last late. If it first reads a
+	// failed key later than that, it may join a retry that another process has just begun.
+	var allowed int
+	if sc.fault == receiverFails && sc.processes > 1 && res.caughtUp > time.Minute {
+		allowed = res.sent / 200
+	}
+	if res.repeated > allowed {
+		t.Errorf("%d entries were repeated, want at most %d", res.repeated, allowed)
 	}
 }
 
