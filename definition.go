@@ -56,8 +56,8 @@ type Definition[S, C, E any] struct {
 
 	// Lanes configures batching and backpressure. Three defaults differ from those of package ferry:
 	// MaxInFlight is 256, StallAfter is 250 ms, and Values is [ferry.NoValues]. If you set MaxInFlight,
-	// StallAfter is off unless you set it too. A command weighs the bytes of its JSON, so MaxWeight and
-	// MaxQueuedWeight also lower MaxCommandBytes.
+	// StallAfter is off and [Open] logs a warning, unless you set it too; a negative one stays off. A command
+	// weighs the bytes of its JSON, so MaxWeight and MaxQueuedWeight also lower MaxCommandBytes.
 	Lanes ferry.Config
 	// Retry is the schedule for conflicts and transient store errors. The default is 20 retries
 	// in about 3 seconds.

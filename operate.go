@@ -18,7 +18,8 @@ func (s *Service[S, C, E]) Live() error {
 // Health is a check for alerts. It fails if the database cannot be read or has stopped writing, and with
 // [projected.ErrLate] if an entry or a message has been waiting for a view for longer than maxLag.
 // The error names the view; ferryctl pending lists the keys and causes. It also reports failures of [Retention],
-// a key that this process has found to fail with [ErrVersion], and the lag of a route that only other builds have.
+// a key that this process has found to fail with [ErrVersion], the lag of a route that only other builds have, and a
+// view of this build that is no longer registered in the store: see [Service.DropView].
 func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) error {
 	return s.core.Health(ctx, maxLag)
 }
@@ -57,8 +58,10 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 // hold up [Service.Trim] and [Service.Delete]. The view's own rows stay. Dropping an unknown view
 // succeeds, and after an error it is safe to repeat the call. Name a route as [Service.Lag] does.
 //
-// It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either:
-// one that does would register it again, and deliver the whole retained history.
+// It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either.
+// In a running process that does, a subscription stops: it logs a warning and fails [Service.Health], and
+// [Service.WaitIdle] no longer waits for it. The next [Open] with the view registers it again, and so does the next
+// commit for a [TxView] or an [AwaitedView]. The view then gets the whole retained history, unless it has [View.Since].
 //
 // A route need not be dropped: keep it with a rule that returns nil. Drop it only when no process or rollback can
 // have its old rule, because a process that has the route may register it again, and then runs its rule for the

@@ -364,3 +364,57 @@ func TestHandedEntriesDoNotOvertakeThoseOfANewLog(t *testing.T) {
 		equal(t, fmt.Sprint(seen), "[first second]")
 	})
 }
+
+// Six hundred keys get an entry at once. The calls are so quick that none gives up its slot.
+func TestConcurrencySetsTheKeysThatASubscriptionDeliversAtOnce(t *testing.T) {
+	for concurrency, want := range map[int]int{0: 64, 4: 4, 300: 300} {
+		t.Run(fmt.Sprint(concurrency), func(t *testing.T) {
+			bubble(t, func(t *testing.T, db goferry.DB) {
+				var mu sync.Mutex
+				var running, most int
+				count := func(calls int) {
+					mu.Lock()
+					defer mu.Unlock()
+
+					running += calls
+					most = max(most, running)
+				}
+				view := goferry.Subscription("v", func(context.Context, Entry) error {
+					count(1)
+					defer count(-1)
+
+					time.Sleep(5 * time.Millisecond)
+					return nil
+				})
+
+				s := open(t, db, bank(view.Concurrency(concurrency)))
+				for key := range 600 {
+					submit(t, s, fmt.Sprint(key), "id", Deposit{1}, nil)
+				}
+				settle(t, s)
+
+				equal(t, most, want)
+			})
+		})
+	}
+}
+
+func TestConcurrencyReplacesTheDefaultOfABatchSubscription(t *testing.T) {
+	for concurrency, want := range map[int]int{0: 256, 10: 10, 1000: 1000} {
+		t.Run(fmt.Sprint(concurrency), func(t *testing.T) {
+			bubble(t, func(t *testing.T, db goferry.DB) {
+				view := goferry.BatchSubscription("v", func(context.Context, []Entry) error { return nil })
+				d := bank(view.Concurrency(concurrency))
+
+				var got int
+				d.Instrument = func(p goferry.Pipeline) (func() error, error) {
+					got = p.Sweepers["v"].Concurrency
+					return nil, nil
+				}
+				open(t, db, d)
+
+				equal(t, got, want)
+			})
+		})
+	}
+}

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -23,6 +22,7 @@ import (
 type leftovers struct {
 	unknownRoutes []string // the checkpoint names of registered routes that this build lacks
 	droppedRoutes []string // the checkpoint names of this build's routes that another process has dropped
+	unregistered  []string // the checkpoint names of this build's other views that the store lacks: see unregistered.go
 	timers        bool     // This build has no route, and another build has scheduled timers.
 	searchedAt    time.Time
 }
@@ -32,7 +32,7 @@ const leftoversMaxAge = time.Minute
 
 // findLeftovers searches the store for leftovers, unless the last result is recent enough.
 //
-// A search reads the checkpoints of one log. In a build without routes it also reads those of one log of timers: see
+// A search reads the checkpoints of one log. If necessary it also reads those of one log of timers: see
 // [Service.timerBuckets]. Concurrent calls of findLeftovers may each search, and the last one to finish sets the
 // result.
 func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
@@ -61,14 +61,21 @@ func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
 			found.droppedRoutes = append(found.droppedRoutes, r.View())
 		}
 	}
+	found.unregistered = unregisteredIn(log, s.registrations.views...)
 
-	// A build with routes fires all timers anyway, so only a build without them has to look.
-	if len(s.router.Routes) == 0 {
+	// A build with routes fires all timers anyway, so it has to look only if it may have lost their registration.
+	hasRoutes := len(s.router.Routes) > 0
+	if !hasRoutes || s.registrations.mayLackTimers() {
 		bucket, err := s.timerBuckets().anyLog(ctx)
 		if err != nil {
 			return found, err
 		}
-		_, found.timers = bucket.Mark(envelope.TimersView)
+
+		if hasRoutes {
+			found.unregistered = append(found.unregistered, unregisteredIn(bucket, envelope.TimersView)...)
+		} else {
+			_, found.timers = bucket.Mark(envelope.TimersView)
+		}
 	}
 
 	s.leftovers.Store(&found)
@@ -181,21 +188,6 @@ func (s *Service) leftoverRelays(ctx context.Context) []*relay.Relay {
 		return []*relay.Relay{timers}
 	}
 	return nil
-}
-
-// checkDroppedRoutes fails if one of this build's routes was dropped.
-func (s *Service) checkDroppedRoutes(ctx context.Context) error {
-	found, err := s.findLeftovers(ctx)
-	if err != nil {
-		return fmt.Errorf("goferry: look for the routes of other builds: %w", err)
-	}
-
-	var errs []error
-	for _, view := range found.droppedRoutes {
-		errs = append(errs, fmt.Errorf("goferry: view %q was dropped, although this process has it: "+
-			"replace the process, or restart it only if the route should run again", view))
-	}
-	return errors.Join(errs...)
 }
 
 // describeView names a view in an error of Health. For a route that this build lacks, it adds the remedy.

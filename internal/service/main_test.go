@@ -163,6 +163,11 @@ func since(start time.Time, view service.View) service.View {
 	return view
 }
 
+func withConcurrency(n int, view service.View) service.View {
+	view.Concurrency = n
+	return view
+}
+
 // bank is a running service.
 type bank struct {
 	*service.Service

@@ -37,7 +37,7 @@ func (s *Service) Live() error {
 }
 
 // Health is the check for alerts. It returns all problems that it finds with the database, state versions, retention,
-// the routes of other builds, and views that lag by more than maxLag.
+// the routes of other builds, views that are no longer registered, and views that lag by more than maxLag.
 func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 	// Check that the database can be read. With a poller, the call of s.Lag below already does that.
 	if s.poller == nil {
@@ -51,7 +51,7 @@ func (s *Service) Health(ctx context.Context, maxLag time.Duration) error {
 		s.checkWriting(),
 		s.checkUnusableKey(ctx),
 		s.checkRetention(ctx, maxLag),
-		s.checkDroppedRoutes(ctx),
+		s.checkRegistrations(ctx),
 		lagErr,
 	}
 

@@ -43,6 +43,9 @@ func TestOpenRefusesAnInvalidDefinition(t *testing.T) {
 			{withViews(mail, routeTo(bankName, "mail")), `two views are named "mail"`},
 			{withViews(since(wholeHistory, new(inbox).awaited("table"))), "cannot have Since"},
 			{withViews(since(time.Time{}, mail)), "zero time"},
+			{withViews(withConcurrency(-1, mail)), "negative Concurrency"},
+			{withViews(withConcurrency(1, new(inbox).awaited("table"))), "cannot have Concurrency"},
+			{withViews(withConcurrency(1, routeTo(bankName, "pay"))), "cannot have Concurrency"},
 		} {
 			wantError(db, assert.Err(db.tryOpen(test.invalid)), test.want)
 		}
@@ -65,6 +68,24 @@ func TestStallAfterGetsADefaultOnlyWithMaxInFlight(t *testing.T) {
 		assert.Must(t, err)
 		assert.Equal(t, m.Lanes.MaxInFlight, test.want.MaxInFlight)
 		assert.Equal(t, m.Lanes.StallAfter, test.want.StallAfter)
+	}
+}
+
+func TestOpenWarnsIfMaxInFlightHasSwitchedStallAfterOff(t *testing.T) {
+	for name, test := range map[string]struct {
+		lanes    ferry.Config
+		warnings int
+	}{
+		"the defaults":     {ferry.Config{}, 0},
+		"only MaxInFlight": {ferry.Config{MaxInFlight: 3}, 1},
+		"both are set":     {ferry.Config{MaxInFlight: 3, StallAfter: time.Second}, 0},
+		"off on purpose":   {ferry.Config{MaxInFlight: 3, StallAfter: -1}, 0},
+	} {
+		runCase(t, name, func(db *database) {
+			db.open(func(d *service.Definition) { d.Lanes = test.lanes })
+
+			assert.Equal(db, db.logged("has switched Lanes.StallAfter off"), test.warnings)
+		})
 	}
 }
 

@@ -243,6 +243,7 @@ func (s *Service) commit(store envelope.Store, ctx context.Context, key string, 
 // from offset lenBefore on. Otherwise they would find the entries only with their next scan or poll.
 func (s *Service) announceCommit(key string, lenBefore int64, stored envelope.Log) {
 	s.sending.committed(stored)
+	s.warnIfUnregistered(stored, s.registrations.views...)
 	s.couriers.Committed(key, stored)
 	for _, r := range s.relays {
 		r.Committed(key, lenBefore, stored)

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -125,7 +126,7 @@ func (s *Service) configureSweeper(sw *projected.Sweeper[string, string], view s
 	sw.Concurrency = defaultConcurrency
 	for _, v := range s.model.Views {
 		if v.Name == view {
-			sw.Concurrency = max(sw.Concurrency, v.concurrency)
+			sw.Concurrency = cmp.Or(v.Concurrency, v.defaultConcurrency, sw.Concurrency)
 		}
 	}
 

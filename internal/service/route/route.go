@@ -79,6 +79,8 @@ type Router struct {
 	Routes []Route
 	// LastDrop reads the last drop of the route whose checkpoints have the name view: see [facts.LastDrop].
 	LastDrop func(ctx context.Context, view string) (facts.Drop, error)
+	// TimersCommitted, unless it is nil, gets the result of each commit to a log of timers.
+	TimersCommitted func(stored envelope.Log)
 
 	wheel *wheel // nil unless Timers was called
 }

@@ -40,6 +40,8 @@ type wheel struct {
 	store envelope.Store // the buckets
 	logs  *Logs          // the same buckets without injected faults, for listing and deleting them
 
+	committed func(stored envelope.Log) // Router.TimersCommitted
+
 	lanes   *ferry.Ferry[string, appendRequest, string] // append timers to buckets
 	relay   *relay.Relay                                // delivers the open buckets through courier
 	courier *relay.Courier
@@ -49,7 +51,7 @@ type wheel struct {
 // relay. The returned view delivers nothing: it only registers the checkpoint of the wheel's logs, and reports their
 // lag. It ignores the store that it is passed, and uses the wheel's own.
 func (r *Router) Timers() (*relay.Relay, envelope.View) {
-	w := new(wheel)
+	w := &wheel{committed: r.TimersCommitted}
 	w.store, w.logs = r.Open(envelope.TimersOf(r.Name))
 
 	// A bucket is pending from its first timer on, but the sweeper must see it only once it has opened.
@@ -153,11 +155,18 @@ func (w *wheel) commit(
 	store envelope.Store, ctx context.Context, key string, read, next envelope.Log,
 ) (envelope.Log, error) {
 	stored, err := store.Commit(ctx, key, read, next)
-	if err == nil && envelope.SlotOf(key).IsOpen() {
+	if err != nil {
+		return stored, err
+	}
+
+	if w.committed != nil {
+		w.committed(stored)
+	}
+	if envelope.SlotOf(key).IsOpen() {
 		w.courier.Committed(key, stored)
 		w.relay.Committed(key, read.Len, stored)
 	}
-	return stored, err
+	return stored, nil
 }
 
 // letterToWheel returns the letter that adds the timer c to the wheel.
