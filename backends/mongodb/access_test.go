@@ -41,7 +41,7 @@ func TestShardedOrdinaryUser(t *testing.T) {
 	command(t, root.admin(), `{"createUser": "app", "pwd": "test", "roles": [{"role": "readWrite", "db": %q}]}`, name)
 
 	app := as("app", c.URI(""))
-	strict := as("app", c.URI(""), options.Client().SetServerAPIOptions(options.ServerAPI(options.ServerAPIVersion1).SetStrict(true)))
+	strict := as("app", c.URI(""), strictClient())
 	for _, h := range []*handle{app, strict} {
 		if err := mongodb.Migrate(t.Context(), h.database, mongodb.Config{}); err == nil || !strings.Contains(err.Error(), "sh.shardCollection") {
 			t.Errorf("got %v, want the remedy for an unsharded collection", err)
@@ -56,6 +56,8 @@ func TestShardedOrdinaryUser(t *testing.T) {
 		pay(t, s, "alice", newName(), payment{-5, "bob"}, nil)
 		check(t, errors.Join(s.WaitIdle(within(t, patience)), s.Health(t.Context(), patience), s.Close(t.Context())))
 	}
+	t.Run("retention", func(t *testing.T) { retentionRemoves(t, app, "ordinary") })
+	t.Run("strict retention", func(t *testing.T) { retentionRemoves(t, strict, "strict") })
 	t.Run("placement", func(t *testing.T) { // It cannot read the ranges, and guesses them.
 		h := as("app", first).open(t)
 		h.status = root.admin()
@@ -72,5 +74,6 @@ func TestShardedOrdinaryUser(t *testing.T) {
 		check(t, h.logs.Drop(t.Context(), "v"))
 		_, _, err := h.logs.TrimLog(t.Context(), "new", 1)
 		check(t, err)
+		retentionRemoves(t, h, "balanced")
 	})
 }

@@ -39,6 +39,7 @@ var errConflict error = &backends.Error{Class: backends.ErrConflict}
 // Server error codes.
 const (
 	codeBadValue          = 2
+	codeFailedToParse     = 9
 	codeUnauthorized      = 13
 	codeInvalidOptions    = 72
 	codeWriteConflict     = 112

@@ -99,6 +99,8 @@ func TestFailover(t *testing.T) {
 
 func TestShardFailover(t *testing.T) {
 	c := startCluster(t, mongotest.Config{Shards: 2, Members: 3})
+	t.Run("retention beside secondaries", func(t *testing.T) { retentionWithAnyClient(t, c) })
+
 	l := startLoad(t, c)
 	loseTail(t, c, func() { time.Sleep(time.Second) })
 	l.awaitProgress(t)

@@ -44,6 +44,14 @@ func TestSharded(t *testing.T) {
 	t.Run("sizes", func(t *testing.T) { storetest.VisitSizes(t, newDB(t, c).logs) })
 	t.Run("dump", func(t *testing.T) { dumpShards(t, c) })
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
+	t.Run("retention", func(t *testing.T) { retentionWithAnyClient(t, c) })
+	t.Run("retention with other server settings", func(t *testing.T) {
+		for shard := range 2 {
+			command(t, adminOf(c.Members(shard)[0]), `{"setParameter": 1, "transactionLifetimeLimitSeconds": 10}`)
+		}
+		useFeaturesOf7(t, c)
+		retentionWithAnyClient(t, c)
+	})
 }
 
 // requestsPerCall reads, commits to and projects existing keys. Each call must reach one shard,

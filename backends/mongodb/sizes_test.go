@@ -25,6 +25,7 @@ func TestLargeValues(t *testing.T) {
 	t.Run("at the limit", func(t *testing.T) { atTheLimit(t, c) })
 	t.Run("summaries", func(t *testing.T) { summariesOfLargeEntries(t, c) })
 	t.Run("retention", func(t *testing.T) { retentionOfLargeEntries(t, c) })
+	t.Run("old features", func(t *testing.T) { summariesWithOldFeatures(t, c) })
 }
 
 func atTheLimit(t *testing.T, c *mongotest.Cluster) {

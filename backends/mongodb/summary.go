@@ -23,13 +23,13 @@ type probe struct {
 	Found []struct {
 		Pos  int64  `bson:"pos"`
 		ID   []byte `bson:"id"`
-		Body []byte `bson:"body"` // See prefixOf.
+		Body []byte `bson:"body"` // See readProbes.
 	} `bson:"found"`
 }
 
 // probesOf returns an aggregation pipeline that turns each of heads into up to three probes: for the offset 0, for the
-// first entry that is not trimmed, and for the last entry.
-func (d *DB) probesOf(heads query) []bson.M {
+// first entry that is not trimmed, and for the last entry. body is the expression for what a probe has of "$$this.body".
+func (d *DB) probesOf(heads query, body any) []bson.M {
 	// start has the parts of the _id partition.chunks().at(from). The offset is converted to hex digit by digit.
 	start := bson.A{"$k", "/log/entries/"}
 	for shift := 60; shift >= 0; shift -= 4 {
@@ -39,11 +39,11 @@ func (d *DB) probesOf(heads query) []bson.M {
 
 	last := bson.M{"$max": bson.A{"$first", bson.M{"$subtract": bson.A{"$len", 1}}}}
 
-	// remains tests an index into the entries of a chunk: that entry is at or after the probe's offset, and not forgotten.
-	remains := bson.M{"$and": bson.A{
-		bson.M{"$gte": bson.A{bson.M{"$add": bson.A{"$first", "$$this"}}, "$$from"}},
-		bson.M{"$ne": bson.A{bson.M{"$getField": bson.M{"field": "id", "input": bson.M{"$arrayElemAt": bson.A{"$entries", "$$this"}}}}, []byte(forgotten)}},
-	}}
+	// index is that of a chunk's first entry that is at or after the probe's offset, and not forgotten. There always is
+	// one, because only trimmed entries are forgotten, and a chunk is removed with its last ID. A $filter would need a
+	// limit to be as fast, which the strict Stable API does not allow.
+	remaining := bson.M{"$map": bson.M{"input": "$entries", "in": bson.M{"$ne": bson.A{"$$this.id", []byte(forgotten)}}}}
+	index := bson.M{"$indexOfArray": bson.A{remaining, true, bson.M{"$max": bson.A{0, bson.M{"$subtract": bson.A{"$$from", "$first"}}}}}}
 
 	return []bson.M{
 		{"$match": heads.filter},
@@ -57,7 +57,7 @@ func (d *DB) probesOf(heads query) []bson.M {
 				{"$match": bson.M{"$expr": bson.M{"$and": bson.A{bson.M{"$gte": bson.A{"$_id", "$$start"}}, bson.M{"$lt": bson.A{"$_id", "$$end"}}}}}},
 				{"$sort": bson.M{"_id": 1}},
 				{"$limit": 1},
-				{"$set": bson.M{"i": bson.M{"$first": bson.M{"$filter": bson.M{"input": bson.M{"$range": bson.A{0, bson.M{"$size": "$entries"}}}, "cond": remains, "limit": 1}}}}},
+				{"$set": bson.M{"i": index}},
 				{"$project": bson.M{"pos": bson.M{"$add": bson.A{"$first", "$i"}}, "entry": bson.M{"$arrayElemAt": bson.A{"$entries", "$i"}}}},
 				{"$project": bson.M{"_id": 0, "pos": 1, "id": "$entry.id", "body": "$entry.body"}},
 			},
@@ -65,7 +65,7 @@ func (d *DB) probesOf(heads query) []bson.M {
 
 		// This is not a stage of the join, whose pipeline the server parses again for each probe.
 		{"$set": bson.M{"found": bson.M{"$map": bson.M{
-			"input": "$found", "in": bson.M{"pos": "$$this.pos", "id": "$$this.id", "body": prefixOf("$$this.body")},
+			"input": "$found", "in": bson.M{"pos": "$$this.pos", "id": "$$this.id", "body": body},
 		}}}},
 	}
 }
@@ -103,11 +103,12 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 		}
 
 		q.filter["_id"] = bson.M{"$gt": from, "$lte": heads[len(heads)-1].ID}
-		cursor, err := e.docs.Aggregate(ctx, e.probesOf(q), options.Aggregate().SetHint(q.index).SetBatchSize(4*summariesAtOnce))
-		if err != nil {
-			return err
+		probes, err = e.readProbes(ctx, q, prefixOf("$$this.body"))
+		if hasCode(err, codeFailedToParse) {
+			// Below the feature compatibility version 8.0, the server cannot cut a body.
+			probes, err = e.readProbes(ctx, q, "$$this.body")
 		}
-		return cursor.All(ctx, &probes)
+		return err
 	})
 
 	// Sorting brings the probes of a log together. next is the _id of the head whose summary is being filled in.
@@ -127,6 +128,27 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 	return logs, next, err
 }
 
+// readProbes runs the pipeline of probesOf. It cuts each body as it arrives, so that large ones do not add up in memory.
+func (d *DB) readProbes(ctx context.Context, heads query, body any) (probes []probe, err error) {
+	cursor, err := d.docs.Aggregate(ctx, d.probesOf(heads, body), options.Aggregate().SetHint(heads.index).SetBatchSize(4*summariesAtOnce))
+	if err != nil {
+		return nil, err
+	}
+	defer cursor.Close(ctx)
+
+	for cursor.Next(ctx) {
+		var p probe
+		if err := cursor.Decode(&p); err != nil {
+			return nil, err
+		}
+		for i, found := range p.Found {
+			p.Found[i].Body = append([]byte{}, found.Body[:min(len(found.Body), prefixLen)]...)
+		}
+		probes = append(probes, p)
+	}
+	return probes, cursor.Err()
+}
+
 // addTo sets the key of log, and those of its fields that the entry of p belongs in.
 func (p probe) addTo(log *durable.LogSummary) (err error) {
 	log.Key, err = p.Head.Doc.Ref.Partition.key()
@@ -135,15 +157,14 @@ func (p probe) addTo(log *durable.LogSummary) (err error) {
 	}
 
 	found := p.Found[0]
-	body := append([]byte{}, found.Body[:min(len(found.Body), prefixLen)]...)
 	if found.Pos < log.First && p.From == 0 {
-		log.Oldest = durable.StoredEntry{Pos: found.Pos, ID: string(found.ID), Body: body, Trimmed: true}
+		log.Oldest = durable.StoredEntry{Pos: found.Pos, ID: string(found.ID), Body: found.Body, Trimmed: true}
 	}
 	if found.Pos == log.First {
-		log.FirstBody = body
+		log.FirstBody = found.Body
 	}
 	if found.Pos == max(log.First, log.Len-1) {
-		log.LastBody = body
+		log.LastBody = found.Body
 	}
 	return nil
 }

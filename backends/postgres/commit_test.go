@@ -94,4 +94,6 @@ func TestDuplicateWaitsForTheStandby(t *testing.T) {
 	_, found := must(logs.ReadFor(t.Context(), "k", []string{"0"})).Find("0")
 	mustRead(t, records, "k")
 	wantText(t, "true 1 2", found, len(mustRead(t, records, "k").Body.Entries), db.Stats().Transactions-before)
+
+	t.Run("retention", func(t *testing.T) { retentionRemoves(t, db) })
 }

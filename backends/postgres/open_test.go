@@ -231,6 +231,7 @@ func TestUnsafeServerIsRefused(t *testing.T) {
 		t.Errorf("got %v, want ErrUnsafe for fsync", err)
 	}
 	wantSchema(t, pool, postgres.Config{Durability: postgres.Relaxed, Schema: "goferry"})
+	retentionRemoves(t, open(t, pool, postgres.Config{Durability: postgres.Relaxed}))
 }
 
 func TestClosed(t *testing.T) {

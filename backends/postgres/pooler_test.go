@@ -58,6 +58,10 @@ func TestPooler(t *testing.T) {
 				t.Parallel()
 				checksWitnesses(t, newPool(t, pooler.ConnString("postgres"), set))
 			})
+			t.Run("retention", func(t *testing.T) {
+				t.Parallel()
+				retentionRemoves(t, open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t)))
+			})
 			t.Run("cancelled commits", func(t *testing.T) {
 				t.Parallel()
 				storetest.Cancelled(t, kinds[0].Of(open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t))), 2000)
