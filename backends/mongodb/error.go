@@ -137,7 +137,7 @@ func viewCause(err error) error {
 
 	codes := mongo.ErrorCodes(err)
 	if len(codes) == 0 || codes[0] == 0 {
-		return err
+		return redactDecoding(err)
 	}
 
 	named := &redactedError{describeCode(codes[0], err), err}

@@ -56,8 +56,8 @@
 // skip nothing, including an exhausted sequence, wraparound protection, a bad SET and a wrong Go
 // type.
 //
-// Server messages that may quote values are replaced by their SQLSTATE; errors.As still finds the
-// full *pgconn.PgError.
+// Server messages that may quote values are replaced by their SQLSTATE and its name; errors.As still
+// finds the full *pgconn.PgError.
 //
 // # Settings in views
 //

@@ -244,3 +244,6 @@ func (d *DB) Texts() (all map[string]string, replace func(name, text string)) {
 
 // Engine returns all that the stores of a kind are made of.
 func (d *DB) Engine(kind string) engine { return engine{d, kind} }
+
+// ConditionNames has the name of each SQLSTATE.
+var ConditionNames = conditionNames

@@ -57,7 +57,14 @@ func describe(pgErr *pgconn.PgError) string {
 		return pgErr.Error()
 	}
 	return fmt.Sprintf("%s: %s; the message is in the server's log (SQLSTATE %s)",
-		pgErr.Severity, cmp.Or(conditions[pgErr.Code], "statement failed"), pgErr.Code)
+		pgErr.Severity, conditionOf(pgErr.Code), pgErr.Code)
+}
+
+// conditionOf returns the name of a SQLSTATE. A code that a function, an extension or a later server has added gets the
+// name of its class, if it has a known one.
+func conditionOf(code string) string {
+	class := code[:min(2, len(code))] + "000"
+	return cmp.Or(plainNames[code], conditionNames[code], conditionNames[class], "statement failed")
 }
 
 // namesOnlyObjects reports whether the message of pgErr names only objects, such as tables, and no values. Constraint
@@ -71,8 +78,8 @@ func namesOnlyObjects(pgErr *pgconn.PgError) bool {
 		"08", "0A", "21", "23", "25", "26", "28", "3D", "3F", "40", "42", "44", "53", "54", "55", "57", "58")
 }
 
-// conditions names the common SQLSTATEs among those whose messages may quote values.
-var conditions = map[string]string{
+// plainNames describes the most common SQLSTATEs more plainly than conditionNames does.
+var plainNames = map[string]string{
 	"22001": "value too long",
 	"22003": "number out of range",
 	"22007": "invalid date or time",

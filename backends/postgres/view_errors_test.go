@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -50,6 +51,8 @@ func TestViewErrors(t *testing.T) {
 			return err
 		}, true, "int4"},
 		{"not a number", exec("INSERT INTO t VALUES ($1)", secret), true, "invalid input syntax"},
+		{"regular expression", exec("SELECT '' ~ $1", "("+secret), true, "invalid_regular_expression"},
+		{"time zone", exec("SELECT now() AT TIME ZONE $1::text", secret), true, "invalid_parameter_value"},
 		{"NUL", exec("INSERT INTO t (note) VALUES ($1)", secret+"\x00"), true, ""},
 		{"check", exec("INSERT INTO t VALUES (-1, NULL, $1)", secret), true, "t_n_check"},
 		{"deferred", exec("INSERT INTO t VALUES (1, 2)"), true, "t_parent_fkey"},
@@ -59,12 +62,13 @@ func TestViewErrors(t *testing.T) {
 		{"text search", exec("SELECT to_tsquery($1)", secret+" & &"), true, "42601"},
 		{"raise", exec("SELECT fail('P0001', $1)", secret), true, "raised an exception"},
 		{"raise of a custom code", exec("SELECT fail('AB123', $1)", secret), true, "AB123"},
-		{"raise of a constraint", exec("SELECT fail('23514', $1)", secret), true, "23514"},
+		{"raise of a custom code in a known class", exec("SELECT fail('22ZZZ', $1)", secret), true, "data_exception"},
+		{"raise of a constraint", exec("SELECT fail('23514', $1)", secret), true, "check_violation; the message is in the server's log (SQLSTATE 23514)"},
 		{"raise of an outage", exec("SELECT fail('55000', $1)", secret), false, "55000"},
 		{"missing table", exec("TABLE absent"), false, `"absent" does not exist`},
 		{"missing privilege", exec("SET LOCAL ROLE " + role + "; TABLE t"), false, "permission denied"},
 		{"missing role", exec("SET LOCAL ROLE absent"), false, "22023"},
-		{"exhausted sequence", exec("SELECT nextval('used')"), false, "2200H"},
+		{"exhausted sequence", exec("SELECT nextval('used')"), false, "sequence_generator_limit_exceeded; the message is in the server's log (SQLSTATE 2200H)"},
 		{"syntax", exec("INSERT '" + secret + "'"), false, "syntax error"},
 		{"wrong Go type", exec("INSERT INTO t VALUES ($1)", struct{ S string }{secret}), false, "unable to encode"},
 		{"scan", func(ctx context.Context, tx postgres.Tx) error {
@@ -104,6 +108,23 @@ func TestViewErrors(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// The server has the list of its codes in a file.
+func TestEveryConditionHasItsName(t *testing.T) {
+	t.Parallel()
+
+	const errorCodes = `SELECT fields[1] || ' ' || fields[2] FROM pg_config,
+		regexp_matches(pg_read_file(setting || '/errcodes.txt'), '^(\w{5}) +E +\w+ +(\w+)', 'gn') AS fields WHERE name = 'SHAREDIR'`
+	conditions := texts(t, errorCodes)
+	if len(conditions) < 200 {
+		t.Fatalf("found only %d conditions", len(conditions))
+	}
+
+	for _, condition := range conditions {
+		code, name, _ := strings.Cut(condition, " ")
+		assert.Equal(t, postgres.ConditionNames[code], name)
 	}
 }
 

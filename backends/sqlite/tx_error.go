@@ -54,19 +54,34 @@ func exceedsLimit(code int, message string) bool {
 	return code == codes.SQLITE_ERROR && overLimit.MatchString(message)
 }
 
-// quotation matches the messages of SQLite and database/sql that quote a value, and all text after them.
-var quotation = regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|unknown special query|converting driver\.Value type \S+)[: ].*`)
+// quotations match the messages of SQLite and database/sql that quote a value. The groups of each are what may be kept.
+var quotations = []*regexp.Regexp{
+	// SQLite does not always escape a value, so nothing after its start is kept.
+	regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|unknown special query|expected integer|parse error in rank function|unrecognized token)[:, ].*()`),
+	regexp.MustCompile(`(?s)()near "(?:[xX]?'|[\d.]).*": (syntax error)`), // A keyword or a name is no value, and stays.
 
-// redact ends the text of err before a quoted value, because that text is logged.
-func redact(err error) error {
-	if !quotation.MatchString(err.Error()) {
-		return err
-	}
-	return redactedError{err}
+	regexp.MustCompile(`(converting driver\.Value type \S+) \("(?:[^"\\]|\\.)*"\)( to a )`),
+	regexp.MustCompile(`(?s)(sql/driver: couldn't convert) .*( into type bool)`),
 }
 
-// redactedError has the text of an error without its quotation. errors.As still finds the driver's error in it.
-type redactedError struct{ err error }
+// redact removes quoted values from the text of err, because that text is logged.
+func redact(err error) error {
+	text := err.Error()
+	for _, quotation := range quotations {
+		text = quotation.ReplaceAllString(text, "$1$2")
+	}
 
-func (e redactedError) Error() string { return quotation.ReplaceAllString(e.err.Error(), "$1") }
+	if text == err.Error() {
+		return err
+	}
+	return redactedError{text, err}
+}
+
+// redactedError has the text of an error without its quotations. errors.As still finds the driver's error in it.
+type redactedError struct {
+	text string
+	err  error
+}
+
+func (e redactedError) Error() string { return e.text }
 func (e redactedError) Unwrap() error { return e.err }
