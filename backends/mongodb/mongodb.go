@@ -5,6 +5,8 @@
 //
 // Writes are transactions that a majority has journaled, and reads are linearizable, whatever
 // concerns and read preference the client has. A session in the caller's context is not used.
+// Only the polls of sweepers, and of a service's Health and Lag, may miss what other processes have
+// just written.
 //
 // # Sharding
 //
@@ -17,8 +19,8 @@
 // Keys, IDs and view names are any bytes, up to 4,096 each. A body, state, entry or row must stay
 // below 15 MiB, and a commit below 32 MiB. Anything larger fails with backends.ErrTooLarge.
 //
-// A process that dies or freezes inside a transaction blocks writes to its keys for about 10 s, until
-// a process of the same database user ends that transaction.
+// A process that dies or freezes inside a transaction blocks writes to its keys until a process
+// of the same database user ends that transaction: see Config.ViewTimeout.
 //
 // # What is tested
 //
@@ -32,6 +34,7 @@
 //   - Commits to existing keys on one shard while another shard is down.
 //   - Restoring the dump of a replica set and that of a sharded cluster.
 //   - A readWrite user with two routers, the strict Stable API and load-balanced mode.
+//   - Retention in each of those three cases, and at the feature compatibility version 7.0.
 //
 // Not tested are versions other than 8.0.23, TLS, power cuts, Atlas and API-compatible services.
 package mongodb
