@@ -57,8 +57,9 @@ func exceedsLimit(code int, message string) bool {
 // quotations match the messages of SQLite and database/sql that quote a value. The groups of each are what may be kept.
 var quotations = []*regexp.Regexp{
 	// SQLite does not always escape a value, so nothing after its start is kept.
-	regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|unknown special query|expected integer|parse error in rank function|unrecognized token)[:, ].*()`),
-	regexp.MustCompile(`(?s)()near "(?:[xX]?'|[\d.]).*": (syntax error)`), // A keyword or a name is no value, and stays.
+	regexp.MustCompile(`(?s)(bad JSON path|fts5: syntax error|unknown special query)[: ].*()`),
+	regexp.MustCompile(`(?s)(SQL logic error: )(expected integer|parse error in rank function|unrecognized token)[:,] .*`),
+	regexp.MustCompile(`(?s)(SQL logic error: )near "(?:[xX]?'|[\d.]).*": (syntax error)`), // A keyword or a name is no value, and stays.
 
 	regexp.MustCompile(`(converting driver\.Value type \S+) \("(?:[^"\\]|\\.)*"\)( to a )`),
 	regexp.MustCompile(`(?s)(sql/driver: couldn't convert) .*( into type bool)`),
