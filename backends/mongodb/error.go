@@ -39,6 +39,7 @@ var errConflict error = &backends.Error{Class: backends.ErrConflict}
 // Server error codes.
 const (
 	codeBadValue          = 2
+	codeFailedToParse     = 9
 	codeUnauthorized      = 13
 	codeInvalidOptions    = 72
 	codeWriteConflict     = 112
@@ -136,7 +137,7 @@ func viewCause(err error) error {
 
 	codes := mongo.ErrorCodes(err)
 	if len(codes) == 0 || codes[0] == 0 {
-		return err
+		return redactDecoding(err)
 	}
 
 	named := &redactedError{describeCode(codes[0], err), err}
