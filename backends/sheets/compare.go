@@ -88,7 +88,7 @@ func (e *examination) misreadings(canonical, visible *table) {
 			declared, _ := coltype.Parse(visible.types[name])
 			cell := visible.cell(row.at, name)
 			if isDateForNumber(cell, declared) && !visible.isDuration(cell, name) {
-				found.add(name+problemDate, visible.placeOf(row.at, name))
+				found.add(dateProblem(cell, name), visible.placeOf(row.at, name))
 			}
 		}
 	}

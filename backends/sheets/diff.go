@@ -50,8 +50,9 @@ func (t *table) writable(row *tableRow, headers []string) Row {
 }
 
 // showRow makes t show one row. It writes only cells that differ, so that links and formulas with
-// the right value survive. It never writes the key of an existing row: if rows move meanwhile, the
-// next sync still finds the wrong cells by their keys.
+// the right value survive. It leaves the key of an existing row alone: if rows move meanwhile, the
+// next sync still finds the wrong cells by their keys. The exception is a key that is computed from a
+// cell that is written. It would change, so its value replaces its formula.
 func (t *table) showRow(key string, fields Row) {
 	row := t.rows[key]
 	if row == nil {
@@ -60,9 +61,25 @@ func (t *table) showRow(key string, fields Row) {
 	}
 	delete(fields, t.keyHeader)
 	maps.DeleteFunc(fields, func(name string, v any) bool { return t.displays(row.at, name, v) })
-	if len(fields) > 0 {
-		row.write = fields
+	if len(fields) == 0 {
+		return
 	}
+
+	if t.changesKey(row, fields) {
+		fields[t.keyHeader] = t.at(row.at, t.keyHeader)
+	}
+	row.write = fields
+}
+
+// changesKey reports whether the key of a row is computed from one of fields.
+func (t *table) changesKey(row *tableRow, fields Row) bool {
+	sources := t.keySources(row)
+	for name := range fields {
+		if slices.Contains(sources, t.columns[name]) {
+			return true
+		}
+	}
+	return false
 }
 
 // dropRow deletes a row, or clears the shared columns if it has anything in others, or a formula.

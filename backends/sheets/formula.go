@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,13 +15,19 @@ var (
 	fixedLink = regexp.MustCompile(`(?is)^=\s*HYPERLINK\((?:.*[,;])?\s*(?:"((?:[^"]|"")*)"|(\d+))\s*\)\s*$`)
 	// elsewhere matches texts, and references to other sheets.
 	elsewhere = regexp.MustCompile(`"[^"]*"|(?:'[^']*'|[\pL\d_]+)![A-Z\d:]+`)
+	// sheetPrefix matches the title of a sheet before a reference.
+	sheetPrefix = regexp.MustCompile(`(?:'(?:[^']|'')*'|[\pL\d_]+)!`)
 	// reference matches a cell or a range, and captures the column and the row of both corners.
 	reference = regexp.MustCompile(`\b([A-Z]{1,3})(\d+)(?::([A-Z]{1,3})(\d*))?\b`)
 	// aggregate matches a formula that has a sum or an average, or only counts or selects.
 	// =MAX(A2:A4)+1 is not one: that is how people number their records.
 	aggregate = regexp.MustCompile(`\b(?:SUM|SUBTOTAL|AVERAGE)[A-Z]*\(|^=(?:COUNT[A-Z]*|MIN|MAX|MEDIAN)\([^()]*\)$`)
-	// conditional matches a formula that aggregates only some rows.
-	conditional = regexp.MustCompile(`\b(?:SUM|AVERAGE|COUNT)IFS?\(`)
+	// onlyAggregate matches a formula that is a single call of a function that sums up.
+	onlyAggregate = regexp.MustCompile(`^=(?:SUM|SUBTOTAL|AVERAGE|COUNT|MIN|MAX|MEDIAN)[A-Z]*\([^()]*\)$`)
+	// tableReference matches a part of a named table, such as TABLE1[PRICE], and captures the name and the brackets.
+	tableReference = regexp.MustCompile(`([\pL\pN_]+)((?:\[(?:[^\[\]]|\[[^\]]*\])*\])+)`)
+	// notInName matches a character of a table's name that formulas write as an underscore.
+	notInName = regexp.MustCompile(`[^\pL\pN]`)
 	// sumOfCells matches a formula that only adds cells. One with an absolute reference is a series with a fixed step.
 	sumOfCells = regexp.MustCompile(`(?i)^=[+\s]*[A-Z]+\d+(?:\s*\+\s*[A-Z]+\d+)+\s*$`)
 	// growingSum matches a sum whose end is computed, as in =SUM(C2:OFFSET(C9,-1,0)), and captures its column.
@@ -33,18 +40,17 @@ func linksTo(formula, label string) bool {
 	return match != nil && strings.ReplaceAll(match[1], `""`, `"`)+match[2] == label
 }
 
-// totalsColumn reports whether the formula of a cell of sheet sums up other cells of its column, which has
-// that header. A formula that also uses a value of its own row, such as a running balance, belongs to a record.
-func totalsColumn(entered, sheet string, cell place, header string) bool {
+// totalsColumn reports whether the formula of a cell of sheet sums up other cells of its column by their addresses.
+// A formula that also uses a value of its own row, such as a running balance, belongs to a record.
+func totalsColumn(entered, sheet string, cell place) bool {
 	ownColumn, ownRow := grid.Column(cell.column), strconv.Itoa(cell.row)
 
-	ownSheet := strings.NewReplacer("("+bareFormula(sheet)+"!", "(", bareFormula(grid.Quote(sheet))+"!", "")
-	formula := ownSheet.Replace(bareFormula(entered))
+	formula := withoutSheet(bareFormula(entered), sheet)
 	if match := growingSum.FindStringSubmatch(formula); match != nil {
 		return match[1]+match[2] == ownColumn
 	}
 
-	formula = elsewhere.ReplaceAllString(formula, "")
+	formula = tableReference.ReplaceAllString(elsewhere.ReplaceAllString(formula, ""), "")
 	if !aggregate.MatchString(formula) && !sumOfCells.MatchString(entered) {
 		return false
 	}
@@ -61,12 +67,46 @@ func totalsColumn(entered, sheet string, cell place, header string) bool {
 			cells++
 		}
 	}
-	return cells > 1 || namesColumn(formula, header)
+	return cells > 1
+}
+
+// totalsTable reports whether the formula of a cell sums up one of the named tables that include its column, which
+// has that header. No record can sum up its own column, because that would be circular. A sum of other columns counts
+// only if the formula does nothing else, and uses neither another table nor a cell of its own row.
+func totalsTable(entered string, tables []string, row int, header string) bool {
+	formula := bareFormula(quotedText.ReplaceAllString(entered, ""))
+
+	parts := tableReference.FindAllStringSubmatch(formula, -1)
+	ownParts, usesOwnColumn := 0, false
+	for _, match := range parts {
+		isNamed := func(name string) bool { return strings.EqualFold(notInName.ReplaceAllString(name, "_"), match[1]) }
+		if slices.ContainsFunc(tables, isNamed) {
+			ownParts++
+			usesOwnColumn = usesOwnColumn || namesColumn(match[2], header)
+		}
+	}
+
+	formula = elsewhere.ReplaceAllString(tableReference.ReplaceAllString(formula, ""), "")
+	if usesOwnColumn {
+		return aggregate.MatchString(formula)
+	}
+	usesOnlyOwnTable := ownParts > 0 && ownParts == len(parts)
+	return usesOnlyOwnTable && onlyAggregate.MatchString(formula) && len(columnsOfRow(formula, row)) == 0
 }
 
 // namesColumn reports whether a formula uses the column with that header in a named table, as =SUM(Table1[price]) does.
 func namesColumn(formula, header string) bool {
 	return strings.Contains(bareFormula(formula), "["+bareFormula(header)+"]")
+}
+
+// withoutSheet removes the title of sheet from the references of a formula that is in upper case and has no spaces.
+func withoutSheet(formula, sheet string) string {
+	return sheetPrefix.ReplaceAllStringFunc(formula, func(prefix string) string {
+		if title := bareFormula(prefix); title == bareFormula(sheet)+"!" || title == bareFormula(grid.Quote(sheet))+"!" {
+			return ""
+		}
+		return prefix
+	})
 }
 
 // bareFormula returns a formula in upper case, without spaces and without the marks of absolute references.

@@ -3,6 +3,7 @@ package sheets
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/coltype"
@@ -15,6 +16,26 @@ const problemFormula = "a formula has an error"
 
 // problemDate follows the header of a column.
 const problemDate = " is a date or a time, but must be a number; format the cell as a number and enter it again"
+
+// problemPointedTime follows problemDate if the time may have been typed as a decimal number.
+const problemPointedTime = ", or format it with a colon if it is a duration"
+
+// pointedTime matches a time that is displayed with a point between hours and minutes, and without a colon.
+var pointedTime = regexp.MustCompile(`^[^:]*\d\.\d\d[^:]*$`)
+
+// dateProblem returns the problem of a cell for which [isDateForNumber] holds.
+func dateProblem(cell grid.Cell, header string) string {
+	if isPointedTime(cell) {
+		return header + problemDate + problemPointedTime
+	}
+	return header + problemDate
+}
+
+// isPointedTime reports whether a cell is displayed like 12.50 but holds a time. In Swedish and some other locales, that
+// is what becomes of a price that is typed with a point, and it happens to every cell of the column alike.
+func isPointedTime(cell grid.Cell) bool {
+	return cell.Unit == grid.Clock && pointedTime.MatchString(cell.Text)
+}
 
 // isDateForNumber reports whether a column of numbers has a date or a time. In some locales the sheet
 // takes a typed 3.5 for the third of May, and the value of the cell is then a number of days.
@@ -43,7 +64,7 @@ func (t *table) isDuration(cell grid.Cell, header string) bool {
 			t.durations[name] = t.holdsDurations(name)
 		}
 	}
-	return isComputed(cell) || t.durations[header]
+	return isComputed(cell) || t.durations[header] && !isPointedTime(cell)
 }
 
 // holdsDurations reports whether a column of a visible sheet is one of durations or times. In a column of other
@@ -108,7 +129,7 @@ func (t *table) meantByNumber(number float64, header string, cell grid.Cell) (v 
 		}
 		return cell.Text, ""
 	case isDateForNumber(cell, declared) && !t.isDeliberate(cell, header):
-		return number, header + problemDate
+		return number, dateProblem(cell, header)
 	case declared.Kind != coltype.Time || header == t.keyHeader:
 		return number, ""
 	case cell.Unit == grid.Amount,

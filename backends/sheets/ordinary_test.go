@@ -13,8 +13,13 @@ import (
 type clock struct{ content any }
 
 // keptByHand declares the table of the sheets below. Columns A and B are its key and a number, and C and D are people's own.
+// These four are the named table Table1, and Orders stands beside it.
 func (w world) keptByHand() *sheets.Queue {
 	w.userSheet([]any{"id", "value", "own", "more"})
+	w.editUsers(func(tab tabEditor) {
+		tab.AddTable("Table1", "A1:D9")
+		tab.AddTable("Orders", "K1:L9")
+	})
 	return w.process(withValue("float64,optional"))
 }
 
@@ -33,18 +38,19 @@ func (w world) typeRecords(first int, rows ...[]any) {
 	})
 }
 
+// valueOf returns the value of a cell that [world.typeRecords] takes.
+func valueOf(cell any) any {
+	if formatted, ok := cell.(clock); ok {
+		cell = formatted.content
+	}
+	if formula, ok := cell.(sheetstest.Computed); ok {
+		return formula.Value
+	}
+	return cell
+}
+
 // recordsOf returns the rows of the table that results from those of a sheet.
 func recordsOf(rows [][]any) (records []string) {
-	valueOf := func(cell any) any {
-		if formatted, ok := cell.(clock); ok {
-			cell = formatted.content
-		}
-		if formula, ok := cell.(sheetstest.Computed); ok {
-			return formula.Value
-		}
-		return cell
-	}
-
 	for _, row := range rows {
 		records = append(records, line([]any{valueOf(row[0]), valueOf(row[1]), 1}))
 	}
@@ -81,6 +87,19 @@ var ordinarySheets = map[string][][]any{
 		{"food", computed("=SUM(Food[value])", 2.0)},
 		{"fees", 3},
 	},
+	"sum of another table in the last row": {
+		{"rent", 2},
+		{"food", computed("=SUM(Food[value])", 2.0)},
+	},
+	"shares of the sheet's own table": {
+		{"a", computed("=C2/SUM(Table1[own])", 0.25), 1},
+		{"b", computed("=Table1[own]/SUM(Table1[own])", 0.75), 3},
+		{"c", computed("=SUMIF(Table1[id],A4,Table1[own])", 0.0), 0},
+	},
+	"summary of the sheet's own table": {
+		{"a", 1, "sum", computed("=SUM(Table1[value])", 3.0)},
+		{"b", 2},
+	},
 	"sums of another sheet": {
 		{"a", computed("=SUMIF(Orders!A:A,A2,Orders!B:B)", 1.0)},
 		{"b", computed("=SUM(May!B2:B9)", 2.0)},
@@ -100,6 +119,10 @@ var ordinarySheets = map[string][][]any{
 	"keys from their rows": {
 		{computed(`=C2&"-"&D2`, "x-1"), 1, "x", 1},
 		{computed(`=TEXTJOIN("-",TRUE,C3:D3)`, "y-2"), 2, "y", 2},
+	},
+	"key from a list in another sheet": {
+		{"a", 1},
+		{computed("=Settings!$A$1&VLOOKUP(C3,Lists!$A$2:$B$9,2,0)", "b"), 2, "x"},
 	},
 	"key from a helper column": {
 		{"a", 1},
@@ -142,19 +165,26 @@ func TestL150MisleadingSheetsAreRefused(t *testing.T) {
 		problem string
 		rows    [][]any // below the first record
 	}{
-		"total of an own column":           {total, [][]any{{"North", nil, ownSum}}},
-		"subtotal of an own column":        {total, [][]any{{"North", nil, ownSum}, {"b", 1, 6}}},
-		"labelled total of an own column":  {total, [][]any{{"Total", 8, ownSum}, {"b", 1}}},
-		"footer":                           {total, [][]any{{"Summe", footer}}},
-		"labelled footer above a record":   {total, [][]any{{"Total", footer}, {"b", 1}}},
-		"footer above a record":            {total, [][]any{{"Sum", footer}, {"b", 1}}},
-		"footer that includes a later row": {total, [][]any{{"Sum", computed("=SUM(Table1[value])", 9.0)}, {"b", 1}}},
-		"average above a record":           {total, [][]any{{"Mean", computed("=AVERAGE(Table1[value])", 4.5)}, {"b", 1}}},
-		"own total above a record":         {total, [][]any{{"North", nil, ownSum}, {"b", 1}}},
-		"time among hours":                 {time, [][]any{{"b", clock{0.3125}}}},
-		"key from the row above":           {key, [][]any{{computed("=A2&C3", "ax"), 1, "x"}}},
-		"key from a row number":            {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("=ROW()", 3.0)}}},
-		"key from an array formula":        {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("", 3.0)}}},
+		"total of an own column":            {total, [][]any{{"North", nil, ownSum}}},
+		"subtotal of an own column":         {total, [][]any{{"North", nil, ownSum}, {"b", 1, 6}}},
+		"labelled total of an own column":   {total, [][]any{{"Total", 8, ownSum}, {"b", 1}}},
+		"footer":                            {total, [][]any{{"Summe", footer}}},
+		"labelled footer above a record":    {total, [][]any{{"Total", footer}, {"b", 1}}},
+		"footer above a record":             {total, [][]any{{"Sum", footer}, {"b", 1}}},
+		"footer that includes a later row":  {total, [][]any{{"Sum", computed("=SUM(Table1[value])", 9.0)}, {"b", 1}}},
+		"average above a record":            {total, [][]any{{"Mean", computed("=AVERAGE(Table1[value])", 4.5)}, {"b", 1}}},
+		"own total above a record":          {total, [][]any{{"North", nil, ownSum}, {"b", 1}}},
+		"conditional footer":                {total, [][]any{{"Kind a", computed(`=SUMIF(Table1[own],"a",Table1[value])`, 8.0)}}},
+		"footer by its own label":           {total, [][]any{{"a's", computed("=SUMIF(Table1[own],A3,Table1[value])", 8.0)}, {"b", 1}}},
+		"footer of other columns":           {total, [][]any{{"All", computed("=SUMPRODUCT(Table1[own],Table1[more])", 8.0)}}},
+		"labelled total of another table":   {total, [][]any{{"Total", computed("=SUM(Food[value])", 8.0)}, {"b", 1}}},
+		"labelled subtotal with a value":    {total, [][]any{{"Sub-total North", 8, ownSum}, {"b", 1}}},
+		"key from a fixed cell":             {key, [][]any{{computed("=$K$1&C3", "nx"), 1, "x"}}},
+		"key from a fixed cell by a helper": {key, [][]any{{computed("=C3", "nx"), 1, computed("=Users!$K$1&D3", "nx"), "x"}}},
+		"time among hours":                  {time, [][]any{{"b", clock{0.3125}}}},
+		"key from the row above":            {key, [][]any{{computed("=A2&C3", "ax"), 1, "x"}}},
+		"key from a row number":             {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("=ROW()", 3.0)}}},
+		"key from an array formula":         {key, [][]any{{computed(`="n"&C3`, "n3"), 1, computed("", 3.0)}}},
 	}
 	for name, tt := range tests {
 		subtest(t, name, one, func(w world) {
@@ -169,7 +199,61 @@ func TestL150MisleadingSheetsAreRefused(t *testing.T) {
 			w.shown(q)
 			w.wantRows(usersTitle, append([]string{"a|8|1"}, recordsOf(tt.rows[1:])...)...)
 			w.wantInSheet("Not saved: " + tt.problem)
+
+			if tt.problem != time { // A table that has the row as a record keeps it, and Examine names it.
+				w.typeRecords(1, []any{valueOf(tt.rows[0][0]), valueOf(tt.rows[0][1]), nil})
+				w.shown(q)
+				w.typeRecords(1, tt.rows[0])
+				w.shown(q)
+				w.wantNotes("Users", "")
+				w.wantFinding("Users: row 3: A3: " + tt.problem)
+			}
 		})
+	}
+}
+
+// A checkbox that was filled down holds FALSE in every row, whether or not that is a record.
+func TestAnUntickedCheckboxMakesNoRecord(t *testing.T) {
+	t.Parallel()
+	sum := computed("=SUM(D2:D2)", 5.0)
+	tests := map[string]struct {
+		row     []any
+		refused bool
+	}{
+		"subtotal":                    {[]any{"Subtotal", false, nil, sum}, true},
+		"subtotal with a remark":      {[]any{"Subtotal", false, "May", sum}, true},
+		"subtotal in German":          {[]any{"Zwischensumme", false, nil, sum}, true},
+		"subtotal beside a number":    {[]any{"Zwischensumme", false, 7, sum}, true},
+		"record beside a summary":     {[]any{"b", false, "sum", sum}, false},
+		"ticked record beside a sum":  {[]any{"b", true, nil, sum}, false},
+		"unticked record without one": {[]any{"b", false, nil, 6}, false},
+	}
+	for name, tt := range tests {
+		for _, adopt := range []bool{true, false} {
+			subtest(t, fmt.Sprint(name, " ", adopt), one, func(w world) {
+				w.userSheet([]any{"id", "value", "own", "more"}, []any{"a", false, nil, 5})
+				q := w.process(withValue("bool"))
+				if !adopt {
+					w.must(q.Initialize(w.Context()))
+				}
+				w.typeRecords(1, tt.row)
+
+				err := q.Initialize(w.Context())
+				if adopt && tt.refused {
+					w.wantError(err, sheets.CodeSchemaDrift, "A3: the row adds up other rows")
+					return
+				}
+				w.must(err)
+				w.shown(q)
+				if tt.refused {
+					w.wantRows(usersTitle, "a|false|1")
+					w.wantInSheet("Not saved: the row adds up other rows")
+					return
+				}
+				w.wantRows(usersTitle, "a|false|1", recordsOf([][]any{tt.row})[0])
+				w.wantFindings(q)
+			})
+		}
 	}
 }
 

@@ -1,7 +1,7 @@
 package sheets
 
 import (
-	"math"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -9,6 +9,7 @@ import (
 // Why a row of a visible sheet cannot be a record, although it has a key.
 const (
 	problemComputedKey = "the key comes from a formula, and may change when rows move; paste the keys as values"
+	problemPartialKey  = "the key is computed from a blank cell; fill it in, or paste the key as a value"
 	problemTotal       = "the row adds up other rows; clear its key to keep it out of the table, or paste it as values if it is a record"
 	problemHeaderCopy  = "the row repeats the header; clear its key to keep it out of the table"
 )
@@ -26,67 +27,64 @@ func (t *table) recordProblem(row *tableRow, columns []string) string {
 	return ""
 }
 
-// addsUp reports whether a row has the total of a column in that column. columns are those of the table.
+// addsUp reports whether a row is a total of other rows. columns are those of the table.
 func (t *table) addsUp(row *tableRow, columns []string) bool {
-	for header := range t.columns {
-		formula := t.cell(row.at, header).Formula
-		if formula == "" || header == t.keyHeader || !totalsColumn(formula, t.tab.Title, t.placeOf(row.at, header), header) {
+	for header, column := range t.columns {
+		entered := t.cell(row.at, header).Formula
+		if entered == "" || header == t.keyHeader {
 			continue
 		}
 
-		inSummaryBox := !slices.Contains(columns, header) && t.looksLikeRecord(row, columns)
-		sumsOtherTable := namesColumn(formula, header) && !t.isFooter(row, header)
-		if labelsTotal(row.key) || !inSummaryBox && !sumsOtherTable {
+		isTotal := totalsColumn(entered, t.tab.Title, t.placeOf(row.at, header)) ||
+			totalsTable(entered, t.tab.TablesOver(column), row.at, header)
+		if (isTotal || namesColumn(entered, header)) && t.hasTotalLabel(row, columns) {
+			return true
+		}
+		if isTotal && (slices.Contains(columns, header) || !t.isBesideSummary(row, column, columns)) {
 			return true
 		}
 	}
 	return false
 }
 
-// looksLikeRecord reports whether a row has a value besides its key in columns, or no row has one. A sum in one of
-// people's own columns then only happens to be in that row.
-func (t *table) looksLikeRecord(row *tableRow, columns []string) bool {
-	hasValue := func(row *tableRow) bool {
-		return slices.ContainsFunc(columns, func(name string) bool {
-			return name != t.keyHeader && name != versionHeader && t.at(row.at, name) != nil
-		})
+// isBesideSummary reports whether a row is a record, so that a sum in one of people's own columns only happens to be
+// in that row. A record has a value besides its key in columns, unless no row has one.
+//
+// An unticked checkbox is no such value, because people fill checkboxes down through their subtotals. It suffices only
+// if the sum has a label of its own on its left.
+func (t *table) isBesideSummary(row *tableRow, sumColumn int, columns []string) bool {
+	values := t.valuesOf(row, columns)
+	if len(values) == 0 {
+		return !slices.ContainsFunc(t.order, func(other *tableRow) bool { return len(t.valuesOf(other, columns)) > 0 })
 	}
-	return hasValue(row) || !slices.ContainsFunc(t.order, hasValue)
-}
-
-// isFooter reports whether a formula like =SUM(Table1[price]) may be about its own column. The formula does not say
-// which sheet has the table. Nor does its position suffice, because a sync adds records below a footer.
-func (t *table) isFooter(row *tableRow, header string) bool {
-	formula := bareFormula(t.cell(row.at, header).Formula)
-	switch {
-	case conditional.MatchString(formula):
-		return false // A footer has no condition.
-	case t.equalsSumOfColumn(row, header):
+	if slices.ContainsFunc(values, func(v any) bool { return v != false }) {
 		return true
-	case namesColumn(t.cell(t.order[0].at, header).Formula, header):
-		return false // Such formulas are the column's ordinary content.
 	}
-	return row == t.order[len(t.order)-1] || !strings.HasPrefix(formula, "=SUM(")
+
+	_, textOnLeft := t.tab.At(row.at, sumColumn-1).(string)
+	return textOnLeft && sumColumn-1 != t.columns[t.keyHeader]
 }
 
-// equalsSumOfColumn reports whether a cell has the sum of the numbers above it, or of all others in its column.
-func (t *table) equalsSumOfColumn(row *tableRow, header string) bool {
-	const tolerance = 1e-9
-	value, _ := t.at(row.at, header).(float64)
-
-	var above, below float64
-	for _, other := range t.order {
-		number, _ := t.at(other.at, header).(float64)
-		if other.at < row.at {
-			above += number
-		} else if other.at > row.at {
-			below += number
+// valuesOf returns the cells of a row in columns that are not blank, without its key and its version.
+func (t *table) valuesOf(row *tableRow, columns []string) (values []any) {
+	for _, name := range columns {
+		if v := t.at(row.at, name); v != nil && name != t.keyHeader && name != versionHeader {
+			values = append(values, v)
 		}
 	}
-
-	equals := func(sum float64) bool { return math.Abs(sum-value) < tolerance*math.Abs(value) }
-	return equals(above) || equals(above+below)
+	return values
 }
+
+// hasTotalLabel reports whether the key of a row calls it a total, or one of its cells in columns a subtotal.
+func (t *table) hasTotalLabel(row *tableRow, columns []string) bool {
+	return labelsTotal(row.key) || slices.ContainsFunc(columns, func(name string) bool {
+		text, _ := t.at(row.at, name).(string)
+		return subtotalLabel.MatchString(text)
+	})
+}
+
+// subtotalLabel matches a text that begins or ends with the usual label of a subtotal.
+var subtotalLabel = regexp.MustCompile(`(?i)^\s*sub[- ]?totals?\b|\bsub[- ]?totals?:?\s*$`)
 
 // labelsTotal reports whether a key is the usual label of a total.
 func labelsTotal(key string) bool {
@@ -105,6 +103,16 @@ func (t *table) repeatsHeader(row *tableRow, columns []string) bool {
 // change when the row moves.
 func (t *table) hasComputedKey(row *tableRow) bool {
 	return !movesWithRow(t.tab, t.placeOf(row.at, t.keyHeader))
+}
+
+// keySources returns the columns of a row from which its key is computed.
+func (t *table) keySources(row *tableRow) []int {
+	return sourcesInRow(t.tab, t.placeOf(row.at, t.keyHeader))
+}
+
+// blankKeySources returns those of [table.keySources] whose cells are blank.
+func (t *table) blankKeySources(row *tableRow) []int {
+	return slices.DeleteFunc(t.keySources(row), func(column int) bool { return t.tab.At(row.at, column) != nil })
 }
 
 // underMergedKey returns the rows that have values in columns, and whose key cell is merged with that of

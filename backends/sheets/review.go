@@ -27,7 +27,8 @@ const editPrefix = "edit-"
 // A review collects the valid edits as transactions. Everywhere else it changes visible, in memory, to show the table.
 // It sends nothing. It keeps two rules:
 //
-//   - It never replaces what a person has entered without leaving a note in the row.
+//   - It never replaces what a person has entered without leaving a note in the row, except the formula of a key by
+//     its value.
 //   - It never imports what an unverified write may have put in the sheet. Such a write may have hit the wrong cells,
 //     if somebody moved rows or columns meanwhile.
 type review struct {
@@ -37,6 +38,7 @@ type review struct {
 	changes            map[string]Operation // what transactions did since the last sync, by key; nil if unknown
 	deletes            bool                 // Rows that people have removed are deleted from the table.
 	check              func(Row) error      // validates an edited row; may be nil
+	ownTypes           map[string]string    // the types that this process declares, without those that are only stored
 	idPrefix           string               // begins the IDs of this review's transactions
 	log                syncLog
 	// verified means that the last sync completed and no column was added since. Otherwise blank
@@ -45,6 +47,8 @@ type review struct {
 	// computedKeys means that some records of the table already have keys that change when rows move. An earlier
 	// release has allowed that, and people must still be able to add rows.
 	computedKeys bool
+	// optionalParts has the columns that are blank in a record although its key is computed from them.
+	optionalParts map[int]bool
 
 	stamped map[string]bool // the key digests of all stamps in rows that have values
 	// stale means that a missing row is no evidence of a deletion: an old copy of the sheet may have been restored, or
@@ -64,6 +68,7 @@ func newReview(v *view, config Table, canonical, visible *table, changes map[str
 		log:       v.log,
 		deletes:   v.edits == ImportEditsAndDeletes,
 		check:     config.CheckEdit,
+		ownTypes:  config.Types,
 		verified:  v.Synced != outdated && v.log.Write == 0,
 		idPrefix:  fmt.Sprintf("%s%d-%s-", editPrefix, v.st.fence.Number, v.st.fence.Token),
 		stamped:   map[string]bool{},
@@ -79,8 +84,24 @@ func newReview(v *view, config Table, canonical, visible *table, changes map[str
 	r.computedKeys = slices.ContainsFunc(visible.order, func(row *tableRow) bool {
 		return canonical.rows[row.key] != nil && r.stampAt(row.at) != "" && visible.hasComputedKey(row)
 	})
+	r.optionalParts = optionalKeyParts(canonical, visible)
 	r.doubts = findDoubts(v.log, canonical, visible, r.editable)
 	return r
+}
+
+// optionalKeyParts returns the columns of visible that are blank in a record of canonical although its key is
+// computed from them, such as a middle name.
+func optionalKeyParts(canonical, visible *table) map[int]bool {
+	optional := map[int]bool{}
+	for _, row := range visible.order {
+		if canonical.rows[row.key] == nil {
+			continue
+		}
+		for _, column := range visible.blankKeySources(row) {
+			optional[column] = true
+		}
+	}
+	return optional
 }
 
 // run reviews every row, and returns the valid edits.
@@ -319,10 +340,19 @@ func (r *review) reviewExtraRow(row *tableRow) {
 // proposeNew adds the edit that inserts a row, or returns why the row is not a valid record.
 func (r *review) proposeNew(row *tableRow, edited []string) (problem string) {
 	problem = r.visible.recordProblem(row, r.shared)
-	if problem == "" || problem == problemComputedKey && r.computedKeys {
+	switch {
+	case problem == "" && r.hasPartialKey(row):
+		return problemPartialKey
+	case problem == "", problem == problemComputedKey && r.computedKeys:
 		return r.propose(row, nil, edited)
 	}
 	return problem
+}
+
+// hasPartialKey reports whether a person may still be typing the cells from which the key of a new row is computed.
+// Saving the row now would leave a record under a key such as "Eve-".
+func (r *review) hasPartialKey(row *tableRow) bool {
+	return slices.ContainsFunc(r.visible.blankKeySources(row), func(column int) bool { return !r.optionalParts[column] })
 }
 
 // reviewMissingRow reviews a row of the table that is not in the sheet. It proposes a deletion only if a person has
@@ -367,8 +397,10 @@ func (r *review) propose(row, current *tableRow, edited []string) (problem strin
 	fields, problem := r.visible.fieldsAt(row.at, edited)
 	var whole Row
 	var task Task
+	entered := edited
 	if current == nil {
-		whole, problem = r.visible.fieldsAt(row.at, append(slices.Clip(r.editable), key))
+		entered = append(slices.Clip(r.editable), key)
+		whole, problem = r.visible.fieldsAt(row.at, entered)
 		fields[key] = whole[key]
 		fields[versionHeader] = 1.0
 		task = Insert(r.nextID(), name, key, fields)
@@ -398,7 +430,29 @@ func (r *review) propose(row, current *tableRow, edited []string) (problem strin
 		}
 	}
 
+	if problem := r.checkTypes(whole, entered); problem != "" {
+		return problem
+	}
+
 	r.edits = append(r.edits, edit)
+	return ""
+}
+
+// checkTypes returns why one of the entered fields of a record does not fit its declared type, or "". The other fields
+// are not the person's doing, and must not block the edit.
+//
+// A blank is refused only if this process declares the column. The stored type of a column outlives the program's
+// field, and nobody fills in such a column.
+func (r *review) checkTypes(record Row, entered []string) (problem string) {
+	for _, name := range entered {
+		types := r.visible.types
+		if record[name] == nil {
+			types = r.ownTypes
+		}
+		if problem := typeProblem(types, name, record[name]); problem != "" {
+			return problem
+		}
+	}
 	return ""
 }
 

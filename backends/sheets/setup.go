@@ -23,11 +23,11 @@ type Table struct {
 	// sheet already has a column with that header, its values are imported. Columns are never
 	// removed, and users may reorder them in the sheet.
 	Columns []string
-	// Types declares the types of columns, so that sheetsq import writes only values that the program
-	// can read. A type is "string", "bool", "time" or the name of a Go integer or float type, followed
-	// by ",optional" if cells may be blank. Initialize stores the types; other columns keep their
-	// stored ones. It also checks the rows of an existing sheet against them before it imports those.
-	// The queue does not check transactions against them.
+	// Types declares the types of columns, so that people and sheetsq import enter only values that the
+	// program can read. A type is "string", "bool", "time" or the name of a Go integer or float type,
+	// followed by ",optional" if cells may be blank. Initialize stores the types; other columns keep their
+	// stored ones. The rows of an existing sheet, and imported edits, are checked against them whatever
+	// CheckEdit says. The queue does not check transactions against them.
 	Types map[string]string
 	// Edits says what happens to manual edits of the visible sheet. Default: the stored policy.
 	Edits EditPolicy

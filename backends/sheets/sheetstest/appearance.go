@@ -29,6 +29,7 @@ var numberFormats = map[string]numberFormat{
 	"$0.00":            {"CURRENCY", func(n float64) string { return fmt.Sprintf("$%.2f", n) }},
 	"0.00E+00":         {"SCIENTIFIC", func(n float64) string { return fmt.Sprintf("%.2E", n) }},
 	"hh:mm":            {"TIME", dateIn("15:04")},
+	"hh.mm":            {"TIME", dateIn("15.04")},
 	"yyyy-mm-dd":       {"DATE", dateIn("2006-01-02")},
 	"yyyy-mm-dd hh:mm": {"DATE_TIME", dateIn("2006-01-02 15:04")},
 }
@@ -40,8 +41,8 @@ func dateIn(layout string) func(float64) string {
 	}
 }
 
-// Format gives a cell one of the number formats "0%", "00000", "$0.00", "0.00E+00", "hh:mm", "yyyy-mm-dd"
-// and "yyyy-mm-dd hh:mm".
+// Format gives a cell one of the number formats "0%", "00000", "$0.00", "0.00E+00", "hh:mm", "hh.mm",
+// "yyyy-mm-dd" and "yyyy-mm-dd hh:mm".
 // Inserted rows inherit formats. Only the methods that return cells apply them, not those of values.
 func (t *TabEditor) Format(row, col int, pattern string) {
 	t.do("format", func() error {
@@ -103,11 +104,12 @@ func (t *TabEditor) Unmerge() {
 	})
 }
 
-// shift makes notes, formats, merges and protected ranges follow n rows or columns that were inserted
+// shift makes notes, formats, merges, tables and protected ranges follow n rows or columns that were inserted
 // at an index, or deleted from it on if n is negative.
 func (t *tab) shift(dimension string, at, n int) {
 	t.notes, t.formats = t.notes.shifted(dimension, at, n), t.formats.shifted(dimension, at, n)
 	t.moveProtected(dimension, int64(at), int64(n))
+	t.moveTables(dimension, int64(at), int64(n))
 	var merges []sheets.GridRange
 	for _, m := range t.merges {
 		if moveRange(&m, dimension, int64(at), int64(n)) {

@@ -78,6 +78,7 @@ type tab struct {
 	notes                  notes              // only of cells in data
 	formats                notes              // the patterns of number formats
 	merges                 []sheets.GridRange // never changed in place
+	tables                 []namedTable       // never changed in place
 	protected              []*sheets.ProtectedRange
 }
 

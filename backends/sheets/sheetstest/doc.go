@@ -31,8 +31,8 @@
 // Any other request fails Options.TB, returns 400 and is listed by [Server.Unsupported]. Formulas
 // other than a literal HYPERLINK are stored but not evaluated; a test supplies results as [Computed].
 // The only formats are those of [TabEditor.Format], filters hide nothing, and typed dates are not
-// parsed. There is no row or column metadata, no named ranges, no Drive, and no
-// user except Options.Account.
+// parsed. A table of [TabEditor.AddTable] has only a name and a range. There is no row or column
+// metadata, no named ranges, no Drive, and no user except Options.Account.
 //
 // # Undocumented behaviour
 //

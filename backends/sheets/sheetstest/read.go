@@ -74,6 +74,9 @@ func (b *book) renderTab(index int, areas []area, grid bool) *sheets.Sheet {
 	for _, m := range t.merges {
 		s.Merges = append(s.Merges, &m)
 	}
+	for _, table := range t.tables {
+		s.Tables = append(s.Tables, &sheets.Table{Name: table.name, Range: &table.area})
+	}
 	if grid {
 		for _, a := range areas {
 			s.Data = append(s.Data, a.render())

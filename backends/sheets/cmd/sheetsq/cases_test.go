@@ -51,6 +51,33 @@ func (s shop) wantImport(status int, text, content string, flags ...string) {
 	s.want(status, text, append([]string{"import", path, "-table", "Items"}, flags...)...)
 }
 
+func TestSyncChecksEditsAgainstTheProgramsTypes(t *testing.T) {
+	type stock struct {
+		tables.Model `sheet:"Stock"`
+		ID           string `sheet:"id,key"`
+		Count        int    `sheet:"count"`
+	}
+	inShop(t, func(s shop) {
+		service, err := s.Service(t.Context())
+		assert.Must(t, err)
+		table := tables.Schema[stock]()
+		table.Edits = sheets.ImportEdits
+		q := sheets.Open(service, s.id, sheets.Config{Tables: []sheets.Table{table}})
+		defer q.Close(t.Context())
+		assert.Must(t, q.Initialize(t.Context()))
+		stocks := tables.Of[stock](tables.NewDB(q))
+		assert.Must(t, stocks.Insert(t.Context(), &stock{ID: "a", Count: 2}))
+		s.want(0, "Stock is up to date", "sync", "-import-edits")
+
+		assert.Must(t, s.Edit(s.id, func(e *sheetstest.Editor) { e.Tab("Stock").Set(1, 1, 2.5) }))
+		time.Sleep(time.Minute)
+		s.want(0, "Stock: row 2: an edit was rejected", "sync", "-import-edits")
+		if got, err := stocks.Find(t.Context(), "a"); err != nil || got.Count != 2 {
+			t.Errorf("got %v, %v, want a count of 2", got, err)
+		}
+	})
+}
+
 func TestApplicationReadsImportedValues(t *testing.T) {
 	type item struct {
 		tables.Model `sheet:"Items"`

@@ -16,14 +16,14 @@ const (
 	Values Detail = iota
 	// Formulas shows the formulas and the time zone.
 	Formulas
-	// Formats also shows number formats, merges and the results of array formulas.
+	// Formats also shows number formats, merges, named tables and the results of array formulas.
 	Formats
 )
 
 var detailFields = [...]googleapi.Field{
 	Values:   dataFields,
 	Formulas: "properties/timeZone," + propertyFields + ",data(startRow,startColumn,rowData(values(effectiveValue,userEnteredValue/formulaValue))))",
-	Formats: "properties/timeZone," + propertyFields + ",merges," +
+	Formats: "properties/timeZone," + propertyFields + ",merges,tables(name,range)," +
 		"data(startRow,startColumn,rowData(values(effectiveValue,userEnteredValue,formattedValue,effectiveFormat/numberFormat/type))))",
 }
 
@@ -68,7 +68,7 @@ func (c *Client) ReadIn(ctx context.Context, detail Detail, ranges ...string) (*
 }
 
 func (t *Tab) describe(sheet *sheetsv4.Sheet, zone string, detail Detail) {
-	t.Zone, t.merges, t.cells = zone, sheet.Merges, map[[2]int]Cell{}
+	t.Zone, t.merges, t.tables, t.cells = zone, sheet.Merges, sheet.Tables, map[[2]int]Cell{}
 	for _, data := range sheet.Data {
 		for r, row := range data.RowData {
 			for c := 0; row != nil && c < len(row.Values); c++ {
@@ -114,4 +114,15 @@ func (t *Tab) MergedThrough(row, col int) int {
 		}
 	}
 	return row
+}
+
+// TablesOver returns the names of the tables that people have made on the sheet, and that include a column.
+func (t *Tab) TablesOver(col int) (names []string) {
+	c := int64(col)
+	for _, table := range t.tables {
+		if r := table.Range; r != nil && r.StartColumnIndex <= c && c < r.EndColumnIndex {
+			names = append(names, table.Name)
+		}
+	}
+	return names
 }

@@ -41,6 +41,7 @@ type Tab struct {
 	Zone   string
 	cells  map[[2]int]Cell // by row and column, except zero ones
 	merges []*sheetsv4.GridRange
+	tables []*sheetsv4.Table
 }
 
 // block is one rectangle of values. Blank cells at the end of a row, and blank rows at the end,
