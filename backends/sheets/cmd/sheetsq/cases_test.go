@@ -58,6 +58,7 @@ func TestSyncChecksEditsAgainstTheProgramsTypes(t *testing.T) {
 		Count        int    `sheet:"count"`
 	}
 	inShop(t, func(s shop) {
+		t := s.t
 		service, err := s.Service(t.Context())
 		assert.Must(t, err)
 		table := tables.Schema[stock]()
