@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -127,6 +128,45 @@ func TestANewProcessSoonWaitsForNobody(t *testing.T) {
 		}
 		if took := time.Since(begun); took > 15*time.Second {
 			t.Errorf("50 writes took %v, although nobody else writes", took)
+		}
+	})
+}
+
+// Each job is a process that writes one row and exits, as sheetsq does.
+func TestAServerDoesNotWaitForJobsThatHaveExited(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		server := w.start()
+		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 300 * time.Millisecond} })
+		submit := func(q *sheets.Queue, id string) {
+			if _, err := q.Submit(w.Context(), insert(id, id, "x")); err != nil {
+				t.Errorf("%s: %v", id, err)
+			}
+		}
+
+		var callers sync.WaitGroup
+		took := make([]time.Duration, 60)
+		for i := range took {
+			callers.Go(func() {
+				start := time.Now()
+				submit(server, fmt.Sprint("server", i))
+				took[i] = time.Since(start)
+			})
+			time.Sleep(time.Second)
+
+			if i%5 == 0 {
+				job := w.process()
+				callers.Go(func() { submit(job, fmt.Sprint("job", i)) })
+			}
+			time.Sleep(2 * time.Second)
+		}
+		callers.Wait()
+
+		slices.Sort(took)
+		median, longest := took[len(took)/2], took[len(took)-1]
+		t.Logf("median %v, longest %v", median, longest)
+		if median > 1500*time.Millisecond || longest > 15*time.Second {
+			t.Errorf("an insert took %v, and at most %v; want about a second", median, longest)
 		}
 	})
 }

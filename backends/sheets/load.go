@@ -224,6 +224,7 @@ func (q *Queue) keep(st *state) {
 	}
 	for _, other := range st.fence.Others(q.seen) {
 		q.met[other] = time.Now()
+		q.unusedGaps = 0
 	}
 	if st.fence.Number >= q.seen {
 		q.seen, q.last = st.fence.Number, st

@@ -135,6 +135,7 @@ type Queue struct {
 	gap        time.Time     // guarded by mu: until when this process waits for others
 	rested     time.Time     // guarded by mu: when this process last left room for others
 	lost       time.Duration // guarded by mu: how many races in a row this process has lost
+	unusedGaps int           // guarded by mu: how often this process has waited since another one committed
 	// met, guarded by mu, has the other writers, and when their last commits were noticed.
 	met map[string]time.Time
 }

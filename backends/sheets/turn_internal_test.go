@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestRoomForOthers has how long a process stays away from the queue after a turn.
@@ -51,6 +54,66 @@ func TestRoomForOthers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyUnusedGapsEndTheWaitForOthers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := sheetstest.New(sheetstest.Options{TB: t})
+		id := server.Create("book")
+		q, other := initialized(t, server, id), initialized(t, server, id)
+		commit := func(q *Queue) (waited time.Duration) {
+			began := time.Now()
+			assert.Must(t, q.turn(t.Context(), q.announce))
+			return time.Since(began)
+		}
+
+		for range 2 * maxUnusedGaps {
+			time.Sleep(time.Minute / 4)
+			commit(other)
+			commit(q)
+			if waited := commit(q); waited != slot {
+				t.Errorf("beside another process: waited for %v, want %v", waited, slot)
+			}
+		}
+
+		commit(q)
+		if waited := commit(q); waited != 0 {
+			t.Errorf("after two unused gaps: waited for %v", waited)
+		}
+	})
+}
+
+// The others may have forgotten the first announcement.
+func TestAnOperationThatKeepsLosingAnnouncesItselfAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := sheetstest.New(sheetstest.Options{TB: t})
+		q := initialized(t, server, server.Create("book"))
+		server.ResetStats()
+
+		tries := 0
+		assert.Must(t, q.turn(t.Context(), func(context.Context) error {
+			if tries++; tries <= 3*announceAfter {
+				return errMoved
+			}
+			return nil
+		}))
+		if got := server.Stats()[sheetstest.OpBatchUpdate].Calls; got != 3 {
+			t.Errorf("got %d empty commits, want 3", got)
+		}
+	})
+}
+
+// initialized returns a process without tables that is not paced, and that ends with the test.
+func initialized(t *testing.T, server *sheetstest.Server, id string) *Queue {
+	t.Helper()
+	service, err := server.Service(t.Context())
+	assert.Must(t, err)
+	q := Open(service, id, Config{Quota: -1})
+	t.Cleanup(func() { _ = q.Close(context.Background()) })
+	assert.Must(t, q.Initialize(t.Context()))
+	return q
 }
 
 // A process that had nothing to do has left room for others.
