@@ -257,6 +257,14 @@ func TestAnUntickedCheckboxMakesNoRecord(t *testing.T) {
 	}
 }
 
+func TestAKeyIsNotTheLabelOfASummary(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w.userSheet([]any{"id", "own", "value"}, []any{"a", 5, false}, []any{"North", computed("=SUM(B2:B2)", 5.0), false})
+		w.wantError(w.process(withValue("bool")).Initialize(w.Context()), sheets.CodeSchemaDrift, "A3: the row adds up other rows")
+	})
+}
+
 // L150: rows inherit the format that a rejected time has left, and people repeat their mistakes.
 func TestL150AColumnOfHoursKeepsItsUnit(t *testing.T) {
 	t.Parallel()

@@ -227,7 +227,7 @@ func TestTimesWithAPointThatATableHasAreFound(t *testing.T) {
 
 		w.shown(q)
 		w.wantNotes("Users", "")
-		w.wantFinding("Users: row 2: B2:B3: " + dottedProblem)
+		w.wantFinding("Users: row 2: B2:B3: "+dottedProblem, "with a colon")
 
 		// If they are durations, a colon says so. A formula needs none.
 		w.editUsers(func(tab tabEditor) {
