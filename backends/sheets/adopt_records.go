@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/goferry/goferry/backends/sheets/internal/formula"
 )
 
 // Why a row of a visible sheet cannot be a record, although it has a key.
@@ -35,9 +37,9 @@ func (t *table) addsUp(row *tableRow, columns []string) bool {
 			continue
 		}
 
-		isTotal := totalsColumn(entered, t.tab.Title, t.placeOf(row.at, header)) ||
-			totalsTable(entered, t.tab.TablesOver(column), row.at, header)
-		if (isTotal || namesColumn(entered, header)) && t.hasTotalLabel(row, columns) {
+		isTotal := formula.TotalsColumn(entered, t.tab.Title, row.at, column) ||
+			formula.TotalsTable(entered, t.tab.TablesOver(column), row.at, header)
+		if (isTotal || formula.NamesColumn(entered, header)) && t.hasTotalLabel(row, columns) {
 			return true
 		}
 		if isTotal && (slices.Contains(columns, header) || !t.isBesideSummary(row, column, columns)) {
@@ -102,12 +104,12 @@ func (t *table) repeatsHeader(row *tableRow, columns []string) bool {
 // hasComputedKey reports whether the key of a row is the result of a formula, a pivot table or a query, and may
 // change when the row moves.
 func (t *table) hasComputedKey(row *tableRow) bool {
-	return !movesWithRow(t.tab, t.placeOf(row.at, t.keyHeader))
+	return !formula.MovesWithRow(t.tab, row.at, t.columns[t.keyHeader])
 }
 
 // keySources returns the columns of a row from which its key is computed.
 func (t *table) keySources(row *tableRow) []int {
-	return sourcesInRow(t.tab, t.placeOf(row.at, t.keyHeader))
+	return formula.SourcesInRow(t.tab, row.at, t.columns[t.keyHeader])
 }
 
 // blankKeySources returns those of [table.keySources] whose cells are blank.

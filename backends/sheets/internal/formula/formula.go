@@ -1,4 +1,6 @@
-package sheets
+// Package formula recognises the formulas that say whether a row of a sheet is a record: totals of other rows, and
+// keys that change when their row moves. It evaluates none. Rows count from 1 and columns from 0.
+package formula
 
 import (
 	"regexp"
@@ -9,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// The parts of formulas that this package recognises. It evaluates none.
+// The parts of formulas that this package recognises.
 var (
 	// fixedLink matches a link whose label is a literal, and captures the label.
 	fixedLink = regexp.MustCompile(`(?is)^=\s*HYPERLINK\((?:.*[,;])?\s*(?:"((?:[^"]|"")*)"|(\d+))\s*\)\s*$`)
@@ -40,10 +42,10 @@ func linksTo(formula, label string) bool {
 	return match != nil && strings.ReplaceAll(match[1], `""`, `"`)+match[2] == label
 }
 
-// totalsColumn reports whether the formula of a cell of sheet sums up other cells of its column by their addresses.
+// TotalsColumn reports whether the formula of a cell of sheet sums up other cells of its column by their addresses.
 // A formula that also uses a value of its own row, such as a running balance, belongs to a record.
-func totalsColumn(entered, sheet string, cell place) bool {
-	ownColumn, ownRow := grid.Column(cell.column), strconv.Itoa(cell.row)
+func TotalsColumn(entered, sheet string, row, column int) bool {
+	ownColumn, ownRow := grid.Column(column), strconv.Itoa(row)
 
 	formula := withoutSheet(bareFormula(entered), sheet)
 	if match := growingSum.FindStringSubmatch(formula); match != nil {
@@ -70,10 +72,10 @@ func totalsColumn(entered, sheet string, cell place) bool {
 	return cells > 1
 }
 
-// totalsTable reports whether the formula of a cell sums up one of the named tables that include its column, which
+// TotalsTable reports whether the formula of a cell sums up one of the named tables that include its column, which
 // has that header. No record can sum up its own column, because that would be circular. A sum of other columns counts
 // only if the formula does nothing else, and uses neither another table nor a cell of its own row.
-func totalsTable(entered string, tables []string, row int, header string) bool {
+func TotalsTable(entered string, tables []string, row int, header string) bool {
 	formula := bareFormula(quotedText.ReplaceAllString(entered, ""))
 
 	parts := tableReference.FindAllStringSubmatch(formula, -1)
@@ -82,7 +84,7 @@ func totalsTable(entered string, tables []string, row int, header string) bool {
 		isNamed := func(name string) bool { return strings.EqualFold(notInName.ReplaceAllString(name, "_"), match[1]) }
 		if slices.ContainsFunc(tables, isNamed) {
 			ownParts++
-			usesOwnColumn = usesOwnColumn || namesColumn(match[2], header)
+			usesOwnColumn = usesOwnColumn || NamesColumn(match[2], header)
 		}
 	}
 
@@ -94,8 +96,8 @@ func totalsTable(entered string, tables []string, row int, header string) bool {
 	return usesOnlyOwnTable && onlyAggregate.MatchString(formula) && len(columnsOfRow(formula, row)) == 0
 }
 
-// namesColumn reports whether a formula uses the column with that header in a named table, as =SUM(Table1[price]) does.
-func namesColumn(formula, header string) bool {
+// NamesColumn reports whether a formula uses the column with that header in a named table, as =SUM(Table1[price]) does.
+func NamesColumn(formula, header string) bool {
 	return strings.Contains(bareFormula(formula), "["+bareFormula(header)+"]")
 }
 

@@ -1,4 +1,4 @@
-package sheets
+package formula
 
 import (
 	"slices"
@@ -41,7 +41,7 @@ func TestTotalsAreToldFromRecords(t *testing.T) {
 		"=C4+$C$2":                       false,
 	}
 	for formula, want := range tests {
-		if got := totalsColumn(formula, "Stock", place{row: 5, column: 2}); got != want {
+		if got := TotalsColumn(formula, "Stock", 5, 2); got != want {
 			t.Errorf("%s: got %v, want %v", formula, got, want)
 		}
 	}
@@ -69,7 +69,7 @@ func TestTotalsOfTheOwnTableAreToldFromRecords(t *testing.T) {
 		`=SUM(B2:B3)&"Price_list[Unit price]"`:                 false,
 	}
 	for formula, want := range tests {
-		if got := totalsTable(formula, []string{"Price list"}, 5, "Unit price"); got != want {
+		if got := TotalsTable(formula, []string{"Price list"}, 5, "Unit price"); got != want {
 			t.Errorf("%s: got %v, want %v", formula, got, want)
 		}
 	}

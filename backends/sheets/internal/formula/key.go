@@ -1,4 +1,4 @@
-package sheets
+package formula
 
 import (
 	"regexp"
@@ -24,33 +24,33 @@ var (
 	fixedRow = regexp.MustCompile(`\$\d`)
 )
 
-// movesWithRow reports whether a cell keeps its value when its row moves. That holds for a plain value, for a link with
+// MovesWithRow reports whether a cell keeps its value when its row moves. That holds for a plain value, for a link with
 // a literal label, and for a formula that is computed from such cells of its own row.
-func movesWithRow(tab *grid.Tab, cell place) bool {
-	_, movable := trace(tab, cell)
+func MovesWithRow(tab *grid.Tab, row, column int) bool {
+	_, movable := trace(tab, row, column)
 	return movable
 }
 
-// sourcesInRow returns the columns of its own row from which a cell is computed, directly or through other formulas.
-func sourcesInRow(tab *grid.Tab, cell place) []int {
-	columns, _ := trace(tab, cell)
+// SourcesInRow returns the columns of its own row from which a cell is computed, directly or through other formulas.
+func SourcesInRow(tab *grid.Tab, row, column int) []int {
+	columns, _ := trace(tab, row, column)
 	return columns[1:]
 }
 
 // trace follows the formulas of a row from a cell. It returns the column of that cell, then those of its sources, and
 // whether all of them keep their values when the row moves.
-func trace(tab *grid.Tab, start place) (columns []int, movable bool) {
-	columns, movable = []int{start.column}, true
+func trace(tab *grid.Tab, row, column int) (columns []int, movable bool) {
+	columns, movable = []int{column}, true
 	for i := 0; i < len(columns); i++ { // columns grows by the inputs of each formula.
-		cell := tab.Cell(start.row, columns[i])
+		cell := tab.Cell(row, columns[i])
 		movable = movable && !cell.Spilled
 
-		label, _ := ecma.String(tab.At(start.row, columns[i]))
+		label, _ := ecma.String(tab.At(row, columns[i]))
 		if cell.Formula == "" || linksTo(cell.Formula, label) {
 			continue
 		}
 
-		inputs, steady := inputsInRow(cell.Formula, tab.Title, start.row)
+		inputs, steady := inputsInRow(cell.Formula, tab.Title, row)
 		movable = movable && steady
 		for _, input := range inputs {
 			if !slices.Contains(columns, input) {
