@@ -393,7 +393,10 @@ func TestConcurrencySetsTheKeysThatASubscriptionDeliversAtOnce(t *testing.T) {
 				}
 				settle(t, s)
 
-				equal(t, most, want)
+				// The sweeper's first scan may find some of the keys, which then use the slots for backlogs.
+				if most < want || most > 2*want {
+					t.Errorf("got %d calls at once, want %d to %d", most, want, 2*want)
+				}
 			})
 		})
 	}
