@@ -83,8 +83,7 @@ type Config struct {
 	// Keys adds the key of each batch to its span, as goferry.key. The default is false.
 	Keys bool
 	// Propagate has [Instrument] store the trace context of each request in its metadata, as
-	// "traceparent", and link the spans of its deliveries to it. The default is false; see
-	// docs/upgrading.md before you turn it on.
+	// "traceparent", and link the spans of its deliveries to it. The default is false.
 	Propagate bool
 	// Kind returns the kind of an error, for error.type. Set it for the errors of your own store.
 	// There should be few kinds, and they must not have data of users. If Kind is nil or returns
