@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/servicetest"
 )
 
 // balancer begins each connection as a load balancer does.
@@ -56,8 +57,8 @@ func TestShardedOrdinaryUser(t *testing.T) {
 		pay(t, s, "alice", newName(), payment{-5, "bob"}, nil)
 		check(t, errors.Join(s.WaitIdle(within(t, patience)), s.Health(t.Context(), patience), s.Close(t.Context())))
 	}
-	t.Run("retention", func(t *testing.T) { retentionRemoves(t, app, "ordinary") })
-	t.Run("strict retention", func(t *testing.T) { retentionRemoves(t, strict, "strict") })
+	t.Run("retention", func(t *testing.T) { servicetest.RetentionRemoves(t, app, "ordinary") })
+	t.Run("strict retention", func(t *testing.T) { servicetest.RetentionRemoves(t, strict, "strict") })
 	t.Run("placement", func(t *testing.T) { // It cannot read the ranges, and guesses them.
 		h := as("app", first).open(t)
 		h.status = root.admin()
@@ -74,6 +75,6 @@ func TestShardedOrdinaryUser(t *testing.T) {
 		check(t, h.logs.Drop(t.Context(), "v"))
 		_, _, err := h.logs.TrimLog(t.Context(), "new", 1)
 		check(t, err)
-		retentionRemoves(t, h, "balanced")
+		servicetest.RetentionRemoves(t, h, "balanced")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
@@ -95,5 +96,5 @@ func TestDuplicateWaitsForTheStandby(t *testing.T) {
 	mustRead(t, records, "k")
 	wantText(t, "true 1 2", found, len(mustRead(t, records, "k").Body.Entries), db.Stats().Transactions-before)
 
-	t.Run("retention", func(t *testing.T) { retentionRemoves(t, db) })
+	t.Run("retention", func(t *testing.T) { servicetest.RetentionRemoves(t, db, "counter") })
 }

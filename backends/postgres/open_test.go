@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
@@ -231,7 +232,7 @@ func TestUnsafeServerIsRefused(t *testing.T) {
 		t.Errorf("got %v, want ErrUnsafe for fsync", err)
 	}
 	wantSchema(t, pool, postgres.Config{Durability: postgres.Relaxed, Schema: "goferry"})
-	retentionRemoves(t, open(t, pool, postgres.Config{Durability: postgres.Relaxed}))
+	servicetest.RetentionRemoves(t, open(t, pool, postgres.Config{Durability: postgres.Relaxed}), "counter")
 }
 
 func TestClosed(t *testing.T) {

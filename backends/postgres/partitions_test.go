@@ -176,7 +176,7 @@ func TestSuitesOnPartitions(t *testing.T) {
 		db := partitioned(t)
 		wantLogs(t, db, storetest.ExpiresTogether(t, db.Engine("test")))
 	})
-	t.Run("retention", func(t *testing.T) { retentionRemoves(t, partitioned(t)) })
+	t.Run("retention", func(t *testing.T) { servicetest.RetentionRemoves(t, partitioned(t), "counter") })
 	t.Run("services", func(t *testing.T) {
 		servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return partitioned(t) }})
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
@@ -60,7 +61,7 @@ func TestPooler(t *testing.T) {
 			})
 			t.Run("retention", func(t *testing.T) {
 				t.Parallel()
-				retentionRemoves(t, open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t)))
+				servicetest.RetentionRemoves(t, open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t)), "counter")
 			})
 			t.Run("cancelled commits", func(t *testing.T) {
 				t.Parallel()
