@@ -21,7 +21,11 @@ import (
 // Keys and IDs come from [AnyText]. Set Key and Input if your store takes less. If config has a Window, the
 // Kit does not call Find, so set View to a function that returns each delivered ID once.
 //
-// If the table is a fake that can throttle, also set [Kit.RefuseRow].
+// If the table is a fake that can throttle, also set [Kit.RefuseRow], to a function that asserts the table's type:
+//
+//	kit.RefuseRow = func(table outbox.Table[Receipt], key, id string) func() { return table.(*fake).refuse(key, id) }
+//
+// Only [Kit.Test] uses that field and compares the contents of rows. [Kit.Play] fails a projection as a whole.
 //
 // The Kit first checks each request by itself, and then runs a pipeline on them. In its reports of that
 // pipeline, a read is Get and Find, a commit is Swap, and a projection is Insert and Swap.

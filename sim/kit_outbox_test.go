@@ -283,3 +283,21 @@ func TestMistakesInFiveRequestsAreNamed(t *testing.T) {
 		})
 	}
 }
+
+// The step of ForOutbox rejects nothing, so an input that is answered and not stored was dropped.
+func TestPlayFindsATableThatDropsInputs(t *testing.T) {
+	t.Parallel()
+
+	for mistake, fails := range map[string]bool{"": false, findInvents: true} {
+		table := &fiveRequests{mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]tableRow{}}
+		open := func(*testing.T) *fiveRequests { return table }
+		kit := sim.ForOutbox(open, outbox.Config{}, func(id string) tableRow { return tableRow{Note: id} })
+
+		history := kit.Play(table, sim.Scenario{Writers: []string{"ab", "bc"}}, func([]string) int { return 0 })
+
+		pointsToTest := strings.Contains(history.String(), "Kit.Test checks each request")
+		if (history.Err != nil) != fails || pointsToTest != fails {
+			t.Errorf("with the mistake %q, got:\n%v", mistake, history)
+		}
+	}
+}

@@ -63,6 +63,8 @@ func (h *History) String() string { return h.text }
 // happen after that. Play checks every operation against the laws of [Kit.Test], and compares the
 // result of every call with what the store holds. In these histories the step may reject inputs.
 //
+// Each Kit begins with the same key. So make the Kit outside the property, or give each one an empty store.
+//
 // Play panics if a field of the Kit is missing, or if Scenario.Writers has other letters than a to
 // z.
 func (k *Kit[R, E, K, I, ID, S, O]) Play(env R, s Scenario, next func(options []string) int) *History {
@@ -79,7 +81,11 @@ func (k *Kit[R, E, K, I, ID, S, O]) Play(env R, s Scenario, next func(options []
 	steps := stepsOf(next)
 	h, v := kit.Play(context.Background(), k.subject.Open(env), cast, next)
 	if v != nil {
-		return &History{Err: v, text: describe(v)}
+		text := describe(v)
+		if k.requests != nil {
+			text += "\nKit.Test checks each request of the table by itself, and can name the one at fault."
+		}
+		return &History{Err: v, text: text}
 	}
 
 	var events []string

@@ -37,6 +37,8 @@ func TestTheTableUnderRapid(t *testing.T) {
 	table := openTable(t)
 
 	kit := sim.ForOutbox(openTable, outbox.Config{}, func(id string) Row { return Row{id, 7} })
+	kit.Test(t)
+
 	scenario := sim.Scenario{Writers: []string{"ab", "bc"}, Sweepers: 1, Faults: 2, Crashes: 1}
 	rapid.Check(t, func(t *rapid.T) {
 		history := kit.Play(table, scenario, func(options []string) int {

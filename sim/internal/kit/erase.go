@@ -39,6 +39,8 @@ type Subject[R any, E error, K comparable, I any, ID comparable, S, O any] struc
 	RefuseRow func(R, K, ID) (allow func())
 	// ListingsMayLag says that Keys may be eventually consistent.
 	ListingsMayLag bool
+	// AcceptsAll says that the step rejects nothing, so every input that is answered must be stored.
+	AcceptsAll bool
 
 	// OwnMarks and Checkpoint are those of [Store].
 	OwnMarks   bool
@@ -228,7 +230,7 @@ func (s *Subject[R, E, K, I, ID, S, O]) openCalls(env R, store *Store) {
 		outcomes, err := bound(do, retry, s.noting(rejected)).Call(ctx, key.(K), inputs)
 		answers := AnswersOf(outcomes)
 		for i := range answers {
-			answers[i].Rejected = rejected[s.Fold.ID(inputs[i])]
+			answers[i].Rejected = !s.AcceptsAll && rejected[s.Fold.ID(inputs[i])]
 		}
 		return answers, err
 	}
