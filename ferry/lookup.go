@@ -29,10 +29,10 @@ type Found[V any] struct {
 // it. The elements of InputErrors and the culprit of a Divisible refer to the inputs in the order that call got.
 //
 // When all callers of a batch have left, the context of call is cancelled. If the last of them had waited in the
-// queue, call first gets that much more time. A call is spared in its first second, unless the ferry has several slots
-// and calls without callers would hold them all. A cancellation can harm later callers: pgx closes the connection of
-// a cancelled query, and a login that is cut short must begin again. So use a connection pool, and give work that
-// must finish [context.WithoutCancel] and a timeout of its own.
+// queue, call first gets that much more time. A call is spared in its first second, unless calls without callers hold all
+// other slots, and one of those has run for half a second. A cancellation can harm later callers: pgx closes the
+// connection of a cancelled query, and a login that is cut short must begin again. So use a connection pool, and give
+// work that must finish [context.WithoutCancel] and a timeout of its own.
 //
 // Limits, [Batch] and [Callers] count duplicates too, but see [Ferry.CountDistinct]. An input that cannot be the
 // key of a map, such as NaN, fails with [ErrKey]. Lookup panics if call is nil or cfg is not valid.
