@@ -28,7 +28,7 @@ func TestAHandlerThatSucceedsAfterItsDeadlineIsCalledOnce(t *testing.T) {
 		"a subscription":       {view: service.Subscription, takes: 90 * time.Second},
 		"a batch subscription": {view: service.BatchSubscription, takes: 90 * time.Second},
 		"almost two minutes":   {view: service.Subscription, takes: 119 * time.Second},
-		"a slow store":         {view: service.Subscription, takes: 90 * time.Second, checkpoint: 700 * time.Millisecond},
+		"a slow store":         {view: service.Subscription, takes: 90 * time.Second, checkpoint: 1500 * time.Millisecond},
 	} {
 		runCase(t, name, func(db *database) {
 			var calls atomic.Int64

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"time"
 
@@ -125,6 +126,13 @@ func (d *delivery) Move(ctx context.Context, _ string, _ backends.Mark, move bac
 
 	writeBegan := d.relay.Calls.Begin()
 	defer d.relay.Calls.End(writeBegan)
+
+	// A handler that has succeeded after its deadline would be called again if this write had no time.
+	if move.Shown > d.mark.Shown && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		var cancel context.CancelFunc
+		ctx, cancel = d.beyondDeadline(ctx)
+		defer cancel()
+	}
 
 	err := d.writeCheckpointLocked(ctx, move)
 	return d.mark, err

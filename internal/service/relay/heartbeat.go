@@ -8,10 +8,15 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// maxOverdue is how long after the deadline of its visit a handler keeps its key. Such a handler ignores its context,
-// but may still succeed. If it lost the key, so would the next process, and none would ever record the entry. After this
-// time the sweeper's Live fails, and the handler is taken to hang.
-const maxOverdue = time.Minute
+const (
+	// maxOverdue is how long after the deadline of its visit a handler keeps its key. Such a handler ignores its context,
+	// but may still succeed. If it lost the key, so would the next process, and none would ever record the entry. After
+	// this time the sweeper's Live fails, and the handler is taken to hang.
+	maxOverdue = time.Minute
+	// overdueWriteTime limits a write of the checkpoint that may pass that deadline. Nothing can cancel such a write, so
+	// this is less than the time for which Close waits for running calls.
+	overdueWriteTime = 5 * time.Second
+)
 
 // heartbeat keeps other processes from taking the key over until running ends, which does not cancel a write. If one
 // has taken the key anyway, it calls onTakeover and returns. ctx is that of the visit.
@@ -43,7 +48,7 @@ func (d *delivery) keepsKeyOverdue(ctx context.Context) bool {
 	return d.outlastsDeadline() && errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(deadline) < maxOverdue
 }
 
-// outlastsDeadline reports whether heartbeats may pass the deadline of the visit. That is only for subscriptions, since
+// outlastsDeadline reports whether writes may pass the deadline of the visit. That is only for subscriptions, since
 // other views run no handler of the user's, and only until the service closes.
 func (d *delivery) outlastsDeadline() bool {
 	return d.relay.Calls != nil && !d.relay.Calls.Stopped()
@@ -63,13 +68,18 @@ func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, er
 		return heartbeatInterval - age, nil
 	}
 
-	// The deadline must not cut a write short. The store might apply it nevertheless, and the delivery would then hold an
-	// outdated fence. A write that takes longer than takeoverAfter comes too late anyway.
-	deadline, hasDeadline := ctx.Deadline()
-	if hasDeadline && time.Until(deadline) < takeoverAfter && d.outlastsDeadline() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), takeoverAfter)
-		defer cancel()
-	}
+	ctx, cancel := d.beyondDeadline(ctx)
+	defer cancel()
+
 	return heartbeatInterval, d.renewFenceLocked(ctx)
+}
+
+// beyondDeadline returns the context for a write of the checkpoint that the deadline of the visit must not cut short. The
+// store might apply a cancelled write nevertheless, and the delivery would then hold an outdated fence.
+func (d *delivery) beyondDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline || time.Until(deadline) >= overdueWriteTime || !d.outlastsDeadline() {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(context.WithoutCancel(ctx), overdueWriteTime)
 }
