@@ -11,7 +11,6 @@ import (
 // Why a row of a visible sheet cannot be a record, although it has a key.
 const (
 	problemComputedKey = "the key comes from a formula, and may change when rows move; paste the keys as values"
-	problemPartialKey  = "the key is computed from a blank cell; fill it in, or paste the key as a value"
 	problemTotal       = "the row adds up other rows; clear its key to keep it out of the table, or paste it as values if it is a record"
 	problemHeaderCopy  = "the row repeats the header; clear its key to keep it out of the table"
 )
@@ -110,11 +109,6 @@ func (t *table) hasComputedKey(row *tableRow) bool {
 // keySources returns the columns of a row from which its key is computed.
 func (t *table) keySources(row *tableRow) []int {
 	return formula.SourcesInRow(t.tab, row.at, t.columns[t.keyHeader])
-}
-
-// blankKeySources returns those of [table.keySources] whose cells are blank.
-func (t *table) blankKeySources(row *tableRow) []int {
-	return slices.DeleteFunc(t.keySources(row), func(column int) bool { return t.tab.At(row.at, column) != nil })
 }
 
 // underMergedKey returns the rows that have values in columns, and whose key cell is merged with that of

@@ -47,8 +47,6 @@ type review struct {
 	// computedKeys means that some records of the table already have keys that change when rows move. An earlier
 	// release has allowed that, and people must still be able to add rows.
 	computedKeys bool
-	// optionalParts has the columns that are blank in a record although its key is computed from them.
-	optionalParts map[int]bool
 
 	stamped map[string]bool // the key digests of all stamps in rows that have values
 	// stale means that a missing row is no evidence of a deletion: an old copy of the sheet may have been restored, or
@@ -84,24 +82,8 @@ func newReview(v *view, config Table, canonical, visible *table, changes map[str
 	r.computedKeys = slices.ContainsFunc(visible.order, func(row *tableRow) bool {
 		return canonical.rows[row.key] != nil && r.stampAt(row.at) != "" && visible.hasComputedKey(row)
 	})
-	r.optionalParts = optionalKeyParts(canonical, visible)
 	r.doubts = findDoubts(v.log, canonical, visible, r.editable)
 	return r
-}
-
-// optionalKeyParts returns the columns of visible that are blank in a record of canonical although its key is
-// computed from them, such as a middle name.
-func optionalKeyParts(canonical, visible *table) map[int]bool {
-	optional := map[int]bool{}
-	for _, row := range visible.order {
-		if canonical.rows[row.key] == nil {
-			continue
-		}
-		for _, column := range visible.blankKeySources(row) {
-			optional[column] = true
-		}
-	}
-	return optional
 }
 
 // run reviews every row, and returns the valid edits.
@@ -340,19 +322,10 @@ func (r *review) reviewExtraRow(row *tableRow) {
 // proposeNew adds the edit that inserts a row, or returns why the row is not a valid record.
 func (r *review) proposeNew(row *tableRow, edited []string) (problem string) {
 	problem = r.visible.recordProblem(row, r.shared)
-	switch {
-	case problem == "" && r.hasPartialKey(row):
-		return problemPartialKey
-	case problem == "", problem == problemComputedKey && r.computedKeys:
+	if problem == "" || problem == problemComputedKey && r.computedKeys {
 		return r.propose(row, nil, edited)
 	}
 	return problem
-}
-
-// hasPartialKey reports whether a person may still be typing the cells from which the key of a new row is computed.
-// Saving the row now would leave a record under a key such as "Eve-".
-func (r *review) hasPartialKey(row *tableRow) bool {
-	return slices.ContainsFunc(r.visible.blankKeySources(row), func(column int) bool { return !r.optionalParts[column] })
 }
 
 // reviewMissingRow reviews a row of the table that is not in the sheet. It proposes a deletion only if a person has

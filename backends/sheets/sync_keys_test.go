@@ -110,7 +110,7 @@ func TestAKeyThatIsWrittenToTheWrongRowChangesNoRecord(t *testing.T) {
 	})
 }
 
-func TestAHalfTypedRowIsNoRecord(t *testing.T) {
+func TestAPartOfAComputedKeyMayBeBlank(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		w.userSheet(nameHeader, joinedRow(2, "Ann", "Oslo"))
@@ -119,26 +119,6 @@ func TestAHalfTypedRowIsNoRecord(t *testing.T) {
 
 		w.typeRow(2, 0, joinedRow(3, "Eve", "")...)
 		w.shown(q)
-		w.wantRows(usersTitle, "Ann-Oslo|Ann|Oslo|1")
-		w.wantNotes("Users", "Not saved: the key is computed from a blank cell; fill it in, or paste the key as a value.")
-
-		w.typeRow(2, 0, joinedRow(3, "Eve", "Rome")...)
-		w.shown(q)
-		w.wantRows(usersTitle, "Ann-Oslo|Ann|Oslo|1", "Eve-Rome|Eve|Rome|1")
-		w.wantFindings(q)
-	})
-}
-
-func TestAPartOfAKeyMayBeBlankIfItIsInARecord(t *testing.T) {
-	t.Parallel()
-	one(t, func(w world) {
-		w.userSheet(nameHeader, joinedRow(2, "Ann", ""))
-		q := w.process(withNames(sheets.ImportEdits))
-		w.must(q.Initialize(w.Context()))
-
-		w.typeRow(2, 0, joinedRow(3, "Eve", "")...)
-		w.typeRow(3, 0, joinedRow(4, "", "Rome")...)
-		w.shown(q)
-		w.wantRows(usersTitle, "Ann-|Ann||1", "Eve-|Eve||1")
+		w.wantRows(usersTitle, "Ann-Oslo|Ann|Oslo|1", "Eve-|Eve||1")
 	})
 }
