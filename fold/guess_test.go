@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 )
@@ -44,4 +45,44 @@ func TestL97Guess(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestACallWithoutAGuessReadsFirst(t *testing.T) {
+	t.Parallel()
+	s := &store{record: record{1, []string{"a"}}}
+	f := write(0)
+	f.Guess = func(*store, string, []string) (record, bool) { return record{}, false }
+
+	outs, err := f.Provide(s).Call(t.Context(), "k", []string{"b"})
+
+	assert.NoError(t, err)
+	assert.EqualSlices(t, outs, []string{"b at 1"})
+	wantOps(t, s, "read", "write")
+}
+
+// The first write is stored, but its reply is lost. The retry must find that out by a read.
+func TestARetryDoesNotGuess(t *testing.T) {
+	t.Parallel()
+	s := &store{onWrite: inTurn([]error{lost})}
+	f := write(1)
+	f.Guess = func(*store, string, []string) (record, bool) { return record{}, true }
+
+	outs, err := f.Provide(s).Call(t.Context(), "k", []string{"a"})
+
+	assert.NoError(t, err)
+	assert.EqualSlices(t, outs, []string{"a was at 0"})
+	wantOps(t, s, "write", "read")
+}
+
+// A permanent failure of a guessed write leads to a read only if it says that nothing was written.
+func TestAGuessedWriteThatMayHaveHappenedEndsTheAttempt(t *testing.T) {
+	t.Parallel()
+	s := &store{onWrite: inTurn([]error{failure.New("invalid reply")})}
+	f := write(0)
+	f.Guess = func(*store, string, []string) (record, bool) { return record{}, true }
+
+	_, err := f.Provide(s).Call(t.Context(), "k", []string{"a"})
+
+	wantError(t, err, 1, fold.Writing, true)
+	wantOps(t, s, "write")
 }

@@ -82,6 +82,15 @@ func TestRecent(t *testing.T) {
 	})
 }
 
+func TestRecentIgnoresAnIDThatItHas(t *testing.T) {
+	t.Parallel()
+	var empty fold.Recent[int, int]
+
+	got := empty.Add(1, 10, 2).Add(2, 20, 2).Add(2, 30, 2)
+
+	check(t, got, window{{1, 10}, {2, 20}})
+}
+
 // Goroutines that go on from one value do not see each other's inputs.
 func TestRecentIsShared(t *testing.T) {
 	t.Parallel()
