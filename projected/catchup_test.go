@@ -228,3 +228,14 @@ func TestHealthUnderLoad(t *testing.T) {
 		})
 	}
 }
+
+// An outage must not add a write to every call, even if the text of each error is different.
+func TestOnlyTheSecondFailingCallRecordsAStall(t *testing.T) {
+	onEmptyShelf(t, func(t *testing.T, s *shelf) {
+		for n, want := range []string{"", "failure 1", "failure 1"} {
+			s.failing(func(backends.At[string, int]) error { return fmt.Errorf("failure %d", n) })
+			mustCall(t, stock.Provide(s).Call, "k", postings(n, n+1))
+			s.wantAfter(t, 0, 0, want)
+		}
+	})
+}

@@ -464,3 +464,76 @@ func TestOvertakenByATrim(t *testing.T) {
 		}
 	}
 }
+
+// faultyShelf is a shelf whose reads of entries, or whose checkpoint updates, fail with these errors.
+type faultyShelf struct {
+	*shelf
+	entriesErr, moveErr error
+}
+
+func (f faultyShelf) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[backends.At[string, int], error] {
+	if f.entriesErr == nil {
+		return f.shelf.Entries(ctx, key, from, to)
+	}
+	return func(yield func(backends.At[string, int], error) bool) {
+		yield(backends.At[string, int]{}, f.entriesErr)
+	}
+}
+
+func (f faultyShelf) Move(ctx context.Context, key string, read backends.Mark, next backends.Move) (backends.Mark, error) {
+	if f.moveErr == nil {
+		return f.shelf.Move(ctx, key, read, next)
+	}
+	return backends.Mark{}, f.moveErr
+}
+
+func TestTheRetryOfASkippedEntryReportsAFailureOfTheStore(t *testing.T) {
+	t.Parallel()
+	view := projected.Tail("shelf", faultyShelf.put)
+	tests := map[string]struct {
+		store faultyShelf
+		rows  func(backends.At[string, int]) error
+	}{
+		"reading the entry":  {faultyShelf{entriesErr: refused}, healthy},
+		"saving its success": {faultyShelf{moveErr: refused}, healthy},
+		"saving its failure": {faultyShelf{moveErr: refused}, refuse(func(int) bool { return true })},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			s := newShelf(t)
+			s.failing(refuse(func(n int) bool { return n == 1 }))
+			mustCall(t, stock.Provide(s).Call, "k", postings(0, 3))
+			s.failing(tt.rows)
+			time.Sleep(time.Minute)
+			log, err := s.Read(t.Context(), "k")
+			assert.Must(t, err)
+
+			tt.store.shelf = s
+			_, err = view.Project(tt.store, t.Context(), "k", log)
+
+			assert.ErrorIs(t, err, refused)
+		})
+	}
+}
+
+func TestATailRestoresUpTo256RowsAtOnce(t *testing.T) {
+	t.Parallel()
+	s := newShelf(t)
+	s.commitOnly(t, 0, 300)
+	var ids []string
+	for _, p := range postings(0, 300) {
+		ids = append(ids, p.ID)
+	}
+	log, err := s.ReadFor(t.Context(), "k", ids)
+	assert.Must(t, err)
+
+	var sizes []int
+	view := guardedView(func(_ context.Context, rows shelfRows) error {
+		sizes = append(sizes, len(rows))
+		return nil
+	})
+	_, err = view.Restore(s, t.Context(), "k", log, ids)
+
+	assert.NoError(t, err)
+	assert.EqualSlices(t, sizes, []int{256, 44})
+}

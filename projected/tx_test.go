@@ -207,3 +207,26 @@ func TestInTxLetsTheCommitProceed(t *testing.T) {
 		assert.NoError(t, f.Close(t.Context()))
 	})
 }
+
+// A page is bisected if the view's own time runs out. If the caller's time has run out too, the view's error stands.
+func TestInTxDoesNotBisectAfterTheDeadline(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		late := fmt.Errorf("the view is late: %w", context.DeadlineExceeded)
+		view := projected.InTx("rows", func(*txBank, context.Context, *[]int, string, []backends.At[string, int]) error {
+			time.Sleep(time.Minute)
+			return late
+		})
+		b := newTxBank()
+		assert.Must(t, view.Register(b, t.Context()))
+		mustCall(t, keep.Fold.Provide(&bank{ledger: b.LogStore}).Call, "k", paid(4))
+		log, err := b.Read(t.Context(), "k")
+		assert.Must(t, err)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err = view.Project(b, ctx, "k", log)
+
+		assert.ErrorIs(t, err, late)
+		assert.EqualSlices(t, b.ops, []string{"move"})
+	})
+}

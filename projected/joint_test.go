@@ -1,0 +1,51 @@
+package projected_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+// jointShelf runs all views of a commit as an engine does, in a transaction that is a list of their names.
+type jointShelf struct {
+	*shelf
+	tx []string
+}
+
+func (s *jointShelf) CommitWith(
+	ctx context.Context, key string, read, next txLog, _ string, write func(context.Context, any) error,
+) (txLog, error) {
+	hints := hint.Of(ctx)
+	for i := range 1 + len(hints.Views) {
+		if err := hints.Run(ctx, i, write, &s.tx); err != nil {
+			return txLog{}, err
+		}
+	}
+	return s.Commit(ctx, key, read, next)
+}
+
+func TestJoinedViewsRunInTheTransactionOfTheCommit(t *testing.T) {
+	t.Parallel()
+	named := func(name string) projected.LogView[*jointShelf, string, string, txLog] {
+		return projected.InTx(name, func(_ *jointShelf, _ context.Context, tx *[]string, _ string, _ []backends.At[string, int]) error {
+			*tx = append(*tx, name)
+			return nil
+		})
+	}
+	views := projected.Views(named("a"), projected.Views(named("b"), named("c")))
+	s := &jointShelf{shelf: newShelf(t)}
+	assert.Must(t, views.Register(s, t.Context()))
+
+	write := projected.OnLogs(posting.ident,
+		func(sum int, p posting, _ int64) (int, int, int, bool) { return sum + p.Amount, p.Amount, 0, true },
+		func(backends.At[string, int]) int { return 0 },
+		schedule.Recurs(0), views)
+	mustCall(t, write.Fold.Provide(s).Call, "k", postings(0, 1))
+
+	assert.EqualSlices(t, s.tx, []string{"a", "b", "c"})
+}
