@@ -211,6 +211,25 @@ func TestL23GoexitInTheCall(t *testing.T) {
 	})
 }
 
+func TestACallThatDoesNotReturnMayHaveWritten(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(){"Goexit": runtime.Goexit, "panic": func() { panic("boom") }} {
+		runInBubble(t, name, func(t *testing.T) {
+			p := open(t, ferry.Config{})
+			tk := p.submit("a1")
+
+			p.finish("a", func() ([]string, error) {
+				end()
+				return nil, nil
+			})
+
+			if e, ok := errors.AsType[*ferry.Error](tk.err()); !ok || !e.Unknown {
+				t.Errorf("got %v, want an unknown outcome", tk.err())
+			}
+		})
+	}
+}
+
 func TestL23GoexitBesideCloseAndGrace(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})

@@ -306,3 +306,17 @@ func TestStats(t *testing.T) {
 		p.landAll()
 	})
 }
+
+func TestTheContextOfACallHasEndedInBatchEnded(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var got error
+		p := open(t, ferry.Config{Observer: ferry.Observer{
+			BatchEnded: func(ctx context.Context, _ ferry.Batch, _ error) { got = ctx.Err() },
+		}})
+
+		p.submit("a1")
+		p.land("a")
+
+		assert.ErrorIs(t, got, context.Canceled)
+	})
+}

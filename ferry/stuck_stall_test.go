@@ -109,6 +109,10 @@ func TestLive(t *testing.T) {
 		want("later", false)
 		assert.NoError(t, assert.Err(f.Submit(t.Context(), 1)))
 		want("after another key has made progress", true)
+		pass(time.Minute)
+		want("a minute after that progress", true)
+		pass(time.Second)
+		want("later still", false)
 	})
 }
 
@@ -181,4 +185,20 @@ func TestL88ACallThatIgnoresItsDeadlineShrinksTheBatches(t *testing.T) {
 			assert.Equal(t, sizes[1] <= 4, true)
 		})
 	}
+}
+
+// The last place in the queue is reserved for keys that are not stalled.
+func TestAKeyMayUseTheReserveAgainWhenItsStalledCallReturns(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := open(t, ferry.Config{MaxQueued: 4, MaxQueuedPerKey: 3, Overflow: ferry.Wait, StallAfter: time.Second})
+		p.submit("a1", "b1", "b2", "b3", "b4")
+		pass(time.Second)
+		p.submit("a2")
+		p.wantStats(1, 3, 2)
+
+		p.land("a")
+
+		p.wantOut("a2", "b1")
+		p.landAll()
+	})
 }

@@ -1,0 +1,128 @@
+package ferry_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/schedule"
+)
+
+// probeTime is how long a call waits for a projection that is expected to hang.
+const probeTime = 100 * ms
+
+// projection is an input that says how long the projection after its commit takes, and how it ends.
+type projection struct {
+	key  int
+	took time.Duration
+	err  error
+}
+
+// projecting is a ferry whose calls run the projection of their first input as a follow-up.
+type projecting struct {
+	*ferry.Ferry[int, projection, struct{}]
+	t *testing.T
+}
+
+func newProjecting(t *testing.T, cfg ferry.Config) projecting {
+	call := func(ctx context.Context, _ int, inputs []projection) ([]struct{}, error) {
+		progress, _ := callctx.CallProgressOf(ctx)
+		progress.FollowUp(ctx, func(ctx context.Context, _ func(bool)) error {
+			if err := schedule.Sleep(ctx, inputs[0].took); err != nil {
+				return err
+			}
+			return inputs[0].err
+		})
+		return make([]struct{}, len(inputs)), nil
+	}
+
+	cfg.StallAfter = 250 * ms
+	f := ferry.PerKey(cfg, func(p projection) int { return p.key }, call)
+	t.Cleanup(func() { assert.NoError(t, f.Close(context.Background())) })
+	return projecting{f, t}
+}
+
+// wantWait submits p, and checks how long that takes.
+func (f projecting) wantWait(p projection, want time.Duration) {
+	f.t.Helper()
+	began := time.Now()
+	assert.NoError(f.t, assert.Err(f.Submit(f.t.Context(), p)))
+	assert.Equal(f.t, time.Since(began), want)
+}
+
+// abandon submits p, and leaves after a second. It returns when the call has detached the projection.
+func (f projecting) abandon(p projection) {
+	f.t.Helper()
+	ctx, cancel := context.WithCancel(f.t.Context())
+	time.AfterFunc(time.Second, cancel)
+
+	assert.ErrorIs(f.t, assert.Err(f.Submit(ctx, p)), context.Canceled)
+	pass(5 * time.Second)
+}
+
+func TestAKeyIsExpectedToHangUntilAProjectionSucceeds(t *testing.T) {
+	t.Parallel()
+	tests := map[string]struct{ batchTimeout, hang time.Duration }{
+		"it fails after five seconds": {time.Minute, 5 * time.Second},
+		"it runs out of time sooner":  {2 * time.Second, 2 * time.Second},
+	}
+	for name, tt := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			f := newProjecting(t, ferry.Config{BatchTimeout: tt.batchTimeout})
+			f.wantWait(projection{took: 5 * time.Second, err: errBoom}, tt.hang)
+
+			f.wantWait(projection{took: time.Second, err: errBoom}, probeTime)
+			pass(time.Second)
+			f.wantWait(projection{took: time.Second}, probeTime)
+			pass(time.Second)
+
+			f.wantWait(projection{took: time.Second}, time.Second)
+		})
+	}
+}
+
+func TestAllKeysAreExpectedToHangAfterEightHangs(t *testing.T) {
+	t.Parallel()
+	for hangs, want := range map[int]time.Duration{7: time.Second, 8: probeTime} {
+		runInBubble(t, fmt.Sprint(hangs), func(t *testing.T) {
+			f := newProjecting(t, ferry.Config{BatchTimeout: -1})
+			for key := range hangs {
+				f.abandon(projection{key: key, took: time.Hour})
+			}
+
+			f.wantWait(projection{key: hangs, took: time.Second}, want)
+		})
+	}
+}
+
+func TestTheObserverHearsOfAFailedProjectionThatNobodyWaitsFor(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		failures := make(chan string, 2)
+		f := newProjecting(t, ferry.Config{Observer: ferry.Observer{
+			ProjectionFailed: func(key any, err error) { failures <- fmt.Sprint(key, ": ", err) },
+		}})
+
+		f.wantWait(projection{key: 1, took: time.Second, err: errBoom}, time.Second)
+		f.abandon(projection{key: 2, took: 10 * time.Second, err: errBoom})
+		assert.Must(t, f.Close(t.Context()))
+
+		close(failures)
+		assert.Equal(t, <-failures, "2: boom")
+	})
+}
+
+func TestACloseThatRunsOutOfTimeCancelsADetachedProjection(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := newProjecting(t, ferry.Config{BatchTimeout: -1, CancelGrace: -1})
+		f.abandon(projection{took: time.Hour})
+		began := time.Now()
+
+		assert.ErrorIs(t, f.Close(ended()), context.Canceled)
+
+		assert.Equal(t, time.Since(began), 0)
+	})
+}
