@@ -230,6 +230,26 @@ func TestACallThatDoesNotReturnMayHaveWritten(t *testing.T) {
 	}
 }
 
+// unreliableError says that nothing was written, but another of its methods panics.
+type unreliableError struct{ error }
+
+func (unreliableError) NotWritten() bool { return true }
+func (unreliableError) Divisible() bool  { panic("boom") }
+
+func TestAnErrorThatPanicsLeavesTheOutcomeUnknown(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		p := open(t, ferry.Config{Linger: time.Second})
+		tk := p.submit("a1", "a2")
+		pass(time.Second)
+
+		p.finish("a", func() ([]string, error) { return nil, unreliableError{errBoom} })
+
+		if e, ok := errors.AsType[*ferry.Error](tk.err()); !ok || !e.Unknown {
+			t.Errorf("got %v, want an unknown outcome", tk.err())
+		}
+	})
+}
+
 func TestL23GoexitBesideCloseAndGrace(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})

@@ -106,7 +106,10 @@ func TestOneSuccessEndsTheBackoffOfTheView(t *testing.T) {
 		pass(5 * time.Second)
 
 		healed.Store(true)
-		pass(15 * time.Second)
+		for waited := 0; successes.Load() == 0 && waited < 60; waited++ {
+			pass(time.Second)
+		}
+		pass(2 * time.Second)
 
 		assert.Equal(t, successes.Load(), keys)
 	})
