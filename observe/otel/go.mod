@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261230140527-80f74c8224e9
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261229160910-d05099fd2534
+	github.com/goferry/goferry v0.0.0-20261230203217-ca60f208b3b9
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261230203217-ca60f208b3b9
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
