@@ -46,13 +46,13 @@ func TestAHandlerThatSucceedsAfterItsDeadlineIsCalledOnce(t *testing.T) {
 	}
 }
 
-// Each write takes 700 ms, so one heartbeat is under way at the deadline.
+// Each write takes 900 ms, so one heartbeat is under way at the deadline.
 func TestTheDeadlineDoesNotCutAHeartbeatShort(t *testing.T) {
 	run(t, func(db *database) {
 		var calls, cutShort atomic.Int64
 		db.on(bankName, opMove, func(c call) error {
 			wasRunning := c.ctx.Err() == nil
-			err := schedule.Sleep(c.ctx, 700*time.Millisecond)
+			err := schedule.Sleep(c.ctx, 900*time.Millisecond)
 			if err != nil && wasRunning {
 				cutShort.Add(1)
 			}
