@@ -29,6 +29,7 @@ var releases = []release{
 	{commit: "9764680bfa8f12a80cf97f432915750f98a7a0a6"},
 	{commit: "39af6d8d5ae836b881783fdc1fd6cda252ca585f"},
 	{commit: "00096c9a3023400d642562a60367080b12298bdd"},
+	{commit: "d5a755d61100d6849095f39220f5f1033c76e523"},
 }
 
 // redefined holds the names of 0.1 that 0.2 defines differently, and those built on them. No
