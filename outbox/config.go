@@ -23,6 +23,12 @@ type Config struct {
 	// record rewrites it. By default there is no window.
 	Window int
 
+	// WriteThrough stores a batch's state and rows in one transaction, if the table is a [Store] on SQLite,
+	// PostgreSQL or Google Sheets. That saves one of two writes. The batch still passes through the outbox if
+	// rows are waiting there, if the store refuses the transaction, or if the Store or its engine is wrapped.
+	// Processes with and without it can share a key. Default false.
+	WriteThrough bool
+
 	// Retry is the schedule for failed commits and projections. The default makes ten retries, with
 	// jittered pauses that grow from 10 to 200 ms.
 	Retry schedule.Schedule

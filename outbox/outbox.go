@@ -66,12 +66,6 @@ func New[S, I, Row any](
 	return write
 }
 
-// NewSweeper returns the sweeper of write on table. Run it in at least one process, or the rows that a crash
-// or an outage has left wait for their key's next batch. Do not set its Park: these records cannot be parked.
-func NewSweeper[S, I, Row any](write Pipeline[S, I, Row], table Table[Row]) *projected.Sweeper[string, string] {
-	return projected.NewSweeper(write, table, Table[Row].PendingKeys)
-}
-
 // pipeline has the functions of a [Pipeline]. It is immutable: the table holds all progress.
 //
 // Safety rests on one invariant: an entry leaves the outbox only after its row is in the table, by a write that

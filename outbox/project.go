@@ -16,9 +16,8 @@ func (p *pipeline[S, I, Row]) project(
 ) (failed projected.Projection[string], err error) {
 	entries := r.waiting()
 
-	// The assertion is for the concrete type, so that a wrapper of a Store gets to see its Insert.
-	if store, ok := table.(*Store[Row]); ok {
-		failed, err = store.settle(ctx, key, r.token, entries)
+	if settle := shortcutsOf(table).settle; settle != nil {
+		failed, err = settle(ctx, key, r.token, entries)
 		if err == nil && len(failed) == 0 {
 			return nil, nil
 		}

@@ -150,9 +150,8 @@ func (p *pipeline[S, I, Row]) encode(r Record[S, Row], outbox []Entry[Row]) ([]b
 func swap[Row any](table Table[Row], ctx context.Context, key, token string, body []byte, pending bool) (string, error) {
 	next, err := table.Swap(ctx, key, token, body, pending)
 
-	_, neverResends := table.(*Store[Row])
 	switch {
-	case err == nil || neverResends:
+	case err == nil || shortcutsOf(table).neverResends:
 		return next, err
 	case errors.Is(err, backends.ErrTooLarge), errors.Is(err, backends.ErrInvalid):
 		return "", &refusedError{err} // The store has rejected the content, and so any earlier copy of the request too.

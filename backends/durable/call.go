@@ -2,12 +2,12 @@ package durable
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/pipeline/enginecall"
 )
 
 // This file has the steps that the record stores and the log store share around each call to their engine. An operation
@@ -37,24 +37,9 @@ func invalidError(op string, key any, err error) error {
 	return &backends.Error{Op: op, Key: key, Class: backends.ErrRefused, Err: cause}
 }
 
-// engineError adds the operation and the key to an engine's error, and returns nil if err is nil. An error that is
-// not a [*backends.Error] counts as an unknown outcome. If the outcome is unknown and ctx has ended, the error of
-// ctx replaces the cause.
+// engineError adds the operation and the key to an engine's error, and returns nil if err is nil.
 func engineError(ctx context.Context, op string, key any, err error) error {
-	if err == nil {
-		return nil
-	}
-
-	wrapped := &backends.Error{Op: op, Key: key, Class: backends.ErrUnknown, Err: err}
-	if classified, ok := errors.AsType[*backends.Error](err); ok {
-		wrapped.Class = classified.Class
-		wrapped.Err = classified.Err
-	}
-
-	if ended := backends.Ended(ctx, op, key); ended != nil && errors.Is(wrapped.Class, backends.ErrUnknown) {
-		return ended
-	}
-	return wrapped
+	return enginecall.Error(ctx, op, key, err)
 }
 
 // undecodableError returns the error for stored data that this build cannot decode.

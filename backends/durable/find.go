@@ -28,7 +28,8 @@ func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (ma
 
 // ReadFor is Read followed by [RowStore.Find], in one request if the database allows that.
 func (s *RowStore[K, B, ID, Row]) ReadFor(ctx context.Context, key K, ids []ID) (backends.Record[B], map[ID]Row, error) {
-	reader, ok := As[hint.RowReader[StoredRecord, StoredRow]](s.engine)
+	// This does not use As, because a wrapper of the engine must get to see its Read and FindRows.
+	reader, ok := s.engine.(hint.RowReader[StoredRecord, StoredRow])
 	if !ok {
 		record, err := s.Read(ctx, key)
 		if err != nil {

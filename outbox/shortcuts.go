@@ -1,0 +1,26 @@
+package outbox
+
+import (
+	"context"
+
+	"github.com/goferry/goferry/projected"
+)
+
+// shortcuts are what a table offers beyond its five requests. A function that it lacks is nil.
+type shortcuts[Row any] struct {
+	getAndFind   func(ctx context.Context, key string, ids []string) (body []byte, token string, found map[string]Row, err error)
+	settle       func(ctx context.Context, key, token string, entries []Entry[Row]) (projected.Projection[string], error)
+	swapWithRows func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (next string, err error)
+
+	// neverResends says that an error of Swap can be trusted if it claims that nothing was written.
+	neverResends bool
+}
+
+// shortcutsOf returns the shortcuts of a [Store], and none for any other table. It asserts the concrete type, so that
+// a wrapper of a Store gets to see every request.
+func shortcutsOf[Row any](table Table[Row]) shortcuts[Row] {
+	if store, ok := table.(*Store[Row]); ok {
+		return *store.shortcuts
+	}
+	return shortcuts[Row]{}
+}

@@ -1,0 +1,33 @@
+package outbox
+
+import (
+	"time"
+
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+// NewSweeper returns the sweeper of write on table. Run it in at least one process, or the rows that a crash
+// or an outage has left wait for their key's next batch. Do not set its Park: these records cannot be parked.
+//
+// On Google Sheets its Every is about a minute, because each listing counts towards the quota.
+func NewSweeper[S, I, Row any](write Pipeline[S, I, Row], table Table[Row]) *projected.Sweeper[string, string] {
+	sweeper := projected.NewSweeper(write, table, Table[Row].PendingKeys)
+
+	if paced, ok := table.(pacedTable); ok && paced.minSweepPause() > 0 {
+		sweeper.Every = schedule.Spaced(paced.minSweepPause()).JitteredBetween(1, 1.2)
+	}
+	return sweeper
+}
+
+// pacedTable is a [Store], or a table that embeds one and so shares its quota.
+type pacedTable interface {
+	minSweepPause() time.Duration
+}
+
+func (s *Store[Row]) minSweepPause() time.Duration {
+	if s == nil { // A table that replaces all five requests need not set the Store that it embeds.
+		return 0
+	}
+	return s.sweepPause
+}

@@ -1,0 +1,89 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/enginecall"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+// errTwoSteps says that writeThrough has written nothing, and that the batch must pass through the outbox.
+var errTwoSteps = errors.New("outbox: the batch takes two steps")
+
+// writeThrough stores the state of next and the rows of added in one transaction: see [Config].WriteThrough.
+//
+// It judges no batch. Whatever cannot be encoded, exceeds a bound or is rejected gets its answer from the two steps.
+func (p *pipeline[S, I, Row]) writeThrough(
+	table Table[Row], ctx context.Context, key string, read, next Record[S, Row], added []Entry[Row],
+) (Record[S, Row], error) {
+	var none Record[S, Row]
+	swapWithRows := shortcutsOf(table).swapWithRows
+	if swapWithRows == nil || read.Pending() {
+		return none, errTwoSteps
+	}
+
+	encoded, err := p.entries.Encode(added)
+	if err != nil || p.exceededLimit(added, len(encoded)) != "" {
+		return none, errTwoSteps
+	}
+	body, err := p.encode(next, nil)
+	if err != nil {
+		return none, errTwoSteps
+	}
+
+	next.token, err = swapWithRows(ctx, key, read.token, body, added)
+	if mayBeCausedByRows(err) && ctx.Err() == nil {
+		return none, errTwoSteps
+	}
+	if err != nil {
+		return none, err
+	}
+
+	next.outbox = rowsByID[Row]{}
+	next.version++
+	return next, nil
+}
+
+// mayBeCausedByRows reports whether err is a refusal that a commit without the rows might not get. It need not be
+// permanent: a trigger or a lock on the rows' table must not stop commits. A throttle that asks for a pause applies to any write.
+func mayBeCausedByRows(err error) bool {
+	refusal, ok := errors.AsType[*backends.Error](err)
+	return ok && errors.Is(refusal.Class, backends.ErrRefused) && failure.After(err) == 0
+}
+
+// rowCommitter translates the write of [Config].WriteThrough for an engine. Keys and IDs are stored as they are.
+type rowCommitter[Row any] struct {
+	engine hint.RowCommitter[durable.StoredRow]
+	rows   codec.Codec[Row, []byte]
+}
+
+// swapWithRows replaces the record that has this token, which is not pending, and inserts entries. It does both or neither.
+func (c rowCommitter[Row]) swapWithRows(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (string, error) {
+	if err := backends.Ended(ctx, "commit", key); err != nil {
+		return "", err
+	}
+	read, err := recordAt[Row](key, token)
+	if err != nil {
+		return "", err
+	}
+
+	rows := make([]durable.StoredRow, len(entries))
+	for i, entry := range entries {
+		encoded, err := c.rows.Encode(entry.Row)
+		if err != nil {
+			return "", errTwoSteps
+		}
+		rows[i] = durable.StoredRow{ID: entry.ID, Body: encoded}
+	}
+
+	fence, err := c.engine.CommitWithRows(ctx, key, read.Fence, body, rows)
+	if err != nil {
+		return "", enginecall.Error(ctx, "commit", key, err)
+	}
+	return tokenOf(fence), nil
+}
