@@ -19,6 +19,9 @@ type Deposit struct {
 type Line struct{ Cents, Balance int }
 
 func book(balance int, d Deposit) (next int, row Line, rejection error) {
+	if d.ID == "" {
+		return balance, Line{}, errors.New("the deposit has no ID")
+	}
 	if balance+d.Cents < 0 {
 		return balance, Line{}, errors.New("insufficient funds")
 	}
@@ -59,4 +62,26 @@ func Example() {
 	// c projected {-200 300} false
 	// a projected {500 500} true
 	// balance: 300 <nil>
+}
+
+// A duplicate gets the first row, whatever it contains. Compare the two to notice an ID that a client has reused.
+func ExampleResult() {
+	call := write.Provide(outbox.InMemory[Line]()).Call
+
+	for _, d := range []Deposit{{"a", "ann", 500}, {"a", "ann", 500}, {"a", "ann", 900}, {"", "ann", 100}} {
+		outcomes, err := call(context.Background(), d.Account, []Deposit{d})
+		if err != nil {
+			fmt.Println("failed:", err)
+			continue
+		}
+
+		result := outcomes[0].Result
+		reused := result.Duplicate && result.Row.Cents != d.Cents
+		fmt.Println(result.Row, reused, result.Rejection)
+	}
+	// Output:
+	// {500 500} false <nil>
+	// {500 500} false <nil>
+	// {500 500} true <nil>
+	// {0 0} false the deposit has no ID
 }

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"sync"
 
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/fold"
@@ -21,14 +22,16 @@ type Result[Row any] struct {
 	// Row is the row that the step made when it accepted the input's ID. It is zero after a rejection.
 	Row Row
 	// Duplicate says that the ID had been accepted before. That may have been by an earlier attempt of the
-	// same call, whose reply was lost.
+	// same call, whose reply was lost. The inputs are not compared, so check Row if an ID may be reused.
 	Duplicate bool
 	// Rejection is the step's error. Nothing of the input is stored, so a resubmission is decided again.
+	// It is not final if an earlier write of the input had an unknown outcome, because that can still land.
 	Rejection error
 }
 
 // New returns the pipeline of a step. id returns an input's idempotency key, which must be unique within
-// its key, and the same on every retry.
+// its key, and the same on every retry. Let step reject the empty ID, or all inputs that lack one are
+// duplicates of the first. The pipeline logs one warning if that happens.
 //
 // step gets the state, which is zero for a new key, and an input that is no duplicate. It returns the next
 // state and the input's row, or an error to reject the input. Put into the row whatever the caller must be
@@ -66,7 +69,7 @@ func New[S, I, Row any](
 	return write
 }
 
-// pipeline has the functions of a [Pipeline]. It is immutable: the table holds all progress.
+// pipeline has the functions of a [Pipeline]. It keeps nothing about a key: the table holds all progress.
 //
 // Safety rests on one invariant: an entry leaves the outbox only after its row is in the table, by a write that
 // changes the record's token. So a reader of first the record and then the rows sees every entry that was committed
@@ -78,4 +81,6 @@ type pipeline[S, I, Row any] struct {
 
 	records codec.Codec[storedRecord[S, Row], []byte]
 	entries codec.Codec[[]Entry[Row], []byte]
+
+	emptyID sync.Once
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/schedule"
 )
 
 // project inserts the rows of the outbox, and removes those that were written from the record. It returns the others.
@@ -28,8 +27,7 @@ func (p *pipeline[S, I, Row]) project(
 		return failed, err
 	}
 
-	remaining := slices.DeleteFunc(entries, func(entry Entry[Row]) bool { return failed[entry.ID] == nil })
-	err = p.saveProgress(table, ctx, key, r, remaining)
+	err = p.saveProgress(table, ctx, key, r, failed)
 
 	switch {
 	case len(failed) > 0:
@@ -38,20 +36,6 @@ func (p *pipeline[S, I, Row]) project(
 		return nil, &unknownError{err} // The rows were written, whatever became of the record.
 	}
 	return nil, nil
-}
-
-// saveProgress replaces the outbox of r. It retries by itself, because a retry of the whole projection would insert
-// the same rows first. If rows and records share a quota, those could use it up every time.
-func (p *pipeline[S, I, Row]) saveProgress(table Table[Row], ctx context.Context, key string, r Record[S, Row], remaining []Entry[Row]) error {
-	body, err := p.encode(r, remaining)
-	if err != nil {
-		return err
-	}
-
-	_, err = schedule.Retry(ctx, p.config.Retry.Until(failure.IsConflict), func(ctx context.Context) (string, error) {
-		return swap(table, ctx, key, r.token, body, len(remaining) > 0)
-	})
-	return err
 }
 
 // maxReserve is the most time that insertAll leaves for the write of the record.

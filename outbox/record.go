@@ -23,6 +23,7 @@ type Record[S, Row any] struct {
 
 	token   string
 	version int64
+	body    string        // What the store has under token, if the record is pending: see rawRecord.
 	outbox  rowsByID[Row] // The entries that are not known to have a row.
 	window  rowsByID[Row] // See Config.Window.
 
@@ -40,6 +41,12 @@ const unbounded = math.MaxInt
 // Pending reports whether rows are waiting in the record.
 func (r Record[S, Row]) Pending() bool { return r.outbox != rowsByID[Row]{} }
 
+// waits reports whether the entry with this ID is in the outbox.
+func (r Record[S, Row]) waits(id string) bool {
+	_, found := r.outbox.Find(id)
+	return found
+}
+
 // find returns the row of an ID that was accepted before, as far as r knows.
 func (r Record[S, Row]) find(id string) (Row, bool) {
 	if row, ok := r.outbox.Find(id); ok {
@@ -54,7 +61,7 @@ func (r Record[S, Row]) find(id string) (Row, bool) {
 
 // status says whether the entry with this ID has its row, as far as r knows.
 func (r Record[S, Row]) status(id string) (projected.Status, error) {
-	if _, waits := r.outbox.Find(id); waits {
+	if r.waits(id) {
 		return projected.Committed, nil
 	}
 	if _, accepted := r.find(id); accepted {
@@ -130,6 +137,9 @@ func (p *pipeline[S, I, Row]) decode(body []byte, token string) (Record[S, Row],
 	record := Record[S, Row]{State: stored.State, token: token, version: stored.Version}
 	for _, entry := range stored.Outbox {
 		record.outbox = record.outbox.Add(entry.ID, entry.Row, unbounded)
+	}
+	if record.Pending() {
+		record.body = string(body)
 	}
 	if p.config.Window > 0 {
 		record.window = stored.Window

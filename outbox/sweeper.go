@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"context"
 	"time"
 
 	"github.com/goferry/goferry/projected"
@@ -10,9 +11,21 @@ import (
 // NewSweeper returns the sweeper of write on table. Run it in at least one process, or the rows that a crash
 // or an outage has left wait for their key's next batch. Do not set its Park: these records cannot be parked.
 //
+// Its OnVisit warns through package slog about a key whose rows have failed for a minute, and its OnRound about
+// listings that have. Set either to replace its warnings, or call LogTo to see every failure.
+//
 // On Google Sheets its Every is about a minute, because each listing counts towards the quota.
 func NewSweeper[S, I, Row any](write Pipeline[S, I, Row], table Table[Row]) *projected.Sweeper[string, string] {
-	sweeper := projected.NewSweeper(write, table, Table[Row].PendingKeys)
+	keys := &keyWarnings[S, Row]{keys: map[string]*pendingKey{}}
+	watched := write
+	watched.Project = func(table Table[Row], ctx context.Context, key string, r Record[S, Row]) (projected.Projection[string], error) {
+		keys.onRecord(key, r)
+		return write.Project(table, ctx, key, r)
+	}
+
+	sweeper := projected.NewSweeper(watched, table, keys.pendingKeys)
+	sweeper.OnVisit = keys.onVisit
+	sweeper.OnRound = new(roundWarnings).onRound
 
 	if paced, ok := table.(pacedTable); ok && paced.minSweepPause() > 0 {
 		sweeper.Every = schedule.Spaced(paced.minSweepPause()).JitteredBetween(1, 1.2)

@@ -18,9 +18,11 @@ import (
 var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
 
 // Await blocks until the view of key includes the entry with this ID, and returns [Projected]. If
-// ctx ends first, it returns [Committed]. It returns [Unknown] at once if the store does not hold
-// the entry, which may still be in flight. Use it to answer a client that polls after a Committed
-// result.
+// ctx ends first, it returns [Committed]. Use it to answer a client that polls after a Committed result.
+//
+// It returns [Unknown] at once if it does not find the entry. That does not show that the entry was
+// never applied: it may still be in flight, or the record may have forgotten it, as a deduplication
+// window does. So never resubmit an input that was Committed, because it could be applied twice.
 //
 // It writes nothing. It reads the store whenever this process has projected the key, and otherwise
 // with a backoff of up to two seconds. A failed read is retried unless its error is permanent.

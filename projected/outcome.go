@@ -6,8 +6,8 @@ import "errors"
 type Status int
 
 const (
-	// Unknown means that the store does not hold the input, or that its status cannot be
-	// determined. No [Outcome] has it.
+	// Unknown means that the store does not hold the input, has forgotten its ID, or could not be
+	// read. No [Outcome] has it.
 	Unknown Status = iota
 	// Projected means that the input is committed, and the view is known to include it.
 	Projected

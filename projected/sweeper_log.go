@@ -2,12 +2,11 @@ package projected
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/sweeplog"
 )
 
 // LogTo sets OnVisit and OnRound to functions that write to log. They log what each visit left
@@ -16,6 +15,7 @@ import (
 // nothing is pending, that lost a race to another write, or that reached their work limit
 // ([ErrBehind]), are logged at debug level.
 //
+// Of the entries that are left, it logs the number and up to three distinct causes, after [Redact].
 // Neither records nor inputs are logged. LogTo panics if log is nil.
 func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 	if log == nil {
@@ -30,7 +30,7 @@ func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 // sweepLogger implements the hooks that [Sweeper.LogTo] sets.
 type sweepLogger[K, ID comparable] struct {
 	log   *slog.Logger
-	quota logQuota
+	quota sweeplog.Quota
 
 	// wasStuck has what was stuck in the previous report. Only onRound uses it, and its calls do not overlap.
 	wasStuck map[Stuck]bool
@@ -46,12 +46,12 @@ func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
 	case errors.Is(err, ErrBehind):
 		l.log.Debug("the view has come further", "key", key)
 	case err != nil:
-		if l.quota.take() {
+		if l.quota.Take() {
 			l.log.Warn("sweeping failed", "key", key, "error", err)
 		}
 	case len(pending) > 0:
-		if l.quota.take() {
-			l.log.Info("still pending after a sweep", "key", key, "entries", len(pending), "causes", fmt.Sprint(pending))
+		if l.quota.Take() {
+			l.log.Info("still pending after a sweep", "key", key, "entries", len(pending), "causes", sweeplog.Causes(pending, Redact))
 		}
 	default:
 		l.log.Debug("swept", "key", key)
@@ -60,7 +60,7 @@ func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
 
 // onRound logs the number of omitted lines, a failed listing, and whatever has become stuck since its last call.
 func (l *sweepLogger[K, ID]) onRound(round Round, err error) {
-	omitted := l.quota.renew()
+	omitted := l.quota.Renew()
 	if omitted > 0 {
 		l.log.Warn("more visits failed or were stuck than were logged", "omitted", omitted, "backing_off", round.BackingOff)
 	}
@@ -86,43 +86,7 @@ func (l *sweepLogger[K, ID]) warnStuck(stuck Stuck) {
 		return
 	}
 
-	if l.quota.take() {
+	if l.quota.Take() {
 		l.log.Warn("a visit is stuck", "key", stuck.Key, took)
 	}
-}
-
-// linesPerMinute bounds the lines about single visits, so that an outage does not flood the log.
-const linesPerMinute = 20
-
-// logQuota enforces linesPerMinute. A minute begins with its first line, and lasts until renew finds it over.
-type logQuota struct {
-	mu    sync.Mutex
-	began time.Time // guarded by mu; when the first line was counted
-	lines int       // guarded by mu; the lines counted since then, including the omitted ones
-}
-
-// take counts a line, and reports whether it may be logged.
-func (q *logQuota) take() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-
-	q.lines++
-	if q.lines == 1 {
-		q.began = time.Now()
-	}
-	return q.lines <= linesPerMinute
-}
-
-// renew resets the quota if its minute is over, and then returns the number of lines omitted in that minute.
-func (q *logQuota) renew() (omitted int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-
-	if time.Since(q.began) < time.Minute {
-		return 0
-	}
-
-	omitted = max(q.lines-linesPerMinute, 0)
-	q.lines = 0
-	return omitted
 }

@@ -1,0 +1,178 @@
+package outbox
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/sweeplog"
+	"github.com/goferry/goferry/projected"
+)
+
+const (
+	// warnAfter is how long a failure must last before it is logged.
+	warnAfter = time.Minute
+	// warnAgainAfter is the pause between two warnings about the same failure.
+	warnAgainAfter = 10 * time.Minute
+)
+
+// streak is a series of failures without a success.
+type streak struct {
+	since, warned time.Time
+}
+
+// fail counts a failure, and reports whether a warning is due.
+func (s *streak) fail() bool {
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
+	return time.Since(s.since) >= warnAfter && time.Since(s.warned) >= warnAgainAfter
+}
+
+// markWarned postpones the next warning, and returns the length of the streak for this one.
+func (s *streak) markWarned() slog.Attr {
+	s.warned = time.Now()
+	return slog.Duration("for", time.Since(s.since).Round(time.Second))
+}
+
+// roundWarnings is the default OnRound of a sweeper, whose calls do not overlap.
+type roundWarnings struct {
+	listing, stuck streak
+}
+
+func (w *roundWarnings) onRound(round projected.Round, err error) {
+	switch {
+	case round.Meanwhile: // No listing has ended.
+	case err == nil:
+		w.listing = streak{}
+	case w.listing.fail():
+		slog.Warn("outbox: listing the pending keys keeps failing", w.listing.markWarned(), "error", projected.Redact(err.Error()))
+	}
+
+	// A request that ignores its context never gets to report a failure.
+	switch {
+	case len(round.Stuck) == 0:
+		w.stuck = streak{}
+	case w.stuck.fail():
+		slog.Warn("outbox: a request of the sweeper ignores its timeout", "key", round.Stuck[0].Key, w.stuck.markWarned())
+	}
+}
+
+// keyWarnings is the default OnVisit of a sweeper.
+//
+// Most failed rows are written by their key's next batch or by another process, of which no visit tells. So that two
+// short throttles do not look like one long failure, it also watches the sweeper's listings and projections.
+type keyWarnings[S, Row any] struct {
+	quota sweeplog.Quota
+
+	mu   sync.Mutex
+	keys map[string]*pendingKey // guarded by mu
+}
+
+// pendingKey is what [keyWarnings] remembers of a key that was visited.
+type pendingKey struct {
+	streak
+	waiting []string  // The IDs in the outbox before the streak began. It ends when all of them have left.
+	listed  time.Time // When the key was last known to be pending.
+}
+
+func (w *keyWarnings[S, Row]) onVisit(key string, left projected.Projection[string], err error) {
+	if failure.IsConflict(err) {
+		return
+	}
+	attrs, due := w.countVisit(key, err != nil || len(left) > 0)
+	if !due {
+		return
+	}
+
+	if err != nil {
+		attrs = append(attrs, slog.String("error", projected.Redact(err.Error())))
+	} else {
+		attrs = append(attrs, slog.Int("rows", len(left)), slog.String("causes", sweeplog.Causes(left, projected.Redact)))
+	}
+	slog.LogAttrs(context.Background(), slog.LevelWarn, "outbox: the rows of a key keep failing", attrs...)
+}
+
+// countVisit returns the first attributes of a warning, if one is due.
+func (w *keyWarnings[S, Row]) countVisit(key string, failed bool) (attrs []slog.Attr, due bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if !failed {
+		delete(w.keys, key)
+		return nil, false
+	}
+
+	pending := w.keys[key]
+	if pending == nil { // The record could not be read.
+		pending = &pendingKey{listed: time.Now()}
+		w.keys[key] = pending
+	}
+
+	w.quota.Renew()
+	if !pending.fail() || !w.quota.Take() {
+		return nil, false
+	}
+	return []slog.Attr{slog.String("key", key), pending.markWarned(), slog.Int("pending_keys", len(w.keys))}, true
+}
+
+// onRecord is called before a visit projects r.
+func (w *keyWarnings[S, Row]) onRecord(key string, r Record[S, Row]) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if pending := w.keys[key]; pending == nil || !slices.ContainsFunc(pending.waiting, r.waits) {
+		w.keys[key] = &pendingKey{waiting: r.outbox.IDs(), listed: time.Now()}
+	}
+}
+
+// pendingKeys is [Table].PendingKeys, and forgets the keys that are no longer listed.
+func (w *keyWarnings[S, Row]) pendingKeys(table Table[Row], ctx context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		began := time.Now()
+		w.forgetUnlistedSince(began.Add(-time.Hour)) // In case no listing is ever complete.
+
+		complete := true
+		for key, err := range table.PendingKeys(ctx) {
+			if err == nil {
+				w.markListed(key)
+			} else {
+				complete = false
+			}
+			if !yield(key, err) {
+				return
+			}
+		}
+
+		if complete {
+			w.forgetUnlistedSince(began)
+		}
+	}
+}
+
+func (w *keyWarnings[S, Row]) markListed(key string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if pending := w.keys[key]; pending != nil {
+		pending.listed = time.Now()
+	}
+}
+
+func (w *keyWarnings[S, Row]) forgetUnlistedSince(cutoff time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	maps.DeleteFunc(w.keys, func(_ string, pending *pendingKey) bool { return pending.listed.Before(cutoff) })
+}
+
+// warnOfEmptyID reports a duplicate with the ID "". Such inputs are more often distinct ones that lack their ID.
+func warnOfEmptyID() {
+	slog.Warn("outbox: an input with an empty ID was answered as a duplicate, and not applied; " +
+		"give each input an ID of its own, and reject the empty one in the step")
+}
