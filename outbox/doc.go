@@ -10,7 +10,8 @@
 //
 // The package owns the record of each key. A commit stores the new state together with the new rows,
 // which wait in the record's outbox. The projection inserts them into the table and then removes them from
-// the record, so a record stays as small as its state, however long its history is.
+// the record, so a record stays as small as its state, however long its history is. On a bundled
+// database, [Config].WriteThrough does both in one transaction.
 //
 // # Duplicates
 //
@@ -23,6 +24,7 @@
 // A row that is written leaves the outbox even if others fail, so rows may reach the table in any order.
 // An input whose row has failed is Committed, with that row's error, and the key's next batch or a sweeper
 // tries again. A row is never dropped: one that always fails stays in the outbox, and keeps its key pending.
+// The sweeper of [NewSweeper] then logs a warning.
 //
 // The outbox is bounded. A batch that does not fit fails with [ErrFull], and succeeds once rows have left.
 //

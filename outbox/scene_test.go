@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -23,7 +24,7 @@ const (
 )
 
 // scene sends payments for one key to random processes at random times, in virtual time. Each process also sweeps.
-// The seed decides the arrivals, but not the jitter of retries.
+// The seed decides the arrivals and the jitter, but not the order of goroutines that wake at the same time.
 type scene struct {
 	seed                     uint64
 	processes, rate, seconds int
@@ -31,8 +32,9 @@ type scene struct {
 
 	topic  bool // A row takes 20 ms, and there is a window. Otherwise eight rows take a round trip.
 	outage bool // No row is written from the 5th to the 15th second.
-	quota  bool // At most 100 rows are written in a second.
 	badRow bool // The row of badID is never written.
+
+	quota func(capacity int) func(Entry) error // If set, it lets 100 rows a second through.
 }
 
 // answer is what the caller of one payment has seen.
@@ -67,6 +69,13 @@ func (all answers) median() time.Duration {
 	return times[len(times)/2]
 }
 
+// report is the result of a scene.
+type report struct {
+	answers
+	writesPerEntry float64
+	backlog        int // The rows that were missing when the last caller had its answer.
+}
+
 // slowRows is a table whose Insert takes longer with each row.
 type slowRows struct {
 	*table
@@ -78,9 +87,40 @@ func (s slowRows) Insert(ctx context.Context, key string, entries []Entry) []err
 	return s.table.Insert(ctx, key, entries)
 }
 
+// tokenBucket is [perSecond] with a quota that refills continuously.
+func tokenBucket(capacity int) func(Entry) error {
+	tokens, refilled := float64(capacity), time.Now()
+	return func(Entry) error {
+		tokens = min(float64(capacity), tokens+float64(capacity)*time.Since(refilled).Seconds())
+		refilled = time.Now()
+		if tokens < 1 {
+			return errThrottled
+		}
+		tokens--
+		return nil
+	}
+}
+
+// seedJitter replaces the jitter of the whole process until restore is called.
+func seedJitter(seed uint64) (restore func()) {
+	var mu sync.Mutex
+	random, unseeded := rand.New(rand.NewPCG(seed, 1)), callctx.Jitter
+	callctx.Jitter = func() float64 {
+		mu.Lock()
+		defer mu.Unlock()
+		return random.Float64()
+	}
+	return func() { callctx.Jitter = unseeded }
+}
+
 // rowFault returns the scene's faults, which count the rows that they let through in *written.
 func (s scene) rowFault(written *int) func(Entry) error {
-	began, quota := time.Now(), perSecond(100)
+	began := time.Now()
+	quota := func(Entry) error { return nil }
+	if s.quota != nil {
+		quota = s.quota(100)
+	}
+
 	return func(e Entry) error {
 		age := time.Since(began)
 		switch {
@@ -88,7 +128,7 @@ func (s scene) rowFault(written *int) func(Entry) error {
 			return backends.ErrInvalid
 		case s.outage && age > 5*time.Second && age < 15*time.Second:
 			return errDown
-		case s.quota && quota(e) != nil:
+		case quota(e) != nil:
 			return errThrottled
 		}
 		*written++
@@ -96,9 +136,11 @@ func (s scene) rowFault(written *int) func(Entry) error {
 	}
 }
 
-// play also checks that the state and the rows have exactly the acknowledged payments.
-func (s scene) play(t *testing.T) (all answers, writesPerEntry float64) {
+// play also checks that the state and the rows have exactly the acknowledged payments. t must not be parallel.
+func (s scene) play(t *testing.T) (r report) {
 	t.Helper()
+	defer seedJitter(s.seed)()
+
 	synctest.Test(t, func(t *testing.T) {
 		written := 0
 		table := newTable()
@@ -108,18 +150,21 @@ func (s scene) play(t *testing.T) (all answers, writesPerEntry float64) {
 		if s.topic {
 			l = newLedger(t, slowRows{table, 20 * time.Millisecond}, outbox.Config{Window: 10})
 		}
-		all = s.submit(l)
+		r.answers = s.submit(l)
 
-		acknowledged := len(all) - all.count(answer.failed)
-		left := l.resume()
+		acknowledged := len(r.answers) - r.count(answer.failed)
+		r.backlog = acknowledged - len(table.rows)
+		r.writesPerEntry = float64(written) / float64(acknowledged)
+
+		table.rowFault = nil
+		l.resume()
 		assert.Equal(t, l.record().State.Entries, acknowledged)
-		assert.Equal(t, len(table.rows)+len(left), acknowledged)
-		writesPerEntry = float64(written) / float64(acknowledged)
+		assert.Equal(t, len(table.rows), acknowledged)
 	})
 
-	t.Logf("%d inputs: %d failed (%d full), %d committed, median %v, %.2f row writes per entry",
-		len(all), all.count(answer.failed), all.count(answer.full), all.count(answer.committed), all.median(), writesPerEntry)
-	return all, writesPerEntry
+	t.Logf("%d inputs: %d failed (%d full), %d committed, median %v, %.2f row writes per entry, backlog %d",
+		len(r.answers), r.count(answer.failed), r.count(answer.full), r.count(answer.committed), r.median(), r.writesPerEntry, r.backlog)
+	return r
 }
 
 func (s scene) submit(l ledger) answers {
