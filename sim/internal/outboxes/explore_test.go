@@ -17,6 +17,7 @@ func TestL175EveryInterleaving(t *testing.T) {
 		"a bad row":                {batches: []string{"ab", "bc"}, badRow: "a", faults: 1},
 		"a bad row and a sweeper":  {batches: []string{"ab", "c", ""}, badRow: "a"},
 		"a row that fails once":    {batches: []string{"ab", "bc"}, faults: 1},
+		"two rows that fail once":  {batches: []string{"ab", "c"}, faults: 2},
 		"a window":                 {batches: []string{"ab", "bc"}, badRow: "a", faults: 1, config: outbox.Config{Window: 3}},
 		"an outbox that gets full": {batches: []string{"ab", "c", "d"}, badRow: "a", config: outbox.Config{MaxRows: 3}},
 	} {
