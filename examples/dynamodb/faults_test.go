@@ -248,11 +248,23 @@ func TestBadPostingsFailAlone(t *testing.T) {
 	assertBooked(t, ledger, good)
 }
 
-func TestEmptyAccountAndID(t *testing.T) {
+func TestPostingsWithoutAnIDAreRejected(t *testing.T) {
+	t.Parallel()
+	ledger, good := newTable(t), deposits(1, "")
+	all := []posting{{Account: "ann", Cents: 500}, good[0], {Account: "ann", Cents: 700}}
+
+	outcomes, errs := newLanes(t, write, ledger).SubmitAll(t.Context(), all)
+	assert.Must(t, errors.Join(errs...))
+	assert.ErrorIs(t, outcomes[0].Result.Rejection, errNoID)
+	assert.ErrorIs(t, outcomes[2].Result.Rejection, errNoID)
+	assertBooked(t, ledger, good)
+}
+
+func TestEmptyAccount(t *testing.T) {
 	t.Parallel()
 	l := newLanes(t, write, newTable(t))
 	for _, duplicate := range []bool{false, true} {
-		outcome, err := l.Submit(t.Context(), posting{Cents: 7})
+		outcome, err := l.Submit(t.Context(), posting{ID: "p", Cents: 7})
 		assert.Must(t, err)
 		assert.Equal(t, outcome.Status, projected.Projected)
 		assert.Equal(t, outcome.Result.Row, line{Number: 1, Cents: 7, Balance: 7})

@@ -33,6 +33,7 @@ type line struct {
 }
 
 var (
+	errNoID     = errors.New("the posting has no ID")
 	errFunds    = errors.New("insufficient funds")
 	errOverflow = errors.New("the balance would overflow")
 )
@@ -40,6 +41,8 @@ var (
 // post is the step.
 func post(a account, p posting) (account, line, error) {
 	switch {
+	case p.ID == "": // Otherwise all postings that lack an ID would be duplicates of the first.
+		return a, line{}, errNoID
 	case p.Cents < -a.Balance:
 		return a, line{}, errFunds
 	case p.Cents > math.MaxInt64-a.Balance:

@@ -79,7 +79,7 @@ func TestPost(t *testing.T) {
 		{math.MaxInt64 - 9, errOverflow},
 	}
 	for _, test := range tests {
-		_, _, err := post(account{Balance: 10}, posting{Cents: test.cents})
+		_, _, err := post(account{Balance: 10}, posting{ID: "p", Cents: test.cents})
 		assert.Equal(t, err, test.want)
 	}
 }
