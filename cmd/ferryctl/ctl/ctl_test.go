@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 // The scripts run on SQLite here, and on the servers in internal/servers.
 func TestScripts(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"records", "logs", "files"} {
+	for _, dir := range []string{"records", "pipelines", "logs", "files"} {
 		script.Run(t, "testdata/"+dir, func(env *testscript.Env) error {
 			env.Setenv("STORE", "store.db")
 			env.Setenv("COPY", "copy.db")

@@ -56,7 +56,7 @@ func (s *session) confirm(format string, args ...any) error {
 	return foundf("this would permanently "+format+".\nTo accept the loss, set -force", args...)
 }
 
-// serviceKey finds the one kind that has a log for the first argument.
+// serviceKey finds the one kind that has a log for the first argument. It returns no kind if none has.
 func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, err error) {
 	kinds, err := s.chosen(ctx)
 	if err != nil {
@@ -70,9 +70,6 @@ func (s *session) serviceKey(ctx context.Context) (kind string, key erase.Key, e
 	}
 	if kind == "" && err == nil && s.Command.Name == "delete" && !s.Bool("purge") {
 		kind, key, err = s.removedKey(ctx, kinds)
-	}
-	if kind == "" && err == nil {
-		err = foundf("the store has no log %s%s", quoteKey(s.args[0]), s.quotedHint(s.args[0]))
 	}
 	return kind, key, err
 }
@@ -117,6 +114,9 @@ func (s *session) erasableKey(ctx context.Context) (service admin.Service, key e
 	kind, key, err := s.serviceKey(ctx)
 	if err != nil {
 		return service, key, err
+	}
+	if kind == "" {
+		return service, key, s.missingLog(ctx)
 	}
 	if err := checkErasable(kind); err != nil {
 		return service, key, err

@@ -20,7 +20,7 @@ func inspectCommands() []*cli.Command {
 		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
 		Action: on(inspect),
 	}, {
-		Name: "show", Usage: "print the state, latest entries and undelivered commands of a service's key, with payloads", ArgsUsage: "STORE KEY",
+		Name: "show", Usage: "print the state, latest entries and undelivered commands of a service's key, or a record and its rows, with payloads", ArgsUsage: "STORE KEY",
 		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag}, Action: on(show),
 	}, {
 		Name: "timers", Usage: "list the timers that have not fired, or those from or to a key, with payloads", ArgsUsage: "STORE [KEY]...",

@@ -15,7 +15,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 )
 
@@ -88,10 +87,10 @@ func arguments(cmd *cli.Command) ([]string, error) {
 
 // lastKey returns the key that -after names.
 //
-// Without -quoted it also takes a printed key, with or without its quotes, if only that reading names a log. This changes
+// Without -quoted it also takes a printed key, with or without its quotes, if only that reading is in source. This changes
 // the meaning of no existing key. It is limited to -after, which selects nothing for a change, and where a misread key
 // gives no error but the same page again.
-func (s *session) lastKey(ctx context.Context, logs durable.LogEngine) (string, error) {
+func (s *session) lastKey(ctx context.Context, source keySource) (string, error) {
 	text := s.String("after")
 	if s.Bool("quoted") {
 		return keyOf(s.Command, text)
@@ -106,11 +105,11 @@ func (s *session) lastKey(ctx context.Context, logs durable.LogEngine) (string, 
 	}
 
 	for _, key := range []string{text, printed} {
-		log, err := logs.ReadLog(ctx, key, nil)
+		exists, err := source.has(ctx, key)
 		if errors.Is(err, backends.ErrInvalid) { // The store can have no such key.
 			continue
 		}
-		if err != nil || log.Fence != 0 {
+		if err != nil || exists {
 			return key, err
 		}
 	}

@@ -20,7 +20,7 @@ func checkRemade(ctx context.Context, source *session) error {
 	}
 
 	for _, name := range source.StringSlice("remake") {
-		if _, err := logViewsNamed(views, name); err != nil {
+		if _, err := source.logViewsNamed(ctx, views, name); err != nil {
 			return fmt.Errorf("-remake: %w", err)
 		}
 

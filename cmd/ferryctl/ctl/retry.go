@@ -59,7 +59,7 @@ func (s *session) redrive(ctx context.Context, do func(view, context.Context, st
 	}
 	views, err := s.views(ctx)
 	if err == nil && s.IsSet("view") {
-		views, err = logViewsNamed(views, s.String("view"))
+		views, err = s.logViewsNamed(ctx, views, s.String("view"))
 	}
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (s *session) entry(ctx context.Context, name, number string) (v view, offse
 	}
 	views, err := s.views(ctx)
 	if err == nil {
-		views, err = logViewsNamed(views, name)
+		views, err = s.logViewsNamed(ctx, views, name)
 	}
 	if err != nil {
 		return v, 0, err

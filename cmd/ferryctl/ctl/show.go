@@ -33,6 +33,9 @@ func show(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	if kind == "" {
+		return showRecord(ctx, s)
+	}
 	log, err := key.Read(ctx)
 	if err != nil {
 		return err
@@ -53,6 +56,10 @@ func show(ctx context.Context, s *session) error {
 }
 
 func timers(ctx context.Context, s *session) error {
+	if s.hasOnlyRecords(ctx) { // The empty list is true, so this is no error.
+		fmt.Fprintln(s.Root().ErrWriter, adviceForRecords["timers"])
+	}
+
 	out := showJSON{Commands: []stuck.Command{}}
 	views, err := s.views(ctx)
 	for _, v := range views {

@@ -78,7 +78,7 @@ func (s *session) viewsOf(ctx context.Context, list func(context.Context) ([]str
 }
 
 // logViewsNamed returns the views of logs with this name, one per kind, or an error if there is none.
-func logViewsNamed(views []view, name string) (found []view, err error) {
+func (s *session) logViewsNamed(ctx context.Context, views []view, name string) (found []view, err error) {
 	var names []string
 	for _, v := range views {
 		if v.logs == nil {
@@ -89,10 +89,15 @@ func logViewsNamed(views []view, name string) (found []view, err error) {
 			found = append(found, v)
 		}
 	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("the store has no view %q; it has %s", name, quotedList(names))
+	if len(found) > 0 {
+		return found, nil
 	}
-	return found, nil
+
+	err = fmt.Errorf("the store has no view %q; it has %s", name, quotedList(names))
+	if s.hasOnlyRecords(ctx) {
+		return nil, s.needsLogs(err)
+	}
+	return nil, err
 }
 
 // statusJSON is what status -json prints.

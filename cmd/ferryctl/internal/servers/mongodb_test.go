@@ -29,4 +29,5 @@ func TestMongoDB(t *testing.T) {
 		t.Run(dir+" from postgres", func(t *testing.T) { script.Run(t, scripts+dir, addresses(postgres, mongodb)) })
 		t.Run(dir, func(t *testing.T) { script.Run(t, scripts+dir, addresses(mongodb, mongodb)) })
 	}
+	t.Run("pipelines", func(t *testing.T) { script.Run(t, scripts+"pipelines", addresses(mongodb, mongodb)) })
 }

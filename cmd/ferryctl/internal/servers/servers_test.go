@@ -58,6 +58,8 @@ func TestScripts(t *testing.T) {
 		{"postgres to etcd", scripts + "records", postgres, etcd},
 		{"etcd to sqlite", scripts + "records", etcd, sqlite},
 		{"etcd with TLS", scripts + "records", etcds, etcds},
+		{"pipelines on postgres", scripts + "pipelines", postgres, sqlite},
+		{"pipelines on etcd", scripts + "pipelines", etcd, sqlite},
 		{"logs to postgres", scripts + "logs", sqlite, postgres},
 		{"logs to etcd", "testdata/refused", postgres, etcd},
 		{"logs from postgres", scripts + "logs", postgres, sqlite},
