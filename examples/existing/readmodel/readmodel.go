@@ -1,0 +1,70 @@
+// Package readmodel is a ledger on package outbox whose rows are an ordinary PostgreSQL table, which anybody can query.
+//
+// Copy the directory, add schema.sql to your migrations, and use a [Table] wherever you would use outbox.OnEngine.
+// example_test.go wires it up.
+package readmodel
+
+import (
+	"errors"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/goferry/goferry/outbox"
+)
+
+// Posting is an input. A negative amount is a withdrawal.
+type Posting struct {
+	Account string
+	ID      string
+	At      time.Time // The step is pure, so its caller reads the clock.
+	Cents   int64
+	Memo    string
+}
+
+// Account is the state of a key.
+type Account struct {
+	Balance int64 `json:"balance"`
+	Lines   int64 `json:"lines"`
+}
+
+// Line is the row of an accepted posting. Rows may arrive in any order, so Number gives their true one, from 1.
+type Line struct {
+	Number  int64     `json:"number"`
+	At      time.Time `json:"at"`
+	Cents   int64     `json:"cents"`
+	Balance int64     `json:"balance"`
+	Memo    string    `json:"memo"`
+}
+
+// These are the rejections of a posting.
+var (
+	ErrNoID     = errors.New("the posting has no ID")
+	ErrMemo     = errors.New("the memo contains NUL")
+	ErrFunds    = errors.New("insufficient funds")
+	ErrOverflow = errors.New("the balance would overflow")
+)
+
+// Write is the pipeline.
+var Write = outbox.New(func(p Posting) string { return p.ID }, post, outbox.Config{})
+
+// post is the step. It also rejects what the columns cannot hold, because an accepted posting cannot be taken back.
+func post(a Account, p Posting) (Account, Line, error) {
+	switch {
+	case p.ID == "": // Otherwise all postings that lack an ID would be duplicates of the first.
+		return a, Line{}, ErrNoID
+	case strings.Contains(p.Memo, "\x00"):
+		return a, Line{}, ErrMemo
+	case p.Cents < -a.Balance:
+		return a, Line{}, ErrFunds
+	case p.Cents > math.MaxInt64-a.Balance:
+		return a, Line{}, ErrOverflow
+	}
+
+	a.Balance += p.Cents
+	a.Lines++
+
+	// This is what a timestamptz keeps, so a duplicate gets the very same line.
+	at := p.At.UTC().Truncate(time.Microsecond)
+	return a, Line{Number: a.Lines, At: at, Cents: p.Cents, Balance: a.Balance, Memo: p.Memo}, nil
+}
