@@ -1,0 +1,33 @@
+package sheetstore_test
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+)
+
+func TestReleaseD5a755d6(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it restores six spreadsheets")
+	}
+
+	dump, err := os.ReadFile("testdata/d5a755d6.json")
+	assert.Must(t, err)
+
+	var cells map[string][][]any
+	assert.Must(t, json.Unmarshal(dump, &cells))
+
+	for name, resume := range outboxtest.ResumptionsD5a755d6() {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, b book) {
+				b.restore(t, cells)
+				resume(t, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
+			})
+		})
+	}
+}

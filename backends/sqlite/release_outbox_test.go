@@ -1,0 +1,17 @@
+package sqlite_test
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+)
+
+func TestReleaseD5a755d6(t *testing.T) {
+	t.Parallel()
+	outboxtest.ResumeD5a755d6(t, func(t *testing.T) outbox.Table[outboxtest.Receipt] {
+		db := open(t, fixture(t, "d5a755d6", ""), sqlite.Config{})
+		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
+	})
+}

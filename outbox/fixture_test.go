@@ -1,0 +1,34 @@
+package outbox_test
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+)
+
+func TestReleaseD5a755d6(t *testing.T) {
+	t.Parallel()
+	dump, err := os.ReadFile("testdata/d5a755d6/table.json")
+	assert.Must(t, err)
+
+	var items map[string]struct {
+		Body    string
+		Pending bool
+		Rows    []Entry
+	}
+	assert.Must(t, json.Unmarshal(dump, &items))
+
+	outboxtest.ResumeD5a755d6(t, func(t *testing.T) outbox.Table[Receipt] {
+		restored := newTable()
+		for key, item := range items {
+			assert.Must(t, assert.Err(restored.Swap(t.Context(), key, "", []byte(item.Body), item.Pending)))
+			assert.Must(t, errors.Join(restored.Insert(t.Context(), key, item.Rows)...))
+		}
+		return restored
+	})
+}
