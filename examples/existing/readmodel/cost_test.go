@@ -70,7 +70,7 @@ func TestCostsDoNotGrowWithTheHistory(t *testing.T) {
 		t.Skip("it fills eight tables")
 	}
 
-	const smallAccounts = `INSERT INTO line SELECT n, md5(n::text), 1, now(), 1, 1, '' FROM generate_series(1, 2000) AS n;`
+	const smallAccounts = `INSERT INTO line SELECT n % 200, md5(n::text), n, now(), 1, 1, '' FROM generate_series(1, 2000) AS n;`
 	tests := []struct{ statistics, beforeGrowth, afterGrowth string }{
 		{"none", "", ""},
 		{"of the empty table", "VACUUM ANALYZE line", ""},
