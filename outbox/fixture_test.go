@@ -13,7 +13,7 @@ import (
 
 func TestReleaseD5a755d6(t *testing.T) {
 	t.Parallel()
-	dump, err := os.ReadFile("testdata/d5a755d6/table.json")
+	dump, err := os.ReadFile("testdata/d5a755d6.json")
 	assert.Must(t, err)
 
 	var items map[string]struct {

@@ -25,7 +25,7 @@ func main() {
 	dir := must(os.MkdirTemp("", "fixture"))
 	defer os.RemoveAll(dir)
 
-	save("outbox/testdata/d5a755d6/table.json", dumpTable())
+	save("outbox/testdata/d5a755d6.json", dumpTable())
 	save("backends/sqlite/testdata/d5a755d6.sql", dumpSQLite(dir))
 	save("backends/postgres/testdata/releases/d5a755d6/dump.sql", dumpPostgres())
 	save("backends/mongodb/testdata/d5a755d6.jsonl", dumpMongoDB())
