@@ -12,14 +12,20 @@ import (
 // failure.Permanent. Wrap backends.ErrTooLarge or backends.ErrInvalid if the store will never take a
 // record, a row or an ID, so that the input at fault fails alone. A key may have any bytes, so reject those
 // that are not UTF-8 if the driver would replace them.
+//
+// A table either rejects a key, an ID or a body, or keeps it exactly and apart from all others. So it must not ignore
+// case, shorten a value, or join a key and an ID ambiguously. It may respace and reorder the JSON of a body.
 type Table[Row any] interface {
 	// Get returns the record of key and its version token, which may be a number or an ETag. The token
 	// is "" if there is no record. Get must see every write that was applied before it was called.
 	Get(ctx context.Context, key string) (body []byte, token string, err error)
 
-	// Swap stores body and pending if the record of key still has this token, or, if token is "", if there
-	// is no record. It returns a token that the key has never had. A hash of body will do, because no
+	// Swap atomically stores body and pending if the record of key still has this token, or, if token is "", if
+	// there is no record. It returns a token that the key has never had. A hash of body will do, because no
 	// body is stored twice. If the condition does not hold, the error wraps backends.ErrConflict.
+	//
+	// If pending took a second write, a fault between the two would hide the key from the sweeper. The
+	// kit of sim.ForOutbox tests that only if its Server.Dial is set.
 	Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error)
 
 	// Insert writes the rows that are absent, and returns one error per entry, in order. It is nil if the
@@ -30,7 +36,7 @@ type Table[Row any] interface {
 	// before it was called, and fail unless it has an answer for every ID. There are at most
 	// [Config].MaxRequest IDs, all different.
 	//
-	// Reject an ID here if no row can have it. Otherwise its input is committed, and its row waits for ever.
+	// Reject a key or an ID here if no row can have it. Otherwise its input is committed, and its row waits for ever.
 	// Find is never called if [Config].Window is set, and the step must then reject such IDs.
 	Find(ctx context.Context, key string, ids []string) (map[string]Row, error)
 

@@ -23,7 +23,7 @@ type faults struct {
 	childTried bool
 	// unreached names the functions that did not fail when their context expired.
 	unreached []string
-	// gaps are what the check of a backlog could not try.
+	// gaps are what earlier parts of the test could not try.
 	gaps []kit.Gap
 	// ownState says that the kit has defined the record.
 	ownState bool

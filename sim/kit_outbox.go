@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim/internal/kit"
 )
 
 // ForOutbox returns the Kit of the five requests of an [outbox.Table], with every field that a Kit needs:
@@ -18,8 +19,11 @@ import (
 // open returns a table, and config is that of your pipeline. row returns the row of an ID, which Find must
 // return unchanged. Fill in all its fields, and make the rows of different IDs differ.
 //
-// Keys and IDs come from [AnyText]. Set Key and Input if your store takes less. If config has a Window, the
-// Kit does not call Find, so set View to a function that returns each delivered ID once.
+// The table must take the short strings of [AnyText] as keys and IDs. The Kit also tries similar names, names of up
+// to 5,000 bytes and a record of 70 KB, each of which the table must either reject or keep exactly. Set Key and Input
+// only if your store takes less, because plain names switch checks off. A prefix before the default Key does not.
+//
+// If config has a Window, the Kit does not call Find, so set View to a function that returns each delivered ID once.
 //
 // If the table is a fake that can throttle, also set [Kit.RefuseRow], to a function that asserts the table's type:
 //
@@ -51,10 +55,11 @@ func ForOutbox[T outbox.Table[Row], Row any](
 	k := ForProjected(write)
 	k.Open = func(t *testing.T) outbox.Table[Row] { return open(t) }
 	k.Failure = func() error { return &backends.Error{Op: "store", Class: backends.ErrRefused} }
-	k.Key = AnyText
-	k.Input = func(_ string, n int) string { return AnyText(n) }
+	k.Key = shortText
+	k.Input = func(_ string, n int) string { return shortText(n) }
 	k.Log = func(record outbox.Record[[]string, Row]) []string { return record.State }
 	k.PendingKeys = outbox.Table[Row].PendingKeys
+	k.subject.WritesThrough = config.WriteThrough
 
 	checks := tableChecks[Row]{write: write, row: row, maxRequest: requestSize(config), finds: config.Window == 0}
 	if checks.finds {
@@ -65,7 +70,22 @@ func ForOutbox[T outbox.Table[Row], Row any](
 			_, key := k.subject.NumberedKey()
 			return key.(string)
 		}
-		checks.run(t, k.Open(t), newKey, k.Input)
+		table := k.Open(t)
+		key, other := newKey(), newKey()
+		must(t, checks.run(t.Context(), table, key, other, k.Input))
+		must(t, checks.checkBodies(t.Context(), table, newKey(), k.Input))
+
+		names := nameChecks[Row]{
+			tableChecks: checks, table: table, keys: namingOf(k.Key), input: k.Input, delivered: k.View,
+			usedKeys: map[string]bool{},
+		}
+		gaps, err := names.check(t.Context(), key, other)
+		must(t, err)
+
+		if k.Server.Dial == nil {
+			gaps = append(gaps, kit.Gap{What: "a Swap that is not atomic", Why: "needs Server.Dial"})
+		}
+		k.requestGaps = gaps
 	}
 	return k
 }

@@ -1,14 +1,12 @@
 package sim
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"testing"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
@@ -27,24 +25,21 @@ type tableChecks[Row any] struct {
 // requestSize returns the size of the largest Insert and Find of a pipeline, which the default of MaxRows bounds too.
 func requestSize(config outbox.Config) int { return min(cmp.Or(config.MaxRequest, 100), 1000) }
 
-func (c tableChecks[Row]) run(t *testing.T, table outbox.Table[Row], newKey func() string, id func(key string, n int) string) {
-	t.Helper()
-	key, other := newKey(), newKey()
+// run takes two new keys. It leaves key with the row of its first ID, and writes nothing to other.
+func (c tableChecks[Row]) run(ctx context.Context, table outbox.Table[Row], key, other string, id func(key string, n int) string) error {
 	ids := make([]string, c.maxRequest+1)
 	for n := range ids {
 		ids[n] = id(key, n)
 	}
 
-	err := c.checkRecords(t.Context(), table, key, ids[0])
+	err := c.checkRecords(ctx, table, key, ids[0])
 	if err == nil {
-		err = c.checkRows(t.Context(), table, key, other, ids)
+		err = c.checkRows(ctx, table, key, other, ids)
 	}
 	if err == nil {
-		err = c.checkInvalidKeys(t.Context(), table, other, ids[0])
+		err = c.checkInvalidKeys(ctx, table, other, ids[0])
 	}
-	if err != nil {
-		t.Errorf("sim: %v", err)
-	}
+	return err
 }
 
 // checkRecords checks Get and Swap. It leaves the record of key with the row of id, and not pending.
@@ -84,9 +79,7 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 
 // checkInvalidKeys checks that two keys which differ only in bytes that are not UTF-8 are rejected or kept apart.
 func (c tableChecks[Row]) checkInvalidKeys(ctx context.Context, table outbox.Table[Row], prefix, id string) error {
-	once := c.write
-	once.Fold.Retry = schedule.Recurs(0)
-	_, _ = once.Provide(table).Call(ctx, prefix+"\xff", []string{id}) // The table may reject the key.
+	_, _ = withoutRetries(c.write).Provide(table).Call(ctx, prefix+"\xff", []string{id}) // The table may reject the key.
 
 	if _, token, err := table.Get(ctx, prefix+"\xfe"); token != "" && err == nil {
 		return fmt.Errorf("the keys %q and %q share a record: reject keys that are not UTF-8 with backends.ErrInvalid", prefix+"\xff", prefix+"\xfe")
@@ -150,20 +143,20 @@ func (c tableChecks[Row]) checkFind(ctx context.Context, table outbox.Table[Row]
 	for _, id := range want {
 		row, ok := rows[id]
 		if !ok {
-			return fmt.Errorf("Table.Find of %d IDs lacks the row of %q, for which Insert returned no error", len(asked), id)
+			return fmt.Errorf("Table.Find of %d IDs lacks the row of %q, for which Insert returned no error.\n"+
+				"Likely cause: a request that is cut off, or, if another ID is similar, %s", len(asked), id, causeCollation)
 		}
 
-		// A pipeline promises no more of a row than its JSON has, such as the monotonic reading of a time.
-		got, _ := json.Marshal(row)
-		inserted, _ := json.Marshal(c.row(id))
-		if !bytes.Equal(got, inserted) {
-			return fmt.Errorf("Table.Find returned %s for %q, and Insert was given %s: a duplicate would get a wrong result", got, id, inserted)
+		if got, inserted := jsonOf(row), jsonOf(c.row(id)); got != inserted {
+			return fmt.Errorf("Table.Find returned %s for %q, and Insert was given %s: a duplicate would get a wrong result.\n"+
+				"Likely cause: a field that is not stored, or, if that is the row of a similar ID, %s", got, id, inserted, causeCollation)
 		}
 	}
 
 	for _, id := range asked {
 		if _, ok := rows[id]; ok && !slices.Contains(want, id) {
-			return fmt.Errorf("Table.Find returned a row for %q, which the key %q does not have: that input would be dropped", id, key)
+			return fmt.Errorf("Table.Find returned a row for %q, which the key %q does not have: that input would be dropped.\n"+
+				"Likely cause: a zero row for an absent ID, or %s", id, key, causeNoKey)
 		}
 	}
 	return nil
@@ -178,6 +171,17 @@ type lastToken[Row any] struct {
 func (l *lastToken[Row]) Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error) {
 	l.token, err = l.Table.Swap(ctx, key, token, body, pending)
 	return l.token, err
+}
+
+// jsonOf returns what a pipeline promises to keep of a row or a state. That excludes the monotonic reading of a time.
+func jsonOf(value any) string {
+	encoded, _ := json.Marshal(value)
+	return string(encoded)
+}
+
+func withoutRetries[S, Row any](write outbox.Pipeline[S, string, Row]) outbox.Pipeline[S, string, Row] {
+	write.Fold.Retry = schedule.Recurs(0)
+	return write
 }
 
 func cancelled(ctx context.Context) context.Context {

@@ -26,6 +26,19 @@ func AnyText(n int) string { return anyOf(awkwardTexts, n) }
 // returns some that are not valid UTF-8 or have a zero byte.
 func AnyBytes(n int) string { return anyOf(anyBytes, n) }
 
+var longText = strings.Repeat("long", 100)
+
+// inPlaceOfLong is what shortText has for longText. It tells a [naming] that the user has not ruled out long names.
+const inPlaceOfLong = "not long"
+
+// shortText is [AnyText] without the long string, which a table may reject. [nameChecks] tries long names instead.
+func shortText(n int) string {
+	if text := AnyText(n); text != longText {
+		return text
+	}
+	return inPlaceOfLong
+}
+
 var anyBytes = append(awkwardBytes, awkwardTexts...)
 
 func anyOf(awkward []string, n int) string {
@@ -36,7 +49,7 @@ func anyOf(awkward []string, n int) string {
 	case n < all:
 		return awkward[n-len(plain)]
 	case n == all:
-		return strings.Repeat("long", 100)
+		return longText
 	}
 	return fmt.Sprintf("%s~%d", awkward[n%len(awkward)], n)
 }

@@ -34,6 +34,8 @@ type Store struct {
 	Want    func(record any) []any
 	// Viewless says that there is no view, so that no record is ever pending.
 	Viewless bool
+	// WritesThrough says that a commit may write the view too, and then leaves its record not pending.
+	WritesThrough bool
 	// OwnMarks says that the marker is not under the record's fence, as that of a log is not: an
 	// older record may be projected, and what came later stays pending.
 	OwnMarks bool

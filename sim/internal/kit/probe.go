@@ -90,6 +90,10 @@ func (s *Store) probePut(ctx context.Context, key, record any) error {
 }
 
 func (s *Store) probeProject(ctx context.Context, key, record any) error {
+	if s.WritesThrough && !s.Pending(record) {
+		return nil // A pipeline never projects such a record.
+	}
+
 	want := s.Want(record)
 	pending, err := s.Project(Direct, ctx, key, record)
 

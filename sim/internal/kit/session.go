@@ -177,7 +177,8 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 	case Commit:
 		answered, pending := op.Answered()
 		waiting, known := op.rowsToProject(after.View)
-		needsMarker := !s.store.Viewless && (!known || len(waiting) > 0)
+		wroteThrough := s.store.WritesThrough && !pending && !after.Pending // checkState then asks for the rows.
+		needsMarker := !s.store.Viewless && !wroteThrough && (!known || len(waiting) > 0)
 		switch {
 		case seen.logs != before.logs:
 			s.broke(StaleCommit, "%s committed on a record that had been changed since it was read, and was not refused", who)

@@ -232,8 +232,8 @@ func (c crowd) projectTogether() *Violation {
 	if err != nil {
 		return broke(Accepted, "a read failed: %v", err)
 	}
-	if c.store.Rows != nil && !c.store.Pending(record) {
-		return c.complete(3) // None of the inputs has a row.
+	if (c.store.Rows != nil || c.store.WritesThrough) && !c.store.Pending(record) {
+		return c.complete(3) // No row is waiting.
 	}
 	errs := make([]error, many)
 	together(many, func(i int) { _, errs[i] = c.store.Project(Direct, c.ctx, c.key, record) })

@@ -1,0 +1,46 @@
+package durable_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim"
+)
+
+// oneStepMaps is an engine that commits a record together with its rows.
+type oneStepMaps struct {
+	*maps
+	dropsRows bool
+}
+
+func (m oneStepMaps) CommitWithRows(
+	_ context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
+) (backends.Fence, error) {
+	next := newFence()
+	return next, m.locked(key, fence, func() {
+		m.records[key] = durable.StoredRecord{Fence: next, Body: body}
+		if !m.dropsRows {
+			m.insert(key, rows)
+		}
+	})
+}
+
+func TestOutboxKitWithWriteThrough(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("runs the whole kit")
+	}
+
+	open := func(*testing.T) *outbox.Store[string] { return outbox.OnEngine[string](oneStepMaps{maps: newMaps()}) }
+	kit := sim.ForOutbox(open, outbox.Config{WriteThrough: true}, func(id string) string { return id })
+	kit.VirtualTime, kit.Histories = true, 100
+	kit.Test(t)
+
+	broken := outbox.OnEngine[string](oneStepMaps{maps: newMaps(), dropsRows: true})
+	if history := kit.Play(broken, sim.Scenario{Writers: []string{"a"}}, sim.Script()); history.Err == nil {
+		t.Errorf("a commit without its rows passed:\n%v", history)
+	}
+}
