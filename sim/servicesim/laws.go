@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/sim/internal/stack"
 )
 
 // law is an invariant, and the likely mistake if it is broken. One mistake may break several, so the
@@ -69,8 +70,8 @@ func (r *run) fail(l law, format string, args ...any) {
 // explainPanic returns where the error among args has panicked or, if work is stuck, the background work.
 func (r *run) explainPanic(l law, args []any) string {
 	for _, arg := range args {
-		if err, ok := arg.(error); ok && placeOfPanic(err) != "" {
-			return ", at " + placeOfPanic(err)
+		if err, ok := arg.(error); ok && stack.PlaceOfPanic(err) != "" {
+			return ", at " + stack.PlaceOfPanic(err)
 		}
 	}
 	if place := r.lastPanic.Load(); place != nil && l == idle {
