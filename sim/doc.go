@@ -28,7 +28,8 @@
 //
 // A failure names the broken invariant ("law"), suggests a fix and prints the history.
 //
-// [ForStep] returns a [StepKit], which property-tests a step without a store.
+// [ForOutboxStep] property-tests the step of an outbox through the same failures, in one call.
+// For the step of any other pipeline, [ForStep] returns a [StepKit], which needs no store.
 //
 // [rapid]: https://pkg.go.dev/pgregory.net/rapid
 package sim

@@ -49,7 +49,7 @@ type StepKit[I any, ID comparable, B, O any] struct {
 
 // ForStep returns the StepKit of a step. id returns an input's idempotency key, as for fold.New.
 // The step may be one for backends.Step, which works on bodies, or one for fold.New, in which case
-// the body is the whole record.
+// the body is the whole record. For the step of an outbox, use [ForOutboxStep].
 func ForStep[I any, ID comparable, B, O any](
 	id func(input I) ID, step func(body B, input I) (next B, output O, changed bool),
 ) *StepKit[I, ID, B, O] {

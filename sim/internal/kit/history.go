@@ -42,6 +42,9 @@ func (s Step) Name() string {
 	return strings.TrimSpace(s.Who + " " + s.Op + " " + s.Event)
 }
 
+// IsFault reports whether a fault or a crash was injected into the step.
+func (s Step) IsFault() bool { return s.Event != "" && s.Event != landsLate }
+
 // State is what the store holds for the key: the log and the view, and how often the log and the
 // marker have changed.
 type State struct {

@@ -69,6 +69,9 @@ type world struct {
 	network  []letter
 	options  []option
 	misled   bool // A process got an outdated read.
+
+	// program, unless it is nil, makes the calls in place of the store, and the session checks no laws.
+	program Program
 }
 
 // letter is a delayed write, which may still happen.
@@ -113,6 +116,12 @@ func (sc scenario) run(ctx context.Context, store *Store, l limits, choose func(
 }
 
 func (w *world) play(choose func(n int) int) {
+	w.interleave(choose)
+	w.epilogue()
+}
+
+// interleave runs the processes until every call has returned, or a law is broken.
+func (w *world) interleave(choose func(n int) int) {
 	for _, a := range w.scenario.actors {
 		p := &proc{w: w, calls: a.calls, handle: handle{s: w.session, name: a.name}}
 		next, stop := iter.Pull(p.live)
@@ -129,7 +138,6 @@ func (w *world) play(choose func(n int) int) {
 		}
 		w.take(w.options[choice])
 	}
-	w.epilogue()
 }
 
 // names returns the names of the options, such as "w1 commit", "w1 commit reply lost" or "w1's
@@ -157,9 +165,12 @@ func (p *proc) live(yield func(struct{}) bool) {
 		}
 		ctx, cancel := context.WithCancel(p.w.ctx)
 		p.cancel, p.dead, p.begun, p.misled = cancel, false, false, false
-		if len(c) == 0 {
+		switch {
+		case p.w.program != nil:
+			p.callProgram(ctx, retry, c)
+		case len(c) == 0:
 			p.visit(ctx, retry)
-		} else {
+		default:
 			answers, err := p.w.store.Call(p.do, retry, ctx, p.w.key, c)
 			p.answered(c, answers, err)
 		}
@@ -305,6 +316,14 @@ func (w *world) serve(p *proc, f fault) {
 	}
 	p.resume()
 	w.noteNetwork()
+}
+
+// perform performs an operation, and checks it unless a program does that.
+func (w *world) perform(ctx context.Context, who string, op Op, event string, seen stamp) error {
+	if w.program != nil {
+		return w.performUnchecked(ctx, who, op, event)
+	}
+	return w.session.perform(ctx, who, op, event, seen)
 }
 
 // note adds a step in which the store was not called.

@@ -1,0 +1,231 @@
+package stepcheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/snapshot"
+)
+
+// paired is a record of the user's pipeline, and the node that it must equal. Only the record is stored.
+type paired[S, Row any] struct {
+	record outbox.Record[S, Row]
+	node   *node
+}
+
+func (p paired[S, Row]) pending() bool { return p.record.Pending() }
+
+// answer is a snapshot of an [outbox.Result]. It has no row after a rejection.
+type answer struct {
+	row       snapshot.Value
+	duplicate bool
+	rejection error
+}
+
+func answerOf[Row any](result outbox.Result[Row]) answer {
+	if result.Rejection != nil {
+		return answer{rejection: result.Rejection}
+	}
+	return answer{row: snapshot.Of(result.Row), duplicate: result.Duplicate}
+}
+
+func (a answer) String() string {
+	switch {
+	case a.rejection != nil:
+		return "the rejection " + errorText(a.rejection)
+	case a.duplicate:
+		return fmt.Sprintf("%v as a duplicate", a.row)
+	}
+	return a.row.String()
+}
+
+// answers are those of the pipeline and of the model for one input.
+type answers struct{ got, want answer }
+
+// Call implements [kit.Program]. It runs the user's pipeline on paired records, with the numbers of inputs in their place.
+func (h *history[S, I, Row]) Call(do kit.Do, retry schedule.Schedule, ctx context.Context, batch []int) string {
+	id := func(n int) string { return h.model.inputs[n].id }
+	read := func(do kit.Do, ctx context.Context, _ string) (paired[S, Row], error) { return h.read(do, ctx, batch) }
+	commit := fold.New[error](id, read, h.step, h.commit, retry)
+	write := projected.New(commit, paired[S, Row].pending, h.project).Provide(do)
+
+	if len(batch) == 0 {
+		if _, err := write.Resume(ctx, h.key); err != nil {
+			return "failed"
+		}
+		return "done"
+	}
+
+	outcomes, err := write.Call(ctx, h.key, batch)
+	if isPanic(err) {
+		h.fail(returns, "a call failed with %s", errorText(err))
+	}
+	if err != nil || h.broken != nil {
+		return "failed"
+	}
+
+	var texts []string
+	for i, outcome := range outcomes {
+		h.checkOutcome(ctx, batch[i], outcome)
+		texts = append(texts, fmt.Sprintf("%s gets %v", nameOf(batch[i]), outcome.Result.got))
+	}
+	return strings.Join(texts, ", ")
+}
+
+func (h *history[S, I, Row]) checkOutcome(ctx context.Context, n int, outcome projected.Outcome[error, answers]) {
+	got, want := outcome.Result.got, outcome.Result.want
+
+	switch {
+	case !got.row.Equal(want.row) || got.duplicate != want.duplicate:
+		h.fail(agrees, "%s got %v, and in the model %v", nameOf(n), got, want)
+	case got.rejection != nil:
+		h.reached.rejections++
+		h.reached.lastRejection = fmt.Sprint(got.rejection)
+	case got.duplicate:
+		h.reached.duplicates++
+	case outcome.Status == projected.Projected:
+		h.checkRow(ctx, n)
+	}
+}
+
+// read reads the record as a call with this batch does.
+func (h *history[S, I, Row]) read(do kit.Do, ctx context.Context, batch []int) (read paired[S, Row], err error) {
+	var ids []string
+	var names []any
+	for _, n := range batch {
+		ids = append(ids, h.model.inputs[n].id)
+		names = append(names, nameOf(n))
+	}
+
+	err = do(ctx, h.operation(kit.Read, names, func(ctx context.Context) (err error) {
+		if len(ids) == 0 || h.hasWindow() {
+			read.record, err = h.write.Fold.Read(h.table, ctx, h.key)
+		} else {
+			read.record, err = h.write.Fold.ReadFor(h.table, ctx, h.key, ids)
+		}
+		if err != nil {
+			return err
+		}
+
+		read.node = h.committed
+		if state := snapshot.Of(read.record.State); !state.Equal(read.node.stored) {
+			h.fail(agrees, "after %v the stored state is %v, and the model has %v", namesOf(read.node.entries), state, read.node.stored)
+		}
+		return nil
+	}))
+	return read, err
+}
+
+func (h *history[S, I, Row]) step(at paired[S, Row], n int) (next paired[S, Row], out answers, changed bool) {
+	if h.broken != nil {
+		return at, out, false
+	}
+	in := h.model.inputs[n]
+
+	if row, duplicate := at.node.rowOf(in.id); duplicate {
+		next.node = at.node
+		out.want = answer{row: row, duplicate: true}
+	} else {
+		v, violation := h.model.move(at.node, n)
+		if violation != nil {
+			h.broken = violation
+			return at, out, false
+		}
+		next.node = v.to
+		out.want = answer{row: v.result.row, rejection: v.result.rejection}
+	}
+
+	if out.want.duplicate && h.hasLeftWindow(at.record, in.id) {
+		// A window must be large enough for the retries of production. That it is too small for ours is no mistake.
+		out.got = out.want
+		return at, out, false
+	}
+
+	var result outbox.Result[Row]
+	next.record, result, changed = h.write.Fold.Step(at.record, in.value)
+	out.got = answerOf(result)
+	return next, out, changed
+}
+
+// hasLeftWindow reports whether a record has forgotten an accepted ID. It makes no request.
+func (h *history[S, I, Row]) hasLeftWindow(record outbox.Record[S, Row], id string) bool {
+	if !h.hasWindow() {
+		return false
+	}
+	status, _ := h.write.Find(h.table, context.Background(), h.key, record, id)
+	return status == projected.Unknown
+}
+
+func (h *history[S, I, Row]) commit(do kit.Do, ctx context.Context, key string, read, next paired[S, Row]) (paired[S, Row], error) {
+	added := namesOf(next.node.entries[len(read.node.entries):])
+	stored := paired[S, Row]{node: next.node}
+
+	err := do(ctx, h.operation(kit.Commit, added, func(ctx context.Context) (err error) {
+		stored.record, err = h.write.Fold.Write(h.table, ctx, key, read.record, next.record)
+		if err != nil {
+			return err
+		}
+
+		if read.node != h.committed {
+			h.fail(agrees, "the commit of %v has overwritten another, because Swap took an old token", added)
+		}
+		h.committed = next.node
+		return nil
+	}))
+	return stored, err
+}
+
+func (h *history[S, I, Row]) project(do kit.Do, ctx context.Context, key string, read paired[S, Row]) (projected.Projection[string], error) {
+	return nil, do(ctx, h.operation(kit.Project, nil, func(ctx context.Context) error {
+		failed, err := h.write.Project(h.table, ctx, key, read.record)
+		for _, e := range read.node.entries {
+			if failed[e.id] != nil {
+				return fmt.Errorf("the row of %s: %w", nameOf(e.input), failed[e.id])
+			}
+		}
+		return err
+	}))
+}
+
+// operation returns an operation that makes requests to the table. It fails the history on an error that a healthy
+// table does not cause. Injected faults never pass through here.
+func (h *history[S, I, Row]) operation(kind kit.Kind, names []any, requests func(context.Context) error) kit.Op {
+	recovered := func(ctx context.Context) (err error) {
+		defer failure.Recover(&err)
+		return requests(ctx)
+	}
+
+	return kit.Op{Kind: kind, IDs: names, Run: func(ctx context.Context) error {
+		err := recovered(ctx)
+
+		switch {
+		case err == nil:
+		case errors.Is(err, backends.ErrConflict):
+			return backends.ErrConflict // The details would only widen the report.
+		case kind == kit.Commit && isRefusal(err):
+			h.reached.lastRefusal = err.Error()
+		default:
+			h.fail(serves, "the operation %q failed with %s", kind, errorText(err))
+		}
+		return err
+	}}
+}
+
+// isRefusal reports whether a batch has met a limit of the outbox or of the table.
+func isRefusal(err error) bool {
+	return errors.Is(err, outbox.ErrFull) || failure.IsPermanent(err) && !isPanic(err)
+}
+
+func isPanic(err error) bool {
+	_, ok := errors.AsType[*failure.PanicError](err)
+	return ok
+}

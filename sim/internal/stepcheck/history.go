@@ -1,0 +1,140 @@
+package stepcheck
+
+import (
+	"cmp"
+	"context"
+	"testing"
+
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/snapshot"
+)
+
+// history is the run of one plan on one key. The scheduler runs one process at a time, so it needs no lock.
+type history[S, I, Row any] struct {
+	write   outbox.Pipeline[S, I, Row]
+	table   outbox.Table[Row]
+	key     string
+	model   *model[S, I, Row]
+	reached *tally
+
+	// committed is what the table must hold. It follows the table's own answers, also those that no process gets.
+	committed *node
+	steps     []kit.Step
+	broken    *kit.Violation
+}
+
+func (s Subject[S, I, Row]) play(t *testing.T, p plan[I], reached *tally) *history[S, I, Row] {
+	var zero S
+	h := &history[S, I, Row]{
+		write: s.Write,
+		table: s.Table,
+		key:   s.Key(reached.histories),
+		model: &model[S, I, Row]{
+			t: t, step: s.Write.Fold.Step, invariant: s.Invariant, states: codec.JSON[S](), rows: codec.JSON[[]Row](),
+		},
+		reached:   reached,
+		committed: &node{stored: snapshot.Of(zero)},
+	}
+
+	if err := h.run(t.Context(), p); err != nil {
+		h.fail(returns, "%s", errorText(err))
+	}
+
+	reached.histories++
+	reached.stored += len(h.committed.entries)
+	reached.longest = max(reached.longest, len(h.committed.entries))
+	for _, step := range h.steps {
+		if step.IsFault() {
+			reached.faults++
+		}
+	}
+	return h
+}
+
+func (h *history[S, I, Row]) run(ctx context.Context, p plan[I]) (panicked error) {
+	defer failure.Recover(&panicked)
+
+	for _, s := range p {
+		h.model.inputs = append(h.model.inputs, input[I]{value: s.input, drawn: snapshot.Of(s.input)})
+	}
+	h.identifyInputs()
+	h.checkKeyIsNew(ctx)
+
+	h.steps = kit.Interleave(ctx, h, p.cast(), p.chooser())
+	h.checkEnd(ctx)
+	return nil
+}
+
+// fail keeps the first violation.
+func (h *history[S, I, Row]) fail(law kit.Law, format string, args ...any) {
+	h.broken = cmp.Or(h.broken, broke(law, format, args...))
+}
+
+// Broken implements [kit.Program].
+func (h *history[S, I, Row]) Broken() *kit.Violation { return h.broken }
+
+// Stored implements [kit.Program].
+func (h *history[S, I, Row]) Stored() string { return h.committed.stored.String() }
+
+func (h *history[S, I, Row]) hasWindow() bool { return h.write.Fold.ReadFor == nil }
+
+func (h *history[S, I, Row]) identifyInputs() {
+	for n, in := range h.model.inputs {
+		h.model.inputs[n].id = h.write.Fold.ID(in.value)
+	}
+
+	atOtherTimes(h.model.t, func() {
+		for n, in := range h.model.inputs {
+			if again := h.write.Fold.ID(in.value); again != in.id {
+				h.fail(steadyID, "%s had the ID %q, and at another time %q", nameOf(n), in.id, again)
+			}
+		}
+	})
+}
+
+func (h *history[S, I, Row]) checkKeyIsNew(ctx context.Context) {
+	if _, token, err := h.table.Get(ctx, h.key); err == nil && token != "" { // The first read reports an error.
+		h.fail(newKey, "the table already has a record for %q", h.key)
+	}
+}
+
+// checkEnd compares the table with the model, after the last sweep.
+func (h *history[S, I, Row]) checkEnd(ctx context.Context) {
+	if h.broken != nil {
+		return
+	}
+
+	if last, err := h.read(kit.Direct, ctx, nil); err == nil && last.record.Pending() {
+		h.fail(serves, "rows are still waiting after the last sweep")
+	}
+	for n := range h.model.inputs {
+		h.checkRow(ctx, n)
+	}
+}
+
+// checkRow checks that the table has the model's row for the ID of input n, or none if that ID was not accepted.
+func (h *history[S, I, Row]) checkRow(ctx context.Context, n int) {
+	if _, bundled := h.table.(*outbox.Store[Row]); h.hasWindow() && !bundled {
+		return // Such a table need not implement Find.
+	}
+
+	id := h.model.inputs[n].id
+	want, accepted := h.committed.rowOf(id)
+	rows, err := h.table.Find(ctx, h.key, []string{id})
+	row, found := rows[id]
+
+	switch {
+	case !accepted && failure.IsPermanent(err): // No row can have this ID.
+	case err != nil:
+		h.fail(serves, "Find failed for %s with %s", nameOf(n), errorText(err))
+	case found && !accepted:
+		h.fail(agrees, "the table has the row %s for %s, which was never committed", snapshot.Text(row), nameOf(n))
+	case accepted && !found:
+		h.fail(agrees, "the table has no row for %s, and the model has %v", nameOf(n), want)
+	case accepted && !snapshot.Of(row).Equal(want):
+		h.fail(agrees, "the table has the row %s for %s, and the model has %v", snapshot.Text(row), nameOf(n), want)
+	}
+}

@@ -1,0 +1,74 @@
+package stepcheck
+
+import (
+	"fmt"
+
+	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/stack"
+)
+
+// The laws that the model checks.
+var (
+	returns = kit.Law{
+		Name: "nothing panics",
+		Fix: "Return an error for an input that cannot be applied. " +
+			"The state of a new key is the zero value, whose maps and pointers are nil, and maps.Clone keeps them nil.",
+	}
+	steadyID = kit.Law{
+		Name: "an input always has the same ID",
+		Fix:  "A retry is recognized by its ID alone. Make the ID once, before the input is submitted, and put it into the input.",
+	}
+	alone = kit.Law{
+		Name: "a step depends on its state and input alone",
+		Fix: "An input may be decided again, later and by another process. If the step reads the clock, put the time into the input, " +
+			"and likewise a random value. Do not depend on a variable outside the step, or on the order of a map.",
+	}
+	pure = kit.Law{
+		Name: "a step changes nothing in place",
+		Fix: "Copy a map, a slice or the target of a pointer before you change it (maps.Clone, slices.Clone). The inputs of a batch share " +
+			"their state, so the change of a rejected input would be stored, and a row may share memory with it. A retry gets the same input again.",
+	}
+	preserved = kit.Law{
+		Name: "JSON preserves the state and the rows",
+		Fix: "Look for a field that is tagged `json:\"-\"` or that a MarshalJSON omits. Also, a number in an any comes back as a float64, " +
+			"an empty map with omitempty as nil, a time's zone as a fixed offset, and two pointers to one value as two values.",
+	}
+	storable = kit.Law{
+		Name: "what a step accepts can be stored",
+		Fix:  "Reject an input that leads to a value which JSON cannot store, such as a division of floats by zero or a text that is not UTF-8.",
+	}
+	holds = kit.Law{
+		Name: "the invariant holds",
+		Fix:  "The step probably has to reject the last of these inputs. The inputs of different callers can commit in any order.",
+	}
+)
+
+// The laws that a history checks.
+var (
+	agrees = kit.Law{
+		Name: "the store and the answers equal the model",
+		Fix: "If the test passes without Table, the table loses or alters something: look for a missing column, and test it with sim.ForOutbox. " +
+			"Otherwise the step relies on a part of the state that JSON does not preserve.",
+	}
+	serves = kit.Law{
+		Name: "the table serves every request",
+		Fix: "Test the table with sim.ForOutbox. If it takes only certain keys, set Key. " +
+			"If it will never take a row, the step must reject that input, or the row waits for ever.",
+	}
+	newKey = kit.Law{
+		Name: "each history has a new key",
+		Fix:  "Key must return a different key for each number, and none that an earlier run has left in the table.",
+	}
+)
+
+func broke(law kit.Law, format string, args ...any) *kit.Violation {
+	return &kit.Violation{Law: law, Text: fmt.Sprintf(format, args...)}
+}
+
+// errorText quotes err, with its place if it is a panic.
+func errorText(err error) string {
+	if place := stack.PlaceOfPanic(err); place != "" {
+		return fmt.Sprintf("%q at %s", err, place)
+	}
+	return fmt.Sprintf("%q", err)
+}

@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim/internal/stepcheck"
+)
+
+// OutboxStepKit tests the step of an [outbox.Pipeline] through faults. Make one with [ForOutboxStep]; the zero value
+// is not usable. All its fields are optional. It may be used by one test at a time.
+type OutboxStepKit[S, I, Row any] struct {
+	// Invariant returns an error if a state breaks a rule of yours. It is called after each accepted input, with the
+	// rows of all inputs that led to the state, the oldest first. It gets its own copies, as a reader of the store does.
+	Invariant func(state S, rows []Row) error
+
+	// Table is where the histories are stored, each under a new key. They are not removed. Test the table itself
+	// with [ForOutbox]. If the pipeline has a Window, rows are read back only from an [outbox.Store].
+	// The default is a table in memory.
+	Table outbox.Table[Row]
+
+	// Key returns the key of the n-th history, counting from 0. Table must not have that key yet. By default, keys
+	// have at most 32 lower-case letters, digits and hyphens, and differ from those of earlier runs.
+	Key func(n int) string
+
+	write  outbox.Pipeline[S, I, Row]
+	inputs *rapid.Generator[I]
+}
+
+// ForOutboxStep returns the kit of the step of write, which is the result of [outbox.New]:
+//
+//	sim.ForOutboxStep(write, deposits).Test(t)
+//
+// inputs draws the inputs of one key: all those of a history meet in one state, whatever key they name. Draw from
+// few amounts and names, so that inputs affect each other, but from many IDs, because each is accepted only once.
+// The kit adds duplicates itself.
+//
+// ForOutboxStep panics if write is the zero value, or if inputs is nil.
+func ForOutboxStep[S, I, Row any](write outbox.Pipeline[S, I, Row], inputs *rapid.Generator[I]) *OutboxStepKit[S, I, Row] {
+	if write.Fold.Step == nil || inputs == nil {
+		panic("sim: ForOutboxStep: write is the zero value, or inputs is nil")
+	}
+	return &OutboxStepKit[S, I, Row]{write: write, inputs: inputs}
+}
+
+// Test runs random histories in a subtest. In each, several writers submit batches and duplicates through refused
+// and delayed writes, lost replies and crashes. The stored state, the rows and every answer must equal those of a
+// model that applies the accepted inputs one at a time, without a store. The test also fails if the step panics,
+// modifies its arguments, depends on anything but them or breaks Invariant, and if no input is ever stored.
+//
+// Comparisons ignore what storing may change without harm, such as nil or empty and the zone of a time. They also
+// ignore the text of a rejection. A duplicate is never applied again, even if it has left the pipeline's Window.
+//
+// A failure shows the usual cause, the shrunk inputs and their history. The flags of rapid set the number of
+// histories (-rapid.checks) and replay a failure. Test must not be called from a synctest bubble.
+func (k *OutboxStepKit[S, I, Row]) Test(t *testing.T) {
+	t.Helper()
+	subject := stepcheck.Subject[S, I, Row]{Write: k.write, Inputs: k.inputs, Invariant: k.Invariant, Table: k.Table, Key: k.Key}
+
+	t.Run("step", func(t *testing.T) { // rapid panics if its test has already failed.
+		t.Helper()
+		subject.Check(t, t)
+	})
+}
