@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -65,6 +64,11 @@ func (h *History) String() string { return h.text }
 //
 // Each Kit begins with the same key. So make the Kit outside the property, or give each one an empty store.
 //
+// A failure may depend on the key, and rapid must be able to repeat it. So after a failure inside a
+// property, Play uses the same key for every other store that does not have it. For the same store,
+// it returns that failure again if the scenario, the inputs and the choices are the same. A fail
+// file does not have the key: to replay such a failure, let [Kit.Key] begin with it.
+//
 // Play panics if a field of the Kit is missing, or if Scenario.Writers has other letters than a to
 // z.
 func (k *Kit[R, E, K, I, ID, S, O]) Play(env R, s Scenario, next func(options []string) int) *History {
@@ -79,7 +83,7 @@ func (k *Kit[R, E, K, I, ID, S, O]) Play(env R, s Scenario, next func(options []
 	}
 
 	steps := stepsOf(next)
-	h, v := kit.Play(context.Background(), k.subject.Open(env), cast, next)
+	h, v := k.play(env, cast, next)
 	if v != nil {
 		text := describe(v)
 		if k.requests != nil {
