@@ -20,6 +20,9 @@ type Row struct {
 }
 
 func book(balance int, d Deposit) (next int, row Row, rejection error) {
+	if d.ID == "" {
+		return balance, Row{}, errors.New("missing ID")
+	}
 	next = balance + d.Cents
 	if next < 0 {
 		return balance, Row{}, errors.New("insufficient funds")
