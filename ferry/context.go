@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/stable/congestion"
 	"github.com/goferry/goferry/internal/stable/lazy"
 	"github.com/goferry/goferry/schedule"
 )
@@ -41,6 +42,8 @@ type callContext[K comparable, I, O any] struct {
 
 	followUpRunning atomic.Bool // Its projection is running, and counts for isInsideCall even if detached.
 	deserted        atomic.Bool // It is a lookup, and was cancelled because its callers had left.
+
+	waitsFor atomic.Pointer[congestion.Report] // nil unless the call is in a store that explains its timeouts
 
 	mu       sync.Mutex         // guards the fields below
 	standard context.Context    // supplies the Done channel; nil until Done is called

@@ -3,6 +3,8 @@ package ferry
 import (
 	"context"
 	"time"
+
+	"github.com/goferry/goferry/internal/stable/congestion"
 )
 
 // waiter represents one submitted input and the caller that waits for its answer. A waiter is in at most one list,
@@ -180,8 +182,10 @@ func (f *Ferry[K, I, O]) cancelWait(w *waiter[K, I, O]) (O, error) {
 	was := w.state
 	sent := was == inFlight || w.part != 0
 	err := &Error{Sent: sent, Unknown: was == inFlight, Err: reason}
+	var report *congestion.Report
 	if was != settled {
 		err.Key = w.lane.key
+		report = f.congestionLocked(w)
 	}
 
 	switch was {
@@ -200,6 +204,10 @@ func (f *Ferry[K, I, O]) cancelWait(w *waiter[K, I, O]) (O, error) {
 		return f.collect(w)
 	case blocked, queued:
 		f.recycleWaiter(w)
+	}
+
+	if report != nil {
+		err.Err = congestion.Explain(reason, (*report)())
 	}
 
 	var none O

@@ -34,7 +34,7 @@ var layers = []layer{
 	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share", "contract helpers retries errors"},
 	{"contract", "backends internal/pipeline/undecoded", "errors"},
 
-	{"helpers", "internal/pipeline/ internal/stable/hint internal/stable/lazy", "retries"},
+	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy", "retries"},
 	{"retries", "schedule internal/pipeline/callctx", "errors"},
 	{"errors", "failure", ""},
 }
