@@ -193,9 +193,20 @@ func (q *Queue) giveWay(ctx context.Context) error {
 	return nil
 }
 
+var errQuota = errors.New("the API quota is exhausted; allow more time, lower the request rate or raise the quota")
+
+// Congestion returns an error that names the API quota while requests have to wait for it, and otherwise nil.
+// It does no I/O and does not block.
+func (q *Queue) Congestion() error {
+	if q.client.OutOfQuota() {
+		return errQuota
+	}
+	return nil
+}
+
 // quotaError returns the error of a call whose context ended while it waited for the pacer.
 func quotaError(err error) *Error {
-	return &Error{Code: CodeConflict, Detail: "the API quota is exhausted; allow more time, lower the request rate or raise the quota", Err: err}
+	return &Error{Code: CodeConflict, Detail: errQuota.Error(), Err: err}
 }
 
 // awaitOthers waits while other processes go first. After a turn, that is a slot for each of them:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/stable/congestion"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -86,6 +87,8 @@ func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 
 	return ferry.PerKeyWeighed(config, laneOf, Transaction.weight,
 		func(ctx context.Context, id string, txs []Transaction) ([]submitted, error) {
+			defer congestion.Announce(ctx, q.Congestion)()
+
 			if txs[0].isPause() {
 				wait, cancel := patient(closing)
 				defer cancel()

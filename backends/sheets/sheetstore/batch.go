@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/settle"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/congestion"
 )
 
 // lane groups the operations that share requests. Reads have their own, so that they go on while
@@ -32,7 +33,7 @@ type result struct {
 }
 
 func (db *DB) read(ctx context.Context, table string, needs sheets.Selection) (snapshot, error) {
-	r, err := db.lanes.Submit(ctx, operation{lane: lane{table: table}, needs: needs})
+	r, err := db.await(ctx, operation{lane: lane{table: table}, needs: needs})
 	if err != nil {
 		return nil, batchFailure(err, false)
 	}
@@ -42,12 +43,26 @@ func (db *DB) read(ctx context.Context, table string, needs sheets.Selection) (s
 // write applies the changes of plan atomically, and only to the versions of the rows that plan saw.
 // If write fails, plan may still be running.
 func (db *DB) write(ctx context.Context, table string, needs sheets.Selection, plan func(snapshot) ([]change, error)) error {
-	db.flights.gather(ctx, table)
-	r, err := db.lanes.Submit(ctx, operation{lane{table, true}, needs, plan})
+	r, err := db.await(ctx, operation{lane{table, true}, needs, plan})
 	if err != nil {
 		return batchFailure(err, !failure.IsNotWritten(err))
 	}
 	return r.err
+}
+
+// await adds op to a batch and waits for its result. If the time ends behind the quota, the error says so, as does
+// that of a caller who leaves the pipeline's ferry meanwhile.
+func (db *DB) await(ctx context.Context, op operation) (result, error) {
+	defer congestion.Announce(ctx, db.queue.Congestion)()
+
+	if op.lane.writes {
+		db.flights.gather(ctx, op.lane.table)
+	}
+	r, err := db.lanes.Submit(ctx, op)
+	if err != nil {
+		return result{}, congestion.Explain(err, db.queue.Congestion())
+	}
+	return r, nil
 }
 
 // call runs a batch, in as many transactions as its size and other processes make necessary.

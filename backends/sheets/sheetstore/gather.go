@@ -36,22 +36,38 @@ func (f *flights) begin(l lane) (end func()) {
 // gather holds a write back until the callers of the previous batch have made their next read and can
 // join it. If it were sent at once, the callers would stay in two groups that take turns, each with
 // requests of its own, and the quota would last half as long.
+//
+// If the next batch has left meanwhile, the write waits for that one in the same way. In the ferry's queue
+// it would start the batch after that too early for the others, and under a steady load each write would
+// then miss one batch. There is no third round, so that no write starves.
 func (f *flights) gather(ctx context.Context, table string) {
-	f.wait(ctx, lane{table, true}, 3*linger)
-	f.wait(ctx, lane{table, false}, 0)
+	writes, reads := lane{table, true}, lane{table, false}
+	for range 2 {
+		previous := f.latestOf(writes)
+		previous.wait(ctx, 3*linger)
+		f.latestOf(reads).wait(ctx, 0)
+
+		if f.latestOf(writes) == previous {
+			return
+		}
+	}
 }
 
-// wait blocks until pause after the end of the lane's latest batch, or until ctx ends.
-func (f *flights) wait(ctx context.Context, l lane, pause time.Duration) {
+// latestOf returns nil before the lane's first batch.
+func (f *flights) latestOf(l lane) *flight {
 	f.mu.Lock()
-	batch := f.latest[l]
-	f.mu.Unlock()
-	if batch == nil {
+	defer f.mu.Unlock()
+	return f.latest[l]
+}
+
+// wait blocks until pause after the end of the batch, if there is one, or until ctx ends.
+func (f *flight) wait(ctx context.Context, pause time.Duration) {
+	if f == nil {
 		return
 	}
 	select {
-	case <-batch.done:
-		_ = schedule.Sleep(ctx, pause-time.Since(batch.ended)) // The caller's next step reports the end of ctx.
+	case <-f.done:
+		_ = schedule.Sleep(ctx, pause-time.Since(f.ended)) // The caller's next step reports the end of ctx.
 	case <-ctx.Done():
 	}
 }

@@ -2,15 +2,22 @@ package sheetstore
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ durable.RowFinder = engine{}
+var (
+	_ durable.RowFinder                                       = engine{}
+	_ hint.RowReader[durable.StoredRecord, durable.StoredRow] = engine{}
+	_ hint.RowCommitter[durable.StoredRow]                    = engine{}
+	_ hint.Rationed                                           = engine{}
+)
 
 // engine implements [durable.Engine] on the two tables of a kind.
 type engine struct {
@@ -52,12 +59,52 @@ func (e engine) Present(ctx context.Context, key string, ids []string) ([]string
 }
 
 // FindRows implements [durable.RowFinder].
-func (e engine) FindRows(ctx context.Context, key string, ids []string) (rows []durable.StoredRow, err error) {
+func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
+	if err := e.checkIDs(key, ids); err != nil {
+		return nil, err
+	}
+
 	seen, err := e.db.read(ctx, e.records, selectRows(e.deletions(key, ids)...))
 	if err != nil {
 		return nil, err
 	}
+	return e.decodeRows(seen, key, ids)
+}
 
+// ReadWithRows implements [hint.RowReader].
+func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (durable.StoredRecord, []durable.StoredRow, error) {
+	var none durable.StoredRecord
+	if err := e.checkIDs(key, ids); err != nil {
+		return none, nil, err
+	}
+
+	seen, err := e.db.read(ctx, e.records, e.selectRecord(key, e.deletions(key, ids)...))
+	if err != nil {
+		return none, nil, err
+	}
+
+	r, err := decodeRecord(seen.row(e.records, encode(key)))
+	if err != nil {
+		return none, nil, err
+	}
+	rows, err := e.decodeRows(seen, key, ids)
+	return r.StoredRecord, rows, err
+}
+
+// checkIDs fails permanently if the queue would reject every row with one of these IDs. The entry of such an ID would
+// otherwise be committed, and wait for its row for ever. Any bytes can be encoded, so only the length can be at fault.
+func (e engine) checkIDs(key string, ids []string) error {
+	var empty snapshot
+	for _, id := range ids {
+		if _, _, err := empty.tasks(e.inserts(key, []durable.StoredRow{{ID: id}})...); err != nil {
+			return rejected(fmt.Errorf("%w: the key and the ID together are too long for a row", backends.ErrInvalid))
+		}
+	}
+	return nil
+}
+
+// decodeRows returns the rows of key in seen that have one of these IDs.
+func (e engine) decodeRows(seen snapshot, key string, ids []string) (rows []durable.StoredRow, err error) {
 	for _, id := range ids {
 		row := seen.row(e.rows, rowKey(key, id))
 		if row == nil {
@@ -113,6 +160,9 @@ func (e engine) List(ctx context.Context, of durable.Listing, _ string) (keys []
 	}
 	return keys, "", err
 }
+
+// SweepPause implements [hint.Rationed]. Each listing takes one of the 60 writes a minute.
+func (engine) SweepPause() time.Duration { return time.Minute }
 
 func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
 	all, err := e.scan(ctx, e.records)

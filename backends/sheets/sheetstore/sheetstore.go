@@ -14,14 +14,16 @@
 // Keep edit import off for both tables, and run [sheets.Queue.Run] with sync and cleanup enabled.
 // Set [sheets.CleanupOptions].DiscardConflictsAfter: a race between processes leaves a failed
 // transaction in the queue, which the store has already retried. Because of the quota, set the
-// ferry's BatchTimeout to several minutes, and run the sweeper about once a minute.
+// ferry's BatchTimeout to several minutes, and run the sweeper about once a minute. With package
+// outbox, set its WriteThrough instead: the other defaults then fit one process.
 //
 // # Cost
 //
 // Concurrent operations on one kind share requests, whatever their keys. A batch of reads takes one
 // request and a batch of writes three. All count against the write quota, because only the response
 // to a write is known to be current. So a pipeline's batch, with its read, commit and projection,
-// takes 7 of the 60 requests a minute, and a batch of a [LogView] takes three.
+// takes 7 of the 60 requests a minute, or 4 with WriteThrough of package outbox. A batch of a [LogView]
+// takes three.
 //
 // Each commit, projection and row is a task in the queue until cleanup. Listings, Lag, Rows and
 // Delete read a whole table, so plan for thousands of keys.
@@ -29,7 +31,8 @@
 // # Limits
 //
 // A body, a view or a row must fit one task of the queue: just under 50,000 characters, escaped as a
-// JSON string. A key together with a row's ID may have 999 characters. Larger writes fail permanently.
+// JSON string. A key together with a row's ID may have 999 characters. Larger writes fail permanently,
+// as does Find with a longer ID.
 //
 // Delete is atomic, so it returns [backends.ErrTooLarge] for a record with more rows than fit one
 // request, about 1,000; call RemoveRows first. It leaves a row that marks the record as deleted.

@@ -155,6 +155,12 @@ func transportFailure(err error) *Failure {
 	return &Failure{Kind: Unclear}
 }
 
+// CausedByQuota reports whether err says that a request was throttled, or ran out of time behind the quota.
+func CausedByQuota(err error) bool {
+	f, ok := errors.AsType[*Failure](err)
+	return ok && f.Cause == causeQuota
+}
+
 // Rejected reports whether err says that the service refused a request as invalid.
 func Rejected(err error) bool {
 	f, ok := errors.AsType[*Failure](err)

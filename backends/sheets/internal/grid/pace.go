@@ -75,6 +75,11 @@ func (c *Client) PacedBy(p *Pacer) *Client {
 // Backlog returns how long it takes until the quota allows another write.
 func (c *Client) Backlog() time.Duration { return c.writes.callers.timeUntil(1) }
 
+// OutOfQuota reports whether a read or a write would have to wait for the pacer, or was throttled a moment ago.
+func (c *Client) OutOfQuota() bool {
+	return c.Backlog() > 0 || c.reads.callers.timeUntil(1) > 0 || c.Throttling() != ""
+}
+
 // Prepay blocks until the quota allows a write, and takes its token for the next [Client.Batch].
 // Otherwise the clients of one pacer would all go ahead on the same token. It fails only once ctx has
 // ended.
