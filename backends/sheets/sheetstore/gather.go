@@ -37,7 +37,7 @@ func (f *flights) begin(l lane) (end func()) {
 // join it. If it were sent at once, the callers would stay in two groups that take turns, each with
 // requests of its own, and the quota would last half as long.
 //
-// If the next batch has left meanwhile, the write waits for that one in the same way. In the ferry's queue
+// If the next batch has left by the end of that read, the write waits for it in the same way. In the ferry's queue
 // it would start the batch after that too early for the others, and under a steady load each write would
 // then miss one batch. There is no third round, so that no write starves.
 func (f *flights) gather(ctx context.Context, table string) {
@@ -45,8 +45,12 @@ func (f *flights) gather(ctx context.Context, table string) {
 	for range 2 {
 		previous := f.latestOf(writes)
 		previous.wait(ctx, 3*linger)
-		f.latestOf(reads).wait(ctx, 0)
 
+		read := f.latestOf(reads)
+		if !read.running() {
+			return
+		}
+		read.wait(ctx, 0)
 		if f.latestOf(writes) == previous {
 			return
 		}
@@ -58,6 +62,18 @@ func (f *flights) latestOf(l lane) *flight {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.latest[l]
+}
+
+func (f *flight) running() bool {
+	if f == nil {
+		return false
+	}
+	select {
+	case <-f.done:
+		return false
+	default:
+		return true
+	}
 }
 
 // wait blocks until pause after the end of the batch, if there is one, or until ctx ends.

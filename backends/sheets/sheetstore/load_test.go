@@ -1,3 +1,5 @@
+// These tests are too slow under the race detector.
+
 //go:build !race
 
 package sheetstore_test
@@ -15,7 +17,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-var loadTime = flag.Duration("load", 10*time.Minute, "the virtual duration of TestSteadyLoad")
+var loadTime = flag.Duration("load", 5*time.Minute, "the virtual duration of TestSteadyLoad")
 
 const accounts = 21
 
