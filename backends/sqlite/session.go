@@ -54,7 +54,9 @@ func (d *DB) sessionLocked(ctx context.Context) (*session, error) {
 // setUp prepares the statements for the given version of the schema, and installs the hooks.
 func (s *session) setUp(ctx context.Context, version int) error {
 	queries := maps.Clone(writeSQL)
-	queries[selectLog] = readSQL[selectLog] // For readOnIdleWriter.
+	for _, lookup := range []statement{selectLog, selectRecordAndRow} { // For readOnIdleWriter.
+		queries[lookup] = readSQL[lookup]
+	}
 	if err := s.stmts.prepare(ctx, s.Conn, queries, version); err != nil {
 		return err
 	}

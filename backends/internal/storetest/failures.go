@@ -79,6 +79,12 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			}
 			return err
 		}},
+		{"ReadWithRows", func() error {
+			_, _, err := e.(hint.RowReader[durable.StoredRecord, durable.StoredRow]).ReadWithRows(ctx, "a", []string{"1", "absent"})
+			return err
+		}},
+		{"CommitWithRows of a new record", func() error { return commitWithRows(ctx, e, "b", 0, rows) }},
+		{"CommitWithRows", func() error { return commitWithRows(ctx, e, "a", record.Fence, rows) }},
 		{"Rows", func() error { _, err := e.Rows(ctx, "a"); return err }},
 		{"RemoveRows", func() error { return e.RemoveRows(ctx, "a", record.Fence, []string{"1"}) }},
 		{"Kinds", func() error { _, err := kinds(ctx); return err }},
@@ -178,4 +184,9 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		}
 	}
 	return used
+}
+
+func commitWithRows(ctx context.Context, e Whole, key string, fence backends.Fence, rows []durable.StoredRow) error {
+	_, err := e.(hint.RowCommitter[durable.StoredRow]).CommitWithRows(ctx, key, fence, []byte("3"), rows)
+	return err
 }
