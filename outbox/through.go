@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"bytes"
 	"context"
 	"errors"
 
@@ -37,7 +38,9 @@ func (p *pipeline[S, I, Row]) writeThrough(
 	}
 
 	next.token, err = swapWithRows(ctx, key, read.token, body, added)
-	if mayBeCausedByRows(err) && ctx.Err() == nil {
+
+	// Once ctx has ended, a transient refusal tells the caller more than the two steps could. A permanent one would be untrue.
+	if mayBeCausedByRows(err) && (ctx.Err() == nil || failure.IsPermanent(err)) {
 		return none, errTwoSteps
 	}
 	if err != nil {
@@ -54,6 +57,16 @@ func (p *pipeline[S, I, Row]) writeThrough(
 func mayBeCausedByRows(err error) bool {
 	refusal, ok := errors.AsType[*backends.Error](err)
 	return ok && errors.Is(refusal.Class, backends.ErrRefused) && failure.After(err) == 0
+}
+
+// confirmDuplicates makes sure that a failover keeps the rows that were read with this stored body. They may be of another
+// process's commit whose outcome was unknown. After two steps, which leave an outbox in the body, there is no such doubt:
+// a row is written only after its commit.
+func (s *Store[Row]) confirmDuplicates(ctx context.Context, key string, body []byte) error {
+	if s.confirmer == nil || bytes.HasPrefix(body, []byte(`{"outbox":`)) {
+		return nil
+	}
+	return enginecall.Error(ctx, "read", key, s.confirmer.ConfirmReads(ctx))
 }
 
 // rowCommitter translates the write of [Config].WriteThrough for an engine. Keys and IDs are stored as they are.

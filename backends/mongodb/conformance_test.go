@@ -36,6 +36,7 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 			outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},
 		"long ID":  func(t *testing.T, h *handle) { outboxtest.RejectsID(t, h.Kind("test"), strings.Repeat("x", 5000)) },
+		"through":  writesThrough,
 		"copies":   func(t *testing.T, h *handle) { storetest.Copies(t, h, h.Kind) },
 		"kinds":    func(t *testing.T, h *handle) { storetest.KindsApart(t, h.Kind) },
 		"in tx":    func(t *testing.T, h *handle) { inTx(t, h, writeNow) },

@@ -22,6 +22,7 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"serve and write logs":    serving(writeLogs),
 	"serve and write shown":   serving(writeShown),
 	"serve and write batches": serving(writeBatches),
+	"serve and write through": serving(writeReceipts),
 	"write long":              childLongLog,
 	"migrate":                 childMigrate,
 	"freeze":                  childFreeze,

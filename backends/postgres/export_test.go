@@ -247,3 +247,24 @@ func (d *DB) Engine(kind string) engine { return engine{d, kind} }
 
 // ConditionNames has the name of each SQLSTATE.
 var ConditionNames = conditionNames
+
+// ThroughTexts returns the statements of CommitWithRows, which Texts omits.
+func (d *DB) ThroughTexts() map[string]string {
+	return map[string]string{"createThrough": d.throughSQL.create, "updateThrough": d.throughSQL.update, "updateOneThrough": d.throughSQL.updateOne}
+}
+
+// WriteThroughTogether commits one row to each of keys in one batch. The ID of the row becomes the record's body.
+func (d *DB) WriteThroughTogether(
+	ctx context.Context, keys []string, fences []backends.Fence, rows []durable.StoredRow,
+) (next []backends.Fence, errs []error) {
+	var ops []*throughOp
+	for i, key := range keys {
+		ops = append(ops, &throughOp{storeKey: storeKey{"test", key}, fence: int64(fences[i]), body: []byte(rows[i].ID), rows: rows[i : i+1]})
+	}
+
+	errs = d.writeThrough(ctx, ops)
+	for _, op := range ops {
+		next = append(next, op.newFence)
+	}
+	return next, errs
+}

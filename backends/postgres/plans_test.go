@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -112,6 +113,7 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 		useRecords(t, db, phase)
 		useLogs(t, db, phase)
 		all, _ := db.Texts()
+		maps.Copy(all, db.ThroughTexts())
 		for name, text := range all {
 			if len(plans[text]) == 0 && !strings.HasPrefix(text, "LOCK") && name != "takeTurn" {
 				t.Errorf("%s: %s has not run", phase, name)
@@ -137,6 +139,9 @@ func useRecords(t *testing.T, db *postgres.DB, key string) {
 	noError(t, db.CommitTogether(ctx, both, []backends.Fence{fence(key), fence("hot")})[0])
 	noError(t, db.SettleTogether(ctx, both, fence(key))[0])
 	noError(t, e.Settle(ctx, "hot", fence("hot"), body, rows))
+	must(e.CommitWithRows(ctx, "new "+key, 0, body, rows))
+	must(e.CommitWithRows(ctx, "hot", fence("hot"), body, rows))
+	must(e.CommitWithRows(ctx, "hot", fence("hot"), body, append(rows, durable.StoredRow{ID: "new " + key, Body: body})))
 	noError(t, e.Put(ctx, key, rows))
 	noError(t, e.PutView(ctx, key, fence(key), body))
 	must(e.View(ctx, key))

@@ -55,6 +55,12 @@ func TestPooler(t *testing.T) {
 				t.Parallel()
 				inBatches(t, newPool(t, pooler.ConnString("postgres"), set))
 			})
+			t.Run("write through", func(t *testing.T) {
+				t.Parallel()
+				db := open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t))
+				commitsWhileRowsAreLocked(t, db)
+				rejectsRows(t, db, addRowCheck, dropRowCheck)
+			})
 			t.Run("witnesses", func(t *testing.T) {
 				t.Parallel()
 				checksWitnesses(t, newPool(t, pooler.ConnString("postgres"), set))

@@ -2,11 +2,15 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"hash/crc32"
 	"slices"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // synchronous is an SQL condition: commits of this session wait for a standby.
@@ -40,6 +44,15 @@ func (u *unconfirmed) countersOf(key string) (commits, confirmed *atomic.Uint32)
 	return &counts.commits, &counts.confirmed
 }
 
+// noteFailure counts a commit of key that has failed with err, if its outcome is unknown. It may be visible although the
+// synchronous standby lacks it, so the next read of the key must wait for the standby: see confirmRecord.
+func (u *unconfirmed) noteFailure(key string, err error) {
+	if errors.Is(err, backends.ErrUnknown) {
+		commits, _ := u.countersOf(key)
+		commits.Add(1)
+	}
+}
+
 // confirmRecord waits for the standby if a commit of key has had an unknown outcome since the last such wait.
 func (d *DB) confirmRecord(ctx context.Context, key string) error {
 	commits, confirmed := d.unconfirmed.countersOf(key)
@@ -53,6 +66,16 @@ func (d *DB) confirmRecord(ctx context.Context, key string) error {
 	}
 	confirmed.Store(n)
 	return nil
+}
+
+var _ hint.ReadConfirmer = engine{}
+
+// ConfirmReads implements [hint.ReadConfirmer]. Without a synchronous standby it sends nothing.
+func (e engine) ConfirmReads(ctx context.Context) error {
+	if !e.replicated.Load() {
+		return nil
+	}
+	return classify(ctx, e.awaitStandby(ctx))
 }
 
 // closeStandbyConns closes the idle connections of pool that lead to a standby, so that the next Open may

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
@@ -22,21 +23,26 @@ const (
 )
 
 // The bounds are small, so that histories reach them.
-var write = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2)})
+var (
+	write        = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2)})
+	writeThrough = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2), WriteThrough: true})
+)
 
 // history is one run of the simulation. Its processes are coroutines, so only one runs at a time, and the seed decides
 // everything.
 type history struct {
 	ctx    context.Context
 	store  *outbox.Store[Receipt]
+	engine ThroughEngine // That of store, or nil if no process has WriteThrough.
 	key    string
 	random *rand.Rand
 
-	calls      int
-	told       map[string]Receipt // The first row that a caller got for each ID.
-	notWritten []int              // The calls that were told so.
-	delayed    []func()           // Writes that have timed out, and are still on their way.
-	violations []error
+	calls         int
+	writesThrough int
+	told          map[string]Receipt // The first row that a caller got for each ID.
+	notWritten    []int              // The calls that were told so.
+	delayed       []func()           // Writes that have timed out, and are still on their way.
+	violations    []error
 }
 
 // Simulate plays seeded histories, each on a key of its own. Three processes submit batches and sweep, one request
@@ -44,19 +50,39 @@ type history struct {
 func Simulate(t *testing.T, histories int, store *outbox.Store[Receipt]) {
 	t.Helper()
 	for seed := range uint64(histories) {
-		if err := play(t.Context(), store, seed); err != nil {
+		if err := newHistory(t.Context(), store, seed).play(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}
 }
 
-// play returns what went wrong in one history.
-func play(ctx context.Context, store *outbox.Store[Receipt], seed uint64) error {
-	h := &history{
+// SimulateMixed is [Simulate] on a [ThroughEngine], where two processes in three have WriteThrough.
+func SimulateMixed(t *testing.T, histories int, engine durable.Engine) {
+	t.Helper()
+	writesThrough := 0
+	for seed := range uint64(histories) {
+		h := newHistory(t.Context(), outbox.OnEngine[Receipt](engine), seed)
+		h.engine = engine.(ThroughEngine)
+		if err := h.play(); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		writesThrough += h.writesThrough
+	}
+
+	if writesThrough == 0 {
+		t.Error("no batch was sent as one transaction")
+	}
+}
+
+func newHistory(ctx context.Context, store *outbox.Store[Receipt], seed uint64) *history {
+	return &history{
 		ctx: ctx, store: store, key: fmt.Sprint("key-", seed),
 		random: rand.New(rand.NewPCG(seed, 0)), told: map[string]Receipt{},
 	}
+}
 
+// play returns what went wrong in the history.
+func (h *history) play() error {
 	var advance [processes]func() (struct{}, bool)
 	var crash [processes]func()
 	for i := range processes {
@@ -92,22 +118,29 @@ func play(ctx context.Context, store *outbox.Store[Receipt], seed uint64) error 
 // runProcess submits and sweeps until it crashes. It yields before each request.
 func (h *history) runProcess(yield func(struct{}) bool) {
 	faulty := &faultyTable{Store: h.store, history: h, yield: yield}
+
+	pipeline, withFaults := write, outbox.Table[Receipt](faulty)
+	if h.engine != nil && h.random.IntN(3) > 0 {
+		faulty.neverResends = true
+		pipeline, withFaults = writeThrough, outbox.OnEngine[Receipt](faultyEngine{h.engine, faulty})
+	}
+
 	for faulty.awaitTurn() {
 		// Without the wrapper, the pipeline projects in one transaction. Its requests then have no faults.
-		var table outbox.Table[Receipt] = faulty
+		table := withFaults
 		if h.random.IntN(8) == 0 {
 			table = h.store
 		}
 
 		if h.random.IntN(5) == 0 {
-			_, _ = write.Provide(table).Resume(h.ctx, h.key) // A sweep promises nothing to a caller.
+			_, _ = pipeline.Provide(table).Resume(h.ctx, h.key) // A sweep promises nothing to a caller.
 			continue
 		}
-		h.submit(table, faulty)
+		h.submit(pipeline, table, faulty)
 	}
 }
 
-func (h *history) submit(table outbox.Table[Receipt], process *faultyTable) {
+func (h *history) submit(pipeline outbox.Pipeline[Account, Payment, Receipt], table outbox.Table[Receipt], process *faultyTable) {
 	h.calls++
 	call := h.calls
 
@@ -117,7 +150,7 @@ func (h *history) submit(table outbox.Table[Receipt], process *faultyTable) {
 		batch[i] = Payment{ID: fmt.Sprint("id-", n), Cents: n - 4, Call: call}
 	}
 
-	outcomes, err := write.Provide(table).Call(h.ctx, h.key, batch)
+	outcomes, err := pipeline.Provide(table).Call(h.ctx, h.key, batch)
 	switch {
 	case process.crashed:
 		return

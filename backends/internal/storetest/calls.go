@@ -52,6 +52,9 @@ var Calls = []Call{
 	{"Settle", "key text", true, func(e Whole, a Args) error {
 		return e.Settle(a, a.Key, 1, nil, []durable.StoredRow{{ID: a.Text, Body: []byte{}}})
 	}},
+	{"CommitWithRows", "key text", true, func(e Whole, a Args) error {
+		return commitWithRows(a, e, a.Key, 1, []durable.StoredRow{{ID: a.Text, Body: []byte{}}})
+	}},
 	{"Put", "key text", true, func(e Whole, a Args) error {
 		return e.Put(a, a.Key, []durable.StoredRow{{ID: a.Text, Body: []byte{}}})
 	}},

@@ -1,0 +1,61 @@
+package mongodb_test
+
+import (
+	"fmt"
+	"testing"
+
+	"go.mongodb.org/mongo-driver/v2/bson"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+)
+
+// writesThrough is a part of the conformance tests. It includes L177.
+func writesThrough(t *testing.T, h *handle) {
+	engine := h.Kind("test")
+	for _, id := range []string{"a", "b"} {
+		before := h.Stats().Transactions
+		_, err := outboxtest.Pay(t.Context(), outbox.OnEngine[outboxtest.Receipt](engine), outbox.Config{WriteThrough: true}, "k", id)
+		assert.Must(t, err)
+		assert.Equal(t, h.Stats().Transactions-before, 1)
+	}
+
+	validate := func(validator bson.M) {
+		command := bson.D{{Key: "collMod", Value: "goferry"}, {Key: "validator", Value: validator}}
+		assert.Must(t, h.database.RunCommand(t.Context(), command).Err())
+	}
+	outboxtest.FallsBack(t, engine, "bad", func() (mend func()) {
+		validate(bson.M{"seq": bson.M{"$exists": false}})
+		return func() { validate(bson.M{}) }
+	})
+	outboxtest.AllOrNothing(t, engine, durable.StoredRow{ID: "large", Body: make([]byte, 15<<20)})
+}
+
+func TestWriteThroughKit(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("makes thousands of requests")
+	}
+	engine := newDB(t, replicaSet).Kind("test")
+	outboxtest.SimulateMixed(t, 3, engine)
+
+	kit := outboxtest.ThroughKit(func(*testing.T) *outbox.Store[outboxtest.Receipt] { return outbox.OnEngine[outboxtest.Receipt](engine) })
+	kit.Histories = 5
+	kit.Test(t)
+}
+
+func BenchmarkOutbox(b *testing.B) {
+	for _, through := range []bool{false, true} {
+		b.Run(fmt.Sprint("WriteThrough=", through), func(b *testing.B) {
+			store := outbox.OnEngine[outboxtest.Receipt](newDB(b, replicaSet).Kind("test"))
+			write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{WriteThrough: through}).Provide(store)
+
+			for n := 0; b.Loop(); n++ {
+				_, err := write.Call(b.Context(), "k", []outboxtest.Payment{{ID: fmt.Sprint(n)}})
+				check(b, err)
+			}
+		})
+	}
+}

@@ -1,0 +1,132 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+var _ hint.RowCommitter[durable.StoredRow] = engine{}
+
+// throughOp is a commit of a record together with its rows.
+type throughOp struct {
+	storeKey
+	fence int64 // The fence that the record must still have, or 0 to create the record.
+	body  []byte
+	rows  []durable.StoredRow
+
+	newFence backends.Fence
+}
+
+func (op *throughOp) size() int { return len(op.body) + sizeOf(op.rows) }
+
+// CommitWithRows implements [hint.RowCommitter].
+//
+// Unlike the writes of a writeGroup, it is refused if a lock blocks it. The lock may be on the rows alone, as during
+// CREATE INDEX, and then the caller's Commit succeeds at once. If the record is locked, that Commit does the waiting.
+func (e engine) CommitWithRows(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
+) (backends.Fence, error) {
+	op := &throughOp{storeKey: storeKey{e.kind, key}, fence: int64(fence), body: body, rows: rows}
+	if err := e.checkWrite(key, op.size(), idsOf(rows)); err != nil {
+		return 0, classify(ctx, err)
+	}
+
+	// A record that was locked the last time could make the whole batch time out.
+	if e.gate.Suspects(lockTarget{storeKey: op.storeKey}.lockedKey()) {
+		return 0, refuseBlocked(ctx, errRowLocked)
+	}
+
+	group := e.throughUpdates
+	if fence == 0 {
+		group = e.throughCreates
+	}
+
+	if err := classify(ctx, group.Do(ctx, op)); err != nil {
+		e.unconfirmed.noteFailure(key, err)
+		return 0, err // Do not read op: if ctx has ended, the group may still be writing to it.
+	}
+	return op.newFence, nil
+}
+
+// writeThrough runs a batch in which either all operations create a record, or none does.
+func (d *DB) writeThrough(ctx context.Context, batch []*throughOp) []error {
+	return runBatch(ctx, d, batch, func(ctx context.Context, ops []*throughOp, errs []error) error {
+		sql, args := d.throughStatement(ops)
+		return d.transactOrRefuse(ctx, statement{sql, args, func(rows pgx.Rows) error {
+			var n, fence int64
+			if err := rows.Scan(&n, &fence); err != nil {
+				return err
+			}
+
+			ops[n-1].newFence = backends.Fence(fence)
+			errs[n-1] = nil
+			return nil
+		}})
+	})
+}
+
+// throughStatement returns the SQL and the arguments that write ops.
+func (d *DB) throughStatement(ops []*throughOp) (sql string, args []any) {
+	switch first := ops[0]; {
+	case first.fence == 0:
+		sql = d.throughSQL.create
+	case len(ops) == 1 && len(first.rows) == 1:
+		return d.throughSQL.updateOne, []any{first.kind, first.key, first.fence, first.body, first.rows[0].ID, first.rows[0].Body}
+	default:
+		sql = d.throughSQL.update
+	}
+
+	var (
+		fences []int64
+		bodies [][]byte
+
+		rowOps    []int64 // The number of each row's operation.
+		ids       []string
+		rowBodies [][]byte
+	)
+	for i, op := range ops {
+		fences = append(fences, op.fence)
+		bodies = append(bodies, op.body)
+
+		for _, r := range op.rows {
+			rowOps = append(rowOps, int64(i+1))
+			ids = append(ids, r.ID)
+			rowBodies = append(rowBodies, r.Body)
+		}
+	}
+
+	kinds, keys := kindsAndKeys(ops)
+	return sql, []any{kinds, keys, fences, bodies, rowOps, ids, rowBodies}
+}
+
+var pinBriefly = pinWithin(briefLockTimeout)
+
+// transactOrRefuse runs write in a transaction that fails soon and definitely if a lock or a constraint is in its way.
+//
+// pgx prepares all statements of a round trip before it runs the first, and preparing write waits for the locks on its
+// tables. So until a connection has prepared write, the lock timeout is set in a round trip of its own.
+func (d *DB) transactOrRefuse(ctx context.Context, write statement) error {
+	return d.withTxConn(ctx, func(conn *pgx.Conn) error {
+		memory := conn.PgConn().CustomData()
+		prepared, _ := memory[write.sql].(bool)
+
+		unsent := []statement{{sql: begin}, pinBriefly}
+		if d.knowsTypes() && !prepared {
+			if err := send(ctx, conn, unsent...); err != nil {
+				return err
+			}
+			unsent = nil
+		}
+
+		err := send(ctx, conn, append(unsent, write, statement{sql: checkDeferred}, statement{sql: commit})...)
+
+		// pgx forgets a statement that has failed, and in the mode describe_exec keeps none.
+		memory[write.sql] = err == nil && d.queryMode != pgx.QueryExecModeDescribeExec
+		return err
+	})
+}

@@ -1,0 +1,281 @@
+package postgres_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/pgserver"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/sim"
+)
+
+type (
+	receiptStore = outbox.Store[outboxtest.Receipt]
+	receiptTable = outbox.Table[outboxtest.Receipt]
+)
+
+var writeThrough = outbox.Config{WriteThrough: true}
+
+func newReceipts(db *postgres.DB) *receiptStore {
+	return outbox.OnEngine[outboxtest.Receipt](db.Kind("test"))
+}
+
+func writeReceipts(db *postgres.DB) error { return outboxtest.WriteThroughForever(db.Kind("test")) }
+
+func TestWriteThroughKit(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("kills servers")
+	}
+	s := schema[*receiptStore]{of: newReceipts, config: newSchema(t), server: server}
+
+	kit := outboxtest.ThroughKit(s.open)
+	kit.Histories = 20
+	kit.SecondHandle = func(t *testing.T, _ receiptTable) receiptTable { return s.open(t) }
+	kit.Server.Address = func(*testing.T) string { return server.Socket() }
+	kit.Server.Dial = func(t *testing.T, at string) receiptTable { return s.on(t, connStringOf(at)) }
+	kit.Child = sim.Child[receiptTable]{
+		Start: starts("serve and write through"),
+		Open:  func(t *testing.T, dir string) receiptTable { return s.leftByServer(t, dir) },
+	}
+	kit.Test(t)
+}
+
+func TestWriteThroughSimulation(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("makes thousands of requests")
+	}
+	outboxtest.SimulateMixed(t, 20, newDB(t, nil).Kind("test"))
+}
+
+func TestRoundTripsOfWriteThrough(t *testing.T) {
+	t.Parallel()
+	config := newSchema(t)
+
+	synctest.Test(t, func(t *testing.T) {
+		var sent statements
+		store := newReceipts(open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
+			c.ConnConfig.Tracer = &sent
+			c.MaxConns = 1
+		}), config))
+		synctest.Wait()
+
+		// The batches are of a new key, of one row, of two rows, and of a duplicate.
+		tripsOf := func(key string) (trips []int64) {
+			for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}} {
+				sent.trips.Store(0)
+				must(outboxtest.Pay(t.Context(), store, writeThrough, key, ids...))
+				trips = append(trips, sent.trips.Load())
+			}
+			return trips
+		}
+		wantText(t, "[3 3 3 1]", tripsOf("while the connection prepares its statements"))
+		wantText(t, "[2 2 2 1]", tripsOf("afterwards"))
+	})
+}
+
+const (
+	addRowCheck  = `ALTER TABLE SCHEMA.view_row ADD CONSTRAINT reject CHECK (id <> 'bad') NOT VALID`
+	dropRowCheck = `ALTER TABLE SCHEMA.view_row DROP CONSTRAINT reject`
+)
+
+// rejectsRows checks WriteThrough while the SQL add, which drop undoes, makes db reject the row "bad".
+func rejectsRows(t *testing.T, db *postgres.DB, add, drop string) {
+	t.Helper()
+	obstruct := func() (mend func()) {
+		run(t, admin, db.In(add))
+		return func() { run(t, admin, db.In(drop)) }
+	}
+	outboxtest.FallsBack(t, db.Kind("test"), "bad", obstruct)
+
+	obstruct()
+	outboxtest.AllOrNothing(t, db.Kind("test"), outboxtest.StoredRows("bad")[0])
+}
+
+func TestL177WithARejectedRow(t *testing.T) {
+	t.Parallel()
+	const (
+		function = `CREATE FUNCTION SCHEMA.reject() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END';`
+		trigger  = function + `CREATE CONSTRAINT TRIGGER reject AFTER INSERT ON SCHEMA.view_row `
+		action   = ` FOR EACH ROW WHEN (NEW.id = 'bad') EXECUTE FUNCTION SCHEMA.reject()`
+		drop     = `DROP FUNCTION SCHEMA.reject CASCADE`
+	)
+
+	t.Run("constraint", func(t *testing.T) { rejectsRows(t, newDB(t, nil), addRowCheck, dropRowCheck) })
+	t.Run("trigger", func(t *testing.T) { rejectsRows(t, newDB(t, nil), trigger+action, drop) })
+	t.Run("deferred trigger", func(t *testing.T) { rejectsRows(t, newDB(t, nil), trigger+"INITIALLY DEFERRED"+action, drop) })
+	t.Run("partitions", func(t *testing.T) {
+		rejectsRows(t, newPartitionedDB(t, map[string]string{"record": "key", "view_row": "id"}), addRowCheck, dropRowCheck)
+	})
+}
+
+// Each write of a batch has its own result, and only the winners leave rows.
+func TestL177InASharedStatement(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, nil)
+	run(t, admin, db.In(addRowCheck))
+
+	write := func(keys, ids []string, fences []backends.Fence, want ...error) []backends.Fence {
+		t.Helper()
+		fences, errs := db.WriteThroughTogether(t.Context(), keys, fences, outboxtest.StoredRows(ids...))
+		for i, err := range errs {
+			assert.ErrorIs(t, err, want[i])
+		}
+		return fences
+	}
+	keys := []string{"y", "x", "y"}
+
+	fences := write(keys, []string{"a", "b", "lost"}, []backends.Fence{0, 0, 0}, nil, nil, backends.ErrConflict)
+	fences[2] = fences[0]
+	fences = write(keys, []string{"c", "d", "lost"}, fences, nil, nil, backends.ErrConflict)
+	last := write(keys[:2], []string{"bad", "e"}, fences, backends.ErrInvalid, nil)
+
+	outboxtest.WantStored(t, db.Kind("test"), "y", fences[0], "c", "a", "c")
+	outboxtest.WantStored(t, db.Kind("test"), "x", last[1], "e", "b", "d", "e")
+}
+
+func TestWriteThroughInEachQueryMode(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("repeats tests in each mode")
+	}
+	for _, mode := range []pgx.QueryExecMode{
+		pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe, pgx.QueryExecModeDescribeExec,
+		pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol,
+	} {
+		t.Run(mode.String(), func(t *testing.T) {
+			db := newDB(t, func(c *pgxpool.Config) {
+				c.ConnConfig.DefaultQueryExecMode = mode
+				c.MaxConns = 1
+			})
+			commitsWhileRowsAreLocked(t, db)
+			rejectsRows(t, db, addRowCheck, dropRowCheck)
+		})
+	}
+}
+
+// commitsWhileRowsAreLocked takes the lock of CREATE INDEX. That meets new statements, a prepared one, and one that has failed.
+func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB) {
+	t.Helper()
+	ctx, store := t.Context(), newReceipts(db)
+
+	for _, id := range []string{"new key", "old key", "free", "prepared", "failed"} {
+		if id == "free" {
+			must(outboxtest.Pay(ctx, store, writeThrough, "k", id))
+			continue
+		}
+
+		tx := must(admin.Begin(ctx))
+		defer tx.Rollback(ctx)
+		must(tx.Exec(ctx, db.In("LOCK SCHEMA.view_row IN SHARE MODE")))
+
+		var outcomes []outbox.Outcome[outboxtest.Receipt]
+		done := make(chan error, 1)
+		go func() {
+			var err error
+			outcomes, err = outboxtest.Pay(ctx, store, writeThrough, "k", id)
+			done <- err
+		}()
+		storetest.Until(t, "the commit of "+id, func() bool {
+			return must(tx.Exec(ctx, db.In("SELECT FROM SCHEMA.record WHERE behind"))).RowsAffected() == 1
+		})
+
+		assert.Must(t, tx.Rollback(ctx))
+		assert.Must(t, <-done)
+		assert.Equal(t, outcomes[0].Status, projected.Projected)
+	}
+	assert.Equal(t, len(must(store.Rows(ctx, "k"))), 5)
+}
+
+func TestWriteThroughLeavesALockedRecordToCommit(t *testing.T) {
+	t.Parallel()
+	ctx, db := t.Context(), newDB(t, nil)
+	engine, store := db.Engine("test"), newReceipts(db)
+	must(outboxtest.Pay(ctx, store, writeThrough, "k", "a"))
+	fence := must(engine.Read(ctx, "k")).Fence
+
+	tx := must(db.Pool().Begin(ctx))
+	defer tx.Rollback(ctx)
+	must(tx.Exec(ctx, db.In("SELECT FROM SCHEMA.record FOR UPDATE")))
+
+	// Once the lock is known, nothing is sent.
+	for _, want := range []uint64{1, 0} {
+		before := db.Stats().Transactions
+		assert.ErrorIs(t, assert.Err(engine.CommitWithRows(ctx, "k", fence, []byte("{}"), nil)), backends.ErrRefused)
+		assert.Equal(t, db.Stats().Transactions-before, want)
+		db.FindLocked(ctx, "k")
+	}
+
+	assert.Must(t, tx.Rollback(ctx))
+	must(outboxtest.Pay(ctx, store, writeThrough, "k", "b"))
+	before := db.Stats().Transactions
+	must(outboxtest.Pay(ctx, store, writeThrough, "k", "c"))
+	assert.Equal(t, db.Stats().Transactions-before, 1)
+}
+
+// L32: the recreated tables repeat the stored fence.
+func TestWriteThroughConflictsAfterARestore(t *testing.T) {
+	t.Parallel()
+	ctx, config := t.Context(), newSchema(t)
+	engine := open(t, admin, config).Engine("test")
+	lost := must(engine.CommitWithRows(ctx, "k", 0, []byte("lost"), nil))
+
+	run(t, admin, `DROP SCHEMA "`+config.Schema+`" CASCADE`)
+	noError(t, postgres.Migrate(ctx, admin, config))
+	fence := must(engine.CommitWithRows(ctx, "k", 0, []byte("new"), nil))
+
+	for _, ids := range [][]string{{"a"}, {"a", "b"}} {
+		_, err := engine.CommitWithRows(ctx, "k", lost, []byte("late"), outboxtest.StoredRows(ids...))
+		assert.ErrorIs(t, err, backends.ErrConflict)
+	}
+	outboxtest.WantStored(t, engine, "k", fence, "new")
+}
+
+// A write is interrupted while the synchronous standby is absent. Its row is visible, but must not be acknowledged.
+func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a server")
+	}
+	primary := must(pgserver.Start("synchronous_standby_names = '*'"))
+	t.Cleanup(func() { primary.Close() })
+	local := newPool(t, primary.ConnString("postgres")+" synchronous_commit=local", nil)
+	noError(t, postgres.Migrate(t.Context(), local, postgres.Config{}))
+
+	pool := newPool(t, primary.ConnString("postgres")+" application_name=app", nil)
+	first, second := newReceipts(open(t, pool, postgres.Config{})), newReceipts(open(t, pool, postgres.Config{}))
+	hasSession := func(condition string) bool {
+		return must(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE application_name = 'app' AND "+condition)).RowsAffected() > 0
+	}
+
+	wantWait := func(store *receiptStore, config outbox.Config) {
+		t.Helper()
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() { done <- assert.Err(outboxtest.Pay(ctx, store, config, "k", "a")) }()
+
+		storetest.Until(t, "a wait for the standby", func() bool { return len(done) > 0 || hasSession("wait_event = 'SyncRep'") })
+		cancel()
+		assert.ErrorIs(t, <-done, context.Canceled)
+		storetest.Until(t, "the end of its transaction", func() bool { return !hasSession("backend_xid IS NOT NULL") })
+	}
+	withWindow := outbox.Config{WriteThrough: true, Window: 1}
+	wantWait(first, withWindow)
+	wantWait(first, withWindow)
+	wantWait(second, outbox.Config{})
+
+	// A duplicate of two steps does not wait.
+	must(outboxtest.Pay(t.Context(), newReceipts(open(t, local, postgres.Config{})), outbox.Config{}, "two steps", "a"))
+	assert.Equal(t, must(outboxtest.Pay(t.Context(), second, outbox.Config{}, "two steps", "a"))[0].Result.Duplicate, true)
+}
