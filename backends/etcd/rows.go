@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -12,9 +13,13 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ durable.RowFinder = engine{}
+var (
+	_ durable.RowFinder = engine{}
+	_ hint.IDChecker    = engine{}
+)
 
 // insert writes those of rows that the view does not have, and runs the operations last in the same
 // transaction as the last of them. If all rows fit into one transaction, it sends them all.
@@ -133,8 +138,23 @@ func (e engine) found(ctx context.Context, ids []string, name func(id string) st
 	return present, nil
 }
 
-// FindRows implements [durable.RowFinder].
+// CheckIDs implements [hint.IDChecker]. A lookup or a record can hold a longer ID than the insert of a row, which has
+// the row's name twice.
+func (e engine) CheckIDs(key string, ids []string) error {
+	for _, id := range ids {
+		if n := 2 * len(e.row(key, id)); n >= e.config.MaxRequestBytes {
+			return refused(fmt.Errorf("%w: a key and the ID of a row take %d bytes of %d", backends.ErrTooLarge, n, e.config.MaxRequestBytes))
+		}
+	}
+	return nil
+}
+
+// FindRows implements [durable.RowFinder]. It rejects the IDs that no row can have.
 func (e engine) FindRows(ctx context.Context, key string, ids []string) (rows []durable.StoredRow, err error) {
+	if err := e.CheckIDs(key, ids); err != nil {
+		return nil, err
+	}
+
 	gets := make([]clientv3.Op, len(ids))
 	for i, id := range ids {
 		gets[i] = clientv3.OpGet(e.row(key, id))

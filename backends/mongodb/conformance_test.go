@@ -35,7 +35,10 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 		"outbox": func(t *testing.T, h *handle) {
 			outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},
-		"long ID":  func(t *testing.T, h *handle) { outboxtest.RejectsID(t, h.Kind("test"), strings.Repeat("x", 5000)) },
+		"long ID": func(t *testing.T, h *handle) { outboxtest.RejectsID(t, h.Kind("test"), strings.Repeat("x", 5000)) },
+		"longest ID": func(t *testing.T, h *handle) {
+			outboxtest.LimitsIDs(t, h.Kind("test"), strings.Repeat("x", 4096), strings.Repeat("x", 4097))
+		},
 		"through":  writesThrough,
 		"copies":   func(t *testing.T, h *handle) { storetest.Copies(t, h, h.Kind) },
 		"kinds":    func(t *testing.T, h *handle) { storetest.KindsApart(t, h.Kind) },

@@ -7,9 +7,13 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ durable.RowFinder = engine{}
+var (
+	_ durable.RowFinder = engine{}
+	_ hint.IDChecker    = engine{}
+)
 
 func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) error {
 	if err := checkNames(key); err != nil {
@@ -80,9 +84,14 @@ func (e engine) Present(ctx context.Context, key string, ids []string) (present 
 	return present, err
 }
 
+// CheckIDs implements [hint.IDChecker].
+func (e engine) CheckIDs(key string, ids []string) error {
+	return cmp.Or(checkNames(key), checkNames(ids...))
+}
+
 // FindRows implements [durable.RowFinder]. It shares its requests with other reads of the shard.
 func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
-	if err := cmp.Or(checkNames(key), checkNames(ids...)); err != nil {
+	if err := e.CheckIDs(key, ids); err != nil {
 		return nil, err
 	}
 

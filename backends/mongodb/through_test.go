@@ -15,11 +15,17 @@ import (
 // writesThrough is a part of the conformance tests. It includes L177.
 func writesThrough(t *testing.T, h *handle) {
 	engine := h.Kind("test")
+	commits := func() int {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.counts["commitTransaction"]
+	}
+
 	for _, id := range []string{"a", "b"} {
-		before := h.Stats().Transactions
+		before := commits()
 		_, err := outboxtest.Pay(t.Context(), outbox.OnEngine[outboxtest.Receipt](engine), outbox.Config{WriteThrough: true}, "k", id)
 		assert.Must(t, err)
-		assert.Equal(t, h.Stats().Transactions-before, 1)
+		assert.Equal(t, commits()-before, 1)
 	}
 
 	validate := func(validator bson.M) {

@@ -10,8 +10,14 @@ import (
 
 var (
 	_ durable.RowFinder                                       = engine{}
+	_ hint.IDChecker                                          = engine{}
 	_ hint.RowReader[durable.StoredRecord, durable.StoredRow] = engine{}
 )
+
+// CheckIDs implements [hint.IDChecker].
+func (e engine) CheckIDs(key string, ids []string) error {
+	return classify(context.Background(), e.checkWrite(key, 0, ids))
+}
 
 // FindRows implements [durable.RowFinder].
 func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"crypto/rand"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -45,4 +46,12 @@ func TestOutboxRejectsIDsThatNoRowCanHave(t *testing.T) {
 	db := newDB(t, nil)
 	outboxtest.RejectsID(t, db.Kind("nul"), "a\x00b")
 	outboxtest.RejectsID(t, db.Kind("long"), strings.Repeat("x", 3000))
+	outboxtest.LimitsIDs(t, db.Kind("text"), "a\x01b", "a\x00b")
+
+	// The server could not compress this ID into its index.
+	var id string
+	for len(id) < 2600 {
+		id += rand.Text()
+	}
+	outboxtest.LimitsIDs(t, db.Kind(strings.Repeat("k", 64)), id[:2599], id[:2600])
 }

@@ -2,9 +2,12 @@ package sqlite
 
 import (
 	"flag"
+	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/outboxtest"
 )
 
 var rowLimit = flag.Int("row-limit", 100_000, "the limit of TestAtTheLimit in `bytes`; that of SQLite is 1000000000")
@@ -20,4 +23,15 @@ func TestAtTheLimit(t *testing.T) {
 	largest := db.maxRow - rowOverhead - names
 	storetest.LogAtTheLimit(t, db.Kind("l"), largest)
 	storetest.RecordAtTheLimit(t, db.Kind("r"), largest-storetest.RefusalBytes) // A refusal is in the row of its record.
+}
+
+// Records and rows have the same limit, so an ID that no row can have does not fit into its commit either.
+func TestOutboxAtTheLimit(t *testing.T) {
+	t.Parallel()
+	db, _ := openFile(t)
+	db.maxRow = 10_000
+	limit(t, db, db.maxRow)
+
+	outboxtest.LimitsIDs(t, db.Kind("ids"), "\x00"+strings.Repeat("x", 4000), strings.Repeat("x", db.maxRow))
+	outboxtest.AllOrNothing(t, db.Kind("rows"), durable.StoredRow{ID: "large", Body: make([]byte, db.maxRow)})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -81,18 +82,44 @@ func OnEngines[E durable.Engine](t *testing.T, histories int, kind func(name str
 // wait for ever, and that the rest of its batch succeeds.
 func RejectsID(t *testing.T, engine durable.Engine, id string) {
 	t.Helper()
-	store := outbox.OnEngine[Receipt](engine)
-	write := outbox.New(Payment.Ident, Book, outbox.Config{})
-	lanes := ferry.PerKey(ferry.Config{}, func(Payment) string { return "k" }, write.Provide(store).Call)
+	rejectsID(t, engine, outbox.Config{}, "k", id)
+}
+
+func rejectsID(t *testing.T, engine durable.Engine, config outbox.Config, key, id string) {
+	t.Helper()
+	store := outbox.OnEngine[int](engine)
+	write := countEntries(config)
+	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return key }, write.Provide(store).Call)
 	defer lanes.Close(context.Background())
 
-	_, errs := lanes.SubmitAll(t.Context(), []Payment{{ID: "a"}, {ID: id}, {ID: "b"}})
+	_, errs := lanes.SubmitAll(t.Context(), []string{"a", id, "b"})
 	if errs[0] != nil || errs[2] != nil || !failure.IsPermanent(errs[1]) || !failure.IsNotWritten(errs[1]) {
 		t.Errorf("got %v, want a permanent rejection of the second input alone", errs)
 	}
 
-	record, err := write.Fold.Read(store, t.Context(), "k")
+	record, err := write.Fold.Read(store, t.Context(), key)
 	assert.Must(t, err)
-	assert.Equal(t, record.State, Account{Entries: 2})
+	assert.Equal(t, record.State, 2)
 	assert.Equal(t, record.Pending(), false)
+}
+
+// LimitsIDs checks, with and without WriteThrough, that the ID fits gets its row, and that over is rejected as by
+// [RejectsID]. The keys have one byte.
+func LimitsIDs(t *testing.T, engine durable.Engine, fits, over string) {
+	t.Helper()
+	for i, config := range []outbox.Config{{}, {WriteThrough: true}} {
+		key := fmt.Sprint(i)
+		config.MaxBytes = 4 << 20
+		rejectsID(t, engine, config, key, over)
+
+		outcomes, err := countEntries(config).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), key, []string{fits})
+		assert.Must(t, err)
+		assert.Equal(t, outcomes[0].Status, projected.Projected)
+	}
+}
+
+// countEntries returns a pipeline whose inputs are IDs. Its rows are tiny, so that only an ID can be too large.
+func countEntries(config outbox.Config) outbox.Pipeline[int, string, int] {
+	step := func(entries int, _ string) (next, row int, rejection error) { return entries + 1, entries, nil }
+	return outbox.New(func(id string) string { return id }, step, config)
 }

@@ -124,7 +124,7 @@ func FallsBack(t *testing.T, engine durable.Engine, badID string, obstruct func(
 
 	answers := map[bool][]string{}
 	for _, through := range []bool{false, true} {
-		config := outbox.Config{WriteThrough: through, Retry: schedule.Stop()}
+		config := outbox.Config{WriteThrough: through, Retry: schedule.Recurs(1)}
 		pay := func(key string, ids ...string) []outbox.Outcome[Receipt] {
 			t.Helper()
 			outcomes, err := Pay(t.Context(), store, config, fmt.Sprint(key, through), ids...)

@@ -1,6 +1,7 @@
 package etcdtest_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/internal/outboxtest"
@@ -11,4 +12,11 @@ func TestOutbox(t *testing.T) {
 	t.Parallel()
 	engine := open(t, common.Endpoints()...).Kind("test")
 	outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](engine))
+}
+
+// A slash is escaped to three bytes, so the name of a row reaches half of a request at 256 KiB.
+func TestOutboxRejectsIDsThatNoRowCanHave(t *testing.T) {
+	t.Parallel()
+	engine := open(t, common.Endpoints()...).Kind("test")
+	outboxtest.LimitsIDs(t, engine, strings.Repeat("/", 256<<10-100), strings.Repeat("/", 256<<10))
 }
