@@ -24,7 +24,7 @@ type Config struct {
 	Window int
 
 	// WriteThrough stores a batch's state and rows in one transaction, if the table is a [Store] on SQLite,
-	// PostgreSQL or Google Sheets. That saves one of two writes. The batch still passes through the outbox if
+	// PostgreSQL, MongoDB or Google Sheets. That saves one of two writes. The batch still passes through the outbox if
 	// rows are waiting there, if the store refuses the transaction, or if the Store or its engine is wrapped.
 	// Processes with and without it can share a key. Default false.
 	WriteThrough bool

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
@@ -45,6 +46,13 @@ func (p *pipeline[S, I, Row]) writeThrough(
 	}
 	if err != nil {
 		return none, err
+	}
+
+	// A step on the returned record must still see the batch's IDs as duplicates.
+	next.found = make(map[string]Row, len(read.found)+len(added))
+	maps.Copy(next.found, read.found)
+	for _, entry := range added {
+		next.found[entry.ID] = entry.Row
 	}
 
 	next.outbox = rowsByID[Row]{}

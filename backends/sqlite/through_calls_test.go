@@ -186,3 +186,20 @@ func TestWriteThroughThatIsRejectedAsItsContextEnds(t *testing.T) {
 	assert.ErrorIs(t, err, context.Canceled)
 	assert.Equal(t, failure.IsPermanent(err), false)
 }
+
+func TestWriteThroughReturnsARecordThatKnowsItsBatch(t *testing.T) {
+	t.Parallel()
+	store := newReceipts(open(t, newFile(t), sqlite.Config{}))
+	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{WriteThrough: true}).Fold
+
+	record, err := write.Read(store, t.Context(), "k")
+	assert.Must(t, err)
+	for _, id := range []string{"a", "b"} {
+		next, _, _ := write.Step(record, outboxtest.Payment{ID: id})
+		record, err = write.Commit(store, t.Context(), "k", record, next)
+		assert.Must(t, err)
+	}
+
+	_, result, _ := write.Step(record, outboxtest.Payment{ID: "a"})
+	assert.Equal(t, result.Duplicate, true)
+}
