@@ -7,6 +7,8 @@ import (
 	"iter"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -60,7 +62,7 @@ type ledger struct {
 
 // preload books about so many entries, evenly to keys.
 func (l ledger) preload(ctx context.Context, keys []string, entries int) error {
-	for _, key := range keys {
+	return forEachKey(keys, func(key string) error {
 		all := make([]entry, entries/len(keys))
 		for i := range all {
 			all[i] = newEntry(key)
@@ -70,6 +72,23 @@ func (l ledger) preload(ctx context.Context, keys []string, entries int) error {
 			if err := l.bookAll(ctx, key, batch); err != nil {
 				return err
 			}
+		}
+		return nil
+	})
+}
+
+// forEachKey calls do for 64 keys at a time. With thousands of keys, one at a time would take longer than the round.
+func forEachKey(keys []string, do func(key string) error) error {
+	for some := range slices.Chunk(keys, 64) {
+		errs := make([]error, len(some))
+		var calls sync.WaitGroup
+		for i, key := range some {
+			calls.Go(func() { errs[i] = do(key) })
+		}
+		calls.Wait()
+
+		if err := errors.Join(errs...); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -89,12 +108,14 @@ func ledgerOf[E error, O any](
 			_, err := write.Call(ctx, key, batch)
 			return err
 		},
-		count: func(ctx context.Context) (sum int, err error) {
-			for _, key := range keys {
-				n, keyErr := countKey(ctx, key)
-				sum, err = sum+n, errors.Join(err, keyErr)
-			}
-			return sum, err
+		count: func(ctx context.Context) (int, error) {
+			var sum atomic.Int64
+			err := forEachKey(keys, func(key string) error {
+				n, err := countKey(ctx, key)
+				sum.Add(int64(n))
+				return err
+			})
+			return int(sum.Load()), err
 		},
 		close: func() error { return errors.Join(lanes.Close(context.Background()), db.close()) },
 	}
@@ -107,9 +128,9 @@ func countRows[Row any](rows func(context.Context, string) ([]Row, error)) func(
 	}
 }
 
-func withOutbox(db engine, keys []string) ledger {
+func withOutbox(db engine, keys []string, config outbox.Config) ledger {
 	store := outbox.OnEngine[receipt](db.Engine)
-	return ledgerOf(db, keys, outbox.New(entry.id, book, outbox.Config{}).Provide(store), countRows(store.Rows))
+	return ledgerOf(db, keys, outbox.New(entry.id, book, config).Provide(store), countRows(store.Rows))
 }
 
 // account is a record that detects its duplicates with a window.

@@ -13,24 +13,26 @@ import (
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
+	"github.com/goferry/goferry/outbox"
 )
 
 const (
-	transaction = "transaction"
-	viaOutbox   = "outbox"
-	windowRows  = "rows with a window"
-	wholeRecord = "whole record"
+	transaction  = "transaction"
+	viaOutbox    = "outbox"
+	writeThrough = "WriteThrough"
+	windowRows   = "rows with a window"
+	wholeRecord  = "whole record"
 
 	shortHistory = "20000 entries"
 	longHistory  = "200000 entries"
 
-	callers  = 64
 	walBytes = "WAL bytes"
 )
 
 // workload is a load, and the ways to serve it.
 type workload struct {
 	name       string
+	callers    int
 	keys       int
 	delay      time.Duration
 	contenders []string
@@ -39,11 +41,11 @@ type workload struct {
 var (
 	designs = []string{transaction, viaOutbox, windowRows, wholeRecord}
 
-	spread       = workload{"20 keys", 20, 0, designs}
-	hot          = workload{"one hot key", 1, 0, designs}
-	remoteSpread = workload{"20 keys at 1 ms", 20, time.Millisecond, designs}
-	remoteHot    = workload{"one hot key at 1 ms", 1, time.Millisecond, designs}
-	history      = workload{"history", 20, 0, []string{shortHistory, longHistory}}
+	spread       = workload{"20 keys", 64, 20, 0, designs}
+	hot          = workload{"one hot key", 64, 1, 0, designs}
+	remoteSpread = workload{"20 keys at 1 ms", 64, 20, time.Millisecond, designs}
+	remoteHot    = workload{"one hot key at 1 ms", 64, 1, time.Millisecond, designs}
+	history      = workload{"history", 64, 20, 0, []string{shortHistory, longHistory}}
 )
 
 // Section measures each round on a new database, so that all rounds start from the same history.
@@ -61,10 +63,7 @@ func summarize(t *report.Tables, r suite.Result) {
 		table, row = "outbox's entries/s after", r.Database
 	}
 
-	t.Row(table, row).Set(r.Contenders[0], r.Rate(r.Contenders[0]))
-	for _, c := range r.Contenders[1:] {
-		t.Row(table, row).Set(c, r.Ratio(c).String()+"x")
-	}
+	setRates(t, table, row, r)
 
 	if r.Workload == remoteSpread.name || r.Workload == remoteHot.name {
 		return
@@ -73,6 +72,14 @@ func summarize(t *report.Tables, r suite.Result) {
 		if wal := r.Count(c, walBytes); wal.Median() > 0 {
 			t.Row(table, row+": WAL bytes per entry").Set(c, wal)
 		}
+	}
+}
+
+// setRates fills a row with the rate of the baseline, and the ratios of the other contenders.
+func setRates(t *report.Tables, table, row string, r suite.Result) {
+	t.Row(table, row).Set(r.Contenders[0], r.Rate(r.Contenders[0]))
+	for _, c := range r.Contenders[1:] {
+		t.Row(table, row).Set(c, r.Ratio(c).String()+"x")
 	}
 }
 
@@ -111,6 +118,9 @@ type round struct {
 
 // run returns an error unless the store ends up with exactly the entries that were acknowledged.
 func (r round) run(ctx context.Context, contender string) (sample load.Sample, err error) {
+	if r.config.Quick {
+		r.keys = min(r.keys, 20)
+	}
 	keys := make([]string, r.keys)
 	for i := range keys {
 		keys[i] = strconv.Itoa(i)
@@ -125,7 +135,7 @@ func (r round) run(ctx context.Context, contender string) (sample load.Sample, e
 	before, errBefore := l.count(ctx)
 	walBefore, errWAL := r.server.wal(ctx)
 	var booked atomic.Int64
-	sample, err = load.Run(ctx, r.config.Window, load.Group{Callers: callers, Request: func(ctx context.Context, _, _ int) error {
+	sample, err = load.Run(ctx, r.config.Window, load.Group{Callers: r.callers, Request: func(ctx context.Context, _, _ int) error {
 		defer booked.Add(1)
 		return l.book(ctx, newEntry(keys[rand.N(len(keys))]))
 	}})
@@ -162,11 +172,12 @@ func (r round) open(ctx context.Context, contender string, keys []string) (ledge
 	case wholeRecord:
 		l, earlier = withWholeRecord(db, keys), 100*len(keys)
 	case longHistory:
-		l, earlier = withOutbox(db, keys), 200_000
+		l, earlier = withOutbox(db, keys, outbox.Config{}), 200_000
 	case shortHistory:
-		l, earlier = withOutbox(db, keys), 20_000
+		l, earlier = withOutbox(db, keys, outbox.Config{}), 20_000
 	default:
-		l = withOutbox(db, keys)
+		// The accounts exist beforehand, as those of the baseline do.
+		l, earlier = withOutbox(db, keys, outbox.Config{WriteThrough: contender == writeThrough}), len(keys)
 	}
 	if r.config.Quick {
 		earlier /= 100

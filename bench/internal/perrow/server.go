@@ -173,9 +173,8 @@ func (s postgresServer) openPlain(ctx context.Context, name string, delay time.D
 	}
 
 	_, err = pool.Exec(ctx, "CREATE SCHEMA "+name+"; "+createTables)
-	for _, key := range keys {
-		_, keyErr := pool.Exec(ctx, insertAccount, key)
-		err = errors.Join(err, keyErr)
+	if err == nil {
+		_, err = pool.Exec(ctx, `INSERT INTO account SELECT unnest($1::text[]), 0, 0`, keys)
 	}
 	if err != nil {
 		return ledger{}, errors.Join(err, closePool())
