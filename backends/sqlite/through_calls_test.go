@@ -196,7 +196,7 @@ func TestWriteThroughReturnsARecordThatKnowsItsBatch(t *testing.T) {
 	assert.Must(t, err)
 	for _, id := range []string{"a", "b"} {
 		next, _, _ := write.Step(record, outboxtest.Payment{ID: id})
-		record, err = write.Commit(store, t.Context(), "k", record, next)
+		record, err = write.Write(store, t.Context(), "k", record, next)
 		assert.Must(t, err)
 	}
 
