@@ -3,14 +3,16 @@ package outbox
 import (
 	"context"
 
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/projected"
 )
 
-// shortcuts are what a table offers beyond its five requests. A function that it lacks is nil.
+// shortcuts are what a table offers beyond its five requests. What it lacks is nil.
 type shortcuts[Row any] struct {
 	getAndFind   func(ctx context.Context, key string, ids []string) (body []byte, token string, found map[string]Row, err error)
 	settle       func(ctx context.Context, key, token string, entries []Entry[Row]) (projected.Projection[string], error)
 	swapWithRows func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (next string, err error)
+	idChecker    hint.IDChecker
 
 	// neverResends says that an error of Swap can be trusted if it claims that nothing was written.
 	neverResends bool

@@ -79,7 +79,7 @@ func (s *Store[Row]) confirmDuplicates(ctx context.Context, key string, body []b
 
 // rowCommitter translates the write of [Config].WriteThrough for an engine. Keys and IDs are stored as they are.
 type rowCommitter[Row any] struct {
-	engine hint.RowCommitter[durable.StoredRow]
+	engine hint.RowCommitter[backends.Fence, durable.StoredRow]
 	rows   codec.Codec[Row, []byte]
 }
 

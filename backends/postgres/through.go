@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ hint.RowCommitter[durable.StoredRow] = engine{}
+var _ hint.RowCommitter[backends.Fence, durable.StoredRow] = engine{}
 
 // throughOp is a commit of a record together with its rows.
 type throughOp struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ hint.RowCommitter[durable.StoredRow] = engine{}
+var _ hint.RowCommitter[backends.Fence, durable.StoredRow] = engine{}
 
 // CommitWithRows implements [hint.RowCommitter].
 func (e engine) CommitWithRows(

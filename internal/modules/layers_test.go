@@ -19,19 +19,20 @@ type layer struct {
 var layers = []layer{
 	{"tools", "audit cmd/ observe/ backends/sheets/ sim/ bench/ examples/ internal/tools/", "all"},
 	{"suites", "backends/durable/enginetest backends/internal/storetest/ backends/etcd/etcdtest backends/mongodb/mongotest " +
-		"backends/postgres/testdata/ internal/servicetest/ internal/outboxtest", "all"},
+		"backends/postgres/testdata/ internal/servicetest/ internal/outboxtest/", "all"},
 	{"testing", "internal/assert internal/isolation internal/modules internal/testenv/", "service faults projected stores retries"},
 
 	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/admin internal/stable/erase internal/stable/listing internal/stable/stuck",
 		"faults projected ferry fold stores contract helpers retries errors"},
-	{"outbox", "outbox", "projected fold stores contract retries errors"},
+	{"outbox", "outbox", "projected fold stores contract helpers retries errors"},
 	{"faults", "backends/faults", "projected contract retries"},
 	{"projected", "projected", "fold contract helpers retries errors"},
 	{"ferry", "ferry", "helpers retries errors"},
 	{"fold", "fold", "retries errors"},
 
 	{"databases", "backends/sqlite backends/postgres backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
-	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share", "contract helpers retries errors"},
+	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share internal/pipeline/enginecall",
+		"contract helpers retries errors"},
 	{"contract", "backends internal/pipeline/undecoded", "errors"},
 
 	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy", "retries"},

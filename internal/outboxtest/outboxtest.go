@@ -103,11 +103,11 @@ func rejectsID(t *testing.T, engine durable.Engine, config outbox.Config, key, i
 	assert.Equal(t, record.Pending(), false)
 }
 
-// LimitsIDs checks, with and without WriteThrough, that the ID fits gets its row, and that over is rejected as by
+// LimitsIDs checks, with and without WriteThrough and a Window, that the ID fits gets its row, and that over is rejected as by
 // [RejectsID]. The keys have one byte.
 func LimitsIDs(t *testing.T, engine durable.Engine, fits, over string) {
 	t.Helper()
-	for i, config := range []outbox.Config{{}, {WriteThrough: true}} {
+	for i, config := range []outbox.Config{{}, {WriteThrough: true}, {Window: 1}, {Window: 1, WriteThrough: true}} {
 		key := fmt.Sprint(i)
 		config.MaxBytes = 4 << 20
 		rejectsID(t, engine, config, key, over)

@@ -22,7 +22,7 @@ import (
 type ThroughEngine interface {
 	durable.Engine
 	durable.RowFinder
-	hint.RowCommitter[durable.StoredRow]
+	hint.RowCommitter[backends.Fence, durable.StoredRow]
 }
 
 // ThroughKit returns the kit of a pipeline with WriteThrough.

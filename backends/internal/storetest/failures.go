@@ -187,6 +187,6 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 }
 
 func commitWithRows(ctx context.Context, e Whole, key string, fence backends.Fence, rows []durable.StoredRow) error {
-	_, err := e.(hint.RowCommitter[durable.StoredRow]).CommitWithRows(ctx, key, fence, []byte("3"), rows)
+	_, err := e.(hint.RowCommitter[backends.Fence, durable.StoredRow]).CommitWithRows(ctx, key, fence, []byte("3"), rows)
 	return err
 }

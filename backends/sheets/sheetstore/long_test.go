@@ -14,6 +14,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -37,18 +39,40 @@ func TestConformance(t *testing.T) {
 func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable.Engine) R, kit *sim.ContractKit[R]) {
 	t.Parallel()
 	var b book
-	began := time.Now()
 	kit.Open = func(t *testing.T) R {
-		if virtual := time.Now().Before(began); virtual {
-			b = newBook(t, sheetstest.Options{Profile: profile, Faults: slow})
-		} else { // The check of listings runs in real time. Its set-up need not.
-			synctest.Test(t, func(t *testing.T) { b = newBook(t, sheetstest.Options{Profile: profile}) })
-			b.quota = -1
-		}
+		b = bookForKit(t, profile)
 		return store(b.engine(t))
 	}
 	kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
 	kit.SecondHandle = func(t *testing.T, _ R) R { return store(b.engine(t)) }
 	kit.Reopen, kit.VirtualTime, kit.Histories, kit.Seed = kit.SecondHandle, true, 5, *seed
 	kit.Test(t)
+}
+
+func TestWriteThroughConformance(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("makes thousands of API calls")
+	}
+
+	open := func(t *testing.T) *outbox.Store[outboxtest.Receipt] {
+		return outbox.OnEngine[outboxtest.Receipt](bookForKit(t, sheetstest.P2).engine(t))
+	}
+	kit := sim.ForOutbox(open, writeThrough, outboxtest.ReceiptOf)
+	kit.VirtualTime, kit.Histories, kit.Seed = true, 5, *seed
+	kit.Test(t)
+}
+
+var began = time.Now()
+
+// bookForKit is newBook inside or outside a bubble.
+func bookForKit(t *testing.T, profile sheetstest.Profile) (b book) {
+	if virtual := time.Now().Before(began); virtual {
+		return newBook(t, sheetstest.Options{Profile: profile, Faults: slow})
+	}
+
+	// The check of listings runs in real time. Its set-up need not.
+	synctest.Test(t, func(t *testing.T) { b = newBook(t, sheetstest.Options{Profile: profile}) })
+	b.quota = -1
+	return b
 }

@@ -15,7 +15,8 @@ import (
 var (
 	_ durable.RowFinder                                       = engine{}
 	_ hint.RowReader[durable.StoredRecord, durable.StoredRow] = engine{}
-	_ hint.RowCommitter[durable.StoredRow]                    = engine{}
+	_ hint.RowCommitter[backends.Fence, durable.StoredRow]    = engine{}
+	_ hint.IDChecker                                          = engine{}
 	_ hint.Rationed                                           = engine{}
 )
 
@@ -60,7 +61,7 @@ func (e engine) Present(ctx context.Context, key string, ids []string) ([]string
 
 // FindRows implements [durable.RowFinder].
 func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
-	if err := e.checkIDs(key, ids); err != nil {
+	if err := e.CheckIDs(key, ids); err != nil {
 		return nil, err
 	}
 
@@ -74,7 +75,7 @@ func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durab
 // ReadWithRows implements [hint.RowReader].
 func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (durable.StoredRecord, []durable.StoredRow, error) {
 	var none durable.StoredRecord
-	if err := e.checkIDs(key, ids); err != nil {
+	if err := e.CheckIDs(key, ids); err != nil {
 		return none, nil, err
 	}
 
@@ -91,9 +92,8 @@ func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (dur
 	return r.StoredRecord, rows, err
 }
 
-// checkIDs fails permanently if the queue would reject every row with one of these IDs. The entry of such an ID would
-// otherwise be committed, and wait for its row for ever. Any bytes can be encoded, so only the length can be at fault.
-func (e engine) checkIDs(key string, ids []string) error {
+// CheckIDs implements [hint.IDChecker]. Any bytes can be encoded, so only the length can be at fault.
+func (e engine) CheckIDs(key string, ids []string) error {
 	var empty snapshot
 	for _, id := range ids {
 		if _, _, err := empty.tasks(e.inserts(key, []durable.StoredRow{{ID: id}})...); err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-type rowCommitter = hint.RowCommitter[durable.StoredRow]
+type rowCommitter = hint.RowCommitter[backends.Fence, durable.StoredRow]
 
 func TestRequestsOfABatch(t *testing.T) {
 	inBubble(t, func(t *testing.T, b book) {
@@ -258,7 +258,7 @@ func TestWrapperSeesEveryCall(t *testing.T) {
 func TestLongIDIsRejectedBeforeTheCommit(t *testing.T) {
 	inBubble(t, func(t *testing.T, b book) {
 		e, long := b.engine(t), strings.Repeat("x", 1000)
-		outboxtest.RejectsID(t, e, long)
+		outboxtest.LimitsIDs(t, e, long[:998], long)
 
 		_, err := newLedger(e, writeThrough).call(t.Context(), "a", long)
 		assert.ErrorIs(t, err, backends.ErrInvalid)

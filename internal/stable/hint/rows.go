@@ -3,8 +3,6 @@ package hint
 import (
 	"context"
 	"time"
-
-	"github.com/goferry/goferry/backends"
 )
 
 // RowReader is an engine that can read a record and look up rows of its key in one request. Record and Row are
@@ -14,17 +12,18 @@ type RowReader[Record, Row any] interface {
 	ReadWithRows(ctx context.Context, key string, ids []string) (Record, []Row, error)
 }
 
-// RowCommitter is an engine that can commit a record together with its rows. Row is durable.StoredRow.
+// RowCommitter is an engine that can commit a record together with its rows. Fence and Row are backends.Fence and
+// durable.StoredRow.
 //
 // Find it with a type assertion, and not through Unwrap: a wrapper must get to see its Commit and Settle.
-type RowCommitter[Row any] interface {
+type RowCommitter[Fence, Row any] interface {
 	// CommitWithRows stores body, and the rows that key does not have yet, if the record of key has this fence. It fails
 	// with backends.ErrConflict otherwise. The fence is that of a record that is not pending, or 0 for a new key. The
 	// record is not pending afterwards either. CommitWithRows returns its new fence.
 	//
 	// It writes everything or nothing, and so never takes several transactions. If one is not enough, it fails with
 	// the class backends.ErrRefused and the cause backends.ErrTooLarge.
-	CommitWithRows(ctx context.Context, key string, fence backends.Fence, body []byte, rows []Row) (backends.Fence, error)
+	CommitWithRows(ctx context.Context, key string, fence Fence, body []byte, rows []Row) (Fence, error)
 }
 
 // Rationed is an engine whose requests count towards a small quota.

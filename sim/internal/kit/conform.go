@@ -94,12 +94,7 @@ func (s *script) staleCommit() {
 
 func (s *script) replay() {
 	first := s.w1.commit(s.w1.read(), 0, 1)
-	records := []held{first, s.w1.read()}
-	if s.store.WritesThrough {
-		records = records[1:] // The entries never were in the record, so only a read finds them.
-	}
-
-	for _, record := range records {
+	for _, record := range []held{first, s.w1.read()} {
 		for n := range 2 {
 			if s.broken != nil {
 				return
