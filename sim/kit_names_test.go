@@ -99,6 +99,7 @@ func TestTablesThatAlterNamesOrBodiesFail(t *testing.T) {
 		{"key:id", schema{primaryKey: joined}, "joins the key and the ID"},
 		{"id#key", schema{primaryKey: func(key, id string) string { return id + "#" + key }}, "joins the key and the ID"},
 		{"bodies are cut", schema{body: column{alter: cutAt(65_535)}}, "70,000 bytes.*BLOB"},
+		{"first bodies are cut", schema{body: column{limit: 65_535}, createCuts: true}, "70,000 bytes.*INSERT IGNORE"},
 		{"numbers are rounded", schema{body: column{alter: recoded(false)}}, "63 bits.*decodes the JSON"},
 		{"empty lists become objects", schema{body: column{alter: replacing("[]", "{}")}}, "empty list.*decodes the JSON"},
 		{"bodies lose emoji", schema{body: column{alter: replacing("😀", "?")}}, "character set"},

@@ -32,11 +32,13 @@ func (c tableChecks[Row]) checkBodies(ctx context.Context, table outbox.Table[Ro
 		state fragileState
 		cause string
 	}{
+		// The first body that is accepted creates the record, which many tables do with another statement.
+		{"70,000 bytes of text", fragileState{Text: strings.Repeat("x", 70_000)}, causeShortBody},
+		{"9,000 bytes of text", fragileState{Text: strings.Repeat("x", 9_000)}, causeShortBody},
 		{"an integer of 63 bits", fragileState{Integer: 1<<62 + 1}, causeConverted},
 		{"a fraction of 17 digits", fragileState{Fraction: 0.30000000000000004}, causeConverted},
 		{"an empty list", fragileState{List: []string{}}, causeConverted},
 		{"text that is not ASCII", fragileState{Text: "é e\u0301 語 😀"}, causeCharset},
-		{"9,000 bytes of text", fragileState{Text: strings.Repeat("x", 9_000)}, causeShortBody},
 		{"70,000 bytes of text", fragileState{Text: strings.Repeat("x", 70_000)}, causeShortBody},
 	} {
 		if err := c.checkBody(ctx, table, rowName{key, id(key, n)}, body.state); err != nil {

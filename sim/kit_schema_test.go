@@ -60,6 +60,8 @@ type schema struct {
 	upserts bool
 	// findTakesAll says that Find does not check the limit of an ID.
 	findTakesAll bool
+	// createCuts says that the body of a new record is cut at its limit, as by INSERT IGNORE.
+	createCuts bool
 }
 
 func (s schema) open() *database {
@@ -91,6 +93,10 @@ func (d *database) Get(_ context.Context, key string) ([]byte, string, error) {
 func (d *database) Swap(_ context.Context, key, token string, body []byte, pending bool) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
+	if d.createCuts && token == "" {
+		body = body[:min(len(body), d.body.limit)]
+	}
 
 	held := d.records[d.key.compared(key)]
 	switch {

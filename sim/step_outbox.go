@@ -55,6 +55,9 @@ func ForOutboxStep[S, I, Row any](write outbox.Pipeline[S, I, Row], inputs *rapi
 //
 // A failure shows the usual cause, the shrunk inputs and their history. The flags of rapid set the number of
 // histories (-rapid.checks) and replay a failure. Test must not be called from a synctest bubble.
+//
+// To show the step other times, Test also calls it in such a bubble. So the step must not start goroutines, or share
+// timers or new channels with others, as an asynchronous logger may. The runtime could end the whole test binary.
 func (k *OutboxStepKit[S, I, Row]) Test(t *testing.T) {
 	t.Helper()
 	subject := stepcheck.Subject[S, I, Row]{Write: k.write, Inputs: k.inputs, Invariant: k.Invariant, Table: k.Table, Key: k.Key}

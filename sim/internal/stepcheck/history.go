@@ -113,6 +113,7 @@ func (h *history[S, I, Row]) checkEnd(ctx context.Context) {
 	for n := range h.model.inputs {
 		h.checkRow(ctx, n)
 	}
+	h.broken = cmp.Or(h.broken, h.model.checkSharedDefault())
 }
 
 // checkRow checks that the table has the model's row for the ID of input n, or none if that ID was not accepted.

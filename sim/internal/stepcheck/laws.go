@@ -48,7 +48,7 @@ var (
 	agrees = kit.Law{
 		Name: "the store and the answers equal the model",
 		Fix: "If the test passes without Table, the table loses or alters something: look for a missing column, and test it with sim.ForOutbox. " +
-			"Otherwise the step relies on a part of the state that JSON does not preserve.",
+			"Otherwise the step modifies a shared default value, or relies on a part of the state that JSON does not preserve.",
 	}
 	serves = kit.Law{
 		Name: "the table serves every request",

@@ -76,6 +76,7 @@ func TestMistakes(t *testing.T) {
 		place   = `at \S+mistakes_test.go:\d+\.`
 	)
 	serial := 0
+	defaults := accounts{"ann": 0, "bob": 0}
 
 	tests := []struct {
 		name, want string
@@ -91,6 +92,14 @@ func TestMistakes(t *testing.T) {
 		{"overwrites an earlier row", inPlace + "changed the earlier rows", of(func(buffer []int, d deposit) ([]int, []int, error) {
 			row := append(buffer, d.Cents)
 			return row[:0], row, nil
+		})},
+		{"changes a shared default", "variable outside the step|shared default", of(func(all accounts, d deposit) (accounts, int, error) {
+			all = maps.Clone(all)
+			if all == nil {
+				all = defaults
+			}
+			all[d.Account] = d.Cents
+			return all, 0, nil
 		})},
 		{"changes its input", inPlace + "changed that input", stepcheck.Subject[int, *deposit, int]{
 			Inputs: rapid.Ptr(deposits(), false),

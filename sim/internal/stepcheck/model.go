@@ -135,6 +135,19 @@ func (m *model[S, I, Row]) checkRepeats(v *move) *kit.Violation {
 	return nil
 }
 
+// checkSharedDefault repeats the first move of a history after the step has seen every input on a new key. If new keys
+// share a default value that the step modifies, the result has changed.
+func (m *model[S, I, Row]) checkSharedDefault() *kit.Violation {
+	if len(m.moves) == 0 {
+		return nil
+	}
+
+	for n := range m.inputs {
+		_, _ = m.apply(&ledger[S, Row]{}, n) // Only its side effects matter.
+	}
+	return m.checkRepeats(m.moves[0])
+}
+
 // findRandomness repeats all moves often enough to see the order of a small map change. A step that only rarely
 // differs can pass checkAtOtherTimes and then break another law, whose advice would mislead.
 func (m *model[S, I, Row]) findRandomness() *kit.Violation {
