@@ -1,7 +1,7 @@
 // Package readmodel is a ledger on package outbox whose rows are an ordinary PostgreSQL table, which anybody can query.
 //
-// Copy the directory, add schema.sql to your migrations, and use a [Table] wherever you would use outbox.OnEngine.
-// example_test.go wires it up.
+// Copy the directory without its tests, which need goferry's own test servers. Add schema.sql to your migrations, and
+// use a [Table] wherever you would use outbox.OnEngine, as example_test.go does.
 package readmodel
 
 import (

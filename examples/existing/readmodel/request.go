@@ -47,7 +47,9 @@ func classify(err error) error {
 	}
 
 	redacted := errors.New(projected.Redact(pgErr.Error()))
-	if strings.HasPrefix(pgErr.Code, "22") || strings.HasPrefix(pgErr.Code, "23") { // Data exceptions, and constraints.
+
+	// These are data exceptions, constraints, and the RAISE EXCEPTION of a trigger.
+	if strings.HasPrefix(pgErr.Code, "22") || strings.HasPrefix(pgErr.Code, "23") || pgErr.Code == "P0001" {
 		return fmt.Errorf("%w: %w", backends.ErrInvalid, redacted)
 	}
 	return redacted

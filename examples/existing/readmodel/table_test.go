@@ -142,3 +142,16 @@ func TestAGoodLineIsNeverSetAside(t *testing.T) {
 	sweep(t, table, "ann")
 	assert.EqualSlices(t, page(t, table, "ann", 0, 10), []string{"good"})
 }
+
+func TestALineThatATriggerRejectsWaitsAlone(t *testing.T) {
+	t.Parallel()
+	table := newTable(t)
+	run(t, table, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE EXCEPTION 'no'; END$$`)
+	run(t, table, `CREATE TRIGGER refuse BEFORE INSERT ON line FOR EACH ROW WHEN (NEW.memo = 'bad') EXECUTE FUNCTION refuse()`)
+
+	deposit(t, table, "ann", "a", "bad", "b")
+	assert.EqualSlices(t, page(t, table, "ann", 0, 10), []string{"a", "b"})
+
+	assert.Must(t, table.SetAside(t.Context(), "ann", "bad"))
+	assert.Equal(t, sweep(t, table, "ann"), 0)
+}
