@@ -69,6 +69,13 @@ type unreadable struct {
 
 func noFault() error { return nil }
 
+func throttledEachMinute() error {
+	if time.Now().Second() >= 45 {
+		return errThrottled
+	}
+	return nil
+}
+
 func (u unreadable) Get(ctx context.Context, key string) ([]byte, string, error) {
 	if err := u.getFault(); err != nil {
 		return nil, "", err
@@ -171,13 +178,7 @@ func TestShortThrottlesOfABusyKeyStaySilent(t *testing.T) {
 func TestSeparateFailuresStaySilent(t *testing.T) {
 	withLog(t, func(t *testing.T, log *logLines) {
 		l := newLedger(t, newTable(), outbox.Config{})
-		listFault := func() error {
-			if time.Now().Second() >= 45 {
-				return errThrottled
-			}
-			return nil
-		}
-		faulty := unreadable{l.table.(*table), func() error { return errDown }, listFault}
+		faulty := unreadable{l.table.(*table), func() error { return errDown }, throttledEachMinute}
 		defer sweep(t, outbox.NewSweeper(l.write, faulty))()
 
 		for n := range 4 {
@@ -226,5 +227,30 @@ func TestADuplicateOfTheEmptyIDIsLoggedOnce(t *testing.T) {
 		}
 		log.wantAfter(t, 0, 1, "level=WARN", "empty ID")
 		assert.Equal(t, l.record().State.Cents, 500)
+	})
+}
+
+func TestFailedListingsDoNotHideFailingRows(t *testing.T) {
+	withLog(t, func(t *testing.T, log *logLines) {
+		l, table := downLedger(t)
+		defer sweep(t, outbox.NewSweeper(l.write, unreadable{table, noFault, throttledEachMinute}))()
+
+		log.wantAfter(t, 5*time.Minute, 1, "key=k for=")
+	})
+}
+
+func TestASuccessEndsAStreakOfFailures(t *testing.T) {
+	withLog(t, func(t *testing.T, log *logLines) {
+		l, table := downLedger(t)
+		sweeper := outbox.NewSweeper(l.write, table)
+
+		for range 2 {
+			sweeper.OnVisit("k", nil, errDown)
+			sweeper.OnRound(projected.Round{Stuck: []projected.Stuck{{Key: "k"}}}, errDown)
+			time.Sleep(2 * time.Minute)
+			sweeper.OnVisit("k", nil, nil)
+			sweeper.OnRound(projected.Round{}, nil)
+		}
+		log.wantAfter(t, 0, 0)
 	})
 }

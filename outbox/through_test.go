@@ -1,0 +1,176 @@
+package outbox_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
+)
+
+// hintedEngine has every hint that a Store uses, and lists its calls. It always reads the same, and stores nothing.
+// The modules of the real engines test what those store.
+type hintedEngine struct {
+	durable.Engine
+
+	record     durable.StoredRecord
+	rows       []durable.StoredRow
+	through    func() error // The result of CommitWithRows.
+	confirmErr error
+
+	calls []string
+	sent  string // The arguments of the last CommitWithRows.
+}
+
+func (e *hintedEngine) Read(context.Context, string) (durable.StoredRecord, error) {
+	return e.record, nil
+}
+
+func (e *hintedEngine) ReadWithRows(context.Context, string, []string) (durable.StoredRecord, []durable.StoredRow, error) {
+	return e.record, e.rows, nil
+}
+
+func (e *hintedEngine) Commit(_ context.Context, _ string, fence backends.Fence, next durable.StoredRecord) (durable.StoredRecord, error) {
+	e.calls = append(e.calls, "commit")
+	next.Fence = fence + 1
+	return next, nil
+}
+
+func (e *hintedEngine) Settle(context.Context, string, backends.Fence, []byte, []durable.StoredRow) error {
+	e.calls = append(e.calls, "settle")
+	return nil
+}
+
+func (e *hintedEngine) CommitWithRows(_ context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow) (backends.Fence, error) {
+	e.calls = append(e.calls, "through")
+	e.sent = fmt.Sprintf("%s %d %s %s", key, fence, body, rows)
+	return fence + 1, e.through()
+}
+
+func (e *hintedEngine) ConfirmReads(context.Context) error { return e.confirmErr }
+func (e *hintedEngine) SweepPause() time.Duration          { return time.Minute }
+
+func (e *hintedEngine) CheckIDs(_ string, ids []string) error {
+	if slices.Contains(ids, "too long") {
+		return refusal(backends.ErrInvalid)
+	}
+	return nil
+}
+
+func refusal(cause error) error { return &backends.Error{Class: backends.ErrRefused, Err: cause} }
+
+type pauseError struct{}
+
+func (pauseError) Error() string             { return "throttled" }
+func (pauseError) RetryAfter() time.Duration { return time.Second }
+
+// counter returns a pipeline whose inputs are IDs, and whose rows number them.
+func counter(config outbox.Config) outbox.Pipeline[int, string, int] {
+	config.Retry = noRetries
+	step := func(n int, _ string) (int, int, error) { return n + 1, n + 1, nil }
+	return outbox.New(func(id string) string { return id }, step, config)
+}
+
+func TestWhenWriteThroughTakesTwoSteps(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		result, want error
+		cancels      bool
+		calls        string
+	}{
+		"success":                   {calls: "through"},
+		"too large":                 {result: refusal(backends.ErrTooLarge), calls: "through commit settle"},
+		"a lock":                    {result: refusal(errDown), calls: "through commit settle"},
+		"a throttle":                {result: refusal(pauseError{}), want: pauseError{}, calls: "through"},
+		"a conflict":                {result: &backends.Error{Class: backends.ErrConflict}, want: backends.ErrConflict, calls: "through"},
+		"an unknown outcome":        {result: errDown, want: backends.ErrUnknown, calls: "through"},
+		"a lock at the deadline":    {result: refusal(errDown), cancels: true, want: errDown, calls: "through"},
+		"a bad row at the deadline": {result: refusal(backends.ErrInvalid), cancels: true, want: context.Canceled, calls: "through"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			engine := &hintedEngine{through: func() error {
+				if test.cancels {
+					cancel()
+				}
+				return test.result
+			}}
+
+			_, err := counter(outbox.Config{WriteThrough: true}).Provide(outbox.OnEngine[int](engine)).Call(ctx, "k", []string{"a"})
+			assert.ErrorIs(t, err, test.want)
+			assert.Equal(t, failure.IsPermanent(err), false)
+			assert.Equal(t, strings.Join(engine.calls, " "), test.calls)
+		})
+	}
+}
+
+func TestWriteThroughRejectsWhatTwoStepsReject(t *testing.T) {
+	t.Parallel()
+	for _, through := range []bool{false, true} {
+		engine := &hintedEngine{}
+		call := counter(outbox.Config{WriteThrough: through, MaxRows: 1, Window: 1}).Provide(outbox.OnEngine[int](engine)).Call
+
+		assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"a", "b"})), backends.ErrTooLarge)
+		assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"\xff"})), backends.ErrInvalid)
+		assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"too long"})), backends.ErrInvalid)
+		assert.Equal(t, len(engine.calls), 0)
+	}
+}
+
+func TestWriteThroughReturnsTheStoredRecord(t *testing.T) {
+	t.Parallel()
+	engine := &hintedEngine{through: noFault}
+	store, commit := outbox.OnEngine[int](engine), counter(outbox.Config{WriteThrough: true}).Fold
+
+	var record outbox.Record[int, int]
+	for _, id := range []string{"a", "b"} {
+		next, _, _ := commit.Step(record, id)
+		stored, err := commit.Write(store, t.Context(), "k", record, next)
+		assert.Must(t, err)
+		record = stored
+	}
+
+	assert.Equal(t, engine.sent, `k 1 {"version":2,"state":2} [{b 2}]`)
+	_, result, _ := commit.Step(record, "a")
+	assert.Equal(t, result, outbox.Result[int]{Row: 1, Duplicate: true})
+}
+
+func TestOnlyADuplicateOfWriteThroughIsConfirmed(t *testing.T) {
+	t.Parallel()
+	row := []durable.StoredRow{{ID: "a", Body: []byte("1")}}
+	for _, test := range []struct {
+		body string
+		rows []durable.StoredRow
+		want error
+	}{
+		{`{"version":1,"state":1}`, row, errDown},
+		{`{"version":1,"state":1}`, nil, nil},
+		{`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`, row, nil},
+	} {
+		engine := &hintedEngine{record: durable.StoredRecord{Fence: 1, Body: []byte(test.body)}, rows: test.rows, confirmErr: errDown}
+		_, err := counter(outbox.Config{}).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), "k", []string{"a"})
+		assert.ErrorIs(t, err, test.want)
+	}
+}
+
+func TestOnlyARationedEngineSlowsTheSweeper(t *testing.T) {
+	t.Parallel()
+	type embedding struct{ *outbox.Store[int] }
+	write, rationed := counter(outbox.Config{}), outbox.OnEngine[int](&hintedEngine{})
+
+	for _, table := range []outbox.Table[int]{rationed, embedding{rationed}} {
+		pause, _ := outbox.NewSweeper(write, table).Every.Start().Next(nil)
+		assert.Equal(t, pause.Truncate(15*time.Second), time.Minute)
+	}
+	for _, table := range []outbox.Table[int]{outbox.InMemory[int](), embedding{}} {
+		assert.Equal(t, outbox.NewSweeper(write, table).Every.IsZero(), true)
+	}
+}
