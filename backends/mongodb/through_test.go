@@ -32,7 +32,7 @@ func writesThrough(t *testing.T, h *handle) {
 		command := bson.D{{Key: "collMod", Value: "goferry"}, {Key: "validator", Value: validator}}
 		assert.Must(t, h.database.RunCommand(t.Context(), command).Err())
 	}
-	outboxtest.FallsBack(t, engine, "bad", func() (mend func()) {
+	outboxtest.FallsBack(t, engine, "bad", func() (repair func()) {
 		validate(bson.M{"seq": bson.M{"$exists": false}})
 		return func() { validate(bson.M{}) }
 	})

@@ -93,7 +93,7 @@ const (
 // rejectsRows checks WriteThrough while the SQL add, which drop undoes, makes db reject the row "bad".
 func rejectsRows(t *testing.T, db *postgres.DB, add, drop string) {
 	t.Helper()
-	obstruct := func() (mend func()) {
+	obstruct := func() (repair func()) {
 		run(t, admin, db.In(add))
 		return func() { run(t, admin, db.In(drop)) }
 	}

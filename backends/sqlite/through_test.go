@@ -61,7 +61,7 @@ func TestL177WithATriggerOnTheRows(t *testing.T) {
 			defer other.Close()
 
 			run := func(query string) { assert.Must(t, assert.Err(other.Exec(query))) }
-			obstruct := func() (mend func()) {
+			obstruct := func() (repair func()) {
 				run(`CREATE TRIGGER reject AFTER INSERT ON row WHEN NEW.id = 'bad' BEGIN SELECT RAISE(` + action + `, 'no'); END`)
 				return func() { run(`DROP TRIGGER reject`) }
 			}

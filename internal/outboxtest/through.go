@@ -117,8 +117,8 @@ func allOrNothing(t *testing.T, engine ThroughEngine, key string, bad durable.St
 }
 
 // FallsBack checks that a batch is committed although the row badID cannot be written, and that WriteThrough changes
-// no answer, for a new key and for one that exists. obstruct makes the database refuse that row until mend is called.
-func FallsBack(t *testing.T, engine durable.Engine, badID string, obstruct func() (mend func())) {
+// no answer, for a new key and for one that exists. obstruct makes the database refuse that row until repair is called.
+func FallsBack(t *testing.T, engine durable.Engine, badID string, obstruct func() (repair func())) {
 	t.Helper()
 	store := outbox.OnEngine[Receipt](engine)
 
@@ -138,8 +138,8 @@ func FallsBack(t *testing.T, engine durable.Engine, badID string, obstruct func(
 		pay("old", "first")
 
 		func() {
-			mend := obstruct()
-			defer mend()
+			repair := obstruct()
+			defer repair()
 
 			for _, key := range keys {
 				assert.Equal(t, pay(key, "a", badID)[1].Status, projected.Committed)

@@ -71,11 +71,11 @@ func TestCommitWithRowsIsFenced(t *testing.T) {
 		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Before: func() { assert.NoError(t, other.Delete(t.Context(), "a", second)) }})
 		assert.ErrorIs(t, assert.Err(write(second, "overtaken", "x")), backends.ErrConflict)
 
-		again, err := write(0, "r", "anew")
+		again, err := write(0, "r", "again")
 		assert.Must(t, err)
 		assert.ErrorIs(t, assert.Err(write(first, "stale", "x")), backends.ErrConflict)
-		equals(t, durable.StoredRecord{Fence: again, Body: []byte("anew")})(e.Read(t.Context(), "a"))
-		equals(t, []durable.StoredRow{{ID: "r", Body: []byte("anew")}})(e.Rows(t.Context(), "a"))
+		equals(t, durable.StoredRecord{Fence: again, Body: []byte("again")})(e.Read(t.Context(), "a"))
+		equals(t, []durable.StoredRow{{ID: "r", Body: []byte("again")}})(e.Rows(t.Context(), "a"))
 	})
 }
 

@@ -58,7 +58,7 @@ func (m *model[S, I, Row]) decide(l *ledger[S, Row], n int) decision {
 	return decision{state: snapshot.Of(l.state), row: snapshot.Of(l.rows[len(l.rows)-1])}
 }
 
-// replay makes the values of a node anew, which is the only way to copy them exactly.
+// replay makes the values of a node again, which is the only way to copy them exactly.
 func (m *model[S, I, Row]) replay(at *node) *ledger[S, Row] {
 	l := &ledger[S, Row]{}
 	for _, accepted := range at.entries {
