@@ -2,19 +2,19 @@
 
 .PHONY: services postgres-rest postgres-oldest postgres-newest mongodb mongodb-rest demo-mongodb recovery clients dynamodb
 
-# The tests of backends/mongodb that CI leaves out. Each starts clusters of its own.
-CLUSTERS := TestShard|TestDump
+# The tests of backends/mongodb that CI leaves out. They start clusters of their own, or repeat the kit with WriteThrough.
+CLUSTERS := TestShard|TestDump|TestWriteThroughKit
 
 # The tests of PostgreSQL that CI leaves out: two of the four query modes behind a pooler, a very long
 # log, the largest values, the suites on partitioned tables, and upgrades beside programs of old releases.
-# CI runs the newest such upgrade, in examples/orders.
-VARIANTS := TestLongLog|TestLargestValues|TestSuitesOnPartitions|TestMigrateUnderWriters|TestRollingUpgrade|TestPooler$$/^(simple_protocol|cache_describe)$$
+# CI runs the newest such upgrade, in examples/orders. It runs the kit with WriteThrough only on SQLite.
+VARIANTS := TestWriteThroughKit|TestLongLog|TestLargestValues|TestSuitesOnPartitions|TestMigrateUnderWriters|TestRollingUpgrade|TestPooler$$/^(simple_protocol|cache_describe)$$
 
 services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBouncer and strace)
 	@set -e; for m in $(SERVICES); do echo "== $$m"; go -C $$m test $(WAITING) -timeout=20m -skip '$(VARIANTS)|$(ON_MONGODB)' ./...; done
 	go -C bench test -run 'TestCounts|TestSyncs|TestCostOfARequest' . ./internal/postings
 
-postgres-rest: ## the remaining pooler modes, a very long log, the largest values, partitioned tables, and upgrades beside old releases
+postgres-rest: ## the remaining pooler modes, a very long log, the largest values, partitioned tables, the kit with WriteThrough, and upgrades beside old releases
 	go -C backends/postgres test -count=1 $(WAITING) -timeout=20m -run '$(VARIANTS)' .
 	go -C examples/wallet test -count=1 -timeout=20m -run '$(VARIANTS)' .
 
@@ -29,7 +29,7 @@ mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and
 	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
 	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
 
-mongodb-rest: ## sharded clusters, dumps, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
+mongodb-rest: ## sharded clusters, dumps, the kit with WriteThrough, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
 	go -C backends/mongodb test -count=1 -timeout=20m -run '$(CLUSTERS)' .
 	go -C examples/wallet test -count=1 -run '/^mongodb$$' -skip TestRollingUpgrade .
 	go -C examples/orders test -count=1 -run '/^mongodb$$' .

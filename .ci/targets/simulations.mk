@@ -38,7 +38,7 @@ shop: ## two times EACH=5000 histories of two services with every feature on
 
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
-	go -C backends/sheets test -count=1 -timeout=20m -run '^TestConformance$$' ./sheetstore -args -seed=0
+	go -C backends/sheets test -count=1 -timeout=20m -run '^Test(WriteThrough)?Conformance$$' ./sheetstore -args -seed=0 -through
 
 formal: ## model-check the small configurations of the specifications with TLC (needs java and python3)
 	formal/run -fast

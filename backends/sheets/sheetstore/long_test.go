@@ -49,10 +49,12 @@ func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable
 	kit.Test(t)
 }
 
+var through = flag.Bool("through", false, "also run the conformance suite with WriteThrough")
+
 func TestWriteThroughConformance(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("makes thousands of API calls")
+	if !*through {
+		t.Skip("makes thousands of API calls, so make seeds runs it")
 	}
 
 	open := func(t *testing.T) *outbox.Store[outboxtest.Receipt] {
