@@ -125,6 +125,18 @@ func TestWriteThroughRejectsWhatTwoStepsReject(t *testing.T) {
 	}
 }
 
+func TestWriteThroughRejectsValuesThatCannotBeEncoded(t *testing.T) {
+	t.Parallel()
+	type input struct{ id, state, row string }
+	step := func(_ string, in input) (string, string, error) { return in.state, in.row, nil }
+	write := outbox.New(func(in input) string { return in.id }, step, outbox.Config{WriteThrough: true})
+
+	for _, in := range []input{{id: "\xff"}, {id: "a", state: "\xff"}, {id: "a", row: "\xff"}} {
+		_, err := write.Provide(outbox.OnEngine[string](&hintedEngine{through: noFault})).Call(t.Context(), "k", []input{in})
+		assert.ErrorIs(t, err, backends.ErrInvalid)
+	}
+}
+
 func TestWriteThroughReturnsTheStoredRecord(t *testing.T) {
 	t.Parallel()
 	engine := &hintedEngine{through: noFault}
