@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261230203217-ca60f208b3b9
+	github.com/goferry/goferry v0.0.0-20261231033718-df07eb5536be
 	modernc.org/sqlite v1.62.0
 )
 

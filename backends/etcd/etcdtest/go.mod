@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261230203217-ca60f208b3b9
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261230140527-80f74c8224e9
+	github.com/goferry/goferry v0.0.0-20261231033718-df07eb5536be
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261231033718-df07eb5536be
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
