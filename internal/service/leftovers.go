@@ -31,16 +31,17 @@ type leftovers struct {
 const leftoversMaxAge = time.Minute
 
 // findLeftovers searches the store for leftovers, unless the last result is recent enough.
-//
-// A search reads the checkpoints of one log. If necessary it also reads those of one log of timers: see
-// [Service.timerBuckets]. Concurrent calls of findLeftovers may each search, and the last one to finish sets the
-// result.
-func (s *Service) findLeftovers(ctx context.Context) (_ leftovers, err error) {
-	defer failure.Recover(&err)
-
+func (s *Service) findLeftovers(ctx context.Context) (leftovers, error) {
 	if last := s.leftovers.Load(); last != nil && time.Since(last.searchedAt) < leftoversMaxAge {
 		return *last, nil
 	}
+	return s.searchLeftovers(ctx)
+}
+
+// searchLeftovers reads the checkpoints of one log. If necessary it also reads those of one log of timers: see
+// [Service.timerBuckets]. Of concurrent searches, the last one to finish sets the result for findLeftovers.
+func (s *Service) searchLeftovers(ctx context.Context) (_ leftovers, err error) {
+	defer failure.Recover(&err)
 
 	found := leftovers{searchedAt: time.Now()}
 	log, err := s.anyLog(ctx) // A registered view has a checkpoint in every log.

@@ -39,11 +39,7 @@ func (s *Service) messagesView() envelope.View {
 	}
 
 	view.Register = func(envelope.Store, context.Context) error { return nil }
-	view.Pending = func(log envelope.Log) bool {
-		// A log without the checkpoint must not count as pending, because projecting it would register the view.
-		mark, _ := log.Mark(envelope.MessagesView)
-		return mark.Behind
-	}
+	view.Pending = pendingIfRegistered(envelope.MessagesView)
 	return view
 }
 

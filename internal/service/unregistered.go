@@ -48,6 +48,15 @@ func newRegistrations(m *Model) registrations {
 // mayLackTimers reports whether a commit has ever found the timers unregistered.
 func (r registrations) mayLackTimers() bool { return r.warnedAt[envelope.TimersView].Load() != 0 }
 
+// pendingIfRegistered returns the Pending of a view that only Open may register. A log without its checkpoint must not
+// count as pending, because projecting that log would register the view.
+func pendingIfRegistered(view string) func(envelope.Log) bool {
+	return func(log envelope.Log) bool {
+		mark, _ := log.Mark(view)
+		return mark.Behind
+	}
+}
+
 // unregisteredIn returns those of views that log shows not to be registered.
 func unregisteredIn(log envelope.Log, views ...string) (unregistered []string) {
 	for _, view := range views {
@@ -77,6 +86,9 @@ func (s *Service) warnIfUnregistered(stored envelope.Log, views ...string) {
 // checkRegistrations fails if one of this build's views was dropped, or is no longer registered for another reason.
 func (s *Service) checkRegistrations(ctx context.Context) error {
 	found, err := s.findLeftovers(ctx)
+	if err == nil && len(found.droppedRoutes)+len(found.unregistered) > 0 {
+		found, err = s.searchLeftovers(ctx) // Another process may have registered the views since the last search.
+	}
 	if err != nil {
 		return fmt.Errorf("goferry: look for the routes of other builds: %w", err)
 	}

@@ -56,6 +56,7 @@ func TestHealthAndTheLogNameAViewThatIsNoLongerRegistered(t *testing.T) {
 			wantError(db, b.Health(db.Context(), time.Hour), noLongerRegistered)
 
 			db.open(test.with)
+			assert.NoError(db, b.Health(db.Context(), time.Hour))
 			sleep(time.Minute)
 			assert.NoError(db, b.Health(db.Context(), time.Minute))
 		})
@@ -73,6 +74,18 @@ func TestHealthNamesADroppedSubscriptionWithoutACommit(t *testing.T) {
 		err := b.Health(db.Context(), time.Hour)
 		wantError(db, err, `view "mail" `+noLongerRegistered)
 		assert.Equal(db, strings.Contains(err.Error(), "news"), false)
+	})
+}
+
+func TestHealthPassesAsSoonAsADroppedRouteIsRegisteredAgain(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open(withRoutes("pay"))
+		b.apply("a", change{Add: 1})
+		assert.Must(db, db.open().DropView(db.Context(), payRoute))
+		wantError(db, b.Health(db.Context(), time.Hour), "was dropped")
+
+		db.open(withRoutes("pay"))
+		assert.NoError(db, b.Health(db.Context(), time.Hour))
 	})
 }
 
