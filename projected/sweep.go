@@ -12,7 +12,8 @@ package projected
 //     backoff (sweep_list.go). Sweeper.Wake queues a key without waiting for a listing (sweep_keys.go).
 //  2. A queue starts a visit for its next key whenever one of its concurrency slots is free (sweep_queues.go).
 //     With Sweeper.Isolate, listed keys, woken keys and retries each have their own queue and slots. A woken
-//     key of a service that has waited long may start before it has its slot (sweep_early.go).
+//     key of a service that has waited long may start before it has its slot (sweep_early.go). A
+//     subscription may also limit the visits of all queues together (sweep_turns.go).
 //  3. The visit reads the key and projects it once, in a goroutine of its own (sweep_visit.go, visit.go).
 //  4. After a success the key is forgotten. After a failure it backs off, and the first listing or Wake after
 //     the backoff queues it again. A conflict and the limit on one visit's work (ErrBehind) are not failures.
@@ -90,6 +91,7 @@ type sweep[K, ID comparable] struct {
 	visits         sync.WaitGroup    // the goroutines of visits and polls
 	wiring         wiring
 	startsEarly    bool // A visit that has been queued for long may start without a slot: see sweep_early.go.
+	maxVisits      int  // the number of turns, or zero if visits need none: see sweep_turns.go
 
 	// Only the rounds use these fields, and rounds do not overlap.
 	pauses      *schedule.Run // yields the next pause of Sweeper.Every
@@ -166,6 +168,7 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 
 	options := fair.OptionsOf(ctx, s)
 	r.startsEarly = options.StartsEarly
+	r.maxVisits = options.MaxVisits
 	r.configureQueues(options.Yielding)
 	return r
 }

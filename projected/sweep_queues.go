@@ -41,6 +41,7 @@ const (
 // fillSlotsLocked or compactQueuesLocked.
 type visitQueue[K comparable] struct {
 	slots fair.Slots
+	turns map[*fair.Slot]struct{} // the slots whose visits have a turn: see sweep_turns.go
 
 	continued []K // a stack of the keys that continue a backlog; they go before the keys in waiting
 	waiting   []K // the other keys, first in, first out
@@ -70,6 +71,8 @@ func (q *visitQueue[K]) pop() {
 // configureQueues sets the limits of each queue's slots.
 func (r *sweep[K, ID]) configureQueues(yielding func() bool) {
 	for id := range queueCount {
+		r.queues[id].turns = map[*fair.Slot]struct{}{}
+
 		slots := &r.queues[id].slots
 		slots.Limit = r.Concurrency
 		slots.Yielding = yielding
@@ -100,9 +103,9 @@ func (r *sweep[K, ID]) enqueueLocked(key K, e *keyEntry) {
 	e.queue = r.queueForLocked(e)
 
 	q := &r.queues[e.queue]
-	if e.hasMore {
+	if e.hasMore && r.maxVisits == 0 {
 		// A key that continues a backlog goes to the front. It keeps its queuedAt, because its remaining entries have
-		// been waiting since then.
+		// been waiting since then. With turns it must queue again, because a few long backlogs would keep them all.
 		q.continued = append(q.continued, key)
 	} else {
 		e.queuedAt = time.Now()
@@ -131,6 +134,11 @@ func (r *sweep[K, ID]) compactQueuesLocked() {
 
 // fillSlotsLocked starts the keys of a queue, as long as keys are waiting and slots are free.
 func (r *sweep[K, ID]) fillSlotsLocked(id queueID) {
+	if r.maxVisits > 0 {
+		r.fillTurnsLocked()
+		return
+	}
+
 	q := &r.queues[id]
 
 	// Visits that have started without a slot (see sweep_early.go) get their slots before any new visit does.
@@ -202,6 +210,7 @@ func (r *sweep[K, ID]) startLocked(key K, e *keyEntry, slot *fair.Slot, early bo
 func (r *sweep[K, ID]) releaseLocked(key K, e *keyEntry, succeeded bool) {
 	queue := e.queue // Queueing the key again may change e.queue.
 	r.queues[queue].slots.Release(e.slot, succeeded)
+	delete(r.queues[queue].turns, e.slot)
 
 	delete(r.running, key)
 	e.slot = nil

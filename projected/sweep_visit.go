@@ -81,6 +81,7 @@ func (r *sweep[K, ID]) slotFinisher(slot *fair.Slot) func() {
 		defer r.mu.Unlock()
 
 		r.queues[wokenQueue].slots.Finish(slot)
+		delete(r.queues[wokenQueue].turns, slot)
 		r.fillSlotsLocked(wokenQueue)
 	}
 }

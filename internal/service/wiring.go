@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/projected"
 )
@@ -26,6 +27,8 @@ const (
 	defaultConcurrency = 64
 	// courierConcurrency applies to messages and routes, whose checkpoints must keep pace with the lanes.
 	courierConcurrency = 256
+	// batchConcurrency applies to a BatchSubscription, whose calls combine only the keys that are delivered at once.
+	batchConcurrency = 256
 )
 
 // batchWrite handles one batch of a lane: it commits the requests, and then projects the awaited views.
@@ -37,7 +40,7 @@ type sweeper struct {
 	view string
 	kind ViewKind // Background for the sweeper of a relay, and otherwise Awaited
 
-	yielding func() bool // relay.Relay.Yielding; nil unless kind is Background
+	options fair.Options // zero unless kind is Background
 }
 
 // wire creates the views and their sweepers, and returns the write that the lanes call.
@@ -54,6 +57,9 @@ func (s *Service) wireBackgroundViews() {
 	messages := s.messagesView()
 	routes := s.wireRoutes()
 	subscriptions := s.model.viewsOf(Background)
+	for i, view := range subscriptions {
+		subscriptions[i].Pending = pendingIfRegistered(view.Name)
+	}
 	s.views = slices.Concat([]envelope.View{messages}, routes, subscriptions)
 
 	for _, view := range s.views {
@@ -111,7 +117,21 @@ func (s *Service) newWrite(view envelope.View) batchWrite {
 func (s *Service) addRelay(r *relay.Relay, view string) {
 	r.YieldTo(&s.pressure)
 	s.relays = append(s.relays, r)
-	s.addSweeper(sweeper{Sweeper: r.Sweeper, view: view, kind: Background, yielding: r.Yielding})
+
+	// A relay's visits wait for a concurrency slot themselves before they call the handler. So the sweeper may start a
+	// visit early, without a slot.
+	options := fair.Options{StartsEarly: true, Yielding: r.Yielding}
+
+	// A visit of a Subscription makes one call at a time. The visits of a BatchSubscription share their calls, so there
+	// the relay.Batcher applies the limit.
+	switch v := s.model.viewNamed(view); {
+	case !v.batched:
+		options.MaxVisits = v.MaxCalls
+	case v.MaxCalls > 0:
+		r.Sweeper.Timeout = relay.LimitedVisitTimeout
+	}
+
+	s.addSweeper(sweeper{Sweeper: r.Sweeper, view: view, kind: Background, options: options})
 }
 
 // addSweeper configures the sweeper of a view, and adds it to the sweepers that Start runs.
@@ -123,11 +143,12 @@ func (s *Service) addSweeper(sw sweeper) {
 // configureSweeper gives the sweeper of a view the settings and the logger of the service.
 func (s *Service) configureSweeper(sw *projected.Sweeper[string, string], view string) {
 	sw.Isolate = true
-	sw.Concurrency = defaultConcurrency
-	for _, v := range s.model.Views {
-		if v.Name == view {
-			sw.Concurrency = cmp.Or(v.Concurrency, v.defaultConcurrency, sw.Concurrency)
-		}
+
+	v := s.model.viewNamed(view)
+	if v.batched {
+		sw.Concurrency = cmp.Or(v.Concurrency, batchConcurrency)
+	} else {
+		sw.Concurrency = cmp.Or(v.Concurrency, defaultConcurrency)
 	}
 
 	sw.LogTo(s.model.Logger.With("view", view))

@@ -12,6 +12,9 @@ type Options struct {
 	StartsEarly bool
 	// Yielding is [Slots].Yielding for the sweeper's slots.
 	Yielding func() bool
+	// MaxVisits, unless it is zero, strictly limits the visits of all queues together. A visit counts until it ends or
+	// calls [Visit].Finish, and none starts early.
+	MaxVisits int
 }
 
 // optionsKey includes the sweeper, because a visit may run another sweeper with its own context.

@@ -45,11 +45,16 @@ const (
 // Instead each key of the batch gets a limit: its next batch may have only half as many keys. Each limit has its own
 // queue, which keeps the keys that have timed out away from healthy ones.
 type Batcher struct {
+	// MaxCalls, unless it is zero, limits the running handler calls. Set it before the first Deliver.
+	MaxCalls int
+
 	call func(context.Context, []*Part) error
 
 	mu        sync.Mutex
 	queues    map[int]*batchQueue // guarded by mu; by their maxKeys
 	keyLimits map[string]int      // guarded by mu; the maxKeys for each key whose last call timed out
+
+	runningCalls int // guarded by mu; includes the calls that ignore their deadline
 }
 
 // Part is what one key contributes to a call of the batch handler. It gets exactly one result: from Deliver, if Deliver
@@ -89,7 +94,7 @@ func (b *Batcher) Deliver(ctx context.Context, key string, rows []envelope.Row) 
 	}
 	q := b.enqueue(p)
 
-	queueCtx, cancel := context.WithTimeout(ctx, maxQueueTime)
+	queueCtx, cancel := context.WithTimeout(ctx, b.queueTime(ctx))
 	defer cancel()
 
 	select {
@@ -143,7 +148,7 @@ func (b *Batcher) dispatchLocked(q *batchQueue) {
 
 	for len(q.waiting) > 0 {
 		parts, entries, full := q.nextBatch()
-		if q.runningEntries+entries > maxRunningEntries {
+		if q.runningEntries+entries > maxRunningEntries || b.isAtLimitLocked() {
 			return // The end of a running call dispatches again.
 		}
 
@@ -192,11 +197,13 @@ func (b *Batcher) startCallLocked(q *batchQueue, n, entries int) {
 	q.runningEntries += entries
 	q.latestCall = parts[0]
 	q.latestSlowAt = time.Now().Add(slowCallAfter)
+	b.runningCalls++
 
 	release := sync.OnceFunc(func() { b.releaseCall(q, parts[0], entries) })
 	go func() { // The Deliver of each part waits for this goroutine's result.
 		releaseIfHung := time.AfterFunc(visitTimeout, release)
 		defer releaseIfHung.Stop()
+		defer b.endCall()
 		defer release()
 
 		b.callOrBisect(parts)
@@ -249,7 +256,10 @@ func (b *Batcher) callOrBisect(parts []*Part) {
 // part's key, so the handler's context ends too. If a part's context has already ended, the handler is not called.
 func (b *Batcher) callOnce(parts []*Part) (called, timedOut bool, err error) {
 	earliest := slices.MinFunc(parts, compareDeadlines)
-	ctx, cancel := context.WithCancelCause(earliest.ctx)
+	ctx, stopTimeout := b.callContext(earliest.ctx)
+	defer stopTimeout()
+
+	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
 	for _, p := range parts {

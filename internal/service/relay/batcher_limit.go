@@ -1,0 +1,61 @@
+package relay
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// This file implements [Batcher].MaxCalls. Parts wait for a free call in their queues, so the limit makes batches larger.
+
+// LimitedVisitTimeout is the Timeout for the sweeper of a [Batcher] with MaxCalls. It leaves a handler call its usual
+// time after the longest wait.
+const LimitedVisitTimeout = maxQueueTime + visitTimeout
+
+// isAtLimitLocked reports whether no further handler call may begin. The caller holds b.mu.
+func (b *Batcher) isAtLimitLocked() bool { return b.MaxCalls > 0 && b.runningCalls >= b.MaxCalls }
+
+// queueTime returns how long a part of the visit with this context may wait for its handler call.
+//
+// With MaxCalls every page of a backlog may have to wait, so the time counts from the beginning of the visit. A part
+// always has the time to linger, or else a very slow store would keep it from ever being delivered.
+func (b *Batcher) queueTime(ctx context.Context) time.Duration {
+	lease, inVisit := ctx.Value(leaseKey{}).(Lease)
+	if b.MaxCalls == 0 || !inVisit {
+		return maxQueueTime
+	}
+	return max(maxQueueTime-time.Since(lease.began), 2*batchLinger)
+}
+
+// callContext keeps a handler call from using the part of [LimitedVisitTimeout] that is meant for waiting.
+func (b *Batcher) callContext(visit context.Context) (context.Context, context.CancelFunc) {
+	if b.MaxCalls == 0 {
+		return visit, func() {}
+	}
+	return context.WithTimeout(visit, visitTimeout)
+}
+
+// endCall stops counting a handler call that has returned. If others had to wait for it, the queue with the oldest part
+// goes first.
+func (b *Batcher) endCall() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	wasAtLimit := b.isAtLimitLocked()
+	b.runningCalls--
+	if !wasAtLimit {
+		return
+	}
+
+	var queues []*batchQueue
+	for _, q := range b.queues {
+		if len(q.waiting) > 0 {
+			queues = append(queues, q)
+		}
+	}
+	slices.SortFunc(queues, func(x, y *batchQueue) int { return x.waiting[0].lingerUntil.Compare(y.waiting[0].lingerUntil) })
+
+	for _, q := range queues {
+		b.dispatchLocked(q)
+	}
+}
