@@ -74,6 +74,8 @@ func TestTableAndChartShowAPeerThatWins(t *testing.T) {
 	}
 	assert.Must(t, xml.Unmarshal(section.Chart([]suite.Result{r, {Workload: idle}}), &svg))
 	assert.Equal(t, strings.Join(svg.Texts[2:], " "), "load on loopback goferry 100 Other 500")
+
+	const longestBar = 155
 	assert.Equal(t, svg.Rects[1].Width, longestBar/5)
 	assert.Equal(t, svg.Rects[2].Width, longestBar)
 }

@@ -3,8 +3,10 @@ package postings
 import (
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strings"
 
+	"github.com/goferry/goferry/bench/internal/chart"
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
@@ -114,7 +116,7 @@ func (c *comparison) summarize(t *report.Tables, r suite.Result) {
 		}
 
 		rate := r.Rate(name).String()
-		if r.Rate(name).Median() == highestRate(r) {
+		if r.Rate(name).Median() == r.HighestRate() {
 			rate = "**" + rate + "**"
 		}
 		rates.Set(name, fmt.Sprintf("%s (%v)%s", rate, r.P99(name), errorsOf(r, name)))
@@ -124,11 +126,18 @@ func (c *comparison) summarize(t *report.Tables, r suite.Result) {
 	}
 }
 
-func highestRate(r suite.Result) (highest float64) {
-	for _, name := range r.Contenders {
-		highest = max(highest, r.Rate(name).Median())
+// drawChart returns an SVG of the throughput of goferry and its peers.
+func drawChart(results []suite.Result) []byte {
+	peers := chart.Chart{
+		Title:      "Postings per second on PostgreSQL, including their side effects",
+		Ours:       []string{ours},
+		LabelWidth: 68,
+		Heading: func(r suite.Result) string {
+			workload, network := splitNetwork(r.Workload)
+			return workload + network
+		},
 	}
-	return highest
+	return peers.Draw(slices.DeleteFunc(slices.Clone(results), func(r suite.Result) bool { return r.Workload == idle }))
 }
 
 // versionOf returns the version of a dependency of this program, or "" if it has no such dependency.

@@ -94,3 +94,11 @@ func (r Result) String() string {
 	}
 	return t.String()
 }
+
+// HighestRate returns the median throughput of the fastest contender.
+func (r Result) HighestRate() (highest float64) {
+	for _, name := range r.Contenders {
+		highest = max(highest, r.Rate(name).Median())
+	}
+	return highest
+}
