@@ -1,4 +1,22 @@
-// Package goferry turns two pure functions into a durable, idempotent, event-sourced service.
+// Package goferry is the root of a generic write pipeline for slow, throttled or conflicting stores.
+//
+// # Packages
+//
+// A pipeline takes your own types and your own store, and does not need this package:
+//
+//   - [github.com/goferry/goferry/outbox] is a ready-made pipeline, with a state per key and a row per input.
+//   - [github.com/goferry/goferry/ferry] forms ordered batches per key.
+//   - [github.com/goferry/goferry/fold] commits a batch with one conditional write.
+//   - [github.com/goferry/goferry/projected] updates a view after the commit, even after a crash.
+//   - [github.com/goferry/goferry/schedule] describes retries, and [github.com/goferry/goferry/failure] classifies errors.
+//   - [github.com/goferry/goferry/sim] tests your step and your store through simulated failures.
+//   - [github.com/goferry/goferry/backends] has the contract of a store. The bundled stores are below it.
+//
+// To choose among them, see https://github.com/goferry/goferry/blob/main/docs/pipelines.md#choosing-a-design.
+//
+// # Services
+//
+// This package composes those parts. It turns two pure functions into a durable, idempotent, event-sourced service:
 //
 //	wallet := goferry.Define("wallet", decide, evolve)
 //	wallets, err := goferry.Open(ctx, db, wallet)
@@ -20,16 +38,14 @@
 //
 // # Idempotency
 //
-// A command is committed at most once per key and ID, and that ID always gets the same result,
-// including a rejection. After any error it is safe to resubmit with the same ID.
+// A command is committed at most once per key and ID, and that ID gets the same result again,
+// including a rejection. So after any error it is safe to resubmit with the same ID.
+//
+// Removing data limits this. Once its entry has been trimmed or deleted, an ID gets [ErrTrimmed]
+// instead of its result. Once [Retention] has forgotten the ID too, the command may run again.
 //
 // # Order
 //
 // The commands of a key are decided one at a time, and concurrent ones share a commit. Views get
 // the entries of a key in order. There is no order and no transaction across keys.
-//
-// # Lower levels
-//
-// The package composes packages ferry, fold and projected. Use those directly for other key types,
-// encodings or stores.
 package goferry

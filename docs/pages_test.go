@@ -84,3 +84,14 @@ func files(t *testing.T, ends ...string) (found []string) {
 	assert.Must(t, err)
 	return found
 }
+
+func TestTheIndexListsEveryPage(t *testing.T) {
+	t.Parallel()
+	index := read(t, "README.md")
+
+	for _, page := range pages(t) {
+		if filepath.Dir(page) == "." && page != "README.md" {
+			assert.Contains(t, index, "]("+page+")")
+		}
+	}
+}

@@ -8,15 +8,19 @@ import (
 	"testing"
 )
 
-var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
+var (
+	goBlock     = regexp.MustCompile("(?s)```go\n(.*?)```")
+	commentLine = regexp.MustCompile("\n//.*\n")
+)
 
 // Every Go block in the manual is an excerpt of one Go file in the repository, so it compiles.
-// Spacing and blank lines are ignored, and a line "// ..." stands for omitted lines.
+// Spacing and blank lines are ignored, and a line "// ..." stands for omitted lines. A block may also omit all comment lines.
 func TestSnippets(t *testing.T) {
 	t.Parallel()
 	var sources []string
 	for _, file := range files(t, ".go") {
-		sources = append(sources, normalize(read(t, file)))
+		source := normalize(read(t, file))
+		sources = append(sources, source, withoutComments(source))
 	}
 	for _, page := range pages(t) {
 		if filepath.Base(filepath.Dir(page)) == "adr" {
@@ -43,6 +47,9 @@ func normalize(text string) string {
 	}
 	return b.String()
 }
+
+// withoutComments removes the comment lines of a normalized text.
+func withoutComments(text string) string { return commentLine.ReplaceAllString(text, "") }
 
 func isExcerpt(snippet, source string) bool {
 	for part := range strings.SplitSeq(snippet, "\n// ...\n") {
