@@ -11,6 +11,9 @@
 // [Ferry.SubmitAll], drain with [Ferry.Flush] or [Ferry.Close], and monitor with [Ferry.Stats] or
 // an [Observer] such as [LogObserver] or [HotKeys].
 //
+// A ferry stores nothing, and takes any batch function. docs/pipelines.md#choosing-a-design compares the
+// pipelines that goferry offers as that function, and docs/lanes.md says how to choose the limits.
+//
 // # Other forms
 //
 // [Keyless] has one queue for all inputs and several batches in flight, for a store with a batch write.
@@ -23,8 +26,10 @@
 // no order between keys. Ready lanes queue for one of Config.MaxInFlight concurrency slots, so a
 // hot key gets larger batches rather than more of them. When more lanes wait than there are slots,
 // every other dispatch may prefer a lane with a single input. This at most doubles another lane's
-// wait. Under overload, while the first lane's caller would leave before its call returns, the newest
-// lane is served instead. A caller leaves at its deadline, or is expected to cancel when those before it did.
+// wait.
+//
+// Give callers deadlines. Under overload, when the oldest lane cannot finish before its caller leaves, the
+// newest lane is served instead. Without deadlines, the ferry estimates that from recent cancellations.
 //
 // # Results
 //

@@ -12,10 +12,13 @@
 // The read and write functions take the store first, so method expressions such as Store.Read fit
 // and one package-level variable serves every store. Call can be a ferry's batch function.
 //
+// Package [github.com/goferry/goferry/projected] adds a view, and [github.com/goferry/goferry/outbox]
+// is a ready-made pipeline of both. docs/pipelines.md#choosing-a-design compares all designs.
+//
 // # Idempotency
 //
-// The step must detect duplicates from the record; FoldWrite does not compare IDs. If it does, an
-// input is applied once despite resubmissions and lost replies. [Recent] provides a bounded
+// FoldWrite does not compare IDs, so the step must detect duplicates from the record. An input is
+// then applied once despite resubmissions and lost replies. [Recent] provides a bounded
 // deduplication window. Nothing is kept in memory between calls.
 //
 // # Results

@@ -13,6 +13,14 @@
 // the record, so a record stays as small as its state, however long its history is. On a bundled
 // database, [Config].WriteThrough does both in one transaction.
 //
+// docs/outbox.md is the manual, and docs/pipelines.md#choosing-a-design compares all designs.
+//
+// # Rejections
+//
+// An input that the step rejects causes no error, so check [Result].Rejection. The rejection is not stored,
+// and the same input may be accepted when it is sent again. To make a refusal final, accept the input with
+// an unchanged state and a row that says so.
+//
 // # Duplicates
 //
 // An input is applied once per key and ID. A duplicate of any age is found in the outbox or in the
@@ -30,4 +38,9 @@
 //
 // A driver may resend any request. A failed [Table].Swap therefore counts as an unknown outcome, which
 // the next read resolves.
+//
+// # Testing and monitoring
+//
+// sim.ForOutboxStep tests your step through faults, and sim.ForOutbox tests your [Table]. To alert on rows that
+// wait, give [projected.Health] the Lag method of the engine that you gave to [OnEngine].
 package outbox

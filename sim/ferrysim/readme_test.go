@@ -19,7 +19,7 @@ func TestTheReadmesAreTrue(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```\n(go run ./cmd/ferrysim .*?)```.*?```\n(.*?)```")
 	shown := []string{"must never disappear", "(throttled)", "(crashes"}
 
-	for file, quoted := range map[string]int{"../../README.md": 1, "../../examples/README.md": 0} {
+	for file, quoted := range map[string]int{"../../README.md": 1, "../../docs/testing.md": 0} {
 		page, err := os.ReadFile(file)
 		assert.Must(t, err)
 		match := blocks.FindStringSubmatch(string(page))
