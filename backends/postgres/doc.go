@@ -61,13 +61,15 @@
 //
 // # Settings in views
 //
-// Before the commit, the role and the common settings go back to what they were when the transaction
-// began: synchronous_commit, search_path, timeouts, transaction defaults, session_replication_role,
-// row_security, text formats and those of the planner that the store uses. This takes no round trip.
+// A transactional view may change the session's role and settings. Before the commit, the DB restores
+// the role and these settings to what they were when the transaction began: synchronous_commit,
+// search_path, timeouts, transaction defaults, session_replication_role, row_security, text formats
+// and those of the planner that the store uses. This takes no round trip.
 //
 // All other settings are reset too, and the session's advisory locks released, unless the pool has
-// hooks such as AfterConnect or leads to a pooler. Then they may be yours, so a view must use SET
-// LOCAL and transaction-level locks. Temporary tables, cursors and prepared statements always stay.
+// hooks such as AfterConnect or leads to a pooler. In those cases the settings and locks may belong to
+// your application, so they are left alone, and a view must use SET LOCAL and transaction-level locks.
+// Temporary tables, cursors and prepared statements always stay.
 //
 // # Durability
 //
@@ -78,50 +80,15 @@
 // Open also fails with [ErrUnsafe] if a unique index is missing or invalid, as after a restore that
 // went on after an error. To examine such tables, set default_transaction_read_only=on for the pool.
 //
-// Failover to an asynchronous standby can lose acknowledged writes. Processes may keep running: a
-// fence is valid only until its server restarts or its tables are recreated, so a write that builds
-// on a lost one is a conflict, and so is the delivery of a message or command from a lost entry. The
-// old primary must have stopped answering by then. The crash of a single server process with
-// synchronous_commit off can lose writes without a restart, and goes unnoticed. So does a restore into
-// the existing tables: stop all processes for that.
-//
-// With a synchronous standby, a duplicate is acknowledged only once the standby has the original;
-// for records, only in the process whose commit was interrupted. To stop a session that waits for
-// the standby, use pg_terminate_backend: pg_cancel_backend makes the server report success.
+// A failover to an asynchronous standby can lose acknowledged writes, and a restore can corrupt data
+// unless every process has stopped: see docs/stores.md#failover and
+// docs/operations.md#backup-and-restore.
 //
 // # Connection pool
 //
-// You configure the pool. Each type of grouped read or write uses up to Config.Writers connections,
-// and three times as many while calls are slow; a delete, scan page or InTx write uses one. The DB
-// never resets the pool, and does not interrupt its pings and hooks for ten seconds.
-//
-// If a call gets no reply for a second, the DB asks the server about it on a connection of its own. If
-// the session is gone or idle, the connection is closed: a read is repeated, and a write has an unknown
-// outcome. Behind a pooler the server cannot tell, so a read is repeated once that connection has
-// overtaken it, and a write waits for Config.Timeout, as it does in the simple protocol. If the pool
-// provides no connection for half a second, the DB opens up to four spare ones with the pool's
-// configuration, and closes them when idle. Allow for these five in max_connections.
-//
-// After a dead connection, a slow ping or a reply from a standby, the DB sends a query on each idle
-// connection of the pool. It closes only those that are dead too, or that also lead to a standby.
-//
-// InTx views use at most Config.MaxViewConns connections, under Config.ViewTimeout,
-// Config.LockTimeout and Config.IdleTxTimeout, so a blocked view does not stop commits. Catching up
-// gets two thirds of those connections. A key whose view has timed out, or has failed a shared
-// transaction, is set apart until it succeeds; such keys get a third. A process that freezes during a
-// large transfer keeps its locks until its connection closes.
-//
-// Every pgx query mode works on a direct connection. Behind a transaction pooler such as PgBouncer,
-// set default_query_exec_mode:
-//
-//   - cache_statement, the default, is recommended. It needs PgBouncer 1.21 or later with
-//     max_prepared_statements above zero, and was tested with 1.24. Otherwise calls are rejected
-//     with SQLSTATE 26000 or 42P05, which Open does not detect. After you change the type of a
-//     column that a view uses, run RECONNECT in PgBouncer, which keeps the old statements.
-//   - exec, simple_protocol and cache_describe work with any version, but the server plans every
-//     statement on every call, which more than doubles its work for a lone commit. The first two send a
-//     []byte as bytea, so views must pass JSON as a string.
-//   - describe_exec could run another client's statement, so Open fails with [ErrUnsafe].
+// You configure the pool, and the DB never resets it. The DB may open five more connections than the
+// pool has. See docs/stores.md#postgresql-connections for sizing the pool, and docs/stores.md#pgbouncer
+// for the settings that a pooler needs.
 //
 // # Schema
 //
@@ -132,7 +99,7 @@
 // # Test coverage
 //
 // Tests run PostgreSQL 15 and cover killed writers and servers, lost requests and replies,
-// cancelled commits, PgBouncer and failover. Where the machine permits, they fill the disk and
+// cancelled commits, PgBouncer 1.24 and failover. Where the machine permits, they fill the disk and
 // simulate power cuts. The nightly checks repeat them on versions 12 and 18. Torn blocks, hosted
 // servers, other poolers and CockroachDB are untested.
 package postgres

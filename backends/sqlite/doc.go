@@ -39,12 +39,10 @@
 //
 // A projected.InTx function receives a [Tx] and runs in the commit's transaction. It blocks all
 // other writes, so it must not wait for anything else or write through another connection. It is
-// cancelled after Config.ViewTimeout. A key whose view has failed gets its own transactions until it
-// succeeds, with five times as long after a timeout. If that is not enough, the key backs off for as
-// long as it has been hanging, up to ten minutes or until an operator requests a retry. If many keys
-// time out, the view backs off too, which leaves about two thirds of the time to other writes.
+// cancelled after Config.ViewTimeout, and the entries are then committed without it. A view that keeps
+// hanging is retried after pauses of up to ten minutes: see docs/stores.md#slow-transactional-views.
 //
-// Errors caused by its data are permanent for the entry: constraints (including a trigger's RAISE
+// Errors caused by a view's data are permanent for the entry: constraints (including a trigger's RAISE
 // and, with Config.ForeignKeys, foreign keys), type mismatches, size limits, integer overflow and
 // malformed JSON. Any other error counts as an outage and skips nothing. Such views use the writing
 // connection's commit hook, replacing one that you have set.
@@ -60,15 +58,8 @@
 //
 // Large statements use temporary files, in SQLITE_TMPDIR, TMPDIR, /var/tmp, /usr/tmp, /tmp or the
 // working directory. If Open finds none of these writable, as in some containers, they use memory
-// instead (temp_store). Nothing limits that memory, so provide a directory before you delete or
-// migrate much data:
-//
-//	Peak memory of the process                       With a directory   Without
-//	Service.Delete of 50,000 entries of 1 kB              90 MB         102 MB
-//	Service.Delete of 1,000 entries of 200 kB             90 MB         928 MB
-//	Migrating 200,000 rows of 1 kB, oldest schema         87 MB         716 MB
-//
-// BenchmarkTempStore measured these resident sizes on linux/amd64, with a new process for each.
+// instead (temp_store). Nothing limits that memory, and it can reach several times the size of the
+// data that a statement changes. So provide a directory before you delete or migrate much data.
 //
 // # Errors
 //
@@ -82,8 +73,11 @@
 // # Schema
 //
 // Records use the tables record, view, row and deleted; logs use log, entry, log_view, mark, mark_stall
-// and left_out. Other programs may read them. Open migrates the schema in one transaction, and
-// rejects a newer schema ([ErrNewerSchema]) or another application's file ([ErrForeignFile]).
+// and left_out. They are not an interface, and a later release may change them. To query the events of
+// services, use the view in events.sql, which docs/sql.md describes.
+//
+// Open migrates the schema in one transaction, and rejects a newer schema ([ErrNewerSchema]) or
+// another application's file ([ErrForeignFile]).
 // With Config.Shared it adds the tables to your application's file instead, and switches that to WAL.
 //
 // Before you open a file with an older schema, read docs/upgrading.md. It says which processes must be
@@ -95,20 +89,8 @@
 //
 // # Backup
 //
-// VACUUM INTO makes a consistent copy while writes continue:
-//
-//	sqlite3 accounts.db "VACUUM INTO 'new.db'" && mv new.db backup.db
-//
-// Do not use cp on an open file: the copy can be incomplete or corrupt, even with the WAL. The
-// .backup command restarts on every concurrent write and may never finish.
-//
-// To restore, stop every process, remove accounts.db-wal and accounts.db-shm, and replace the file.
-// Then resubmit lost inputs with their original IDs. A process that survives a .restore cannot
-// commit over a lost write, because commits take their fences from the clock. But a delivery that it
-// has under way may advance a checkpoint past entries that are new.
-//
-// Open also accepts a new file into which a complete .dump was loaded. Prefer VACUUM INTO, because
-// the shell may cut a key or ID at a NUL.
+// Never copy an open file with cp, and never restore while a process is running, because either can
+// corrupt data. See docs/operations.md#backup-and-restore for the procedure.
 //
 // # Test coverage
 //

@@ -17,8 +17,8 @@ import (
 const lagTimeout = 2 * time.Second
 
 // Lag reports a view's lag, backlog and parked keys whenever metrics are collected. lag is that of
-// the store, such as durable.Store.Lag. It queries the store each time, so one process is enough,
-// and it needs no sweeper. Name each view in the attributes of cfg.
+// the store, such as durable.Store.Lag, or for package outbox that of its engine. It queries the store
+// each time, so one process is enough, and it needs no sweeper. Name each view in the attributes of cfg.
 //
 // lag must return when its context expires, after [Config].LagTimeout. If it fails, the error goes
 // to [otel.Handle] and only this view's metrics are omitted.

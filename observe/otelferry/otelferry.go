@@ -8,42 +8,12 @@
 //	lanes := ferry.PerKey(ferry.Config{Observer: observer}, Order.Key, call)
 //	gauges, err := otelferry.Gauges(cfg, lanes.Stats)
 //
-// For Prometheus, give the meter provider OpenTelemetry's own exporter: see the example.
+// For a service, [Instrument] sets up all of these. For Prometheus, give the meter provider
+// OpenTelemetry's own exporter: see the example.
 //
 // # Metrics
 //
-// Times are in seconds. The metrics of calls, retries and visits that failed have the attribute
-// error.type. It is "split" for a call whose batch was bisected.
-//
-//	goferry.batch.size           histogram, {input}   inputs of each call
-//	goferry.batch.wait           histogram, s         how long the first input of each call had been waiting
-//	goferry.batch.duration       histogram, s         how long each call took
-//	goferry.refusals             counter, {input}     inputs rejected, by goferry.bound
-//	goferry.retries              counter, {retry}     retries in calls, by the error.type of the run that failed
-//	goferry.batch.overdue        counter, {batch}     calls that had not returned when their callers stopped waiting
-//	goferry.batch.abandoned      counter, {input}     inputs whose callers left while their call was running
-//	goferry.batch.throttled      counter, {attempt}   attempts that a throttled, busy or unavailable store rejected
-//	goferry.batch.in_flight      sum, {batch}         calls that have not returned
-//	goferry.batch.pausing        sum, {batch}         calls in backoff
-//	goferry.batch.oldest         gauge, s             how long the oldest call in flight has been running
-//	goferry.queue.size           sum, {input}         inputs accepted and not yet handed to a call
-//	goferry.queue.weight         sum, 1               their weight
-//	goferry.queue.oldest_wait    gauge, s             how long the oldest of them has been queued
-//	goferry.queue.waiting        sum, {caller}        callers blocked by backpressure
-//	goferry.lane.count           sum, {lane}          keys with something waiting, queued or in flight
-//	goferry.view.pending         sum, {key}           keys that are committed but not fully projected
-//	goferry.view.lag             gauge, s             how long the oldest of them has been pending
-//	goferry.view.parked          sum, {key}           parked (dead-lettered) keys
-//	goferry.view.backlog         sum, {entry}         log entries of pending keys that are not projected yet
-//	goferry.sweeper.visits       counter, {visit}     by goferry.sweeper.result: done, pending, raced or failed
-//	goferry.sweeper.rounds       counter, {round}     scans of the pending keys
-//	goferry.sweeper.pending      gauge, {key}         pending keys in the latest complete scan
-//	goferry.sweeper.backing_off  gauge, {key}         pending keys in backoff after a failure
-//	goferry.sweeper.stuck        gauge, {operation}   visits and scans that exceed its Timeout
-//	goferry.sweeper.oldest_stuck gauge, s             how long the oldest of them has taken
-//
-// A visit is a sweeper's attempt to project one pending key. Its result is raced if a concurrent
-// write came first. Rejected inputs are counted by [Observer], not by [Gauges].
+// See docs/operations.md#metrics for every metric with its type, meaning and attributes.
 //
 // # Spans
 //
