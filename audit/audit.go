@@ -37,8 +37,9 @@
 // as [Missing], and Rebuild delivers them again. To keep one out, have the find function of [Entries]
 // report it as present and correct.
 //
-// Orphans are kept unless [View.RemoveOrphans] is set. Never set it for records that use
-// [backends.StepForgetting]: the view holds the only copy of their entries, and all look like orphans.
+// Orphans are kept unless [View.RemoveOrphans] is set. Never set it if records drop entries, whether
+// through package outbox, [backends.StepForgetting] or your own code. The row of a dropped entry looks
+// like an orphan, but is the only copy.
 package audit
 
 import (
@@ -65,8 +66,8 @@ type View[K, ID comparable] struct {
 	// retried unless they are permanent. A nil function repairs nothing.
 	Write, Replace, Remove func(ctx context.Context, key K, ids []ID) (left map[ID]error, err error)
 
-	// RemoveOrphans lets Rebuild remove rows that have no entry in the source. They may be the only
-	// copy.
+	// RemoveOrphans lets Rebuild remove rows that have no entry in the source. Never set it if records
+	// drop entries, because the rows of those entries are the only copy.
 	RemoveOrphans bool
 	// Concurrency limits how many keys are compared at once. Default 8.
 	Concurrency int

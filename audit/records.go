@@ -62,8 +62,9 @@ type RowStore[K comparable, B any, ID comparable, Row any] interface {
 
 // Rows audits a store with one view row per entry of a record. It reads all rows of a key at once.
 //
-// With [backends.StepForgetting], the row of every forgotten entry is reported as Orphaned, and is
-// that entry's only copy.
+// If records drop entries, whether through package outbox, [backends.StepForgetting] or your own code,
+// the row of each dropped entry is reported as Orphaned. It is that entry's only copy, so do not set
+// [View.RemoveOrphans].
 func Rows[K comparable, B any, ID comparable, Row any](store RowStore[K, B, ID, Row]) View[K, ID] {
 	auditor := recordAuditor[K, B, ID]{store: store, compareWithView: store.Compare}
 	return View[K, ID]{
