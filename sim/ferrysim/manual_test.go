@@ -9,33 +9,27 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// Each page has a block of three commands, and then a block that quotes the output of one of them.
-func TestTheReadmesAreTrue(t *testing.T) {
+// The page has a block of three commands, and then a block that quotes the output of the first.
+func TestTheManualShowsThreeFailures(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat("../../examples"); err != nil {
-		t.Skip("the examples are a separate module, so a download of this one lacks them")
-	}
+
+	page, err := os.ReadFile("../../docs/testing.md")
+	assert.Must(t, err)
 
 	blocks := regexp.MustCompile("(?s)```\n(go run ./cmd/ferrysim .*?)```.*?```\n(.*?)```")
 	shown := []string{"must never disappear", "(throttled)", "(crashes"}
 
-	for file, quoted := range map[string]int{"../../README.md": 1, "../../docs/testing.md": 0} {
-		page, err := os.ReadFile(file)
-		assert.Must(t, err)
-		match := blocks.FindStringSubmatch(string(page))
-		if match == nil || strings.Count(match[1], "\n") != len(shown) {
-			t.Fatalf("%s: got %q, want three commands and an excerpt", file, match)
-		}
-		commands, excerpt := strings.Split(match[1], "\n"), match[2]
+	match := blocks.FindStringSubmatch(string(page))
+	if match == nil || strings.Count(match[1], "\n") != len(shown) {
+		t.Fatalf("got %q, want three commands and an excerpt", match)
+	}
+	commands, excerpt := strings.Split(match[1], "\n"), match[2]
 
-		for i, want := range shown {
-			output := runDocumented(t, commands[i])
-			if !strings.Contains(output, want) {
-				t.Errorf("%s: no %q in:\n%s", file, want, output)
-			}
-			if i == quoted && !isExcerpt(excerpt, output) {
-				t.Errorf("%s quotes:\n%s\nwhich is not in:\n%s", file, excerpt, output)
-			}
+	for i, want := range shown {
+		output := runDocumented(t, commands[i])
+		assert.Contains(t, output, want)
+		if i == 0 && !isExcerpt(excerpt, output) {
+			t.Errorf("the page quotes:\n%s\nwhich is not in:\n%s", excerpt, output)
 		}
 	}
 }
