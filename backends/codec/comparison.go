@@ -5,12 +5,39 @@ import (
 	"unicode/utf8"
 )
 
-// A comparison sets a value that marshals itself beside its decoded copy, unexported fields included. It has the
-// references that it has followed, so that cycles end.
+// losesText reports whether original, a value that marshals itself, has text that is not UTF-8, and its decoded copy has
+// that text with replacements instead. It is false for equal values.
 //
-// It does not enter what the copy lacks or shares with the original. That is not stored, and may be a cache or a
-// registry that other goroutines modify.
-type comparison map[reference]bool
+// That the copy lacks the bytes proves nothing: they may be binary, as a UUID is, and be read back in another form. The
+// position of a text does not count either, because a list may come back sorted, and a pointer as a value.
+func losesText(original, decoded reflect.Value) bool {
+	before, after := countTexts(original, decoded), countTexts(decoded, original)
+	for text, count := range before {
+		if !utf8.ValidString(text) && after[text] < count && after[withReplacements(text)] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// withReplacements returns text as encoding/json reads it back: with U+FFFD for each invalid byte.
+func withReplacements(text string) string { return string([]rune(text)) }
+
+// countTexts returns how often v holds each string or sequence of bytes, unexported fields included.
+//
+// It does not enter what is zero in other, or shared with it. That is not stored, and may be a cache or a registry that
+// other goroutines modify.
+func countTexts(v, other reflect.Value) map[string]int {
+	c := textCounter{counts: map[string]int{}, followed: map[reference]bool{}}
+	c.add(v, other)
+	return c.counts
+}
+
+// textCounter is the state of [countTexts].
+type textCounter struct {
+	counts   map[string]int
+	followed map[reference]bool // It ends cycles.
+}
 
 // reference identifies a pointer, a map or a slice.
 type reference struct {
@@ -19,83 +46,87 @@ type reference struct {
 	length  int
 }
 
-// losesText reports whether original has text that is not UTF-8, for which decoded has something else. It is false
-// for equal values. decoded is the zero Value for an element that is missing from its map or slice.
-func (c comparison) losesText(original, decoded reflect.Value) bool {
-	if decoded.IsValid() && decoded.Type() != original.Type() { // They are what two interfaces hold.
-		decoded = reflect.Value{}
+// add counts the texts in v. other is the zero Value if the other value has no such part.
+func (c textCounter) add(v, other reflect.Value) {
+	if other.IsValid() && other.Type() != v.Type() { // They are what two interfaces hold.
+		other = reflect.Value{}
 	}
-	if original.IsZero() || decoded.IsValid() && decoded.IsZero() || !c.enter(original, decoded) {
-		return false
-	}
-
-	if text, ok := textOf(original); ok {
-		other, _ := textOf(decoded)
-		return !utf8.ValidString(text) && text != other
+	if v.IsZero() || other.IsValid() && other.IsZero() || !c.enter(v, other) {
+		return
 	}
 
-	switch original.Kind() {
+	if text, ok := textOf(v); ok {
+		c.counts[text]++
+		return
+	}
+
+	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
-		return c.losesText(original.Elem(), partOf(decoded, reflect.Value.Elem))
+		c.add(v.Elem(), partOf(other, reflect.Value.Elem))
 	case reflect.Struct:
-		return c.losesTextInFields(original, decoded)
+		c.addFields(v, other)
 	case reflect.Slice, reflect.Array:
-		return c.losesTextInElements(original, decoded)
+		for i := range v.Len() {
+			c.add(v.Index(i), elementOf(other, i))
+		}
 	case reflect.Map:
-		return c.losesTextInEntries(original, decoded)
+		c.addEntries(v, other)
 	}
-	return false
 }
 
-// enter reports whether original has to be compared. It is false for a reference that is shared or was followed before.
-func (c comparison) enter(original, decoded reflect.Value) bool {
-	kind := original.Kind()
+func (c textCounter) addFields(v, other reflect.Value) {
+	for f, field := range v.Fields() {
+		switch {
+		case other.IsValid():
+			c.add(field, other.FieldByIndex(f.Index))
+		case !mayBeCache(f):
+			c.add(field, other)
+		}
+	}
+}
+
+// mayBeCache reports whether a field has to be left alone if no copy shows whether it is stored.
+func mayBeCache(f reflect.StructField) bool {
+	return f.Tag.Get("json") == "-" || !f.IsExported() && f.Type.Kind() != reflect.String
+}
+
+func (c textCounter) addEntries(v, other reflect.Value) {
+	for key, element := range v.Seq2() {
+		otherElement := partOf(other, func(m reflect.Value) reflect.Value { return m.MapIndex(key) })
+		var otherKey reflect.Value
+		if otherElement.IsValid() {
+			otherKey = key
+		}
+
+		c.add(key, otherKey)
+		c.add(element, otherElement)
+	}
+}
+
+// enter reports whether v has to be counted. It is false for a reference that is shared or was followed before.
+func (c textCounter) enter(v, other reflect.Value) bool {
+	kind := v.Kind()
 	if kind != reflect.Pointer && kind != reflect.Map && kind != reflect.Slice {
 		return true
 	}
 
-	ref := reference{typ: original.Type(), address: original.Pointer()}
+	ref := reference{typ: v.Type(), address: v.Pointer()}
 	if kind == reflect.Slice {
-		ref.length = original.Len()
+		ref.length = v.Len()
 	}
-	if c[ref] || decoded.IsValid() && decoded.Pointer() == ref.address {
+	if c.followed[ref] || other.IsValid() && other.Pointer() == ref.address {
 		return false
 	}
-	c[ref] = true
+	c.followed[ref] = true
 	return true
 }
 
-func (c comparison) losesTextInFields(original, decoded reflect.Value) bool {
-	for i := range original.NumField() {
-		field := partOf(decoded, func(v reflect.Value) reflect.Value { return v.Field(i) })
-		if c.losesText(original.Field(i), field) {
-			return true
-		}
+// elementOf returns an element of a slice or an array, or the zero Value if there is none.
+func elementOf(v reflect.Value, i int) reflect.Value {
+	if !v.IsValid() || i >= v.Len() {
+		return reflect.Value{}
 	}
-	return false
-}
-
-func (c comparison) losesTextInElements(original, decoded reflect.Value) bool {
-	for i := range original.Len() {
-		var element reflect.Value
-		if decoded.IsValid() && i < decoded.Len() {
-			element = decoded.Index(i)
-		}
-		if c.losesText(original.Index(i), element) {
-			return true
-		}
-	}
-	return false
-}
-
-func (c comparison) losesTextInEntries(original, decoded reflect.Value) bool {
-	for key, value := range original.Seq2() {
-		element := partOf(decoded, func(v reflect.Value) reflect.Value { return v.MapIndex(key) })
-		if !element.IsValid() && c.losesText(key, reflect.Value{}) || c.losesText(value, element) {
-			return true
-		}
-	}
-	return false
+	return v.Index(i)
 }
 
 // partOf returns part(v), or the zero Value if v is that.

@@ -20,11 +20,12 @@ func appendsWhatItMarshals(v reflect.Value) bool {
 	if v.Kind() != reflect.Struct {
 		return false
 	}
+	defer func() { _ = recover() }() // MarshalText may be that of an embedded pointer that is nil.
 
 	both, ok := reflect.TypeAssert[interface {
 		encoding.TextAppender
 		encoding.TextMarshaler
-	}](pointerTo(v))
+	}](jsonvalue.PointerTo(v))
 	if !ok {
 		return false
 	}
@@ -36,6 +37,8 @@ func appendsWhatItMarshals(v reflect.Value) bool {
 
 // isReadBackEqual reports whether what pointer points to is decoded from its JSON as it is.
 func isReadBackEqual(pointer reflect.Value) bool {
+	defer func() { _ = recover() }() // A value whose decoding panics is not read back.
+
 	text, err := json.Marshal(pointer.Interface())
 	decoded := reflect.New(pointer.Type().Elem()).Interface()
 	return err == nil && unmarshal(text, decoded) == nil && reflect.DeepEqual(decoded, pointer.Interface())

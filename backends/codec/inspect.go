@@ -98,7 +98,7 @@ func planMarshaler(at place) step {
 			return inspect(parts, in)
 		}
 	}
-	return marshaled(appendsUnasked(at.Type, at.method()), pointerTo)
+	return marshaled(appendsUnasked(at.Type, at.method()), valueAlone)
 }
 
 func planKey(t reflect.Type) step {
@@ -108,7 +108,7 @@ func planKey(t reflect.Type) step {
 	case jsonvalue.KeyMethodOf(t) == jsonvalue.NoMethod && !isDoubtfulKey(t):
 		return nil
 	}
-	return marshaled(isDoubtfulKey(t), mapWithKey)
+	return marshaled(isDoubtfulKey(t), keyAlone)
 }
 
 // marshaled returns the step for a value or a key with methods of its own. alone returns a pointer to something that
@@ -125,21 +125,22 @@ func marshaled(doubtful bool, alone func(reflect.Value) reflect.Value) step {
 	}
 }
 
-// pointerTo returns a pointer to v, or to a copy if v has no address.
-func pointerTo(v reflect.Value) reflect.Value {
+// valueAlone returns a pointer to v. If v has no address, it returns one to a map that has only v, because a pointer to
+// a copy would have further methods.
+func valueAlone(v reflect.Value) reflect.Value {
 	if v.CanAddr() {
 		return v.Addr()
 	}
-	pointer := reflect.New(v.Type())
-	pointer.Elem().Set(v)
-	return pointer
+	return mapWith(reflect.ValueOf(""), v)
 }
 
-// mapWithKey returns a pointer to a map that has only key.
-func mapWithKey(key reflect.Value) reflect.Value {
-	m := reflect.MakeMap(reflect.MapOf(key.Type(), reflect.TypeFor[bool]()))
-	m.SetMapIndex(key, reflect.ValueOf(true))
-	return pointerTo(m)
+// keyAlone returns a pointer to a map that has only key.
+func keyAlone(key reflect.Value) reflect.Value { return mapWith(key, reflect.ValueOf(true)) }
+
+func mapWith(key, element reflect.Value) reflect.Value {
+	m := reflect.MakeMap(reflect.MapOf(key.Type(), element.Type()))
+	m.SetMapIndex(key, element)
+	return jsonvalue.PointerTo(m)
 }
 
 func (p planner) planStruct(at place) step {
@@ -175,7 +176,7 @@ func (p planner) planStruct(at place) step {
 // planMember returns the step for m, which is one of the members of a struct.
 func (p planner) planMember(m member, members []member) step {
 	if m.catchAll == nil {
-		return p.plan(place{m.Type, m.addressable})
+		return unlessOmitted(m.StructField, p.plan(place{m.Type, m.addressable}))
 	}
 
 	contents := step(inspectRaw)
@@ -193,6 +194,20 @@ func (p planner) planMember(m member, members []member) step {
 		return pointee(inside)
 	}
 	return inside
+}
+
+// unlessOmitted returns the step for a field, which skips the values that encoding/json leaves out.
+func unlessOmitted(f reflect.StructField, inside step) step {
+	omits := jsonvalue.Omission(f)
+	if inside == nil || omits == nil {
+		return inside
+	}
+	return func(in *inspection, v reflect.Value) error {
+		if omits(v) {
+			return nil
+		}
+		return inside(in, v)
+	}
 }
 
 // pointee returns the step for a pointer or an interface.

@@ -31,6 +31,13 @@ import (
 // refuses. What an any holds is read back as encoding/json decodes it, numbers as float64, for
 // example, so Encode also rejects a number in an any that would lose digits, such as 1<<53 + 1.
 // It also rejects cycles, and nesting beyond the 10,000 levels that encoding/json decodes.
+// It does not check a value that omitzero or omitempty leaves out.
+//
+// A type that marshals itself may hold binary data, so Encode refuses it only if decoding it shows
+// that text was replaced. Invalid text can go unnoticed if the type's MarshalJSON computes it,
+// changes it or quotes it by hand, or if it is read back in another form. Such a method should check
+// its text with utf8.ValidString.
+//
 // Decode returns an error for unknown fields, and for anything that follows the value. If a value
 // does not fit its type, the error names the field, but neither the value nor the keys of maps. Three
 // errors may still quote data: that of a type's own unmarshal method, that for a number in a string,
@@ -84,7 +91,7 @@ type shape struct {
 	names    []string // of all fields, in JSON
 	dynamic  bool     // There is an any, whose types are seen only when it is encoded.
 	opaque   bool     // A type marshals itself, and may call json.Marshal for that.
-	quoting  bool     // A type puts a string into the JSON without encoding it.
+	quoting  bool     // A type may put a string into the JSON without encoding it.
 	doubtful bool     // A type loses only some of its values, so each must be checked.
 }
 
@@ -111,7 +118,7 @@ func (s *shape) check(at place, path string) error {
 		if parts, ok := partsOf(reflect.Zero(at.Type)); ok {
 			return s.check(place{parts.Type(), false}, path)
 		}
-		s.quoting = s.quoting || quotesByHand(at)
+		s.quoting = s.quoting || mayQuoteByHand(at)
 		return nil
 	}
 	if at.Kind() != reflect.Pointer && needsAddress(at.Type) {
@@ -243,7 +250,11 @@ func checkHeld(v reflect.Value, path string) error {
 		return checkHeld(held, path)
 	case reflect.Struct:
 		for _, f := range kept(v.Type()) {
-			if err := checkHeld(v.FieldByIndex(f.Index), path+"."+f.Name); err != nil {
+			field := v.FieldByIndex(f.Index)
+			if omits := jsonvalue.Omission(f); omits != nil && omits(field) {
+				continue
+			}
+			if err := checkHeld(field, path+"."+f.Name); err != nil {
 				return err
 			}
 		}

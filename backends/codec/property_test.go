@@ -108,7 +108,7 @@ var keyKinds = []kind{
 	kindOf(func(t *rapid.T) time.Time { return time.Unix(int64(rapid.Int32().Draw(t, "time")), 0).UTC() }),
 }
 
-var leafKinds = slices.Concat(keyKinds, v2Kinds, []kind{
+var leafKinds = slices.Concat(keyKinds, v2Kinds, fragileKinds, []kind{
 	kindOf(func(t *rapid.T) float64 { return rapid.Float64().Draw(t, "float") }),
 	kindOf(func(t *rapid.T) []byte { return []byte(drawText(t)) }),
 	kindOf(func(t *rapid.T) json.Number { return json.Number(fmt.Sprint(rapid.Uint64().Draw(t, "number"))) }),

@@ -18,7 +18,7 @@ import (
 //  1. A string that encoding/json writes itself must be UTF-8.
 //  2. If those strings account for all marks in the JSON, nothing else was replaced.
 //  3. Otherwise each part that marshals itself is encoded and decoded alone. Its strings do not decide, because it may
-//     write binary ones as hexadecimal, or not at all.
+//     write binary ones as hexadecimal, or not at all. It is refused only if its copy shows the replacement.
 //
 // Decoding and comparing the whole value would be simpler. But it takes three times as long, and many healthy values
 // are not read back equal: a time loses its monotonic reading, and an int in an any becomes a float64.
@@ -57,13 +57,15 @@ func (s *shape) checkWritten(v reflect.Value, stored []byte, metInvalid bool) er
 	}
 
 	var quick inspection
-	if err := inspect(v, &quick); err != nil {
-		return err
+	err := inspect(v, &quick)
+	if err == nil && (metInvalid || marks != 0 && marks != quick.marks) {
+		err = inspect(v, &inspection{readsBack: true})
 	}
-	if !metInvalid && (marks == 0 || marks == quick.marks) {
+
+	if err != nil && isReadBackEqual(v.Addr()) { // An UnmarshalJSON may restore a part that would be lost alone.
 		return nil
 	}
-	return inspect(v, &inspection{readsBack: true})
+	return err
 }
 
 func inspectString(in *inspection, v reflect.Value) error {
@@ -107,13 +109,24 @@ func replacesText(pointer reflect.Value) bool {
 		return false
 	}
 
-	escapes := bytes.Count(text, []byte(escapedMark))
-	decoded := reflect.New(pointer.Type().Elem())
-	if unmarshal(text, decoded.Interface()) != nil {
-		return escapes > 0 || comparison{}.losesText(pointer, reflect.Value{})
+	decoded, again, ok := readBack(text, pointer.Type().Elem())
+	if !ok { // It may be held by an any, or be prepared by the UnmarshalJSON of a type around it.
+		decoded, again, ok = readBack(text, reflect.TypeFor[any]())
 	}
 
 	// An escape that was in the value is written again. One that replaced something has become the character.
-	again, _ := json.Marshal(decoded.Interface())
-	return bytes.Count(again, []byte(escapedMark)) < escapes || comparison{}.losesText(pointer, decoded)
+	escape := []byte(escapedMark)
+	return ok && (bytes.Count(again, escape) < bytes.Count(text, escape) || losesText(pointer, decoded))
+}
+
+// readBack decodes text into a new t, and returns a pointer to that and its JSON. ok is false if either step fails.
+func readBack(text []byte, t reflect.Type) (decoded reflect.Value, again []byte, ok bool) {
+	defer func() { _ = recover() }() // The methods may not work on a new t.
+
+	decoded = reflect.New(t)
+	if unmarshal(text, decoded.Interface()) != nil {
+		return decoded, nil, false
+	}
+	again, err := json.Marshal(decoded.Interface())
+	return decoded, again, err == nil
 }

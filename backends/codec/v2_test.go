@@ -174,3 +174,11 @@ func TestL37JSONCodecRefusesValuesOnV2(t *testing.T) {
 		}
 	}
 }
+
+// gateway has an AppendText that works without an address, and the MarshalText of its address, which does not.
+type gateway struct{ *netip.Addr }
+
+func (gateway) AppendText(b []byte) ([]byte, error) { return append(b, "none"...), nil }
+func (*gateway) UnmarshalText([]byte) error         { return nil }
+
+func TestL37AnUnusedMarshalTextMayPanicOnV2(t *testing.T) { brings(gateway{})(t) }

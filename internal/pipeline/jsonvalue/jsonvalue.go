@@ -45,6 +45,4 @@ func Deeper[Text ~string | ~[]byte](text Text, limit int) bool {
 	return depth > limit
 }
 
-var zeroers = []reflect.Type{reflect.TypeFor[interface{ IsZero() bool }]()}
-
 func isScalar(kind reflect.Kind) bool { return kind >= reflect.Bool && kind <= reflect.Float64 }

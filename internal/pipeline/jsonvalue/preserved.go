@@ -7,21 +7,20 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 // AlwaysPreserved reports whether every value of t that codec.JSON encodes is decoded unchanged.
-func AlwaysPreserved(t reflect.Type) bool { return compiler{}.compile(t, false) == nil }
+func AlwaysPreserved(t reflect.Type) bool { return compiler{}.compile(t, true) == nil }
 
 // Preserved returns a function that reports whether a value of t is certain to be decoded unchanged if
 // codec.JSON encodes it. Memory that the value refers to twice counts as a change, because decoding
 // makes two copies of it. The function skips the parts of t that are always preserved, such as the
 // elements of a map[string]int.
 func Preserved(t reflect.Type) func(value any) bool {
-	preserved := compiler{}.compile(t, false)
+	preserved := compiler{}.compile(t, true)
 	if preserved == nil {
 		return func(any) bool { return true }
 	}
@@ -83,31 +82,28 @@ func (w *walk) disjoint() bool {
 // is made before the check is built, which ends the recursion for a recursive type.
 type compiler map[reflect.Type]*check
 
-// compile returns the check for t. omittable says that the value is, or is a direct part of, a field
-// with omitempty or omitzero.
-func (c compiler) compile(t reflect.Type, omittable bool) check {
+// compile returns the check for t. addressable says whether encoding/json calls methods with a pointer receiver.
+func (c compiler) compile(t reflect.Type, addressable bool) check {
 	switch kind := t.Kind(); {
 	case t == reflect.TypeFor[time.Time]():
 		return isPlainTime
-	case t == reflect.TypeFor[json.Number](), omittable && hasAny(t, zeroers):
+	case t == reflect.TypeFor[json.Number](), MethodOf(t, addressable) != MethodOf(t, true): // decodesEqual takes an address.
 		return never
 	case hasAny(t, hooks):
 		if !deepcopy.IsFlat(t) || kind == reflect.Float32 || kind == reflect.Float64 { // Equality would miss aliases and signs.
 			return never
 		}
 		return decodesEqual
-	case omittable && (kind == reflect.Float32 || kind == reflect.Float64):
-		return func(_ *walk, v reflect.Value) bool { return v.Float() != 0 || !math.Signbit(v.Float()) }
 	case isScalar(kind), kind == reflect.String:
 		return nil
 	case kind == reflect.Struct:
-		return c.compileStruct(t, omittable)
+		return c.compileStruct(t, addressable)
 	case kind == reflect.Array:
-		return elements(c.compile(t.Elem(), omittable))
+		return elements(c.compile(t.Elem(), addressable))
 	case kind == reflect.Interface:
 		return c.compileInterface()
 	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
-		return c.compileReference(t, omittable)
+		return c.compileReference(t)
 	}
 	return never
 }
@@ -141,19 +137,27 @@ func decodesEqual(_ *walk, v reflect.Value) bool {
 // plainTag matches the json tags whose effect is known here: a name, omitempty and omitzero.
 var plainTag = regexp.MustCompile(`^[\w.-]*(,omitempty|,omitzero)*$`)
 
-// compileStruct returns the check of a struct, which visits only the fields that need one.
-func (c compiler) compileStruct(t reflect.Type, omittable bool) check {
+// compileStruct returns the check of a struct.
+func (c compiler) compileStruct(t reflect.Type, addressable bool) check {
+	return fields(t, func(field reflect.StructField) check {
+		switch tag := field.Tag.Get("json"); {
+		case tag == "-", field.Anonymous && field.Type.Kind() == reflect.Pointer:
+			return isZero
+		case !plainTag.MatchString(tag):
+			return never
+		case Embedded(field) != nil: // Its methods are not called.
+			return c.compileStruct(field.Type, addressable)
+		}
+		return c.compileField(field, addressable)
+	})
+}
+
+// fields returns a check of the struct t that visits only the fields for which checkOf returns one.
+func fields(t reflect.Type, checkOf func(reflect.StructField) check) check {
 	var indexes []int
 	var checks []check
 	for field := range t.Fields() {
-		preserved := check(never)
-		switch tag := field.Tag.Get("json"); {
-		case tag == "-", field.Anonymous && field.Type.Kind() == reflect.Pointer:
-			preserved = isZero
-		case plainTag.MatchString(tag):
-			preserved = c.compile(field.Type, omittable || strings.Contains(tag, ","))
-		}
-		if preserved != nil {
+		if preserved := checkOf(field); preserved != nil {
 			indexes = append(indexes, field.Index[0])
 			checks = append(checks, preserved)
 		}
@@ -172,10 +176,43 @@ func (c compiler) compileStruct(t reflect.Type, omittable bool) check {
 	}
 }
 
+// compileField returns the check of a field. A value that is omitted is decoded as the zero value.
+func (c compiler) compileField(field reflect.StructField, addressable bool) check {
+	written := c.compile(field.Type, addressable)
+	omits := Omission(field)
+	if omits == nil {
+		return written
+	}
+
+	unsigned := compileSigns(field.Type)
+	if written == nil && unsigned == nil && !hasIsZero(field.Type) {
+		return nil
+	}
+	return func(w *walk, v reflect.Value) bool {
+		if omits(v) {
+			return v.IsZero() && (unsigned == nil || unsigned(w, v))
+		}
+		return written == nil || written(w, v)
+	}
+}
+
+// compileSigns returns the check that a zero value of t has no float with a sign. reflect counts -0 as zero.
+func compileSigns(t reflect.Type) check {
+	switch t.Kind() {
+	case reflect.Float32, reflect.Float64:
+		return func(_ *walk, v reflect.Value) bool { return !math.Signbit(v.Float()) }
+	case reflect.Array:
+		return elements(compileSigns(t.Elem()))
+	case reflect.Struct:
+		return fields(t, func(field reflect.StructField) check { return compileSigns(field.Type) })
+	}
+	return nil
+}
+
 // compileInterface returns the check of an interface, which must hold one of the types that decoding puts there.
 func (c compiler) compileInterface() check {
-	object := c.compileReference(reflect.TypeFor[map[string]any](), false)
-	array := c.compileReference(reflect.TypeFor[[]any](), false)
+	object := c.compileReference(reflect.TypeFor[map[string]any]())
+	array := c.compileReference(reflect.TypeFor[[]any]())
 	return func(w *walk, v reflect.Value) bool {
 		switch held := v.Interface().(type) {
 		case nil, bool, float64, string:
@@ -190,7 +227,7 @@ func (c compiler) compileInterface() check {
 }
 
 // compileReference returns the check of a pointer, a slice or a map.
-func (c compiler) compileReference(t reflect.Type, omittable bool) check {
+func (c compiler) compileReference(t reflect.Type) check {
 	inside, compiled := c[t]
 	if !compiled {
 		inside = new(check)
@@ -199,24 +236,18 @@ func (c compiler) compileReference(t reflect.Type, omittable bool) check {
 	}
 
 	size := t.Elem().Size()
-	mayUseIsZero := omittable && t.Implements(zeroers[0])
 	return func(w *walk, v reflect.Value) bool {
 		switch kind := v.Kind(); {
 		case v.IsNil():
 			return true
 		case kind == reflect.Pointer:
-			return !isNull(v.Elem()) && !(mayUseIsZero && isOmitted(v)) && w.follow(v, size, *inside)
-		case omittable && v.Len() == 0:
-			return false // An empty slice or map may be omitted, and is then decoded as nil.
+			return !isNull(v.Elem()) && w.follow(v, size, *inside)
 		case kind == reflect.Slice:
 			return w.follow(v, size*uintptr(v.Cap()), *inside)
 		}
 		return w.follow(v, 1, *inside)
 	}
 }
-
-// isOmitted reports whether omitzero drops the pointer v, whose type has the method IsZero.
-func isOmitted(v reflect.Value) bool { return v.Interface().(interface{ IsZero() bool }).IsZero() }
 
 // isNull reports whether v is encoded as null, which would make a pointer to it nil.
 func isNull(v reflect.Value) bool {
@@ -230,7 +261,7 @@ func isNull(v reflect.Value) bool {
 // compileTarget returns the check of what a reference of type t points to. That check is called with the reference
 // itself.
 func (c compiler) compileTarget(t reflect.Type) check {
-	element := c.compile(t.Elem(), false)
+	element := c.compile(t.Elem(), t.Kind() != reflect.Map)
 	switch {
 	case t.Kind() == reflect.Map && c.compile(t.Key(), false) != nil:
 		return func(_ *walk, v reflect.Value) bool { return v.Len() == 0 }
