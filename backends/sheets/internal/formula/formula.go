@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
@@ -27,9 +28,10 @@ var (
 	// onlyAggregate matches a formula that is a single call of a function that sums up.
 	onlyAggregate = regexp.MustCompile(`^=(?:SUM|SUBTOTAL|AVERAGE|COUNT|MIN|MAX|MEDIAN)[A-Z]*\([^()]*\)$`)
 	// tableReference matches a part of a named table, such as TABLE1[PRICE], and captures the name and the brackets.
-	tableReference = regexp.MustCompile(`([\pL\pN_]+)((?:\[(?:[^\[\]]|\[[^\]]*\])*\])+)`)
-	// notInName matches a character of a table's name that formulas write as an underscore.
-	notInName = regexp.MustCompile(`[^\pL\pN]`)
+	// The name may be in any script, and a formula inside the table may leave it out.
+	tableReference = regexp.MustCompile(`([\w.[:^ascii:]]*)((?:\[(?:[^\[\]]|\[[^\]]*\])*\])+)`)
+	// thisRow matches the brackets of a table reference that selects only the formula's own row.
+	thisRow = regexp.MustCompile(`^\[@|\[#THISROW\]`)
 	// sumOfCells matches a formula that only adds cells. One with an absolute reference is a series with a fixed step.
 	sumOfCells = regexp.MustCompile(`(?i)^=[+\s]*[A-Z]+\d+(?:\s*\+\s*[A-Z]+\d+)+\s*$`)
 	// growingSum matches a sum whose end is computed, as in =SUM(C2:OFFSET(C9,-1,0)), and captures its column.
@@ -75,31 +77,68 @@ func TotalsColumn(entered, sheet string, row, column int) bool {
 // TotalsTable reports whether the formula of a cell sums up one of the named tables that include its column, which
 // has that header. No record can sum up its own column, because that would be circular. A sum of other columns counts
 // only if the formula does nothing else, and uses neither another table nor a cell of its own row.
+//
+// A reference without a table's name counts only for the cell's own column, and only if the formula uses nothing of its
+// own row, because that short form is also usual in records.
 func TotalsTable(entered string, tables []string, row int, header string) bool {
 	formula := bareFormula(quotedText.ReplaceAllString(entered, ""))
-
-	parts := tableReference.FindAllStringSubmatch(formula, -1)
-	ownParts, usesOwnColumn := 0, false
-	for _, match := range parts {
-		isNamed := func(name string) bool { return strings.EqualFold(notInName.ReplaceAllString(name, "_"), match[1]) }
-		if slices.ContainsFunc(tables, isNamed) {
-			ownParts++
-			usesOwnColumn = usesOwnColumn || NamesColumn(match[2], header)
-		}
-	}
+	formula = sheetPrefix.ReplaceAllString(formula, "SHEET!") // A title may have brackets.
+	uses := tableUsesOf(formula, tables, header)
 
 	formula = elsewhere.ReplaceAllString(tableReference.ReplaceAllString(formula, ""), "")
-	if usesOwnColumn {
+	usesOwnRow := uses.ownRow || len(columnsOfRow(formula, row)) > 0
+	if uses.ownColumn || uses.unqualifiedOwnColumn && !usesOwnRow {
 		return aggregate.MatchString(formula)
 	}
-	usesOnlyOwnTable := ownParts > 0 && ownParts == len(parts)
-	return usesOnlyOwnTable && onlyAggregate.MatchString(formula) && len(columnsOfRow(formula, row)) == 0
+	return uses.ownTable && !uses.otherTable && !usesOwnRow && onlyAggregate.MatchString(formula)
+}
+
+// tableUses says what the table references of a formula refer to. The examples are for the column price of Table1.
+type tableUses struct {
+	ownTable             bool // Table1[count] or Table1[price]
+	ownColumn            bool // Table1[price]
+	unqualifiedOwnColumn bool // [price]
+	ownRow               bool // [@count]
+	otherTable           bool // Orders[price]
+}
+
+// tableUsesOf classifies the references of a bare formula, whose column has that header and is part of tables.
+func tableUsesOf(formula string, tables []string, header string) (uses tableUses) {
+	for _, match := range tableReference.FindAllStringSubmatch(formula, -1) {
+		name, brackets := match[1], match[2]
+		isOwnColumn := NamesColumn(brackets, header)
+
+		switch {
+		case thisRow.MatchString(brackets) && caseless(brackets) != columnReference(header): // A header may begin with @.
+			uses.ownRow = true
+		case name == "":
+			uses.unqualifiedOwnColumn = uses.unqualifiedOwnColumn || isOwnColumn
+		case slices.ContainsFunc(tables, func(table string) bool { return namesTable(name, table) }):
+			uses.ownTable = true
+			uses.ownColumn = uses.ownColumn || isOwnColumn
+		default:
+			uses.otherTable = true
+		}
+	}
+	return uses
+}
+
+// namesTable reports whether a name in a formula is that of table. An underscore may stand for a space or a symbol.
+func namesTable(name, table string) bool {
+	return slices.EqualFunc([]rune(caseless(name)), []rune(caseless(table)), func(written, r rune) bool {
+		return written == r || written == '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r)
+	})
 }
 
 // NamesColumn reports whether a formula uses the column with that header in a named table, as =SUM(Table1[price]) does.
 func NamesColumn(formula, header string) bool {
-	return strings.Contains(bareFormula(formula), "["+bareFormula(header)+"]")
+	return strings.Contains(caseless(bareFormula(formula)), columnReference(header))
 }
+
+func columnReference(header string) string { return "[" + caseless(bareFormula(header)) + "]" }
+
+// caseless returns the same text for all cases of a name. strings.EqualFold would miss the Turkish ı and İ.
+func caseless(name string) string { return strings.ToLower(strings.ToUpper(name)) }
 
 // withoutSheet removes the title of sheet from the references of a formula that is in upper case and has no spaces.
 func withoutSheet(formula, sheet string) string {
