@@ -28,7 +28,8 @@ const (
 const versionHeader = "_version"
 
 // Row holds the fields of a row of a table by header, the key and _version included. Values are
-// strings, bools, nil, or numbers that a float64 holds exactly.
+// strings, bools, nil, or numbers that a float64 holds exactly. A task with text that is not UTF-8
+// is rejected. A type whose MarshalJSON computes its text must check that itself.
 type Row = map[string]any
 
 // Task changes one row of a table. Make one with [Insert], [Update] or [Delete]. The queue checks
@@ -95,8 +96,7 @@ func Delete(id, sheet, keyHeader string, expected float64, row Row) Task {
 func newTask(id string, op Operation, sheet, keyHeader string, row Row, expected *float64, payload any) Task {
 	text := encodePayload(payload) // Nothing if it has no JSON form. The check at the enqueueing then names the task.
 	for name, v := range row {
-		s, _ := v.(string)
-		if !utf8.ValidString(name) || !utf8.ValidString(s) {
+		if !utf8.ValidString(name) || replacesText(v) {
 			text = nil // Marshal has replaced the bytes that are no UTF-8.
 		}
 	}
