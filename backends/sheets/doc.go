@@ -79,6 +79,9 @@
 // its own resend. If the service applies two racing commits, the queue stops with [CodeFenceBroken],
 // and rows may have been overwritten.
 //
+// Importing edits also assumes that people sort the column _sync_stamp with its rows. A column that
+// is added just after a named table may not join it, so extend such a table to include that column.
+//
 // # Fairness and timeouts
 //
 // A process runs its operations in FIFO order, except that the syncs and cleanups of [Queue.Run] give
