@@ -130,15 +130,16 @@ func TestL37HealthyValuesWithMethodsAreStored(t *testing.T) {
 		Skipped string `json:"-"`
 		shared  *registry
 	}
+	const damaged = "caf\xe9 \\ufffd" // It would be read back as genuine.
 	ann := customer{UUID: [16]byte{0x9f, 0xff}, Hash: []byte{0xff}, Name: genuine}
 	compiled := pattern{regexp.MustCompile("caf\ufffd \\\\ufffd")}
 
 	tests := map[string]any{
 		"a union with a UUID":              union{&ann},
-		"a name that resembles a hash":     union{&customer{Hash: []byte{0xff}, Name: "\ufffd"}},
+		"a name that resembles a hash":     union{&customer{Hash: []byte(damaged), Name: genuine}},
 		"a UUID that comes back as a list": loose{ann},
 		"a binary string in hexadecimal":   loose{digest{"\xff", genuine}},
-		"caches that the copy lacks":       union{&withCaches{"\ufffd", "\xff", theRegistry}},
+		"caches that the copy lacks":       union{&withCaches{genuine, damaged, &registry{map[string]bool{damaged: true}}}},
 		"unset fields":                     unwritten{},
 		"unset fields beside a mark":       unwritten{Name: nullable{genuine}},
 		"unset fields without an address":  map[string]unwritten{"a": {Name: nullable{genuine}}},
