@@ -56,11 +56,18 @@ func (e engine) EntryPrefixes(ctx context.Context, key string, from, to int64) (
 	return e.readPage(ctx, e.prefixReads, key, from, to)
 }
 
+// clockSQL returns the server's time in Unix microseconds. A timestamptz would not do: the modes exec and
+// simple_protocol receive it in the session's DateStyle, and pgx understands no style but ISO.
+const clockSQL = `SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint`
+
 // Now implements [durable.Clock].
-func (e engine) Now(ctx context.Context) (now time.Time, err error) {
-	scanNow := func(rows pgx.Rows) error { return rows.Scan(&now) }
-	_, err = e.query(ctx, statement{sql: "SELECT clock_timestamp()", each: scanNow})
-	return now, classify(ctx, err)
+func (e engine) Now(ctx context.Context) (time.Time, error) {
+	var unixMicro int64
+	scanClock := func(rows pgx.Rows) error { return rows.Scan(&unixMicro) }
+	if _, err := e.query(ctx, statement{sql: clockSQL, each: scanClock}); err != nil {
+		return time.Time{}, classify(ctx, err)
+	}
+	return time.UnixMicro(unixMicro), nil
 }
 
 // expireSQL takes the kind, the key, the offset and ID of the last entry to expire, the offsets and the new bodies of
