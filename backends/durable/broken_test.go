@@ -25,13 +25,24 @@ type broken struct {
 
 // early reads a log in a transaction of its own, and lets other writers in before the next.
 func (b broken) early(ctx context.Context, key string) durable.StoredLog {
-	log, _ := b.ReadLog(ctx, key, nil)
+	log, _ := b.logMaps.ReadLog(ctx, key, nil)
 	time.Sleep(time.Millisecond)
 	return log
 }
 
 func (b broken) change(key string, change func(*mapLog)) {
 	_ = b.locked(key, func(log *mapLog) error { change(cmp.Or(log, new(mapLog))); return nil })
+}
+
+func (b broken) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
+	if b.defect != "early state" {
+		return b.logMaps.ReadLog(ctx, key, ids)
+	}
+
+	state := b.early(ctx, key).State
+	log, err := b.logMaps.ReadLog(ctx, key, ids)
+	log.State = state
+	return log, err
 }
 
 func (b broken) TrimLog(ctx context.Context, key string, before int64) (first int64, lacking string, err error) {
@@ -78,6 +89,10 @@ func (b broken) CommitLog(ctx context.Context, key string, fence backends.Fence,
 		})
 	case "L45 no fence":
 		fence = b.early(ctx, key).Fence
+	case "L45 early fence":
+		if b.early(ctx, key).Fence == fence {
+			b.change(key, func(log *mapLog) { fence = log.fence })
+		}
 	case "L48 early registry":
 		var views []string
 		b.change(key, func(*mapLog) { views = b.views })
@@ -105,7 +120,10 @@ func (b broken) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 }
 
 func (b broken) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
-	if b.defect == "L53 early fence" && b.early(ctx, key).Fence == fence {
+	if b.defect == "L53 early fence in a second request" {
+		b.early(ctx, key)
+	}
+	if strings.HasPrefix(b.defect, "L53 early fence") && b.early(ctx, key).Fence == fence {
 		b.change(key, func(log *mapLog) { fence = log.fence })
 	}
 	return b.logMaps.DeleteLog(ctx, key, fence)
@@ -138,8 +156,9 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 		}
 		return
 	}
-	run := func(defect, check string) (string, error) {
+	run := func(defect, check string, flags ...string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$/./^(log_contract|"+check+")$")
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(os.Environ(), variable+"="+defect)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
@@ -149,11 +168,18 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 		"Trim": "trimmed", "Drop": "dropped_views", "Lag": "late_views", "Keys": "listings", "Register": "registered_views", "Commit": "identities",
 		"L45 no fence": "stale_writes", "L46 no fence": "stale_writes", "L47 early length": "move_races_commit", "L48 early registry": "register_races_commit",
 		"L50 no rollback": "refused_for_now", "L51 no skips": "left_out", "L52 early checkpoints": "skip_races_trim", "L53 early fence": "delete_races_commit",
+		"L45 early fence": "delete_races_commit", "L53 early fence in a second request": "delete_races_commit", "early state": "one_moment",
 	} {
 		all += "|" + check
-		out, err := run(defect, check)
-		if !strings.Contains(out, "--- FAIL: "+t.Name()+"/enginetest/"+check) || !strings.Contains(defect, " ") && !strings.Contains(out, defect+" must ") {
-			t.Errorf("%s: got %v, want %s to fail:\n%s", defect, err, check, out)
+		cores := []string{"2"}
+		if isRace := strings.Contains(defect, "early"); isRace {
+			cores = []string{"1", "2"}
+		}
+
+		out, err := run(defect, check, "-test.cpu="+strings.Join(cores, ","))
+		failures := strings.Count(out, "--- FAIL: "+t.Name()+"/enginetest/"+check+" ")
+		if failures != len(cores) || !strings.Contains(defect, " ") && !strings.Contains(out, defect+" must ") {
+			t.Errorf("%s: got %v, want %s to fail on %v cores:\n%s", defect, err, check, cores, out)
 		}
 	}
 	if out, err := run("none", all); err != nil {

@@ -214,17 +214,27 @@ func numbers(from, to int) []int {
 
 // oneMoment reads a log that grows all the time, with all its entries to be.
 func oneMoment(t *testing.T, s Ledger) {
-	const last = 500
+	const last, stretch = 500, 100
 	mustRegister(t, s, "view")
 	var ids []string
 	for _, n := range numbers(0, last) {
 		ids = append(ids, fmt.Sprint("e", n))
 	}
 	log := mustPost(t, s, "k", LedgerLog{}, 0)
+
+	// On a busy machine, a single writer could finish before the first read begins.
+	for log.Len < last && !t.Failed() {
+		log = readWhileGrowing(t, s, log, log.Len+stretch, ids)
+	}
+}
+
+// readWhileGrowing extends log to last entries, and meanwhile checks that each read for ids shows one moment. It returns
+// the final read.
+func readWhileGrowing(t *testing.T, s Ledger, log LedgerLog, last int64, ids []string) (read LedgerLog) {
 	var writer sync.WaitGroup
 	defer writer.Wait()
 	writer.Go(func() { writeOn(t, s, log, last, "view") })
-	for read := (LedgerLog{}); read.Len < last && !t.Failed(); {
+	for read.Len < last && !t.Failed() {
 		read = mustRead(t, s, "k", ids...)
 		if read.State != int(read.Len*(read.Len-1)/2) {
 			t.Errorf("got state %d for %d entries", read.State, read.Len)
@@ -238,6 +248,7 @@ func oneMoment(t *testing.T, s Ledger) {
 			}
 		}
 	}
+	return read
 }
 
 func wantClass(t *testing.T, what string, err, class error) {

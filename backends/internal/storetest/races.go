@@ -12,30 +12,48 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// race plays rounds, each of which runs two calls at once. It varies their offset by up to the duration
-// of a call, so that one comes between any two transactions of the other, however fast the store is.
+// race plays rounds, each of which runs two calls at once. The calls take turns to lead. The other call follows after
+// a delay of up to the leader's duration, so that it comes between any two of the leader's transactions.
+//
+// The first rounds have no delay, because a timer cannot reach the leader's first wait if that is short. An idle process
+// rounds a sleep up to a millisecond, or until a reply wakes it, and by then the leader can run too.
 func race(t *testing.T, round func(n int, both func(a, b func() error))) {
-	const rounds = 60
-	var took [2]time.Duration // the least so far
-	for n := 0; n < rounds && !t.Failed(); n++ {
+	const (
+		undelayed = 10 // rounds for each leader
+		delayed   = 20
+	)
+
+	var fastest [2]time.Duration // of each call as the leader; a follower may fail early
+	for n := 0; n < 2*(undelayed+delayed) && !t.Failed(); n++ {
+		leader, turn := n%2, n/2
+		delay := fastest[leader] * time.Duration(max(turn-undelayed, 0)) / delayed
+
 		round(n, func(a, b func() error) {
-			var calls sync.WaitGroup
-			offset := took[n%2] * time.Duration(n/2%10) / 10
-			for i, call := range []func() error{a, b} {
-				calls.Go(func() {
-					if i != n%2 {
-						time.Sleep(offset)
-					}
-					began := time.Now()
-					assert.NoError(t, except(call(), backends.ErrHeldUp))
-					if d := time.Since(began); n == 0 || d < took[i] {
-						took[i] = d
-					}
-				})
+			calls := [2]func() error{a, b}
+			took := overlap(t, calls[leader], calls[1-leader], delay)
+			if turn == 0 || took < fastest[leader] {
+				fastest[leader] = took
 			}
-			calls.Wait()
 		})
 	}
+}
+
+// overlap calls lead, and follow after delay. It waits for both, and returns how long lead took.
+//
+// lead runs on the caller's goroutine, so that the scheduler does not choose which call begins. Without a delay, follow
+// is the next to run when lead first waits, even on one core.
+func overlap(t *testing.T, lead, follow func() error, delay time.Duration) time.Duration {
+	var follower sync.WaitGroup
+	defer follower.Wait()
+
+	began := time.Now()
+	follower.Go(func() {
+		time.Sleep(delay - time.Since(began))
+		assert.NoError(t, except(follow(), backends.ErrHeldUp))
+	})
+
+	assert.NoError(t, except(lead(), backends.ErrHeldUp))
+	return time.Since(began)
 }
 
 func except(err, allowed error) error {
