@@ -14,6 +14,9 @@
 //
 // With -v, the suite lists the optional interfaces that the engine lacks; see [Lacks].
 //
+// To find a condition that is checked outside its transaction, the suite runs one call while another
+// waits for the database. It can miss a race in an engine that never waits, such as one in memory.
+//
 // The suite injects no crashes or network faults; package sim does. Later releases may add checks.
 package enginetest
 
@@ -60,6 +63,9 @@ func Records[E durable.Engine](t *testing.T, kind func(name string) E, options O
 	t.Run("found", func(t *testing.T) {
 		storetest.Finds(t, durable.NewRows[string](open(), storetest.Of, storetest.Entry.Ident))
 	})
+	if engine := open(); has[durable.RowFinder](engine) {
+		t.Run("wrapped", func(t *testing.T) { storetest.WrapperSeesReads(t, engine) })
+	}
 	t.Run("compared", func(t *testing.T) { storetest.Compared(t, views(open()), rows(open())) })
 	if copier, ok := durable.As[durable.Copier](open()); ok {
 		t.Run("copies", func(t *testing.T) { storetest.TakesViews(t, copier) })
