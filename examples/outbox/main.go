@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
 )
 
 type Deposit struct {
@@ -33,15 +35,27 @@ func book(balance int, d Deposit) (next int, row Row, rejection error) {
 var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
 
 func main() {
-	ctx := context.Background()
 	table := outbox.InMemory[Row]()
-	go outbox.NewSweeper(write, table).Run(ctx)
+
+	ctx, stop := context.WithCancel(context.Background())
+	var sweeping sync.WaitGroup
+	sweeping.Go(func() { outbox.NewSweeper(write, table).Run(ctx) })
+	defer sweeping.Wait()
+	defer stop()
 
 	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)
 	defer lanes.Close(ctx)
 
-	for _, id := range []string{"a", "b", "a"} {
-		outcome, err := lanes.Submit(ctx, Deposit{id, "ann", 500})
-		fmt.Println(outcome.Status, outcome.Result.Row, outcome.Result.Rejection, err)
+	for _, d := range []Deposit{{"a", "ann", 500}, {"b", "ann", -900}, {"a", "ann", 500}} {
+		switch outcome, err := lanes.Submit(ctx, d); {
+		case err != nil: // It may be booked all the same, so a retry must have the same ID.
+			fmt.Println("failed:", err)
+		case outcome.Result.Rejection != nil:
+			fmt.Println("rejected:", outcome.Result.Rejection)
+		case outcome.Status == projected.Committed:
+			fmt.Println("booked, and the row follows:", outcome.Result.Row)
+		case outcome.Status == projected.Projected:
+			fmt.Println("booked:", outcome.Result.Row)
+		}
 	}
 }

@@ -15,9 +15,9 @@ import (
 func Example() {
 	main()
 	// Output:
-	// projected {a 500} <nil> <nil>
-	// projected {b 1000} <nil> <nil>
-	// projected {a 500} <nil> <nil>
+	// booked: {a 500}
+	// rejected: insufficient funds
+	// booked: {a 500}
 }
 
 func TestREADMEShowsTheProgram(t *testing.T) {
