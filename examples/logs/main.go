@@ -26,7 +26,7 @@ type Store struct {
 	Views ledger.Views
 }
 
-var retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5)).Tap(demo.CountRetry)
+var retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10)).Tap(demo.CountRetry)
 
 // The pipeline: commit entries to their account's log, then bring both views up to date.
 var (

@@ -61,7 +61,7 @@ func writing(views ...projected.LogView[Store, string, string, Log]) projected.P
 	add := func(balance int, e Entry, _ int64) (int, Entry, int, bool) {
 		return balance + e.Cents, e, balance + e.Cents, true
 	}
-	retry := schedule.Exponential(5 * time.Millisecond).Jittered().And(schedule.Recurs(8))
+	retry := schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	return projected.OnLogs(Entry.Ident, add, func(Row) int { return 0 }, retry, projected.Views(views...))
 }
 

@@ -69,7 +69,7 @@ func (s *store) project(_ context.Context, show string, r record) error {
 }
 
 var (
-	retry  = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(10))
+	retry  = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	commit = fold.New[error](func(b booking) string { return b.guest }, (*store).read, seat, (*store).commit, retry)
 	write  = projected.WholeRecord(commit, func(r record) bool { return r.pending }, (*store).project)
 )

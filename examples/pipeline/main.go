@@ -27,7 +27,7 @@ func seat(guests []string, b booking) (next []string, number int, changed bool) 
 type Store = backends.ViewStore[string, []string]
 
 var (
-	retry  = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(10))
+	retry  = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	commit = fold.New[*backends.Error](func(b booking) string { return b.guest }, Store.Read, backends.Step(seat), Store.Commit, retry)
 	write  = projected.WholeRecord(commit, backends.Record[[]string].Pending, Store.Project)
 )

@@ -150,6 +150,9 @@ func unwritten(_ Store, _ context.Context, _ string, record Record) ([]string, e
 }
 
 var (
+	// retry is the schedule of zio-ferry's example. In a new program use this one, which fails fewer batches under contention:
+	//
+	//	schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.

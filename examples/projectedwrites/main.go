@@ -48,6 +48,9 @@ type Answer struct {
 
 // window is how many of its latest entries an account recognizes as duplicates. Every commit decodes and
 // rewrites them all, so choose the smallest window that covers your clients' retries.
+//
+// In a new program use about 100, or package outbox if that is too few: 1,000 costs most of the throughput.
+// This program keeps 1,000, because a smaller window would forget IDs that its files already hold.
 const window = 1000
 
 // Account is the body of a key's record.
@@ -80,6 +83,9 @@ func statement(a Account) Statement { return a.Statement }
 type Store = backends.ViewStore[string, Account]
 
 var (
+	// retry is the schedule of zio-ferry's example. In a new program use this one, which fails fewer batches under contention:
+	//
+	//	schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
