@@ -27,7 +27,8 @@ func Example() {
 		Store.Project,
 	)
 
-	engine := newMaps() // The package of a database has an engine of its own.
+	// newMaps is an engine of this package's tests. Write db.Kind("visitors") in its place, with a db from sqlite.Open.
+	engine := newMaps()
 	store := durable.New[string](engine, func(v Visitors) int { return len(v.Names) })
 	outcomes, err := write.Provide(store).Call(context.Background(), "museum", []Visit{{"ada"}, {"bob"}, {"ada"}})
 	for _, o := range outcomes {
@@ -35,14 +36,15 @@ func Example() {
 	}
 	count, shown, viewErr := store.View(context.Background(), "museum")
 	fmt.Println(count, shown, err, viewErr)
-	fmt.Printf("%s\n", engine.records["museum"].Body)
+	stored, err := engine.Read(context.Background(), "museum")
+	fmt.Println(string(stored.Body), err)
 
 	// Output:
 	// projected visitor 1
 	// projected visitor 2
 	// projected visitor 1
 	// 2 true <nil> <nil>
-	// {"Names":["ada","bob"]}
+	// {"Names":["ada","bob"]} <nil>
 }
 
 func visit(body Visitors, v Visit) (next Visitors, answer string, changed bool) {

@@ -32,6 +32,7 @@ func trim(ctx context.Context, logs *Logs, keep int64) (failed error) {
 // still recognized.
 func ExampleLogStore_Trim() {
 	ctx := context.Background()
+	// newLogMaps is an engine of this package's tests. Write db.Kind("accounts") in its place, with a db from sqlite.Open.
 	logs := durable.NewLog[string, int, string, int](newLogMaps())
 	if err := logs.Register(ctx, "statement@1"); err != nil {
 		log.Fatal(err)

@@ -15,7 +15,15 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Line is what is kept of a posting.
+// Payment is an input.
+type Payment struct {
+	ID     string
+	Amount int
+}
+
+func (p Payment) Ident() string { return p.ID }
+
+// Line is what is kept of a payment.
 type Line struct{ Amount, Balance int }
 
 // Bank is the store: a log of lines for each account, of which the state is the balance.
@@ -35,17 +43,17 @@ var statement = projected.InTx("statement",
 	})
 
 // transfer refuses to overdraw an account, and returns what the balance would be.
-func transfer(balance int, p Posting, _ int64) (next int, line Line, result int, accepted bool) {
+func transfer(balance int, p Payment, _ int64) (next int, line Line, result int, accepted bool) {
 	next = balance + p.Amount
 	return next, Line{p.Amount, next}, next, next >= 0
 }
 
-// again returns the result for a posting that the log holds already: the balance after it.
+// again returns the result for a payment that the log holds already: the balance after it.
 func again(at backends.At[string, Line]) int { return at.Entry.Balance }
 
 // banking is the whole pipeline. If the statement lacks no earlier lines, a new one is shown in the
 // transaction that commits it.
-var banking = projected.OnLogs(Posting.Ident, transfer, again,
+var banking = projected.OnLogs(Payment.Ident, transfer, again,
 	schedule.Exponential(10*time.Millisecond).Jittered().And(schedule.Recurs(5)), statement)
 
 // A log whose view is a table of your own, for queries of any kind.
@@ -82,7 +90,7 @@ func exampleStatement(ctx context.Context, address string) error {
 	defer db.Close()
 
 	write := banking.Provide(durable.NewLogOf[Bank](db.Kind("accounts")))
-	for _, batch := range [][]Posting{{{"p1", 10}, {"p2", -3}}, {{"p1", 10}}} {
+	for _, batch := range [][]Payment{{{"p1", 10}, {"p2", -3}}, {{"p1", 10}}} {
 		outcomes, err := write.Call(ctx, "alice", batch)
 		if err != nil {
 			return err
