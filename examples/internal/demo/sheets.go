@@ -1,9 +1,10 @@
+//go:build !nosheets
+
 package demo
 
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"google.golang.org/api/option"
@@ -15,18 +16,6 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
 	"github.com/goferry/goferry/schedule"
 )
-
-// sheetsEntries is the default of -entries on a spreadsheet, whose quota allows a few hundred a minute.
-const sheetsEntries = 200
-
-// spreadsheetID reports whether the flag -store names a spreadsheet. The ID is "" for the fake.
-func spreadsheetID(store string) (id string, ok bool) {
-	if store == "sheets" {
-		return "", true
-	}
-	id, ok = strings.CutPrefix(store, "sheets:")
-	return id, ok && id != ""
-}
 
 // connect returns a client with application-default credentials, or without an ID that of a fake.
 func connect(ctx context.Context, id string) (*sheetsv4.Service, string, error) {

@@ -158,6 +158,18 @@ func describe(name string) string {
 	return name
 }
 
+// sheetsEntries is the default of -entries on a spreadsheet, whose quota allows a few hundred a minute.
+const sheetsEntries = 200
+
+// spreadsheetID reports whether the flag -store names a spreadsheet. The ID is "" for the fake.
+func spreadsheetID(store string) (id string, ok bool) {
+	if store == "sheets" {
+		return "", true
+	}
+	id, ok = strings.CutPrefix(store, "sheets:")
+	return id, ok && id != ""
+}
+
 func openAccounts(ctx context.Context, name string) (engine durable.Engine, end func() error, err error) {
 	if id, ok := spreadsheetID(name); ok {
 		return openSheets(ctx, id)
