@@ -16,7 +16,7 @@ services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBo
 
 postgres-rest: ## the remaining pooler modes, a very long log, the largest values, partitioned tables, the kit with WriteThrough, and upgrades beside old releases
 	go -C backends/postgres test -count=1 $(WAITING) -timeout=20m -run '$(VARIANTS)' .
-	go -C examples/wallet test -count=1 -timeout=20m -run '$(VARIANTS)' .
+	go -C examples/wallet test -count=1 -timeout=20m -run '$(VARIANTS)' ./internal/checks
 
 postgres-oldest: POSTGRES := 12
 postgres-newest: POSTGRES := 18
@@ -31,7 +31,7 @@ mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and
 
 mongodb-rest: ## sharded clusters, dumps, the kit with WriteThrough, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
 	go -C backends/mongodb test -count=1 -timeout=20m -run '$(CLUSTERS)' .
-	go -C examples/wallet test -count=1 -run '/^mongodb$$' -skip TestRollingUpgrade .
+	go -C examples/wallet test -count=1 -run '/^mongodb$$' -skip TestRollingUpgrade ./internal/checks
 	go -C examples/orders test -count=1 -run '/^mongodb$$' .
 	go -C bench test -count=1 -run TestContendersDoTheJob ./internal/postings
 

@@ -11,7 +11,7 @@ import (
 // deadline bounds each request. Keep it at or below the timeout of your clients.
 const deadline = 5 * time.Second
 
-// limits keep the service useful under overload. docs/limits.md derives them from the deadline.
+// limits keep the service useful under overload. docs/lanes.md derives them from the deadline.
 var limits = ferry.Config{
 	// What one wallet finishes in two fifths of the deadline: two batches, if each takes up to a second.
 	MaxQueuedPerKey: 512,

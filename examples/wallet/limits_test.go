@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,7 +15,6 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
-	"github.com/goferry/goferry/internal/testenv/traffic"
 )
 
 // limitedRoutes returns the routes of a wallet with its limits, on a database whose commits take so long.
@@ -28,35 +27,71 @@ func limitedRoutes(t *testing.T, commit time.Duration) http.Handler {
 }
 
 // depositCent returns the status of a deposit.
-func depositCent(ctx context.Context, handler http.Handler, wallet, id int) int {
-	request := httptest.NewRequestWithContext(ctx, "POST", fmt.Sprintf("/wallets/%d/deposit", wallet), strings.NewReader(`{"Cents": 1}`))
+func depositCent(ctx context.Context, handler http.Handler, id int) int {
+	request := httptest.NewRequestWithContext(ctx, "POST", "/wallets/alice/deposit", strings.NewReader(`{"Cents": 1}`))
 	request.Header.Set("Idempotency-Key", fmt.Sprint(id))
 	response := httptest.NewRecorder()
 	handler.ServeHTTP(response, request)
 	return response.Code
 }
 
-// L121: one wallet, whose batches take a second, gets three times what it can take.
+// clients arrive at a fixed rate however many are still waiting, and hang up after five seconds.
+type clients struct {
+	handler                    http.Handler
+	running                    sync.WaitGroup
+	lastID, served, turnedAway atomic.Int64
+}
+
+// arrive starts clients for a while. The counter that it returns is of those among them that fail.
+func (c *clients) arrive(ctx context.Context, perSecond float64, lasts time.Duration) *atomic.Int64 {
+	var failed atomic.Int64
+	gap := time.Duration(float64(time.Second) / perSecond)
+
+	for began := time.Now(); time.Since(began) < lasts; time.Sleep(gap) {
+		c.running.Go(func() {
+			ctx, hangUp := context.WithCancel(ctx)
+			defer hangUp()
+			defer time.AfterFunc(5*time.Second, hangUp).Stop()
+
+			switch depositCent(ctx, c.handler, int(c.lastID.Add(1))) {
+			case http.StatusOK:
+				c.served.Add(1)
+			case http.StatusTooManyRequests:
+				c.turnedAway.Add(1)
+				failed.Add(1)
+			default:
+				failed.Add(1)
+			}
+		})
+	}
+	return &failed
+}
+
+// One wallet, whose batches take a second, gets three times what it can take for twelve seconds.
 func TestAHotWalletSurvivesASpike(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		handler := limitedRoutes(t, time.Second)
-		load := traffic.Load{Capacity: 256, Base: 0.3, Spike: 3, SpikeLasts: 12 * time.Second, Keys: 1, Callers: traffic.HangingUp}
+		const capacity = 256 // deposits a second
+		const usual, spike = 0.3 * capacity, 3 * capacity
+		ctx := t.Context()
+		c := clients{handler: limitedRoutes(t, time.Second)}
 
-		var turnedAway atomic.Int64
-		got := load.Run(func(ctx context.Context, wallet, id int) error {
-			status := depositCent(ctx, handler, wallet, id)
-			if status == http.StatusTooManyRequests {
-				turnedAway.Add(1)
-			}
-			if status != http.StatusOK {
-				return errors.New(http.StatusText(status))
-			}
-			return nil
-		})
+		c.arrive(ctx, usual, 2*time.Second)
+		c.arrive(ctx, spike, 6*time.Second)
+		c.served.Store(0)
+		c.arrive(ctx, spike, 6*time.Second)
+		if got := float64(c.served.Load()) / 6; got < 0.8*capacity {
+			t.Errorf("got %.0f deposits a second late in the spike, want 80 %% of %d", got, capacity)
+		}
+		if c.turnedAway.Load() == 0 {
+			t.Error("no client got the status 429")
+		}
 
-		if got.InSpike < 0.8 || got.Recovered < 1 || turnedAway.Load() == 0 {
-			t.Errorf("got %+v and %d times 429, want 0.8 of the capacity, a full recovery and some 429", got, turnedAway.Load())
+		c.arrive(ctx, usual, 30*time.Second)
+		failed := c.arrive(ctx, usual, 3*time.Second)
+		c.running.Wait()
+		if got := failed.Load(); got > 0 {
+			t.Errorf("got %d failures half a minute after the spike, want none", got)
 		}
 	})
 }
@@ -65,7 +100,7 @@ func TestRequestsHaveADeadline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		handler := limitedRoutes(t, 2*deadline)
-		if status := depositCent(t.Context(), handler, 0, 0); status != http.StatusServiceUnavailable {
+		if status := depositCent(t.Context(), handler, 0); status != http.StatusServiceUnavailable {
 			t.Errorf("got the status %d from a commit that outlasts the deadline, want 503", status)
 		}
 	})

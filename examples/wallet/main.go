@@ -1,4 +1,4 @@
-// Wallet is an HTTP service to copy. Any number of instances can share one database.
+// Wallet is an HTTP service to copy, by the steps in examples/README.md. Any number of instances can share one database.
 //
 //	go run . -store sqlite:wallets.db
 //	curl -H 'Idempotency-Key: 1' -d '{"Cents": 500}' localhost:8080/wallets/alice/deposit

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -9,13 +10,15 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/sqlite"
-	"github.com/goferry/goferry/internal/assert"
 )
 
-func statusOf(wallets *Wallets, path string) int {
+func wantStatus(t *testing.T, wallets *Wallets, path string, want int) {
+	t.Helper()
 	got := httptest.NewRecorder()
 	routes(wallets).ServeHTTP(got, httptest.NewRequest(http.MethodGet, path, nil))
-	return got.Code
+	if got.Code != want {
+		t.Errorf("%s: got the status %d, want %d", path, got.Code, want)
+	}
 }
 
 func TestOneUnusableWalletLeavesAnInstanceReady(t *testing.T) {
@@ -28,16 +31,19 @@ func TestOneUnusableWalletLeavesAnInstanceReady(t *testing.T) {
 		must(t, err)
 	}
 	must(t, old.WaitIdle(t.Context()))
-	must(t, assert.Err(old.Trim(t.Context(), "alice", 1)))
+	_, err := old.Trim(t.Context(), "alice", 1)
+	must(t, err)
 
 	// Without Migrate, a higher version cannot use a trimmed key.
 	upgraded := definition()
 	upgraded.Version++
 	wallets := openWallets(t, db, upgraded)
-	assert.Equal(t, statusOf(wallets, "/wallets/alice"), http.StatusServiceUnavailable)
-	assert.ErrorIs(t, wallets.Health(t.Context(), time.Hour), goferry.ErrVersion)
+	wantStatus(t, wallets, "/wallets/alice", http.StatusServiceUnavailable)
+	if err := wallets.Health(t.Context(), time.Hour); !errors.Is(err, goferry.ErrVersion) {
+		t.Errorf("got the health %v, want ErrVersion", err)
+	}
 
-	assert.Equal(t, statusOf(wallets, "/readyz"), http.StatusOK)
+	wantStatus(t, wallets, "/readyz", http.StatusOK)
 }
 
 func TestAnInstanceWithoutItsDatabaseIsNotReady(t *testing.T) {
@@ -46,8 +52,8 @@ func TestAnInstanceWithoutItsDatabaseIsNotReady(t *testing.T) {
 	must(t, err)
 
 	wallets := openWallets(t, db, definition())
-	assert.Equal(t, statusOf(wallets, "/readyz"), http.StatusOK)
+	wantStatus(t, wallets, "/readyz", http.StatusOK)
 
 	must(t, db.Close())
-	assert.Equal(t, statusOf(wallets, "/readyz"), http.StatusServiceUnavailable)
+	wantStatus(t, wallets, "/readyz", http.StatusServiceUnavailable)
 }

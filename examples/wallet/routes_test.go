@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
 func must(t *testing.T, err error) {
@@ -67,16 +65,4 @@ func TestRoutes(t *testing.T) {
 		}
 		must(t, wallets.WaitIdle(t.Context()))
 	}
-}
-
-func TestAlerts(t *testing.T) {
-	t.Parallel()
-	instances.CheckAlerts(t, "alerts.yml", func(url string) { // Histograms appear with the first batch.
-		request, err := http.NewRequest("POST", url+"/wallets/alice/deposit", strings.NewReader(`{"Cents": 1}`))
-		must(t, err)
-		request.Header.Set("Idempotency-Key", "1")
-		response, err := http.DefaultClient.Do(request)
-		must(t, err)
-		must(t, response.Body.Close())
-	})
 }

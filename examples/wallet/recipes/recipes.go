@@ -1,4 +1,5 @@
-// Package recipes has the code of docs/recipes.md, docs/deploying.md and docs/retention.md. Copy what you need.
+// Package recipes has the code of docs/recipes.md, docs/deploying.md and docs/retention.md. Copy the functions that you need,
+// but not the tests, which use goferry's internal packages.
 package recipes
 
 import (

@@ -17,11 +17,17 @@ import (
 // Each function of warmUp is called first, with the address of the instance.
 func CheckAlerts(t *testing.T, file string, warmUp ...func(url string)) {
 	t.Helper()
+	CheckAlertsOf(t, "", file, warmUp...)
+}
+
+// CheckAlertsOf is [CheckAlerts] with another [Instance.Program].
+func CheckAlertsOf(t *testing.T, program, file string, warmUp ...func(url string)) {
+	t.Helper()
 	rules, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var i Instance
+	i := Instance{Program: program}
 	i.Start(t, "sqlite:"+filepath.Join(t.TempDir(), "alerts.db"))
 	defer i.Kill()
 	for _, call := range warmUp {

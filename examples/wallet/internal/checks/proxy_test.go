@@ -1,4 +1,4 @@
-package main
+package checks_test
 
 import (
 	"os"
@@ -11,7 +11,7 @@ import (
 // The nginx configuration in docs/operations.md hashes all requests of a wallet alike, and different wallets differently.
 func TestTheProxyHashesTheWallet(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile(docsDir + "/operations.md")
 	assert.Must(t, err)
 
 	rule := regexp.MustCompile(`(?s)map \$request_uri \$wallet \{\s+~(\S+) +\$1;.*hash \$wallet consistent;`).FindSubmatch(page)

@@ -1,4 +1,4 @@
-package main
+package checks_test
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
@@ -31,24 +32,24 @@ func TestTutorial(t *testing.T) {
 	}
 	t.Parallel()
 
-	example, err := os.Getwd()
-	must(t, err)
+	example, err := filepath.Abs(walletDir)
+	assert.Must(t, err)
 
 	server := instances.Postgres(t)
 	env := append(os.Environ(), "EXAMPLE="+example, "GOWORK=off", "DATABASE_URL="+server.ConnString("postgres"))
 
 	dir := t.TempDir()
-	follow(t, "../../docs/tutorial.md", dir, env)
-	follow(t, "../../docs/tutorial-postgres.md", dir, env)
+	follow(t, docsDir+"/tutorial.md", dir, env)
+	follow(t, docsDir+"/tutorial-postgres.md", dir, env)
 }
 
 // follow saves the files of a page in dir, runs its commands, and compares their output with the page.
 func follow(t *testing.T, path, dir string, env []string) {
 	page, err := os.ReadFile(path)
-	must(t, err)
+	assert.Must(t, err)
 
 	for _, file := range regexp.MustCompile("(?s)`(\\w+\\.go)`:\n\n```go\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		must(t, os.WriteFile(filepath.Join(dir, file[1]), []byte(inFiles.Replace(file[2])), 0o600))
+		assert.Must(t, os.WriteFile(filepath.Join(dir, file[1]), []byte(inFiles.Replace(file[2])), 0o600))
 	}
 
 	var script, want, stderr strings.Builder

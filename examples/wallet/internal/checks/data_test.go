@@ -1,4 +1,4 @@
-package main
+package checks_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
@@ -63,7 +64,7 @@ func testStuckTransfer(t *testing.T, db goferry.DB) {
 	deposit(t, wallets, "alice", "a")
 	deposit(t, wallets, "alice", "b")
 	sent, err := wallets.Submit(t.Context(), "alice", "c", Transfer{"bob", 2})
-	must(t, err)
+	assert.Must(t, err)
 	instances.Await(t, "rejected transfer", func() bool { // It is refused until the delivery has failed.
 		rejected, _ := wallets.RejectMessages(t.Context(), "alice", sent.Offset, "given up")
 		return rejected == 1
@@ -80,15 +81,15 @@ func testDeepValues(t *testing.T, db goferry.DB) {
 	d := goferry.Define("deep", func(_, c raw) ([]raw, error) { return []raw{c}, nil }, func(_, e raw) raw { return e })
 	d.Retry = patiently
 	s, err := goferry.Open(t.Context(), db, d)
-	must(t, err)
-	defer func() { must(t, s.Close(context.Background())) }()
+	assert.Must(t, err)
+	defer func() { assert.Must(t, s.Close(context.Background())) }()
 	if _, err := s.Submit(t.Context(), "k", "1", nested(9998)); !errors.Is(err, goferry.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 	_, err = s.Submit(t.Context(), "k", "1", nested(9997))
-	must(t, err)
+	assert.Must(t, err)
 	entries, err := s.History(t.Context(), "k", 0, 10)
-	must(t, err)
+	assert.Must(t, err)
 	state, _, err := s.State(t.Context(), "k")
 	if want := string(nested(9997)); err != nil || len(entries) != 1 || string(entries[0].Events[0]) != want || string(state) != want {
 		t.Errorf("got %d entries and a state of %d bytes, %v", len(entries), len(state), err)

@@ -1,4 +1,4 @@
-package main
+package checks_test
 
 import (
 	"context"
@@ -6,44 +6,22 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 )
 
-func TestMain(m *testing.M) { instances.Main(m, main) }
-
 const accounts, clients, kills = 5, 16, 10
-
-// onEveryStore runs test with the -store of an empty database of each type.
-func onEveryStore(t *testing.T, test func(t *testing.T, store string)) {
-	if testing.Short() {
-		t.Skip("starts database servers")
-	}
-	t.Run("sqlite", func(t *testing.T) { test(t, "sqlite:"+filepath.Join(t.TempDir(), "wallets.db")) })
-	t.Run("mongodb", func(t *testing.T) { test(t, startMongoDB(t)) })
-	t.Run("postgres", func(t *testing.T) {
-		test(t, "postgres:///?"+strings.ReplaceAll(instances.Postgres(t).ConnString("postgres"), " ", "&"))
-	})
-}
-
-func connect(t *testing.T, store string) database {
-	t.Helper()
-	db, err := openDatabase(t.Context(), store)
-	must(t, err)
-	t.Cleanup(func() { must(t, db.Close()) })
-	return db
-}
 
 func TestKillsConserveMoney(t *testing.T) {
 	t.Parallel()
 	onEveryStore(t, func(t *testing.T, store string) {
-		l := &load{Pair: instances.StartPair(t, store)}
+		l := &load{Pair: instances.StartPairOf(t, program(t), store)}
 		t.Cleanup(l.running.Wait)
 		for n := range clients {
 			l.running.Go(func() { l.client(t, n) })
@@ -65,7 +43,7 @@ func settle(t *testing.T, wallets *Wallets) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), instances.Patience)
 	defer cancel()
-	must(t, wallets.WaitIdle(ctx))
+	assert.Must(t, wallets.WaitIdle(ctx))
 }
 
 // total returns the sum of all balances once no transfer is in transit.
@@ -73,9 +51,9 @@ func total(t *testing.T, store string) (sum int64) {
 	wallets := openWallets(t, connect(t, store), definition())
 	settle(t, wallets)
 	for key, err := range wallets.Keys(t.Context()) {
-		must(t, err)
+		assert.Must(t, err)
 		wallet, _, err := wallets.State(t.Context(), key)
-		must(t, err)
+		assert.Must(t, err)
 		sum += wallet.Balance
 	}
 	return sum

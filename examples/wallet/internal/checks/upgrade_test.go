@@ -1,4 +1,4 @@
-package main
+package checks_test
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 	"github.com/goferry/goferry/internal/testenv/released"
 )
@@ -23,6 +24,7 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Skip("builds an earlier release")
 	}
 	old := released.Build(t, previousRelease, "examples/wallet", ".")
+	current := program(t)
 	store := "postgres:///?" + strings.ReplaceAll(instances.Postgres(t).ConnString("postgres"), " ", "&")
 	b := &books{load: load{Pair: instances.StartPairOf(t, old, store)}, balances: map[string]int64{}}
 	t.Cleanup(b.running.Wait)
@@ -37,7 +39,7 @@ func TestRollingUpgrade(t *testing.T) {
 			b.running.Go(func() { b.client(t, n*clients+client) })
 		}
 		progress()
-		b.Instances[n].Program = ""
+		b.Instances[n].Program = current
 		b.Restart(t, n)
 		progress()
 		b.stop.Store(true)
@@ -122,7 +124,7 @@ func (b *books) verify(t *testing.T, store string) {
 	for n := range b.Instances {
 		for key, want := range b.balances {
 			response, err := http.Get(b.Instances[n].URL() + "/wallets/" + key)
-			must(t, err)
+			assert.Must(t, err)
 			var got Wallet
 			err = json.NewDecoder(response.Body).Decode(&got)
 			response.Body.Close()

@@ -1,4 +1,4 @@
-package main
+package checks_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -37,23 +38,23 @@ func TestTxViewAndAudit(t *testing.T) {
 	ctx, path := t.Context(), filepath.Join(t.TempDir(), "wallets.db")
 	db := connect(t, "sqlite:"+path)
 	tables, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(60000)")
-	must(t, err)
+	assert.Must(t, err)
 	defer tables.Close()
 	_, err = tables.Exec("CREATE TABLE statement (wallet, pos, cents)")
-	must(t, err)
+	assert.Must(t, err)
 
 	wallet := definition()
 	wallet.Views = append(wallet.Views, goferry.TxView("statement", writeStatement))
 	lossy := faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{N: 1, M: 3}, Late: faults.Rate{N: 1, M: 4}}})
 	wallets := openWallets(t, goferry.WithFaults(db, lossy), wallet)
 	for id := range 10 {
-		must(t, deposit(t, wallets, "alice", fmt.Sprint(id)).ViewErr)
+		assert.Must(t, deposit(t, wallets, "alice", fmt.Sprint(id)).ViewErr)
 	}
 	lossy.Land()
 	settle(t, wallets)
 
 	_, err = tables.Exec("DELETE FROM statement WHERE pos = 3")
-	must(t, err)
+	assert.Must(t, err)
 	view, keys := audit.Service(db.Kind("wallet"), wallet, "statement", func(_ context.Context, entries []goferry.Entry[Posted]) (map[string]bool, error) {
 		found := map[string]bool{}
 		for _, e := range entries {
@@ -104,7 +105,7 @@ func testTxTypes(t *testing.T, store string) {
 				wallets := openWallets(t, db, d)
 				deposit(t, wallets, "alice", fmt.Sprint(prefix, i))
 				settle(t, wallets)
-				must(t, wallets.Close(t.Context()))
+				assert.Must(t, wallets.Close(t.Context()))
 			} else if _, err := goferry.Open(t.Context(), db, d); err == nil || !strings.Contains(err.Error(), "transaction type") {
 				t.Errorf("%s view %d: got %v, want an error about its transaction type", prefix, i, err)
 			}
