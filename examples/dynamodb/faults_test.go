@@ -16,7 +16,6 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -28,7 +27,7 @@ type lanes = *ferry.Ferry[string, posting, outbox.Outcome[line]]
 
 func newLanes(t *testing.T, write outbox.Pipeline[account, posting, line], ledger *table) lanes {
 	l := ferry.PerKey(ferry.Config{}, posting.key, write.Provide(ledger).Call)
-	t.Cleanup(func() { assert.NoError(t, l.Close(context.Background())) })
+	t.Cleanup(func() { must(t, l.Close(context.Background())) })
 	return l
 }
 
@@ -44,13 +43,13 @@ func deposits(n int, memo string) (all []posting) {
 func assertBooked(t *testing.T, ledger *table, booked []posting) {
 	t.Helper()
 	record, err := write.Fold.Read(ledger, t.Context(), "ann")
-	assert.Must(t, err)
-	assert.Equal(t, record.State, account{Balance: int64(len(booked)), Lines: int64(len(booked))})
-	assert.EqualSlices(t, pendingKeys(t, ledger), nil)
+	must(t, err)
+	wantEqual(t, record.State, account{Balance: int64(len(booked)), Lines: int64(len(booked))})
+	wantSlice(t, pendingKeys(t, ledger), nil)
 
 	for i, p := range booked {
 		rows, err := ledger.Find(t.Context(), "ann", []string{p.ID})
-		assert.Must(t, err)
+		must(t, err)
 		row := rows[p.ID]
 		if row != (line{Number: int64(i + 1), Cents: 1, Balance: int64(i + 1), Memo: p.Memo}) {
 			t.Errorf("%s: got line %d with the balance %d, want line %d of the posting", p.ID, row.Number, row.Balance, i+1)
@@ -70,7 +69,7 @@ func sweep(t *testing.T, ledger *table) {
 			cancel()
 		}
 	}
-	assert.ErrorIs(t, sweeper.Run(ctx), context.Canceled)
+	wantError(t, sweeper.Run(ctx), context.Canceled)
 }
 
 // loseFirstSwap returns a client that loses the reply to its first Swap, and the statuses of the copies of that request.
@@ -107,10 +106,10 @@ func TestResentSwapIsBookedOnce(t *testing.T) {
 	for i, p := range all { // The first creates the record, and the second replaces it.
 		ledger, statuses := loseFirstSwap(t, direct)
 		outcome, err := newLanes(t, write, ledger).Submit(t.Context(), p)
-		assert.Must(t, err)
-		assert.EqualSlices(t, statuses(), []int{http.StatusOK, http.StatusBadRequest})
-		assert.Equal(t, outcome.Status, projected.Projected)
-		assert.Equal(t, outcome.Result.Row.Balance, int64(i+1))
+		must(t, err)
+		wantSlice(t, statuses(), []int{http.StatusOK, http.StatusBadRequest})
+		wantEqual(t, outcome.Status, projected.Projected)
+		wantEqual(t, outcome.Result.Row.Balance, int64(i+1))
 	}
 	assertBooked(t, direct, all)
 }
@@ -123,14 +122,14 @@ func TestResentSwapIsNeverCalledUnwritten(t *testing.T) {
 	l := newLanes(t, outbox.New(posting.id, post, outbox.Config{Retry: schedule.Recurs(0)}), ledger)
 
 	_, err := l.Submit(t.Context(), all[0])
-	assert.EqualSlices(t, statuses(), []int{http.StatusOK, http.StatusBadRequest})
-	assert.ErrorIs(t, err, backends.ErrConflict)
-	assert.Equal(t, failure.IsNotWritten(err), false)
-	assert.Equal(t, failure.IsPermanent(err), false)
+	wantSlice(t, statuses(), []int{http.StatusOK, http.StatusBadRequest})
+	wantError(t, err, backends.ErrConflict)
+	wantEqual(t, failure.IsNotWritten(err), false)
+	wantEqual(t, failure.IsPermanent(err), false)
 
 	outcome, err := l.Submit(t.Context(), all[0])
-	assert.Must(t, err)
-	assert.Equal(t, outcome.Result.Duplicate, true)
+	must(t, err)
+	wantEqual(t, outcome.Result.Duplicate, true)
 	assertBooked(t, direct, all)
 }
 
@@ -154,21 +153,21 @@ func TestThrottledRowsWaitAlone(t *testing.T) {
 	})
 
 	outcomes, err := write.Provide(ledger).Call(t.Context(), "ann", all)
-	assert.Must(t, err)
+	must(t, err)
 	for i, outcome := range outcomes {
 		if !throttled[all[i].ID] {
-			assert.Equal(t, outcome.Status, projected.Projected)
+			wantEqual(t, outcome.Status, projected.Projected)
 			continue
 		}
-		assert.Equal(t, outcome.Status, projected.Committed)
+		wantEqual(t, outcome.Status, projected.Committed)
 		assertCause[*types.ProvisionedThroughputExceededException](t, outcome.Err)
 	}
-	assert.EqualSlices(t, pendingKeys(t, direct), []string{"ann"})
+	wantSlice(t, pendingKeys(t, direct), []string{"ann"})
 
 	throttling.Store(false)
 	sweep(t, ledger)
 	assertBooked(t, direct, all)
-	assert.Equal(t, written.Load(), int64(len(all)))
+	wantEqual(t, written.Load(), int64(len(all)))
 }
 
 func TestOutageOfLargeRows(t *testing.T) {
@@ -201,18 +200,18 @@ func TestOutageOfLargeRows(t *testing.T) {
 
 			for _, p := range all[:test.fit] {
 				outcome, err := l.Submit(t.Context(), p)
-				assert.Must(t, err)
-				assert.Equal(t, outcome.Status, projected.Committed)
+				must(t, err)
+				wantEqual(t, outcome.Status, projected.Committed)
 			}
 			_, err := l.Submit(t.Context(), last)
-			assert.ErrorIs(t, err, outbox.ErrFull)
+			wantError(t, err, outbox.ErrFull)
 			assertCause[*types.InternalServerError](t, err)
-			assert.Equal(t, failure.IsNotWritten(err), true)
+			wantEqual(t, failure.IsNotWritten(err), true)
 
 			down.Store(false)
 			outcome, err := l.Submit(t.Context(), last)
-			assert.Must(t, err)
-			assert.Equal(t, outcome.Status, projected.Projected)
+			must(t, err)
+			wantEqual(t, outcome.Status, projected.Projected)
 			assertBooked(t, direct, all)
 		})
 	}
@@ -239,12 +238,12 @@ func TestBadPostingsFailAlone(t *testing.T) {
 	}
 
 	_, errs := newLanes(t, write, ledger).SubmitAll(t.Context(), all)
-	assert.NoError(t, errs[0])
+	must(t, errs[0])
 	assertPermanent(t, errs[1], backends.ErrTooLarge)
 	assertPermanent(t, errs[2], backends.ErrInvalid)
 	assertPermanent(t, errs[3], backends.ErrTooLarge)
 	assertPermanent(t, errs[4], backends.ErrTooLarge)
-	assert.NoError(t, errs[5])
+	must(t, errs[5])
 	assertBooked(t, ledger, good)
 }
 
@@ -254,9 +253,9 @@ func TestPostingsWithoutAnIDAreRejected(t *testing.T) {
 	all := []posting{{Account: "ann", Cents: 500}, good[0], {Account: "ann", Cents: 700}}
 
 	outcomes, errs := newLanes(t, write, ledger).SubmitAll(t.Context(), all)
-	assert.Must(t, errors.Join(errs...))
-	assert.ErrorIs(t, outcomes[0].Result.Rejection, errNoID)
-	assert.ErrorIs(t, outcomes[2].Result.Rejection, errNoID)
+	must(t, errors.Join(errs...))
+	wantError(t, outcomes[0].Result.Rejection, errNoID)
+	wantError(t, outcomes[2].Result.Rejection, errNoID)
 	assertBooked(t, ledger, good)
 }
 
@@ -265,9 +264,9 @@ func TestEmptyAccount(t *testing.T) {
 	l := newLanes(t, write, newTable(t))
 	for _, duplicate := range []bool{false, true} {
 		outcome, err := l.Submit(t.Context(), posting{ID: "p", Cents: 7})
-		assert.Must(t, err)
-		assert.Equal(t, outcome.Status, projected.Projected)
-		assert.Equal(t, outcome.Result.Row, line{Number: 1, Cents: 7, Balance: 7})
-		assert.Equal(t, outcome.Result.Duplicate, duplicate)
+		must(t, err)
+		wantEqual(t, outcome.Status, projected.Projected)
+		wantEqual(t, outcome.Result.Row, line{Number: 1, Cents: 7, Balance: 7})
+		wantEqual(t, outcome.Result.Duplicate, duplicate)
 	}
 }

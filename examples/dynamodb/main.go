@@ -1,9 +1,11 @@
 // Dynamodb keeps a ledger in DynamoDB with package outbox. table.go has the five requests, and ledger.go the step.
 //
 // It has run only on the emulator moto, never on AWS. Unlike DynamoDB, moto has no stale reads and no index that lags.
-// make dynamodb installs moto and runs the tests. After that, start it in this directory:
+// In this directory, or in a copy made by the steps in examples/README.md, install moto, run the tests on it, and start it:
 //
-//	../../.cache/moto/bin/python emulator/serve.py 8000
+//	python3 -m venv .cache/moto && .cache/moto/bin/pip install -r emulator/requirements.txt
+//	go test . -python .cache/moto/bin/python
+//	.cache/moto/bin/python emulator/serve.py 8000
 //
 // Then run the example in another terminal. A second run finds the accepted postings to be duplicates.
 //

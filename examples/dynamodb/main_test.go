@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-
-	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestRun(t *testing.T) {
@@ -25,8 +23,8 @@ p1: line 1, balance 5000 (duplicate)
 p3: rejected: insufficient funds
 `} {
 		var out strings.Builder
-		assert.Must(t, run(t.Context(), ledger, true, &out))
-		assert.Equal(t, out.String(), want)
+		must(t, run(t.Context(), ledger, true, &out))
+		wantEqual(t, out.String(), want)
 	}
 }
 
@@ -41,7 +39,7 @@ func TestRunReportsARowThatWaits(t *testing.T) {
 	})
 
 	var out strings.Builder
-	assert.Must(t, run(t.Context(), ledger, false, &out))
+	must(t, run(t.Context(), ledger, false, &out))
 	if want := "p2: line 2, balance 3800; its row follows later: "; !strings.Contains(out.String(), want) {
 		t.Errorf("got %q, want %q in it", out.String(), want)
 	}
@@ -54,13 +52,13 @@ func TestSettingsHaveNoDefaultDestination(t *testing.T) {
 	unset := func(string) string { return "" }
 	endpoint, region := "-endpoint=http://127.0.0.1:8000", "-region=us-east-1"
 
-	assert.Equal(t, assert.Err(parseSettings([]string{region}, name)) != nil, true)
-	assert.Equal(t, assert.Err(parseSettings([]string{endpoint}, name)) != nil, true)
-	assert.Equal(t, assert.Err(parseSettings([]string{endpoint, region}, unset)) != nil, true)
+	wantEqual(t, errorOf(parseSettings([]string{region}, name)) != nil, true)
+	wantEqual(t, errorOf(parseSettings([]string{endpoint}, name)) != nil, true)
+	wantEqual(t, errorOf(parseSettings([]string{endpoint, region}, unset)) != nil, true)
 
 	got, err := parseSettings([]string{endpoint, region, "-create"}, name)
-	assert.Must(t, err)
-	assert.Equal(t, got, settings{
+	must(t, err)
+	wantEqual(t, got, settings{
 		endpoint: "http://127.0.0.1:8000", region: "us-east-1", table: "ledger", create: true,
 		credentials: aws.Credentials{AccessKeyID: "AWS_ACCESS_KEY_ID", SecretAccessKey: "AWS_SECRET_ACCESS_KEY", SessionToken: "AWS_SESSION_TOKEN"},
 	})
@@ -80,6 +78,6 @@ func TestPost(t *testing.T) {
 	}
 	for _, test := range tests {
 		_, _, err := post(account{Balance: 10}, posting{ID: "p", Cents: test.cents})
-		assert.Equal(t, err, test.want)
+		wantEqual(t, err, test.want)
 	}
 }

@@ -12,8 +12,6 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-
-	"github.com/goferry/goferry/internal/assert"
 )
 
 var python = flag.String("python", "", "a Python interpreter that has the packages of emulator/requirements.txt")
@@ -68,7 +66,7 @@ func startMoto() (stop func(), err error) {
 func newName(t *testing.T) string {
 	t.Helper()
 	if motoURL == "" {
-		t.Skip("this test needs the emulator moto: run make dynamodb, or name a Python that has it with -python")
+		t.Skip("this test needs the emulator moto: name a Python that has it with -python, as main.go shows")
 	}
 	return "ledger-" + rand.Text()
 }
@@ -85,6 +83,6 @@ func openAt(endpoint, name string) *table {
 func newTable(t *testing.T) *table {
 	t.Helper()
 	ledger := openAt(motoURL, newName(t))
-	assert.Must(t, ledger.create(t.Context()))
+	must(t, ledger.create(t.Context()))
 	return ledger
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
@@ -40,14 +39,14 @@ func entriesOf(ids ...string) (entries []outbox.Entry[line]) {
 func mustInsert(t *testing.T, ledger *table, key string, entries []outbox.Entry[line]) {
 	t.Helper()
 	for _, err := range ledger.Insert(t.Context(), key, entries) {
-		assert.Must(t, err)
+		must(t, err)
 	}
 }
 
 func pendingKeys(t *testing.T, ledger *table) (keys []string) {
 	t.Helper()
 	for key, err := range ledger.PendingKeys(t.Context()) {
-		assert.Must(t, err)
+		must(t, err)
 		keys = append(keys, key)
 	}
 	slices.Sort(keys)
@@ -71,9 +70,9 @@ func TestReadsAreConsistent(t *testing.T) {
 	})
 
 	_, _, err := ledger.Get(t.Context(), "ann")
-	assert.Must(t, err)
-	assert.Must(t, assert.Err(ledger.Find(t.Context(), "ann", []string{"p1"})))
-	assert.Equal(t, consistent.Load(), 2)
+	must(t, err)
+	must(t, errorOf(ledger.Find(t.Context(), "ann", []string{"p1"})))
+	wantEqual(t, consistent.Load(), 2)
 }
 
 func TestInsertKeepsTheFirstRow(t *testing.T) {
@@ -83,8 +82,8 @@ func TestInsertKeepsTheFirstRow(t *testing.T) {
 	mustInsert(t, ledger, "ann", []outbox.Entry[line]{{ID: "p1", Row: line{Memo: "second"}}})
 
 	rows, err := ledger.Find(t.Context(), "ann", []string{"p1"})
-	assert.Must(t, err)
-	assert.Equal(t, rows["p1"], lineOf("p1"))
+	must(t, err)
+	wantEqual(t, rows["p1"], lineOf("p1"))
 }
 
 func TestInsertBoundsItsConcurrency(t *testing.T) {
@@ -130,9 +129,9 @@ func TestFindFetchesUnprocessedKeys(t *testing.T) {
 
 	ids := []string{"p1", "absent", "p2", "p3"}
 	rows, err := ledger.Find(t.Context(), "ann", ids)
-	assert.Must(t, err)
-	assert.EqualSlices(t, slices.Sorted(maps.Keys(rows)), []string{"p1", "p2", "p3"})
-	assert.Equal(t, requests.Load(), 4)
+	must(t, err)
+	wantSlice(t, slices.Sorted(maps.Keys(rows)), []string{"p1", "p2", "p3"})
+	wantEqual(t, requests.Load(), 4)
 
 	failRest.Store(true)
 	if rows, err := ledger.Find(t.Context(), "ann", ids); err == nil {
@@ -144,7 +143,7 @@ func TestPendingKeysReadsEveryPage(t *testing.T) {
 	t.Parallel()
 	direct := newTable(t)
 	for _, key := range []string{"", "ann", "bob", "cy", "done"} {
-		assert.Must(t, assert.Err(direct.Swap(t.Context(), key, "", []byte("{}"), key != "done")))
+		must(t, errorOf(direct.Swap(t.Context(), key, "", []byte("{}"), key != "done")))
 	}
 	mustInsert(t, direct, "done", entriesOf("p1"))
 
@@ -162,7 +161,7 @@ func TestPendingKeysReadsEveryPage(t *testing.T) {
 		x.reply(status, output)
 	})
 
-	assert.EqualSlices(t, pendingKeys(t, ledger), []string{"", "ann", "bob", "cy"})
+	wantSlice(t, pendingKeys(t, ledger), []string{"", "ann", "bob", "cy"})
 	if pages.Load() < 4 {
 		t.Errorf("got %d pages, want one per key", pages.Load())
 	}
@@ -177,18 +176,18 @@ func TestEveryRequestTimesOut(t *testing.T) {
 	_, _, err := ledger.Get(ctx, "ann")
 	errs := []error{
 		err,
-		assert.Err(ledger.Swap(ctx, "ann", "", []byte("{}"), false)),
+		errorOf(ledger.Swap(ctx, "ann", "", []byte("{}"), false)),
 		ledger.Insert(ctx, "ann", entriesOf("p1"))[0],
-		assert.Err(ledger.Find(ctx, "ann", []string{"p1"})),
+		errorOf(ledger.Find(ctx, "ann", []string{"p1"})),
 	}
 	for _, err := range ledger.PendingKeys(ctx) {
 		errs = append(errs, err)
 	}
 
-	assert.Equal(t, len(errs), 5)
+	wantEqual(t, len(errs), 5)
 	for _, err := range errs {
-		assert.ErrorIs(t, err, context.DeadlineExceeded)
-		assert.Equal(t, failure.IsPermanent(err), false)
+		wantError(t, err, context.DeadlineExceeded)
+		wantEqual(t, failure.IsPermanent(err), false)
 	}
 }
 
@@ -196,8 +195,8 @@ const secret = "secret"
 
 func assertPermanent(t *testing.T, got, want error) {
 	t.Helper()
-	assert.ErrorIs(t, got, want)
-	assert.Equal(t, failure.IsPermanent(got), true)
+	wantError(t, got, want)
+	wantEqual(t, failure.IsPermanent(got), true)
 	if got != nil && strings.Contains(got.Error(), secret) {
 		t.Errorf("the error has a payload: %.200s", got)
 	}
@@ -210,18 +209,18 @@ func TestLimits(t *testing.T) {
 
 	key, id := sized(maxKey), sized(maxID)
 	token, err := ledger.Swap(ctx, key, "", []byte(sized(maxBody)), true)
-	assert.Must(t, err)
+	must(t, err)
 	mustInsert(t, ledger, key, entriesOf(id))
 	rows, err := ledger.Find(ctx, key, []string{id})
-	assert.Must(t, err)
-	assert.Equal(t, len(rows), 1)
+	must(t, err)
+	wantEqual(t, len(rows), 1)
 
-	assertPermanent(t, assert.Err(ledger.Swap(ctx, key, token, []byte(sized(maxBody+1)), true)), backends.ErrTooLarge)
+	assertPermanent(t, errorOf(ledger.Swap(ctx, key, token, []byte(sized(maxBody+1)), true)), backends.ErrTooLarge)
 	for suffix, want := range map[string]error{"xx": backends.ErrTooLarge, "\xff": backends.ErrInvalid} {
 		badKey, badID := sized(maxKey-1)+suffix, sized(maxID-1)+suffix
 		_, _, err := ledger.Get(ctx, badKey)
 		assertPermanent(t, err, want)
-		assertPermanent(t, assert.Err(ledger.Find(ctx, key, []string{"p1", badID, "p2"})), want)
+		assertPermanent(t, errorOf(ledger.Find(ctx, key, []string{"p1", badID, "p2"})), want)
 		assertPermanent(t, ledger.Insert(ctx, key, entriesOf(badID))[0], want)
 	}
 }
@@ -233,10 +232,10 @@ func TestDamagedItemsAreReported(t *testing.T) {
 	delete(record, "etag")
 	row["cents"] = text(secret)
 	for _, damaged := range []item{record, row} {
-		assert.Must(t, assert.Err(ledger.client.PutItem(ctx, &dynamodb.PutItemInput{TableName: &ledger.name, Item: damaged})))
+		must(t, errorOf(ledger.client.PutItem(ctx, &dynamodb.PutItemInput{TableName: &ledger.name, Item: damaged})))
 	}
 
 	_, _, err := ledger.Get(ctx, "ann")
 	assertPermanent(t, err, backends.ErrUndecodable)
-	assertPermanent(t, assert.Err(ledger.Find(ctx, "ann", []string{"p1"})), backends.ErrUndecodable)
+	assertPermanent(t, errorOf(ledger.Find(ctx, "ann", []string{"p1"})), backends.ErrUndecodable)
 }

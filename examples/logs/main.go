@@ -3,6 +3,8 @@
 // two views elsewhere, a row for each entry and a statement of the whole account, which go down for
 // a while. In the end every entry is in the log once, and has one row, and every statement equals
 // its log.
+//
+// This file needs the demos' internal packages. To start a program of your own, copy example_test.go.
 package main
 
 import (

@@ -12,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim"
@@ -89,10 +88,10 @@ func wantSettled(t *testing.T, b bucket, show string, guests ...string) {
 	r, readErr := s.read(t.Context(), show)
 	shown, viewErr := s.readView(t.Context(), show)
 
-	assert.Must(t, errors.Join(readErr, viewErr))
-	assert.Equal(t, r.Pending, false)
-	assert.EqualSlices(t, r.Guests, guests)
-	assert.EqualSlices(t, shown, guests)
+	must(t, errors.Join(readErr, viewErr))
+	wantEqual(t, r.Pending, false)
+	wantSlice(t, r.Guests, guests)
+	wantSlice(t, shown, guests)
 }
 
 func TestAHangingRequestCostsOneTimeout(t *testing.T) {
@@ -114,9 +113,9 @@ func TestAHangingRequestCostsOneTimeout(t *testing.T) {
 
 				outcome, err := bookings.Submit(t.Context(), booking{"friday", "ann"})
 
-				assert.Must(t, err)
-				assert.Equal(t, outcome.Status, projected.Projected)
-				assert.Equal(t, time.Since(began).Round(time.Second), requestTimeout)
+				must(t, err)
+				wantEqual(t, outcome.Status, projected.Projected)
+				wantEqual(t, time.Since(began).Round(time.Second), requestTimeout)
 				wantSettled(t, fake, "friday", "ann")
 			})
 		}
@@ -130,11 +129,11 @@ func TestASlowProjectionDoesNotOverwriteANewerView(t *testing.T) {
 	for n := int64(3); n <= requestsPerBooking; n++ {
 		fake := newFakeBucket()
 		overtake := func(ctx context.Context) error {
-			return assert.Err(write.Provide(&store{bucket: fake}).Call(ctx, "friday", []booking{{"friday", "bob"}}))
+			return errorOf(write.Provide(&store{bucket: fake}).Call(ctx, "friday", []booking{{"friday", "bob"}}))
 		}
 		slow := &store{bucket: network{fake, atRequest(n, overtake), pass}}
 
-		assert.Must(t, assert.Err(write.Provide(slow).Call(t.Context(), "friday", []booking{{"friday", "ann"}})))
+		must(t, errorOf(write.Provide(slow).Call(t.Context(), "friday", []booking{{"friday", "ann"}})))
 
 		wantSettled(t, fake, "friday", "ann", "bob")
 	}
@@ -149,8 +148,8 @@ func TestTheNextProcessFinishesACrashedProjection(t *testing.T) {
 			fake := newFakeBucket()
 			crashing := &store{bucket: network{fake, atRequest(n, crash), pass}}
 			outcomes, err := write.Provide(crashing).Call(t.Context(), "friday", []booking{{"friday", "ann"}})
-			assert.Must(t, err)
-			assert.Equal(t, outcomes[0].Status, projected.Committed)
+			must(t, err)
+			wantEqual(t, outcomes[0].Status, projected.Committed)
 
 			next := open(fake, ferry.Config{})
 			defer next.Close(t.Context())
@@ -179,16 +178,16 @@ func TestAListingReadsOnlyChangedRecords(t *testing.T) {
 	}
 	for n := range shows {
 		show := fmt.Sprintf("%03d", n)
-		assert.Must(t, assert.Err(write.Provide(writer).Call(t.Context(), show, []booking{{show, "ann"}})))
+		must(t, errorOf(write.Provide(writer).Call(t.Context(), show, []booking{{show, "ann"}})))
 	}
-	assert.EqualSlices(t, list(), nil)
-	assert.Equal(t, gets, shows)
+	wantSlice(t, list(), nil)
+	wantEqual(t, gets, shows)
 
-	assert.Must(t, assert.Err(commit.Provide(writer).Call(t.Context(), "200", []booking{{"200", "bob"}})))
-	assert.Must(t, assert.Err(fake.Put(t.Context(), recordPrefix+"0", []byte("not JSON"), "")))
+	must(t, errorOf(commit.Provide(writer).Call(t.Context(), "200", []booking{{"200", "bob"}})))
+	must(t, errorOf(fake.Put(t.Context(), recordPrefix+"0", []byte("not JSON"), "")))
 
-	assert.EqualSlices(t, list(), []string{"0 true", "200 false"})
-	assert.Equal(t, gets, 2)
+	wantSlice(t, list(), []string{"0 true", "200 false"})
+	wantEqual(t, gets, 2)
 }
 
 // shareOfTheSlower lets two processes, 20 ms and 50 ms from the store, book one show for 30 s, each

@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"os"
-	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -18,15 +16,6 @@ func Example() {
 	// booked: {a 500}
 	// rejected: insufficient funds
 	// booked: {a 500}
-}
-
-func TestREADMEShowsTheProgram(t *testing.T) {
-	t.Parallel()
-	readme, err := os.ReadFile("../../README.md")
-	program, programErr := os.ReadFile("main.go")
-	if err := errors.Join(err, programErr); err != nil || !strings.Contains(string(readme), "```go\n"+string(program)+"```\n") {
-		t.Errorf("the README does not show all of main.go: %v", err)
-	}
 }
 
 // The README shows this test, which is why it lacks t.Parallel.

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"iter"
 	"maps"
-	"os"
-	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/fold"
@@ -49,15 +47,6 @@ func (s *store) pendingKeys(context.Context) iter.Seq2[string, error] {
 				return
 			}
 		}
-	}
-}
-
-func TestManualShowsTheProgram(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../docs/pipelines.md")
-	program, programErr := os.ReadFile("main.go")
-	if err := errors.Join(err, programErr); err != nil || !strings.Contains(string(page), "```go\n"+string(program)+"```\n") {
-		t.Errorf("pipelines.md does not show all of main.go: %v", err)
 	}
 }
 

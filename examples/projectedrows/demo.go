@@ -17,6 +17,8 @@ const (
 		"This run shows that bookings continue, and that every entry gets exactly one row in the end."
 )
 
+func main() { demo.Main(viewName, build) }
+
 // build runs the pipeline of main.go on a store with faults.
 func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 	disk, archive, end, err := demo.OpenRows(ctx, o.Store, rows, Row.id)

@@ -5,8 +5,8 @@
 // In return, bookings fail while the rows cannot be read, and deleting a row forgets its ID. Package outbox is
 // this pipeline ready made, and also bounds the rows that wait during an outage.
 //
-// This file is the whole pipeline: copy it, and let your own main call Start, Book and Close, as example_test.go
-// does. demo.go adds the faults and the checks.
+// This file is the whole pipeline: copy it with step_test.go and example_test.go, which shows how your own main
+// calls Start, Book and Close. Leave demo.go, which has the demo's main, its faults and its checks.
 package main
 
 import (
@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
@@ -216,5 +215,3 @@ func (l *Ledger) Close(ctx context.Context) error {
 	l.sweeping.Wait()
 	return err
 }
-
-func main() { demo.Main(viewName, build) }

@@ -21,6 +21,8 @@ const (
 		"and every commit decodes and rewrites them all. The examples projectedrows and logs need no window."
 )
 
+func main() { demo.Main(viewName, build) }
+
 // build runs the pipeline of main.go on a store with faults.
 func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 	disk, archive, end, err := demo.OpenView(ctx, o.Store, statement)

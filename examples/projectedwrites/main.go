@@ -1,8 +1,8 @@
 // Projectedwrites books entries to accounts, and keeps a statement of each account as its view. The view goes
 // down for a while: bookings continue, and the sweeper catches the view up afterwards.
 //
-// This file is the whole pipeline: copy it, and let your own main call Start, Book and Close, as example_test.go
-// does. demo.go adds the faults and the checks.
+// This file is the whole pipeline: copy it with step_test.go and example_test.go, which shows how your own main
+// calls Start, Book and Close. Leave demo.go, which has the demo's main, its faults and its checks.
 package main
 
 import (
@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
@@ -149,5 +148,3 @@ func (l *Ledger) Close(ctx context.Context) error {
 	l.sweeping.Wait()
 	return err
 }
-
-func main() { demo.Main(viewName, build) }

@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -31,7 +30,10 @@ func TestAnAccountDoesNotGrowBeyondItsWindow(t *testing.T) {
 		a, _, _ = book(a, Entry{ID: fmt.Sprint(i), Cents: 1})
 	}
 
-	assert.Equal(t, len(a.Recent.IDs()), window)
-	assert.Equal(t, a.Recent.IDs()[0], "5")
-	assert.Equal(t, a.Statement, Statement{Entries: window + 5, Cents: window + 5})
+	if ids := a.Recent.IDs(); len(ids) != window || ids[0] != "5" {
+		t.Errorf("got the IDs %v, want the last %d", ids, window)
+	}
+	if want := (Statement{Entries: window + 5, Cents: window + 5}); a.Statement != want {
+		t.Errorf("got %+v, want %+v", a.Statement, want)
+	}
 }

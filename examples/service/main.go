@@ -10,6 +10,8 @@
 // database.
 //
 // Test it with go test -run /sqlite, or -run /postgres if PostgreSQL is installed.
+//
+// To copy it, follow examples/README.md. The tests, the load generator and the Dockerfile work only in goferry's repository.
 package main
 
 import (
