@@ -4,12 +4,15 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
+	"slices"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/modules"
 )
 
-// TestInstallFromGit runs each install line of the README in an empty module, against a clone of
-// HEAD, and builds what it installed.
+// TestInstallFromGit runs each install line of the manual in an empty module, against a clone of
+// HEAD, and builds what it installed. Then it copies the examples as their README says.
 func TestInstallFromGit(t *testing.T) {
 	// Not parallel: TestStrangers would compile the same dependencies at the same time.
 	r := clone(t)
@@ -24,23 +27,21 @@ func TestInstallFromGit(t *testing.T) {
 	env := append(emptyModuleCache(t, r), "GOPRIVATE="+core, "GIT_ALLOW_PROTOCOL=file",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+string(r)+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+core)
 
-	lines := regexp.MustCompile(`(?m)^go (get (-tool )?(\S+))`).FindAllStringSubmatch(r.read(t, "README.md"), -1)
-	if len(lines) < 8 {
-		t.Fatalf("got %d install lines in the README, want one for each module and command", len(lines))
-	}
+	lines := installLines(t, r)
 	for _, line := range lines {
-		args, tool, pkg := strings.Fields(line[1]+query), line[2] != "", line[3]
+		pkg := line.pkg
 		t.Run(filepath.Base(pkg), func(t *testing.T) {
 			bin := t.TempDir()
 			u := newUser(t, append(env, "GOBIN="+bin))
-			u.goTool(args...)
-			if tool {
+			if line.tool {
+				u.goTool("get", "-tool", pkg+query)
 				u.goTool("install", "tool")
 				if _, err := os.Stat(filepath.Join(bin, filepath.Base(pkg))); err != nil {
 					t.Error(err)
 				}
 				return
 			}
+			u.goTool("get", pkg+query)
 			u.goTool("build", pkg)
 			if pkg == core+"/backends/sqlite" {
 				u.writesToSQLite()
@@ -48,4 +49,60 @@ func TestInstallFromGit(t *testing.T) {
 			}
 		})
 	}
+
+	var untagged []string
+	for _, line := range lines {
+		if query != "" && !line.tool {
+			untagged = append(untagged, line.pkg+query)
+		}
+	}
+	t.Run("examples", func(t *testing.T) { testCopies(t, r, env, untagged) })
+}
+
+// installPages are the pages that say how to install a module or a command.
+var installPages = []string{"README.md", "docs/stores.md", "docs/operations.md", "docs/ferryctl.md", "docs/sheets.md"}
+
+// installLine is a line of a page that begins with go get.
+type installLine struct {
+	pkg  string
+	tool bool
+}
+
+// installLines returns the distinct lines of installPages that install a part of goferry.
+func installLines(t *testing.T, r repository) (lines []installLine) {
+	t.Helper()
+	pattern := regexp.MustCompile(`(?m)^(?:\$ )?go get (-tool )?(` + core + `\S*)`)
+	for _, page := range installPages {
+		for _, match := range pattern.FindAllStringSubmatch(r.read(t, page), -1) {
+			if line := (installLine{pkg: match[2], tool: match[1] != ""}); !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+
+	for _, pkg := range installable(t, r) {
+		if !slices.ContainsFunc(lines, func(line installLine) bool { return line.pkg == pkg }) {
+			t.Errorf("none of %v has a go get line for %s", installPages, pkg)
+		}
+	}
+	return lines
+}
+
+// installable returns what needs an install line: the published modules, and the command that is not a module.
+func installable(t *testing.T, r repository) []string {
+	t.Helper()
+	mods, err := r.modules()
+	assert.Must(t, err)
+
+	exempt := []string{
+		core + "/observe/otel",           // It is deprecated.
+		core + "/backends/etcd/etcdtest", // It only starts servers for tests.
+	}
+	paths := []string{core + "/backends/sheets/cmd/sheetsq"}
+	for _, m := range mods {
+		if modules.Published(m.path()) && !slices.Contains(exempt, m.path()) {
+			paths = append(paths, m.path())
+		}
+	}
+	return paths
 }
