@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
@@ -12,7 +13,7 @@ import (
 )
 
 // TestInstallFromGit runs each install line of the manual in an empty module, against a clone of
-// HEAD, and builds what it installed. Then it copies the examples as their README says.
+// HEAD, and builds what it installed. Then it copies two examples as their README says.
 func TestInstallFromGit(t *testing.T) {
 	// Not parallel: TestStrangers would compile the same dependencies at the same time.
 	r := clone(t)
@@ -50,13 +51,17 @@ func TestInstallFromGit(t *testing.T) {
 		})
 	}
 
-	var untagged []string
-	for _, line := range lines {
-		if query != "" && !line.tool {
-			untagged = append(untagged, line.pkg+query)
+	guide := readCopyGuide(t, r)
+	if query != "" { // By itself, go mod tidy would take the last release.
+		get := "go get"
+		for _, line := range lines {
+			get += " " + line.pkg + query
 		}
+		guide.steps = strings.Replace(guide.steps, "go mod tidy", get+"\ngo mod tidy", 1)
 	}
-	t.Run("examples", func(t *testing.T) { testCopies(t, r, env, untagged) })
+	for _, example := range []string{"dynamodb", "wallet"} { // TestStrangers has the time to copy all.
+		t.Run("copy_"+example, func(t *testing.T) { guide.follow(t, env, example) })
+	}
 }
 
 // installPages are the pages that say how to install a module or a command.

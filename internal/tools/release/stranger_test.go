@@ -26,7 +26,7 @@ const core = "github.com/goferry/goferry"
 // TestStrangers releases a clone of HEAD, and publishes it in a folder. For each module it then
 // does what a new user would do, with nothing but the published modules: it copies the examples of
 // the module to another module and runs them. It also checks that the modules of the release before
-// work with the core of this release.
+// work with the core of this release, and copies every example that examples/README.md has steps for.
 func TestStrangers(t *testing.T) {
 	r := clone(t)
 	before, err := r.lastVersion()
@@ -43,6 +43,11 @@ func TestStrangers(t *testing.T) {
 		if tag != before {
 			t.Run(tag, func(t *testing.T) { stranger(t, env, released(tag), latest) })
 		}
+	}
+
+	guide := readCopyGuide(t, r)
+	for example := range guide.commands {
+		t.Run("copy_"+path.Base(example), func(t *testing.T) { guide.follow(t, env, example) })
 	}
 }
 
