@@ -94,13 +94,13 @@ func Says(t *testing.T, broken string, build Build, pattern string) {
 	wantMatches(t, stdout, pattern)
 }
 
-// Copyable checks that main.go uses the examples' helpers only in its function main.
+// Copyable checks that main.go uses no internal package.
 func Copyable(t *testing.T) {
 	source, err := os.ReadFile("main.go")
 	assert.Must(t, err)
 
 	uses := regexp.MustCompile(`internal/\w+|demo\.[A-Z]\w*`).FindAllString(string(source), -1)
-	assert.EqualSlices(t, uses, []string{"internal/demo", "demo.Main"})
+	assert.EqualSlices(t, uses, nil)
 }
 
 // WrongView checks that a view which differs from its record is found, and the program says so.
