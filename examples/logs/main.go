@@ -3,6 +3,8 @@
 // two views elsewhere, a row for each entry and a statement of the whole account, which go down for
 // a while. In the end every entry is in the log once, and has one row, and every statement equals
 // its log.
+//
+// This file needs the demos' internal packages. To start a program of your own, copy example_test.go.
 package main
 
 import (
@@ -26,7 +28,7 @@ type Store struct {
 	Views ledger.Views
 }
 
-var retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5)).Tap(demo.CountRetry)
+var retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10)).Tap(demo.CountRetry)
 
 // The pipeline: commit entries to their account's log, then bring both views up to date.
 var (

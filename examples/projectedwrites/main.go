@@ -1,8 +1,8 @@
 // Projectedwrites books entries to accounts, and keeps a statement of each account as its view. The view goes
 // down for a while: bookings continue, and the sweeper catches the view up afterwards.
 //
-// This file is the whole pipeline: copy it, and let your own main call Start, Book and Close, as example_test.go
-// does. demo.go adds the faults and the checks.
+// This file is the whole pipeline: copy it with step_test.go and example_test.go, which shows how your own main
+// calls Start, Book and Close. Leave demo.go, which has the demo's main, its faults and its checks.
 package main
 
 import (
@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
@@ -48,6 +47,9 @@ type Answer struct {
 
 // window is how many of its latest entries an account recognizes as duplicates. Every commit decodes and
 // rewrites them all, so choose the smallest window that covers your clients' retries.
+//
+// In a new program use about 100, or package outbox if that is too few: 1,000 costs most of the throughput.
+// This program keeps 1,000, because a smaller window would forget IDs that its files already hold.
 const window = 1000
 
 // Account is the body of a key's record.
@@ -80,6 +82,9 @@ func statement(a Account) Statement { return a.Statement }
 type Store = backends.ViewStore[string, Account]
 
 var (
+	// retry is the schedule of zio-ferry's example. In a new program use this one, which fails fewer batches under contention:
+	//
+	//	schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
@@ -143,5 +148,3 @@ func (l *Ledger) Close(ctx context.Context) error {
 	l.sweeping.Wait()
 	return err
 }
-
-func main() { demo.Main(viewName, build) }
