@@ -12,42 +12,43 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
 )
 
 // L107: a lost reply or a late write neither fails a deletion nor repeats it.
 func TestDeleteWithFaults(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		often := faults.Rate{P: 0.3}
 		f := faults.New(faults.Plan{Seed: 1, Commit: faults.Mix{Lost: often, Late: often}})
 		s := open(t, goferry.WithFaults(db, f), bank())
 		for i := range 20 {
-			equal(t, submit(t, s, "k", i, Deposit{limit}, nil).Offset, int64(2*i))
+			assert.DeepEqual(t, submit(t, s, "k", i, Deposit{limit}, nil).Offset, int64(2*i))
 			settle(t, s)
-			wantErr(t, s.Delete(t.Context(), "k"), nil)
+			assert.NoError(t, s.Delete(t.Context(), "k"))
 		}
 	})
 }
 
 // L107: a follower sees the tombstone, and does not mistake the log after a purge for its own.
 func TestFollowThroughADeletion(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
 		first := submit(t, s, "k", 0, Deposit{1}, nil)
 		next, stop := iter.Pull2(s.Follow(t.Context(), "k", 0))
 		defer stop()
 		next()
-		wantErr(t, s.Delete(t.Context(), "k"), nil)
+		assert.NoError(t, s.Delete(t.Context(), "k"))
 		tombstone, _, _ := next()
-		equal(t, tombstone.Deleted, true)
-		wantErr(t, s.Purge(t.Context(), "k"), nil)
+		assert.DeepEqual(t, tombstone.Deleted, true)
+		assert.NoError(t, s.Purge(t.Context(), "k"))
 		time.Sleep(time.Millisecond) // Virtual time would give both logs the same timestamps.
 		for id := range 3 {
-			equal(t, submit(t, s, "k", id, Deposit{1}, nil).UID() == first.UID(), false)
+			assert.DeepEqual(t, submit(t, s, "k", id, Deposit{1}, nil).UID() == first.UID(), false)
 		}
 		_, err, _ := next()
-		wantErr(t, err, goferry.ErrTrimmed)
+		assert.ErrorIs(t, err, goferry.ErrTrimmed)
 	})
 }
 
@@ -65,7 +66,7 @@ func (d smallRows) CommitLog(ctx context.Context, key string, fence backends.Fen
 
 // L109: the previous version's state neither keeps an overwritten value nor limits the new one.
 func TestPreviousStateGivesWay(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, d := smallRows{memengine.New()}, goferry.Define("text", echo, func(_, text string) string { return text })
 		older := open(t, db, d)
 		d.Version++
@@ -77,8 +78,8 @@ func TestPreviousStateGivesWay(t *testing.T) {
 				trim(t, newer, key, goferry.End)
 			}
 			log, err := newer.Store().Read(t.Context(), key)
-			wantErr(t, err, nil)
-			equal(t, log.State.Previous, envelope.Snapshot{})
+			assert.NoError(t, err)
+			assert.DeepEqual(t, log.State.Previous, envelope.Snapshot{})
 			wantState(t, newer, key, text+"2")
 		}
 	})
@@ -87,19 +88,19 @@ func TestPreviousStateGivesWay(t *testing.T) {
 // Consumers store UIDs, so no release may change them.
 func TestUIDsAreStable(t *testing.T) {
 	t.Parallel()
-	equal(t, Entry{Key: "k", ID: "id", Offset: 7, Time: time.UnixMicro(9)}.UID(), "eb77760316b7116c43792d1b98f66000")
+	assert.DeepEqual(t, Entry{Key: "k", ID: "id", Offset: 7, Time: time.UnixMicro(9)}.UID(), "eb77760316b7116c43792d1b98f66000")
 }
 
 // L107: when Delete returns, the awaited views have the tombstone.
 func TestDeleteWaitsForAwaitedViews(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var deleted atomic.Bool
 		s := open(t, db, bank(goferry.AwaitedView("v", func(_ context.Context, entries []Entry) error {
 			deleted.Store(entries[len(entries)-1].Deleted)
 			return nil
 		})))
 		submit(t, s, "a", 1, Deposit{1}, nil)
-		wantErr(t, s.Delete(t.Context(), "a"), nil)
-		equal(t, deleted.Load(), true)
+		assert.NoError(t, s.Delete(t.Context(), "a"))
+		assert.DeepEqual(t, deleted.Load(), true)
 	})
 }

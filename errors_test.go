@@ -60,14 +60,14 @@ func ignoring() goferry.View[Event] {
 }
 
 func TestEveryCallChecksItsKey(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank(ignoring()))
 		for _, key := range []string{"", "\xff", strings.Repeat("k", 1001)} {
 			wantAll(t, callsOn(t.Context(), s, key), goferry.ErrInvalid)
 		}
 		submit(t, s, strings.Repeat("k", 1000), 1, Deposit{1}, nil)
-		wantErr(t, assert.Err(s.History(t.Context(), "k", -1, 1)), goferry.ErrInvalid)
-		wantErr(t, s.Retry(t.Context(), "k", "goferry:timers"), goferry.ErrInvalid)
+		assert.ErrorIs(t, assert.Err(s.History(t.Context(), "k", -1, 1)), goferry.ErrInvalid)
+		assert.ErrorIs(t, s.Retry(t.Context(), "k", "goferry:timers"), goferry.ErrInvalid)
 	})
 }
 
@@ -144,7 +144,7 @@ func (e *unreliable) Congestion() error {
 }
 
 func TestNoCallHidesAnOutage(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		s, e := openUnreliable(t, bank(ignoring()))
 		submit(t, s, "a", 1, Deposit{1}, nil)
 		settle(t, s)
@@ -155,82 +155,82 @@ func TestNoCallHidesAnOutage(t *testing.T) {
 		calls["Keys"] = func() error { return firstError(s.Keys(ctx)) }
 		calls["Health"] = func() error { return s.Health(ctx, time.Hour) }
 		wantAll(t, calls, errBroken)
-		wantText(t, s.WaitIdle(ctx), "broken")
+		assert.ErrorContains(t, s.WaitIdle(ctx), "broken")
 		e.down.Store("list")
-		wantErr(t, firstError(s.Keys(t.Context())), errBroken)
+		assert.ErrorIs(t, firstError(s.Keys(t.Context())), errBroken)
 		_, err := goferry.Open(t.Context(), kinds{"bank": e, "goferry.timers": memengine.New()}, bank(goferry.Route("r", "bank", func(Entry) []goferry.Send[Command, Event] { return nil })))
-		wantErr(t, err, errBroken)
+		assert.ErrorIs(t, err, errBroken)
 
 		e.down.Store("entries")
 		d := bank()
 		d.Version++
 		_, _, err = open(t, kinds{"bank": e}, d).State(t.Context(), "a")
-		wantErr(t, err, errBroken)
+		assert.ErrorIs(t, err, errBroken)
 	})
 }
 
 func TestEnginesReportTheirTrouble(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		var pipeline goferry.Pipeline
 		d := bank(ignoring())
 		d.Instrument = func(p goferry.Pipeline) (func() error, error) { pipeline = p; return nil, nil }
 		s, e := openUnreliable(t, d)
 		lag, err := pipeline.Lags["v"](t.Context())
-		wantErr(t, err, nil)
-		equal(t, lag.Pending, int64(len("v")))
+		assert.NoError(t, err)
+		assert.DeepEqual(t, lag.Pending, int64(len("v")))
 		for down, named := range map[string]bool{"read": false, "read, congested": true} {
 			e.down.Store(down)
 			_, err = s.Submit(t.Context(), "a", "1", Deposit{1})
-			wantErr(t, err, errBroken)
-			equal(t, strings.Contains(err.Error(), errCongested.Error()), named)
+			assert.ErrorIs(t, err, errBroken)
+			assert.DeepEqual(t, strings.Contains(err.Error(), errCongested.Error()), named)
 		}
 		e.down.Store("stopped")
-		wantErr(t, s.Live(), errBroken)
-		wantErr(t, s.Health(t.Context(), time.Hour), errBroken)
+		assert.ErrorIs(t, s.Live(), errBroken)
+		assert.ErrorIs(t, s.Health(t.Context(), time.Hour), errBroken)
 	})
 }
 
 // L107: what Trim and Delete have freed is scrubbed. If that fails, they succeed with a warning.
 func TestErasureScrubs(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		var log strings.Builder
 		d := bank()
 		d.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		s, e := openUnreliable(t, d)
 		submit(t, s, "a", 1, Deposit{1}, nil)
 		submit(t, s, "a", 2, Deposit{1}, nil)
-		wantErr(t, s.Delete(t.Context(), "unused"), nil)
-		equal(t, e.scrubs.Load(), 0)
+		assert.NoError(t, s.Delete(t.Context(), "unused"))
+		assert.DeepEqual(t, e.scrubs.Load(), 0)
 		e.down.Store("scrub")
 		trim(t, s, "a", goferry.End)
-		wantErr(t, s.Delete(t.Context(), "a"), nil)
-		equal(t, e.scrubs.Load(), 2)
-		equal(t, strings.Count(log.String(), "keeps copies of erased data"), 2)
+		assert.NoError(t, s.Delete(t.Context(), "a"))
+		assert.DeepEqual(t, e.scrubs.Load(), 2)
+		assert.DeepEqual(t, strings.Count(log.String(), "keeps copies of erased data"), 2)
 	})
 }
 
 func TestCallsEndWithTheirContextOrService(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank(goferry.Subscription("v", func(ctx context.Context, _ Entry) error { return schedule.Sleep(ctx, time.Second/2) })))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		wantErr(t, firstError(s.Follow(ctx, "a", 0)), context.DeadlineExceeded)
+		assert.ErrorIs(t, firstError(s.Follow(ctx, "a", 0)), context.DeadlineExceeded)
 		submit(t, s, "a", 1, Deposit{1}, nil)
 		var closing sync.WaitGroup
-		closing.Go(func() { wantErr(t, s.Close(t.Context()), nil) })
+		closing.Go(func() { assert.NoError(t, s.Close(t.Context())) })
 		synctest.Wait() // Close waits for the subscription.
 		submit(t, s, "a", 2, Deposit{1}, ferry.ErrClosed)
-		wantErr(t, s.Delete(t.Context(), "a"), ferry.ErrClosed)
+		assert.ErrorIs(t, s.Delete(t.Context(), "a"), ferry.ErrClosed)
 		closing.Wait()
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		wantErr(t, s.WaitIdle(ctx), ferry.ErrClosed)
+		assert.ErrorIs(t, s.WaitIdle(ctx), ferry.ErrClosed)
 	})
 }
 
 // L77: no kind of view passes an entry that its build cannot decode.
 func TestViewsWaitAtAnUndecodableEntry(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		submit(t, open(t, db, bank()), "a", 1, Transfer{"a", 0}, nil)
 		var calls atomic.Int64
 		handle := func(context.Context, []Entry) error { calls.Add(1); return nil }
@@ -241,12 +241,12 @@ func TestViewsWaitAtAnUndecodableEntry(t *testing.T) {
 		s := open(t, db, d)
 		time.Sleep(time.Minute)
 		lags, err := s.Lag(t.Context())
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		for _, view := range []string{"awaited", "batched", "single", "goferry:route:r"} {
-			equal(t, fmt.Sprint(view, lags[view].Pending+lags[view].Parked > 0), fmt.Sprint(view, true))
+			assert.DeepEqual(t, fmt.Sprint(view, lags[view].Pending+lags[view].Parked > 0), fmt.Sprint(view, true))
 		}
-		equal(t, calls.Load(), 0)
-		wantErr(t, assert.Err(s.History(t.Context(), "a", 0, 1)), backends.ErrUndecodable)
-		equal(t, submit(t, s, "a", 2, Deposit{1}, nil).Status, projected.Committed)
+		assert.DeepEqual(t, calls.Load(), 0)
+		assert.ErrorIs(t, assert.Err(s.History(t.Context(), "a", 0, 1)), backends.ErrUndecodable)
+		assert.DeepEqual(t, submit(t, s, "a", 2, Deposit{1}, nil).Status, projected.Committed)
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
@@ -23,14 +24,14 @@ type storedLog struct {
 
 func readFixture(t *testing.T) []byte {
 	indented, err := os.ReadFile(fixture)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 	var compact bytes.Buffer
-	wantErr(t, json.Compact(&compact, indented), nil)
+	assert.NoError(t, json.Compact(&compact, indented))
 	return compact.Bytes()
 }
 
 func TestWritesTheStoredFormat(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
 		d.Version = 1
 		older, newer := open(t, db, bank()), open(t, db, d)
@@ -42,17 +43,17 @@ func TestWritesTheStoredFormat(t *testing.T) {
 		submit(t, newer, "alice", "t", Transfer{"bob", 30}, nil)
 		settle(t, newer)
 		got, err := json.Marshal(map[string]storedLog{"alice": dump(t, newer, "alice"), "bob": dump(t, newer, "bob")})
-		wantErr(t, err, nil)
-		equal(t, string(got), string(readFixture(t)))
+		assert.NoError(t, err)
+		assert.DeepEqual(t, string(got), string(readFixture(t)))
 	})
 }
 
 func dump(t *testing.T, s *Bank, key string) storedLog {
 	log, err := s.Store().Read(t.Context(), key)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 	stored := storedLog{Head: log.State}
 	for row, err := range s.Store().Entries(t.Context(), key, 0, log.Len) {
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		stored.IDs, stored.Entries = append(stored.IDs, row.ID), append(stored.Entries, row.Entry)
 	}
 	return stored
@@ -60,9 +61,9 @@ func dump(t *testing.T, s *Bank, key string) storedLog {
 
 // The fixture has no checkpoints, so its messages are delivered again and must be recognized.
 func TestReadsTheStoredFormat(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		logs, err := codec.JSON[map[string]storedLog]().Decode(readFixture(t))
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		s := open(t, db, bank())
 		for key, stored := range logs {
 			var log envelope.Log
@@ -70,12 +71,12 @@ func TestReadsTheStoredFormat(t *testing.T) {
 				log = log.Append(id, stored.Entries[i], stored.Head)
 			}
 			_, err := s.Store().Commit(t.Context(), key, envelope.Log{}, log)
-			wantErr(t, err, nil)
+			assert.NoError(t, err)
 		}
 		settle(t, s)
 		submit(t, s, "alice", "w", Withdraw{5}, ErrFunds)
-		equal(t, submit(t, s, "alice", "t", Transfer{"bob", 30}, nil).Events, []Event{Posted{-30}, Sent{"bob", 30}})
+		assert.DeepEqual(t, submit(t, s, "alice", "t", Transfer{"bob", 30}, nil).Events, []Event{Posted{-30}, Sent{"bob", 30}})
 		wantState(t, s, "alice", 100)
-		equal(t, dump(t, s, "bob"), logs["bob"])
+		assert.DeepEqual(t, dump(t, s, "bob"), logs["bob"])
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
@@ -47,13 +48,13 @@ func finishing(d goferry.Definition[int, job, job], finished bool) goferry.Defin
 func lengthOf(t tb, db goferry.DB, service, key string) int64 {
 	t.Helper()
 	log, err := goferry.StoreOf(db, service).Read(t.Context(), key)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 	return log.Len
 }
 
 // L127: the wallet is empty while its payment waits.
 func TestAKeyInTheZeroStateGetsItsRefund(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		refunds := func(balance int, j job) int {
 			if j.Reply == "no" {
 				return balance - j.N
@@ -76,7 +77,7 @@ func TestAKeyInTheZeroStateGetsItsRefund(t *testing.T) {
 
 // L127: the rejections arrive hours apart, so that the earlier ones are trimmed before the last.
 func TestAKeyWithOnlyRejectionsIsRemoved(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := retaining(bank())
 		d.Finished = func(int) bool { return false }
 		s := open(t, db, d)
@@ -90,11 +91,11 @@ func TestAKeyWithOnlyRejectionsIsRemoved(t *testing.T) {
 			}
 			time.Sleep(15 * time.Minute)
 		}
-		equal(t, lengthOf(t, db, "bank", "unused"), 6)
+		assert.DeepEqual(t, lengthOf(t, db, "bank", "unused"), 6)
 
 		time.Sleep(15 * time.Minute)
-		equal(t, lengthOf(t, db, "bank", "unused"), 0)
-		equal(t, lengthOf(t, db, "bank", "emptied"), 8)
+		assert.DeepEqual(t, lengthOf(t, db, "bank", "unused"), 0)
+		assert.DeepEqual(t, lengthOf(t, db, "bank", "emptied"), 8)
 	})
 }
 
@@ -103,7 +104,7 @@ func TestADroppedRouteRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	for _, hasStart := range []bool{true, false} {
 		t.Run(fmt.Sprint("start ", hasStart), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				launch := time.Now()
 				build := func(rule func(goferry.Entry[job]) []jobSend) goferry.Definition[int, job, job] {
 					route := goferry.Route("out", "workers", rule)
@@ -124,7 +125,7 @@ func TestADroppedRouteRepeatsNothing(t *testing.T) {
 				idleFor(time.Hour, only(t, db, empty, payees))
 
 				removed := open(t, db, office())
-				wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
+				assert.NoError(t, removed.DropView(t.Context(), jobRoute))
 				kill(removed)
 
 				w = open(t, db, payees)
@@ -145,10 +146,10 @@ func TestADroppedRouteRepeatsNothing(t *testing.T) {
 
 // L151: only the entries from before the drop are ignored.
 func TestARouteThatReturnsKeepsALaterStart(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		kill(open(t, db, dispatcher()))
 		removed, w := open(t, db, office()), open(t, db, workers(nil))
-		wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
+		assert.NoError(t, removed.DropView(t.Context(), jobRoute))
 
 		time.Sleep(time.Hour)
 		launch := time.Now()
@@ -162,18 +163,18 @@ func TestARouteThatReturnsKeepsALaterStart(t *testing.T) {
 
 // L151, L154: an operator drops the route while a process still has it.
 func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		assign(t, s, "a", 1, 0, "w")
 		settle(t, s)
 
 		removed := open(t, db, office())
 		time.Sleep(time.Second)
-		wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
-		wantText(t, s.Health(t.Context(), time.Hour), "was dropped")
+		assert.NoError(t, removed.DropView(t.Context(), jobRoute))
+		assert.ErrorContains(t, s.Health(t.Context(), time.Hour), "was dropped")
 		assign(t, s, "b", 2, 0, "w")
 		time.Sleep(10 * time.Second)
-		equal(t, results(t, w, "w"), "1 2")
+		assert.DeepEqual(t, results(t, w, "w"), "1 2")
 		assign(t, removed, "c", 3, 0, "w")
 		kill(s, w, removed)
 
@@ -181,29 +182,29 @@ func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		w, s = open(t, db, workers(nil)), open(t, db, dispatcher())
 		settle(t, s)
-		equal(t, results(t, w, "w"), "1 2 3")
-		wantErr(t, s.Health(t.Context(), time.Hour), nil)
+		assert.DeepEqual(t, results(t, w, "w"), "1 2 3")
+		assert.NoError(t, s.Health(t.Context(), time.Hour))
 	})
 }
 
 // L154: the deployment that added the route is rolled back before its command is delivered.
 func TestTheCommandsOfARemovedRouteAreNotLostSilently(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, dispatcher())
 		assign(t, s, "a", 1, 0, "w")
 		kill(s)
 
 		removed, w := open(t, db, office()), open(t, db, workers(nil))
 		time.Sleep(2 * time.Minute)
-		wantText(t, removed.Health(t.Context(), time.Minute), `"goferry:route:out", which this build lacks`)
-		wantErr(t, removed.DropView(t.Context(), jobRoute), backends.ErrHeldUp)
+		assert.ErrorContains(t, removed.Health(t.Context(), time.Minute), `"goferry:route:out", which this build lacks`)
+		assert.ErrorIs(t, removed.DropView(t.Context(), jobRoute), backends.ErrHeldUp)
 
 		s = open(t, db, dispatcher())
 		settle(t, s)
 		kill(s)
 		wantState(t, w, "w", 1)
-		wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
-		wantErr(t, removed.Health(t.Context(), time.Minute), nil)
+		assert.NoError(t, removed.DropView(t.Context(), jobRoute))
+		assert.NoError(t, removed.Health(t.Context(), time.Minute))
 	})
 }
 
@@ -212,7 +213,7 @@ func TestDeleteReachesTheViewsOfARemovedKey(t *testing.T) {
 	t.Parallel()
 	for _, stillRemoves := range []bool{true, false} {
 		t.Run(fmt.Sprint("Finished ", stillRemoves), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				var addresses sync.Map
 				plain := office(goferry.AwaitedView("addresses", func(_ context.Context, entries []goferry.Entry[job]) error {
 					for _, e := range entries {
@@ -228,15 +229,15 @@ func TestDeleteReachesTheViewsOfARemovedKey(t *testing.T) {
 				s := open(t, db, finishing(plain, true))
 				submit(t, s, "order", 1, job{At: "home"}, nil)
 				time.Sleep(30 * time.Minute)
-				equal(t, lengthOf(t, db, "office", "order"), 0)
+				assert.DeepEqual(t, lengthOf(t, db, "office", "order"), 0)
 
 				if !stillRemoves {
 					kill(s)
 					s = open(t, db, plain)
 				}
-				wantErr(t, s.Delete(t.Context(), "order"), nil)
+				assert.NoError(t, s.Delete(t.Context(), "order"))
 				_, kept := addresses.Load("order")
-				equal(t, kept, false)
+				assert.DeepEqual(t, kept, false)
 			})
 		})
 	}
@@ -244,10 +245,10 @@ func TestDeleteReachesTheViewsOfARemovedKey(t *testing.T) {
 
 // L124: release 0.6 stored a timer without the entry that had sent it.
 func TestAnOldTimerOfAKeyThatWasOnceDeletedGetsItsReply(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, _ := open(t, db, dispatcher()), open(t, db, workers(nil))
 		assign(t, s, "a", 1, 0)
-		wantErr(t, s.Delete(t.Context(), "a"), nil)
+		assert.NoError(t, s.Delete(t.Context(), "a"))
 		assign(t, s, "a", 2, 0)
 
 		due := time.Now().Add(time.Minute).Truncate(time.Second)
@@ -256,14 +257,14 @@ func TestAnOldTimerOfAKeyThatWasOnceDeletedGetsItsReply(t *testing.T) {
 			Command: envelope.Value{Data: `{"N":-1}`}, IfRejected: []envelope.Value{{Data: `{"Reply":"no","N":3}`}},
 		}}
 		stored, err := json.Marshal(timer)
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		entry := &envelope.Entry{Time: time.Now().UnixMicro(), Command: envelope.Value{Data: envelope.JSON(stored)}}
 		slot := envelope.Log{}.Append(timer.ID, entry, envelope.Head{State: envelope.ZeroState})
 		_, err = goferry.StoreOf(db, envelope.TimersOf("office")).Commit(t.Context(), envelope.Slot{Opens: due}.Key(), envelope.Log{}, slot)
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 
 		time.Sleep(2 * time.Minute)
-		equal(t, results(t, s, "a"), "no3")
+		assert.DeepEqual(t, results(t, s, "a"), "no3")
 	})
 }
 
@@ -273,7 +274,7 @@ func TestAnOutageDoesNotOutlastAKey(t *testing.T) {
 	for _, ids := range []time.Duration{20 * time.Minute, 30 * time.Hour} {
 		for _, delay := range []time.Duration{0, time.Minute} {
 			t.Run(fmt.Sprint("IDs ", ids, ", delay ", delay), func(t *testing.T) {
-				bubble(t, func(t *testing.T, db goferry.DB) {
+				withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 					var repaired atomic.Bool
 					orders := finishing(workers(func() error { return brokenIf(!repaired.Load()) }), true)
 					orders.Retention.IDs = ids
@@ -296,7 +297,7 @@ func TestAnOutageDoesNotOutlastAKey(t *testing.T) {
 
 					kill(w, s)
 					idleFor(10*time.Hour, only(t, db, orders))
-					equal(t, lengthOf(t, db, "workers", "stuck"), 0)
+					assert.DeepEqual(t, lengthOf(t, db, "workers", "stuck"), 0)
 				})
 			})
 		}
@@ -305,7 +306,7 @@ func TestAnOutageDoesNotOutlastAKey(t *testing.T) {
 
 // L153: the key's own timer is due before it expires, and its destination is down.
 func TestAKeyWaitsForTheReplyToATimerThatIsLate(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		orders := finishing(dispatcher(), true)
 		s, w := open(t, db, orders), open(t, db, workers(nil))
 		assign(t, s, "a", 1, 10*time.Minute, "w")
@@ -316,7 +317,7 @@ func TestAKeyWaitsForTheReplyToATimerThatIsLate(t *testing.T) {
 		open(t, db, workers(nil))
 		s = open(t, db, orders)
 		settle(t, s)
-		equal(t, results(t, s, "a"), "yes1")
+		assert.DeepEqual(t, results(t, s, "a"), "yes1")
 	})
 }
 
@@ -325,7 +326,7 @@ func TestTimersOutliveTheLastRoute(t *testing.T) {
 	t.Parallel()
 	for _, opensFirst := range []bool{false, true} {
 		t.Run(fmt.Sprint("opens first ", opensFirst), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				var removed *jobs
 				if opensFirst {
 					removed = open(t, db, office())
@@ -339,15 +340,15 @@ func TestTimersOutliveTheLastRoute(t *testing.T) {
 				if !opensFirst {
 					removed = open(t, db, office())
 				}
-				wantErr(t, removed.DropView(t.Context(), jobRoute), nil)
+				assert.NoError(t, removed.DropView(t.Context(), jobRoute))
 
 				time.Sleep(5 * time.Minute)
-				wantText(t, removed.Health(t.Context(), time.Minute), envelope.TimersView)
+				assert.ErrorContains(t, removed.Health(t.Context(), time.Minute), envelope.TimersView)
 
 				open(t, db, workers(nil))
 				settle(t, removed)
-				equal(t, results(t, removed, "a"), "yes1")
-				wantErr(t, removed.Health(t.Context(), time.Minute), nil)
+				assert.DeepEqual(t, results(t, removed, "a"), "yes1")
+				assert.NoError(t, removed.Health(t.Context(), time.Minute))
 			})
 		})
 	}

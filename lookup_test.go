@@ -11,11 +11,12 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/memengine"
 )
 
 func TestEventNames(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var delivered []string
 		s := open(t, db, bank(goferry.Subscription("hook", func(_ context.Context, e Entry) error {
 			if e.Key == "a" {
@@ -29,12 +30,12 @@ func TestEventNames(t *testing.T) {
 		rejected := submit(t, s, "a", 3, Withdraw{9}, ErrFunds)
 		settle(t, s)
 
-		equal(t, delivered, []string{"posted", "posted", "sent"})
-		equal(t, strings.Contains(jsonOf(t, sent.Entry), `"Events":[{"Cents":-5},{"To":"b","Cents":5}],"EventNames":["posted","sent"]`), true)
-		equal(t, strings.Contains(jsonOf(t, rejected.Entry), "EventNames"), false)
+		assert.DeepEqual(t, delivered, []string{"posted", "posted", "sent"})
+		assert.DeepEqual(t, strings.Contains(jsonOf(t, sent.Entry), `"Events":[{"Cents":-5},{"To":"b","Cents":5}],"EventNames":["posted","sent"]`), true)
+		assert.DeepEqual(t, strings.Contains(jsonOf(t, rejected.Entry), "EventNames"), false)
 
 		plain := open(t, db, goferry.Define("plain", echo[int, int], func(_, n int) int { return n }))
-		equal(t, strings.Contains(jsonOf(t, submit(t, plain, "a", 1, 1, nil).Entry), "EventNames"), false)
+		assert.DeepEqual(t, strings.Contains(jsonOf(t, submit(t, plain, "a", 1, 1, nil).Entry), "EventNames"), false)
 	})
 }
 
@@ -42,7 +43,7 @@ func jsonOf[E any](t tb, entry goferry.Entry[E]) string {
 	t.Helper()
 
 	encoded, err := json.Marshal(entry)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 
 	return string(encoded)
 }
@@ -61,7 +62,7 @@ func (c countingReads) ReadLog(ctx context.Context, key string, ids []string) (d
 }
 
 func TestListKeysReadsOnlyItsPage(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db := countingReads{memengine.New(), new(atomic.Int64)}
 		s := open(t, db, bank())
 
@@ -72,15 +73,15 @@ func TestListKeysReadsOnlyItsPage(t *testing.T) {
 		db.reads.Store(0)
 
 		keys, err := s.ListKeys(t.Context(), "1", "150", 3)
-		wantErr(t, err, nil)
-		equal(t, keys, []string{"151", "152", "153"})
-		equal(t, db.reads.Load(), 3)
+		assert.NoError(t, err)
+		assert.DeepEqual(t, keys, []string{"151", "152", "153"})
+		assert.DeepEqual(t, db.reads.Load(), 3)
 	})
 }
 
 // A request whose reply the store has lost finds its own entry, and is no duplicate.
 func TestCommandCountsWithLostReplies(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var counts func() (accepted, rejected, duplicate uint64)
 
 		d := bank()
@@ -94,7 +95,7 @@ func TestCommandCountsWithLostReplies(t *testing.T) {
 			request := goferry.Request[Command]{Key: "a", ID: fmt.Sprint(i), Command: Deposit{1}, ExpectedOffset: &i}
 
 			_, errs := s.SubmitAll(t.Context(), []goferry.Request[Command]{request, request})
-			equal(t, errs, []error{nil, nil})
+			assert.DeepEqual(t, errs, []error{nil, nil})
 		}
 
 		submit(t, s, "a", "large", Withdraw{99}, ErrFunds)
@@ -104,6 +105,6 @@ func TestCommandCountsWithLostReplies(t *testing.T) {
 		trim(t, s, "a", 5)
 		submit(t, s, "a", 0, Deposit{1}, goferry.ErrTrimmed)
 
-		equal(t, fmt.Sprint(counts()), "21 1 22")
+		assert.DeepEqual(t, fmt.Sprint(counts()), "21 1 22")
 	})
 }

@@ -5,16 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"reflect"
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -102,10 +100,9 @@ type tb interface {
 	Fatalf(string, ...any)
 }
 
-// bubble runs test in parallel, in virtual time, with an empty database.
-func bubble(t *testing.T, test func(t *testing.T, db goferry.DB)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, goferry.Memory()) })
+// withMemoryDB runs test in parallel, in virtual time, with an empty database.
+func withMemoryDB(t *testing.T, test func(t *testing.T, db goferry.DB)) {
+	assert.InBubble(t, func(t *testing.T) { test(t, goferry.Memory()) })
 }
 
 func open[S, C, E any](t tb, db goferry.DB, d goferry.Definition[S, C, E]) *goferry.Service[S, C, E] {
@@ -114,7 +111,7 @@ func open[S, C, E any](t tb, db goferry.DB, d goferry.Definition[S, C, E]) *gofe
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	t.Cleanup(func() { wantErr(t, s.Close(context.Background()), nil) })
+	t.Cleanup(func() { assert.NoError(t, s.Close(context.Background())) })
 	return s
 }
 
@@ -128,48 +125,27 @@ func slow(db goferry.DB, seed uint64) goferry.DB {
 func submit[S, C, E any](t tb, s *goferry.Service[S, C, E], key string, id, command any, want error) goferry.Result[E] {
 	t.Helper()
 	result, err := s.Submit(t.Context(), key, fmt.Sprint(id), command.(C))
-	wantErr(t, err, want)
+	assert.ErrorIs(t, err, want)
 	return result
 }
 
 func wantState[S, C, E any](t tb, s *goferry.Service[S, C, E], key string, want S) {
 	t.Helper()
 	got, _, err := s.State(t.Context(), key)
-	wantErr(t, err, nil)
-	equal(t, got, want)
+	assert.NoError(t, err)
+	assert.DeepEqual(t, got, want)
 }
 
 func settle(t tb, s interface{ WaitIdle(context.Context) error }) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	wantErr(t, s.WaitIdle(ctx), nil)
+	assert.NoError(t, s.WaitIdle(ctx))
 }
 
 func trim[S, C, E any](t tb, s *goferry.Service[S, C, E], key string, before int64) {
 	t.Helper()
 	settle(t, s)
 	_, err := s.Trim(t.Context(), key, before)
-	wantErr(t, err, nil)
-}
-
-func wantErr(t tb, got, want error) {
-	t.Helper()
-	if !errors.Is(got, want) {
-		t.Errorf("got error %v, want %v", got, want)
-	}
-}
-
-func wantText(t tb, got error, want string) {
-	t.Helper()
-	if got == nil || !strings.Contains(got.Error(), want) {
-		t.Errorf("got error %v, want one with %q", got, want)
-	}
-}
-
-func equal[T any](t tb, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
+	assert.NoError(t, err)
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
 func TestOpposingTransfersWithOneSlot(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var commits atomic.Int64
 		counted := faults.New(faults.Plan{Hook: func(e faults.Event) {
 			if e.Op == faults.Commit {
@@ -44,7 +45,7 @@ func TestOpposingTransfersWithOneSlot(t *testing.T) {
 
 // L76.
 func TestCompensationCannotBeRejected(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, slow(db, 1), bank())
 		submit(t, s, "a", 1, Deposit{limit}, nil)
 		submit(t, s, "b", 1, Deposit{limit}, nil)
@@ -58,7 +59,7 @@ func TestCompensationCannotBeRejected(t *testing.T) {
 
 // L75.
 func TestStuckMessage(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bankWith(func(balance int, c Command) ([]Event, error) {
 			if c == (Deposit{1}) {
 				return nil, errBroken
@@ -74,22 +75,22 @@ func TestStuckMessage(t *testing.T) {
 		)
 		time.Sleep(2 * time.Minute)
 		wantState(t, s, "b", 0) // The second message must not overtake.
-		wantErr(t, s.Health(t.Context(), time.Minute), projected.ErrLate)
+		assert.ErrorIs(t, s.Health(t.Context(), time.Minute), projected.ErrLate)
 		log, err := s.Store().Read(t.Context(), "a")
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		mark, _ := log.Mark("goferry:messages")
-		equal(t, mark.Stall, `message to "b": broken`)
+		assert.DeepEqual(t, mark.Stall, `message to "b": broken`)
 		_, err = s.Trim(t.Context(), "a", goferry.End)
-		wantErr(t, err, backends.ErrHeldUp)
+		assert.ErrorIs(t, err, backends.ErrHeldUp)
 
 		settle(t, open(t, db, bank())) // A fixed build takes over.
 		wantState(t, s, "b", 3)
-		wantErr(t, s.Health(t.Context(), time.Minute), nil)
+		assert.NoError(t, s.Health(t.Context(), time.Minute))
 	})
 }
 
 func TestMoreMessagesThanTheQueueHolds(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
 		one := d.Messages
 		d.Messages = func(key string, e Event) []Message { return slices.Repeat(one(key, e), 50) }
@@ -104,7 +105,7 @@ func TestMoreMessagesThanTheQueueHolds(t *testing.T) {
 
 // L75.
 func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var fixed atomic.Bool
 		d := bankWith(func(balance int, c Command) ([]Event, error) {
 			if c == (Deposit{1}) && !fixed.Load() {
@@ -118,19 +119,19 @@ func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
 		submit(t, s, "a", 1, Deposit{10}, nil)
 		settle(t, s)
 		log, err := s.Store().Read(t.Context(), "a")
-		wantErr(t, err, nil)
-		equal(t, len(log.Marks), 0)
+		assert.NoError(t, err)
+		assert.DeepEqual(t, len(log.Marks), 0)
 
 		sender := open(t, db, d)
 		submit(t, sender, "a", 2, Transfer{"b", 1}, nil)
-		wantErr(t, sender.Close(t.Context()), nil)
+		assert.NoError(t, sender.Close(t.Context()))
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		wantErr(t, s.WaitIdle(ctx), context.DeadlineExceeded)
-		wantErr(t, s.Health(t.Context(), time.Minute), projected.ErrLate)
+		assert.ErrorIs(t, s.WaitIdle(ctx), context.DeadlineExceeded)
+		assert.ErrorIs(t, s.Health(t.Context(), time.Minute), projected.ErrLate)
 		lags, err := s.Lag(t.Context())
-		wantErr(t, err, nil)
-		equal(t, lags["goferry:messages"].Pending, 1)
+		assert.NoError(t, err)
+		assert.DeepEqual(t, lags["goferry:messages"].Pending, 1)
 
 		fixed.Store(true)
 		settle(t, s)
@@ -140,7 +141,7 @@ func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
 
 // L75: the messages of one entry arrive in the order of its events.
 func TestMessagesFollowTheirEvents(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bankWith(func(balance int, command Command) ([]Event, error) {
 			if _, ok := command.(Transfer); ok {
 				return []Event{Sent{"b", limit}, Sent{"b", 1}}, nil // Only the first fits.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // promptly covers a scan, and the wait of a process for a checkpoint that another has just written.
@@ -27,7 +28,7 @@ func TestOperatorActionsEndTheBackoff(t *testing.T) {
 
 		for _, action := range actions {
 			t.Run(name+"/"+action, func(t *testing.T) {
-				bubble(t, func(t *testing.T, db goferry.DB) { unblock(t, db, view, action) })
+				withMemoryDB(t, func(t *testing.T, db goferry.DB) { unblock(t, db, view, action) })
 			})
 		}
 	}
@@ -94,7 +95,7 @@ func unblock(t *testing.T, db goferry.DB, view func(string, func(context.Context
 		case "reject":
 			_, err = operator.RejectMessages(t.Context(), "a", offset, "given up")
 		}
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 
 		began := time.Now()
 		settle(t, s)
@@ -103,6 +104,6 @@ func unblock(t *testing.T, db goferry.DB, view func(string, func(context.Context
 		}
 
 		_, next, err = s.State(t.Context(), "a")
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 	}
 }

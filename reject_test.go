@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -28,13 +29,13 @@ func failingBank(fixed *atomic.Bool) goferry.Definition[int, Command, Event] {
 func reject(t tb, s *Bank, key string, offset int64, want int, wantError error) {
 	t.Helper()
 	got, err := s.RejectMessages(t.Context(), key, offset, ErrGivenUp)
-	wantErr(t, err, wantError)
-	equal(t, got, want)
+	assert.ErrorIs(t, err, wantError)
+	assert.DeepEqual(t, got, want)
 }
 
 // L76.
 func TestRejectMessages(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, failingBank(new(atomic.Bool)))
 		submit(t, s, "a", 0, Deposit{10}, nil)
 		submit(t, s, "a", 1, Transfer{"b", 1}, nil)
@@ -45,7 +46,7 @@ func TestRejectMessages(t *testing.T) {
 		}
 		reject(t, s, "b", 0, 0, goferry.ErrInvalid)
 		_, err := s.RejectMessages(t.Context(), "a", 1, "")
-		wantErr(t, err, goferry.ErrInvalid)
+		assert.ErrorIs(t, err, goferry.ErrInvalid)
 
 		for range 2 {
 			reject(t, s, "a", 1, 1, nil)
@@ -55,21 +56,21 @@ func TestRejectMessages(t *testing.T) {
 		}
 		reject(t, s, "a", 2, 0, nil)
 		entries, err := s.History(t.Context(), "b", 0, 1)
-		wantErr(t, err, nil)
-		equal(t, [2]string{entries[0].From, string(entries[0].Rejection)}, [2]string{"a", "given up"})
+		assert.NoError(t, err)
+		assert.DeepEqual(t, [2]string{entries[0].From, string(entries[0].Rejection)}, [2]string{"a", "given up"})
 	})
 }
 
 // L76.
 func TestRejectMessagesToAnUnreadableReceiver(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
 		d.Version = 1
 		newer := open(t, db, d)
 		submit(t, newer, "b", 1, Deposit{1}, nil)
 		submit(t, newer, "b", 2, Deposit{1}, nil)
 		trim(t, newer, "b", 1)
-		wantErr(t, newer.Close(t.Context()), nil)
+		assert.NoError(t, newer.Close(t.Context()))
 
 		s := open(t, db, bank())
 		submit(t, s, "a", 0, Deposit{10}, nil)
@@ -84,7 +85,7 @@ func TestRejectMessagesToAnUnreadableReceiver(t *testing.T) {
 
 // L76: rejecting a compensation would send the money back and forth.
 func TestAStuckCompensationCannotBeRejected(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
 		one := d.Messages
 		d.Messages = func(key string, e Event) []Message {
@@ -99,7 +100,7 @@ func TestAStuckCompensationCannotBeRejected(t *testing.T) {
 		submit(t, s, "a", 1, Transfer{"b", 7}, nil)
 		time.Sleep(time.Minute)
 		_, err := s.RejectMessages(t.Context(), "b", 1, ErrGivenUp)
-		wantText(t, err, "is a compensation")
+		assert.ErrorContains(t, err, "is a compensation")
 	})
 }
 
@@ -123,11 +124,11 @@ func TestRejectRacesWithDelivery(t *testing.T) {
 				}
 			}})
 			operator, err := goferry.OpenIdle(t.Context(), goferry.WithFaults(db, f), bank())
-			wantErr(t, err, nil)
+			assert.NoError(t, err)
 			rejected, err := schedule.Retry(t.Context(), schedule.Recurs(10), func(ctx context.Context) (int, error) {
 				return operator.RejectMessages(ctx, "a", 1, ErrGivenUp)
 			})
-			wantErr(t, err, nil)
+			assert.NoError(t, err)
 			fixed.Store(true)
 			f.Land()
 			settle(t, s)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
 	"github.com/goferry/goferry/internal/stable/erase"
@@ -31,7 +32,7 @@ func TestRetentionWaitsForTheSenderOfARoute(t *testing.T) {
 		removed bool
 	}{{jobRoute, 0, false}, {envelope.TimersView, time.Second, false}, {jobRoute, 0, true}} {
 		t.Run(fmt.Sprint(tt.view, " ", tt.removed), func(t *testing.T) {
-			bubble(t, func(t *testing.T, _ goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 				db := &kinds{"office": memengine.New(), envelope.TimersOf("office"): memengine.New(), "workers": memengine.New(), "goferry.retention": memengine.New()}
 				(*db)[erase.StartsOf("workers")] = memengine.New()
 				var repaired atomic.Bool
@@ -46,18 +47,18 @@ func TestRetentionWaitsForTheSenderOfARoute(t *testing.T) {
 				}
 				kill(sender)
 				time.Sleep(100 * time.Minute)
-				equal(t, db.rows(t, "workers", "b"), left+1)
-				wantText(t, destination.Health(t.Context(), time.Hour), fmt.Sprintf("%q has not delivered", tt.view))
+				assert.DeepEqual(t, db.rows(t, "workers", "b"), left+1)
+				assert.ErrorContains(t, destination.Health(t.Context(), time.Hour), fmt.Sprintf("%q has not delivered", tt.view))
 
 				repaired.Store(true)
 				sender = open(t, db, dispatcher())
 				settle(t, sender)
-				equal(t, results(t, sender, "a"), "yes1 yes1")
+				assert.DeepEqual(t, results(t, sender, "a"), "yes1 yes1")
 				wantState(t, destination, "b", left+1)
 				kill(sender)
 				time.Sleep(35 * time.Minute)
-				equal(t, db.rows(t, "workers", "b"), left)
-				wantErr(t, destination.Health(t.Context(), time.Hour), nil)
+				assert.DeepEqual(t, db.rows(t, "workers", "b"), left)
+				assert.NoError(t, destination.Health(t.Context(), time.Hour))
 			})
 		})
 	}
@@ -65,7 +66,7 @@ func TestRetentionWaitsForTheSenderOfARoute(t *testing.T) {
 
 // L127: the balance 1 is finished, and in version 1 so is 2.
 func TestRetentionRemovesFinishedKeys(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var repaired atomic.Bool
 		var examined atomic.Int64
 		d := bank(goferry.Subscription("slow", func(_ context.Context, e goferry.Entry[Event]) error {
@@ -78,12 +79,12 @@ func TestRetentionRemovesFinishedKeys(t *testing.T) {
 			return balance == 1
 		}
 		_, err := goferry.Open(t.Context(), db, d)
-		wantText(t, err, "needs Retention.IDs")
+		assert.ErrorContains(t, err, "needs Retention.IDs")
 		s := open(t, db, retaining(d))
 		after := func(minutes time.Duration, want ...string) {
 			t.Helper()
 			time.Sleep(minutes * time.Minute)
-			equal(t, slices.DeleteFunc([]string{"finished", "deleted", "rejected", "held", "open"}, func(key string) bool {
+			assert.DeepEqual(t, slices.DeleteFunc([]string{"finished", "deleted", "rejected", "held", "open"}, func(key string) bool {
 				log, _ := s.Store().Read(t.Context(), key)
 				return log.Len == 0
 			}), want)
@@ -91,7 +92,7 @@ func TestRetentionRemovesFinishedKeys(t *testing.T) {
 		for i, key := range []string{"finished", "deleted", "open", "open"} {
 			submit(t, s, key, i, Deposit{1}, nil)
 		}
-		wantErr(t, s.Delete(t.Context(), "deleted"), nil)
+		assert.NoError(t, s.Delete(t.Context(), "deleted"))
 		submit(t, s, "rejected", 0, Transfer{"open", 1}, ErrFunds)
 		followed := make(chan error, 1)
 		go func() {
@@ -104,14 +105,14 @@ func TestRetentionRemovesFinishedKeys(t *testing.T) {
 		after(19, "finished", "deleted", "rejected", "open")
 		submit(t, s, "held", 0, Deposit{1}, nil)
 		after(30, "held", "open")
-		wantErr(t, <-followed, goferry.ErrTrimmed)
-		wantText(t, s.Health(t.Context(), time.Hour), `"slow" is pending`)
+		assert.ErrorIs(t, <-followed, goferry.ErrTrimmed)
+		assert.ErrorContains(t, s.Health(t.Context(), time.Hour), `"slow" is pending`)
 
 		repaired.Store(true)
-		equal(t, submit(t, s, "finished", 0, Deposit{3}, nil).Offset, 0) // The retry runs again, from the zero state.
+		assert.DeepEqual(t, submit(t, s, "finished", 0, Deposit{3}, nil).Offset, 0) // The retry runs again, from the zero state.
 		wantState(t, s, "finished", 3)
 		after(15, "finished", "open")
-		equal(t, examined.Load(), 1)
+		assert.DeepEqual(t, examined.Load(), 1)
 
 		kill(s)
 		d.Version, d.Finished = 1, func(balance int) bool { return balance == 2 }

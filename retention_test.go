@@ -38,7 +38,7 @@ func newKinds() kinds {
 // rows counts the entries and IDs of a key.
 func (k kinds) rows(t tb, kind, key string) int {
 	page, err := k[kind].(durable.Expirer).Identities(t.Context(), key, 0, goferry.End)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 	return len(page)
 }
 
@@ -47,55 +47,55 @@ func TestRetentionMustMakeSense(t *testing.T) {
 	d := bank()
 	for _, d.Retention = range []goferry.Retention{{Entries: 30}, {IDs: time.Hour}, {Rate: 1}, {Entries: time.Hour, IDs: time.Minute}, {Entries: time.Hour, Rate: -1}} {
 		_, err := goferry.Open(t.Context(), goferry.Memory(), d)
-		wantText(t, err, "Retention.")
+		assert.ErrorContains(t, err, "Retention.")
 	}
 	d.Retention = goferry.Retention{Entries: time.Second, IDs: time.Second}
 	open(t, goferry.Memory(), d)
 	db := newKinds()
 	db["bank"] = struct{ durable.LogEngine }{db["bank"]}
 	_, err := goferry.Open(t.Context(), db, retaining(bank()))
-	wantText(t, err, "durable.Expirer")
+	assert.ErrorContains(t, err, "durable.Expirer")
 }
 
 // L111: on a busy key too, each window holds, and rows stop growing. Messages keep theirs for longer.
 func TestRetentionUnderSteadyLoad(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db := newKinds()
 		s := open(t, db, retaining(bank()))
 		for i := range 10 * 20 {
 			submit(t, s, "a", i, Transfer{"b", 0}, nil)
 			if i >= 19 {
-				equal(t, submit(t, s, "a", i-9, Transfer{"b", 0}, nil).Offset, int64(i-9))
+				assert.DeepEqual(t, submit(t, s, "a", i-9, Transfer{"b", 0}, nil).Offset, int64(i-9))
 				submit(t, s, "a", i-19, Transfer{"b", 0}, goferry.ErrTrimmed)
 			}
 			if time.Sleep(time.Minute); db.rows(t, "bank", "a") > 24 || db.rows(t, "bank", "b") > 90 || db.rows(t, "goferry.retention", "bank") > 3 {
 				t.Fatalf("too many rows after %d commands", i)
 			}
 		}
-		equal(t, submit(t, s, "a", 0, Transfer{"b", 0}, nil).Offset, 200)
+		assert.DeepEqual(t, submit(t, s, "a", 0, Transfer{"b", 0}, nil).Offset, 200)
 	})
 }
 
 // L111: an idle key is trimmed in this version, and not by a build that cannot read its state.
 func TestRetentionKeepsTheState(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		fill(t, open(t, db, version0(nothing)).Store(), 5, 1)
 		newer := open(t, db, retaining(version1(nothing)))
 		time.Sleep(15 * time.Minute)
 		submit(t, newer, "k", "new", 1, nil)
 		time.Sleep(15 * time.Minute)
 		submit(t, newer, "k", "newer", 1, nil)
-		wantErr(t, newer.Close(t.Context()), nil)
+		assert.NoError(t, newer.Close(t.Context()))
 		older := open(t, db, retaining(version0(nothing)))
 		time.Sleep(15 * time.Minute)
-		wantText(t, older.Health(t.Context(), time.Hour), goferry.ErrVersion.Error())
+		assert.ErrorContains(t, older.Health(t.Context(), time.Hour), goferry.ErrVersion.Error())
 		wantState(t, open(t, db, version1(nothing)), "k", Total{7})
 	})
 }
 
 // L112: the checkpoint is stuck at a message to "down", so each new process repeats the one to "b".
 func TestRetentionKeepsIDsOfStuckSenders(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, d := newKinds(), retaining(bankWith(func(balance int, c Command) ([]Event, error) {
 			if c == (Deposit{1}) {
 				return nil, errBroken
@@ -110,43 +110,43 @@ func TestRetentionKeepsIDsOfStuckSenders(t *testing.T) {
 		submit(t, s, "b", 1, Deposit{10}, nil)
 		submit(t, s, "b", 2, Deposit{10}, nil)
 		time.Sleep(100 * time.Minute)
-		equal(t, db.rows(t, "bank", "b"), 2) // The message and the last entry.
-		wantErr(t, s.Close(t.Context()), nil)
+		assert.DeepEqual(t, db.rows(t, "bank", "b"), 2) // The message and the last entry.
+		assert.NoError(t, s.Close(t.Context()))
 		s = open(t, db, retaining(bank()))
 		time.Sleep(30 * time.Minute)
 		wantState(t, s, "b", 22)
-		equal(t, db.rows(t, "bank", "b"), 1)
+		assert.DeepEqual(t, db.rows(t, "bank", "b"), 1)
 	})
 }
 
 // L112: a delivery and a rejection have both seen a message as pending. They freeze, while another
 // process applies it and forgets its ID.
 func TestRetentionAndFrozenProcesses(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		hooked, schedule := beforeRead(db)
 		frozen, err := goferry.OpenIdle(t.Context(), hooked, bank())
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		submit(t, frozen, "a", 0, Deposit{5}, nil)
 		submit(t, frozen, "a", 1, Transfer{"k", 5}, nil)
 		log, _ := frozen.Store().Read(t.Context(), "a")
 		_, err = frozen.Store().Move(t.Context(), "a", log.Marks[0], backends.Move{Shown: 1, Stall: "down"})
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		deliver := frozen.ReadMessage(t.Context(), "a", 1)
 		schedule(2, func() {
 			s := open(t, db, retaining(bank()))
 			settle(t, s)
 			submit(t, frozen, "k", 0, Deposit{1}, nil) // It may cache this head, whose fence will stay valid.
 			time.Sleep(100 * time.Minute)
-			wantErr(t, s.Close(t.Context()), nil)
+			assert.NoError(t, s.Close(t.Context()))
 		})
 		_, err = frozen.RejectMessages(t.Context(), "a", 1, "no")
-		wantErr(t, err, goferry.ErrInvalid)
-		wantText(t, deliver(), "expired")
+		assert.ErrorIs(t, err, goferry.ErrInvalid)
+		assert.ErrorContains(t, deliver(), "expired")
 		wantState(t, frozen, "k", 6)
 
 		submit(t, frozen, "a", 2, Transfer{"k", 0}, nil) // A message that is merely late is applied.
 		time.Sleep(time.Hour)
-		wantErr(t, frozen.ReadMessage(t.Context(), "a", 2)(), nil)
+		assert.NoError(t, frozen.ReadMessage(t.Context(), "a", 2)())
 		time.Sleep(time.Minute) // Its lanes stop.
 	})
 }
@@ -170,43 +170,43 @@ func (e troubled) ExpireLog(ctx context.Context, key string, entries []durable.S
 
 // L113: three processes share one paced pass, which outlasts its lease and the keys that hang or fail.
 func TestRetentionIsSharedPacedAndIsolated(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, d, logged, calls := newKinds(), bank(), &strings.Builder{}, &atomic.Int64{}
 		db["bank"] = troubled{memengine.New(), calls}
 		s := open(t, db, d)
 		for i := range 200 {
 			submit(t, s, fmt.Sprint([]string{"hangs", "fails", "a", "b", "c"}[i%5], i%100), i, Deposit{1}, nil)
 		}
-		wantErr(t, s.Close(t.Context()), nil)
+		assert.NoError(t, s.Close(t.Context()))
 		time.Sleep(2 * time.Hour)
 		d.Retention, d.Logger = goferry.Retention{Entries: time.Hour, Rate: 100}, slog.New(slog.NewTextHandler(logged, nil))
 		all := []*Bank{open(t, db, d), open(t, db, d), open(t, db, d)}
 		time.Sleep(20 * time.Second)
-		equal(t, calls.Load() > 0 && calls.Load() <= 21*100/40, true) // Four calls for each key.
+		assert.DeepEqual(t, calls.Load() > 0 && calls.Load() <= 21*100/40, true) // Four calls for each key.
 		submit(t, all[0], "hangs0", "more", Deposit{1}, nil)
 		time.Sleep(3 * time.Minute)
-		equal(t, calls.Load(), 60)
+		assert.DeepEqual(t, calls.Load(), 60)
 		for _, s := range all {
-			wantText(t, s.Health(t.Context(), time.Hour), "skipped 40 keys")
+			assert.ErrorContains(t, s.Health(t.Context(), time.Hour), "skipped 40 keys")
 		}
-		equal(t, strings.Count(logged.String(), "retention"), 1)
+		assert.DeepEqual(t, strings.Count(logged.String(), "retention"), 1)
 		time.Sleep(270 * time.Second) // Close ends the next pass.
 	})
 }
 
 // L112: a late message is not applied once its sender's log has been replaced.
 func TestALateMessageOfAPurgedSender(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		frozen, err := goferry.OpenIdle(t.Context(), db, bank())
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		submit(t, frozen, "a", 0, Transfer{"k", 0}, nil)
 		deliver := frozen.ReadMessage(t.Context(), "a", 0)
 		submit(t, frozen, "k", 0, Deposit{1}, nil)
 		submit(t, frozen, "k", 1, Deposit{1}, nil)
-		wantErr(t, errors.Join(assert.Err(frozen.Trim(t.Context(), "k", goferry.End)), frozen.Purge(t.Context(), "a")), nil)
+		assert.NoError(t, errors.Join(assert.Err(frozen.Trim(t.Context(), "k", goferry.End)), frozen.Purge(t.Context(), "a")))
 		time.Sleep(11 * time.Minute)
 		submit(t, frozen, "a", 0, Transfer{"k", 0}, nil)
-		wantText(t, deliver(), "expired")
+		assert.ErrorContains(t, deliver(), "expired")
 		time.Sleep(time.Minute) // Its lanes stop.
 	})
 }
@@ -245,7 +245,7 @@ func depositTwice(t *testing.T, db goferry.DB, d goferry.Definition[int, Command
 	for i := range 2 * n {
 		submit(t, s, fmt.Sprint(prefix, i/2), i%2, Deposit{1}, nil)
 	}
-	wantErr(t, s.Close(t.Context()), nil)
+	assert.NoError(t, s.Close(t.Context()))
 }
 
 // L126: for five seconds one clock is a day ahead.
@@ -260,7 +260,7 @@ func TestRetentionTrustsNoSingleClock(t *testing.T) {
 		"only":     {day, 0, "<nil>", "<nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, _ goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 				db, e := newAdjustable()
 				if name == "only" {
 					db["bank"] = struct{ durable.Expirer }{e} // It has no summaries either.
@@ -270,13 +270,13 @@ func TestRetentionTrustsNoSingleClock(t *testing.T) {
 				e.off.Store(int64(tt.database - tt.process))
 				s := open(t, db, retaining(bank()))
 				time.Sleep(5 * time.Second)
-				equal(t, submit(t, s, "k0", 0, Deposit{1}, nil).Offset, 0)
-				wantText(t, errors.New(fmt.Sprint(s.Health(t.Context(), day))), tt.during)
+				assert.DeepEqual(t, submit(t, s, "k0", 0, Deposit{1}, nil).Offset, 0)
+				assert.ErrorContains(t, errors.New(fmt.Sprint(s.Health(t.Context(), day))), tt.during)
 				e.off.Store(0)
-				wantText(t, errors.New(fmt.Sprint(s.Health(t.Context(), day))), tt.after)
+				assert.ErrorContains(t, errors.New(fmt.Sprint(s.Health(t.Context(), day))), tt.after)
 				time.Sleep(25 * time.Minute)
-				equal(t, db.rows(t, "bank", "k0"), 1)
-				wantErr(t, s.Health(t.Context(), 0), nil)
+				assert.DeepEqual(t, db.rows(t, "bank", "k0"), 1)
+				assert.NoError(t, s.Health(t.Context(), 0))
 			})
 		})
 	}
@@ -298,11 +298,11 @@ func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
 		},
 		"dated in the future": func(t *testing.T, db kinds, _ adjustable, _ *goferry.Retention) {
 			entry, head := &envelope.Entry{Time: time.Now().AddDate(1, 0, 0).UnixMicro()}, envelope.Head{State: "0"}
-			wantErr(t, assert.Err(open(t, db, bank()).Store().Commit(t.Context(), "a", envelope.Log{}, envelope.Log{}.Append("0", entry, head).Append("1", entry, head))), nil)
+			assert.NoError(t, assert.Err(open(t, db, bank()).Store().Commit(t.Context(), "a", envelope.Log{}, envelope.Log{}.Append("0", entry, head).Append("1", entry, head))))
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
-			bubble(t, func(t *testing.T, _ goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 				db, e := newAdjustable()
 				d := retaining(bank())
 				depositTwice(t, db, bank(), "k", 30)
@@ -310,7 +310,7 @@ func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
 				cause(t, db, e, &d.Retention)
 				s := open(t, db, d)
 				time.Sleep(12 * time.Minute)
-				wantText(t, s.Health(t.Context(), time.Minute), want)
+				assert.ErrorContains(t, s.Health(t.Context(), time.Minute), want)
 			})
 		})
 	}
@@ -319,7 +319,7 @@ func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
 // L113: each program closes at once. It has time for a part of a page, and continues without waiting for
 // the lease or repeating a visit. A key that hangs is not passed over unreported.
 func TestRetentionInShortLivedPrograms(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, e := newAdjustable()
 		depositTwice(t, db, bank(), "a", 200)
 		depositTwice(t, db, bank(), "hangs", 1)
@@ -328,18 +328,18 @@ func TestRetentionInShortLivedPrograms(t *testing.T) {
 		d := retaining(bank())
 		d.Retention.Rate = 500
 		for range 6 {
-			wantErr(t, open(t, db, d).Close(t.Context()), nil)
+			assert.NoError(t, open(t, db, d).Close(t.Context()))
 		}
-		equal(t, e.calls.Load(), 220)
+		assert.DeepEqual(t, e.calls.Load(), 220)
 		s := open(t, db, d)
 		time.Sleep(40 * time.Second)
-		wantText(t, s.Health(t.Context(), time.Hour), `skipped 1 keys, such as "hangs0"`)
+		assert.ErrorContains(t, s.Health(t.Context(), time.Hour), `skipped 1 keys, such as "hangs0"`)
 	})
 }
 
 // The last entry expires after the others have been trimmed.
 func TestRetentionRemovesThePreviousStateOfIdleKeys(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		fill(t, open(t, db, version0(nothing)).Store(), 5, 1)
 		time.Sleep(5 * time.Minute)
 		d := version1(nothing)
@@ -349,7 +349,7 @@ func TestRetentionRemovesThePreviousStateOfIdleKeys(t *testing.T) {
 		for _, kept := range []bool{true, false} {
 			time.Sleep(8 * time.Minute)
 			log, _ := s.Store().Read(t.Context(), "k")
-			equal(t, log.State.Previous.State != "", kept)
+			assert.DeepEqual(t, log.State.Previous.State != "", kept)
 		}
 	})
 }
@@ -374,7 +374,7 @@ func TestRetentionAtTheAdvisedRate(t *testing.T) {
 			if most := max(keys, 2*window) + 2*window/3; rows > most { // Passes begin every third of this window.
 				t.Errorf("%d entries and IDs of %d keys remain, want at most %d", rows, keys, most)
 			}
-			wantErr(t, s.Health(t.Context(), time.Second), nil)
+			assert.NoError(t, s.Health(t.Context(), time.Second))
 		})
 	}
 }
@@ -396,10 +396,10 @@ func TestFinishedKeysAtTheAdvisedRate(t *testing.T) {
 		}
 
 		keys, err := s.ListKeys(t.Context(), "", "", 1000)
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		if most := 3 * window * perSecond; len(keys) > most {
 			t.Errorf("%d keys remain, want at most %d", len(keys), most)
 		}
-		wantErr(t, s.Health(t.Context(), time.Second), nil)
+		assert.NoError(t, s.Health(t.Context(), time.Second))
 	})
 }

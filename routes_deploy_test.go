@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // These tests remove and rename a route while processes of two builds take orders.
@@ -15,26 +16,26 @@ func noJobs(goferry.Entry[job]) []jobSend { return nil }
 
 // The new process drops the old name at its start, although the old process is still sending on it.
 func TestARouteThatIsRenamedInOneStepPaysEachOrderOnce(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		old, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		assign(t, old, "first", 0, 0, "bank")
 		settle(t, old)
 		time.Sleep(time.Second)
 
 		renamed := open(t, db, office(goferry.Route("pay", "workers", dispatch).Since(time.Now())))
-		wantErr(t, renamed.DropView(t.Context(), jobRoute), nil)
+		assert.NoError(t, renamed.DropView(t.Context(), jobRoute))
 		for n := range 50 {
 			assign(t, old, fmt.Sprint("old", n), n, 0, "bank")
 			assign(t, renamed, fmt.Sprint("new", n), n, 0, "bank")
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(2 * time.Minute)
-		wantText(t, old.Health(t.Context(), time.Hour), "was dropped")
-		wantErr(t, old.Close(t.Context()), nil)
+		assert.ErrorContains(t, old.Health(t.Context(), time.Hour), "was dropped")
+		assert.NoError(t, old.Close(t.Context()))
 
 		settle(t, renamed)
 		wantState(t, w, "bank", 101)
-		wantErr(t, renamed.Health(t.Context(), time.Second), nil)
+		assert.NoError(t, renamed.Health(t.Context(), time.Second))
 	})
 }
 
@@ -59,7 +60,7 @@ func TestAnEmptyRouteRemovesOrRenamesARoute(t *testing.T) {
 		"rename": {first, added, first, added, renamed, added, renamed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				start := func(b build) (s, w *jobs) {
 					d := office()
 					for name, rule := range b.routes {
@@ -94,19 +95,19 @@ func TestAnEmptyRouteRemovesOrRenamesARoute(t *testing.T) {
 					wantState(t, w, "bank", paid)
 				}
 
-				wantErr(t, s.Health(t.Context(), time.Second), nil)
-				wantErr(t, s.Delete(t.Context(), "0"), nil) // No checkpoint holds it up.
+				assert.NoError(t, s.Health(t.Context(), time.Second))
+				assert.NoError(t, s.Delete(t.Context(), "0")) // No checkpoint holds it up.
 			})
 		})
 	}
 }
 
 func TestAnEmptyRouteNeedsNoDestination(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, office(goferry.Route("out", "workers", noJobs)))
 		assign(t, s, "a", 1, 0, "bank")
 		time.Sleep(10 * time.Second)
 
-		wantErr(t, s.Health(t.Context(), time.Second), nil)
+		assert.NoError(t, s.Health(t.Context(), time.Second))
 	})
 }

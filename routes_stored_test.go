@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // sending returns a route that sends these commands for every entry, to the same key of service.
@@ -40,7 +41,7 @@ func TestL123ChangingARoute(t *testing.T) {
 		"rename": {first, {map[string][]job{"a": {one}, "b": nil}, "1"}, {map[string][]job{"a": nil, "b": {one}}, "1"}, {map[string][]job{"b": {one}}, "1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				start := func(db goferry.DB, b build) (s, w *jobs) {
 					d := office()
 					for name, commands := range b.routes {
@@ -61,7 +62,7 @@ func TestL123ChangingARoute(t *testing.T) {
 					kill(sa, sb, wa, wb)
 					s, w := start(db, a)
 					settle(t, s)
-					equal(t, results(t, w, key), strings.TrimSpace(a.want+" "+b.want))
+					assert.DeepEqual(t, results(t, w, key), strings.TrimSpace(a.want+" "+b.want))
 					kill(s, w)
 				}
 			})
@@ -71,7 +72,7 @@ func TestL123ChangingARoute(t *testing.T) {
 
 // L123: the variants of a destination that is not open are named later, and each command keeps its service.
 func TestCommandsAreStoredWithoutTheirDestination(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		for n, route := range []goferry.View[job]{sending("out", "workers", job{N: 1}), sending("out", "bank", Deposit{2}), sending[Command]("out", "bank", Deposit{3})} {
 			s := open(t, db, office(route))
 			assign(t, s, "a", n, 0)
@@ -79,14 +80,14 @@ func TestCommandsAreStoredWithoutTheirDestination(t *testing.T) {
 		}
 		w, b := open(t, db, workers(nil)), open(t, db, bank())
 		settle(t, open(t, db, office(sending[job]("out", "workers"))))
-		equal(t, results(t, w, "a"), "1")
+		assert.DeepEqual(t, results(t, w, "a"), "1")
 		wantState(t, b, "a", 5)
 	})
 }
 
 // Every later release must read this.
 func TestTheStoredFormatOfSends(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := goferry.Define("self", echo[int, int], func(int, int) int { return 0 })
 		rule := func(e goferry.Entry[int]) []goferry.Send[int, int] {
 			return []goferry.Send[int, int]{{To: "b", Command: 2, At: e.Time.Add(time.Hour), IfAccepted: []int{3}, IfRejected: []int{4}}}
@@ -97,14 +98,14 @@ func TestTheStoredFormatOfSends(t *testing.T) {
 		submit(t, s, "a", 1, 1, nil)
 		for row := range s.Store().Entries(t.Context(), "a", 0, 1) {
 			stored, _ := json.Marshal(row.Entry)
-			equal(t, string(stored), `{"time":946684800000000,"command":{"data":1},"events":[{"data":1}],"routes":["r","idle"],"sends":[{"route":"r","service":"closed",`+
+			assert.DeepEqual(t, string(stored), `{"time":946684800000000,"command":{"data":1},"events":[{"data":1}],"routes":["r","idle"],"sends":[{"route":"r","service":"closed",`+
 				`"to":"b","due":946688400,"command":{"type":"goferry:type:int","data":2},"ifAccepted":[{"data":3}],"ifRejected":[{"data":4}]}]}`)
 		}
 	})
 }
 
 func TestL123AnInvalidSendFailsItsCommand(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type send = goferry.Send[Command, Event]
 		invalid := map[string]send{
 			"destination is empty": {Command: Deposit{}},
@@ -119,8 +120,8 @@ func TestL123AnInvalidSendFailsItsCommand(t *testing.T) {
 		s := open(t, db, d)
 		for want := range invalid {
 			_, err := s.Submit(t.Context(), want, "1", Deposit{1})
-			wantErr(t, err, goferry.ErrInvalid)
-			wantText(t, err, want)
+			assert.ErrorIs(t, err, goferry.ErrInvalid)
+			assert.ErrorContains(t, err, want)
 			wantState(t, s, want, 0)
 		}
 	})
@@ -128,36 +129,36 @@ func TestL123AnInvalidSendFailsItsCommand(t *testing.T) {
 
 // L123: a tombstone stores what it sends, too.
 func TestDeleteRunsTheRoutes(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, office(sending[job]("out", "workers")))
 		assign(t, s, "a", 1, 0)
 		kill(s)
 		s = open(t, db, office(sending("out", "workers", job{N: 1})))
-		wantErr(t, s.Delete(t.Context(), "a"), nil)
+		assert.NoError(t, s.Delete(t.Context(), "a"))
 		kill(s)
 		w := open(t, db, workers(nil))
 		settle(t, open(t, db, office(sending("out", "workers", job{N: 2}))))
-		equal(t, results(t, w, "a"), "1")
+		assert.DeepEqual(t, results(t, w, "a"), "1")
 	})
 }
 
 func TestL124AReplyDoesNotOutliveAPurge(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, _ := open(t, db, dispatcher()), open(t, db, workers(nil))
 		for _, key := range []string{"gone", "reused"} {
 			assign(t, s, key, 1, time.Minute, "w")
 			time.Sleep(time.Second)
-			wantErr(t, s.Purge(t.Context(), key), nil)
+			assert.NoError(t, s.Purge(t.Context(), key))
 		}
 		assign(t, s, "reused", 1, time.Hour, "w") // with the same ID and offset
 		time.Sleep(61 * time.Minute)
-		equal(t, []string{results(t, s, "gone"), results(t, s, "reused")}, []string{"", string(goferry.ErrDeleted) + " yes1"})
+		assert.DeepEqual(t, []string{results(t, s, "gone"), results(t, s, "reused")}, []string{"", string(goferry.ErrDeleted) + " yes1"})
 	})
 }
 
 // All commands have the same variant. The destination takes ten seconds for those of one entry.
 func TestL92OnlyCommandsThatSendWait(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		slowly := workers(func() error { time.Sleep(10 * time.Millisecond); return nil })
 		slowly.Lanes.MaxBatch = 16
 		s, _ := open(t, db, dispatcher()), open(t, db, slowly)
@@ -168,11 +169,11 @@ func TestL92OnlyCommandsThatSendWait(t *testing.T) {
 		defer cancel()
 		_, errs := s.SubmitAll(ctx, requests)
 		for i, want := range []error{nil, context.DeadlineExceeded, goferry.ErrSkipped} {
-			wantErr(t, errs[i], want)
+			assert.ErrorIs(t, errs[i], want)
 		}
-		equal(t, failure.IsNotWritten(errs[1]), true)
+		assert.DeepEqual(t, failure.IsNotWritten(errs[1]), true)
 		stored, errs := s.SubmitAll(t.Context(), requests)
-		equal(t, errs, make([]error, 3))
-		equal(t, []int64{stored[0].Offset, stored[2].Offset - stored[1].Offset}, []int64{1, 1})
+		assert.DeepEqual(t, errs, make([]error, 3))
+		assert.DeepEqual(t, []int64{stored[0].Offset, stored[2].Offset - stored[1].Offset}, []int64{1, 1})
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/stable/stuck"
 	"github.com/goferry/goferry/projected"
@@ -81,7 +82,7 @@ func assign(t tb, s *jobs, from string, n int, delay time.Duration, to ...string
 func historyOf(t tb, s *jobs, key string) []goferry.Entry[job] {
 	t.Helper()
 	entries, err := s.History(t.Context(), key, 0, 10_000)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 	return entries
 }
 
@@ -108,7 +109,7 @@ func kill(services ...interface{ Close(context.Context) error }) {
 }
 
 func TestL114TheResultOutlastsATrim(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		f := faults.New(faults.Plan{})
 		s, w := open(t, goferry.WithFaults(db, f), dispatcher()), open(t, goferry.WithFaults(db, f), workers(func() error {
 			f.Hang(func(_ faults.Op, key any) bool { return key == "a" }) // The reply is never appended.
@@ -123,13 +124,13 @@ func TestL114TheResultOutlastsATrim(t *testing.T) {
 		trim(t, w, "stuck", goferry.End)
 		s = open(t, db, dispatcher())
 		settle(t, s)
-		equal(t, results(t, s, "a"), "no1")
+		assert.DeepEqual(t, results(t, s, "a"), "no1")
 		wantState(t, w, "stuck", 1)
 	})
 }
 
 func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		time.Sleep(300 * time.Millisecond)
 		start := time.Now()
@@ -138,7 +139,7 @@ func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
 			assign(t, s, "a", n, delay, "w")
 		}
 		time.Sleep(10 * time.Minute)
-		wantErr(t, s.Health(t.Context(), time.Millisecond), nil)
+		assert.NoError(t, s.Health(t.Context(), time.Millisecond))
 		trim(t, s, "a", goferry.End)
 		kill(s)
 		open(t, db, dispatcher())
@@ -149,8 +150,8 @@ func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
 				t.Errorf("timer %d was %v late", e.Events[0].N, late)
 			}
 		}
-		equal(t, len(fired), len(delays))
-		equal(t, slotsOf(t, db), 0)
+		assert.DeepEqual(t, len(fired), len(delays))
+		assert.DeepEqual(t, slotsOf(t, db), 0)
 	})
 }
 
@@ -163,7 +164,7 @@ func slotsOf(t tb, db goferry.DB) (n int64) {
 
 // The timers are spread evenly over 1 to 30 days. A listing returns one row for each slot.
 func TestL116WaitingTimersCostLittle(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		cost := func(timers int) (calls, rows int64) {
 			var count atomic.Int64
 			db := goferry.WithFaults(goferry.Memory(), faults.New(faults.Plan{Hook: func(faults.Event) { count.Add(1) }}))
@@ -191,7 +192,7 @@ func TestL91AStuckDestinationOfARoute(t *testing.T) {
 	for name, obstacle := range obstacles {
 		for _, delay := range []time.Duration{0, time.Minute} {
 			t.Run(fmt.Sprint(name, delay), func(t *testing.T) {
-				bubble(t, func(t *testing.T, db goferry.DB) {
+				withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 					release := make(chan struct{})
 					s, w := open(t, db, dispatcher()), open(t, db, workers(func() error { return obstacle(release) }))
 					for n := range 300 { // More than a page.
@@ -199,7 +200,7 @@ func TestL91AStuckDestinationOfARoute(t *testing.T) {
 					}
 					time.Sleep(delay + 3*time.Second)
 					wantState(t, w, "w", 300)
-					wantErr(t, s.Health(t.Context(), time.Second), projected.ErrLate)
+					assert.ErrorIs(t, s.Health(t.Context(), time.Second), projected.ErrLate)
 					close(release)
 					settle(t, s)
 					wantState(t, w, "stuck", 300)
@@ -211,7 +212,7 @@ func TestL91AStuckDestinationOfARoute(t *testing.T) {
 }
 
 func TestL92ARouteSlowsItsSenders(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		slowly := workers(func() error { time.Sleep(time.Millisecond); return nil })
 		slowly.Lanes.MaxBatch = 16
 		s, w := open(t, db, dispatcher()), open(t, db, slowly)
@@ -227,61 +228,61 @@ func TestL92ARouteSlowsItsSenders(t *testing.T) {
 func TestL117AnOperatorRejectsAStuckCommand(t *testing.T) {
 	for view, delay := range map[string]time.Duration{jobRoute: 0, envelope.TimersView: time.Second} {
 		t.Run(view, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				s, w := open(t, db, dispatcher()), open(t, db, workers(broken))
 				entry := stuck.Entry{Store: s.Store(), Key: "a"}
 				if delay > 0 {
 					entry = stuck.Entry{Store: goferry.StoreOf(db, envelope.TimersOf("office")), Key: envelope.Slot{Opens: time.Now().Add(delay)}.Key()}
 				}
-				wantText(t, entry.RequestRejection(t.Context(), view, "given up"), "no route or timer")
+				assert.ErrorContains(t, entry.RequestRejection(t.Context(), view, "given up"), "no route or timer")
 				assign(t, s, "a", 1, delay, "stuck")
 				time.Sleep(10 * time.Minute)
-				wantErr(t, s.Discard(t.Context(), entry.Key, view, 0), goferry.ErrInvalid)
-				wantErr(t, entry.RequestRejection(t.Context(), view, "given up"), nil)
+				assert.ErrorIs(t, s.Discard(t.Context(), entry.Key, view, 0), goferry.ErrInvalid)
+				assert.NoError(t, entry.RequestRejection(t.Context(), view, "given up"))
 				time.Sleep(6 * time.Second) // The request changes the fence, as another process would.
-				equal(t, []string{results(t, s, "a"), results(t, w, "stuck")}, []string{"no1", "given up"})
-				wantErr(t, s.Health(t.Context(), time.Second), nil)
+				assert.DeepEqual(t, []string{results(t, s, "a"), results(t, w, "stuck")}, []string{"no1", "given up"})
+				assert.NoError(t, s.Health(t.Context(), time.Second))
 			})
 		})
 	}
 }
 
 func TestL118ANewRouteNeedsAStart(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		old, w := open(t, db, office()), open(t, db, workers(nil))
 		assign(t, old, "a", 1, 0, "w")
 		_, err := goferry.Open(t.Context(), db, dispatcher())
-		wantText(t, err, `the route "out" is new`)
+		assert.ErrorContains(t, err, `the route "out" is new`)
 		time.Sleep(time.Second)
 		s := open(t, db, office(goferry.Route("out", "workers", dispatch).Since(time.Unix(time.Now().Unix(), 0))))
 		assign(t, old, "a", 2, 0, "w") // A build without the route loses nothing.
 		settle(t, s)
-		equal(t, results(t, w, "w"), "2")
+		assert.DeepEqual(t, results(t, w, "w"), "2")
 		kill(s)
-		wantErr(t, old.DropView(t.Context(), jobRoute), nil)
+		assert.NoError(t, old.DropView(t.Context(), jobRoute))
 	})
 }
 
 func TestL115ATimerDoesNotRecreateADeletedKey(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		assign(t, s, "a", 1, 0, "gone")
 		assign(t, s, "a", 2, time.Minute, "gone")
 		assign(t, s, "b", 3, time.Minute, "w")
 		settle(t, s)
-		wantErr(t, errors.Join(w.Delete(t.Context(), "gone"), s.Delete(t.Context(), "b")), nil)
+		assert.NoError(t, errors.Join(w.Delete(t.Context(), "gone"), s.Delete(t.Context(), "b")))
 		time.Sleep(2 * time.Minute)
-		equal(t, []string{results(t, s, "a"), results(t, w, "w")}, []string{"yes1 no2", "3"})
-		equal(t, []string{results(t, w, "gone"), results(t, s, "b")}, slices.Repeat([]string{string(goferry.ErrDeleted)}, 2))
+		assert.DeepEqual(t, []string{results(t, s, "a"), results(t, w, "w")}, []string{"yes1 no2", "3"})
+		assert.DeepEqual(t, []string{results(t, w, "gone"), results(t, s, "b")}, slices.Repeat([]string{string(goferry.ErrDeleted)}, 2))
 	})
 }
 
 func TestInvalidRoutes(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		_, err := goferry.Open(t.Context(), db, office(goferry.Route("out", "no spaces", dispatch)))
-		wantText(t, err, "does not name")
+		assert.ErrorContains(t, err, "does not name")
 		_, err = goferry.Open(t.Context(), db, office(goferry.Route[job, job]("out", "workers", nil)))
-		wantText(t, err, "is nil")
+		assert.ErrorContains(t, err, "is nil")
 		s := open(t, db, office(goferry.Route("out", "workers", func(e goferry.Entry[job]) []jobSend {
 			if e.Key == "panics" {
 				panic("rule")
@@ -289,10 +290,10 @@ func TestInvalidRoutes(t *testing.T) {
 			return dispatch(e)
 		})))
 		_, err = goferry.Open(t.Context(), db, goferry.Define("workers", echo[int, int], func(int, int) int { return 0 }))
-		wantText(t, err, `but the commands of "workers" are int`)
+		assert.ErrorContains(t, err, `but the commands of "workers" are int`)
 		open(t, goferry.Memory(), workers(nil))
 		_, err = s.Submit(t.Context(), "panics", "0", job{})
-		wantText(t, err, "panic")
+		assert.ErrorContains(t, err, "panic")
 		unrouted := open(t, db, office()) // The rule runs after its commits.
 		for key, to := range map[string]string{"panics": "w", "empty": "", "absent": "w"} {
 			assign(t, unrouted, key, 1, 0, to)
@@ -308,39 +309,39 @@ func TestInvalidRoutes(t *testing.T) {
 }
 
 func TestRoutedServicesCloseInEitherOrder(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		db, start := slow(db, 1), time.Now()
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		assign(t, s, "a", 1, time.Hour, "w")
 		assign(t, s, "a", 2, 0, "w")
-		wantErr(t, s.Close(t.Context()), nil) // It delivers what is due.
-		equal(t, results(t, w, "w"), "2")
+		assert.NoError(t, s.Close(t.Context())) // It delivers what is due.
+		assert.DeepEqual(t, results(t, w, "w"), "2")
 		s = open(t, db, dispatcher())
-		wantErr(t, w.Close(t.Context()), nil)
+		assert.NoError(t, w.Close(t.Context()))
 		assign(t, s, "a", 3, 0, "w")
-		time.Sleep(100 * time.Millisecond)    // The delivery is postponed, because the destination may be about to open.
-		wantErr(t, s.Close(t.Context()), nil) // It waits for neither the timer nor the closed service.
+		time.Sleep(100 * time.Millisecond)      // The delivery is postponed, because the destination may be about to open.
+		assert.NoError(t, s.Close(t.Context())) // It waits for neither the timer nor the closed service.
 		atMost(t, "virtual ms", time.Since(start).Milliseconds(), 500)
 		s, w = open(t, db, dispatcher()), open(t, db, workers(nil))
 		settle(t, s)
-		equal(t, results(t, w, "w"), "2 3")
+		assert.DeepEqual(t, results(t, w, "w"), "2 3")
 	})
 }
 
 func TestASubscriptionGetsItsServiceBeforeOpenReturns(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		assign(t, open(t, db, office()), "a", 1, 0)
 		seen := make(chan *jobs, 1)
 		s := open(t, db, office(goferry.Subscription("self", func(ctx context.Context, _ goferry.Entry[job]) error {
 			seen <- goferry.ServiceOf[int, job, job](ctx)
 			return nil
 		})))
-		equal(t, <-seen == s && goferry.ServiceOf[int, job, job](t.Context()) == nil, true)
+		assert.DeepEqual(t, <-seen == s && goferry.ServiceOf[int, job, job](t.Context()) == nil, true)
 	})
 }
 
 func TestAnEntryThatARouteIgnoresCostsOnlyItsCommit(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var writes atomic.Int64
 		s := open(t, goferry.WithFaults(db, faults.New(faults.Plan{Hook: func(e faults.Event) {
 			if e.Op != faults.Read && e.Op != faults.List {
@@ -352,19 +353,19 @@ func TestAnEntryThatARouteIgnoresCostsOnlyItsCommit(t *testing.T) {
 			assign(t, s, fmt.Sprint(n%2), n, 0)
 		}
 		settle(t, s)
-		equal(t, writes.Load(), 10)
+		assert.DeepEqual(t, writes.Load(), 10)
 	})
 }
 
 // L114: a rejected command counts as the predecessor of one that comes in a later batch.
 func TestARouteContinuesAfterARejection(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := workers(broken)
 		d.Lanes.MaxBatch = 1
 		w := open(t, db, d)
 		s := open(t, db, dispatcher())
 		assign(t, s, "a", -1, 0, "w", "w", "w")
 		settle(t, s)
-		equal(t, len(historyOf(t, w, "w")), 3)
+		assert.DeepEqual(t, len(historyOf(t, w, "w")), 3)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -51,18 +52,18 @@ func TestOpenReportsMistakes(t *testing.T) {
 		d := bank()
 		spoil(&d)
 		_, err := goferry.Open(t.Context(), goferry.Memory(), d)
-		wantText(t, err, want)
+		assert.ErrorContains(t, err, want)
 	}
 	_, err := goferry.Open(t.Context(), nil, bank())
-	wantText(t, err, "db is nil")
+	assert.ErrorContains(t, err, "db is nil")
 	_, err = goferry.Open(t.Context(), goferry.Memory(), goferry.Define("s", echo[fmt.Stringer, int], func(s fmt.Stringer, _ int) fmt.Stringer { return s }))
-	wantText(t, err, "is an interface")
+	assert.ErrorContains(t, err, "is an interface")
 	named := version0(nothing)
 	named.Commands = map[string]int{"n": 0}
 	_, err = goferry.Open(t.Context(), goferry.Memory(), named)
-	wantText(t, err, "is not an interface")
+	assert.ErrorContains(t, err, "is not an interface")
 	_, err = goferry.Open(t.Context(), struct{ goferry.DB }{goferry.Memory()}, bank())
-	wantText(t, err, "Memory has no Kind")
+	assert.ErrorContains(t, err, "Memory has no Kind")
 }
 
 // unreachable is a database on which every registration fails.
@@ -84,12 +85,12 @@ func TestOpenRetries(t *testing.T) {
 	db, d := &unreachable{}, bank()
 	d.Retry = schedule.Recurs(2)
 	_, err := goferry.Open(t.Context(), db, d)
-	wantErr(t, err, errBroken)
-	equal(t, db.attempts, 3)
+	assert.ErrorIs(t, err, errBroken)
+	assert.DeepEqual(t, db.attempts, 3)
 }
 
 func TestCloseDrains(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var s *Bank
 		s = open(t, slow(db, 1), bank(goferry.Subscription("bonus", func(ctx context.Context, e Entry) (err error) {
 			if e.Key == "bob" {
@@ -101,47 +102,47 @@ func TestCloseDrains(t *testing.T) {
 		var caller sync.WaitGroup
 		caller.Go(func() { submit(t, s, "alice", 2, Transfer{"bob", 4}, nil) })
 		synctest.Wait()
-		wantErr(t, s.Close(t.Context()), nil)
+		assert.NoError(t, s.Close(t.Context()))
 		caller.Wait()
 		wantState(t, s, "bob", 4)
 		wantState(t, s, "carol", 1)
 		submit(t, s, "alice", 3, Deposit{1}, ferry.ErrClosed)
-		wantErr(t, s.Live(), ferry.ErrClosed)
+		assert.ErrorIs(t, s.Live(), ferry.ErrClosed)
 	})
 }
 
 func TestHungSubscription(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		release := make(chan error)
 		defer close(release)
 		s := open(t, db, bank(goferry.Subscription("hung", func(context.Context, Entry) error { return <-release })))
 		submit(t, s, "alice", 1, Deposit{1}, nil)
 		time.Sleep(3 * time.Minute)
-		wantText(t, s.Live(), `"hung"`)
+		assert.ErrorContains(t, s.Live(), `"hung"`)
 		var seen recorder
 		settle(t, open(t, db, bank(goferry.Subscription("hung", seen.handle))))
 		seen.want(t, "alice", 1)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		wantErr(t, s.Close(ctx), context.DeadlineExceeded)
+		assert.ErrorIs(t, s.Close(ctx), context.DeadlineExceeded)
 	})
 }
 
 func TestOutageFailsHealthButNotLiveness(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		f := faults.New(faults.Plan{})
 		s := open(t, goferry.WithFaults(db, f), bank())
-		wantErr(t, s.Live(), nil)
-		wantErr(t, s.Health(t.Context(), time.Minute), nil)
+		assert.NoError(t, s.Live())
+		assert.NoError(t, s.Health(t.Context(), time.Minute))
 		f.Break()
 		submit(t, s, "alice", 1, Deposit{1}, faults.ErrDown)
-		wantErr(t, s.Live(), nil)
-		wantErr(t, s.Health(t.Context(), time.Minute), faults.ErrDown)
+		assert.NoError(t, s.Live())
+		assert.ErrorIs(t, s.Health(t.Context(), time.Minute), faults.ErrDown)
 	})
 }
 
 func TestCloseDuringAnOutage(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		f := faults.New(faults.Plan{})
 		s := open(t, goferry.WithFaults(slow(db, 1), f), bank())
 		submit(t, s, "alice", 1, Deposit{10}, nil)
@@ -152,7 +153,7 @@ func TestCloseDuringAnOutage(t *testing.T) {
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
-		wantErr(t, s.Close(ctx), nil)
+		assert.NoError(t, s.Close(ctx))
 		caller.Wait()
 
 		// Every call takes a millisecond, so the first read ends before the service can deliver the transfer.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type hall struct {
@@ -30,7 +31,7 @@ func describeHall(h hall, owner string) ([]string, error) {
 // L143: whatever happens to memory that evolve has put into a state, or has kept a reference to, the next
 // command sees the state as it was committed. That includes changes while the commit is under way.
 func TestSharedMemoryCannotChangeACommittedState(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var spoil atomic.Pointer[func()]
 
 		evolve := func(h hall, _ string) hall {
@@ -53,7 +54,7 @@ func TestSharedMemoryCannotChangeACommittedState(t *testing.T) {
 			duringCommit.Store(n%2 == 1)
 
 			result := submit(t, s, "k", n, "", nil)
-			equal(t, result.Events, []string{fmt.Sprint(n, map[string]int{"a": 1}, 2, "ann")})
+			assert.DeepEqual(t, result.Events, []string{fmt.Sprint(n, map[string]int{"a": 1}, 2, "ann")})
 
 			(*spoil.Load())()
 		}
@@ -63,7 +64,7 @@ func TestSharedMemoryCannotChangeACommittedState(t *testing.T) {
 // A state that an attempt has modified in place is not used again after its commit has failed, and
 // neither is one that another process has replaced.
 func TestCachedStatesWithFaultsAndAnotherWriter(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		count := func(m map[string]int, _ int) ([]int, error) { return []int{m["count"]}, nil }
 		evolve := func(m map[string]int, _ int) map[string]int {
 			if m == nil {
@@ -86,8 +87,8 @@ func TestCachedStatesWithFaultsAndAnotherWriter(t *testing.T) {
 				s = other
 			}
 
-			equal(t, submit(t, s, "k", n, 0, nil).Events, []int{n})
-			equal(t, submit(t, s, "k", n/2, 0, nil).Events, []int{n / 2})
+			assert.DeepEqual(t, submit(t, s, "k", n, 0, nil).Events, []int{n})
+			assert.DeepEqual(t, submit(t, s, "k", n/2, 0, nil).Events, []int{n / 2})
 		}
 	})
 }

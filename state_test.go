@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/schedule"
 )
@@ -43,12 +44,12 @@ func fill(t *testing.T, store envelope.Store, n, event int) {
 		log = log.Append("old-"+strconv.Itoa(i), entry, head)
 	}
 	_, err := store.Commit(t.Context(), "k", envelope.Log{}, log)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 }
 
 // L77.
 func TestTwoBuildsEvolveEachEventOnce(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var evolved atomic.Int64
 		count := func() { evolved.Add(1) }
 		older, newer := open(t, db, version0(count)), open(t, db, version1(count))
@@ -61,13 +62,13 @@ func TestTwoBuildsEvolveEachEventOnce(t *testing.T) {
 		}
 		wantState(t, older, "k", 21)
 		wantState(t, newer, "k", Total{21})
-		equal(t, evolved.Load(), 2*21+1) // The older build has tried one command on a cached head, before it knew of the other.
+		assert.DeepEqual(t, evolved.Load(), 2*21+1) // The older build has tried one command on a cached head, before it knew of the other.
 	})
 }
 
 // The rebuild takes several batch timeouts, while the old build writes and readers wait.
 func TestLongRebuild(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		n := *rebuildEntries
 		var evolved atomic.Int64
 		d := version1(func() {
@@ -90,7 +91,7 @@ func TestLongRebuild(t *testing.T) {
 		_, err := schedule.Retry(t.Context(), schedule.Recurs(8), func(ctx context.Context) (goferry.Result[int], error) {
 			return newer.Submit(ctx, "k", "new", 0)
 		})
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		callers.Wait()
 		wantState(t, open(t, db, d), "k", Total{n})
 		if got := int(evolved.Load()); got > n+20 {
@@ -100,7 +101,7 @@ func TestLongRebuild(t *testing.T) {
 }
 
 func TestReadsDoNotRepeatARebuild(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		n, evolved := *rebuildEntries, 0
 		older, newer := open(t, db, version0(nothing)), open(t, db, version1(func() { evolved++ }))
 		fill(t, older.Store(), n, 1)
@@ -109,18 +110,18 @@ func TestReadsDoNotRepeatARebuild(t *testing.T) {
 			wantState(t, newer, "k", Total{n})
 			wantState(t, newer, "k", Total{n})
 		}
-		equal(t, evolved, n+3)
+		assert.DeepEqual(t, evolved, n+3)
 	})
 }
 
 // L77.
 func TestRebuildOfARecreatedKey(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, version1(nothing))
 		for event := range 2 {
 			fill(t, s.Store(), 300, event)
 			wantState(t, s, "k", Total{300 * event})
-			wantErr(t, s.Purge(t.Context(), "k"), nil)
+			assert.NoError(t, s.Purge(t.Context(), "k"))
 			time.Sleep(time.Millisecond)
 		}
 	})
@@ -128,7 +129,7 @@ func TestRebuildOfARecreatedKey(t *testing.T) {
 
 // L77.
 func TestTrimmedLogsNeedMigrate(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, d := open(t, db, version0(nothing)), version1(nothing)
 		fill(t, older.Store(), 5, 1)
 		trim(t, older, "k", 2)
@@ -150,13 +151,13 @@ func TestTrimmedLogsNeedMigrate(t *testing.T) {
 
 // L77.
 func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		forgetful := version1(nothing)
 		forgetful.Version = 0
 		s := open(t, db, forgetful)
 		fill(t, s.Store(), 1, 1)
 		_, _, err := s.State(t.Context(), "k")
-		wantText(t, err, "raise Definition.Version")
+		assert.ErrorContains(t, err, "raise Definition.Version")
 
 		older := open(t, db, bank())
 		submit(t, older, "a", 1, Transfer{"b", 0}, nil)
@@ -170,7 +171,7 @@ func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
 
 // L77: the previous state serves only the version that wrote it, and a failing Migrate gives no state.
 func TestAThirdVersion(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		submit(t, open(t, db, version0(nothing)), "k", 1, 1, nil)
 		second := open(t, db, version1(nothing))
 		submit(t, second, "k", 2, 1, nil)
@@ -184,22 +185,22 @@ func TestAThirdVersion(t *testing.T) {
 			func(int, []byte) (int, error) { panic(errBroken) },
 		} {
 			_, _, err := open(t, db, d).State(t.Context(), "k")
-			wantText(t, err, "broken")
+			assert.ErrorContains(t, err, "broken")
 		}
 	})
 }
 
 func TestForeignLogsAreNotServices(t *testing.T) {
-	bubble(t, func(t *testing.T, _ goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db := newKinds()
 		_, _, err := db["bank"].CommitLog(t.Context(), "k", 0, []byte("{}"), []durable.StoredEntry{{ID: "1", Body: []byte("{}")}})
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		s := open(t, db, bank())
 		submit(t, s, "k", 2, Deposit{1}, envelope.ErrForeign)
 		_, _, err = db["bank"].CommitLog(t.Context(), "junk", 0, []byte("junk"), []durable.StoredEntry{{ID: "1", Body: []byte("{}")}})
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		for _, err := range s.Keys(t.Context()) { // They exist, although they cannot be read.
-			wantErr(t, err, nil)
+			assert.NoError(t, err)
 		}
 	})
 }

@@ -13,23 +13,24 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // L73.
 func TestAnIDKeepsItsAnswer(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
 		rejected := submit(t, s, "alice", "w", Withdraw{5}, ErrFunds)
 		accepted := submit(t, s, "alice", "d", Deposit{100}, nil)
-		wantErr(t, s.Close(t.Context()), nil)
+		assert.NoError(t, s.Close(t.Context()))
 		time.Sleep(time.Hour)
 
 		s = open(t, db, bank())
-		equal(t, submit(t, s, "alice", "w", Withdraw{5}, ErrFunds), rejected)
-		equal(t, submit(t, s, "alice", "d", Deposit{100}, nil), accepted)
+		assert.DeepEqual(t, submit(t, s, "alice", "w", Withdraw{5}, ErrFunds), rejected)
+		assert.DeepEqual(t, submit(t, s, "alice", "d", Deposit{100}, nil), accepted)
 		_, err := s.Submit(t.Context(), "alice", "w", Withdraw{5})
-		wantText(t, err, "insufficient funds: 5 short")
-		equal(t, failure.IsPermanent(err), true)
+		assert.ErrorContains(t, err, "insufficient funds: 5 short")
+		assert.DeepEqual(t, failure.IsPermanent(err), true)
 		trim(t, s, "alice", 1)
 		submit(t, s, "alice", "w", Withdraw{5}, goferry.ErrTrimmed)
 		wantState(t, s, "alice", 100)
@@ -48,7 +49,7 @@ func inOneBatch(calls ...func()) {
 
 // L74.
 func TestMismatch(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
 		d.Lanes.Linger = time.Second
 		s := open(t, db, d)
@@ -66,7 +67,7 @@ func TestMismatch(t *testing.T) {
 
 // L74.
 func TestANewFieldIsNoMismatch(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type noted struct {
 			Note  string
 			Cents int
@@ -74,7 +75,7 @@ func TestANewFieldIsNoMismatch(t *testing.T) {
 		d := bankWith(func(balance int, c Command) ([]Event, error) { return decide(balance, Deposit{c.(noted).Cents}) })
 		d.Commands["deposit"] = noted{}
 		older, newer := open(t, db, bank()), open(t, db, d)
-		same := func(a, b goferry.Result[Event]) { b.Command = a.Command; equal(t, a, b) } // Each build has its own command type.
+		same := func(a, b goferry.Result[Event]) { b.Command = a.Command; assert.DeepEqual(t, a, b) } // Each build has its own command type.
 		same(submit(t, older, "k", 1, Deposit{1}, nil), submit(t, newer, "k", 1, noted{"", 1}, nil))
 		same(submit(t, newer, "k", 2, noted{"x", 2}, nil), submit(t, older, "k", 2, Deposit{2}, nil))
 		submit(t, newer, "k", 1, noted{"x", 1}, goferry.ErrMismatch)
@@ -84,7 +85,7 @@ func TestANewFieldIsNoMismatch(t *testing.T) {
 
 // L75.
 func TestInvalidRequests(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
 		for _, bad := range []string{"", strings.Repeat("x", 1001), "a\x00", "\xff"} {
 			submit(t, s, bad, 1, Deposit{1}, goferry.ErrInvalid)
@@ -94,8 +95,8 @@ func TestInvalidRequests(t *testing.T) {
 		submit(t, s, "alice", "goferry:1", Deposit{1}, goferry.ErrInvalid)
 		for _, unregistered := range []Command{nil, &Deposit{1}, 7} {
 			_, err := s.Submit(t.Context(), "alice", "1", unregistered)
-			wantText(t, err, "is not in Definition.Commands")
-			equal(t, failure.IsNotWritten(err) && failure.IsPermanent(err), true)
+			assert.ErrorContains(t, err, "is not in Definition.Commands")
+			assert.DeepEqual(t, failure.IsNotWritten(err) && failure.IsPermanent(err), true)
 		}
 		d := bank()
 		delete(d.Events, "sent")
@@ -130,7 +131,7 @@ func tally() goferry.Definition[map[string]float64, string, string] {
 
 // L79.
 func TestFailuresSpareTheirNeighbours(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tally()
 		d.Lanes.Linger = time.Second
 		retried := faults.New(faults.Plan{Commit: faults.Mix{Throttle: faults.Rate{N: 1, M: 2}}})
@@ -140,8 +141,8 @@ func TestFailuresSpareTheirNeighbours(t *testing.T) {
 				func() { submit(t, s, "k", "before "+word, "ok", nil) },
 				func() {
 					_, err := s.Submit(t.Context(), "k", word, word)
-					wantText(t, err, word)
-					equal(t, failure.IsNotWritten(err), true)
+					assert.ErrorContains(t, err, word)
+					assert.DeepEqual(t, failure.IsNotWritten(err), true)
 				},
 				func() { submit(t, s, "k", "after "+word, "ok", nil) },
 			)
@@ -152,7 +153,7 @@ func TestFailuresSpareTheirNeighbours(t *testing.T) {
 }
 
 func TestUnencodableStatesFailOnlyTheirCommands(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tally()
 		d.Lanes.Linger = time.Second
 		s := open(t, db, d)
@@ -168,7 +169,7 @@ func TestUnencodableStatesFailOnlyTheirCommands(t *testing.T) {
 }
 
 func TestDecideFailsAfterALateWrite(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var next error
 		late := faults.New(faults.Plan{Commit: faults.Mix{Late: faults.Rate{P: 1}}, LateBy: -1})
 		s := open(t, goferry.WithFaults(db, late), bankWith(func(int, Command) (_ []Event, err error) {
@@ -176,8 +177,8 @@ func TestDecideFailsAfterALateWrite(t *testing.T) {
 			return []Event{Posted{1}}, err
 		}))
 		_, err := s.Submit(t.Context(), "k", "1", Deposit{1})
-		wantErr(t, err, errBroken)
-		equal(t, failure.IsNotWritten(err), false)
+		assert.ErrorIs(t, err, errBroken)
+		assert.DeepEqual(t, failure.IsNotWritten(err), false)
 		late.Land()
 		wantState(t, s, "k", 1)
 	})
@@ -185,11 +186,11 @@ func TestDecideFailsAfterALateWrite(t *testing.T) {
 
 // L79.
 func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, goferry.Define("alias", echo, func(_, event []int) []int { event[0]++; return event }))
 		command := []int{1}
-		equal(t, submit(t, s, "k", 1, command, nil).Events, [][]int{{1}})
-		equal(t, command, []int{1})
+		assert.DeepEqual(t, submit(t, s, "k", 1, command, nil).Events, [][]int{{1}})
+		assert.DeepEqual(t, command, []int{1})
 		wantState(t, s, "k", []int{2})
 	})
 }
@@ -203,12 +204,12 @@ func TestDecideCannotChangeABigInt(t *testing.T) {
 		}
 		return []int64{cents}, nil
 	}
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, goferry.Define("big", decide, func(_ account, cents int64) account { return account{big.NewInt(cents)} }))
 		_, err := s.Submit(t.Context(), "k", "1", 5)
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		_, err = s.Submit(t.Context(), "k", "2", -7)
-		wantErr(t, err, ErrFunds)
+		assert.ErrorIs(t, err, ErrFunds)
 		if got, _, err := s.State(t.Context(), "k"); err != nil || got.Cents.Int64() != 5 {
 			t.Errorf("got %v, %v, want 5", got.Cents, err)
 		}
@@ -217,15 +218,15 @@ func TestDecideCannotChangeABigInt(t *testing.T) {
 
 // L105: a wrong offset is a certain failure only once the write of an earlier attempt cannot arrive.
 func TestWrongOffsetAfterALateWrite(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		other := open(t, db, bank())
 		hooked, schedule := beforeRead(db)
 		late := faults.New(faults.Plan{Commit: faults.Mix{Late: faults.Rate{P: 1}}, LateBy: -1})
 		schedule(2, func() { submit(t, other, "k", "other", Deposit{2}, nil) })
 		request := goferry.Request[Command]{Key: "k", ID: "1", Command: Deposit{1}, ExpectedOffset: new(int64(0))}
 		_, err := open(t, goferry.WithFaults(hooked, late), bank()).SubmitRequest(t.Context(), request)
-		wantErr(t, err, goferry.ErrWrongOffset)
-		equal(t, failure.IsNotWritten(err), true)
+		assert.ErrorIs(t, err, goferry.ErrWrongOffset)
+		assert.DeepEqual(t, failure.IsNotWritten(err), true)
 		late.Land()
 		wantState(t, other, "k", 2)
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // beforeRead returns db, and a function that schedules do to run before the nth read of "k" from then.
@@ -26,7 +27,7 @@ func beforeRead(db goferry.DB) (_ goferry.DB, schedule func(n int64, do func()))
 
 // L77: each build can still use a key that the other wrote and it trimmed, and so can the other.
 func TestTrimStoresTheRebuiltState(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, newer := open(t, db, version0(nothing)), open(t, db, version1(nothing))
 		fill(t, older.Store(), 5, 1)
 		for range 3 {
@@ -35,8 +36,8 @@ func TestTrimStoresTheRebuiltState(t *testing.T) {
 			wantState(t, older, "k", 5)
 		}
 		entries, err := older.History(t.Context(), "k", 0, 10)
-		wantErr(t, err, nil)
-		equal(t, entries, []goferry.Entry[int]{{Key: "k", ID: "goferry:state:1:5", Offset: 5, Time: entries[0].Time, Events: []int{}}})
+		assert.NoError(t, err)
+		assert.DeepEqual(t, entries, []goferry.Entry[int]{{Key: "k", ID: "goferry:state:1:5", Offset: 5, Time: entries[0].Time, Events: []int{}}})
 
 		submit(t, newer, "k", 1, 1, nil)
 		trim(t, older, "k", goferry.End) // After a rollback.
@@ -47,7 +48,7 @@ func TestTrimStoresTheRebuiltState(t *testing.T) {
 
 // L77: Migrate may know less than the events do.
 func TestTrimPrefersARebuildToMigrate(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := version1(nothing)
 		d.Migrate = func(int, []byte) (Total, error) { return Total{}, nil }
 		s := open(t, db, d)
@@ -59,24 +60,24 @@ func TestTrimPrefersARebuildToMigrate(t *testing.T) {
 
 // L77.
 func TestTrimKeepsTheEntriesOfAnUnreadableState(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, forgetful := open(t, db, version0(nothing)), version1(nothing)
 		forgetful.Version = 0
 		fill(t, older.Store(), 5, 1)
 		first, err := open(t, db, forgetful).Trim(t.Context(), "k", goferry.End)
-		wantErr(t, err, backends.ErrUndecodable)
-		equal(t, first, 0)
+		assert.ErrorIs(t, err, backends.ErrUndecodable)
+		assert.DeepEqual(t, first, 0)
 
 		trim(t, older, "k", 1)
 		first, err = open(t, db, version1(nothing)).Trim(t.Context(), "k", goferry.End)
-		wantErr(t, err, goferry.ErrVersion)
-		equal(t, first, 1)
+		assert.ErrorIs(t, err, goferry.ErrVersion)
+		assert.DeepEqual(t, first, 1)
 	})
 }
 
 // L77: the old build writes after the new one has stored its state, and before it deletes entries.
 func TestTrimBesideAnOlderBuild(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, d := open(t, db, version0(nothing)), version1(nothing)
 		d.Lanes.Observer.BatchEnded = func(context.Context, ferry.Batch, error) {
 			for id := range 3 {
@@ -92,13 +93,13 @@ func TestTrimBesideAnOlderBuild(t *testing.T) {
 
 // L77: a build trims a deleted key without storing a state, and another build then uses the key again.
 func TestTrimOfADeletedKey(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
 		d.Version = 1
 		older, newer := open(t, db, bank()), open(t, db, d)
 		submit(t, older, "k", 0, Deposit{1}, nil)
 		settle(t, older)
-		wantErr(t, older.Delete(t.Context(), "k"), nil)
+		assert.NoError(t, older.Delete(t.Context(), "k"))
 		submit(t, older, "k", 1, Withdraw{1}, ErrFunds)
 		submit(t, older, "k", 2, Withdraw{1}, ErrFunds)
 		trim(t, newer, "k", goferry.End)
@@ -109,7 +110,7 @@ func TestTrimOfADeletedKey(t *testing.T) {
 
 // L77: a rebuild must not return the state of only those entries that it found.
 func TestRebuildDuringATrim(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := version1(nothing)
 		d.Migrate = func(_ int, state []byte) (total Total, err error) {
 			err = json.Unmarshal(state, &total.Sum)
@@ -125,13 +126,13 @@ func TestRebuildDuringATrim(t *testing.T) {
 
 // L77: a short page would tell the caller that it has reached the end.
 func TestHistoryDuringATrim(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		hooked, schedule := beforeRead(db)
 		trimmer, reader := open(t, db, version0(nothing)), open(t, hooked, version0(nothing))
 		fill(t, trimmer.Store(), 10, 1)
 		schedule(2, func() { trim(t, trimmer, "k", 3) })
 		page, err := reader.History(t.Context(), "k", 0, 4)
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		if len(page) != 4 || page[0].Offset != 3 {
 			t.Errorf("got %v, want the entries 3 to 6", page)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type lowercase string
@@ -46,24 +47,24 @@ func seesStored[T any](t *testing.T, value T) {
 	t.Helper()
 	var want T
 	data, err := json.Marshal(value)
-	wantErr(t, err, nil)
-	wantErr(t, json.Unmarshal(data, &want), nil)
+	assert.NoError(t, err)
+	assert.NoError(t, json.Unmarshal(data, &want))
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, goferry.Memory(), goferry.Define("last", func(_ string, command T) ([]T, error) {
-			equal(t, command, want)
+			assert.DeepEqual(t, command, want)
 			return []T{value}, nil
 		}, func(_ string, event T) string { return fmt.Sprint(event) }))
-		equal(t, submit(t, s, "k", 1, value, nil).Events, []T{want})
+		assert.DeepEqual(t, submit(t, s, "k", 1, value, nil).Events, []T{want})
 		wantState(t, s, "k", fmt.Sprint(want))
 	})
 }
 
 func TestEventsHaveTheReadersTypes(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type renamed Posted
 		d := bank()
 		d.Events["posted"] = renamed{}
 		submit(t, open(t, db, bank()), "k", 1, Deposit{1}, nil)
-		equal(t, submit(t, open(t, db, d), "k", 1, Deposit{1}, nil).Events, []Event{renamed{1}})
+		assert.DeepEqual(t, submit(t, open(t, db, d), "k", 1, Deposit{1}, nil).Events, []Event{renamed{1}})
 	})
 }

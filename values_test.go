@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
@@ -59,19 +60,19 @@ func nesting() goferry.Definition[raw, nest, nest] {
 func wantPlainJSON(t *testing.T, store envelope.Store, key string) {
 	t.Helper()
 	log, err := store.Read(t.Context(), key)
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 	head, _ := envelope.Codecs().States.Encode(log.State)
-	equal(t, json.Valid(head), true)
+	assert.DeepEqual(t, json.Valid(head), true)
 	for row, err := range store.Entries(t.Context(), key, 0, log.Len) {
-		wantErr(t, err, nil)
+		assert.NoError(t, err)
 		entry, _ := envelope.Codecs().Entries.Encode(row.Entry)
-		equal(t, json.Valid(entry), true)
+		assert.DeepEqual(t, json.Valid(entry), true)
 	}
 }
 
 // L78: each limit is exactly what the envelope leaves of the depth that encoding/json decodes.
 func TestNestingLimits(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, nesting())
 		for place, most := range map[string]int{"state": 9999, "command": 9998, "event": 9997, "message": 9996, "compensation": 9995} {
 			command := func(depth int) nest {
@@ -81,8 +82,8 @@ func TestNestingLimits(t *testing.T) {
 				return nest{Place: place, Depth: depth}
 			}
 			_, err := s.Submit(t.Context(), place, "1", command(most+1))
-			wantErr(t, err, goferry.ErrInvalid)
-			wantText(t, err, fmt.Sprintf("nested more than %d levels", most))
+			assert.ErrorIs(t, err, goferry.ErrInvalid)
+			assert.ErrorContains(t, err, fmt.Sprintf("nested more than %d levels", most))
 			submit(t, s, place, 1, command(10_001), goferry.ErrInvalid)
 			submit(t, s, place, 1, command(most), nil)
 			settle(t, s)
@@ -96,12 +97,12 @@ func TestNestingLimits(t *testing.T) {
 func store(t *testing.T, logs envelope.Store, key string, entry envelope.Entry, state envelope.JSON) {
 	t.Helper()
 	_, err := logs.Commit(t.Context(), key, envelope.Log{}, envelope.Log{}.Append("old", &entry, envelope.Head{State: state}))
-	wantErr(t, err, nil)
+	assert.NoError(t, err)
 }
 
 // L78.
 func TestTooDeepEntriesOfEarlierBuildsAreRead(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, nesting())
 		deep := envelope.Value{Data: envelope.JSON(`{"Raw":` + string(nested(9999)) + `}`)}
 		entry := envelope.Entry{Command: deep, Events: []envelope.Value{deep}, Messages: []envelope.Message{{To: "other", Command: deep}}}
@@ -113,7 +114,7 @@ func TestTooDeepEntriesOfEarlierBuildsAreRead(t *testing.T) {
 			if err != nil || len(entries) != 1 {
 				t.Fatalf("%s: got %d entries, %v, want 1", key, len(entries), err)
 			}
-			equal(t, entries[0].Events, want)
+			assert.DeepEqual(t, entries[0].Events, want)
 		}
 		submit(t, s, "k", 1, nest{Place: "state", Depth: 1}, nil)
 	})
@@ -149,7 +150,7 @@ func tickets() goferry.Definition[ticket, string, string] {
 
 // L78.
 func TestUnreadableStatesAreNotStored(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tickets()
 		d.Lanes.Linger = time.Second
 		s := open(t, db, d)
@@ -168,7 +169,7 @@ func TestUnreadableStatesAreNotStored(t *testing.T) {
 
 // L78.
 func TestUnreadableStatesOfEarlierBuildsAreRebuilt(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, note := open(t, db, tickets()), envelope.Entry{Events: []envelope.Value{{Data: `"note"`}}}
 		store(t, s.Store(), "k", note, `{"Phase":"unknown","Notes":1}`)
 		wantState(t, s, "k", ticket{0, 1})
@@ -182,7 +183,7 @@ func TestUnreadableStatesOfEarlierBuildsAreRebuilt(t *testing.T) {
 
 // L78.
 func TestUnreadableCommandsAndEventsAreNotStored(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var event, message, compensation phase
 		d := goferry.Define("phases", func(int, phase) ([]phase, error) { return []phase{event}, nil }, func(n int, _ phase) int { return n + 1 })
 		d.Messages = func(string, phase) []goferry.Message[phase, phase] {
@@ -199,7 +200,7 @@ func TestUnreadableCommandsAndEventsAreNotStored(t *testing.T) {
 
 // L78.
 func TestCyclicValuesAreRefused(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type object = map[string]any
 		s := open(t, db, goferry.Define("cycles", echo, func(_, e object) object { e["self"] = e; return e }))
 		cycle := object{}
@@ -215,7 +216,7 @@ func concatenation() goferry.Definition[string, string, string] {
 
 // L78: the JSON of a string has two more bytes than its text.
 func TestSizeLimits(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		for key, set := range map[string]func(*goferry.Definition[string, string, string]){
 			"command": func(d *goferry.Definition[string, string, string]) { d.MaxCommandBytes = 10 },
 			"state":   func(d *goferry.Definition[string, string, string]) { d.MaxStateBytes = 10 },
@@ -227,9 +228,9 @@ func TestSizeLimits(t *testing.T) {
 			s := open(t, db, d)
 			for _, size := range []int{9, 1 << 16} {
 				_, err := s.Submit(t.Context(), key, "1", strings.Repeat("x", size))
-				wantErr(t, err, goferry.ErrTooLarge)
-				wantErr(t, err, goferry.ErrInvalid)
-				equal(t, failure.IsNotWritten(err) && failure.IsPermanent(err), true)
+				assert.ErrorIs(t, err, goferry.ErrTooLarge)
+				assert.ErrorIs(t, err, goferry.ErrInvalid)
+				assert.DeepEqual(t, failure.IsNotWritten(err) && failure.IsPermanent(err), true)
 			}
 			submit(t, s, key, 1, "12345678", nil)
 		}
@@ -249,7 +250,7 @@ func (e encodings) MarshalJSON() ([]byte, error) { e.n.Add(1); return []byte("0"
 func (*encodings) UnmarshalJSON([]byte) error    { return nil }
 
 func TestOversizedCommandsAreNotEncoded(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type command struct {
 			Count encodings
 			Text  string
@@ -258,12 +259,12 @@ func TestOversizedCommandsAreNotEncoded(t *testing.T) {
 		d.MaxCommandBytes = 100
 		var n atomic.Int64
 		submit(t, open(t, db, d), "k", 1, command{encodings{&n}, strings.Repeat("x", 1000)}, goferry.ErrTooLarge)
-		equal(t, n.Load(), 0)
+		assert.DeepEqual(t, n.Load(), 0)
 	})
 }
 
 func TestMaxWeightBoundsBatches(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var commits atomic.Int64
 		counting := faults.New(faults.Plan{Hook: func(e faults.Event) {
 			if e.Op == faults.Commit {
@@ -278,7 +279,7 @@ func TestMaxWeightBoundsBatches(t *testing.T) {
 			calls = append(calls, func() { submit(t, s, "k", id, "abc", nil) })
 		}
 		inOneBatch(calls...)
-		equal(t, commits.Load(), 3)
+		assert.DeepEqual(t, commits.Load(), 3)
 
 		heavy := envelope.Message{To: "receiver", Command: envelope.Value{Data: `"heavier than a batch"`}}
 		d.Messages = func(string, string) []goferry.Message[string, string] { return nil }
@@ -320,7 +321,7 @@ func TestStateDoesNotDependOnBatching(t *testing.T) {
 	} {
 		var want lossy
 		data, _ := json.Marshal(evolve(want))
-		wantErr(t, json.Unmarshal(data, &want), nil)
+		assert.NoError(t, json.Unmarshal(data, &want))
 		sameState(t, want, evolve)
 	}
 }
@@ -349,7 +350,7 @@ func sameState[S any](t *testing.T, want S, evolve func(S) S) {
 
 // The map is the same one after each entry of a batch only if the state was not decoded again.
 func TestPreservedStatesAreNotReencoded(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type state struct {
 			Times map[int][]time.Time `json:",omitempty"`
 			Notes map[string]any
@@ -365,6 +366,6 @@ func TestPreservedStatesAreNotReencoded(t *testing.T) {
 		d.Lanes.Linger = time.Second
 		s := open(t, db, d)
 		inOneBatch(func() { submit(t, s, "k", 1, 1, nil) }, func() { submit(t, s, "k", 2, 2, nil) })
-		equal(t, len(maps), 1)
+		assert.DeepEqual(t, len(maps), 1)
 	})
 }

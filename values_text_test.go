@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 )
 
@@ -26,7 +27,7 @@ func byInitials() goferry.Definition[map[string]int, Transfer, Transfer] {
 
 // L78.
 func TestAStateWithInvalidTextIsNotStored(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := byInitials()
 		d.Lanes.Linger = time.Second
 		s := open(t, db, d)
@@ -48,7 +49,7 @@ func TestAWindowWithInvalidTextIsNotStored(t *testing.T) {
 	decide := func(_ window, id []byte) ([][]byte, error) { return [][]byte{id}, nil }
 	d := goferry.Define("window", decide, func(w window, id []byte) window { return w.Add(string(id), len(w.IDs()), 9) })
 
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, d)
 		submit(t, s, "k", 1, []byte("caf\xe9"), goferry.ErrInvalid)
 		submit(t, s, "k", 2, []byte("caf\xe9"), goferry.ErrInvalid)
@@ -63,13 +64,13 @@ func TestAWindowWithInvalidTextIsNotStored(t *testing.T) {
 }
 
 func TestAnUndecodableStateIsReportedWithoutItsKeys(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, byInitials())
 		store(t, s.Store(), "k", envelope.Entry{}, `{"ann@example.com":"100"}`)
 
 		_, err := s.Submit(t.Context(), "k", "1", Transfer{"Bob", 1})
 
-		wantErr(t, err, backends.ErrUndecodable)
+		assert.ErrorIs(t, err, backends.ErrUndecodable)
 		if strings.Contains(err.Error(), "ann@") {
 			t.Errorf("got %v, want no key of the map", err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/projected"
 )
@@ -70,7 +71,7 @@ func crashed(t *testing.T, db goferry.DB, d goferry.Definition[int, Command, Eve
 }
 
 func TestL90HangingKeysDoNotDelayASubscription(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen recorder
 		s := open(t, db, bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
 			if !strings.HasPrefix(e.Key, "healthy") {
@@ -87,7 +88,7 @@ func TestL90HangingKeysDoNotDelayASubscription(t *testing.T) {
 }
 
 func TestL90BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		const keys, rate = 600, 20
 		deposit(t, []*Bank{open(t, db, bank())}, keys, 1)
 		var seen recorder
@@ -97,7 +98,7 @@ func TestL90BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
 			return seen.handle(ctx, e)
 		}))
 		d.Instrument = func(p goferry.Pipeline) (func() error, error) {
-			equal(t, p.Sweepers["mail"].Rate, 0) // The default applies.
+			assert.DeepEqual(t, p.Sweepers["mail"].Rate, 0) // The default applies.
 			p.Sweepers["mail"].Rate = rate
 			return nil, nil
 		}
@@ -121,12 +122,12 @@ func TestL90BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
 		}
 		atMost(t, "late commits of 40", late, 25)
 		settle(t, s)
-		equal(t, handled.Load(), keys+1+commits)
+		assert.DeepEqual(t, handled.Load(), keys+1+commits)
 	})
 }
 
 func TestL90FailingViewBacksOff(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		const keys = 500
 		deposit(t, []*Bank{open(t, db, bank())}, keys, 1)
 		var fixed atomic.Bool
@@ -152,14 +153,14 @@ func TestL90FailingViewBacksOff(t *testing.T) {
 
 		fixed.Store(true) // The first success ends the backoff of the view.
 		time.Sleep(10 * time.Second)
-		wantErr(t, s.Health(t.Context(), 0), nil)
+		assert.NoError(t, s.Health(t.Context(), 0))
 	})
 }
 
 func TestShortRunsFinishWhatACrashLeft(t *testing.T) {
 	for name, subscribed := range map[string]bool{"message": false, "subscription": true} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				var seen recorder
 				d := bank()
 				if subscribed {
@@ -169,7 +170,7 @@ func TestShortRunsFinishWhatACrashLeft(t *testing.T) {
 				time.Sleep(time.Minute)
 				began, s := time.Now(), open(t, slow(db, 1), d)
 				wantState(t, s, "b", 0)
-				wantErr(t, s.Close(t.Context()), nil)
+				assert.NoError(t, s.Close(t.Context()))
 				wantState(t, s, "b", 2)
 				if subscribed {
 					seen.want(t, "a", 2)
@@ -182,18 +183,18 @@ func TestShortRunsFinishWhatACrashLeft(t *testing.T) {
 }
 
 func TestCloseFinishesALongBacklogOnASlowStore(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen recorder
 		d := bank(goferry.Subscription("mail", seen.handle))
 		crashed(t, db, d, "a", slices.Repeat([]Command{Deposit{1}}, 100)...)
 		slowly := faults.Mix{Latency: faults.Latency{Min: 250 * time.Millisecond, Max: 250 * time.Millisecond}}
-		wantErr(t, open(t, goferry.WithFaults(db, faults.New(faults.Plan{Read: slowly})), d).Close(t.Context()), nil)
+		assert.NoError(t, open(t, goferry.WithFaults(db, faults.New(faults.Plan{Read: slowly})), d).Close(t.Context()))
 		seen.want(t, "a", 100)
 	})
 }
 
 func TestCloseWaitsNeitherForOtherProcessesNorForBlockedKeys(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		seen := recorder{takes: 20 * time.Second}
 		d := bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
 			if e.Key == "blocked" {
@@ -206,7 +207,7 @@ func TestCloseWaitsNeitherForOtherProcessesNorForBlockedKeys(t *testing.T) {
 		submit(t, owner, "blocked", 1, Deposit{1}, nil)
 		time.Sleep(5 * time.Second)
 		began := time.Now()
-		wantErr(t, open(t, db, d).Close(t.Context()), nil)
+		assert.NoError(t, open(t, db, d).Close(t.Context()))
 		atMost(t, "virtual ms", time.Since(began).Milliseconds(), 1500)
 		time.Sleep(time.Minute)
 		seen.want(t, "slow", 1)
@@ -214,12 +215,12 @@ func TestCloseWaitsNeitherForOtherProcessesNorForBlockedKeys(t *testing.T) {
 }
 
 func TestCloseSavesProgress(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		seen := recorder{takes: 70 * time.Millisecond}
 		d := bank(goferry.Subscription("mail", seen.handle))
 		s := open(t, db, d)
 		deposit(t, []*Bank{s}, 3, 200)
-		wantErr(t, s.Close(t.Context()), nil)
+		assert.NoError(t, s.Close(t.Context()))
 		atMost(t, "entries before Close", int64(len(seen.of("0"))), 100)
 		settle(t, open(t, db, d))
 		for _, key := range []string{"0", "1", "2"} {
@@ -229,7 +230,7 @@ func TestCloseSavesProgress(t *testing.T) {
 }
 
 func TestADeliveryStopsWhenItsKeyIsTaken(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var cancelled atomic.Bool
 		f := faults.New(faults.Plan{})
 		cutOff := open(t, goferry.WithFaults(db, f), bank(goferry.Subscription("mail", func(ctx context.Context, _ Entry) error {
@@ -243,22 +244,22 @@ func TestADeliveryStopsWhenItsKeyIsTaken(t *testing.T) {
 		var seen recorder
 		settle(t, open(t, db, bank(goferry.Subscription("mail", seen.handle))))
 		seen.want(t, "k", 1)
-		equal(t, cancelled.Load(), false)
+		assert.DeepEqual(t, cancelled.Load(), false)
 		f.Heal()
 		time.Sleep(2 * time.Second)
-		equal(t, cancelled.Load(), true)
+		assert.DeepEqual(t, cancelled.Load(), true)
 	})
 }
 
 func TestFollowersSharePolls(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		counted, reads := counter(db, faults.Read)
 		s, other := open(t, counted, bank()), open(t, db, bank())
 		var followers sync.WaitGroup
 		for range 100 {
 			followers.Go(func() {
 				for e, err := range s.Follow(t.Context(), "k", 0) {
-					equal(t, fmt.Sprint(e.ID, err), "remote<nil>")
+					assert.DeepEqual(t, fmt.Sprint(e.ID, err), "remote<nil>")
 					return
 				}
 			})
@@ -285,7 +286,7 @@ func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				reads := func(views ...goferry.View[string]) int64 {
 					counted, reads := counter(db, faults.Read)
 					d := goferry.Define(fmt.Sprint("views", len(views)), func(_ int, c string) ([]string, error) { return []string{c}, nil }, func(int, string) int { return 0 })
@@ -294,18 +295,18 @@ func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
 					for _, id := range []string{"a", "b"} {
 						synctest.Wait()
 						_, err := s.Submit(t.Context(), "k", id, strings.Repeat("x", tt.padding))
-						wantErr(t, err, nil)
+						assert.NoError(t, err)
 					}
 					time.Sleep(time.Minute)
 					return reads.Load()
 				}
 				var seen string
-				equal(t, reads(goferry.Subscription("mail", func(_ context.Context, e goferry.Entry[string]) error {
+				assert.DeepEqual(t, reads(goferry.Subscription("mail", func(_ context.Context, e goferry.Entry[string]) error {
 					seen += e.ID
 					time.Sleep(tt.delay)
 					return nil
 				}))-reads(), tt.reads)
-				equal(t, seen, "ab")
+				assert.DeepEqual(t, seen, "ab")
 			})
 		})
 	}
@@ -314,7 +315,7 @@ func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
 // L100. Each call of the store takes 50 ms, and 600 new keys arrive each second. For a while the handler
 // is too slow for that.
 func TestSubscriptionCatchesUpUnderLoad(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		const perSecond, latency = 600, 50 * time.Millisecond
 		var behind, takes atomic.Int64
 		f := faults.New(faults.Plan{Hook: func(faults.Event) { time.Sleep(latency) }})
@@ -344,7 +345,7 @@ func TestSubscriptionCatchesUpUnderLoad(t *testing.T) {
 
 // L100. The key is removed and used again while its first entry waits for a busy subscription.
 func TestHandedEntriesDoNotOvertakeThoseOfANewLog(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen []string
 		s := open(t, db, bank(goferry.Subscription("mail", func(_ context.Context, e Entry) error {
 			if time.Sleep(10 * time.Millisecond); e.Key == "k" {
@@ -357,11 +358,11 @@ func TestHandedEntriesDoNotOvertakeThoseOfANewLog(t *testing.T) {
 		submit(t, s, "k", "old", Deposit{1}, nil)
 		logs := s.Store().(*durable.LogStore[string, envelope.Head, string, *envelope.Entry])
 		log, err := logs.Read(t.Context(), "k")
-		wantErr(t, errors.Join(err, logs.Delete(t.Context(), "k", log)), nil)
+		assert.NoError(t, errors.Join(err, logs.Delete(t.Context(), "k", log)))
 		submit(t, open(t, db, bank()), "k", "first", Deposit{1}, nil)
 		submit(t, s, "k", "second", Deposit{1}, nil)
 		settle(t, s)
-		equal(t, fmt.Sprint(seen), "[first second]")
+		assert.DeepEqual(t, fmt.Sprint(seen), "[first second]")
 	})
 }
 
@@ -369,7 +370,7 @@ func TestHandedEntriesDoNotOvertakeThoseOfANewLog(t *testing.T) {
 func TestConcurrencySetsTheKeysThatASubscriptionDeliversAtOnce(t *testing.T) {
 	for concurrency, want := range map[int]int{0: 64, 4: 4, 300: 300} {
 		t.Run(fmt.Sprint(concurrency), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				var mu sync.Mutex
 				var running, most int
 				count := func(calls int) {
@@ -405,7 +406,7 @@ func TestConcurrencySetsTheKeysThatASubscriptionDeliversAtOnce(t *testing.T) {
 func TestConcurrencyReplacesTheDefaultOfABatchSubscription(t *testing.T) {
 	for concurrency, want := range map[int]int{0: 256, 10: 10, 1000: 1000} {
 		t.Run(fmt.Sprint(concurrency), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				view := goferry.BatchSubscription("v", func(context.Context, []Entry) error { return nil })
 				d := bank(view.Concurrency(concurrency))
 
@@ -416,7 +417,7 @@ func TestConcurrencyReplacesTheDefaultOfABatchSubscription(t *testing.T) {
 				}
 				open(t, db, d)
 
-				equal(t, got, want)
+				assert.DeepEqual(t, got, want)
 			})
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -45,11 +46,11 @@ func (r *recorder) want(t tb, key string, n int64) {
 	for offset := range n {
 		want = append(want, offset)
 	}
-	equal(t, r.of(key), want)
+	assert.DeepEqual(t, r.of(key), want)
 }
 
 func TestAwaitedViews(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen recorder
 		var down atomic.Bool
 		s := open(t, db, bank(
@@ -58,30 +59,30 @@ func TestAwaitedViews(t *testing.T) {
 				if down.Load() {
 					return errBroken
 				}
-				equal(t, entries[0].Events, []Event{Posted{1}})
+				assert.DeepEqual(t, entries[0].Events, []Event{Posted{1}})
 				return seen.handle(ctx, entries[0])
 			})))
-		equal(t, submit(t, s, "k", 1, Deposit{1}, nil).Status, projected.Projected)
+		assert.DeepEqual(t, submit(t, s, "k", 1, Deposit{1}, nil).Status, projected.Projected)
 		down.Store(true)
 		result := submit(t, s, "k", 2, Deposit{1}, nil)
-		equal(t, result.Status, projected.Committed)
-		wantErr(t, result.ViewErr, errBroken)
+		assert.DeepEqual(t, result.Status, projected.Committed)
+		assert.ErrorIs(t, result.ViewErr, errBroken)
 		down.Store(false)
 		settle(t, s)
 		seen.want(t, "k", 2)
-		equal(t, submit(t, s, "k", 2, Deposit{1}, nil).Status, projected.Projected)
+		assert.DeepEqual(t, submit(t, s, "k", 2, Deposit{1}, nil).Status, projected.Projected)
 	})
 }
 
 func TestAwaitedViewsCannotSubmit(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var s *Bank
 		s = open(t, db, bank(goferry.AwaitedView("v", func(ctx context.Context, _ []Entry) error {
-			wantErr(t, s.Close(ctx), ferry.ErrReentrant)
+			assert.ErrorIs(t, s.Close(ctx), ferry.ErrReentrant)
 			_, err := s.Submit(ctx, "bob", "1", Deposit{1})
 			return err
 		})))
-		wantErr(t, submit(t, s, "alice", 1, Deposit{1}, nil).ViewErr, ferry.ErrReentrant)
+		assert.ErrorIs(t, submit(t, s, "alice", 1, Deposit{1}, nil).ViewErr, ferry.ErrReentrant)
 		time.Sleep(5 * time.Second) // The sweeper tries too.
 		wantState(t, s, "bob", 0)
 		submit(t, s, "alice", 2, Deposit{1}, nil)
@@ -89,7 +90,7 @@ func TestAwaitedViewsCannotSubmit(t *testing.T) {
 }
 
 func TestSubscriptionIsWokenAndStrict(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen recorder
 		var fixed atomic.Bool
 		s := open(t, db, bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
@@ -100,7 +101,7 @@ func TestSubscriptionIsWokenAndStrict(t *testing.T) {
 		})))
 		synctest.Wait()
 		for id := range 3 {
-			equal(t, submit(t, s, "k", id, Deposit{1}, nil).Status, projected.Projected)
+			assert.DeepEqual(t, submit(t, s, "k", id, Deposit{1}, nil).Status, projected.Projected)
 		}
 		synctest.Wait()
 		seen.want(t, "k", 1)
@@ -126,7 +127,7 @@ func TestNoDuplicatesWithoutFaults(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				seen := recorder{takes: tt.takes}
 				view := goferry.Subscription("mail", seen.handle)
 				start := func(views ...goferry.View[Event]) (all []*Bank) {
@@ -164,7 +165,7 @@ func deposit(t *testing.T, services []*Bank, keys, entries int) {
 
 // L102: after a failure, a subscription with a start continues at the entry that failed.
 func TestSinceResumesAfterAFailure(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		old, start := open(t, db, bank()), time.Now().Add(1500*time.Millisecond).Round(0)
 		for id := range 5 {
 			submit(t, old, "a", id, Deposit{1}, nil)
@@ -178,6 +179,6 @@ func TestSinceResumesAfterAFailure(t *testing.T) {
 			}
 			return seen.handle(ctx, e)
 		}).Since(start))))
-		equal(t, seen.of("a"), []int64{2, 3, 4})
+		assert.DeepEqual(t, seen.of("a"), []int64{2, 3, 4})
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/audit"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var quiet, busy = []string{"a", "b", "c"}, []string{"x", "y"}
@@ -46,7 +47,7 @@ func told(view audit.View[string, string]) (audit.View[string, string], *finding
 func spoiled(t *rapid.T, w world, also bool) (want map[place]audit.Verdict, stop func()) {
 	for _, key := range slices.Concat(quiet, busy) {
 		for n := range 4 {
-			must(w.submit(t.Context(), key, fmt.Sprint("e", n)))
+			assert.Must(t, w.submit(t.Context(), key, fmt.Sprint("e", n)))
 		}
 	}
 	want = map[place]audit.Verdict{}

@@ -10,15 +10,16 @@ import (
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // grow commits one more entry to "k".
 func grow(ctx context.Context, store backends.Store[string, account], behind bool) backends.Record[account] {
 	read, err := store.Read(ctx, "k")
-	must(err)
+	assert.PanicOn(err)
 	body, _, _ := add(read.Body, newEntry(fmt.Sprint(len(read.Body.Entries))))
 	stored, err := store.Commit(ctx, "k", read, backends.Record[account]{Body: body, Behind: behind})
-	must(err)
+	assert.PanicOn(err)
 	return stored
 }
 
@@ -40,13 +41,13 @@ func TestRebuildOfRecordsLosesEveryRace(t *testing.T) {
 			for name, view := range map[string]audit.View[string, string]{
 				"object": audit.WholeRecord(objects{whole, slow{func(string) {
 					if record := grow(ctx, whole, tt.marks); tt.projects {
-						must(whole.Project(ctx, "k", record))
+						assert.PanicOn(whole.Project(ctx, "k", record))
 					}
 				}}}),
 				"rows": audit.Rows(rows{byRow, slow{func(string) {
 					if record := grow(ctx, byRow, tt.marks); tt.projects {
 						_, err := byRow.ProjectRows(ctx, "k", record)
-						must(err)
+						assert.PanicOn(err)
 					}
 				}}}),
 			} {
@@ -75,7 +76,7 @@ func (s busyObjects) Read(ctx context.Context, key string) (backends.Record[acco
 
 func (s busyRows) Read(ctx context.Context, key string) (backends.Record[account], error) {
 	record, err := s.RowStore.Read(ctx, key)
-	must(err)
+	assert.PanicOn(err)
 	_, err = s.ProjectRows(ctx, key, grow(ctx, s.RowStore, true))
 	return record, err
 }
@@ -89,7 +90,7 @@ func TestRecordsWithAContinuousWriter(t *testing.T) {
 
 		byRow := memory.NewRows[string](ofAccount, entry.ident)
 		grow(t.Context(), byRow, false)
-		must(errors.Join(byRow.Put(t.Context(), "k", []entry{{ID: "0", N: -1}, newEntry("orphan")})...))
+		assert.Must(t, errors.Join(byRow.Put(t.Context(), "k", []entry{{ID: "0", N: -1}, newEntry("orphan")})...))
 		one(t, audit.Rows(busyRows{byRow}).Rebuild, "1 keys with 5 entries: 0 late, 0 missing, 1 different, 1 orphaned")
 	})
 }

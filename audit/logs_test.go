@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -25,13 +26,13 @@ func newLogs(t *testing.T, entries int) (logs, *memory.LogStore[string, int, str
 	t.Helper()
 	held := memory.NewLogOf[ledger]()
 	store := logs{ledger: held, table: &table{rows: map[string]map[string]int{}, objects: map[string][2]int64{}}}
-	must(statement.Register(store, t.Context()))
+	assert.Must(t, statement.Register(store, t.Context()))
 	all := make([]entry, entries)
 	for i := range all {
 		all[i] = newEntry(fmt.Sprint("e", i))
 	}
 	_, err := shownBy(statement).Provide(store).Call(t.Context(), "k", all)
-	must(err)
+	assert.Must(t, err)
 	return store, held
 }
 
@@ -95,13 +96,13 @@ func TestLateIsNotWrong(t *testing.T) {
 			return errs
 		})
 		_, err := shownBy(picky).Provide(store).Call(t.Context(), "k", []entry{newEntry("good"), newEntry("bad"), newEntry("better")})
-		must(err)
+		assert.Must(t, err)
 		one(t, view.Verify, "1 keys with 603 entries: 1 late, 0 missing, 0 different, 0 orphaned")
 		down := projected.Tail("statement", func(_ logs, _ context.Context, _ string, entries []at) []error {
 			return []error{errors.New("down"), errors.New("down")}
 		})
 		_, err = shownBy(down).Provide(store).Call(t.Context(), "k", []entry{newEntry("later"), newEntry("last")})
-		must(err)
+		assert.Must(t, err)
 		one(t, view.Rebuild, "1 keys with 605 entries: 3 late, 0 missing, 0 different, 0 orphaned")
 
 		// The log is trimmed after the first page of its entries was read.
@@ -109,7 +110,7 @@ func TestLateIsNotWrong(t *testing.T) {
 		trims := audit.Entries(store, statement, func(s logs, ctx context.Context, key string, entries []at) (map[string]bool, error) {
 			if calls++; calls == 1 {
 				_, err := held.Trim(ctx, key, 500)
-				must(err)
+				assert.PanicOn(err)
 			}
 			return s.find(ctx, key, entries)
 		})
@@ -118,13 +119,13 @@ func TestLateIsNotWrong(t *testing.T) {
 
 		// The view is dropped with its rows while it is compared, and then the log is deleted.
 		drops := audit.Entries(store, statement, func(s logs, ctx context.Context, key string, entries []at) (map[string]bool, error) {
-			must(held.Drop(ctx, "statement"))
+			assert.PanicOn(held.Drop(ctx, "statement"))
 			clear(store.rows["k"])
 			return s.find(ctx, key, entries)
 		})
 		one(t, drops.Verify, "1 keys with 105 entries: 105 late, 0 missing, 0 different, 0 orphaned; 500 trimmed entries not checked")
 		read, err := held.Read(t.Context(), "k")
-		must(errors.Join(err, held.Delete(t.Context(), "k", read)))
+		assert.Must(t, errors.Join(err, held.Delete(t.Context(), "k", read)))
 		one(t, view.Verify, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 0 orphaned")
 	})
 }
@@ -136,10 +137,10 @@ func TestTrimmedKeysOfAServiceHaveNoOrphans(t *testing.T) {
 		store, held := newLogs(t, 2)
 		store.rows["k"]["forgotten"] = 1
 		_, err := held.Trim(t.Context(), "k", 1)
-		must(err)
+		assert.Must(t, err)
 		view := audit.Orphans(store, audit.Entries(store, statement, logs.find), logs.list, logs.remove)
 		one(t, view.Verify, "1 keys with 1 entries: 0 late, 0 missing, 0 different, 1 orphaned; 1 trimmed entries not checked")
-		must(held.Register(t.Context(), envelope.MessagesView))
+		assert.Must(t, held.Register(t.Context(), envelope.MessagesView))
 		one(t, view.Verify, "1 keys with 1 entries: 0 late, 0 missing, 0 different, 0 orphaned; 1 trimmed entries not checked")
 	})
 }
@@ -181,7 +182,7 @@ func TestOrphansThatComeBack(t *testing.T) {
 		fails := true
 		view := audit.Orphans(store, audit.Entries(store, statement, logs.find), logs.list, func(s logs, ctx context.Context, key string, ids []string) error {
 			_, err := shownBy(statement).Provide(store).Call(ctx, key, []entry{newEntry("back")})
-			must(errors.Join(err, s.remove(ctx, key, ids)))
+			assert.PanicOn(errors.Join(err, s.remove(ctx, key, ids)))
 			if fails {
 				fails = false
 				return errors.New("the reply was lost")

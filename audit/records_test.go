@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // racing is a store in which something happens after the third time that a record was read.
@@ -35,12 +36,12 @@ func TestL65ReplacedUnderTheFence(t *testing.T) {
 		commit := func(read backends.Record[account], behind bool) backends.Record[account] {
 			body, _, _ := add(read.Body, entry{N: len(read.Body.Entries)})
 			stored, err := held.Commit(t.Context(), "k", read, backends.Record[account]{Body: body, Behind: behind})
-			must(err)
+			assert.PanicOn(err)
 			return stored
 		}
 		commit(backends.Record[account]{}, false) // It has no view, and no marker says so.
 		store := racing{held, new(int), func(read backends.Record[account]) {
-			must(held.Project(t.Context(), "k", commit(read, true)))
+			assert.PanicOn(held.Project(t.Context(), "k", commit(read, true)))
 		}}
 		one(t, audit.WholeRecord(store).Rebuild, "1 keys with 1 entries: 0 late, 1 missing, 0 different, 0 orphaned, 1 repaired")
 		if view, _, err := held.View(t.Context(), "k"); view.Entries != 2 || err != nil {
@@ -55,7 +56,7 @@ func TestForgottenEntriesStay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store := memory.NewRows[string](ofAccount, entry.ident)
-		must(errors.Join(store.Put(t.Context(), "k", []entry{newEntry("a"), newEntry("b")})...))
+		assert.Must(t, errors.Join(store.Put(t.Context(), "k", []entry{newEntry("a"), newEntry("b")})...))
 		view := audit.Rows(store)
 		one(t, view.Rebuild, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 2 orphaned")
 		view.RemoveOrphans = true
@@ -63,7 +64,7 @@ func TestForgottenEntriesStay(t *testing.T) {
 			t.Errorf("got %v, %v, want two orphans that cannot be removed", sum, err)
 		}
 		_, err := store.Commit(t.Context(), "k", backends.Record[account]{}, backends.Record[account]{})
-		must(err)
+		assert.Must(t, err)
 		one(t, view.Rebuild, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 2 orphaned, 2 repaired")
 		one(t, view.Verify, "1 keys with 0 entries: 0 late, 0 missing, 0 different, 0 orphaned")
 	})

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/goferry/goferry/audit"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -35,9 +36,9 @@ func TestStateWithAContinuousWriter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, store := onLogs(balance)
-		must(w.submit(t.Context(), "k", "first"))
+		assert.Must(t, w.submit(t.Context(), "k", "first"))
 		view := audit.State(store, balance, func(s logs, ctx context.Context, key string, state int) (int64, bool, error) {
-			must(w.submit(ctx, key, rand.Text()))
+			assert.PanicOn(w.submit(ctx, key, rand.Text()))
 			return s.findObject(ctx, key, state)
 		})
 		one(t, view.Rebuild, "1 keys with 1 entries: 1 late, 0 missing, 0 different, 0 orphaned")

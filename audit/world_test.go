@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -134,19 +135,19 @@ func ofObjects() world {
 		spoil: func(key, _ string, how audit.Verdict) {
 			read, _ := held.Read(context.Background(), key)
 			if how == audit.Missing { // A new record that no marker is set for.
-				must(held.Delete(context.Background(), key, read))
+				assert.PanicOn(held.Delete(context.Background(), key, read))
 				_, err := held.Commit(context.Background(), key, backends.Record[account]{}, backends.Record[account]{Body: read.Body})
-				must(err)
+				assert.PanicOn(err)
 				return
 			}
 			body := read.Body
 			body.Key = key
 			read, err := held.Commit(context.Background(), key, read, backends.Record[account]{Body: body})
-			must(err)
+			assert.PanicOn(err)
 			mu.Lock()
 			wrong[key] = true
 			mu.Unlock()
-			must(held.Project(context.Background(), key, read))
+			assert.PanicOn(held.Project(context.Background(), key, read))
 			mu.Lock()
 			delete(wrong, key)
 			mu.Unlock()
@@ -213,11 +214,11 @@ func ofRows() world {
 		spoil: func(key, id string, how audit.Verdict) {
 			ctx := context.Background()
 			read, err := held.Read(ctx, key)
-			if must(err); how != audit.Orphaned {
-				must(held.RemoveRows(ctx, key, read, []string{id}))
+			if assert.PanicOn(err); how != audit.Orphaned {
+				assert.PanicOn(held.RemoveRows(ctx, key, read, []string{id}))
 			}
 			if how != audit.Missing {
-				must(errors.Join(held.Put(ctx, key, []entry{{ID: id}})...))
+				assert.PanicOn(errors.Join(held.Put(ctx, key, []entry{{ID: id}})...))
 			}
 		},
 	}
@@ -335,7 +336,7 @@ func book(sum int, e entry, _ int64) (int, entry, int, bool) { return sum + e.N,
 func onLogs(view projected.LogView[logs, string, string, log]) (world, logs) {
 	held := memory.NewLogOf[ledger]()
 	store := logs{ledger: held, table: &table{rows: map[string]map[string]int{}, objects: map[string][2]int64{}}}
-	must(view.Register(store, context.Background()))
+	assert.PanicOn(view.Register(store, context.Background()))
 	write := projected.OnLogs(entry.ident, book, func(at) int { return 0 }, retry, view)
 	return world{
 		keys: held.Keys,
@@ -388,12 +389,6 @@ func ofStates() world {
 }
 
 var worlds = map[string]func() world{"objects": ofObjects, "rows": ofRows, "entries of logs": ofEntries, "states of logs": ofStates}
-
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
 
 // busy runs writers and two sweepers until the test stops them.
 func (w world) busy(t *rapid.T, keys []string) (stop func()) {

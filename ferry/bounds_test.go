@@ -33,7 +33,7 @@ func (p *port) wantRoom(n int) {
 }
 
 func TestL19RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 3, MaxQueuedPerKey: 2, MaxQueuedWeight: 10, MaxWeight: 8})
 		p.submit("z*7")
 		p.submit("a1*2", "a2*2")
@@ -59,7 +59,7 @@ func TestL19RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
 }
 
 func TestL19WaitersAreAdmittedFirstComeFirstServed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("z0", "a1", "b1", "c1", "d1", "e1")
 		p.wantStats(3, 2, 1)
@@ -72,7 +72,7 @@ func TestL19WaitersAreAdmittedFirstComeFirstServed(t *testing.T) {
 }
 
 func TestL19ALightArrivalDoesNotOvertakeAHeavyWaiter(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxBatch: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("z*10")
 		p.submit("a*6", "b*6", "c*1")
@@ -88,7 +88,7 @@ func TestL19ALightArrivalDoesNotOvertakeAHeavyWaiter(t *testing.T) {
 }
 
 func TestL19AWaiterHasTheKeysPlaceFirstAndThenTheSharedRoom(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 4, MaxQueuedPerKey: 2, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("z0")
 		// The hot key fills its places. Its other inputs wait without taking room, so two inputs of
@@ -114,7 +114,7 @@ func TestL19AWaiterHasTheKeysPlaceFirstAndThenTheSharedRoom(t *testing.T) {
 
 // A quarter of MaxQueued is kept for keys that have less in the queue than is left of it.
 func TestL19FloodedKeysLeaveRoomForOthers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 12, MaxQueuedPerKey: 9})
 		p.submit("z0")
 		p.submit(many("a", 5)...)
@@ -133,7 +133,7 @@ func TestL19FloodedKeysLeaveRoomForOthers(t *testing.T) {
 
 // What MaxQueuedPerKey allows, a key can have when it is alone.
 func TestL19AKeyAloneHasAllItsPlaces(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 8, MaxQueuedPerKey: 8})
 		p.submit("z0")
 		p.submit(many("a", 8)...)
@@ -145,7 +145,7 @@ func TestL19AKeyAloneHasAllItsPlaces(t *testing.T) {
 // Those that wait because their keys hold much are no line for others. But nobody passes an input
 // of its own key, nor takes the weight that the first of them needs.
 func TestL19KeysThatHoldLittlePassThoseThatWait(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 8, MaxQueuedPerKey: 5, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("z0", "a1*5", "a2", "a3", "a4", "b1", "b2")
 		for _, next := range []struct {
@@ -174,7 +174,7 @@ func TestL19SubmitAllRefusesTheRestOfAKey(t *testing.T) {
 		"Reject":   {ferry.Reject, []string{"a1*6", "b1*1"}},
 		"WaitUpTo": {ferry.WaitUpTo(time.Second), []string{"a1*6"}}, // b1 waited behind a2.
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: tt.overflow})
 			p.submit("z0")
 			inputs := []string{"a1*6", "a2*5", "a3*1", "b1*1", "a4*1"}
@@ -199,7 +199,7 @@ func TestL19SubmitAllRefusesTheRestOfAKey(t *testing.T) {
 }
 
 func TestL19TheKeysBoundRefusesFirst(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(time.Second)})
 		p.submit("z0", "a1", "b1")
 		byKey, shared := p.submit("a2"), p.submit("c1")
@@ -219,7 +219,7 @@ func TestL19APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
 		"cancelled":   func(tk *ticket) { tk.cancel() },
 		"out of time": func(*ticket) { pass(time.Second) },
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(time.Second)})
 			p.submit("z0", "a1")
 			gone := p.submit("b1")
@@ -247,7 +247,7 @@ func TestL19APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
 }
 
 func TestL19ACancelledWaiterWakesThoseBehindIt(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("z0")
 		p.submit("a*6")
@@ -268,7 +268,7 @@ func TestL19ACancelledWaiterWakesThoseBehindIt(t *testing.T) {
 }
 
 func TestL19AWaiterThatRunsOutOfTimeWakesThoseBehindIt(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.WaitUpTo(time.Second)})
 		p.submit("z0")
 		p.submit("a*6")
@@ -287,7 +287,7 @@ func TestL19AWaiterThatRunsOutOfTimeWakesThoseBehindIt(t *testing.T) {
 }
 
 func TestL19AWithdrawnInputMakesRoom(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: ferry.Wait})
 		p.submit("z0")
 		a1 := p.submit("a1")
@@ -306,7 +306,7 @@ func TestL19AWithdrawnInputMakesRoom(t *testing.T) {
 }
 
 func TestL19WaitersAreRefusedAtClose(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: ferry.Wait})
 		p.submit("z0")
 		accepted := []*ticket{p.submit("a1"), p.submit("b1")}
@@ -329,7 +329,7 @@ func TestL19WaitersAreRefusedAtClose(t *testing.T) {
 }
 
 func TestL19UnlimitedBoundsAreUnlimited(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: -1, MaxWeight: -1, MaxQueued: -1, MaxQueuedWeight: -1, MaxQueuedPerKey: -1, MaxInFlight: -1})
 		p.submit("z0")
 		heavy := "*9223372036854775807" // The largest weight there is: sums must not overflow.
@@ -361,7 +361,7 @@ func TestL19ADefaultPlaceForEachKeyIsAQuarterAndAtLeastOne(t *testing.T) {
 }
 
 func TestL19SumsOfWeightsDoNotWrapAround(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		const half = "*6000000000000000000"
 		p := open(t, ferry.Config{})
 		p.submit("z0")
@@ -373,7 +373,7 @@ func TestL19SumsOfWeightsDoNotWrapAround(t *testing.T) {
 
 // The time for which inputs of one SubmitAll may wait for room is counted once for all of them.
 func TestL19SubmitAllWaitsOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(10 * time.Second)})
 		p.submit("z0")
 		go p.SubmitAll(context.Background(), []string{"a1", "b1", "c1"})

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestL21WhoLeavesWhileQueuedTakesItsInputBack(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
 		first, middle, last := p.submit("a1"), p.submit("a2"), p.submit("a3")
@@ -28,7 +29,7 @@ func TestL21WhoLeavesWhileQueuedTakesItsInputBack(t *testing.T) {
 }
 
 func TestL20NoEmptyBatchIsCalled(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
 		a, b := p.submit("a1"), p.submit("z1")
@@ -45,7 +46,7 @@ func TestL20NoEmptyBatchIsCalled(t *testing.T) {
 
 // A lane that becomes empty loses its turn: when it has inputs again it joins the end of the queue.
 func TestL18AWithdrawnLaneLosesItsTurn(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
 		a := p.submit("a1")
@@ -61,7 +62,7 @@ func TestL18AWithdrawnLaneLosesItsTurn(t *testing.T) {
 }
 
 func TestL21WhoLeavesInFlightReturnsAtOnceWithTheOutcomeUnknown(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
 		first, second, third := p.submit("a1"), p.submit("a2"), p.submit("a3")
@@ -81,7 +82,7 @@ func TestL21WhoLeavesInFlightReturnsAtOnceWithTheOutcomeUnknown(t *testing.T) {
 }
 
 func TestL21TheContextsOwnErrorIsWrapped(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -96,7 +97,7 @@ func TestL21TheContextsOwnErrorIsWrapped(t *testing.T) {
 }
 
 func TestSubmitWithAnEndedContextSendsNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		_, err := p.Submit(ended(), "a1")
 		wantError(t, "a1", err, context.Canceled, false)
@@ -108,7 +109,7 @@ func TestSubmitWithAnEndedContextSendsNothing(t *testing.T) {
 // the caller looks. Whichever it sees first, it may only return the outcome of its own input, or
 // "unknown" while there is no answer.
 func TestL21TheAnswerWins(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for range 200 {
 			ctx, cancel := context.WithCancel(context.Background())
 			f := ferry.PerKey(ferry.Config{}, keyOf, func(_ context.Context, _ string, inputs []string) ([]string, error) { return inputs, nil })
@@ -144,7 +145,7 @@ func (c *slowContext) Done() <-chan struct{} {
 // A waiter whose caller left while the input was in flight must not be used for another input,
 // which would get the late answer.
 func TestL20ALateAnswerReachesNobodyElse(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		for range 50 {
 			left := p.submit("a1")
@@ -160,7 +161,7 @@ func TestL20ALateAnswerReachesNobodyElse(t *testing.T) {
 }
 
 func TestL21LeavingALineOfTheKey(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("a0", "a1")
 		x, y := p.submit("a2"), p.submit("a3")
@@ -200,7 +201,7 @@ func (c lockProbe) Deadline() (time.Time, bool) {
 }
 
 func TestL26NoLockIsHeldWhileACallersContextIsAsked(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, Overflow: ferry.Wait})
 		fates := make([]error, 3)
 		ctx, cancel := context.WithCancel(t.Context())

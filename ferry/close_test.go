@@ -24,7 +24,7 @@ func (p *port) closing() (wait func() error, cancel func()) {
 }
 
 func TestL24CloseDrains(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxBatch: 1})
 		tickets := []*ticket{p.submit("a1"), p.submit("a2"), p.submit("b1")}
 		wait, cancel := p.closing()
@@ -46,7 +46,7 @@ func TestL24CloseDrains(t *testing.T) {
 }
 
 func TestL24CloseBlocksUntilTheLastAnswer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: -1})
 		p.submit("a1")
 		ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
@@ -63,7 +63,7 @@ func TestL24CloseBlocksUntilTheLastAnswer(t *testing.T) {
 }
 
 func TestL24WhenItsContextEndsQueuedInputsAreNotSentAndCallsDeliver(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 2, CancelGrace: time.Minute})
 		committed, failed := p.submit("a1"), p.submit("b1")
 		queued := []*ticket{p.submit("a2"), p.submit("c1")}
@@ -131,7 +131,7 @@ func TestL24ACallStillOutAfterItsGrace(t *testing.T) {
 }
 
 func TestL24AnUnlimitedGraceWaitsForTheCall(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: -1})
 		tk := p.submit("a1")
 		wait, cancel := p.closing()
@@ -147,7 +147,7 @@ func TestL24AnUnlimitedGraceWaitsForTheCall(t *testing.T) {
 }
 
 func TestL24CloseTwiceAndAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Second})
 		tk := p.submit("a1")
 		first, cancelFirst := p.closing()
@@ -179,7 +179,7 @@ func TestL24CloseTwiceAndAtOnce(t *testing.T) {
 // If the ferry has drained Close returns nil, even if the context has ended too. This is tried many
 // times, because a select would choose at random.
 func TestL24CloseOfAnIdleFerryWithAnEndedContext(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for range 50 {
 			p := open(t, ferry.Config{})
 			p.submit("a1")
@@ -192,7 +192,7 @@ func TestL24CloseOfAnIdleFerryWithAnEndedContext(t *testing.T) {
 }
 
 func TestL24CloseWithAnEndedContextGivesUpAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Second, Overflow: ferry.Wait, MaxInFlight: 1, MaxQueuedPerKey: 1, Linger: time.Hour})
 		flying := p.submit("a1")
 		queued, waiting := p.submit("a2"), p.submit("a3")
@@ -213,7 +213,7 @@ func TestL24CloseWithAnEndedContextGivesUpAtOnce(t *testing.T) {
 }
 
 func TestL24CallersMayLeaveDuringClose(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		flying, queued := p.submit("a1"), p.submit("b1")
 		wait, cancel := p.closing()
@@ -230,7 +230,7 @@ func TestL24CallersMayLeaveDuringClose(t *testing.T) {
 }
 
 func TestL24AFreshFerryCloses(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		assert.NoError(t, p.Close(context.Background()))
 		assert.NoError(t, p.Flush(context.Background()))
@@ -240,7 +240,7 @@ func TestL24AFreshFerryCloses(t *testing.T) {
 // Close returns when the goroutines of the ferry have, also one that tells an observer of a call that
 // was given up.
 func TestL24CloseWaitsForObservers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		told := false
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second, Observer: ferry.Observer{Overdue: func(ferry.Batch) {
 			time.Sleep(time.Hour)
@@ -273,7 +273,7 @@ func TestL24AWorkerLeavesAfterItsCall(t *testing.T) {
 }
 
 func TestL24NothingOfSubmitAllIsTakenAfterClose(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		assert.Must(t, p.Close(context.Background()))
 		_, errs := p.SubmitAll(context.Background(), []string{"a1", "a2"})

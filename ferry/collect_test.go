@@ -35,7 +35,7 @@ func TestL25AnIdleFerryNeedsNoClose(t *testing.T) {
 		"after a long linger":    {ferry.Config{Linger: time.Minute}, ms},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			serveRequest := func() weak.Pointer[loader] {
 				f := ferry.Lookup(tt.cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
 					return identities(keys), schedule.Sleep(ctx, tt.latency)
@@ -59,7 +59,7 @@ func TestL25AnIdleFerryNeedsNoClose(t *testing.T) {
 
 // L25: a context that outlives its call holds no ferry that it was used with.
 func TestL25AKeptContextHoldsNoOtherFerry(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		useAnother := func(ctx context.Context) weak.Pointer[loader] {
 			f, _ := recordedLookup(ferry.Config{})
 			assert.NoError(t, assert.Err(f.Submit(ctx, 1)))
@@ -86,7 +86,7 @@ func TestL25AKeptContextHoldsNoOtherFerry(t *testing.T) {
 
 // The only reference to the ferry is that of the caller, who waits for a timer.
 func TestAFerryInUseKeepsItsTimers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		answered := make(chan error)
 		go func() {
 			f, _ := recordedLookup(ferry.Config{Linger: time.Minute})

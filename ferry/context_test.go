@@ -17,7 +17,7 @@ type tag struct{}
 func tagged(name string) context.Context { return context.WithValue(context.Background(), tag{}, name) }
 
 func TestL22TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
 		p.submitWith(tagged("one"), "a1").cancel()
@@ -60,7 +60,7 @@ func TestL22ValuesAreChosen(t *testing.T) {
 		"none":  {ferry.NoValues, nil},
 		"all":   {both, "onetwo"},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{Linger: time.Second, Values: tt.values})
 			p.submitWith(tagged("one"), "a1")
 			p.submitWith(tagged("two"), "a2")
@@ -77,7 +77,7 @@ func TestL23ValuesThatCannotBeChosen(t *testing.T) {
 		"panic": func([]context.Context) context.Context { panic(errBoom) },
 		"nil":   func([]context.Context) context.Context { return nil },
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{Values: func(callers []context.Context) context.Context {
 				if callers[0].Value(tag{}) == "bad" {
 					return values(callers)
@@ -98,7 +98,7 @@ func TestL23ValuesThatCannotBeChosen(t *testing.T) {
 // A worker uses the batch again for a later call. A context that an earlier call has kept must not
 // show the callers of the later one.
 func TestAnEndedContextHasNoCallersOfLaterBatches(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		var kept []context.Context
 		for range 20 { // Many times, because under the race detector a pool sometimes drops what it is given.
@@ -122,7 +122,7 @@ func TestCallersElsewhereAreNone(t *testing.T) {
 }
 
 func TestL22NoCallersCancelOrDeadlineReachesTheCall(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Hour})
 		start := time.Now()
 		ctx, cancel := context.WithDeadline(t.Context(), start.Add(time.Second))
@@ -143,7 +143,7 @@ func TestL22NoCallersCancelOrDeadlineReachesTheCall(t *testing.T) {
 }
 
 func TestL22TheDeadlineOfACallIsBatchTimeoutFromItsOwnStart(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for _, ask := range []bool{false, true} { // Err has to be right even if nobody has called Done.
 			p := open(t, ferry.Config{BatchTimeout: time.Minute, MaxInFlight: 1})
 			p.submit("z0", "a1")
@@ -187,7 +187,7 @@ func wantEnded(t *testing.T, ctx context.Context, want error) {
 }
 
 func TestL22TheContextOfACallThatReturnedIsCancelled(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for _, timeout := range []time.Duration{-1, time.Second} {
 			for _, ask := range []bool{false, true} {
 				p := open(t, ferry.Config{BatchTimeout: timeout})
@@ -207,7 +207,7 @@ func TestL22TheContextOfACallThatReturnedIsCancelled(t *testing.T) {
 
 // A call notices its deadline by Done, and returns before anybody has asked for Err.
 func TestL22ADeadlineStaysTheReason(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second})
 		p.submit("a1")
 		ctx := p.trip("a").ctx
@@ -219,7 +219,7 @@ func TestL22ADeadlineStaysTheReason(t *testing.T) {
 }
 
 func TestL22WithoutBatchTimeoutACallHasNoDeadline(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: -1})
 		tk := p.submit("a1")
 		ctx := p.trip("a").ctx
@@ -281,7 +281,7 @@ func TestL22DerivedContexts(t *testing.T) {
 }
 
 func TestL22ACallThatReturnsWithinItsGraceDeliversItsOwnAnswer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Minute, CancelGrace: time.Second})
 		tk := p.submit("a1")
 		pass(time.Minute + time.Second - 1)
@@ -292,7 +292,7 @@ func TestL22ACallThatReturnsWithinItsGraceDeliversItsOwnAnswer(t *testing.T) {
 }
 
 func TestL22ACallStillOutAfterItsGrace(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Minute, CancelGrace: time.Second, MaxInFlight: 2})
 		first := p.submit("a1")
 		pass(time.Second)
@@ -325,7 +325,7 @@ func TestL22ACallStillOutAfterItsGrace(t *testing.T) {
 // One timer serves the calls of all lanes. Each call is given up at its own time, even if one
 // before it has returned.
 func TestL22EachCallIsGivenUpAtItsOwnTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})
 		var tickets []*ticket
 		for _, input := range []string{"a1", "b1", "c1", "d1"} {
@@ -346,7 +346,7 @@ func TestL22EachCallIsGivenUpAtItsOwnTime(t *testing.T) {
 }
 
 func TestL22AnUnlimitedGraceNeverGivesUp(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: -1})
 		tk := p.submit("a1")
 		pass(1e6 * time.Hour)
@@ -365,7 +365,7 @@ func TestL22TheLargestTimeouts(t *testing.T) {
 		"both":         {BatchTimeout: forever, CancelGrace: forever},
 		"Overflow":     {Overflow: ferry.WaitUpTo(forever), MaxQueued: 1},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			cfg.MaxInFlight = 1
 			p := open(t, cfg)
 			pass(time.Second) // Sums of times must not overflow either.
@@ -387,7 +387,7 @@ func TestL22TheLargestTimeouts(t *testing.T) {
 }
 
 func TestL22TheLargestLingerIsEndedByAFlush(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: 1<<63 - 1})
 		p.submit("a1")
 		pass(time.Hour)

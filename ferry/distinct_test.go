@@ -19,7 +19,7 @@ func recordedLookup(cfg ferry.Config) (*loader, *recorder[int]) {
 }
 
 func TestL137DuplicatesCountUnlessOnlyDistinctInputsDo(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		inputs := upTo(1000)
 		for i := range inputs {
 			inputs[i] %= 10
@@ -40,7 +40,7 @@ func TestL137DuplicatesCountUnlessOnlyDistinctInputsDo(t *testing.T) {
 }
 
 func TestL137DuplicatesDoNotEndTheLinger(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f, r := recordedLookup(ferry.Config{MaxBatch: 2, Linger: time.Minute})
 		f.CountDistinct()
 
@@ -55,7 +55,7 @@ func TestL137DuplicatesDoNotEndTheLinger(t *testing.T) {
 }
 
 func TestL137ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f, r := recordedLookup(ferry.Config{MaxBatch: 2, MaxInFlight: 1})
 
 		f.CountDistinct().SubmitAll(t.Context(), []int{1, 1, 2, 1, 3, 2, 3, 1})
@@ -67,7 +67,7 @@ func TestL137ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
 
 // Neither an input that has been sent nor the parts of its split batch count for the next batch.
 func TestL137OnlyQueuedInputsEndTheLinger(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: errTooLarge}
 		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Minute}, store.getMany).CountDistinct()
 		f.SubmitAll(t.Context(), []int{1, 1, poison})

@@ -32,7 +32,7 @@ func quick[K comparable, I any](t *testing.T, keyOf func(I) K, weigh func(I) int
 }
 
 func TestL23APanicOfAUsersFunctionIsThatSubmitsError(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := quick(t,
 			func(input string) string {
 				if input == "key" {
@@ -63,7 +63,7 @@ func TestL23APanicOfAUsersFunctionIsThatSubmitsError(t *testing.T) {
 }
 
 func TestL23Weights(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for weight, want := range map[int]error{
 			-1:          ferry.ErrWeight,
 			math.MinInt: ferry.ErrWeight,
@@ -90,7 +90,7 @@ func TestL23Weights(t *testing.T) {
 }
 
 func TestL23AnInputHeavierThanABatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxWeight: 3})
 		p.submit("a*4").wantNotSent(t, ferry.ErrWeight)
 		p.submit("a*3")
@@ -109,7 +109,7 @@ func TestL20AWrongNumberOfAnswers(t *testing.T) {
 		{"nil", nil},
 	}
 	for _, tt := range tests {
-		runInBubble(t, tt.name, func(t *testing.T) {
+		assert.RunInBubble(t, tt.name, func(t *testing.T) {
 			p := open(t, ferry.Config{})
 			p.submit("a0")
 			first, second, third := p.submit("a1"), p.submit("a2"), p.submit("b1")
@@ -132,7 +132,7 @@ func TestL20AWrongNumberOfAnswers(t *testing.T) {
 }
 
 func TestL20AnErrorIsTheErrorAlsoWithAnswers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		tk := p.submit("a1")
 		p.finish("a", func() ([]string, error) { return []string{"a1"}, errBoom })
@@ -144,7 +144,7 @@ func TestL20AnErrorIsTheErrorAlsoWithAnswers(t *testing.T) {
 }
 
 func TestL20AFailureIsEveryCallersOfItsBatchAndNobodyElses(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
 		x, y := p.submit("a1"), p.submit("a2")
@@ -173,7 +173,7 @@ func TestL23APanicInTheCallHasValueAndStack(t *testing.T) {
 		{"nil", nil, "nil", nil},
 	}
 	for _, tt := range tests {
-		runInBubble(t, tt.name, func(t *testing.T) {
+		assert.RunInBubble(t, tt.name, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxInFlight: 1})
 			tk, behind := p.submit("a1"), p.submit("b1")
 			p.finish("a", func() ([]string, error) { panic(tt.value) })
@@ -194,7 +194,7 @@ func TestL23APanicInTheCallHasValueAndStack(t *testing.T) {
 }
 
 func TestL23GoexitInTheCall(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		for range 3 { // Three times, to notice if a slot or a goroutine is lost each time.
 			tk, same, other := p.submit("a1"), p.submit("a2"), p.submit("b1")
@@ -214,7 +214,7 @@ func TestL23GoexitInTheCall(t *testing.T) {
 func TestACallThatDoesNotReturnMayHaveWritten(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(){"Goexit": runtime.Goexit, "panic": func() { panic("boom") }} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{})
 			tk := p.submit("a1")
 
@@ -237,7 +237,7 @@ func (unreliableError) NotWritten() bool { return true }
 func (unreliableError) Divisible() bool  { panic("boom") }
 
 func TestAnErrorThatPanicsLeavesTheOutcomeUnknown(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		tk := p.submit("a1", "a2")
 		pass(time.Second)
@@ -251,7 +251,7 @@ func TestAnErrorThatPanicsLeavesTheOutcomeUnknown(t *testing.T) {
 }
 
 func TestL23GoexitBesideCloseAndGrace(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})
 		tk := p.submit("a1")
 		pass(2 * time.Second)
@@ -294,7 +294,7 @@ func TestL21NotSentAsksTheOutermostFerry(t *testing.T) {
 }
 
 func TestL21AnInnerFerrysRefusalIsNotOurs(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		inner := quick(t, func(input string) string { return input }, func(string) int { return -1 })
 		outer := ferry.PerKey(ferry.Config{}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 			_, err := inner.Submit(ctx, inputs[0])
@@ -342,7 +342,7 @@ type nested struct {
 }
 
 func TestL31KeysThatAreNotEqualToThemselves(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		nan := math.NaN()
 		weightless := func(float64) int { return 0 }
 		_, err := quick(t, func(input float64) float64 { return input }, weightless).Submit(t.Context(), nan)
@@ -358,7 +358,7 @@ func TestL31KeysThatAreNotEqualToThemselves(t *testing.T) {
 }
 
 func TestL31KeysThatCannotBeHashed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		weightless := func(any) int { return 0 }
 		unhashable := []any{[]int{1}, map[string]int{}, func() {}, struct{ s []int }{}, [1]any{[]int{}}}
 		plain := quick(t, func(input any) any { return input }, weightless)
@@ -382,7 +382,7 @@ func TestL31KeysThatCannotBeHashed(t *testing.T) {
 
 // FlushKey may be given a key that no input can have. It must not panic with the lock held.
 func TestL31FlushKeyOfAKeyThatCannotBeUsed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := quick(t, func(input any) any { return input }, func(any) int { return 0 })
 		for _, key := range []any{math.NaN(), []int{1}, [1]any{func() {}}} {
 			assert.ErrorIs(t, f.FlushKey(t.Context(), key), ferry.ErrKey)
@@ -444,7 +444,7 @@ func TestPanicsAtConstructionNameTheField(t *testing.T) {
 }
 
 func TestDefaults(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
 		var errs []error

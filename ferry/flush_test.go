@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // flushing starts a flush and returns its progress.
@@ -47,7 +48,7 @@ func (p *port) flushKey(key string) func(context.Context) error {
 }
 
 func TestL17FlushEndsLingersAndWaits(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour})
 		p.submit("a1", "a2", "b1")
 		fl := flushing(p.Flush)
@@ -60,7 +61,7 @@ func TestL17FlushEndsLingersAndWaits(t *testing.T) {
 }
 
 func TestFlushKeyLeavesOthersAlone(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour})
 		p.submit("a1", "b1")
 		fl := flushing(p.flushKey("a"))
@@ -74,7 +75,7 @@ func TestFlushKeyLeavesOthersAlone(t *testing.T) {
 }
 
 func TestFlushOfNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		flushing(p.Flush).want(t, true, nil)
 		flushing(p.flushKey("absent")).want(t, true, nil)
@@ -87,7 +88,7 @@ func TestFlushOfNothing(t *testing.T) {
 }
 
 func TestFlushDoesNotWaitForWhatComesLater(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a1")
 		fl := flushing(p.Flush)
@@ -99,7 +100,7 @@ func TestFlushDoesNotWaitForWhatComesLater(t *testing.T) {
 }
 
 func TestFlushOfQueuedBehindInFlightAndOfManyBatches(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: 2, Linger: time.Hour})
 		p.submit("a1", "a2", "a3", "a4", "a5")
 		fl, key := flushing(p.Flush), flushing(p.flushKey("a"))
@@ -121,7 +122,7 @@ func TestFlushOfQueuedBehindInFlightAndOfManyBatches(t *testing.T) {
 }
 
 func TestFlushAndWithdrawals(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, Linger: time.Hour})
 		p.submit("z1")
 		flushing(p.flushKey("z"))
@@ -144,7 +145,7 @@ func TestFlushAndWithdrawals(t *testing.T) {
 }
 
 func TestFlushEndsWhenAllIsTakenBack(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, Linger: time.Hour, MaxBatch: 2})
 		p.submit("z1", "z2")
 		one, two := p.submit("a1"), p.submit("b1")
@@ -165,7 +166,7 @@ func TestFlushEndsWhenAllIsTakenBack(t *testing.T) {
 
 // The last queued input behind a batch is taken back: the flush then waits for the batch.
 func TestFlushFallsBackToTheBatchInFlight(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 2})
 		p.submit("a1", "a2")
 		queued := p.submit("a3")
@@ -182,7 +183,7 @@ func TestFlushFallsBackToTheBatchInFlight(t *testing.T) {
 }
 
 func TestFlushOfACallThatIsGivenUp(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})
 		p.submit("a1")
 		behind := p.submit("a2")
@@ -202,7 +203,7 @@ func TestFlushOfACallThatIsGivenUp(t *testing.T) {
 }
 
 func TestFlushEndsWithItsContext(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a1")
 		fl := flushing(p.Flush)
@@ -213,7 +214,7 @@ func TestFlushEndsWithItsContext(t *testing.T) {
 }
 
 func TestFlushAndClose(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, CancelGrace: time.Second})
 		p.submit("a1", "b1", "a2")
 		fl := flushing(p.Flush)
@@ -227,7 +228,7 @@ func TestFlushAndClose(t *testing.T) {
 }
 
 func TestFlushDoesNotWaitForWaiters(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("a1", "a2", "a3", "a4")
 		fl := flushing(p.Flush)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestL171EachInputGetsItsOwnError(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		calls := 0
 		f := ferry.Lookup(ferry.Config{Observer: ferry.LogObserver(log.logger())}, func(context.Context, []int) (map[int]int, error) {
@@ -59,7 +59,7 @@ func TestL171ResultsThatCannotBeMatchedFailTheBatch(t *testing.T) {
 		"a bad error":        {true, ferry.InputErrors{nil, (*ferry.Error)(nil)}, [2]string{"panic", "panic"}},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			check := func(form string, errs []error) {
 				for i, err := range errs {
 					got := "ok"
@@ -97,7 +97,7 @@ func TestL171ResultsThatCannotBeMatchedFailTheBatch(t *testing.T) {
 
 // Otherwise the input that has failed would be reported as missing.
 func TestL171ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := ferry.Lookup(ferry.Config{}, func(_ context.Context, inputs []int) (map[int]int, error) {
 			slices.Sort(inputs)
 			return map[int]int{2: 2}, ferry.InputErrors{errBoom, nil}
@@ -113,7 +113,7 @@ func TestL171ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
 }
 
 func TestL171ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		attempts := 0
 		write := func(context.Context) (int, error) {
 			attempts++
@@ -129,7 +129,7 @@ func TestL171ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
 }
 
 func TestL171DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := ferry.Lookup(ferry.Config{}, func(context.Context, []int) (map[int]int, error) {
 			return nil, ferry.InputErrors{errBoom, errTooLarge}
 		})
@@ -155,7 +155,7 @@ func TestL171ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) {
 		"it is not full":  {ferry.InputErrors{nil}, 2},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			results := []error{context.DeadlineExceeded, tt.errs}
 			var sizes []int
 			f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {

@@ -57,7 +57,7 @@ func upTo(n int) []int {
 }
 
 func TestL136InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 2}, r.call)
 
@@ -70,7 +70,7 @@ func TestL136InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
 
 // With the defaults, one key could queue only a quarter of these inputs.
 func TestL136SubmitAllFillsEverySlot(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{}, r.call)
 		inputs, began := upTo(64*256), time.Now()
@@ -86,7 +86,7 @@ func TestL136SubmitAllFillsEverySlot(t *testing.T) {
 }
 
 func TestKeylessSubmitAllReportsEachInput(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		var rejected int
 		observer := ferry.Observer{Overloaded: func(any, ferry.Bound) { rejected++ }}
@@ -105,7 +105,7 @@ func TestKeylessSubmitAllReportsEachInput(t *testing.T) {
 }
 
 func TestKeylessInputDoesNotLingerAfterWaitingForASlot(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Linger: 100 * time.Millisecond}, r.call)
 		began := time.Now()
@@ -131,7 +131,7 @@ func TestKeylessKeepsItsThroughputUnderOverload(t *testing.T) {
 }
 
 func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Duration) (context.Context, context.CancelFunc)) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 2, MaxBatch: 10}, func(_ context.Context, inputs []int) ([]int, error) {
 			time.Sleep(100 * time.Millisecond)
 			return inputs, nil
@@ -171,7 +171,7 @@ func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Durati
 }
 
 func TestKeylessStalledCallsGiveUpTheirSlots(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, StallAfter: 100 * time.Millisecond}, r.call)
 
@@ -185,7 +185,7 @@ func TestKeylessStalledCallsGiveUpTheirSlots(t *testing.T) {
 
 // A pipeline inside a keyless call has committed the inputs of one key at most, so it cannot answer for the batch.
 func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		cfg := ferry.Config{StallAfter: time.Second, BatchTimeout: time.Second}
 		f := ferry.Keyless(cfg, func(ctx context.Context, inputs []int) ([]int, error) {
 			callProgress, _ := callctx.CallProgressOf(ctx)
@@ -202,7 +202,7 @@ func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
 }
 
 func TestOtherFormsRejectMisuse(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{}, r.call)
 		assert.Panics(t, "Keyless: call is nil", func() { ferry.Keyless[int, int](ferry.Config{}, nil) })

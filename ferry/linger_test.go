@@ -18,7 +18,7 @@ func pass(d time.Duration) {
 }
 
 func TestL17ALingerStartsWithTheFirstInput(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
 		pass(900 * time.Millisecond)
@@ -36,7 +36,7 @@ func TestL17ALingerStartsWithTheFirstInput(t *testing.T) {
 }
 
 func TestL17ALingerOfABatchFormedDuringACallStartsWhenTheCallEnds(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
 		pass(time.Second)
@@ -54,7 +54,7 @@ func TestL17ALingerOfABatchFormedDuringACallStartsWhenTheCallEnds(t *testing.T) 
 }
 
 func TestL17WhatHasWaitedAsLongDoesNotLinger(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
 		pass(time.Second)
@@ -73,7 +73,7 @@ func TestL17AFullBatchEndsItsLinger(t *testing.T) {
 		"weight":                      {"a1*4", "a2*6"},
 		"weight that does not fit in": {"a1*4", "a2*7"},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 3, MaxWeight: 10})
 			start := time.Now()
 			p.submit("b1")
@@ -106,7 +106,7 @@ func TestL17AReachedBoundEndsTheLingersOfWhatItCounts(t *testing.T) {
 	}
 	for _, tt := range tests {
 		for name, overflow := range map[string]ferry.Overflow{"Reject": ferry.Reject, "Wait": ferry.Wait} {
-			runInBubble(t, tt.name+"/"+name, func(t *testing.T) {
+			assert.RunInBubble(t, tt.name+"/"+name, func(t *testing.T) {
 				cfg := tt.cfg
 				cfg.Linger, cfg.Overflow = time.Hour, overflow
 				p := open(t, cfg)
@@ -146,7 +146,7 @@ func (p *port) wantSent(want []string) {
 
 // The bound stays reached for as long as an input waits for room, so nothing lingers.
 func TestL17NothingLingersWhileOneWaitsForSharedRoom(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("a1*10")
 		p.wantOut("a1*10")
@@ -166,7 +166,7 @@ func TestL17NothingLingersWhileOneWaitsForSharedRoom(t *testing.T) {
 }
 
 func TestL17CloseEndsAllLingers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 2})
 		p.submit("a1", "b1", "c1", "c2", "c3", "c4", "c5")
 		p.wantOut("c1 c2")
@@ -186,7 +186,7 @@ func TestL17CloseEndsAllLingers(t *testing.T) {
 }
 
 func TestL17InputsThatArriveWhileTheLaneWaitsForItsSlotJoinItsBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second, MaxInFlight: 1})
 		p.submit("z1")
 		pass(time.Second)
@@ -202,7 +202,7 @@ func TestL17InputsThatArriveWhileTheLaneWaitsForItsSlotJoinItsBatch(t *testing.T
 }
 
 func TestL17AWithdrawnInputTakesItsLingerAlong(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		alone := p.submit("a1")
 		pass(900 * time.Millisecond)
@@ -229,7 +229,7 @@ func TestL17AWithdrawnInputTakesItsLingerAlong(t *testing.T) {
 // A batch that is full before its linger ends must not leave a timer behind that cuts the next
 // linger short.
 func TestL17AnEndedLingerDoesNotCutTheNextShort(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second, MaxBatch: 2})
 		p.submit("a1")
 		pass(700 * time.Millisecond)
@@ -246,7 +246,7 @@ func TestL17AnEndedLingerDoesNotCutTheNextShort(t *testing.T) {
 }
 
 func TestL17LingersOfManyLanesEndEachAtItsTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		for _, key := range []string{"a", "b", "c"} {
 			p.submit(key + "1")
@@ -274,7 +274,7 @@ func TestL18LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
 		"close":       func(p *port) { p.submit("g1*1"); p.closing() },
 		"at one time": func(p *port) { p.submit("g1*1"); pass(time.Hour) },
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{Linger: time.Hour, MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 			p.submit("d1", "b1", "f1", "a1*3", "e1", "c1")
 			end(p)
@@ -294,7 +294,7 @@ func TestL18LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
 
 // L17: the first input is held up on its way to the queue, here by the weighing of the second.
 func TestL17TheLingerBeginsInTheQueue(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		weighSlowly := func(seconds int) int {
 			time.Sleep(time.Duration(seconds) * time.Second)

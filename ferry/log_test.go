@@ -49,7 +49,7 @@ func (l *logged) want(t *testing.T, lines ...string) {
 }
 
 func TestLogObserverTellsFailedBatches(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		p := open(t, ferry.Config{MaxInFlight: 1, Observer: ferry.LogObserver(log.logger())})
 		p.submit("z1", "a1", "a2")
@@ -71,7 +71,7 @@ func TestLogObserverTellsFailedBatches(t *testing.T) {
 }
 
 func TestLogObserverTellsRefusalsOnceASecondForEachBound(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, Observer: ferry.LogObserver(log.logger())})
 		p.submit("z0", "a1")
@@ -96,7 +96,7 @@ func TestLogObserverTellsRefusalsOnceASecondForEachBound(t *testing.T) {
 }
 
 func TestLogSlow(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		p := open(t, ferry.Config{Observer: ferry.LogSlow(log.logger(), time.Second)})
 		for took, want := range map[time.Duration][]string{

@@ -59,7 +59,7 @@ func TestL137EachCallerGetsTheResultOfItsInput(t *testing.T) {
 }
 
 func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(ctx context.Context, distinct []int) (map[int]int, error) {
 			_, _ = r.call(ctx, distinct)
@@ -78,7 +78,7 @@ func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
 }
 
 func TestL137AnInputNeverJoinsARunningCall(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		version := 0
 		f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(context.Context, []string) (map[string]int, error) {
 			version++

@@ -38,7 +38,7 @@ func (c countingContext) Value(key any) any {
 
 // The last of three loaders fails for one input. That error must reach only its own caller.
 func TestL170NestedLoadersHaveALinearCost(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		const size = 256
 		store := &pickyStore{err: errTooLarge}
 		third := ferry.Lookup(ferry.Config{}, store.getMany)
@@ -90,7 +90,7 @@ func TestLoadersThatUseEachOther(t *testing.T) {
 		"with StallAfter":         {ferry.Config{MaxInFlight: 1, StallAfter: 100 * ms}, time.Hour, nil, 110 * ms},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			pair, began := mutualLoaders(tt.cfg), time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), tt.patience)
 			defer cancel()
@@ -113,7 +113,7 @@ func TestLoadersThatUseEachOther(t *testing.T) {
 
 // The second loader's batch has a caller from inside the first, and one whose input needs the first.
 func TestL170ANeighbourInsideAnotherLoaderFailsNoLookup(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		pair := mutualLoaders(ferry.Config{Linger: 100 * ms})
 
 		var callers sync.WaitGroup

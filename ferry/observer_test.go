@@ -37,7 +37,7 @@ func (j *journal) want(t *testing.T, want ...string) {
 }
 
 func TestObserverIsToldOfEveryBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		var batches []ferry.Batch
 		start := time.Now()
@@ -71,7 +71,7 @@ func TestObserverIsToldOfEveryBatch(t *testing.T) {
 }
 
 func TestObserverIsToldHowACallEnded(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var ends []error
 		p := open(t, ferry.Config{Observer: ferry.Observer{
 			BatchEnded: func(_ context.Context, _ ferry.Batch, err error) { ends = append(ends, err) },
@@ -99,7 +99,7 @@ func TestObserverIsToldHowACallEnded(t *testing.T) {
 }
 
 func TestObserverIsToldOfRefusals(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: ferry.WaitUpTo(time.Second),
 			Observer: ferry.Observer{Overloaded: func(key any, bound ferry.Bound) { told.add(key, bound) }}})
@@ -119,7 +119,7 @@ func TestObserverIsToldOfRefusals(t *testing.T) {
 }
 
 func TestL23APanicOfTheObserverChangesNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told atomic.Int32
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, Observer: ferry.Observer{
 			BatchStarted: func(context.Context, ferry.Batch) context.Context { told.Add(1); panic("started") },
@@ -141,7 +141,7 @@ func TestL23APanicOfTheObserverChangesNothing(t *testing.T) {
 }
 
 func TestObserverThatEndsItsGoroutine(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, Observer: ferry.Observer{
 			BatchStarted: func(ctx context.Context, b ferry.Batch) context.Context {
 				if b.Key == "x" {
@@ -159,7 +159,7 @@ func TestObserverThatEndsItsGoroutine(t *testing.T) {
 }
 
 func TestObserverThatAnswersNoContext(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Observer: ferry.Observer{
 			BatchStarted: func(context.Context, ferry.Batch) context.Context { return nil },
 		}})
@@ -173,7 +173,7 @@ func TestObserverThatAnswersNoContext(t *testing.T) {
 
 func TestL26NoLockIsHeldWhileUserCodeRuns(t *testing.T) {
 	for name, overflow := range map[string]ferry.Overflow{"Reject": ferry.Reject, "WaitUpTo": ferry.WaitUpTo(20 * time.Millisecond)} {
-		t.Run(name, func(t *testing.T) { inBubble(t, func(t *testing.T) { visitEverywhere(t, overflow) }) })
+		t.Run(name, func(t *testing.T) { assert.InBubble(t, func(t *testing.T) { visitEverywhere(t, overflow) }) })
 	}
 }
 
@@ -235,7 +235,7 @@ func visitEverywhere(t *testing.T, overflow ferry.Overflow) {
 }
 
 func TestL27ASubmitFromInsideItsCallIsRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var f, through *ferry.Ferry[string, string, string]
 		through = ferry.PerKey(ferry.Config{}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 			out, err := f.Submit(ctx, inputs[0])
@@ -281,7 +281,7 @@ func TestL27ASubmitFromInsideItsCallIsRefused(t *testing.T) {
 }
 
 func TestStats(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedPerKey: 2, Overflow: ferry.WaitUpTo(time.Minute)})
 		if got := p.Stats(); got.Lanes+got.Queued+got.InFlight+got.Waiting+len(got.Refused) != 0 || got.OldestWait != 0 {
 			t.Errorf("fresh: got %+v, want zeros", got)
@@ -308,7 +308,7 @@ func TestStats(t *testing.T) {
 }
 
 func TestTheContextOfACallHasEndedInBatchEnded(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var got error
 		p := open(t, ferry.Config{Observer: ferry.Observer{
 			BatchEnded: func(ctx context.Context, _ ferry.Batch, _ error) { got = ctx.Err() },

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // numbered returns an observer that adds what it is told to told, with its number behind those that
@@ -27,7 +28,7 @@ func numbered(told *journal, number int) ferry.Observer {
 }
 
 func TestObserversAreAllToldOfWhatIsOverdue(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		bad := ferry.Observer{Overdue: func(ferry.Batch) { panic("overdue") }}
 		p := open(t, ferry.Config{Observer: ferry.Observers(numbered(&told, 1), bad, ferry.Observer{}, numbered(&told, 2))})
@@ -39,7 +40,7 @@ func TestObserversAreAllToldOfWhatIsOverdue(t *testing.T) {
 }
 
 func TestObserversAreAllTold(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, Observer: ferry.Observers(
 			numbered(&told, 1), ferry.Observer{}, numbered(&told, 2),
@@ -61,7 +62,7 @@ func TestObserversAreAllTold(t *testing.T) {
 }
 
 func TestObserversAreToldWhateverBecomesOfTheOthers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		bad := ferry.Observer{
 			BatchStarted: func(context.Context, ferry.Batch) context.Context { panic("started") },
@@ -79,7 +80,7 @@ func TestObserversAreToldWhateverBecomesOfTheOthers(t *testing.T) {
 }
 
 func TestObserversAreNotThoseOfASliceChangedLater(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		mine := []ferry.Observer{numbered(&told, 1)}
 		p := open(t, ferry.Config{Observer: ferry.Observers(mine...)})
@@ -91,7 +92,7 @@ func TestObserversAreNotThoseOfASliceChangedLater(t *testing.T) {
 }
 
 func TestObserverThatOnlyWantsTheStart(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var told journal
 		p := open(t, ferry.Config{Observer: ferry.Observer{BatchStarted: numbered(&told, 1).BatchStarted}})
 		p.submit("z1")

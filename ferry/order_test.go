@@ -17,7 +17,7 @@ import (
 )
 
 func TestL16AndL17ArrivalsDuringABatchFormTheNext(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		first := p.submit("a1")
 		p.wantOut("a1")
@@ -39,7 +39,7 @@ func TestL16AFailedBatchDoesNotStopTheLane(t *testing.T) {
 		"panic":        func() ([]string, error) { panic(boom) },
 		"wrong number": func() ([]string, error) { return nil, nil },
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxBatch: 2})
 			first := p.submit("a1")
 			p.submit("a2", "a3", "a4")
@@ -57,7 +57,7 @@ func TestL16AFailedBatchDoesNotStopTheLane(t *testing.T) {
 }
 
 func TestL16ALaneRemadeIsTheSameLane(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		for i := range 5 {
 			p.submit(fmt.Sprint("a", i))
@@ -152,7 +152,7 @@ func TestL16OrderOfAcceptanceUnderConcurrency(t *testing.T) {
 }
 
 func TestL18NeverMoreThanMaxInFlightAndReadyLanesInTheirOrder(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 2})
 		p.submit("a1", "b1", "c1", "d1", "e1")
 		p.wantOut("a1", "b1")
@@ -168,7 +168,7 @@ func TestL18NeverMoreThanMaxInFlightAndReadyLanesInTheirOrder(t *testing.T) {
 }
 
 func TestL18AllSlotsAreUsed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 4})
 		p.submit("a1")
 		p.land("a") // One worker is parked when more are needed.
@@ -189,7 +189,7 @@ func TestL18AllSlotsAreUsed(t *testing.T) {
 }
 
 func TestL18ABatchIsClosedWhenItsSlotIsGranted(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("a1", "b1", "c1", "b2", "b3")
 		p.wantOut("a1")
@@ -203,7 +203,7 @@ func TestL18ABatchIsClosedWhenItsSlotIsGranted(t *testing.T) {
 }
 
 func TestL18TheSlotGoesBackAfterEveryBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxBatch: 1})
 		p.submit(many("h", 5)...) // A hot key always has more to send, but does not get more turns.
 		p.submit("c1", "c2", "d1")
@@ -229,7 +229,7 @@ func TestL18ASingleInputPassesEverySecondTurn(t *testing.T) {
 		{"not with a second input", 1, []string{"z0", "a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2"}, "zabcd"},
 	}
 	for _, tt := range tests {
-		runInBubble(t, tt.name, func(t *testing.T) {
+		assert.RunInBubble(t, tt.name, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxInFlight: tt.slots})
 			p.submit(tt.in...)
 			p.landAll()
@@ -244,7 +244,7 @@ func TestL18ASingleInputPassesEverySecondTurn(t *testing.T) {
 
 // The key of a paused call, and that of a batch sent again in parts, have had their turn.
 func TestL18PausedCallsAndPartsPassNobody(t *testing.T) {
-	runInBubble(t, "a call after a pause", func(t *testing.T) {
+	assert.RunInBubble(t, "a call after a pause", func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("a1")
 		ctx := p.trip("a").ctx
@@ -257,7 +257,7 @@ func TestL18PausedCallsAndPartsPassNobody(t *testing.T) {
 		p.wantOut("a1", "c1 c2")
 		p.landAll()
 	})
-	runInBubble(t, "a part", func(t *testing.T) {
+	assert.RunInBubble(t, "a part", func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0", "a1", "a2")
 		p.land("z")
@@ -278,7 +278,7 @@ func (p *port) landAllOnce() {
 }
 
 func TestL17ManyKeysAreIndependent(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		slow, quick := p.submit("a1"), p.submit("b1")
 		p.wantOut("a1", "b1")
@@ -294,7 +294,7 @@ func TestL17ManyKeysAreIndependent(t *testing.T) {
 
 // L19: no batch has more inputs than MaxBatch, or weighs more than MaxWeight.
 func TestMaxBatchByCountAndByWeight(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: 3, MaxWeight: 10})
 		p.submit("a0", "a1*4", "a2*4", "a3*2", "a4*10", "a5*1", "a6*9", "a7*0", "a8*0", "a9*0")
 		for range 10 {
@@ -305,7 +305,7 @@ func TestMaxBatchByCountAndByWeight(t *testing.T) {
 }
 
 func TestSubmitAll(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxQueued: 3, MaxQueuedPerKey: 2, MaxWeight: 5, MaxInFlight: 1})
 		block := p.submit("z1")
 		var outs []string
@@ -334,7 +334,7 @@ func TestSubmitAll(t *testing.T) {
 }
 
 func TestSubmitAllOfNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		if outs, errs := p.SubmitAll(t.Context(), nil); len(outs)+len(errs) != 0 {
 			t.Errorf("got %v, %v, want nothing", outs, errs)
@@ -343,7 +343,7 @@ func TestSubmitAllOfNothing(t *testing.T) {
 }
 
 func TestSubmitAllSharesABatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		done := make(chan []string)
 		go func() {
@@ -359,7 +359,7 @@ func TestSubmitAllSharesABatch(t *testing.T) {
 }
 
 func TestSubmitAllWithAnEndedContext(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		_, errs := p.SubmitAll(ended(), []string{"a1", "b1"})
 		for _, err := range errs {
@@ -370,7 +370,7 @@ func TestSubmitAllWithAnEndedContext(t *testing.T) {
 }
 
 func TestSubmitAllLeavesAll(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: 1, MaxQueuedPerKey: 2, Overflow: ferry.Wait})
 		ctx, cancel := context.WithCancel(t.Context())
 		var errs []error
@@ -405,7 +405,7 @@ func (a asked) Err() error {
 // A slot may become free while the inputs of one SubmitAll are taken back. What is sent then is
 // what came first.
 func TestL21SubmitAllLeavesFromTheLastToTheFirst(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
 		ctx, cancel := context.WithCancel(t.Context())

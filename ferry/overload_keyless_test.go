@@ -42,7 +42,7 @@ func TestL136PatientCallersDoNotLowerTheGoodput(t *testing.T) {
 	for _, form := range []string{"PerKey", "Keyless", "Lookup"} {
 		for _, callers := range []traffic.Callers{traffic.WithDeadlines, traffic.HangingUp} {
 			for _, every := range shares {
-				runInBubble(t, fmt.Sprintf("%s, %s, 1 in %d", form, callers, every), func(t *testing.T) {
+				assert.RunInBubble(t, fmt.Sprintf("%s, %s, 1 in %d", form, callers, every), func(t *testing.T) {
 					load := spike(100, traffic.ManyKeys, callers)
 					load.LongEvery = every
 					submit, closeFerry := openForm(form)
@@ -62,7 +62,7 @@ func TestL136PatientCallersDoNotLowerTheGoodput(t *testing.T) {
 
 // Of six queued inputs, the second is about to miss its deadline.
 func TestL136ABatchHasThePatientInputsAndThenTheNewest(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, MaxBatch: 3}, r.call)
 		hasty, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)

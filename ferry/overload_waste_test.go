@@ -35,7 +35,7 @@ func TestL134ThrottledAttemptsAreCounted(t *testing.T) {
 		"timeout":         {&backends.Error{Class: backends.ErrRefused, Err: context.DeadlineExceeded}, 0},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			var ended ferry.Batch
 			observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, _ error) { ended = b }}
 			lanes := ferry.PerKey(ferry.Config{Observer: observer}, keyOf, func(ctx context.Context, _ string, _ []string) ([]string, error) {
@@ -73,7 +73,7 @@ func TestL134WasteIsLoggedOnlyIfItPrevails(t *testing.T) {
 		"slow batches":       {ferry.Batch{Size: 10, Abandoned: 6}, nil, slow},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			var log logged
 			observer := ferry.LogObserver(log.logger())
 			for range 35 {
@@ -113,7 +113,7 @@ func TestL134AnOutageGetsNoAdvice(t *testing.T) {
 		},
 	}
 	for name, isDown := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			steady := traffic.Load{Capacity: 10, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: traffic.ManyKeys, Callers: traffic.WithDeadlines}
 
 			_, warnings := overload{Store: scarcity{Latency: 5 * ms, IsDown: isDown}, Load: steady}.run()
@@ -125,7 +125,7 @@ func TestL134AnOutageGetsNoAdvice(t *testing.T) {
 
 // L134: a store hangs for 24 s, and then answers the calls of callers that have left long ago.
 func TestL134AStoreThatHasHungGetsNoAdvice(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		back := time.Now().Add(24 * time.Second)
 		cfg := ferry.Config{MaxInFlight: 256, Observer: ferry.LogObserver(log.logger())}
@@ -144,7 +144,7 @@ func TestL134AStoreThatHasHungGetsNoAdvice(t *testing.T) {
 
 // L134: the store serves every third read and no commit, as under a quota that the reads have used up.
 func TestL134AQuotaIsReportedAlthoughNoBatchSucceeds(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var reads atomic.Int64
 		isThrottled := func(request string, _ int, _ time.Duration) bool { return request == "commit" || reads.Add(1)%3 != 0 }
 		steady := traffic.Load{Capacity: 2, Base: 1, Spike: 1, SpikeLasts: time.Second, Keys: traffic.ManyKeys, Callers: traffic.Patient}
@@ -179,7 +179,7 @@ func TestL134TheThresholdsOfWaste(t *testing.T) {
 		"nine inputs":           {abandoned(9, 0), ""},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			var log logged
 			observer := ferry.LogObserver(log.logger())
 			end := func(b ferry.Batch) {

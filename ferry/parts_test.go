@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // What the parts of a split batch leave behind in their lane and in the ferry.
@@ -24,7 +25,7 @@ func TestL34PartsAroundTheCulprit(t *testing.T) {
 		"last":     {3, []string{"a1 a2 a3", "a4"}},
 		"past all": {4, []string{"a1 a2", "a3 a4"}},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{})
 			p.submit("a0", "a1", "a2", "a3", "a4")
 			p.land("a")
@@ -37,7 +38,7 @@ func TestL34PartsAroundTheCulprit(t *testing.T) {
 
 // A flush attached to an input whose caller has left waits for what was before that input.
 func TestL34AFlushAndCallersWhoHaveLeft(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
 		one, two := p.submit("a1"), p.submit("a2")
@@ -69,7 +70,7 @@ func TestL34AFlushAndCallersWhoHaveLeft(t *testing.T) {
 
 // After a split the lane lingers as before, until its batch is full or the ferry is.
 func TestL34LingersAfterASplit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxWeight: 10})
 		p.submit("a1*5", "a2*5")
 		flushing(p.Flush)
@@ -86,7 +87,7 @@ func TestL34LingersAfterASplit(t *testing.T) {
 
 // The lane counts what it holds while parts come and go: another input is queued all the time.
 func TestL34ALaneBehindASplitStillLingers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxWeight: 10})
 		p.submit("a1*5", "a2*5")
 		flushing(p.Flush)
@@ -116,7 +117,7 @@ func TestL34PartsTakeRoom(t *testing.T) {
 		"full":     {4, []string{"a1 a2", "b1"}},
 		"not full": {5, []string{"a1 a2"}},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 3, MaxQueued: tt.room, MaxQueuedPerKey: tt.room})
 			p.submit("a1", "a2", "a3")
 			p.submit("b1")

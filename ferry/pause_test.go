@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -23,7 +24,7 @@ func pausing(t *testing.T, cfg ferry.Config, call func(ctx context.Context, key 
 
 // L38: a call that pauses holds no slot, and takes its turn when it goes on.
 func TestL38APauseGivesTheSlotAway(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var order []string
 		var mu sync.Mutex
 		f := pausing(t, ferry.Config{MaxInFlight: 1}, func(ctx context.Context, key string) error {
@@ -86,7 +87,7 @@ func join(all []string) (s string) {
 func TestL38HoldingKeepsTheSlot(t *testing.T) {
 	t.Parallel()
 	for name, holding := range map[string]bool{"holding": true, "not holding": false} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			connections := make(chan struct{}, 2)
 			f := pausing(t, ferry.Config{MaxInFlight: 2, BatchTimeout: 30 * time.Second}, func(ctx context.Context, key string) error {
 				select {
@@ -125,7 +126,7 @@ func TestL38HoldingKeepsTheSlot(t *testing.T) {
 
 // L38: no more calls pause than Config.MaxPausing. One more fails, with its last failure.
 func TestL38TooManyPauses(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := pausing(t, ferry.Config{MaxPausing: 1}, func(ctx context.Context, key string) error {
 			_, err := schedule.RetryFailures[error](ctx, schedule.Spaced(time.Second), func(context.Context) (int, error) {
 				return 0, errBoom
@@ -143,7 +144,7 @@ func TestL38TooManyPauses(t *testing.T) {
 // L38: a call of several goroutines has one slot. The first that pauses gives it away, and the
 // first that goes on takes it again.
 func TestL38ACallOfSeveralGoroutines(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := pausing(t, ferry.Config{MaxInFlight: 1}, func(ctx context.Context, key string) error {
 			if key != "a" {
 				return nil

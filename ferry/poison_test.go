@@ -85,7 +85,7 @@ func TestL170APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 	write := fold.New[*backends.Error](same, sharedRequests.read, count, sharedRequests.write, schedule.Recurs(3))
 
 	for _, rejected := range []string{"read", "write"} {
-		runInBubble(t, rejected, func(t *testing.T) {
+		assert.RunInBubble(t, rejected, func(t *testing.T) {
 			picky := &pickyStore{err: errTooLarge}
 			getMany := func(_ context.Context, keys []int) (map[int]int, error) { return identities(keys), nil }
 			if rejected == "read" {
@@ -141,7 +141,7 @@ func TestL170WhichErrorsSplitABatch(t *testing.T) {
 		"unknown":                      {errBoom, false, false},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			inputs := []int{1, poison, 3, 4}
 			want := map[bool][]int{true: {poison}, false: inputs}
 			store := &pickyStore{err: tt.err}
@@ -170,7 +170,7 @@ func TestL170EarlierChunksAreNotWrittenAgain(t *testing.T) {
 		"the first chunk is rejected": {[]int{poison, 2, 3, 4}, []int{2, 3, 4}},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			var written []int
 			f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) (outs []int, _ error) {
 				for chunk := range slices.Chunk(inputs, 2) {
@@ -206,7 +206,7 @@ func TestL170OnlyPartialOutputsPreventASplit(t *testing.T) {
 		"the error asks for a split":   {1, splittable{errTooLarge}, []int{poison}},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			f := ferry.Keyless(ferry.Config{}, func(_ context.Context, batch []int) ([]int, error) {
 				if slices.Contains(batch, poison) {
 					return make([]int, min(tt.outputs, len(batch))), tt.err
@@ -226,7 +226,7 @@ func TestL170OnlyPartialOutputsPreventASplit(t *testing.T) {
 }
 
 func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var inputs []int
 		for key := range 64 {
 			inputs = append(inputs, key, poison)
@@ -246,7 +246,7 @@ func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 func TestL170ALookupSplitsForTheErrorOfAnother(t *testing.T) {
 	t.Parallel()
 	for name, err := range map[string]error{"permanent": errTooLarge, "divisible too": splittable{errTooLarge}} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			inner := ferry.Lookup(ferry.Config{}, (&pickyStore{err: err}).getMany)
 			outer := ferry.Lookup(ferry.Config{}, func(ctx context.Context, keys []int) (map[int]int, error) {
 				_, errs := inner.SubmitAll(ctx, keys)
@@ -269,7 +269,7 @@ func (splittable) Divisible() bool { return true }
 
 // For five seconds, every request fails permanently, so that each batch is split into single inputs.
 func TestL170ALookupRecoversFromSplittingEverything(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		began := time.Now()
 		f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 100}, func(_ context.Context, keys []int) (map[int]int, error) {
 			time.Sleep(100 * ms)
@@ -290,7 +290,7 @@ func TestL170ALookupRecoversFromSplittingEverything(t *testing.T) {
 }
 
 func TestL170AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var divisible []bool
 		observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, err error) {
 			_, is := failure.Divide(err)
@@ -308,7 +308,7 @@ func TestL170AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 
 // An outer call that passes on the error of its lookup has not said that it wrote nothing.
 func TestALookupsErrorDoesNotSplitAnOuterWrite(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: &divisible{culprit: 0}}
 		reads := ferry.Lookup(ferry.Config{}, store.getMany)
 		calls := 0

@@ -75,19 +75,6 @@ func (tk *ticket) out() string {
 	return ""
 }
 
-// inBubble runs a test in a bubble of its own, parallel to other tests.
-func inBubble(t *testing.T, test func(t *testing.T)) {
-	t.Helper()
-	t.Parallel()
-	synctest.Test(t, test)
-}
-
-// runInBubble is inBubble for a subtest.
-func runInBubble(t *testing.T, name string, test func(t *testing.T)) {
-	t.Helper()
-	t.Run(name, func(t *testing.T) { inBubble(t, test) })
-}
-
 func keyOf(input string) string { return input[:1] }
 
 func weigh(input string) int {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
@@ -20,7 +21,7 @@ func TestL10WhatACallHasToldIsTheAnswer(t *testing.T) {
 		"nothing":          {nil, nil},
 		"of another ferry": {func(int) (int, bool) { return 1, true }, nil},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			p := open(t, ferry.Config{Linger: time.Second, BatchTimeout: time.Second, CancelGrace: time.Second})
 			tickets := []*ticket{p.submit("a1"), p.submit("a2")}
 			pass(time.Second)

@@ -20,7 +20,7 @@ func openRanked(t *testing.T, cfg ferry.Config) *port {
 }
 
 func TestL138QueuedInputsAreSentByRank(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{MaxBatch: 3})
 
 		p.submit("k9", "k1a", "k2b", "k0c", "k1d", "k2e")
@@ -33,7 +33,7 @@ func TestL138QueuedInputsAreSentByRank(t *testing.T) {
 }
 
 func TestL138ALightInputDoesNotOvertakeALowerRank(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{MaxWeight: 10})
 
 		p.submit("k9", "k3*1", "k2*6", "k1*6")
@@ -44,7 +44,7 @@ func TestL138ALightInputDoesNotOvertakeALowerRank(t *testing.T) {
 }
 
 func TestL138AWithdrawnInputIsNotSent(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{})
 		p.submit("k9", "k3", "k2")
 
@@ -56,7 +56,7 @@ func TestL138AWithdrawnInputIsNotSent(t *testing.T) {
 }
 
 func TestL138LingerCountsFromTheOldestInput(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{Linger: time.Second})
 		p.submit("k9")
 		pass(time.Second)
@@ -94,7 +94,7 @@ func TestL138ALargeBacklogInReverseOrder(t *testing.T) {
 }
 
 func TestAPanicInRankFailsOnlyItsInput(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{})
 
 		err := p.submit("k").err()

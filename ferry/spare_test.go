@@ -22,7 +22,7 @@ func TestSpareCapacityIsHalfOfEachLimit(t *testing.T) {
 		"an empty queue takes any input": {ferry.Config{MaxQueuedWeight: 10}, []string{"a1*8", "b1*1"}},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			f := ferry.PerKeyWeighed(tt.cfg, keyOf, weigh, func(_ context.Context, _ string, inputs []string) ([]string, error) {
 				return inputs, nil
 			})

@@ -88,7 +88,7 @@ func TestL34PoisonFailsAlone(t *testing.T) {
 // L34: observers see each part as a batch of its own. Batch.Split tells them that the callers have
 // no answers yet.
 func TestL34SplitIsSeenByObservers(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var seen []string
 		p := open(t, ferry.Config{MaxInFlight: 1, Observer: ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, err error) {
 			seen = append(seen, fmt.Sprint(b.Size, " ", b.Split, " ", err))
@@ -110,7 +110,7 @@ func TestL34SplitIsSeenByObservers(t *testing.T) {
 
 // L34: a flush that waits for a batch waits for all of its parts.
 func TestL34AFlushWaitsForAllParts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0", "a1", "a2", "a3", "a4")
 		p.land("a")
@@ -126,7 +126,7 @@ func TestL34AFlushWaitsForAllParts(t *testing.T) {
 
 // L34: when Close has given up no parts are sent any more.
 func TestL34AClosedFerrySendsNoParts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Minute})
 		p.submit("a0")
 		one, two := p.submit("a1"), p.submit("a2")
@@ -148,7 +148,7 @@ type faulty struct{ error }
 func (faulty) Divisible() bool { panic("asked") }
 
 func TestAFaultyErrorFailsItsBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
 		one, two := p.submit("a1"), p.submit("a2")

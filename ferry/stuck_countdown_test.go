@@ -38,7 +38,7 @@ func TestProvisionalAnswersComeShortlyBeforeTheDeadline(t *testing.T) {
 		"a millisecond if the commit is late": {40 * ms, 38*ms + ms/2, 39 * ms},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			f := tellingFerry(t, time.Second, tt.commitTime)
 			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 			defer cancel()
@@ -53,7 +53,7 @@ func TestProvisionalAnswersComeShortlyBeforeTheDeadline(t *testing.T) {
 }
 
 func TestThereIsNoProvisionalAnswerWithoutStallAfter(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := tellingFerry(t, 0, 0)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -63,7 +63,7 @@ func TestThereIsNoProvisionalAnswerWithoutStallAfter(t *testing.T) {
 }
 
 func TestACallerThatCancelsGetsNoProvisionalAnswer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := tellingFerry(t, time.Second, 0)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, cancel)

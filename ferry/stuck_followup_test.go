@@ -71,7 +71,7 @@ func TestAKeyIsExpectedToHangUntilAProjectionSucceeds(t *testing.T) {
 		"it runs out of time sooner":  {2 * time.Second, 2 * time.Second},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			f := newProjecting(t, ferry.Config{BatchTimeout: tt.batchTimeout})
 			f.wantWait(projection{took: 5 * time.Second, err: errBoom}, tt.hang)
 
@@ -88,7 +88,7 @@ func TestAKeyIsExpectedToHangUntilAProjectionSucceeds(t *testing.T) {
 func TestAllKeysAreExpectedToHangAfterEightHangs(t *testing.T) {
 	t.Parallel()
 	for hangs, want := range map[int]time.Duration{7: time.Second, 8: probeTime} {
-		runInBubble(t, fmt.Sprint(hangs), func(t *testing.T) {
+		assert.RunInBubble(t, fmt.Sprint(hangs), func(t *testing.T) {
 			f := newProjecting(t, ferry.Config{BatchTimeout: -1})
 			for key := range hangs {
 				f.abandon(projection{key: key, took: time.Hour})
@@ -100,7 +100,7 @@ func TestAllKeysAreExpectedToHangAfterEightHangs(t *testing.T) {
 }
 
 func TestTheObserverHearsOfAFailedProjectionThatNobodyWaitsFor(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		failures := make(chan string, 2)
 		f := newProjecting(t, ferry.Config{Observer: ferry.Observer{
 			ProjectionFailed: func(key any, err error) { failures <- fmt.Sprint(key, ": ", err) },
@@ -116,7 +116,7 @@ func TestTheObserverHearsOfAFailedProjectionThatNobodyWaitsFor(t *testing.T) {
 }
 
 func TestACloseThatRunsOutOfTimeCancelsADetachedProjection(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := newProjecting(t, ferry.Config{BatchTimeout: -1, CancelGrace: -1})
 		f.abandon(projection{took: time.Hour})
 		began := time.Now()

@@ -51,7 +51,7 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 		"with explicit max": {ferry.Config{MaxInFlight: 8}, 20, 8, context.DeadlineExceeded},
 		"switched off":      {ferry.Config{StallAfter: -1}, 100, 64, context.DeadlineExceeded},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			f := stuckBelowZero(t, tt.cfg, tt.stuck)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
@@ -64,7 +64,7 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 
 // L86: more concurrency would only make the calls to an overloaded store time out.
 func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		store := make(chan struct{}, 1)
 		f := ferry.PerKey(ferry.Config{StallAfter: 250 * ms}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			store <- struct{}{}
@@ -82,7 +82,7 @@ func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 }
 
 func TestL86StalledKeysLeaveTheReservedCapacity(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := stuckBelowZero(t, ferry.Config{MaxQueued: 40, StallAfter: 250 * ms}, 20)
 		pass(time.Second)
 		for i := range 100 {
@@ -96,7 +96,7 @@ func TestL86StalledKeysLeaveTheReservedCapacity(t *testing.T) {
 }
 
 func TestLive(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := stuckBelowZero(t, ferry.Config{}, 3)
 		want := func(when string, live bool) {
 			if err := f.Live(); (err == nil) != live {
@@ -120,7 +120,7 @@ func TestLive(t *testing.T) {
 func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
 	t.Parallel()
 	for each, want := range map[time.Duration][]int{100 * time.Millisecond: {256, 128, 128}, time.Second: {256, 15, 17}} {
-		runInBubble(t, fmt.Sprint(each), func(t *testing.T) {
+		assert.RunInBubble(t, fmt.Sprint(each), func(t *testing.T) {
 			var cost atomic.Int64
 			cost.Store(int64(each))
 			var sizes []int
@@ -167,7 +167,7 @@ func TestL88ACallThatIgnoresItsDeadlineShrinksTheBatches(t *testing.T) {
 		"it succeeds when overdue":  {3 * time.Second, nil},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			var sizes []int
 			f := ferry.Keyless(ferry.Config{MaxInFlight: 1, BatchTimeout: time.Second}, func(_ context.Context, inputs []int) ([]int, error) {
 				sizes = append(sizes, len(inputs))
@@ -189,7 +189,7 @@ func TestL88ACallThatIgnoresItsDeadlineShrinksTheBatches(t *testing.T) {
 
 // The last place in the queue is reserved for keys that are not stalled.
 func TestAKeyMayUseTheReserveAgainWhenItsStalledCallReturns(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxQueued: 4, MaxQueuedPerKey: 3, Overflow: ferry.Wait, StallAfter: time.Second})
 		p.submit("a1", "b1", "b2", "b3", "b4")
 		pass(time.Second)

@@ -60,14 +60,14 @@ func commitLate(t *testing.T, b *bank, id string) {
 // L61: Await tells what the store says, and never more.
 func TestAwait(t *testing.T) {
 	t.Parallel()
-	runInBubble(t, "not there", func(t *testing.T) {
+	assert.RunInBubble(t, "not there", func(t *testing.T) {
 		b := newBank()
 		commitLate(t, b, "other")
 		if got := <-await(t.Context(), b, "1"); got != (awaited{}) {
 			t.Errorf("got %+v, want unknown at once", got)
 		}
 	})
-	runInBubble(t, "shown by this process", func(t *testing.T) {
+	assert.RunInBubble(t, "shown by this process", func(t *testing.T) {
 		b := newBank()
 		commitLate(t, b, "1")
 		result := await(t.Context(), b, "1")
@@ -79,7 +79,7 @@ func TestAwait(t *testing.T) {
 			t.Errorf("again: got %+v, want projected at once", got)
 		}
 	})
-	runInBubble(t, "shown by another process", func(t *testing.T) {
+	assert.RunInBubble(t, "shown by another process", func(t *testing.T) {
 		b := newBank()
 		commitLate(t, b, "1")
 		result := await(t.Context(), b, "1")
@@ -90,7 +90,7 @@ func TestAwait(t *testing.T) {
 			t.Errorf("got %+v, want projected within two seconds", got)
 		}
 	})
-	runInBubble(t, "the time is up", func(t *testing.T) {
+	assert.RunInBubble(t, "the time is up", func(t *testing.T) {
 		b := newBank()
 		commitLate(t, b, "1")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -102,7 +102,7 @@ func TestAwait(t *testing.T) {
 			t.Errorf("with an ended context: got %+v, want its error", got)
 		}
 	})
-	runInBubble(t, "left out", func(t *testing.T) {
+	assert.RunInBubble(t, "left out", func(t *testing.T) {
 		b := newBank()
 		commitLate(t, b, "1")
 		commitLate(t, b, "2")
@@ -130,7 +130,7 @@ func (u unreadable) ReadFor(context.Context, string, []string) (log backends.Log
 }
 
 func TestAwaitWithoutReads(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		b := &bank{ledger: unreadable{memory.NewLogOf[ledger](), backends.ErrUnknown}}
@@ -158,7 +158,7 @@ func found(_ *store, _ context.Context, _ string, r record, id string) (projecte
 // L61: Await looks again soon, then every two seconds at least, and at once when this process has
 // projected the key in this store, which is not the case for other keys and stores.
 func TestAwaitLooksAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s, other := newStore(), newStore()
 		for _, each := range []*store{s, other} {
 			each.add("k", "a")

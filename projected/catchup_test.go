@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -22,7 +23,7 @@ type (
 
 // onEmptyShelf runs test in parallel and in virtual time.
 func onEmptyShelf(t *testing.T, test func(t *testing.T, s *shelf)) {
-	inBubble(t, func(t *testing.T) { test(t, newShelf(t)) })
+	assert.InBubble(t, func(t *testing.T) { test(t, newShelf(t)) })
 }
 
 // timedView takes so long for each page and each row. It counts every delivery, so markOf reports

@@ -129,7 +129,7 @@ func TestL10FailuresOfALogStore(t *testing.T) {
 			if way == "one object" && (op == "left" || op == "entries") {
 				continue // It needs neither.
 			}
-			runInBubble(t, way+", "+op, func(t *testing.T) {
+			assert.RunInBubble(t, way+", "+op, func(t *testing.T) {
 				s := newShelf(t)
 				store := s.ledger.(*memory.LogStore[string, int, string, int])
 				if way != "one object" {
@@ -257,7 +257,7 @@ func TestL50CommitsInTxThatFail(t *testing.T) {
 
 // A row that was left out is tried again when it is time, and not before.
 func TestWhenRowsAreTriedAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s, tries := newShelf(t), 0
 		s.fail = func(backends.At[string, int]) error { tries++; return errRow }
 		mustCall(t, stock.Provide(s).Call, "k", postings(0, 1))
@@ -298,7 +298,7 @@ func TestRowsTriedAgainOnAFrailStore(t *testing.T) {
 			return errors.Join(script(raced, "move 1")(op, n), script(down, "left 2")(op, n))
 		}, down, 1},
 	} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			s := newShelf(t)
 			s.fail = refuse(func(int) bool { return true })
 			mustCall(t, stock.Provide(s).Call, "k", postings(0, 1))
@@ -350,31 +350,27 @@ func TestWhatAViewOfLogsSays(t *testing.T) {
 			t.Errorf("%s: got pending %v and %q, want %v and %q", what, onShelf.Pending(log), got, pending, ops)
 		}
 	}
-	must := func(err error) {
-		t.Helper()
-		assert.Must(t, err)
-	}
 	const unknown, shown, late = projected.Unknown, projected.Projected, projected.Committed
 	want("no log", false, "", unknown, unknown)
 	_, err := stock.Provide(s).Call(t.Context(), "k", postings(0, 1))
-	must(err)
+	assert.Must(t, err)
 	want("all shown", false, "", shown, unknown)
 	_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(1, 2))
-	must(err)
+	assert.Must(t, err)
 	want("one is late", true, "", shown, late)
 	_, err = stock.Provide(s).Call(t.Context(), "k", postings(2, 3))
-	must(err)
+	assert.Must(t, err)
 	want("one is left out", true, "left, left, left", shown, late, shown)
-	must(store.Drop(t.Context(), onShelf.Name))
+	assert.Must(t, store.Drop(t.Context(), onShelf.Name))
 	want("a view that nobody has registered", true, "", late, late, late)
 
-	must(store.Register(t.Context(), onShelf.Name))
+	assert.Must(t, store.Register(t.Context(), onShelf.Name))
 	_, err = stock.Provide(s).Resume(t.Context(), "k")
 	if !errors.Is(err, projected.ErrLeftOut) {
 		t.Fatal(err)
 	}
 	log, err := store.ReadFor(t.Context(), "k", []string{"0"})
-	must(err)
+	assert.Must(t, err)
 	f.on = each("left", errRow)
 	for _, view := range []projected.LogView[*shelf, string, string, txLog]{onShelf, projected.Views(onShelf, projected.Tail("second", (*shelf).put))} {
 		if got, err := view.Find(s, t.Context(), "k", log, "0"); got == shown || !errors.Is(err, errRow) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -89,7 +90,7 @@ func TestL87AHangingViewFailsNoCaller(t *testing.T) {
 		{ferry.Config{}, 1 << 30, true},
 		{ferry.Config{StallAfter: time.Second}, 1 << 30, false},
 	} {
-		runInBubble(t, fmt.Sprint(tt.keys, " keys, listens ", tt.listens), func(t *testing.T) {
+		assert.RunInBubble(t, fmt.Sprint(tt.keys, " keys, listens ", tt.listens), func(t *testing.T) {
 			f := lanesOf(t, tt.cfg, tt.keys, viewCall(hanging(t, tt.listens)))
 			var callers sync.WaitGroup
 			for i := range 2500 { // 50 a second, beyond BatchTimeout.
@@ -161,7 +162,7 @@ func TestL87ASlowViewIsAwaited(t *testing.T) {
 }
 
 func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, 10*time.Second) }))
 		go wantCommitted(t, f, time.Second, 1, 2)
 		if out, err := f.Submit(t.Context(), 3); out.Status != projected.Projected {
@@ -171,7 +172,7 @@ func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
 }
 
 func TestL87SubmitAllBehindHangingViews(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{}, 50, viewCall(hanging(t, true)))
 		inputs := make([]int, 50)
 		for i := range inputs {
@@ -208,14 +209,14 @@ func TestL87WrappedCalls(t *testing.T) {
 
 // L87: the step gives inputs with one ID different results, so only their positions tell them apart.
 func TestL87EveryInputGetsItsOwnResult(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(hanging(t, true)))
 		wantCommitted(t, f, 5*time.Second, 1, 1+sameID, 2)
 	})
 }
 
 func TestL87TheFailureOfAnUnawaitedProjectionIsReported(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log strings.Builder
 		f := lanesOf(t, ferry.Config{Observer: ferry.Observers(ferry.LogObserver(slog.New(slog.NewTextHandler(&log, nil))))}, 2,
 			viewCall(func(_ context.Context, key int) error {
@@ -231,7 +232,7 @@ func TestL87TheFailureOfAnUnawaitedProjectionIsReported(t *testing.T) {
 
 // L87: without StallAfter, an impatient caller changes nothing for the others, and Flush waits for the view.
 func TestL87ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var views atomic.Int64
 		f := ferry.PerKey(ferry.Config{}, func(int) int { return 0 }, viewCall(func(ctx context.Context, _ int) error {
 			defer views.Add(1)
@@ -254,7 +255,7 @@ func TestL87ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
 }
 
 func TestL24CloseCancelsDetachedProjections(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{}, 1, viewCall(hanging(t, true)))
 		wantCommitted(t, f, 5*time.Second, 0)
 		time.Sleep(time.Second)
@@ -269,7 +270,7 @@ func TestL24CloseCancelsDetachedProjections(t *testing.T) {
 
 // L27: Close would wait for the projection that calls it.
 func TestADetachedProjectionIsInsideItsFerry(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var f *ferry.Ferry[int, int, viewOutcome]
 		closed := make(chan error, 1)
 		f = lanesOf(t, ferry.Config{}, 1, viewCall(func(ctx context.Context, _ int) error {

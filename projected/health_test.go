@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
 // L60: a view that nobody finishes is noticed, also where no sweeper runs.
 func TestHealth(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBank()
 		check := projected.Health(func(ctx context.Context) (backends.Lag, error) {
 			return b.ledger.(interface {
@@ -53,7 +54,7 @@ func TestHealth(t *testing.T) {
 
 // A sweeper is healthy if it lists the pending keys and none of its visits hangs.
 func TestSweeperHealth(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		release, listed := make(chan struct{}), make(chan error)
 		list := func(_ *store, ctx context.Context) iter.Seq2[string, error] {

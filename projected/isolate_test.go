@@ -31,7 +31,7 @@ func isolatingSweeper(s *store, view func(key string) error) *projected.Sweeper[
 
 // There is one slot for listed keys and one for woken keys, and every visit takes a second.
 func TestASlowVisitFreesItsSlotForTheNextKey(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var visits notes[string]
 		began := time.Now()
 		s := newStore()
@@ -62,7 +62,7 @@ func TestASlowVisitFreesItsSlotForTheNextKey(t *testing.T) {
 func TestOnlyIsolateContinuesABacklogWithoutAListing(t *testing.T) {
 	t.Parallel()
 	for isolate, want := range map[bool]int32{true: 3, false: 1} {
-		runInBubble(t, fmt.Sprint(isolate), func(t *testing.T) {
+		assert.RunInBubble(t, fmt.Sprint(isolate), func(t *testing.T) {
 			var visits atomic.Int32
 			s := newStore()
 			s.add("k", "a")
@@ -84,7 +84,7 @@ func TestOnlyIsolateContinuesABacklogWithoutAListing(t *testing.T) {
 
 // While the view is down, its backoff spreads the retries of 200 keys over 40 seconds.
 func TestOneSuccessEndsTheBackoffOfTheView(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		const keys = 200
 		s := newStore()
 		for i := range keys {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -112,7 +113,7 @@ var listers = map[string]lister{
 func TestL29L30Listers(t *testing.T) {
 	t.Parallel()
 	for name, list := range listers {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			s := newStore()
 			for _, key := range []string{"a hopeless", "m hopeless", "z hopeless"} {
 				s.add(key, "x")
@@ -159,7 +160,7 @@ func TestL29L30Listers(t *testing.T) {
 
 // L30: a listing may take as long as it likes while keys come, and is complete.
 func TestL30ASlowListingIsComplete(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 5 {
 			s.add(fmt.Sprint("k", i), "x")
@@ -175,7 +176,7 @@ func TestL30ASlowListingIsComplete(t *testing.T) {
 		stop := sweep(t, sweeper)
 		time.Sleep(46 * time.Second)
 		stop()
-		wantList(t, "rounds", rounds.list(), "5 <nil>")
+		assert.EqualSlices(t, rounds.list(), []string{"5 <nil>"})
 	})
 }
 
@@ -184,7 +185,7 @@ func TestL30ASlowListingIsComplete(t *testing.T) {
 func TestL29MemoryGoesWithoutWholeListings(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"partial", "endless"} {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			s := newStore()
 			s.add("another", "x")
 			s.add("k", "x")
@@ -256,7 +257,7 @@ func TestL30WhatHangsIsTold(t *testing.T) {
 		"the listing after the end":  {deaf, time.Second, true, "[k0 <nil>]"},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			s := newStore()
 			for _, key := range []string{"k0", "k1", "k2"} {
 				s.add(key, "a")

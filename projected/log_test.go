@@ -214,7 +214,7 @@ func TestViewsTogether(t *testing.T) {
 func TestViewsThatNeedMoreVisits(t *testing.T) {
 	t.Parallel()
 	for _, down := range []error{nil, &backends.Error{Op: "put", Class: backends.ErrRefused}} {
-		runInBubble(t, fmt.Sprint(down), func(t *testing.T) {
+		assert.RunInBubble(t, fmt.Sprint(down), func(t *testing.T) {
 			b := newBank()
 			b.down = down
 			long := projected.Tail("long", func(_ *bank, _ context.Context, _ string, rows []backends.At[string, int]) []error {

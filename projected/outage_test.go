@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -123,7 +124,7 @@ func TestL38AnOutageOfSomeKeysIsNoOutageOfOthers(t *testing.T) {
 func TestL10AProjectionThatDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	for _, op := range []string{"project", "commit", "more"} {
-		runInBubble(t, op, func(t *testing.T) {
+		assert.RunInBubble(t, op, func(t *testing.T) {
 			back := make(chan struct{})
 			hang := func(at string) {
 				if at == op {

@@ -128,7 +128,7 @@ func TestL62ParkedAfterTheBudget(t *testing.T) {
 		"one entry of two":                {projected.Park{Tries: 3}, some(errFrame, outage), 0, 0},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			g := newGallery(tt.fail)
 			assert.Must(t, assert.Err(g.Commit(t.Context(), "k", page{}, page{Body: []string{"a"}, Behind: true})))
 			var rounds notes[projected.Round]
@@ -164,7 +164,7 @@ func TestL62ParkedAfterTheBudget(t *testing.T) {
 
 // L62: a key is not parked for what its view made of an older record.
 func TestL62AnotherWriteComesFirst(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var g *gallery
 		g = newGallery(func(record page) (projected.Projection[string], error) {
 			if len(record.Body) == 1 {
@@ -188,7 +188,7 @@ func TestL62AnotherWriteComesFirst(t *testing.T) {
 // L63: a parked key is tried again after a commit, once by the call and once by a sweeper, and after
 // Unpark. Nothing is remembered of it when it is shown.
 func TestL63TriedAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		g := newGallery(always(errFrame))
 		var log bytes.Buffer
 		sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
@@ -225,7 +225,7 @@ func TestL63TriedAgain(t *testing.T) {
 // L63: a call tries the projection of a record that was refused before once, and that of others as
 // often as its schedule says. If it succeeds the record is like any other.
 func TestL63CallsTryOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		slow := errors.New("the frame maker is slow")
 		g := newGallery(always(slow))
 		want := func(what, input string, status projected.Status, tries int) {
@@ -257,7 +257,7 @@ func TestL63CallsTryOnce(t *testing.T) {
 
 // L62, L63: of a log each entry is parked that the view has left out, and the others are shown.
 func TestL62L63ParkedEntries(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newShelf(t)
 		store := s.ledger.(*memory.LogStore[string, int, string, int])
 		tries := map[int64]int{}
@@ -319,7 +319,7 @@ func TestL62L63ParkedEntries(t *testing.T) {
 
 // The store keeps the beginning of the first cause, as text that every database takes.
 func TestWhatIsKeptOfARefusal(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		left := projected.Projection[string]{}
 		for i := range 20 {
 			left[fmt.Sprint(i)] = failure.New(fmt.Sprintf("%02d\x00 %s", i, strings.Repeat("é", 200)))
@@ -337,7 +337,7 @@ func TestWhatIsKeptOfARefusal(t *testing.T) {
 
 // With everything counted as a refusal, a visit that succeeds is none, nor one whose time is up.
 func TestWhatIsNoRefusal(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		late := errors.New("too late")
 		g := newGallery(func(record page) (projected.Projection[string], error) {
 			if len(record.Body) == 1 {
@@ -370,7 +370,7 @@ func TestWhatIsNoRefusal(t *testing.T) {
 
 // A refusal that cannot be stored, or read, changes nothing else.
 func TestRefusalsOutOfOrder(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		full := errors.New("the store is full")
 		write := hang.Parking(func(page) backends.Refusal { panic("boom") }, (*gallery).Refuse, (*gallery).Lag)
 		g := newGallery(always(errors.New("slow")))
@@ -393,7 +393,7 @@ func TestRefusalsOutOfOrder(t *testing.T) {
 
 // A store that does not tell how many keys are parked fails the round, after Timeout.
 func TestParkedCannotBeCounted(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		write := hang.Parking(page.Refusal, (*gallery).Refuse, func(_ *gallery, ctx context.Context) (backends.Lag, error) {
 			<-ctx.Done()
 			return backends.Lag{}, ctx.Err()
@@ -421,7 +421,7 @@ func TestL62EntriesThatAreNotParked(t *testing.T) {
 	t.Parallel()
 	down := errors.New("down")
 	for _, cause := range []error{errRow, down} {
-		runInBubble(t, cause.Error(), func(t *testing.T) {
+		assert.RunInBubble(t, cause.Error(), func(t *testing.T) {
 			s := newShelf(t)
 			s.fail = func(row backends.At[string, int]) error {
 				if row.Pos == 1 {

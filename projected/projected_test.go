@@ -42,13 +42,6 @@ func wantOps(t *testing.T, s *store, want ...string) {
 	assert.EqualSlices(t, s.take(), want)
 }
 
-func wantList(t *testing.T, what string, got []string, want ...string) {
-	t.Helper()
-	if !slices.Equal(got, want) {
-		t.Errorf("got %s %q, want %q", what, got, want)
-	}
-}
-
 // script fails those operations with err that are named, as "op n".
 func script(err error, ops ...string) func(string, int) error {
 	return func(op string, n int) error {
@@ -81,19 +74,6 @@ func mustResume(t *testing.T, resume func(context.Context, string) (projected.Pr
 	assert.Must(t, err)
 }
 
-// inBubble runs test in virtual time, in parallel with other tests.
-func inBubble(t *testing.T, test func(t *testing.T)) {
-	t.Helper()
-	t.Parallel()
-	synctest.Test(t, test)
-}
-
-// runInBubble is inBubble for a subtest.
-func runInBubble(t *testing.T, name string, test func(t *testing.T)) {
-	t.Helper()
-	t.Run(name, func(t *testing.T) { inBubble(t, test) })
-}
-
 // pass advances the time of a bubble, and waits for what that causes.
 func pass(d time.Duration) {
 	time.Sleep(d)
@@ -106,7 +86,7 @@ func TestUndisturbedCallReadsCommitsProjects(t *testing.T) {
 	got, err := whole(3).Provide(s).Call(t.Context(), "k", []string{"a", "bad", "b"})
 	wantOutcomes(t, got, err, "projected 0", "projected rejected", "projected 1")
 	wantOps(t, s, "read", "commit", "project")
-	wantList(t, "view", s.views["k"], "a", "b")
+	assert.EqualSlices(t, s.views["k"], []string{"a", "b"})
 }
 
 func TestReplayOfAProjectedEntryIsOneRead(t *testing.T) {
@@ -129,7 +109,7 @@ func TestL14ReplayFinishesAPendingRecord(t *testing.T) {
 	got, err := whole(0).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 0")
 	wantOps(t, s, "read", "project")
-	wantList(t, "view", s.views["k"], "a")
+	assert.EqualSlices(t, s.views["k"], []string{"a"})
 }
 
 func TestL14NextBatchCoversEverythingUnprojected(t *testing.T) {
@@ -138,7 +118,7 @@ func TestL14NextBatchCoversEverythingUnprojected(t *testing.T) {
 	s.add("k", "a", "b")
 	got, err := whole(0).Provide(s).Call(t.Context(), "k", []string{"c"})
 	wantOutcomes(t, got, err, "projected 2")
-	wantList(t, "view", s.views["k"], "a", "b", "c")
+	assert.EqualSlices(t, s.views["k"], []string{"a", "b", "c"})
 }
 
 func TestConflictingCommitIsFoldedAgain(t *testing.T) {
@@ -148,7 +128,7 @@ func TestConflictingCommitIsFoldedAgain(t *testing.T) {
 	got, err := whole(1).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 1")
 	wantOps(t, s, "read", "commit", "read", "commit", "project")
-	wantList(t, "view", s.views["k"], "rival", "a")
+	assert.EqualSlices(t, s.views["k"], []string{"rival", "a"})
 }
 
 func TestLostCommitIsFoundAndProjected(t *testing.T) {
@@ -168,7 +148,7 @@ func TestLostProjectionIsFoundDone(t *testing.T) {
 	got, err := whole(1).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 0")
 	wantOps(t, s, "read", "commit", "project", "read")
-	wantList(t, "view", s.views["k"], "a")
+	assert.EqualSlices(t, s.views["k"], []string{"a"})
 }
 
 func TestRefusedProjectionIsResumed(t *testing.T) {
@@ -209,7 +189,7 @@ func TestStaleProjectionLeavesTheMarker(t *testing.T) {
 	s.on = beforeFirst("project", func() { s.add("k", "later") })
 	got, err := whole(0).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 0")
-	wantList(t, "view", s.views["k"], "a", "later")
+	assert.EqualSlices(t, s.views["k"], []string{"a", "later"})
 	wantOps(t, s, "read", "commit", "project", "read", "project")
 }
 
@@ -425,7 +405,7 @@ func TestL13ConcurrentResumesLandOnce(t *testing.T) {
 	for range cap(done) {
 		assert.NoError(t, <-done)
 	}
-	wantList(t, "view", s.views["k"], "a", "b")
+	assert.EqualSlices(t, s.views["k"], []string{"a", "b"})
 }
 
 func TestL28PendingOfTheZeroRecord(t *testing.T) {
@@ -447,7 +427,7 @@ func TestL15NothingIsKeptBetweenCalls(t *testing.T) {
 	if left, err := whole(0).Provide(s).Resume(t.Context(), "k"); err != nil || len(left) > 0 {
 		t.Errorf("got %v, %v, want nothing left", left, err)
 	}
-	wantList(t, "view", s.views["k"], "a")
+	assert.EqualSlices(t, s.views["k"], []string{"a"})
 }
 
 func TestReserveKeepsTimeForTheProjection(t *testing.T) {
@@ -463,7 +443,7 @@ func TestReserveKeepsTimeForTheProjection(t *testing.T) {
 		{"no deadline", 5 * time.Second, 0, 0},
 	}
 	for _, tt := range tests {
-		runInBubble(t, tt.name, func(t *testing.T) {
+		assert.RunInBubble(t, tt.name, func(t *testing.T) {
 			ctx, cancel := t.Context(), context.CancelFunc(func() {})
 			if tt.limit > 0 {
 				ctx, cancel = context.WithTimeout(ctx, tt.limit)
@@ -508,7 +488,7 @@ func TestReserveKeepsTimeForTheProjection(t *testing.T) {
 // A commit that uses up its part of the time fails with an unknown outcome, while the context of
 // the call goes on.
 func TestCommitThatUsesUpItsTime(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
 		w := whole(5)

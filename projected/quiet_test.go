@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -24,7 +25,7 @@ type views = backends.ViewStore[string, []string]
 // A sweeper beside healthy writers logs no warnings, although it often finds keys between their
 // commit and their projection.
 func TestHealthyRunIsQuiet(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		enter := func(body []string, input string) ([]string, int, bool) {
 			return append(slices.Clip(body), input), len(body), true
 		}

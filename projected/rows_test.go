@@ -22,7 +22,7 @@ func TestRowsUndisturbed(t *testing.T) {
 	got, err := perRow(0).Provide(s).Call(t.Context(), "k", []string{"a", "b"})
 	wantOutcomes(t, got, err, "projected 0", "projected 1")
 	wantOps(t, s, "read", "commit", "missing", "put a", "put b", "clear")
-	wantList(t, "rows", s.rows["k"], "a", "b")
+	assert.EqualSlices(t, s.rows["k"], []string{"a", "b"})
 }
 
 // L11, L12: one row is throttled. Its entry is Committed with that cause, and the others are
@@ -44,7 +44,7 @@ func TestL11L12ThrottledRow(t *testing.T) {
 		t.Errorf("got %v, %v, want nothing left", left, err)
 	}
 	wantOps(t, s, "read", "missing", "put b", "clear")
-	wantList(t, "rows", s.rows["k"], "a", "c", "b")
+	assert.EqualSlices(t, s.rows["k"], []string{"a", "c", "b"})
 }
 
 // If the reply to the put of a row was lost its entry is Committed, because Projected must not be a
@@ -57,7 +57,7 @@ func TestLostRowIsCommitted(t *testing.T) {
 	wantOutcomes(t, got, err, "committed 0: lost")
 	assert.NoError(t, assert.Err(perRow(0).Provide(s).Resume(t.Context(), "k")))
 	wantOps(t, s, "read", "commit", "missing", "put a", "read", "missing", "clear")
-	wantList(t, "rows", s.rows["k"], "a")
+	assert.EqualSlices(t, s.rows["k"], []string{"a"})
 }
 
 // Rows that a sweeper has written first are neither written again nor reported as a failure.
@@ -72,7 +72,7 @@ func TestRowsASweeperWroteFirst(t *testing.T) {
 	}
 	got, err := perRow(1).Provide(s).Call(t.Context(), "k", []string{"a", "b"})
 	wantOutcomes(t, got, err, "projected 0", "projected 1")
-	wantList(t, "rows", s.rows["k"], "a", "b")
+	assert.EqualSlices(t, s.rows["k"], []string{"a", "b"})
 }
 
 func TestPartiallyProjectedReplay(t *testing.T) {
@@ -86,7 +86,7 @@ func TestPartiallyProjectedReplay(t *testing.T) {
 	wantOutcomes(t, got, err, "projected 0", "committed 1: refused")
 	got, err = w.Call(t.Context(), "k", []string{"a", "b"})
 	wantOutcomes(t, got, err, "projected 0", "projected 1")
-	wantList(t, "rows", s.rows["k"], "a", "b")
+	assert.EqualSlices(t, s.rows["k"], []string{"a", "b"})
 }
 
 // The clear of an older record is refused, so the marker that a later commit has set stays until
@@ -98,7 +98,7 @@ func TestRefusedStaleClear(t *testing.T) {
 	got, err := perRow(1).Provide(s).Call(t.Context(), "k", []string{"a"})
 	wantOutcomes(t, got, err, "projected 0")
 	wantOps(t, s, "read", "commit", "missing", "put a", "clear", "read", "missing", "put later", "clear")
-	wantList(t, "rows", s.rows["k"], "a", "later")
+	assert.EqualSlices(t, s.rows["k"], []string{"a", "later"})
 }
 
 // In a ferry each caller of a batch gets an outcome of its own.

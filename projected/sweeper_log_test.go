@@ -14,7 +14,7 @@ import (
 )
 
 func TestLogToLogsTwentyFailuresInEachMinuteAndCountsTheRest(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		var log bytes.Buffer
 		sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
 		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))

@@ -60,7 +60,7 @@ func (n *notes[T]) list() []T {
 }
 
 func TestSweeperFinishesWhatIsPending(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 20 {
 			s.add(fmt.Sprint("k", i), "a", "b")
@@ -69,11 +69,11 @@ func TestSweeperFinishesWhatIsPending(t *testing.T) {
 		sweep(t, sweeper)
 		synctest.Wait()
 		for i := range 20 {
-			wantList(t, "rows", s.rows[fmt.Sprint("k", i)], "a", "b")
+			assert.EqualSlices(t, s.rows[fmt.Sprint("k", i)], []string{"a", "b"})
 		}
 		s.add("k3", "c")
 		pass(time.Second)
-		wantList(t, "rows", s.rows["k3"], "a", "b", "c")
+		assert.EqualSlices(t, s.rows["k3"], []string{"a", "b", "c"})
 	})
 }
 
@@ -104,7 +104,7 @@ func TestL35SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
 		"the listing":    {map[string]error{"put a": refused, "pending": later{refused, 25 * time.Second}}, []int{0, 25, 50}},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			s := newStore()
 			s.add("k", "a", "b")
 			s.on = func(op string, _ int) error { return tt.fail[op] }
@@ -142,7 +142,7 @@ func TestL35SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
 // L29: a key that stays pending backs off, for at most MaxBackoff. When it is done the back-off is
 // forgotten.
 func TestL29BackOff(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		var healed atomic.Bool
@@ -181,7 +181,7 @@ func TestL29BackOff(t *testing.T) {
 
 // L29: a key that no sweeper takes for its own is late, and not forgotten.
 func TestL29Share(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("mine", "a")
 		s.add("nobody's", "a")
@@ -191,10 +191,10 @@ func TestL29Share(t *testing.T) {
 		sweeper.OnRound = func(r projected.Round, _ error) { left += r.Left }
 		stop := sweep(t, sweeper)
 		pass(6500 * time.Millisecond)
-		wantList(t, "view of mine", s.shown("mine"), "a")
-		wantList(t, "view of nobody's, after seven rounds", s.shown("nobody's"))
+		assert.EqualSlices(t, s.shown("mine"), []string{"a"})
+		assert.EqualSlices(t, s.shown("nobody's"), nil) // After seven rounds.
 		pass(time.Second)
-		wantList(t, "view of nobody's, after eight", s.shown("nobody's"), "a")
+		assert.EqualSlices(t, s.shown("nobody's"), []string{"a"}) // After eight.
 		stop()
 		if left != 7 {
 			t.Errorf("got %d times left to others, want 7", left)
@@ -204,7 +204,7 @@ func TestL29Share(t *testing.T) {
 
 // A visit is not retried. The schedule of the fold is for calls only.
 func TestVisitIsOneAttempt(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = each("project", refused)
@@ -217,7 +217,7 @@ func TestVisitIsOneAttempt(t *testing.T) {
 // L29: keys that can never be finished do not hide others, and each listing begins from the first
 // key.
 func TestL29HopelessKeysHideNobody(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 10_000 {
 			s.add(fmt.Sprintf("hopeless %05d", i), "x")
@@ -230,7 +230,7 @@ func TestL29HopelessKeysHideNobody(t *testing.T) {
 		sweeper.OnRound = func(r projected.Round, _ error) { rounds.add(r) }
 		sweep(t, sweeper)
 		pass(3500 * time.Millisecond)
-		wantList(t, "rows", s.rows["z healthy"], "a")
+		assert.EqualSlices(t, s.rows["z healthy"], []string{"a"})
 		for _, r := range rounds.list()[1:] {
 			if r.Listed != 10_000 {
 				t.Errorf("got %d keys listed, want all 10000 every round", r.Listed)
@@ -242,7 +242,7 @@ func TestL29HopelessKeysHideNobody(t *testing.T) {
 // A visit that never returns counts towards Concurrency, but delays neither the rounds nor other
 // keys.
 func TestHangingVisitDelaysNoRound(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		release := make(chan struct{})
 		hanging := func(st *store, ctx context.Context, key string, r record) error {
@@ -266,7 +266,7 @@ func TestHangingVisitDelaysNoRound(t *testing.T) {
 			key := fmt.Sprint("k", i)
 			s.add(key, "a")
 			pass(time.Second)
-			wantList(t, "view", s.views[key], "a")
+			assert.EqualSlices(t, s.views[key], []string{"a"})
 		}
 		if rounds.Load() < 5 {
 			t.Errorf("got %d rounds in 5 s, want one a second", rounds.Load())
@@ -313,7 +313,7 @@ func atOnce(t *testing.T, concurrency int, want int32) {
 // By default a key backs off from a tenth of a second to a minute, each time shortened by a half at
 // most.
 func TestSweeperBackOffByDefault(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = each("put a", refused)
@@ -350,7 +350,7 @@ func TestL30NothingEndsASweeper(t *testing.T) {
 	}
 	for name, fault := range faults {
 		for _, op := range []string{"list", "read", "project"} {
-			runInBubble(t, name+" of "+op, func(t *testing.T) {
+			assert.RunInBubble(t, name+" of "+op, func(t *testing.T) {
 				s := newStore()
 				s.add("k", "a")
 				s.on = func(o string, n int) error {
@@ -369,7 +369,7 @@ func TestL30NothingEndsASweeper(t *testing.T) {
 				}
 				sweep(t, sweeper)
 				pass(10 * time.Second)
-				wantList(t, "view", s.views["k"], "a")
+				assert.EqualSlices(t, s.views["k"], []string{"a"})
 				got := told.list()
 				if len(got) != 3 || got[0] == nil || got[1] == nil || got[2] != nil {
 					t.Errorf("was told %v, want two failures and a success", got)
@@ -382,7 +382,7 @@ func TestL30NothingEndsASweeper(t *testing.T) {
 // L30: a hook that panics does not end the sweeper either. The next call of OnRound has the panic
 // as its error.
 func TestL30PanickingHooks(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		sweeper := projected.NewSweeper(whole(0), s, (*store).PendingKeys)
@@ -408,7 +408,7 @@ func TestL30PanickingHooks(t *testing.T) {
 // If a listing fails midway, the keys that it has yielded are visited, and no back-off is
 // forgotten, because other keys may be pending all the same.
 func TestFailedListingProvesNobodyAbsent(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("first", "a")
 		s.add("hopeless", "x")
@@ -444,7 +444,7 @@ func TestFailedListingProvesNobodyAbsent(t *testing.T) {
 
 // Keys that somebody else has finished are forgotten, and so is their back-off.
 func TestFinishedElsewhereIsForgotten(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = script(refused, "put a 1")
@@ -467,7 +467,7 @@ func TestFinishedElsewhereIsForgotten(t *testing.T) {
 // Keys that somebody else has finished do not wait for a visit any more. All visits may be stuck,
 // so it might never come.
 func TestFinishedElsewhereDoesNotWait(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		release := make(chan struct{})
 		hanging := func(*store, context.Context, string, record) error { <-release; return nil }
@@ -491,7 +491,7 @@ func TestFinishedElsewhereDoesNotWait(t *testing.T) {
 
 // Keys that cannot be used in a map are reported, and do not delay others.
 func TestStrangeKeys(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		list := func(*store, context.Context) iter.Seq2[any, error] {
@@ -513,7 +513,7 @@ func TestStrangeKeys(t *testing.T) {
 		sweeper.OnRound = func(_ projected.Round, err error) { told = err }
 		sweep(t, sweeper)
 		synctest.Wait()
-		wantList(t, "view", s.views["k"], "a")
+		assert.EqualSlices(t, s.views["k"], []string{"a"})
 		if told == nil || !strings.Contains(told.Error(), "NaN") {
 			t.Errorf("was told %v, want the key", told)
 		}
@@ -523,7 +523,7 @@ func TestStrangeKeys(t *testing.T) {
 // The context of a visit ends after Timeout, so that another key can be visited if the store obeys
 // it.
 func TestVisitTimeout(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		hanging := func(_ *store, ctx context.Context, _ string, _ record) error {
@@ -569,7 +569,7 @@ func TestEvery(t *testing.T) {
 		"exits":               {second.While(func(error) bool { runtime.Goexit(); return true }), 50, 75, "Every failed: projected: the store called runtime.Goexit"},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			rounds := 0
 			sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
 			sweeper.Every = tt.every
@@ -592,7 +592,7 @@ func TestEvery(t *testing.T) {
 // If a sweeper finds a key between its commit and its projection, and is too late to project it,
 // that is no failure: the key does not back off, and there is no warning in the log.
 func TestLostRaceIsNoFailure(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = func(op string, n int) error {
@@ -608,7 +608,7 @@ func TestLostRaceIsNoFailure(t *testing.T) {
 		stop := sweep(t, sweeper)
 		time.Sleep(3500 * time.Millisecond)
 		stop()
-		wantList(t, "view", s.views["k"], "a", "1", "2", "3")
+		assert.EqualSlices(t, s.views["k"], []string{"a", "1", "2", "3"})
 		if strings.Count(log.String(), `level=DEBUG msg="another write came before the sweep" key=k`) != 3 || strings.Contains(log.String(), "WARN") {
 			t.Errorf("got the log\n%s\nwant three lost races at debug level, and no warning", log.String())
 		}
@@ -617,7 +617,7 @@ func TestLostRaceIsNoFailure(t *testing.T) {
 
 // OnRound is told what there is at the end of each listing, and every Timeout in between.
 func TestRounds(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		for _, key := range []string{"a fails", "b hangs", "c hangs", "d waits", "e waits"} {
 			s.add(key, "x")
@@ -660,18 +660,18 @@ func TestRounds(t *testing.T) {
 			t.Error("the context of a listing goes on after it")
 		}
 		pass(8 * time.Second)
-		wantList(t, "rounds", rounds.list(),
+		assert.EqualSlices(t, rounds.list(), []string{
 			"6s: meanwhile false, listed 5, backing off 0, waiting 2, running 2",
 			"16s: meanwhile true, listed 5, backing off 0, waiting 2, running 2, b hangs since 2s, c hangs since 3s",
 			"26s: meanwhile true, listed 5, backing off 0, waiting 2, running 2, b hangs since 2s, c hangs since 3s",
-			"37s: meanwhile false, listed 5, backing off 1, waiting 2, running 2, b hangs since 2s, c hangs since 3s")
+			"37s: meanwhile false, listed 5, backing off 1, waiting 2, running 2, b hangs since 2s, c hangs since 3s"})
 		close(release)
 	})
 }
 
 // The end of Run is nothing to warn of, whatever it cuts short.
 func TestTheEndIsQuiet(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		hanging := func(_ *store, ctx context.Context, _ string, _ record) error {
@@ -701,7 +701,7 @@ func TestTheEndIsQuiet(t *testing.T) {
 // A key is never visited twice at the same time, also if it is finished by somebody else and pending
 // again meanwhile.
 func TestVisitsOfAKeyDoNotOverlap(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		release := make(chan struct{})
@@ -721,7 +721,7 @@ func TestVisitsOfAKeyDoNotOverlap(t *testing.T) {
 		close(release)
 		time.Sleep(3 * time.Second)
 		stop()
-		wantList(t, "view", s.shown("k"), "a", "b")
+		assert.EqualSlices(t, s.shown("k"), []string{"a", "b"})
 		if most.Load() != 1 {
 			t.Errorf("got %d visits of a key at the same time", most.Load())
 		}
@@ -743,7 +743,7 @@ func TestSweeperRefusesNegativeFields(t *testing.T) {
 }
 
 func TestLogTo(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		s.on = func(op string, n int) error {
@@ -779,7 +779,7 @@ func TestLogToRefusesNil(t *testing.T) {
 
 // Run returns only when the visits that it has begun have returned.
 func TestRunLeavesNothingBehind(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
 		visited := false

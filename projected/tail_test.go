@@ -211,7 +211,7 @@ func TestL51ShownOrLeftOut(t *testing.T) {
 			if whole && strings.HasPrefix(tt.name, "a partial outage") {
 				continue // A put of one statement has one cause.
 			}
-			runInBubble(t, tt.name+", "+way, func(t *testing.T) {
+			assert.RunInBubble(t, tt.name+", "+way, func(t *testing.T) {
 				s := newShelf(t)
 				s.fail, s.whole = tt.fail, whole
 				mustCall(t, write.Fold.Provide(s).Call, "k", postings(0, all))
@@ -319,7 +319,7 @@ func TestRowsLeftOutOfABusyKey(t *testing.T) {
 				return err
 			},
 		} {
-			runInBubble(t, way+", "+what, func(t *testing.T) {
+			assert.RunInBubble(t, way+", "+what, func(t *testing.T) {
 				s := newShelf(t)
 				s.fail = refuse(func(n int) bool { return n == 1 || n == 2 })
 				mustCall(t, view.write.Provide(s).Call, "k", postings(0, 4))
@@ -343,7 +343,7 @@ func TestRowsLeftOutOfABusyKey(t *testing.T) {
 func TestSweeperRate(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []int{100, 1000, 5000} {
-		runInBubble(t, fmt.Sprint(rate), func(t *testing.T) {
+		assert.RunInBubble(t, fmt.Sprint(rate), func(t *testing.T) {
 			s := newShelf(t)
 			const keys, each, page = 10, 1000, 256
 			for key := range keys {
@@ -374,7 +374,7 @@ func TestSweeperRate(t *testing.T) {
 
 // A sweeper that is stopped while it waits for its turn has not finished the view, and does not say so.
 func TestStoppedInPace(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		s := newShelf(t)
 		mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 1000))
 		sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
@@ -499,7 +499,7 @@ func TestTheRetryOfASkippedEntryReportsAFailureOfTheStore(t *testing.T) {
 		"saving its failure": {faultyShelf{moveErr: refused}, refuse(func(int) bool { return true })},
 	}
 	for name, tt := range tests {
-		runInBubble(t, name, func(t *testing.T) {
+		assert.RunInBubble(t, name, func(t *testing.T) {
 			s := newShelf(t)
 			s.failing(refuse(func(n int) bool { return n == 1 }))
 			mustCall(t, stock.Provide(s).Call, "k", postings(0, 3))

@@ -121,7 +121,7 @@ func TestInTxIsOneTransaction(t *testing.T) {
 // L50: a view that is too slow for all entries at once gets them in parts, and the entries are
 // committed whatever it does.
 func TestInTxSlowView(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newTxBank()
 		b.took = time.Second
 		call := keepIn(t, b, projected.InTx("rows", (*txBank).show)).Call
@@ -153,7 +153,7 @@ func TestInTxSlowView(t *testing.T) {
 // The function of a view has 5 seconds, and at most half of the time that is left. During an outage
 // it is asked once for all entries.
 func TestInTxTimeOfAView(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newTxBank()
 		var given []time.Duration
 		var last context.Context
@@ -194,7 +194,7 @@ func TestInTxOfAnotherDatabase(t *testing.T) {
 
 // L87: a view that hangs delays the commit by only a second.
 func TestInTxLetsTheCommitProceed(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newTxBank()
 		b.took = time.Hour
 		call := keepIn(t, b, projected.InTx("rows", (*txBank).show)).Call
@@ -210,7 +210,7 @@ func TestInTxLetsTheCommitProceed(t *testing.T) {
 
 // A page is bisected if the view's own time runs out. If the caller's time has run out too, the view's error stands.
 func TestInTxDoesNotBisectAfterTheDeadline(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		late := fmt.Errorf("the view is late: %w", context.DeadlineExceeded)
 		view := projected.InTx("rows", func(*txBank, context.Context, *[]int, string, []backends.At[string, int]) error {
 			time.Sleep(time.Minute)

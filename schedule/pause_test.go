@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -73,7 +74,8 @@ func TestRetriesEndIfThereIsNoPause(t *testing.T) {
 	full := errors.New("too many pause")
 	ctx := context.WithValue(t.Context(), schedule.SlotKey{}, &slot{full: full})
 	value, err := schedule.RetryFailures[error](ctx, schedule.Spaced(time.Second), func(context.Context) (int, error) { return 7, errFailed })
-	wantIs(t, err, errFailed, full)
+	assert.ErrorIs(t, err, errFailed)
+	assert.ErrorIs(t, err, full)
 	if want := "failed (not retried: too many pause)"; value != 7 || err.Error() != want {
 		t.Errorf("got %v, %q, want 7, %q", value, err, want)
 	}

@@ -215,18 +215,11 @@ func TestL3EndsAWait(t *testing.T) {
 				})
 				c.note()
 				c.want(t, 0, time.Second, 2*time.Second, 2500*ms)
-				wantIs(t, err, append(tt.want, input(3))...)
+				for _, want := range append(tt.want, input(3)) {
+					assert.ErrorIs(t, err, want)
+				}
 			})
 		})
-	}
-}
-
-func wantIs(t *testing.T, err error, wants ...error) {
-	t.Helper()
-	for _, want := range wants {
-		if !errors.Is(err, want) {
-			t.Errorf("got %v, want it to be %v", err, want)
-		}
 	}
 }
 
@@ -254,7 +247,8 @@ func TestL3EndedWhenOpFails(t *testing.T) {
 			cancel()
 			return 7, tt.err
 		})
-		wantIs(t, err, tt.err, context.Canceled)
+		assert.ErrorIs(t, err, tt.err)
+		assert.ErrorIs(t, err, context.Canceled)
 		if runs != 1 || value != 7 || same(err, tt.err) != tt.same {
 			t.Errorf("%s: got %d runs, %v, %v, want one", tt.name, runs, value, err)
 		}
@@ -274,7 +268,7 @@ func TestL3EarlierFailureIsToldNotWrapped(t *testing.T) {
 		cancel()
 		return 0, ctx.Err()
 	})
-	wantIs(t, err, context.Canceled)
+	assert.ErrorIs(t, err, context.Canceled)
 	if errors.Is(err, errFailed) || !strings.Contains(err.Error(), errFailed.Error()) {
 		t.Errorf("got %v, want the failure before in its text only", err)
 	}

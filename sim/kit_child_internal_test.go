@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
@@ -90,7 +91,7 @@ func TestKills(t *testing.T) {
 					store.Read = func(_ context.Context, key any) (any, error) { last[key] = true; return nil, nil }
 					return store
 				}
-				must(t, f.kills(t))
+				assert.Must(t, f.kills(t))
 				if !test.failed && (keys != 4*20 || len(last) != keys || len(dirs) != 1 || looks != 20+1) {
 					t.Errorf("got %d keys in %v, opened %d times, at last for %d keys, want four for each of 20 children, and one folder that is opened after each, and at last for all", keys, dirs, looks, len(last))
 				}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
@@ -87,15 +88,15 @@ func TestErrorsOfLogs(t *testing.T) {
 	for _, test := range tests {
 		sound := torn{logStore: memory.NewLog[string, int, string, string]()}
 		k := ForLogStore(func(*testing.T) torn { return sound })
-		must(t, k.prepare())
+		assert.Must(t, k.prepare())
 		env := k.Open(t)
 		_, err := k.subject.Fold.Provide(env).Call(t.Context(), "k", []string{"a", "b"})
-		must(t, err)
+		assert.Must(t, err)
 		log, err := env.Read(t.Context(), "k")
-		must(t, err)
+		assert.Must(t, err)
 		mark, _ := log.Mark("kit")
 		_, err = env.Move(t.Context(), "k", mark, backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0, Refusal: backends.Refusal{Tries: 1}}}})
-		must(t, err)
+		assert.Must(t, err)
 		env.fails = test.fails
 		record, err := k.subject.Fold.Read(env, t.Context(), "k")
 		gotRecord := fmt.Sprint(record.all, " ", err)
@@ -132,12 +133,12 @@ func TestLogsAreProjectedInTwoMoves(t *testing.T) {
 	for fails, want := range map[int][]string{0: {first, second, "<nil>"}, 1: {first, "torn"}, 2: {first, second, "torn"}} {
 		var moves []string
 		k := ForLogStore(func(*testing.T) moving { return moving{memory.NewLog[string, int, string, string](), &moves, fails} })
-		must(t, k.prepare())
+		assert.Must(t, k.prepare())
 		env := k.Open(t)
 		_, err := k.subject.Fold.Provide(env).Call(t.Context(), "k", []string{"a", "b", "c"})
-		must(t, err)
+		assert.Must(t, err)
 		record, err := k.subject.Fold.Read(env, t.Context(), "k")
-		must(t, err)
+		assert.Must(t, err)
 		_, err = k.subject.Project(env, t.Context(), "k", record)
 		if got := append(moves, fmt.Sprint(err)); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -214,7 +215,7 @@ func TestCallsOfAChild(t *testing.T) {
 	var seen sync.Map
 	rows := noting{memory.NewRows[string](EachName, func(name string) string { return name }), "child", &seen}
 	logs := memory.NewLog[string, int, string, string]()
-	must(t, logs.Register(t.Context(), "kit"))
+	assert.Must(t, logs.Register(t.Context(), "kit"))
 	toRows := ForRowStore(func(*testing.T) noting { return rows }, nil).write.Provide(rows)
 	toLogs := ForLogStore(func(*testing.T) logStore { return logs }).write.Provide(logs)
 	for _, call := range []struct {

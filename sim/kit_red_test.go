@@ -46,10 +46,3 @@ func mustReport(t *testing.T, test, part, variable string, want ...string) {
 		}
 	}
 }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
@@ -92,8 +93,8 @@ const breaksSteps = "GOFERRY_SIM_BREAKS_STEPS"
 func TestBrokenSteps(t *testing.T) {
 	const run = "=== RUN   TestBrokenSteps/"
 	if os.Getenv(breaksSteps) != "" {
-		must(t, flag.Set("rapid.checks", "100"))
-		must(t, flag.Set("rapid.shrinktime", "1s")) // The texts are those of the smallest inputs, whatever the environment says.
+		assert.Must(t, flag.Set("rapid.checks", "100"))
+		assert.Must(t, flag.Set("rapid.shrinktime", "1s")) // The texts are those of the smallest inputs, whatever the environment says.
 		for _, s := range brokenSteps {
 			t.Run(s.name, s.test)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 )
 
@@ -30,7 +31,7 @@ func (balancer) DialContext(ctx context.Context, network, address string) (net.C
 // The cluster has authentication and two routers, and the application has only the readWrite role.
 func TestShardedOrdinaryUser(t *testing.T) {
 	keyFile := t.TempDir() + "/key"
-	check(t, os.WriteFile(keyFile, []byte("mongotest"), 0o600))
+	assert.Must(t, os.WriteFile(keyFile, []byte("mongotest"), 0o600))
 	runWith(t, `"$@" --keyFile=`+keyFile, "mongod", "mongos")
 	c, name := startCluster(t, mongotest.Config{Shards: 2, Routers: 2}), newName()
 	first, _, _ := strings.Cut(c.URI(""), ",")
@@ -49,13 +50,13 @@ func TestShardedOrdinaryUser(t *testing.T) {
 		}
 	}
 	for _, h := range []*handle{root, app, strict} {
-		check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
+		assert.Must(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
 	}
 	for _, h := range []*handle{app, strict} {
 		s := h.open(t).serve(t, bank())
 		pay(t, s, "alice", newName(), payment{Cents: 5}, nil)
 		pay(t, s, "alice", newName(), payment{-5, "bob"}, nil)
-		check(t, errors.Join(s.WaitIdle(within(t, patience)), s.Health(t.Context(), patience), s.Close(t.Context())))
+		assert.Must(t, errors.Join(s.WaitIdle(within(t, patience)), s.Health(t.Context(), patience), s.Close(t.Context())))
 	}
 	t.Run("retention", func(t *testing.T) { servicetest.RetentionRemoves(t, app, "ordinary") })
 	t.Run("strict retention", func(t *testing.T) { servicetest.RetentionRemoves(t, strict, "strict") })
@@ -70,11 +71,11 @@ func TestShardedOrdinaryUser(t *testing.T) {
 	t.Run("load balancer", func(t *testing.T) {
 		command(t, root.admin(), `{"configureFailPoint": "clientIsConnectedToLoadBalancerPort", "mode": "alwaysOn"}`)
 		h := as("app", first, options.Client().SetLoadBalanced(true).SetMaxPoolSize(1).SetDialer(balancer{})).open(t)
-		check(t, h.logs.Register(t.Context(), "v"))
+		assert.Must(t, h.logs.Register(t.Context(), "v"))
 		h.add(t, "new", 3)
-		check(t, h.logs.Drop(t.Context(), "v"))
+		assert.Must(t, h.logs.Drop(t.Context(), "v"))
 		_, _, err := h.logs.TrimLog(t.Context(), "new", 1)
-		check(t, err)
+		assert.Must(t, err)
 		servicetest.RetentionRemoves(t, h, "balanced")
 	})
 }

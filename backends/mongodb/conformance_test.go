@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
@@ -70,7 +71,7 @@ func inTx[Tx any](t *testing.T, h *handle, write func(context.Context, Tx, mongo
 		Seq     int64
 	}
 	var seq atomic.Int64
-	check(t, h.database.CreateCollection(t.Context(), "rows"))
+	assert.Must(t, h.database.CreateCollection(t.Context(), "rows"))
 	// Other reads can miss a row while a two-phase commit is finishing.
 	rows := h.database.Collection("rows", options.Collection().SetReadConcern(readconcern.Linearizable()))
 	tables := enginetest.Tables[Tx]{
@@ -83,13 +84,13 @@ func inTx[Tx any](t *testing.T, h *handle, write func(context.Context, Tx, mongo
 		},
 		Remove: func(t *testing.T, key, id string) {
 			_, err := rows.DeleteMany(t.Context(), bson.M{"key": key, "id": id})
-			check(t, err)
+			assert.Must(t, err)
 		},
 		Rows: func(t *testing.T, key string) (ids []string) {
 			cursor, err := rows.Find(t.Context(), bson.M{"key": key}, options.Find().SetSort(bson.M{"seq": 1}))
-			check(t, err)
+			assert.Must(t, err)
 			var found []row
-			check(t, cursor.All(t.Context(), &found))
+			assert.Must(t, cursor.All(t.Context(), &found))
 			for _, r := range found {
 				ids = append(ids, r.ID)
 			}
@@ -127,7 +128,7 @@ func runKit[R, S any](
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
 		h := newDB(t, c)
-		check(t, h.logs.Register(t.Context(), "kit"))
+		assert.Must(t, h.logs.Register(t.Context(), "kit"))
 		kit := newKit(func(*testing.T) R { return store(h.Kind("test")) })
 		kit.Histories = 10
 		kit.Input = func(_ string, n int) string { return sim.AnyBytes(n) }
@@ -148,7 +149,7 @@ func runKit[R, S any](
 
 func example(t *testing.T, h *handle) {
 	for range 2 {
-		check(t, deposit(t.Context(), h.database))
+		assert.Must(t, deposit(t.Context(), h.database))
 	}
 	if n, err := h.database.Collection("statement").CountDocuments(t.Context(), bson.M{"account": "alice", "cents": 500}); n != 1 || err != nil {
 		t.Errorf("got %d lines, %v, want 1", n, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // These tests follow the procedures in docs/operations.md.
@@ -25,7 +26,7 @@ func tool(t *testing.T, name string, args ...string) {
 
 func openRestored(t *testing.T, c *mongotest.Cluster, name string) *handle {
 	h := connect(t, c.URI(""), name)
-	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
+	assert.Must(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
 	resumeService(t, h.open(t))
 	return h
 }
@@ -56,7 +57,7 @@ func TestDumpUnderWrites(t *testing.T) {
 	balance, next, stateErr := s.State(ctx, "k")
 	last, lastErr := s.Submit(ctx, "k", fmt.Sprint(next-1), payment{Cents: 1})
 	added, err := s.Submit(ctx, "k", fmt.Sprint(next), payment{Cents: 1})
-	check(t, errors.Join(stateErr, lastErr, err))
+	assert.Must(t, errors.Join(stateErr, lastErr, err))
 	if balance != next || last.Offset != next-1 || added.Offset != next {
 		t.Errorf("got a balance of %d after %d entries, the last at %d and a new one at %d", balance, next, last.Offset, added.Offset)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -55,14 +56,14 @@ func TestOutcomes(t *testing.T) {
 func TestCancellationEndsTheTransaction(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	ctx, cancel := context.WithCancel(t.Context())
 	_, _, err := h.logs.CommitLogWith(ctx, "k", 0, []byte{}, entries(0, 1), "v", func(context.Context, any) error {
 		cancel()
 		return ctx.Err()
 	})
-	wantError(t, err, context.Canceled)
-	check(t, h.Close())
+	assert.ErrorIs(t, err, context.Canceled)
+	assert.Must(t, h.Close())
 	open := command(t, h.admin(), `{"aggregate": 1, "cursor": {}, "pipeline": [{"$currentOp": {}}, {"$match": {"type": "idleSession", "appName": %q}}]}`, h.database.Name())
 	if !open.Lookup("cursor", "firstBatch", "0").IsZero() {
 		t.Errorf("a transaction is still open: %v", open)
@@ -73,7 +74,7 @@ func TestViewErrors(t *testing.T) {
 	t.Parallel()
 	const secret = "ada@example.com"
 	h := newDB(t, replicaSet)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	command(t, h.database, `{"create": "rows", "validator": {"bad": {"$exists": false}}}`)
 	command(t, h.database, `{"insert": "rows", "documents": [{"_id": %q}], "writeConcern": {"w": "majority"}}`, secret)
 	tests := []struct {
@@ -101,7 +102,7 @@ func TestViewErrors(t *testing.T) {
 func TestViewCannotWeakenTheCommit(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet, unsafeClient())
-	check(t, errors.Join(h.logs.Register(t.Context(), "v"), h.database.CreateCollection(t.Context(), "rows")))
+	assert.Must(t, errors.Join(h.logs.Register(t.Context(), "v"), h.database.CreateCollection(t.Context(), "rows")))
 	weak := options.Transaction().SetWriteConcern(writeconcern.W1())
 	tests := map[string]struct {
 		view func(context.Context, *mongo.Session) error
@@ -138,11 +139,11 @@ func TestBlockedViewDoesNotBlockCommits(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
 	store := newCounter(h.DB)
-	check(t, errors.Join(countView.Register(store, t.Context()), h.database.CreateCollection(t.Context(), "counts")))
+	assert.Must(t, errors.Join(countView.Register(store, t.Context()), h.database.CreateCollection(t.Context(), "counts")))
 	session, err := h.database.Client().StartSession()
-	check(t, errors.Join(err, session.StartTransaction()))
+	assert.Must(t, errors.Join(err, session.StartTransaction()))
 	_, err = h.database.Collection("counts").InsertOne(mongo.NewSessionContext(t.Context(), session), bson.M{"_id": "k"})
-	check(t, err)
+	assert.Must(t, err)
 	write := newWrite(store, true)
 	outcomes, err := write.Call(t.Context(), "k", []string{"a"})
 	if err != nil || outcomes[0].Status != projected.Committed || failure.IsPermanent(outcomes[0].Err) {
@@ -166,7 +167,7 @@ func TestBadCommitFailsAlone(t *testing.T) {
 				added[0].ID, want = "e0", backends.ErrCommitted
 			}
 			_, _, err := h.logs.CommitLog(t.Context(), key, h.add(t, key, 1).Fence, []byte{}, added)
-			wantError(t, err, want)
+			assert.ErrorIs(t, err, want)
 		})
 	}
 	all.Wait()
@@ -188,7 +189,7 @@ func TestBadBatchFailsAlone(t *testing.T) {
 		}
 		return queue(ctx, b, mongo.NewInsertOneModel().SetDocument(bson.M{"_id": id}))
 	})
-	check(t, errors.Join(view.Register(store, t.Context()), h.database.CreateCollection(t.Context(), "rows")))
+	assert.Must(t, errors.Join(view.Register(store, t.Context()), h.database.CreateCollection(t.Context(), "rows")))
 	var all sync.WaitGroup
 	for n := range 32 {
 		all.Go(func() {
@@ -222,7 +223,7 @@ func TestLimits(t *testing.T) {
 	}
 	for i, test := range tests {
 		_, _, err := h.logs.CommitLog(t.Context(), test.key, 0, []byte{}, []durable.StoredEntry{{ID: test.id, Body: make([]byte, test.size)}})
-		if wantError(t, err, test.want); err != nil {
+		if assert.ErrorIs(t, err, test.want); err != nil {
 			continue
 		}
 		if log, err := h.logs.ReadLog(t.Context(), test.key, []string{test.id}); err != nil || len(log.Found) != 1 || len(log.Found[0].Body) != test.size {

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // The tests with their own cluster are not parallel: starved servers hold unplanned elections.
@@ -23,7 +24,7 @@ import (
 func loseTail(t *testing.T, c *mongotest.Cluster, isolated func()) *mongotest.Server {
 	t.Helper()
 	primary, err := c.Primary(t.Context(), 0)
-	check(t, err)
+	assert.Must(t, err)
 	stopReplication := func(mode string) {
 		failpoint := bson.D{{Key: "configureFailPoint", Value: "stopReplProducer"}, {Key: "mode", Value: mode}}
 		for _, s := range c.Members(0) {
@@ -37,7 +38,7 @@ func loseTail(t *testing.T, c *mongotest.Cluster, isolated func()) *mongotest.Se
 	primary.Kill()
 	stopReplication("off")
 	_, err = c.Primary(t.Context(), 0)
-	check(t, err)
+	assert.Must(t, err)
 	return primary
 }
 
@@ -82,14 +83,14 @@ func TestFailover(t *testing.T) {
 	if !control.lostAcknowledged(t) {
 		t.Errorf("the w:1 control lost nothing (%v), so this test cannot detect a loss", control.err)
 	}
-	check(t, killed.Restart(t.Context()))
+	assert.Must(t, killed.Restart(t.Context()))
 	l.awaitProgress(t)
 
 	frozen, err := c.Primary(t.Context(), 0)
-	check(t, err)
-	check(t, frozen.Signal(syscall.SIGSTOP))
+	assert.Must(t, err)
+	assert.Must(t, frozen.Signal(syscall.SIGSTOP))
 	l.awaitProgress(t)
-	check(t, frozen.Signal(syscall.SIGCONT))
+	assert.Must(t, frozen.Signal(syscall.SIGCONT))
 	l.awaitProgress(t)
 
 	loseTail(t, c, func() { time.Sleep(time.Second) })

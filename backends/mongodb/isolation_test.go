@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/mongodb"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/isolation"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
@@ -34,9 +35,9 @@ func TestL89Isolation(t *testing.T) {
 		Lock: func(t *testing.T, db goferry.DB, keys []string) func() {
 			h := db.(*handle)
 			kinds, err := h.Kinds(t.Context())
-			check(t, err)
+			assert.Must(t, err)
 			session, err := h.database.Client().StartSession()
-			check(t, err)
+			assert.Must(t, err)
 			release := func() { session.EndSession(context.Background()) }
 			t.Cleanup(release)
 			var heads []string
@@ -45,7 +46,7 @@ func TestL89Isolation(t *testing.T) {
 			}
 			eventually(t, func() error { // Background work may be writing a head.
 				_ = session.AbortTransaction(t.Context())
-				check(t, session.StartTransaction())
+				assert.Must(t, session.StartTransaction())
 				locked, err := h.database.Collection("goferry").UpdateMany(mongo.NewSessionContext(t.Context(), session),
 					bson.M{"_id": bson.M{"$in": heads}}, bson.M{"$set": bson.M{"lock": 1}})
 				if err == nil && locked.ModifiedCount != int64(len(keys)) {
@@ -67,11 +68,11 @@ func TestL122Recovery(t *testing.T) {
 	direct := newDB(t, replicaSet)
 	address, _, _ := strings.Cut(strings.TrimPrefix(replicaSet.URI(""), "mongodb://"), "/")
 	p, err := proxy.New("tcp", address)
-	check(t, err)
+	assert.Must(t, err)
 	t.Cleanup(func() { p.Close() })
 	h, rows := connect(t, fmt.Sprint("mongodb://", p.Addr(), "/?directConnection=true"), direct.database.Name()).open(t), direct.database.Collection("rows")
 	_, err = rows.InsertOne(t.Context(), bson.M{"_id": "hang"})
-	check(t, err)
+	assert.Must(t, err)
 	p.Slow(delay)
 	var hanging atomic.Bool
 	isolation.Recover(t, isolation.Site{
@@ -87,7 +88,7 @@ func TestL122Recovery(t *testing.T) {
 		}),
 		Rows: func() int {
 			n, err := rows.CountDocuments(t.Context(), bson.M{})
-			check(t, err)
+			assert.Must(t, err)
 			return int(n) - 1
 		},
 		Faults: map[string]func() func(){
@@ -105,7 +106,7 @@ func TestL122Recovery(t *testing.T) {
 				set := func(on bool) {
 					hanging.Store(on)
 					_, err := rows.UpdateByID(t.Context(), "hang", bson.M{"$set": bson.M{"on": on}})
-					check(t, err)
+					assert.Must(t, err)
 				}
 				set(true)
 				return func() { set(false) }

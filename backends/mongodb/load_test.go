@@ -22,6 +22,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/mishap"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -105,13 +106,13 @@ type load struct {
 
 func startLoad(t *testing.T, c *mongotest.Cluster) load {
 	l := load{handle: newDB(t, c)}
-	check(t, l.database.CreateCollection(t.Context(), "counts"))
-	check(t, countView.Register(newCounter(l.DB), t.Context()))
+	assert.Must(t, l.database.CreateCollection(t.Context(), "counts"))
+	assert.Must(t, countView.Register(newCounter(l.DB), t.Context()))
 	for range 2 {
 		cmd := exec.Command(os.Args[0], l.database.Name())
 		cmd.Env = append(os.Environ(), writerEnv+"="+c.URI(""))
 		writer, err := mishap.Start(cmd, "ack ")
-		check(t, err)
+		assert.Must(t, err)
 		t.Cleanup(func() { writer.Kill() })
 		l.writers = append(l.writers, writer)
 	}
@@ -124,7 +125,7 @@ func (l load) awaitProgress(t *testing.T) {
 	t.Helper()
 	began, from := time.Now(), []int{l.writers[0].Printed(), l.writers[1].Printed()}
 	for i, w := range l.writers {
-		check(t, w.Await(1, patience))
+		assert.Must(t, w.Await(1, patience))
 		for k := range loadKeys {
 			eventually(t, func() error {
 				acks := slices.DeleteFunc(slices.Clone(w.Lines()[from[i]:]), func(line string) bool { return !strings.HasPrefix(line, fmt.Sprint(k, " ")) })
@@ -153,14 +154,14 @@ func (l load) verify(t *testing.T) {
 			return outcomes[0].Err
 		})
 		log, err := store.Read(t.Context(), key)
-		check(t, err)
+		assert.Must(t, err)
 		for at, err := range store.Entries(t.Context(), key, 0, log.Len) {
-			check(t, err)
+			assert.Must(t, err)
 			ids[at.ID], stored[fmt.Sprint(k, " ", at.ID, " ", at.Pos)] = true, true
 		}
 		var view struct{ N int64 }
 		counts := l.database.Collection("counts", options.Collection().SetReadConcern(readconcern.Linearizable()))
-		check(t, counts.FindOne(t.Context(), bson.M{"_id": key}).Decode(&view))
+		assert.Must(t, counts.FindOne(t.Context(), bson.M{"_id": key}).Decode(&view))
 		if int64(len(ids)) != log.Len || log.State != log.Len || view.N != log.Len {
 			t.Errorf("key %s: %d entries have %d IDs, state %d and view %d", key, log.Len, len(ids), log.State, view.N)
 		}
@@ -179,7 +180,7 @@ func within(t *testing.T, limit time.Duration) context.Context {
 
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
-	check(t, retry(try))
+	assert.Must(t, retry(try))
 }
 
 func retry(try func() error) error {

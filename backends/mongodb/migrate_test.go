@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func (h *handle) wantRejected(t *testing.T, want error, remedy string) {
@@ -46,10 +47,10 @@ func TestUnsuitableCollections(t *testing.T) {
 func TestStandaloneIsRejected(t *testing.T) {
 	t.Parallel()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, errors.Join(err, free.Close()))
+	assert.Must(t, errors.Join(err, free.Close()))
 	server := exec.CommandContext(t.Context(), "mongod", "--bind_ip=127.0.0.1", fmt.Sprint("--port=", free.Addr().(*net.TCPAddr).Port),
 		"--nounixsocket", "--dbpath="+t.TempDir(), "--wiredTigerCacheSizeGB=0.25")
-	check(t, server.Start())
+	assert.Must(t, server.Start())
 	t.Cleanup(func() { server.Wait() })
 	connect(t, fmt.Sprint("mongodb://", free.Addr(), "/?serverSelectionTimeoutMS=180000"), newName()).wantRejected(t, mongodb.ErrUnsafe, "--replSet")
 }
@@ -64,7 +65,7 @@ func runWith(t *testing.T, args string, programs ...string) {
 	dir := t.TempDir()
 	for _, name := range programs {
 		program, err := exec.LookPath(name)
-		check(t, errors.Join(err, os.WriteFile(dir+"/"+name, fmt.Appendf(nil, "#!/usr/bin/env bash\nexec %q %s\n", program, args), 0o755)))
+		assert.Must(t, errors.Join(err, os.WriteFile(dir+"/"+name, fmt.Appendf(nil, "#!/usr/bin/env bash\nexec %q %s\n", program, args), 0o755)))
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
@@ -90,18 +91,19 @@ func TestMigrateOpenClose(t *testing.T) {
 func migrateOpenClose(t *testing.T, c *mongotest.Cluster) {
 	h := connect(t, c.URI(""), newName())
 	_, err := mongodb.Open(t.Context(), h.database, mongodb.Config{})
-	wantError(t, err, mongodb.ErrSchema)
+	assert.ErrorIs(t, err, mongodb.ErrSchema)
 	var all sync.WaitGroup
 	for range 4 {
-		all.Go(func() { wantError(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}), nil) })
+		all.Go(func() { assert.NoError(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{})) })
 	}
 	all.Wait()
 	log := h.open(t).add(t, "k", 1)
-	check(t, errors.Join(mongodb.Migrate(t.Context(), h.database, mongodb.Config{}), h.Close()))
+	assert.Must(t, errors.Join(mongodb.Migrate(t.Context(), h.database, mongodb.Config{}), h.Close()))
 	_, commitErr := h.extend(t.Context(), "k", log, 1)
 	_, readErr := h.logs.ReadLog(t.Context(), "k", nil)
 	for _, err := range []error{commitErr, readErr, h.logs.Register(t.Context(), "v")} {
-		wantError(t, err, backends.ErrRefused, mongodb.ErrClosed)
+		assert.ErrorIs(t, err, backends.ErrRefused)
+		assert.ErrorIs(t, err, mongodb.ErrClosed)
 	}
 }
 
@@ -125,8 +127,8 @@ func TestFormat1(t *testing.T) {
 			}
 			for _, h := range []*handle{old, fresh} {
 				h.add(t, fixtureKey, 1)
-				check(t, h.logs.Register(t.Context(), "unfinished"))
-				check(t, h.Kind("test").Put(t.Context(), fixtureKey, []durable.StoredRow{{ID: "next", Body: []byte{}}}))
+				assert.Must(t, h.logs.Register(t.Context(), "unfinished"))
+				assert.Must(t, h.Kind("test").Put(t.Context(), fixtureKey, []durable.StoredRow{{ID: "next", Body: []byte{}}}))
 			}
 		}
 	}
@@ -136,10 +138,10 @@ func TestFormat1(t *testing.T) {
 func restored(t *testing.T, path string) *handle {
 	h := newDB(t, replicaSet)
 	fixture, err := os.ReadFile(path)
-	check(t, err)
+	assert.Must(t, err)
 	command(t, h.database, `{"delete": "goferry", "deletes": [{"q": {}, "limit": 0}]}`)
 	command(t, h.database, `{"insert": "goferry", "documents": [%s]}`, bytes.ReplaceAll(bytes.TrimSpace(fixture), []byte("\n"), []byte(",")))
-	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
+	assert.Must(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
 	return h
 }
 
@@ -148,7 +150,7 @@ const fixtureKey = "a/é !\xff"
 func writeHistory(t *testing.T, h *handle) {
 	ctx, e := t.Context(), h.Kind("test")
 	record, err := e.Commit(ctx, fixtureKey, 0, durable.StoredRecord{Behind: true, Body: []byte("body")})
-	check(t, errors.Join(err,
+	assert.Must(t, errors.Join(err,
 		e.(durable.Copier).PutView(ctx, fixtureKey, record.Fence, []byte("view")),
 		e.Put(ctx, fixtureKey, []durable.StoredRow{{ID: "z", Body: []byte("1")}, {ID: "a/b", Body: []byte{}}}),
 		e.Refuse(ctx, fixtureKey, record.Fence, `{"tries":2}`, true),
@@ -158,13 +160,13 @@ func writeHistory(t *testing.T, h *handle) {
 	_, err = e.MoveMark(ctx, fixtureKey, h.add(t, fixtureKey, 3).Marks[0],
 		backends.Move{Shown: 5, Stall: "down", Left: []backends.Left{{Pos: 3, Refusal: parked}, {Pos: 4}}})
 	_, _, trimErr := e.TrimLog(ctx, fixtureKey, 2)
-	check(t, errors.Join(err, trimErr, e.(durable.KeyRegistrar).RegisterKey(ctx, "absent", "unfinished")))
+	assert.Must(t, errors.Join(err, trimErr, e.(durable.KeyRegistrar).RegisterKey(ctx, "absent", "unfinished")))
 }
 
 func describe(t *testing.T, h *handle) (text string) {
 	ctx, e := t.Context(), h.Kind("test")
 	add := func(value any, err error) {
-		check(t, err)
+		assert.Must(t, err)
 		text += fmt.Sprintf("%+v\n", value)
 	}
 	addKeys := func(keys []string, _ string, err error) { add(keys, err) }
@@ -190,10 +192,10 @@ func describe(t *testing.T, h *handle) (text string) {
 
 func dump(t *testing.T, h *handle, path string) {
 	cursor, err := h.database.Collection("goferry").Find(t.Context(), bson.M{})
-	check(t, err)
+	assert.Must(t, err)
 	var lines []byte
 	for cursor.Next(t.Context()) {
 		lines = fmt.Appendln(lines, cursor.Current)
 	}
-	check(t, errors.Join(cursor.Err(), os.WriteFile(path, lines, 0o644)))
+	assert.Must(t, errors.Join(cursor.Err(), os.WriteFile(path, lines, 0o644)))
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // replicaSet has one member. It serves the tests that need no cluster of their own.
@@ -44,27 +45,11 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func wantError(t *testing.T, got error, want ...error) {
-	t.Helper()
-	for _, want := range want {
-		if !errors.Is(got, want) {
-			t.Errorf("got %v, want %v", got, want)
-		}
-	}
-}
-
 func startCluster(t *testing.T, config mongotest.Config) *mongotest.Cluster {
 	t.Helper()
 	c, err := mongotest.Start(t.Context(), config)
-	check(t, err)
-	t.Cleanup(func() { check(t, c.Close()) })
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, c.Close()) })
 	return c
 }
 
@@ -89,7 +74,7 @@ func connect(t testing.TB, uri, name string, opts ...*options.ClientOptions) *ha
 	t.Helper()
 	h := &handle{counts: map[string]int{}, writing: map[string]bool{}}
 	client, err := mongo.Connect(append(opts, options.Client().ApplyURI(uri).SetAppName(name).SetMonitor(&event.CommandMonitor{Started: h.started}))...)
-	check(t, err)
+	assert.Must(t, err)
 	t.Cleanup(func() { client.Disconnect(t.Context()) })
 	h.database = client.Database(name)
 	return h
@@ -99,8 +84,8 @@ func (h *handle) open(t testing.TB) *handle {
 	t.Helper()
 	var err error
 	h.DB, err = mongodb.Open(t.Context(), h.database, mongodb.Config{})
-	check(t, err)
-	t.Cleanup(func() { check(t, h.Close()) })
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, h.Close()) })
 	h.logs = h.Kind("test").(durable.TxEngine)
 	return h
 }
@@ -108,7 +93,7 @@ func (h *handle) open(t testing.TB) *handle {
 func newDB(t testing.TB, c *mongotest.Cluster, opts ...*options.ClientOptions) *handle {
 	t.Helper()
 	h := connect(t, c.URI(""), newName(), opts...)
-	check(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
+	assert.Must(t, mongodb.Migrate(t.Context(), h.database, mongodb.Config{}))
 	return h.open(t)
 }
 
@@ -165,7 +150,7 @@ func entries(from, to int64) (all []durable.StoredEntry) {
 func (h *handle) read(t testing.TB, key string) durable.StoredLog {
 	t.Helper()
 	log, err := h.logs.ReadLog(t.Context(), key, nil)
-	check(t, err)
+	assert.Must(t, err)
 	return log
 }
 
@@ -179,7 +164,7 @@ func (h *handle) extend(ctx context.Context, key string, log durable.StoredLog, 
 func (h *handle) add(t testing.TB, key string, n int64) durable.StoredLog {
 	t.Helper()
 	log, err := h.extend(t.Context(), key, h.read(t, key), n)
-	check(t, err)
+	assert.Must(t, err)
 	return log
 }
 
@@ -195,9 +180,9 @@ func (h *handle) wantLag(t *testing.T, view string, pending, entries int64) {
 func command(t testing.TB, database *mongo.Database, format string, args ...any) bson.Raw {
 	t.Helper()
 	var cmd bson.D
-	check(t, bson.UnmarshalExtJSON(fmt.Appendf(nil, format, args...), false, &cmd))
+	assert.Must(t, bson.UnmarshalExtJSON(fmt.Appendf(nil, format, args...), false, &cmd))
 	reply, err := database.RunCommand(t.Context(), cmd).Raw()
-	check(t, err)
+	assert.Must(t, err)
 	return reply
 }
 

@@ -20,7 +20,7 @@ import (
 
 func twoProcesses(t *testing.T) (first, second *handle) {
 	first = newDB(t, replicaSet)
-	check(t, first.logs.Register(t.Context(), "v"))
+	assert.Must(t, first.logs.Register(t.Context(), "v"))
 	return first, first.another(t, replicaSet)
 }
 
@@ -28,7 +28,7 @@ func twoProcesses(t *testing.T) (first, second *handle) {
 func TestRegisterDuringAFirstCommit(t *testing.T) {
 	t.Parallel()
 	a, b := twoProcesses(t)
-	a.before(1, "update", func() { check(t, b.logs.Register(t.Context(), "late")) })
+	a.before(1, "update", func() { assert.Must(t, b.logs.Register(t.Context(), "late")) })
 	a.add(t, "k", 1)
 	a.wantLag(t, "late", 1, 1)
 }
@@ -37,9 +37,9 @@ func TestRegisterDuringAFirstCommit(t *testing.T) {
 func TestRegisterBeforeAFirstCommit(t *testing.T) {
 	t.Parallel()
 	a, b := twoProcesses(t)
-	a.before(4, "find", func() { check(t, b.logs.Register(t.Context(), "late")) }) // After reservation, barrier and registry.
+	a.before(4, "find", func() { assert.Must(t, b.logs.Register(t.Context(), "late")) }) // After reservation, barrier and registry.
 	_, err := a.extend(t.Context(), "k", durable.StoredLog{}, 1)
-	check(t, err)
+	assert.Must(t, err)
 	a.wantLag(t, "late", 1, 1)
 }
 
@@ -47,10 +47,10 @@ func TestSkipDuringATrim(t *testing.T) {
 	t.Parallel()
 	a, b := twoProcesses(t)
 	mark, err := a.logs.MoveMark(t.Context(), "k", a.add(t, "k", 9).Marks[0], backends.Move{Shown: 8})
-	check(t, err)
+	assert.Must(t, err)
 	a.before(2, "update", func() {
 		_, err := b.logs.MoveMark(t.Context(), "k", mark, backends.Move{Shown: 8, Left: []backends.Left{{Pos: 3}}})
-		check(t, err)
+		assert.Must(t, err)
 	})
 	if first, lacking, err := a.logs.TrimLog(t.Context(), "k", 8); first != 3 || lacking != "v" || err != nil {
 		t.Errorf("got %d, %q, %v, want the trim to stop at the skipped entry", first, lacking, err)
@@ -70,7 +70,7 @@ func TestBlockedTrimLocksNothing(t *testing.T) {
 			t.Errorf("got %d, %q, %v, want the dropped view ignored", first, lacking, err)
 		}
 	})
-	check(t, a.logs.Drop(t.Context(), "v"))
+	assert.Must(t, a.logs.Drop(t.Context(), "v"))
 }
 
 // Neither waits for the other, although a commit arrives during every run of the view.
@@ -81,7 +81,7 @@ func TestCommitsDuringACatchUp(t *testing.T) {
 		b.add(t, "k", 1)
 		return nil
 	})
-	check(t, err)
+	assert.Must(t, err)
 	a.wantLag(t, "v", 1, a.read(t, "k").Len-1)
 }
 
@@ -95,16 +95,16 @@ func TestFrozenProcess(t *testing.T) {
 // The server would keep the transaction for 60 s, which is longer than a call waits.
 func frozenProcess(t *testing.T, a, b *handle) {
 	log := a.add(t, "k", 1)
-	check(t, a.database.CreateCollection(t.Context(), "mine"))
+	assert.Must(t, a.database.CreateCollection(t.Context(), "mine"))
 	own, err := a.database.Client().StartSession()
-	check(t, errors.Join(err, own.StartTransaction()))
+	assert.Must(t, errors.Join(err, own.StartTransaction()))
 	defer own.EndSession(t.Context())
 	_, err = a.database.Collection("mine").InsertOne(mongo.NewSessionContext(t.Context(), own), bson.M{})
-	check(t, err)
+	assert.Must(t, err)
 	a.before(1, "commitTransaction", func() {
 		b.add(t, "other", 1)
 		_, err := b.extend(t.Context(), "k", log, 2)
-		wantError(t, err, nil)
+		assert.NoError(t, err)
 	})
 	if _, err := a.extend(t.Context(), "k", log, 1); err == nil || a.read(t, "k").Len != 3 {
 		t.Errorf("got %v, want only the second process to commit", err)
@@ -131,18 +131,18 @@ func TestInterruptedRegisterAndDrop(t *testing.T) {
 	}
 	all.Wait()
 	empty := h.documents(t)
-	wantError(t, h.logs.Register(interruptAt(t, h, 3), "v"), context.Canceled)
+	assert.ErrorIs(t, h.logs.Register(interruptAt(t, h, 3), "v"), context.Canceled)
 	h.wantLag(t, "v", keys, 2*keys)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	h.wantLag(t, "v", keys, 2*keys)
 
 	_, err := h.logs.MoveMark(t.Context(), "99", h.read(t, "99").Marks[0], backends.Move{Shown: 2, Left: []backends.Left{{Pos: 0}}})
-	check(t, err)
-	wantError(t, h.logs.Drop(interruptAt(t, h, 3), "v"), context.Canceled)
+	assert.Must(t, err)
+	assert.ErrorIs(t, h.logs.Drop(interruptAt(t, h, 3), "v"), context.Canceled)
 	h.wantLag(t, "v", 0, 0)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	h.wantLag(t, "v", keys, 2*keys)
-	check(t, h.logs.Drop(t.Context(), "v"))
+	assert.Must(t, h.logs.Drop(t.Context(), "v"))
 	if got := h.documents(t); got != empty {
 		t.Errorf("got %d documents, want the %d from before the view", got, empty)
 	}
@@ -156,10 +156,10 @@ func TestDropOfManySkippedEntries(t *testing.T) {
 	for pos := range move.Shown {
 		move.Left = append(move.Left, backends.Left{Pos: pos})
 	}
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	_, err := h.logs.MoveMark(t.Context(), "k", h.read(t, "k").Marks[0], move)
-	check(t, err)
-	check(t, h.logs.Drop(t.Context(), "v"))
+	assert.Must(t, err)
+	assert.Must(t, h.logs.Drop(t.Context(), "v"))
 	if got := h.documents(t); got != empty {
 		t.Errorf("got %d documents, want the %d from before the view", got, empty)
 	}
@@ -171,9 +171,9 @@ func TestRestoreTrimsPageByPage(t *testing.T) {
 	fence := h.add(t, "k", 1000).Fence
 	before := h.count("commitTransaction")
 	_, err := h.logs.(durable.LogCopier).RestoreLog(t.Context(), "k", fence, durable.StoredLog{First: 900, State: []byte{}})
-	check(t, err)
+	assert.Must(t, err)
 	log, err := h.logs.ReadLog(t.Context(), "k", []string{"e899", "e900"})
-	check(t, err)
+	assert.Must(t, err)
 	if n := h.count("commitTransaction") - before; n < 4 || len(log.Found[0].Body) > 0 || string(log.Found[1].Body) != "900" {
 		t.Errorf("got %+v after %d transactions, want bodies from 900 on, and a transaction per page", log.Found, n)
 	}
@@ -183,14 +183,14 @@ func TestInterruptedDelete(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
 	interrupt := func(log durable.StoredLog) {
-		wantError(t, h.logs.DeleteLog(interruptAt(t, h, 2), "k", log.Fence), backends.ErrUnknown)
+		assert.ErrorIs(t, h.logs.DeleteLog(interruptAt(t, h, 2), "k", log.Fence), backends.ErrUnknown)
 		if got, err := h.logs.ReadLog(t.Context(), "k", []string{"e999"}); got.Fence != 0 || len(got.Found) > 0 || err != nil {
 			t.Errorf("got %+v, %v, want no log", got, err)
 		}
 	}
 	interrupt(h.add(t, "k", 1000))
 	interrupt(h.add(t, "k", 1000)) // The same IDs again.
-	wantError(t, h.logs.DeleteLog(t.Context(), "other", 1), backends.ErrConflict)
+	assert.ErrorIs(t, h.logs.DeleteLog(t.Context(), "other", 1), backends.ErrConflict)
 	if got := h.documents(t); got != 1 {
 		t.Errorf("got %d documents, want only the format", got)
 	}
@@ -198,7 +198,7 @@ func TestInterruptedDelete(t *testing.T) {
 
 func (h *handle) documents(t *testing.T) int64 {
 	n, err := h.database.Collection("goferry").CountDocuments(t.Context(), bson.M{})
-	check(t, err)
+	assert.Must(t, err)
 	return n
 }
 

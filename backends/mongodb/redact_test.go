@@ -22,7 +22,7 @@ func TestTheErrorOfAWriteQuotesNoData(t *testing.T) {
 	command(t, h.database, `{"collMod": "goferry", "validator": {"state": {"$not": {"$type": "binData"}}}}`)
 
 	_, _, err := h.logs.CommitLog(t.Context(), "k", 0, []byte("secret"), entries(0, 1))
-	wantError(t, err, backends.ErrRefused)
+	assert.ErrorIs(t, err, backends.ErrRefused)
 	if want := ": MongoDB error 121 (DocumentValidationFailure)"; !strings.HasSuffix(fmt.Sprint(err), want) {
 		t.Errorf("got %v, want only %q", err, want)
 	}
@@ -40,7 +40,7 @@ func TestBlockedWritesAreNamed(t *testing.T) {
 	defer command(t, h.admin(), `{"setUserWriteBlockMode": 1, "global": false}`)
 
 	_, _, err := h.logs.CommitLog(t.Context(), "k", log.Fence, []byte("secret"), entries(1, 2))
-	wantError(t, err, backends.ErrRefused)
+	assert.ErrorIs(t, err, backends.ErrRefused)
 	wantNamedWithoutValue(t, err, "MongoDB error 371 (UserWritesBlocked)")
 	wantNamedWithoutValue(t, err, "User writes blocked, reason")
 }
@@ -49,7 +49,7 @@ func TestBlockedWritesAreNamed(t *testing.T) {
 func TestTheErrorsOfViewsAreNamed(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	command(t, h.database, `{"insert": "rows", "documents": [{"n": 4111111111, "s": "secret"}], "writeConcern": {"w": "majority"}}`)
 
 	update := func(change any) func(context.Context, *mongo.Collection) error {

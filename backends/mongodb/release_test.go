@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 )
 
@@ -44,15 +45,15 @@ type bankService = goferry.Service[int64, payment, payment]
 func (h *handle) serve(t *testing.T, d goferry.Definition[int64, payment, payment]) *bankService {
 	t.Helper()
 	s, err := goferry.Open(t.Context(), h.DB, d)
-	check(t, err)
-	t.Cleanup(func() { check(t, s.Close(context.Background())) })
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, s.Close(context.Background())) })
 	return s
 }
 
 func pay(t *testing.T, s *bankService, key, id string, p payment, want error) {
 	t.Helper()
 	_, err := s.Submit(t.Context(), key, id, p)
-	wantError(t, err, want)
+	assert.ErrorIs(t, err, want)
 }
 
 // writeService leaves a rejection and a pending message (alice), a trimmed key of state version 0
@@ -70,15 +71,15 @@ func writeService(t *testing.T, h *handle) {
 	for n := range 3 {
 		pay(t, older, "bob", fmt.Sprint(n), payment{Cents: 7}, nil)
 	}
-	check(t, older.WaitIdle(t.Context()))
+	assert.Must(t, older.WaitIdle(t.Context()))
 	_, err := older.Trim(t.Context(), "bob", 2)
-	check(t, errors.Join(err, older.Close(t.Context())))
+	assert.Must(t, errors.Join(err, older.Close(t.Context())))
 
 	d.Version, d.Migrate = 1, nil // It cannot read bob, so the message stays pending.
 	newer := h.serve(t, d)
 	pay(t, newer, "alice", "out", payment{-30, "bob"}, nil)
 	pay(t, newer, "carol", "in", payment{Cents: 5}, nil)
-	check(t, newer.Close(t.Context()))
+	assert.Must(t, newer.Close(t.Context()))
 }
 
 // The fixture is what release 0.3 stored for writeHistory and writeService. Never edit it.
@@ -116,7 +117,7 @@ func resumeService(t *testing.T, h *handle) {
 	}))
 	d.Version = 1
 	s := h.serve(t, d)
-	check(t, s.WaitIdle(within(t, patience)))
+	assert.Must(t, s.WaitIdle(within(t, patience)))
 	pay(t, s, "alice", "too much", payment{Cents: -500}, errFunds)
 	pay(t, s, "alice", "out", payment{-30, "bob"}, nil)
 	pay(t, s, "bob", "0", payment{Cents: 7}, goferry.ErrTrimmed)
@@ -125,7 +126,7 @@ func resumeService(t *testing.T, h *handle) {
 	} {
 		balance, _, stateErr := s.State(t.Context(), key)
 		history, err := s.History(t.Context(), key, 0, 10)
-		check(t, errors.Join(stateErr, err))
+		assert.Must(t, errors.Join(stateErr, err))
 		var lines []string
 		for _, e := range history {
 			lines = append(lines, fmt.Sprint(e.Offset, " ", e.Events, string(e.Rejection), e.From))
@@ -134,7 +135,7 @@ func resumeService(t *testing.T, h *handle) {
 			t.Errorf("%s: got %s, want %s", key, got, want)
 		}
 	}
-	check(t, s.Close(t.Context()))
+	assert.Must(t, s.Close(t.Context()))
 	var got []string
 	for len(mailed) > 0 {
 		got = append(got, <-mailed)

@@ -53,7 +53,7 @@ func concurrentCleanups(t *testing.T, h *handle) {
 
 	var partitions []string
 	ofLogs := bson.M{"_id": bson.M{"$regex": "/log/"}}
-	check(t, h.database.Collection("goferry").Distinct(t.Context(), "k", ofLogs).Decode(&partitions))
+	assert.Must(t, h.database.Collection("goferry").Distinct(t.Context(), "k", ofLogs).Decode(&partitions))
 	assert.Equal(t, len(partitions), remaining)
 }
 
@@ -74,8 +74,8 @@ func TestTwoDeletionsOfALogInOneBatch(t *testing.T) {
 	if first != nil {
 		first, second = second, first
 	}
-	check(t, first)
-	wantError(t, second, backends.ErrConflict)
+	assert.Must(t, first)
+	assert.ErrorIs(t, second, backends.ErrConflict)
 	assert.Equal(t, h.documents(t), 1)
 }
 
@@ -86,7 +86,7 @@ func TestAShortLogIsDeletedInOneTransaction(t *testing.T) {
 		fence := h.add(t, "k", length).Fence
 		before := h.count("commitTransaction")
 
-		check(t, h.logs.DeleteLog(t.Context(), "k", fence))
+		assert.Must(t, h.logs.DeleteLog(t.Context(), "k", fence))
 		assert.Equal(t, h.count("commitTransaction")-before, want)
 		assert.Equal(t, h.documents(t), 1)
 	}
@@ -127,7 +127,7 @@ func TestShortLogsWithLargeEntriesExpire(t *testing.T) {
 			added[i].Body = []byte(strings.Repeat("x", size))
 		}
 		_, _, err := e.CommitLog(t.Context(), key, 0, []byte("0"), added)
-		check(t, err)
+		assert.Must(t, err)
 	}
 
 	var all sync.WaitGroup
@@ -147,10 +147,10 @@ func TestASharedExpirySeesANewView(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
 	h.add(t, "k", 3)
-	check(t, h.logs.(durable.KeyRegistrar).RegisterKey(t.Context(), "other", "late"))
+	assert.Must(t, h.logs.(durable.KeyRegistrar).RegisterKey(t.Context(), "other", "late"))
 
 	lacking, err := h.expirer().ExpireLog(t.Context(), "k", []durable.StoredEntry{{ID: "e0"}})
-	check(t, err)
+	assert.Must(t, err)
 	assert.Equal(t, lacking, "late")
 	assert.Equal(t, h.read(t, "k").First, 0)
 }
@@ -162,9 +162,9 @@ func TestCommitDuringAShortDeletion(t *testing.T) {
 	log := a.add(t, "k", 2)
 	a.before(1, "delete", func() { b.add(t, "k", 1) })
 
-	wantError(t, a.logs.DeleteLog(t.Context(), "k", log.Fence), backends.ErrConflict)
+	assert.ErrorIs(t, a.logs.DeleteLog(t.Context(), "k", log.Fence), backends.ErrConflict)
 	page, err := a.logs.Entries(t.Context(), "k", 0, 3)
-	check(t, err)
+	assert.Must(t, err)
 	assert.Equal(t, len(page), 3)
 }
 
@@ -173,5 +173,5 @@ func TestRemovalThroughAnOutage(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, mongotest.Config{})
 	h := newDB(t, c)
-	servicetest.RemovalThroughOutage(t, h, h.another(t, c), func() { check(t, c.Members(0)[0].Restart(t.Context())) })
+	servicetest.RemovalThroughOutage(t, h, h.another(t, c), func() { assert.Must(t, c.Members(0)[0].Restart(t.Context())) })
 }

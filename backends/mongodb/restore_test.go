@@ -24,8 +24,8 @@ func brokenRestore(t *testing.T, c *mongotest.Cluster) {
 	whole, part := filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "part")
 	tool(t, "mongodump", "--uri="+c.URI(""), "--db="+source.database.Name(), "--archive="+whole)
 	archive, err := os.ReadFile(whole)
-	check(t, err)
-	check(t, os.WriteFile(part, archive[:len(archive)*6/10], 0o600))
+	assert.Must(t, err)
+	assert.Must(t, os.WriteFile(part, archive[:len(archive)*6/10], 0o600))
 
 	args := []string{"--uri=" + c.URI(""), "--nsFrom=" + source.database.Name() + ".*", "--nsTo=" + target.database.Name() + ".*"}
 	if exec.CommandContext(t.Context(), "mongorestore", append(args, "--archive="+part)...).Run() == nil {
@@ -39,9 +39,9 @@ func brokenRestore(t *testing.T, c *mongotest.Cluster) {
 	}
 	target.wantRejected(t, want, "restore again")
 
-	check(t, target.database.Drop(t.Context()))
+	assert.Must(t, target.database.Drop(t.Context()))
 	tool(t, "mongorestore", append(args, "--archive="+whole)...)
-	check(t, mongodb.Migrate(t.Context(), target.database, mongodb.Config{}))
+	assert.Must(t, mongodb.Migrate(t.Context(), target.database, mongodb.Config{}))
 	assert.Equal(t, target.open(t).read(t, "49").Len, 200)
 
 	droppedIndex(t, target)
@@ -54,19 +54,19 @@ func TestDroppedIndex(t *testing.T) {
 
 // droppedIndex drops the index under the running h, and creates it as docs/operations.md says.
 func droppedIndex(t *testing.T, h *handle) {
-	check(t, h.database.Collection("goferry").Indexes().DropOne(t.Context(), "tags"))
+	assert.Must(t, h.database.Collection("goferry").Indexes().DropOne(t.Context(), "tags"))
 	h.add(t, "k", 1)
 
 	h.wantRejected(t, mongodb.ErrUnsafe, `lacks the index "tags"`)
 	_, _, err := h.logs.ListLogs(t.Context(), "")
-	wantError(t, err, mongodb.ErrUnsafe)
+	assert.ErrorIs(t, err, mongodb.ErrUnsafe)
 
 	command(t, h.database, `{"createIndexes": "goferry", "writeConcern": {"w": "majority"}, "indexes": [
 		{"key": {"tags": 1, "_id": 1}, "name": "tags", "partialFilterExpression": {"tags": {"$exists": true}}}]}`)
 	_, _, err = h.logs.ListLogs(t.Context(), "")
-	check(t, err)
+	assert.Must(t, err)
 
 	db, err := mongodb.Open(t.Context(), h.database, mongodb.Config{})
-	check(t, err)
-	check(t, db.Close())
+	assert.Must(t, err)
+	assert.Must(t, db.Close())
 }

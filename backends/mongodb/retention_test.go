@@ -55,10 +55,10 @@ func summariesWithOldFeatures(t *testing.T, c *mongotest.Cluster) {
 	e, body := h.Kind("large").(durable.SummaryLister), bytes.Repeat([]byte{0xff}, 9<<20)
 	for _, key := range []string{"a", "b"} {
 		_, _, err := e.CommitLog(t.Context(), key, 0, []byte{}, []durable.StoredEntry{{ID: "1", Body: body}})
-		check(t, err)
+		assert.Must(t, err)
 	}
 	logs, _, err := e.ListSummaries(t.Context(), "")
-	check(t, err)
+	assert.Must(t, err)
 	assert.Equal(t, len(logs), 2)
 	for _, log := range logs {
 		assert.Equal(t, bytes.Equal(log.LastBody, body[:32]), true)

@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
@@ -24,17 +25,17 @@ func TestOnlyReadLogReceivesTheState(t *testing.T) {
 	var meter proxy.Meter
 	ctx, state := t.Context(), make([]byte, 1<<20)
 	e := newDB(t, replicaSet, options.Client().SetDialer(&meter)).logs
-	check(t, e.Register(ctx, "view"))
+	assert.Must(t, e.Register(ctx, "view"))
 	fence, _, err := e.CommitLog(ctx, "k", 0, state, []durable.StoredEntry{{ID: "a", Body: []byte("1")}})
-	check(t, err)
+	assert.Must(t, err)
 	_, marks, err := e.CommitLog(ctx, "k", fence, state, []durable.StoredEntry{{Pos: 1, ID: "b", Body: []byte("2")}})
-	check(t, err)
+	assert.Must(t, err)
 	_, errMarks := e.(durable.MarkReader).ReadMarks(ctx, "k")
 	_, errEntries := e.Entries(ctx, "k", 0, 2)
 	_, errMove := e.MoveMark(ctx, "k", marks[0], backends.Move{Shown: 2})
 	received := meter.Received()
 	log, err := e.ReadLog(ctx, "k", nil)
-	check(t, errors.Join(errMarks, errEntries, errMove, err))
+	assert.Must(t, errors.Join(errMarks, errEntries, errMove, err))
 	if received >= int64(len(state)) || len(log.State) != len(state) {
 		t.Errorf("got %d bytes and then a state of %d, want fewer than the state's %d and then all of it", received, len(log.State), len(state))
 	}

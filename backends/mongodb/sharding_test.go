@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // It is not parallel: see failover_test.go.
@@ -24,7 +25,7 @@ func TestSharded(t *testing.T) {
 	withOne := requestsPerCall(t, c, 1)
 
 	l := startLoad(t, c)
-	check(t, c.AddShard(t.Context()))
+	assert.Must(t, c.AddShard(t.Context()))
 	for _, shard := range []string{"shard1", "shard0", "shard1"} {
 		l.moveRange(t, 0, math.MaxInt64, shard)
 		l.awaitProgress(t)
@@ -58,7 +59,7 @@ func TestSharded(t *testing.T) {
 // write only its key's documents, and send the same requests, which are returned.
 func requestsPerCall(t *testing.T, c *mongotest.Cluster, shards int) (requests []string) {
 	h, used := newDB(t, c), map[int]bool{}
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	for n := range 10 {
 		key := fmt.Sprint(n)
 		log := h.add(t, key, 1)
@@ -96,11 +97,11 @@ func (h *handle) call(t testing.TB, key string, length, n int64) {
 		ids = append(ids, entry.ID)
 	}
 	log, err := h.logs.ReadLog(t.Context(), key, ids)
-	check(t, err)
+	assert.Must(t, err)
 	log, err = h.extend(t.Context(), key, log, n)
-	check(t, err)
+	assert.Must(t, err)
 	_, err = h.logs.MoveMark(t.Context(), key, log.Marks[0], backends.Move{Shown: log.Len})
-	check(t, err)
+	assert.Must(t, err)
 }
 
 // profile returns, for each shard that do reaches, how many index keys and documents it examined.
@@ -115,16 +116,16 @@ func profile(t *testing.T, h *handle, c *mongotest.Cluster, shards int, do func(
 		database := c.Members(shard)[0].Client().Database(h.database.Name())
 		command(t, database, `{"profile": 0}`)
 		cursor, err := database.Collection("system.profile").Find(t.Context(), bson.M{"ns": database.Name() + ".goferry", "appName": database.Name()})
-		check(t, err)
+		assert.Must(t, err)
 		var operations []struct {
 			Keys int `bson:"keysExamined"`
 			Docs int `bson:"docsExamined"`
 		}
-		check(t, cursor.All(t.Context(), &operations))
+		assert.Must(t, cursor.All(t.Context(), &operations))
 		for _, op := range operations {
 			examined[shard] += op.Keys + op.Docs
 		}
-		check(t, database.Collection("system.profile").Drop(t.Context()))
+		assert.Must(t, database.Collection("system.profile").Drop(t.Context()))
 	}
 	return examined
 }
@@ -139,7 +140,7 @@ func readsReplicate(t *testing.T, c *mongotest.Cluster, shards int) {
 		at.T, at.I, _ = e.Command.Lookup("readConcern", "atClusterTime").TimestampOK()
 	})
 	_, _, err := h.logs.ListLogs(t.Context(), "")
-	check(t, err)
+	assert.Must(t, err)
 	for shard := range shards {
 		noop := bson.M{"ts": bson.M{"$gt": began, "$lte": at}, "o.msg": bson.M{"$regex": "^read-only transaction.*majority"}}
 		if err := c.Members(shard)[0].Client().Database("local").Collection("oplog.rs").FindOne(t.Context(), noop).Err(); err != nil {
@@ -155,12 +156,12 @@ func TestReadsReplicate(t *testing.T) { readsReplicate(t, replicaSet, 1) }
 func TestCallsCostTheirBatch(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	h.add(t, "k", 5000)
 	examined := profile(t, h, replicaSet, 1, func() {
 		h.call(t, "k", 5000, 10)
 		_, err := h.logs.Entries(t.Context(), "k", 2000, 2010)
-		check(t, err)
+		assert.Must(t, err)
 		h.wantLag(t, "v", 0, 0)
 	})
 	if examined[0] == 0 || examined[0] > 80 {
@@ -168,7 +169,7 @@ func TestCallsCostTheirBatch(t *testing.T) {
 	}
 	examined = profile(t, h, replicaSet, 1, func() {
 		_, _, err := h.logs.(durable.SummaryLister).ListSummaries(t.Context(), "")
-		check(t, err)
+		assert.Must(t, err)
 	})
 	if examined[0] == 0 || examined[0] > 20 {
 		t.Errorf("examined %d index keys and documents for a summary, want at most 20", examined[0])
@@ -180,7 +181,7 @@ func BenchmarkBatch(b *testing.B) {
 	for _, length := range []int64{10_000, 1_000_000} {
 		b.Run(fmt.Sprint(length), func(b *testing.B) {
 			h := newDB(b, replicaSet)
-			check(b, h.logs.Register(b.Context(), "v"))
+			assert.Must(b, h.logs.Register(b.Context(), "v"))
 			for range length / 2000 {
 				h.add(b, "k", 2000)
 			}

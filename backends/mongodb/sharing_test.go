@@ -23,6 +23,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -54,8 +55,8 @@ func (h *handle) measure(t *testing.T, s *bankService, payments int, transfers b
 			return nil
 		})
 	}
-	check(t, all.Wait())
-	check(t, s.WaitIdle(within(t, patience)))
+	assert.Must(t, all.Wait())
+	assert.Must(t, s.WaitIdle(within(t, patience)))
 	if transfers {
 		entries *= 2
 	}
@@ -96,7 +97,7 @@ func (h *handle) spent(t *testing.T) (c cost) {
 
 // withBatchView serves a bank without messages, whose view makes one write for each commit.
 func (h *handle) withBatchView(t *testing.T, write func() mongo.WriteModel) *bankService {
-	check(t, h.database.CreateCollection(t.Context(), "rows"))
+	assert.Must(t, h.database.CreateCollection(t.Context(), "rows"))
 	d := bank(goferry.TxView("rows", func(ctx context.Context, b *mongodb.Batch, _ []goferry.Entry[payment]) error {
 		return queue(ctx, b, write())
 	}))
@@ -115,14 +116,14 @@ func conflictsKeepSharing(t *testing.T, c *mongotest.Cluster) {
 		return mongo.NewUpdateOneModel().SetFilter(bson.M{"_id": "total"}).SetUpdate(bson.M{"$inc": bson.M{"n": 1}}).SetUpsert(true)
 	})
 	rounds := h.wantCost(t, s, 4, false, cost{requests: 3, twoPhase: 1})
-	check(t, h.database.Collection("rows", options.Collection().SetReadConcern(readconcern.Linearizable())).FindOne(t.Context(), bson.M{"n": rounds * 4 * callers}).Err())
-	check(t, s.Close(t.Context()))
+	assert.Must(t, h.database.Collection("rows", options.Collection().SetReadConcern(readconcern.Linearizable())).FindOne(t.Context(), bson.M{"n": rounds * 4 * callers}).Err())
+	assert.Must(t, s.Close(t.Context()))
 
 	h, ignore := newDB(t, c), func(context.Context, goferry.Entry[payment]) error { return nil }
 	s = h.serve(t, bank(goferry.Subscription("a", ignore), goferry.Subscription("b", ignore)))
 	h.measure(t, s, 1, false)
 	h.wantCost(t, s, 2, true, cost{requests: 3, twoPhase: 0.05})
-	check(t, s.Close(t.Context()))
+	assert.Must(t, s.Close(t.Context()))
 }
 
 func TestShardedSharing(t *testing.T) {
@@ -139,7 +140,7 @@ func TestShardedSharing(t *testing.T) {
 	t.Run("conflicts", func(t *testing.T) { conflictsKeepSharing(t, c) })
 	t.Run("cleanups", func(t *testing.T) { concurrentCleanups(t, newDB(t, c)) })
 	t.Run("uneven", func(t *testing.T) {
-		check(t, c.AddShard(t.Context()))
+		assert.Must(t, c.AddShard(t.Context()))
 		h.moveRange(t, -3e18, -1e18, "shard2")
 		h.moveRange(t, 2e18, 3e18, "shard0")
 		h.moveRange(t, 7e18, math.MaxInt64, "shard2")
@@ -185,7 +186,7 @@ func (h *handle) staysOnOneShard(t *testing.T) error {
 func shardOutage(t *testing.T, c *mongotest.Cluster) {
 	h := connect(t, c.URI(""), newName())
 	command(t, h.admin(), `{"enableSharding": %q, "primaryShard": "shard1"}`, h.database.Name())
-	check(t, errors.Join(mongodb.Migrate(t.Context(), h.database, mongodb.Config{}), h.database.CreateCollection(t.Context(), "counts")))
+	assert.Must(t, errors.Join(mongodb.Migrate(t.Context(), h.database, mongodb.Config{}), h.database.CreateCollection(t.Context(), "counts")))
 	store := newCounter(h.open(t).DB)
 	withView, created := newWrite(store, true), 0
 	keyOn := func(shard int) (key string) {
@@ -193,7 +194,7 @@ func shardOutage(t *testing.T, c *mongotest.Cluster) {
 		for ; docs.FindOne(t.Context(), bson.M{"k": "load/" + key}).Err() != nil; created++ {
 			key = fmt.Sprint(created)
 			_, err := withView.Call(t.Context(), key, []string{"before"})
-			check(t, err)
+			assert.Must(t, err)
 		}
 		return key
 	}
@@ -212,9 +213,9 @@ func shardOutage(t *testing.T, c *mongotest.Cluster) {
 	// They first wait in shared reads, and later alone.
 	for n, end := 0, time.Now().Add(12*time.Second); time.Now().Before(end); n++ {
 		log, err := store.Read(t.Context(), healthy)
-		check(t, err)
+		assert.Must(t, err)
 		_, err = store.Commit(t.Context(), healthy, log, log.Append(fmt.Sprint(n), "", 0))
-		check(t, err)
+		assert.Must(t, err)
 	}
 	if n := returned.Load(); n > 0 {
 		t.Errorf("the healthy key waited until %d calls to the dead shard had failed", n)
@@ -229,10 +230,10 @@ func shardOutage(t *testing.T, c *mongotest.Cluster) {
 func TestPollsCommitNothing(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
-	check(t, h.logs.Register(t.Context(), "v"))
+	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	before := h.spent(t).requests
 	for _, err := range durable.NewLog[string, int, string, int](h.Kind("test")).Behind(t.Context(), "v") {
-		check(t, err)
+		assert.Must(t, err)
 	}
 	if n := h.spent(t).requests - before - 1; n != 3 { // spent makes one itself.
 		t.Errorf("got %v requests, want two reads of the registry and a listing", n)
@@ -246,30 +247,30 @@ func TestHealthCommitsNothing(t *testing.T) {
 	h, ctx := newDB(t, replicaSet), t.Context()
 	ignore := func(context.Context, goferry.Entry[payment]) error { return nil }
 	s := h.serve(t, bank(goferry.Subscription("a", ignore), goferry.Subscription("b", ignore)))
-	check(t, s.WaitIdle(ctx))
+	assert.Must(t, s.WaitIdle(ctx))
 	confirmed := h.count("confirm")
-	if check(t, s.WaitIdle(ctx)); h.count("confirm") < confirmed+3 {
+	if assert.Must(t, s.WaitIdle(ctx)); h.count("confirm") < confirmed+3 {
 		t.Error("WaitIdle did not confirm a snapshot for each view")
 	}
-	check(t, s.Close(ctx)) // Its sweepers would be counted.
+	assert.Must(t, s.Close(ctx)) // Its sweepers would be counted.
 	before := h.spent(t).requests
 	_, err := s.Lag(ctx)
-	check(t, errors.Join(err, s.Health(ctx, 0)))
+	assert.Must(t, errors.Join(err, s.Health(ctx, 0)))
 	if n := h.spent(t).requests - before - 1; n != 4 {
 		t.Errorf("got %v requests, want a read of the registry and a count for each of Lag and Health", n)
 	}
 
 	h.logs = h.Kind("bank").(durable.TxEngine)
 	h.add(t, "k", 3)
-	check(t, h.logs.(durable.KeyRegistrar).RegisterKey(ctx, "other", "registering"))
+	assert.Must(t, h.logs.(durable.KeyRegistrar).RegisterKey(ctx, "other", "registering"))
 	lags, err := h.logs.(durable.LagPoller).PollLags(ctx, []string{"a", "unknown", "registering", "b"})
-	check(t, err)
+	assert.Must(t, err)
 	for i, n := range []int64{1, 0, 1, 1} {
 		if lags[i].Pending != n || lags[i].Entries != 3*n {
 			t.Errorf("view %d: got %+v, want %d keys with 3 entries", i, lags[i], n)
 		}
 	}
-	wantError(t, s.Health(ctx, 0), projected.ErrLate)
+	assert.ErrorIs(t, s.Health(ctx, 0), projected.ErrLate)
 }
 
 // Three processes write one key without a pause.
@@ -278,7 +279,7 @@ func TestHotKeyIsFair(t *testing.T) {
 	first := newDB(t, replicaSet)
 	var all sync.WaitGroup
 	var done atomic.Int64
-	check(t, errors.Join(countView.Register(newCounter(first.DB), t.Context()), first.database.CreateCollection(t.Context(), "counts")))
+	assert.Must(t, errors.Join(countView.Register(newCounter(first.DB), t.Context()), first.database.CreateCollection(t.Context(), "counts")))
 	for p := range 3 {
 		write := newWrite(newCounter(first.another(t, replicaSet).DB), true)
 		all.Go(func() {
@@ -297,7 +298,7 @@ func TestHotKeyIsFair(t *testing.T) {
 // L122: a view catches up in shared transactions, and only the key whose write is invalid is set apart.
 func TestCatchUpsShare(t *testing.T) {
 	h, ctx := newDB(t, replicaSet), t.Context()
-	check(t, errors.Join(h.logs.Register(ctx, "v"), h.database.CreateCollection(ctx, "rows")))
+	assert.Must(t, errors.Join(h.logs.Register(ctx, "v"), h.database.CreateCollection(ctx, "rows")))
 	logs, errs := make([]durable.StoredLog, callers), make([]error, callers)
 	each := func(f func(k int) error) {
 		var all sync.WaitGroup
@@ -307,7 +308,7 @@ func TestCatchUpsShare(t *testing.T) {
 		all.Wait()
 	}
 	each(func(k int) (err error) { logs[k], err = h.extend(ctx, fmt.Sprint(k), logs[k], 1); return err })
-	check(t, errors.Join(errs...))
+	assert.Must(t, errors.Join(errs...))
 	e, reporter := h.logs.(durable.TxChooser).ForTx(new(mongodb.Batch)), h.logs.(durable.SharingReporter)
 	before := reporter.Sharing()
 	each(func(k int) error {
@@ -319,8 +320,8 @@ func TestCatchUpsShare(t *testing.T) {
 		})
 		return err
 	})
-	wantError(t, errs[7], backends.ErrInvalid)
-	check(t, errors.Join(slices.Delete(errs, 7, 8)...))
+	assert.ErrorIs(t, errs[7], backends.ErrInvalid)
+	assert.Must(t, errors.Join(slices.Delete(errs, 7, 8)...))
 	if after := reporter.Sharing(); after.Transactions-before.Transactions > callers/4 || after.KeysApart != 1 {
 		t.Errorf("got %+v after %+v, want at most %d more transactions and one key apart", after, before, callers/4)
 	}

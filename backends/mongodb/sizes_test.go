@@ -38,14 +38,14 @@ func TestValuesAboveTheLimit(t *testing.T) {
 	t.Parallel()
 	ctx, e, large := t.Context(), newDB(t, replicaSet).Kind("test"), make([]byte, largestValue+1)
 	record, err := e.Commit(ctx, "k", 0, durable.StoredRecord{Body: []byte{}})
-	check(t, err)
+	assert.Must(t, err)
 
 	_, _, err = e.CommitLog(ctx, "k", 0, large, entries(0, 1))
-	wantError(t, err, backends.ErrTooLarge)
-	wantError(t, assert.Err(e.Commit(ctx, "k", record.Fence, durable.StoredRecord{Body: large})), backends.ErrTooLarge)
-	wantError(t, e.Settle(ctx, "k", record.Fence, large, nil), backends.ErrTooLarge)
-	wantError(t, e.(durable.Copier).PutView(ctx, "k", record.Fence, large), backends.ErrTooLarge)
-	wantError(t, e.Put(ctx, "k", []durable.StoredRow{{ID: "r", Body: large}}), backends.ErrTooLarge)
+	assert.ErrorIs(t, err, backends.ErrTooLarge)
+	assert.ErrorIs(t, assert.Err(e.Commit(ctx, "k", record.Fence, durable.StoredRecord{Body: large})), backends.ErrTooLarge)
+	assert.ErrorIs(t, e.Settle(ctx, "k", record.Fence, large, nil), backends.ErrTooLarge)
+	assert.ErrorIs(t, e.(durable.Copier).PutView(ctx, "k", record.Fence, large), backends.ErrTooLarge)
+	assert.ErrorIs(t, e.Put(ctx, "k", []durable.StoredRow{{ID: "r", Body: large}}), backends.ErrTooLarge)
 }
 
 func summariesOfLargeEntries(t *testing.T, c *mongotest.Cluster) {
@@ -63,10 +63,10 @@ func summariesOfLargeEntries(t *testing.T, c *mongotest.Cluster) {
 			var meter proxy.Meter
 			e := newDB(t, c, options.Client().SetDialer(&meter)).logs
 			_, _, err := e.CommitLog(t.Context(), "k", 0, []byte{}, []durable.StoredEntry{{ID: "a", Body: test.body}})
-			check(t, err)
+			assert.Must(t, err)
 
 			logs, _, err := e.(durable.SummaryLister).ListSummaries(t.Context(), "")
-			check(t, err)
+			assert.Must(t, err)
 			assert.EqualSlices(t, logs[0].LastBody, test.body[:32])
 			if got := meter.Received(); got > test.maxReceived {
 				t.Errorf("received %d bytes, want at most %d", got, test.maxReceived)

@@ -60,7 +60,7 @@ func BenchmarkOutbox(b *testing.B) {
 
 			for n := 0; b.Loop(); n++ {
 				_, err := write.Call(b.Context(), "k", []outboxtest.Payment{{ID: fmt.Sprint(n)}})
-				check(b, err)
+				assert.Must(b, err)
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
@@ -54,17 +55,17 @@ func TestDuplicateWaitsForTheStandby(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts two servers")
 	}
-	primary := must(pgserver.Start("synchronous_standby_names = '*'"))
+	primary := assert.Value(pgserver.Start("synchronous_standby_names = '*'"))
 	t.Cleanup(func() { primary.Close() })
 	local := newPool(t, primary.ConnString("postgres")+" synchronous_commit=local", nil)
-	noError(t, postgres.Migrate(t.Context(), local, postgres.Config{}))
+	assert.Must(t, postgres.Migrate(t.Context(), local, postgres.Config{}))
 	run(t, local, `CREATE ROLE app LOGIN; GRANT USAGE ON SCHEMA goferry TO app;
 		GRANT ALL ON ALL TABLES IN SCHEMA goferry TO app; GRANT ALL ON ALL SEQUENCES IN SCHEMA goferry TO app`)
 	db := open(t, newPool(t, primary.ConnString("postgres")+" user=app", nil), postgres.Config{})
 	logs, records := durable.NewLog[string, int, string, string](db.Kind("test")), kinds[0].Of(db)
 
 	waits := func() bool {
-		return must(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND usename = 'app'")).RowsAffected() > 0
+		return assert.Value(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND usename = 'app'")).RowsAffected() > 0
 	}
 	for i, call := range []func(context.Context) error{
 		func(ctx context.Context) error {
@@ -84,17 +85,17 @@ func TestDuplicateWaitsForTheStandby(t *testing.T) {
 			t.Fatalf("call %d: got %v, want it unknown", i, err)
 		}
 		storetest.Until(t, "the end of its transaction", func() bool {
-			return must(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND usename = 'app'")).RowsAffected() == 0
+			return assert.Value(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND usename = 'app'")).RowsAffected() == 0
 		})
 	}
-	wantText(t, "1", must(logs.ReadFor(t.Context(), "k", []string{"new"})).Len) // No duplicate, no wait.
+	assert.Equal(t, assert.Value(logs.ReadFor(t.Context(), "k", []string{"new"})).Len, 1) // No duplicate, no wait.
 
-	standby := must(primary.Standby())
+	standby := assert.Value(primary.Standby())
 	t.Cleanup(func() { standby.Close() })
 	before := db.Stats().Transactions
-	_, found := must(logs.ReadFor(t.Context(), "k", []string{"0"})).Find("0")
+	_, found := assert.Value(logs.ReadFor(t.Context(), "k", []string{"0"})).Find("0")
 	mustRead(t, records, "k")
-	wantText(t, "true 1 2", found, len(mustRead(t, records, "k").Body.Entries), db.Stats().Transactions-before)
+	assert.Equal(t, printed(found, len(mustRead(t, records, "k").Body.Entries), db.Stats().Transactions-before), "true 1 2")
 
 	t.Run("retention", func(t *testing.T) { servicetest.RetentionRemoves(t, db, "counter") })
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
@@ -31,7 +32,7 @@ func neverPing(c *pgxpool.Config) {
 func holdAll(t *testing.T, pool *pgxpool.Pool) []*pgxpool.Conn {
 	ctx, cancel := context.WithTimeout(t.Context(), storetest.Patience)
 	defer cancel()
-	return concurrently(int(pool.Stat().MaxConns()), func(int) *pgxpool.Conn { return must(pool.Acquire(ctx)) })
+	return concurrently(int(pool.Stat().MaxConns()), func(int) *pgxpool.Conn { return assert.Value(pool.Acquire(ctx)) })
 }
 
 func releaseAll(conns []*pgxpool.Conn) {
@@ -50,7 +51,7 @@ func TestL145ASlowLinkClosesNoConnection(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for a slow link")
 	}
-	pooler := must(server.Pooler())
+	pooler := assert.Value(server.Pooler())
 	t.Cleanup(func() { pooler.Close() })
 	queryingHook := func(c *pgxpool.Config) {
 		neverPing(c)
@@ -74,7 +75,7 @@ func TestL145ASlowLinkClosesNoConnection(t *testing.T) {
 		tt := tests[i]
 		return t.Run(tt.name, func(t *testing.T) {
 			const size = 16
-			p := must(proxy.New("unix", tt.socket))
+			p := assert.Value(proxy.New("unix", tt.socket))
 			var opened atomic.Int64
 			pool := newPool(t, connStringOf(p.Addr().String()), func(c *pgxpool.Config) {
 				c.MaxConns = size
@@ -91,9 +92,9 @@ func TestL145ASlowLinkClosesNoConnection(t *testing.T) {
 				impatient, cancel := context.WithTimeout(t.Context(), tt.roundTrip/4)
 				defer cancel()
 				_, err := logs.Read(impatient, "left") // It leaves while the pool prepares its connection.
-				wantText(t, "true", errors.Is(err, context.DeadlineExceeded))
+				assert.ErrorIs(t, err, context.DeadlineExceeded)
 			}
-			noError(t, errors.Join(concurrently(4, func(key int) error {
+			assert.Must(t, errors.Join(concurrently(4, func(key int) error {
 				log, err := logs.Read(t.Context(), fmt.Sprint(key))
 				if err == nil {
 					_, err = logs.Commit(t.Context(), fmt.Sprint(key), log, appended(log))
@@ -102,7 +103,7 @@ func TestL145ASlowLinkClosesNoConnection(t *testing.T) {
 			})...))
 
 			p.Slow(0)
-			noError(t, db.Close())
+			assert.Must(t, db.Close())
 			releaseAll(holdAll(t, pool))
 			t.Logf("%d connections were opened besides those of the pool", opened.Load()-pool.Stat().NewConnsCount())
 			if got := pool.Stat().NewConnsCount(); got != size {
@@ -127,7 +128,7 @@ func TestL145OnlyDeadConnectionsAreClosed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const size, dead = 16, 8
-			doomed, sound := must(proxy.New("unix", server.Socket())), must(proxy.New("unix", server.Socket()))
+			doomed, sound := assert.Value(proxy.New("unix", server.Socket())), assert.Value(proxy.New("unix", server.Socket()))
 			var dials atomic.Int64
 			pool := newPool(t, connStringOf(sound.Addr().String()), func(c *pgxpool.Config) {
 				c.MaxConns = size
@@ -159,7 +160,7 @@ func TestL145OnlyDeadConnectionsAreClosed(t *testing.T) {
 			failed := 0
 			for key := range size {
 				if _, err := logs.Commit(t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog)); err != nil {
-					wantText(t, "true", errors.Is(err, backends.ErrUnknown))
+					assert.ErrorIs(t, err, backends.ErrUnknown)
 					failed++
 				}
 			}
@@ -179,7 +180,7 @@ func TestL145OnlyDeadConnectionsAreClosed(t *testing.T) {
 				}
 				conn.Release()
 			}
-			wantText(t, fmt.Sprint(size-dead), kept)
+			assert.Equal(t, fmt.Sprint(kept), fmt.Sprint(size-dead))
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // It makes the calls of ferryctl copy on a table that has no statistics yet.
@@ -24,11 +25,11 @@ func TestCopyOfATrimmedLogIsLinear(t *testing.T) {
 		for pos := from; pos < from+page; pos++ {
 			part.Found = append(part.Found, durable.StoredEntry{Pos: pos, ID: fmt.Sprint(pos), Body: []byte{}})
 		}
-		fence = must(logs.RestoreLog(t.Context(), "k", fence, part))
-		must(logs.Identities(t.Context(), "k", from, from+page))
+		fence = assert.Value(logs.RestoreLog(t.Context(), "k", fence, part))
+		assert.Value(logs.Identities(t.Context(), "k", from, from+page))
 	}
 	for from := int64(0); from < length; {
-		ids := must(logs.Identities(t.Context(), "k", from, length))
+		ids := assert.Value(logs.Identities(t.Context(), "k", from, length))
 		from = ids[len(ids)-1].Pos + 1
 	}
 
@@ -37,7 +38,7 @@ func TestCopyOfATrimmedLogIsLinear(t *testing.T) {
 	statistics := db.In("SELECT seq_tup_read + idx_tup_fetch, n_tup_del FROM pg_stat_user_tables WHERE relid = 'SCHEMA.entry'::regclass")
 	var read, deleted int
 	storetest.Until(t, "the statistics", func() bool {
-		noError(t, db.Pool().QueryRow(t.Context(), statistics).Scan(&read, &deleted))
+		assert.Must(t, db.Pool().QueryRow(t.Context(), statistics).Scan(&read, &deleted))
 		return deleted == 1
 	})
 	if read < length || read > 5*length {

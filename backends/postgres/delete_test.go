@@ -159,7 +159,7 @@ func TestConcurrentDeletionsAwaitTheirPurges(t *testing.T) {
 			errs := concurrently(len(engines), func(i int) error {
 				err := engines[i].DeleteLog(t.Context(), fmt.Sprint(i), fences[i])
 				if err == nil {
-					wantText(t, "[0]", texts(t, db.In("SELECT count(*)::text FROM SCHEMA.entry WHERE log = "+ids[i])))
+					assert.Equal(t, fmt.Sprint(texts(t, db.In("SELECT count(*)::text FROM SCHEMA.entry WHERE log = "+ids[i]))), "[0]")
 				}
 				return err
 			})

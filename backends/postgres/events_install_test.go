@@ -90,7 +90,7 @@ func TestL162TheViewWorksInOtherEncodings(t *testing.T) {
 			got, err := pgx.CollectRows(rows, pgx.RowTo[string])
 			assert.Must(t, err)
 
-			wantText(t, fmt.Sprintf("%q", append(want, letters)), fmt.Sprintf("%q", got))
+			assert.Equal(t, fmt.Sprintf("%q", got), fmt.Sprintf("%q", append(want, letters)))
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // The application's transactions hold all connections of the pool while it submits.
@@ -19,12 +20,12 @@ func TestSubmitOnAnExhaustedPool(t *testing.T) {
 	config := postgres.Config{Schema: fmt.Sprint("exhausted_", schemas.Add(1))}
 	run(t, admin, fmt.Sprintf("CREATE ROLE %[1]s LOGIN CONNECTION LIMIT 2; CREATE SCHEMA %[1]s AUTHORIZATION %[1]s", config.Schema))
 	pool := newPool(t, server.ConnString("postgres")+" pool_max_conns=2 user="+config.Schema, nil)
-	noError(t, postgres.Migrate(t.Context(), pool, config))
-	s := must(goferry.Open(t.Context(), open(t, pool, config), goferry.Define("sum",
+	assert.Must(t, postgres.Migrate(t.Context(), pool, config))
+	s := assert.Value(goferry.Open(t.Context(), open(t, pool, config), goferry.Define("sum",
 		func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })))
 	defer s.Close(context.Background())
 	for range 2 {
-		defer must(pool.Begin(t.Context())).Rollback(t.Context())
+		defer assert.Value(pool.Begin(t.Context())).Rollback(t.Context())
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
@@ -34,5 +35,5 @@ func TestSubmitOnAnExhaustedPool(t *testing.T) {
 	}
 
 	run(t, admin, "ALTER ROLE "+config.Schema+" CONNECTION LIMIT -1") // Now it may open spare connections.
-	wantText(t, "[5]", must(s.Submit(t.Context(), "k", "1", 5)).Events)
+	assert.Equal(t, fmt.Sprint(assert.Value(s.Submit(t.Context(), "k", "1", 5)).Events), "[5]")
 }

@@ -22,5 +22,5 @@ func TestForgettingLocksNoLog(t *testing.T) {
 	assert.Must(t, err)
 	defer inOpenTx(t, db.In("SELECT FROM SCHEMA.log FOR UPDATE"))()
 	assert.NoError(t, assert.Err(e.ExpireLog(ctx, "k", trimmed)))
-	assert.Equal(t, len(must(e.Identities(ctx, "k", 0, 2))), 1)
+	assert.Equal(t, len(assert.Value(e.Identities(ctx, "k", 0, 2))), 1)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
@@ -29,7 +30,7 @@ func newCluster(t *testing.T) *cluster {
 	if testing.Short() {
 		t.Skip("starts two servers")
 	}
-	c := &cluster{t: t, primary: must(pgserver.Start())}
+	c := &cluster{t: t, primary: assert.Value(pgserver.Start())}
 	t.Cleanup(func() {
 		c.primary.Close()
 		if c.standby != nil {
@@ -40,13 +41,13 @@ func newCluster(t *testing.T) *cluster {
 	c.pool = newPool(t, c.primary.ConnString("postgres"), func(config *pgxpool.Config) {
 		config.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error { conn.Host = *c.host.Load(); return nil }
 	})
-	noError(t, postgres.Migrate(t.Context(), c.pool, postgres.Config{}))
+	assert.Must(t, postgres.Migrate(t.Context(), c.pool, postgres.Config{}))
 	return c
 }
 
 // detach makes a standby that receives no further writes, and returns a pool of it.
 func (c *cluster) detach() *pgxpool.Pool {
-	c.standby = must(c.primary.Standby())
+	c.standby = assert.Value(c.primary.Standby())
 	pool := newPool(c.t, c.standby.ConnString("postgres"), nil)
 	run(c.t, pool, "SELECT pg_promote()")
 	return pool
@@ -74,24 +75,24 @@ func TestFailoverRepeatsNoFence(t *testing.T) {
 	pool := c.pool
 	sums := goferry.Define("sums", func(_, n int) ([]int, error) { return []int{n}, nil }, func(sum, n int) int { return sum + n })
 	db := open(t, pool, config)
-	logs, records, service := newLogs(db), kinds[0].Of(db), must(goferry.Open(ctx, db, sums))
+	logs, records, service := newLogs(db), kinds[0].Of(db), assert.Value(goferry.Open(ctx, db, sums))
 	defer service.Close(ctx)
-	keptLog := must(logs.Commit(ctx, "k", emptyLog, appended(emptyLog)))
-	must(service.Submit(ctx, "k", "kept", 1))
+	keptLog := assert.Value(logs.Commit(ctx, "k", emptyLog, appended(emptyLog)))
+	assert.Value(service.Submit(ctx, "k", "kept", 1))
 
 	promoted := c.detach()
 	other := open(t, promoted, config)
-	otherService := must(goferry.Open(ctx, other, sums))
+	otherService := assert.Value(goferry.Open(ctx, other, sums))
 	defer otherService.Close(ctx)
 	for _, p := range []*pgxpool.Pool{pool, promoted} { // As if other keys had been written.
 		run(t, p, db.In("SELECT setval('SCHEMA.fence', 1000)"))
 	}
-	must(service.Submit(ctx, "k", "lost", 40_000))
-	must(otherService.Submit(ctx, "k", "new", 8))
-	lostLog, lostRecord := must(logs.Commit(ctx, "k", keptLog, appended(keptLog))), must(records.Commit(ctx, "k", none(), logOf("lost")))
-	log := must(newLogs(other).Read(ctx, "k"))
-	log, record := must(newLogs(other).Commit(ctx, "k", log, appended(log))), must(kinds[0].Of(other).Commit(ctx, "k", none(), logOf("new")))
-	wantText(t, "1002 1002 1003 1003", db.Stored(lostLog.Fence), other.Stored(log.Fence), db.Stored(lostRecord.Fence), other.Stored(record.Fence))
+	assert.Value(service.Submit(ctx, "k", "lost", 40_000))
+	assert.Value(otherService.Submit(ctx, "k", "new", 8))
+	lostLog, lostRecord := assert.Value(logs.Commit(ctx, "k", keptLog, appended(keptLog))), assert.Value(records.Commit(ctx, "k", none(), logOf("lost")))
+	log := assert.Value(newLogs(other).Read(ctx, "k"))
+	log, record := assert.Value(newLogs(other).Commit(ctx, "k", log, appended(log))), assert.Value(kinds[0].Of(other).Commit(ctx, "k", none(), logOf("new")))
+	assert.Equal(t, printed(db.Stored(lostLog.Fence), other.Stored(log.Fence), db.Stored(lostRecord.Fence), other.Stored(record.Fence)), "1002 1002 1003 1003")
 
 	c.promote()
 	_, recordErr := records.Commit(ctx, "k", lostRecord, logOf("late"))
@@ -103,9 +104,9 @@ func TestFailoverRepeatsNoFence(t *testing.T) {
 			t.Errorf("%s: got %v, want a conflict", name, err)
 		}
 	}
-	must(service.Submit(ctx, "k", "late", 1))
+	assert.Value(service.Submit(ctx, "k", "late", 1))
 	sum, _, err := otherService.State(ctx, "k")
-	wantText(t, "10 <nil> 3", sum, err, len(must(otherService.History(ctx, "k", 0, 10))))
+	assert.Equal(t, printed(sum, err, len(assert.Value(otherService.History(ctx, "k", 0, 10)))), "10 <nil> 3")
 }
 
 // L32: tables that are recreated on a running server, as by pg_restore, repeat their fences too.
@@ -113,10 +114,10 @@ func TestRestoreRepeatsNoFence(t *testing.T) {
 	t.Parallel()
 	ctx, config := t.Context(), newSchema(t)
 	records := kinds[0].Of(open(t, admin, config))
-	lost := must(records.Commit(ctx, "k", none(), logOf("lost")))
+	lost := assert.Value(records.Commit(ctx, "k", none(), logOf("lost")))
 	run(t, admin, `DROP SCHEMA "`+config.Schema+`" CASCADE`)
-	noError(t, postgres.Migrate(ctx, admin, config))
-	must(records.Commit(ctx, "k", none(), logOf("new")))
+	assert.Must(t, postgres.Migrate(ctx, admin, config))
+	assert.Value(records.Commit(ctx, "k", none(), logOf("new")))
 	if _, err := records.Commit(ctx, "k", lost, logOf("late")); !errors.Is(err, backends.ErrConflict) {
 		t.Errorf("got %v, want a conflict", err)
 	}

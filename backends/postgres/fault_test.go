@@ -21,6 +21,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
@@ -264,8 +265,8 @@ func TestOverlappingPutsKeepTheirOrder(t *testing.T) {
 	for _, id := range numbered(200) {
 		rows = append(rows, durable.StoredRow{ID: id, Body: []byte{}})
 	}
-	noError(t, e.Put(t.Context(), "k", slices.Concat(rows, rows)))
-	wantText(t, fmt.Sprint(rows), must(e.Rows(t.Context(), "k")))
+	assert.Must(t, e.Put(t.Context(), "k", slices.Concat(rows, rows)))
+	assert.Equal(t, fmt.Sprint(assert.Value(e.Rows(t.Context(), "k"))), fmt.Sprint(rows))
 }
 
 func fencesOf(t *testing.T, s storetest.Subject, keys []string) []backends.Fence {

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
@@ -27,12 +28,12 @@ func TestWitnesses(t *testing.T) {
 func checksWitnesses(t *testing.T, pool *pgxpool.Pool) {
 	ctx, db, body := t.Context(), open(t, pool, newSchema(t)), []byte("0")
 	e := db.Engine("test")
-	noError(t, e.Register(ctx, "v"))
+	assert.Must(t, e.Register(ctx, "v"))
 
 	// The fences of other tables stand for those of a lost history.
 	senderIn := func(db *postgres.DB) func() *hint.Witness {
 		fence, _, err := db.Engine("senders").CommitLog(ctx, "k", 0, body, []durable.StoredEntry{{ID: "sent", Body: body}})
-		noError(t, err)
+		assert.Must(t, err)
 		return func() *hint.Witness { return hint.NewWitness(uint64(fence)) }
 	}
 	own, lost := senderIn(db), senderIn(open(t, pool, newSchema(t)))
@@ -47,7 +48,7 @@ func checksWitnesses(t *testing.T, pool *pgxpool.Pool) {
 			return err
 		}
 		for _, entries := range []int64{1, 1, 2} { // A new log, a single entry and a batch have different statements.
-			log := must(e.ReadLog(ctx, name, nil))
+			log := assert.Value(e.ReadLog(ctx, name, nil))
 			var added []durable.StoredEntry
 			for pos := log.Len; pos < log.Len+entries; pos++ {
 				added = append(added, durable.StoredEntry{Pos: pos, ID: fmt.Sprint(pos), Body: body})
@@ -55,17 +56,17 @@ func checksWitnesses(t *testing.T, pool *pgxpool.Pool) {
 
 			valid, invalid := own(), lost()
 			err := commit(witnessing(ctx, valid, invalid), log.Fence, added)
-			wantText(t, name+" true false true", name, failure.IsConflict(err), valid.Refuted(), invalid.Refuted())
-			wantText(t, fmt.Sprint(log.Len), must(e.ReadLog(ctx, name, nil)).Len)
+			assert.Equal(t, printed(name, failure.IsConflict(err), valid.Refuted(), invalid.Refuted()), name+" true false true")
+			assert.Equal(t, assert.Value(e.ReadLog(ctx, name, nil)).Len, log.Len)
 
 			if entries == 1 {
-				noError(t, commit(witnessing(ctx, valid), log.Fence, added))
+				assert.Must(t, commit(witnessing(ctx, valid), log.Fence, added))
 			} else {
-				noError(t, commit(ctx, log.Fence, added))
+				assert.Must(t, commit(ctx, log.Fence, added))
 			}
 		}
 	}
 
 	errs := db.CreateTogether(ctx, hint.Commit{}, hint.Commit{}.Witnessed(lost()), hint.Commit{}.Witnessed(own()))
-	wantText(t, "<nil> true <nil>", errs[0], failure.IsConflict(errs[1]), errs[2])
+	assert.Equal(t, printed(errs[0], failure.IsConflict(errs[1]), errs[2]), "<nil> true <nil>")
 }

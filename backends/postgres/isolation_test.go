@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/isolation"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
@@ -71,8 +72,8 @@ func TestL122Recovery(t *testing.T) {
 		t.Skip("takes a minute")
 	}
 	const delay = 5 * time.Millisecond
-	p := must(proxy.New("unix", server.Socket()))
-	pool := must(pgxpool.New(context.Background(), connStringOf(p.Addr().String())+" pool_max_conns=4"))
+	p := assert.Value(proxy.New("unix", server.Socket()))
+	pool := assert.Value(pgxpool.New(context.Background(), connStringOf(p.Addr().String())+" pool_max_conns=4"))
 	t.Cleanup(func() { p.Close(); pool.Close() })
 	db := open(t, pool, newSchema(t))
 	run(t, admin, db.In("CREATE TABLE SCHEMA.shown (key text);"+slowCommits))
@@ -90,7 +91,9 @@ func TestL122Recovery(t *testing.T) {
 			}
 			return nil
 		}),
-		Rows: func() int { return must(strconv.Atoi(texts(t, db.In("SELECT count(*)::text FROM SCHEMA.shown"))[0])) },
+		Rows: func() int {
+			return assert.Value(strconv.Atoi(texts(t, db.In("SELECT count(*)::text FROM SCHEMA.shown"))[0]))
+		},
 		Faults: map[string]func() func(){
 			"locked view table": func() func() { return inOpenTx(t, db.In("LOCK SCHEMA.shown")) },
 			"hanging view":      isolation.Switch(&hanging),

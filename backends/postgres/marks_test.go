@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // L47, L98: commits advance, flag and return the marks of their own kind, alone or in a shared statement.
@@ -43,32 +44,32 @@ func TestMarksOfCommits(t *testing.T) {
 				e := db.Engine(c.Kind)
 				c.Key = fmt.Sprint(i)
 				for _, view := range []string{"dropped", "x", "y"} {
-					noError(t, e.Register(ctx, view))
+					assert.Must(t, e.Register(ctx, view))
 				}
 				fence, marks, err := e.CommitLog(ctx, c.Key, 0, []byte("0"), []durable.StoredEntry{{ID: "first", Body: []byte("0")}})
-				noError(t, err)
+				assert.Must(t, err)
 				for _, mark := range marks {
 					if mark.View != "y" || !c.lagging {
-						must(e.MoveMark(ctx, c.Key, mark, backends.Move{Shown: 1}))
+						assert.Value(e.MoveMark(ctx, c.Key, mark, backends.Move{Shown: 1}))
 					}
 				}
 				c.Fence = fence
 				appends = append(appends, c.Append)
 			}
 			run(t, admin, db.In("UPDATE SCHEMA.log_view SET name = NULL, next = '' WHERE name = 'dropped'"))
-			other := must(admin.Begin(ctx))
+			other := assert.Value(admin.Begin(ctx))
 			defer other.Rollback(ctx)
-			must(other.Exec(ctx, db.In("SELECT FROM SCHEMA.mark WHERE behind OR view IN (SELECT id FROM SCHEMA.log_view WHERE name IS NULL) FOR UPDATE")))
+			assert.Value(other.Exec(ctx, db.In("SELECT FROM SCHEMA.mark WHERE behind OR view IN (SELECT id FROM SCHEMA.log_view WHERE name IS NULL) FOR UPDATE")))
 			read := func(a postgres.Append) []backends.Mark {
-				return byView(must(db.Engine(a.Kind).ReadLog(ctx, a.Key, a.Idle)).Marks)
+				return byView(assert.Value(db.Engine(a.Kind).ReadLog(ctx, a.Key, a.Idle)).Marks)
 			}
 			var before [][]backends.Mark
 			for _, a := range appends {
 				before = append(before, read(a))
 			}
 
-			for i, marks := range must(db.AppendTogether(ctx, appends)) {
-				wantText(t, fmt.Sprint(read(appends[i])), byView(marks))
+			for i, marks := range assert.Value(db.AppendTogether(ctx, appends)) {
+				assert.Equal(t, fmt.Sprint(byView(marks)), fmt.Sprint(read(appends[i])))
 				var got []any
 				for j, mark := range marks {
 					got = append(got, mark.View, mark.Shown, mark.Behind)
@@ -76,7 +77,7 @@ func TestMarksOfCommits(t *testing.T) {
 						t.Errorf("got %+v after %+v, want a new fence if and only if it has advanced", mark, old)
 					}
 				}
-				wantText(t, commits[i].want, got)
+				assert.Equal(t, fmt.Sprint(got), commits[i].want)
 			}
 		})
 	}

@@ -18,12 +18,13 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 	"github.com/goferry/goferry/internal/testenv/released"
 )
 
 func ownServer(t *testing.T, settings ...string) *pgserver.Server {
-	own := must(pgserver.Start(settings...))
+	own := assert.Value(pgserver.Start(settings...))
 	t.Cleanup(func() { own.Close() })
 	return own
 }
@@ -71,13 +72,13 @@ func TestMigrateUnderWriters(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
-	program := released.Build(t, "b655c3ea56381236e0f6e102f4e5f9ae69707a97", "backends/postgres", must(filepath.Abs("testdata/writers/main.go")))
+	program := released.Build(t, "b655c3ea56381236e0f6e102f4e5f9ae69707a97", "backends/postgres", assert.Value(filepath.Abs("testdata/writers/main.go")))
 	own := ownServer(t)
 	var complaints strings.Builder
 	writers := exec.CommandContext(t.Context(), program, own.ConnString("postgres"), "goferry")
 	writers.Stderr = &complaints
-	in, out := must(writers.StdinPipe()), must(writers.StdoutPipe())
-	noError(t, writers.Start())
+	in, out := assert.Value(writers.StdinPipe()), assert.Value(writers.StdoutPipe())
+	assert.Must(t, writers.Start())
 	var committed atomic.Int64
 	var started, ended atomic.Bool
 	go func() {
@@ -96,18 +97,18 @@ func TestMigrateUnderWriters(t *testing.T) {
 	}
 	awaitCommits()
 	m := startMigration(t.Context(), t, own.ConnString("postgres"), postgres.Config{})
-	noError(t, m.wait(t))
+	assert.Must(t, m.wait(t))
 	t.Logf("%d attempts timed out", m.timeouts.Load())
 	awaitCommits()
-	noError(t, in.Close())
+	assert.Must(t, in.Close())
 	storetest.Until(t, "the end of the writers", ended.Load)
 	if err := writers.Wait(); err != nil {
 		t.Fatalf("writers: %v: %s", err, &complaints)
 	}
 	db := open(t, newPool(t, own.ConnString("postgres"), nil), postgres.Config{})
 	var entries, projected int64
-	noError(t, db.Pool().QueryRow(t.Context(), "SELECT count(*), (SELECT sum(shown) FROM goferry.mark) FROM goferry.entry").Scan(&entries, &projected))
-	wantText(t, fmt.Sprint(committed.Load(), committed.Load()), entries, projected)
+	assert.Must(t, db.Pool().QueryRow(t.Context(), "SELECT count(*), (SELECT sum(shown) FROM goferry.mark) FROM goferry.entry").Scan(&entries, &projected))
+	assert.Equal(t, printed(entries, projected), fmt.Sprint(committed.Load(), committed.Load()))
 }
 
 // L80: whichever table a writer has begun with, it gets the others while a migration waits for it.
@@ -120,12 +121,12 @@ func TestMigrateLetsWritersFinish(t *testing.T) {
 	} {
 		config := restored(t, "b655c3e")
 		pool := newPool(t, server.ConnString("postgres")+" search_path="+config.Schema, nil)
-		writer := must(pool.Begin(t.Context()))
+		writer := assert.Value(pool.Begin(t.Context()))
 		defer writer.Rollback(t.Context())
-		must(writer.Exec(t.Context(), "LOCK "+first))
+		assert.Value(writer.Exec(t.Context(), "LOCK "+first))
 		done := make(chan error, 1)
 		go func() {
-			done <- postgres.MigrateFiles(t.Context(), pool, config.Schema, must(fs.Sub(postgres.Migrations, "migrations")))
+			done <- postgres.MigrateFiles(t.Context(), pool, config.Schema, assert.Value(fs.Sub(postgres.Migrations, "migrations")))
 		}()
 		storetest.Until(t, "the migration to wait", func() bool {
 			return len(done) > 0 || len(texts(t, "SELECT mode FROM pg_locks WHERE NOT granted AND $1 = ANY (pg_blocking_pids(pid))", writer.Conn().PgConn().PID())) > 0
@@ -133,7 +134,7 @@ func TestMigrateLetsWritersFinish(t *testing.T) {
 		if _, err := writer.Exec(t.Context(), "LOCK "+then); err != nil {
 			t.Errorf("after %s: got %v, want %s", first, err, then)
 		}
-		noError(t, errors.Join(writer.Rollback(t.Context()), <-done))
+		assert.Must(t, errors.Join(writer.Rollback(t.Context()), <-done))
 	}
 }
 
@@ -158,13 +159,13 @@ func TestMigrateWaitsForALongTransaction(t *testing.T) {
 				return patient.timeouts.Load() > 1 || min(patient.polls.Load(), impatient.polls.Load()) > 10
 			})
 			run(t, admin, fmt.Sprintf("UPDATE %s.log SET len = len", config.Schema))
-			wantText(t, "1", patient.timeouts.Load())
+			assert.Equal(t, patient.timeouts.Load(), 1)
 			cancel()
 			if err := impatient.wait(t); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), holder[0]) {
 				t.Errorf("got %v, want the cancellation and process %s", err, holder[0])
 			}
 			end()
-			noError(t, patient.wait(t))
+			assert.Must(t, patient.wait(t))
 		})
 	}
 }
@@ -178,8 +179,8 @@ func TestMigrateRetriesADeadlock(t *testing.T) {
 			BEGIN IF nextval('attempt') = 1 THEN RAISE deadlock_detected; END IF; RETURN NULL; END $$;
 		CREATE TRIGGER once AFTER UPDATE ON schema_version EXECUTE FUNCTION once()`)
 	m := startMigration(t.Context(), t, server.ConnString("postgres"), config)
-	noError(t, m.wait(t))
-	wantText(t, "1", m.deadlocks.Load())
+	assert.Must(t, m.wait(t))
+	assert.Equal(t, m.deadlocks.Load(), 1)
 }
 
 // The server cancels an autovacuum only for a session that has waited for deadlock_timeout.
@@ -193,11 +194,11 @@ func TestMigrateInterruptsAutovacuum(t *testing.T) {
 	run(t, pool, dumpOf("b655c3e")+`; INSERT INTO goferry.mark (log, view, fence, shown, behind) SELECT 99, generate_series(1, 50000), 1, 0, true;
 		DELETE FROM goferry.mark WHERE log = 99; ALTER TABLE goferry.mark SET (autovacuum_vacuum_threshold = 0)`)
 	storetest.Until(t, "the autovacuum", func() bool {
-		return must(pool.Exec(t.Context(), "SELECT FROM pg_stat_progress_vacuum WHERE relid = 'goferry.mark'::regclass")).RowsAffected() > 0
+		return assert.Value(pool.Exec(t.Context(), "SELECT FROM pg_stat_progress_vacuum WHERE relid = 'goferry.mark'::regclass")).RowsAffected() > 0
 	})
 	m := startMigration(t.Context(), t, own.ConnString("postgres"), postgres.Config{})
-	noError(t, m.wait(t))
-	wantText(t, "0", m.timeouts.Load())
+	assert.Must(t, m.wait(t))
+	assert.Equal(t, m.timeouts.Load(), 0)
 }
 
 func TestForeignSchemaVersion(t *testing.T) {

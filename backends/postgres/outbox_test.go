@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"crypto/rand"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
@@ -34,10 +36,10 @@ func TestRoundTripsOfAnOutbox(t *testing.T) {
 		var trips []int64
 		for _, id := range []string{"a", "b", "a"} {
 			sent.trips.Store(0)
-			must(write.Call(t.Context(), "k", []outboxtest.Payment{{ID: id}}))
+			assert.Value(write.Call(t.Context(), "k", []outboxtest.Payment{{ID: id}}))
 			trips = append(trips, sent.trips.Load())
 		}
-		wantText(t, "[3 3 1]", trips)
+		assert.Equal(t, fmt.Sprint(trips), "[3 3 1]")
 	})
 }
 

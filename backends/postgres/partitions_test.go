@@ -83,7 +83,7 @@ func cleanUpLogs(t *testing.T, db *postgres.DB) (steps []string) {
 	}
 
 	// Every other entry keeps its ID.
-	expired := must(e.Identities(ctx, "expired", 0, 12))
+	expired := assert.Value(e.Identities(ctx, "expired", 0, 12))
 	for i := 0; i < len(expired); i += 2 {
 		expired[i].Body = []byte("stamp")
 	}
@@ -95,7 +95,7 @@ func cleanUpLogs(t *testing.T, db *postgres.DB) (steps []string) {
 	_, _, err := e.TrimLog(ctx, "expired", 20)
 	record(err)
 
-	restored := must(e.ReadLog(ctx, "restored", nil))
+	restored := assert.Value(e.ReadLog(ctx, "restored", nil))
 	restored.First = 12
 	record(assert.Err(e.RestoreLog(ctx, "restored", restored.Fence, restored)))
 
@@ -115,10 +115,10 @@ func TestRemoveRowsSparesOtherPartitions(t *testing.T) {
 			run(t, admin, db.In("INSERT INTO SCHEMA.view_row SELECT "+values+", n, '' FROM generate_series(0, 7) AS n"))
 
 			e := db.Engine("0")
-			fence := must(e.Commit(t.Context(), "0", 0, durable.StoredRecord{Body: []byte("{}")})).Fence
+			fence := assert.Value(e.Commit(t.Context(), "0", 0, durable.StoredRecord{Body: []byte("{}")})).Fence
 			assert.Must(t, e.RemoveRows(t.Context(), "0", fence, []string{"0"}))
 
-			wantText(t, "[1 2 3 4 5 6 7]", texts(t, db.In("SELECT seq::text FROM SCHEMA.view_row ORDER BY seq")))
+			assert.Equal(t, fmt.Sprint(texts(t, db.In("SELECT seq::text FROM SCHEMA.view_row ORDER BY seq"))), "[1 2 3 4 5 6 7]")
 		})
 	}
 }
@@ -147,7 +147,7 @@ func TestADuplicateIDIsRecognizedByItsColumns(t *testing.T) {
 
 			commit := func(key string) error {
 				e, body := db.Engine("test"), []byte("0")
-				log := must(e.ReadLog(t.Context(), key, nil))
+				log := assert.Value(e.ReadLog(t.Context(), key, nil))
 				_, _, err := e.CommitLog(t.Context(), key, log.Fence, body, []durable.StoredEntry{{Pos: log.Len, ID: id, Body: body}})
 				return err
 			}
@@ -186,7 +186,7 @@ func TestSuitesOnPartitions(t *testing.T) {
 func lostEntries(t *testing.T, db *postgres.DB, condition string) []string {
 	t.Helper()
 
-	query := regexp.MustCompile(`(?m)^SELECT .* AS lost_entries[^;]*`).Find(must(os.ReadFile("../../docs/operations.md")))
+	query := regexp.MustCompile(`(?m)^SELECT .* AS lost_entries[^;]*`).Find(assert.Value(os.ReadFile("../../docs/operations.md")))
 	inSchema := db.In(strings.ReplaceAll(string(query), "goferry.", "SCHEMA."))
 
 	return texts(t, "SELECT found::text FROM ("+inSchema+") AS found WHERE "+condition)
@@ -200,12 +200,12 @@ func TestTheManualFindsLostEntries(t *testing.T) {
 	service := openCounter(t, db)
 	for _, key := range []string{"deleted", "emptied", "forgotten", "healthy", "missing", "stamped"} {
 		for _, id := range numbered(3) {
-			must(service.Submit(t.Context(), key, id, 1))
+			assert.Value(service.Submit(t.Context(), key, id, 1))
 		}
-		must(service.Trim(t.Context(), key, 1))
+		assert.Value(service.Trim(t.Context(), key, 1))
 	}
 	assert.Must(t, service.Delete(t.Context(), "deleted"))
-	wantText(t, "[]", lostEntries(t, db, "true"))
+	assert.Equal(t, fmt.Sprint(lostEntries(t, db, "true")), "[]")
 
 	for key, damage := range map[string]string{
 		"emptied":   "UPDATE SCHEMA.entry SET body = '' WHERE pos = 1",
@@ -215,8 +215,8 @@ func TestTheManualFindsLostEntries(t *testing.T) {
 	} {
 		run(t, admin, db.In(damage+" AND log = (SELECT id FROM SCHEMA.log WHERE key = '"+key+"')"))
 	}
-	wantText(t, "[(counter,missing,2,1) (counter,emptied,1,0) (counter,stamped,1,0) (counter,forgotten,0,1)]", lostEntries(t, db, "true"))
+	assert.Equal(t, fmt.Sprint(lostEntries(t, db, "true")), "[(counter,missing,2,1) (counter,emptied,1,0) (counter,stamped,1,0) (counter,forgotten,0,1)]")
 
 	// This store is healthy. It has timers, and retention has trimmed it.
-	wantText(t, "[]", lostEntries(t, fromRelease(t, "c356395"), "lost_entries <> 0"))
+	assert.Equal(t, fmt.Sprint(lostEntries(t, fromRelease(t, "c356395"), "lost_entries <> 0")), "[]")
 }

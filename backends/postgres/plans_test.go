@@ -74,11 +74,11 @@ func TestPlans(t *testing.T) {
 		run(t, admin, "ALTER DATABASE "+database+" SET auto_explain.log_"+setting)
 	}
 	setup := newPool(t, server.ConnString(database), nil)
-	noError(t, postgres.Migrate(t.Context(), setup, postgres.Config{}))
+	assert.Must(t, postgres.Migrate(t.Context(), setup, postgres.Config{}))
 	for table := range strings.FieldsSeq("record view_row log entry mark") {
 		run(t, setup, "ALTER TABLE goferry."+table+" SET (autovacuum_enabled = false)")
 	}
-	pooler := must(server.Pooler())
+	pooler := assert.Value(server.Pooler())
 	t.Cleanup(func() { pooler.Close() })
 	direct, pooled := planChecker(t, server.ConnString(database)), planChecker(t, pooler.ConnString(database)+" default_query_exec_mode=exec")
 	const analyze = ";ANALYZE goferry.record, goferry.view_row, goferry.log, goferry.entry, goferry.mark, goferry.log_view, goferry.left_out"
@@ -130,82 +130,82 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 
 func useRecords(t *testing.T, db *postgres.DB, key string) {
 	ctx, e, body := t.Context(), db.Engine("test"), []byte("{}")
-	fence := func(key string) backends.Fence { return must(e.Read(ctx, key)).Fence }
+	fence := func(key string) backends.Fence { return assert.Value(e.Read(ctx, key)).Fence }
 	for _, key := range []string{"hot", key, key} {
-		must(e.Commit(ctx, key, fence(key), durable.StoredRecord{Behind: true, Body: body}))
+		assert.Value(e.Commit(ctx, key, fence(key), durable.StoredRecord{Behind: true, Body: body}))
 	}
 	rows, both := []durable.StoredRow{{ID: key, Body: body}}, []string{key, "hot"}
-	noError(t, e.Refuse(ctx, key, fence(key), "no", true))
-	noError(t, db.CommitTogether(ctx, both, []backends.Fence{fence(key), fence("hot")})[0])
-	noError(t, db.SettleTogether(ctx, both, fence(key))[0])
-	noError(t, e.Settle(ctx, "hot", fence("hot"), body, rows))
-	must(e.CommitWithRows(ctx, "new "+key, 0, body, rows))
-	must(e.CommitWithRows(ctx, "hot", fence("hot"), body, rows))
-	must(e.CommitWithRows(ctx, "hot", fence("hot"), body, append(rows, durable.StoredRow{ID: "new " + key, Body: body})))
-	noError(t, e.Put(ctx, key, rows))
-	noError(t, e.PutView(ctx, key, fence(key), body))
-	must(e.View(ctx, key))
-	must(e.Rows(ctx, key))
-	must(e.Present(ctx, "hot", both))
-	must(e.FindRows(ctx, "hot", both))
-	must(e.Lag(ctx))
-	must(db.Kinds(ctx))
+	assert.Must(t, e.Refuse(ctx, key, fence(key), "no", true))
+	assert.Must(t, db.CommitTogether(ctx, both, []backends.Fence{fence(key), fence("hot")})[0])
+	assert.Must(t, db.SettleTogether(ctx, both, fence(key))[0])
+	assert.Must(t, e.Settle(ctx, "hot", fence("hot"), body, rows))
+	assert.Value(e.CommitWithRows(ctx, "new "+key, 0, body, rows))
+	assert.Value(e.CommitWithRows(ctx, "hot", fence("hot"), body, rows))
+	assert.Value(e.CommitWithRows(ctx, "hot", fence("hot"), body, append(rows, durable.StoredRow{ID: "new " + key, Body: body})))
+	assert.Must(t, e.Put(ctx, key, rows))
+	assert.Must(t, e.PutView(ctx, key, fence(key), body))
+	assert.Value(e.View(ctx, key))
+	assert.Value(e.Rows(ctx, key))
+	assert.Value(e.Present(ctx, "hot", both))
+	assert.Value(e.FindRows(ctx, "hot", both))
+	assert.Value(e.Lag(ctx))
+	assert.Value(db.Kinds(ctx))
 	for _, of := range []durable.Listing{durable.AllKeys, durable.PendingKeys, durable.ParkedKeys} {
 		_, _, err := e.List(ctx, of, "5")
-		noError(t, err)
+		assert.Must(t, err)
 	}
-	noError(t, e.RemoveRows(ctx, "hot", fence("hot"), both))
-	noError(t, e.Delete(ctx, key, fence(key)))
+	assert.Must(t, e.RemoveRows(ctx, "hot", fence("hot"), both))
+	assert.Must(t, e.Delete(ctx, key, fence(key)))
 }
 
 func useLogs(t *testing.T, db *postgres.DB, key string) {
 	ctx, e, body := t.Context(), db.Engine("test"), []byte("0")
-	hot := func() durable.StoredLog { return must(e.ReadLog(ctx, "hot", numbered(100))) }
-	listed := func(_ []string, _ string, err error) { noError(t, err) }
-	noError(t, e.Register(ctx, "v"))
+	hot := func() durable.StoredLog { return assert.Value(e.ReadLog(ctx, "hot", numbered(100))) }
+	listed := func(_ []string, _ string, err error) { assert.Must(t, err) }
+	assert.Must(t, e.Register(ctx, "v"))
 	for i := range 2 {
 		_, _, err := e.CommitLog(ctx, "hot", hot().Fence, body, []durable.StoredEntry{{Pos: hot().Len, ID: fmt.Sprint(key, i), Body: body}})
-		noError(t, err)
+		assert.Must(t, err)
 	}
 	pair := []durable.StoredEntry{{Pos: hot().Len, ID: key + "a", Body: body}, {Pos: hot().Len + 1, ID: key + "b", Body: body}}
 	_, _, pairErr := e.CommitLog(witnessing(ctx, hint.NewWitness(uint64(hot().Fence))), "hot", hot().Fence, body, pair)
-	noError(t, pairErr)
-	log := must(e.ReadLog(ctx, "hot", []string{key + "a"}))
-	mark := must(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
-	mark = must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
+	assert.Must(t, pairErr)
+	log := assert.Value(e.ReadLog(ctx, "hot", []string{key + "a"}))
+	mark := assert.Value(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
+	mark = assert.Value(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
-	noError(t, err)
-	must(e.ExpireLog(ctx, "hot", must(e.Identities(ctx, "hot", log.First, log.First+1))))
-	stamped := must(e.Identities(ctx, "hot", log.First+1, log.First+2))
+	assert.Must(t, err)
+	assert.Value(e.ExpireLog(ctx, "hot", assert.Value(e.Identities(ctx, "hot", log.First, log.First+1))))
+	stamped := assert.Value(e.Identities(ctx, "hot", log.First+1, log.First+2))
 	stamped[0].Body = body
-	must(e.ExpireLog(ctx, "hot", stamped))
+	assert.Value(e.ExpireLog(ctx, "hot", stamped))
 	assert.Equal(t, hot().First, log.First+2) // A statement that a view holds up skips the costly part of its plan.
-	must(e.Entries(ctx, "hot", log.Len-2, log.Len))
-	must(e.EntryPrefixes(ctx, "hot", log.Len-2, log.Len))
-	must(e.Identities(ctx, "hot", log.Len-2, log.Len))
+	assert.Value(e.Entries(ctx, "hot", log.Len-2, log.Len))
+	assert.Value(e.EntryPrefixes(ctx, "hot", log.Len-2, log.Len))
+	assert.Value(e.Identities(ctx, "hot", log.Len-2, log.Len))
 	for _, from := range []string{"5", "hot"} {
 		_, _, err = e.ListSummaries(ctx, from)
-		noError(t, err)
+		assert.Must(t, err)
 	}
-	must(e.Left(ctx, "hot", "v"))
-	must(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Done: []int64{log.Len - 1}}))
-	must(e.Views(ctx))
-	must(e.LagOf(ctx, "v"))
+	assert.Value(e.Left(ctx, "hot", "v"))
+	assert.Value(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Done: []int64{log.Len - 1}}))
+	assert.Value(e.Views(ctx))
+	assert.Value(e.LagOf(ctx, "v"))
 	listed(e.ListLogs(ctx, "5"))
 	listed(e.ListBehind(ctx, "v", false, "6000"))
 	listed(e.ListBehind(ctx, "v", true, ""))
 	_, _, err = e.Progress(ctx, "v")
-	noError(t, err)
+	assert.Must(t, err)
 	copied := durable.StoredLog{Len: 1, State: body, Marks: log.Marks, Found: []durable.StoredEntry{{ID: "a", Body: body}}}
-	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, copied))))
+	assert.Must(t, e.DeleteLog(ctx, key, assert.Value(e.RestoreLog(ctx, key, 0, copied))))
 	long := durable.StoredLog{First: hint.ShortLog + 1, State: body}
-	noError(t, e.DeleteLog(ctx, key, must(e.RestoreLog(ctx, key, 0, long))))
-	noError(t, errors.Join(db.FindLocked(ctx, "hot")...))
-	noError(t, e.RepairView(ctx, "hot", "v", writeNothing))
-	noError(t, e.RegisterKey(ctx, "hot", "new"))
-	must(e.Registering(ctx, "new"))
-	noError(t, e.Register(ctx, "new"))
-	noError(t, e.Drop(ctx, "new"))
+	assert.Must(t, e.DeleteLog(ctx, key, assert.Value(e.RestoreLog(ctx, key, 0, long))))
+	assert.Must(t, errors.Join(db.FindLocked(ctx, "hot")...))
+	assert.Must(t, e.RepairView(ctx, "hot", "v", writeNothing))
+	assert.Must(t, e.RegisterKey(ctx, "hot", "new"))
+	assert.Value(e.Registering(ctx, "new"))
+	assert.Must(t, e.Register(ctx, "new"))
+	assert.Must(t, e.Drop(ctx, "new"))
 }
 
 // numbered returns the numbers below n as texts.
@@ -229,8 +229,8 @@ func TestViewsKeepTheirPlannerSettings(t *testing.T) {
 		}),
 	} {
 		s.backlog(t, key, 1)
-		must(write.Resume(t.Context(), key))
-		must(write.Call(t.Context(), key, []string{"a"}))
+		assert.Value(write.Resume(t.Context(), key))
+		assert.Value(write.Call(t.Context(), key, []string{"a"}))
 	}
-	wantText(t, "[force_custom_plan on 4]", texts(t, s.db.In("SELECT id || ' ' || count(*) FROM SCHEMA.shown WHERE key IS NULL GROUP BY id")))
+	assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT id || ' ' || count(*) FROM SCHEMA.shown WHERE key IS NULL GROUP BY id"))), "[force_custom_plan on 4]")
 }

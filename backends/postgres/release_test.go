@@ -8,18 +8,19 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 )
 
 // fromRelease opens and migrates the dump of a release.
 func fromRelease(t *testing.T, release string) *postgres.DB {
 	config := postgres.Config{Schema: fmt.Sprint("release_", schemas.Add(1))}
-	dump := string(must(os.ReadFile("testdata/releases/" + release + "/dump.sql")))
+	dump := string(assert.Value(os.ReadFile("testdata/releases/" + release + "/dump.sql")))
 	// Only the schema is renamed: the data has the word too, as in the namespace goferry.retention.
 	rename := strings.NewReplacer("goferry.retention", "goferry.retention", "goferry.", config.Schema+".", "SCHEMA goferry", "SCHEMA "+config.Schema)
 	run(t, admin, rename.Replace(dump))
-	noError(t, postgres.Migrate(t.Context(), admin, config))
-	wantText(t, layout(t, newSchema(t)), layout(t, config))
+	assert.Must(t, postgres.Migrate(t.Context(), admin, config))
+	assert.Equal(t, layout(t, config), layout(t, newSchema(t)))
 	return open(t, admin, config)
 }
 

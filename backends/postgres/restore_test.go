@@ -61,7 +61,7 @@ var viewFiles embed.FS
 
 // installView runs a version of events.sql with the options in docs/sql.md.
 func (d database) installView(file string) error {
-	assert.Must(d.t, os.WriteFile(filepath.Join(d.dir, "events.sql"), must(viewFiles.ReadFile(file)), 0o600))
+	assert.Must(d.t, os.WriteFile(filepath.Join(d.dir, "events.sql"), assert.Value(viewFiles.ReadFile(file)), 0o600))
 
 	return d.shell(`psql "$DATABASE_URL" --single-transaction -v ON_ERROR_STOP=1 -f events.sql`)
 }
@@ -92,7 +92,7 @@ func (d database) commitEvent(key, data string) {
 func fromManual(t *testing.T, program string) string {
 	t.Helper()
 
-	line := regexp.MustCompile(`(?m)^` + program + ` .*$`).Find(must(os.ReadFile("../../docs/operations.md")))
+	line := regexp.MustCompile(`(?m)^` + program + ` .*$`).Find(assert.Value(os.ReadFile("../../docs/operations.md")))
 	if line == nil {
 		t.Fatalf("the manual does not run %s", program)
 	}
@@ -221,7 +221,7 @@ func (d database) deploy(requests int, tables ...string) {
 	assert.Must(d.t, postgres.Migrate(ctx, d.pool, postgres.Config{}))
 	service := openCounter(d.t, open(d.t, d.pool, postgres.Config{}), views...)
 	for _, id := range numbered(requests) {
-		must(service.Submit(ctx, "k", id, 1))
+		assert.Value(service.Submit(ctx, "k", id, 1))
 	}
 
 	assert.Must(d.t, service.WaitIdle(ctx))

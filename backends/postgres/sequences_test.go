@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // L81: logical replication copies the rows, and leaves each sequence at its start.
@@ -23,7 +24,7 @@ func TestSequenceBehind(t *testing.T) {
 				_, err := newLogs(db).Commit(ctx, key, emptyLog, appended(emptyLog))
 				return errors.Join(err, db.Kind("test").Register(ctx, key), db.Kind("test").Put(ctx, key, []durable.StoredRow{{ID: "a", Body: []byte("1")}}))
 			}
-			noError(t, write("old"))
+			assert.Must(t, write("old"))
 			restart := db.In("ALTER SEQUENCE SCHEMA." + name + " RESTART")
 			run(t, admin, restart)
 			if _, err := postgres.Open(ctx, admin, config); !errors.Is(err, postgres.ErrUnsafe) || !strings.Contains(err.Error(), name+" is behind") {
@@ -38,14 +39,14 @@ func TestSequenceBehind(t *testing.T) {
 				}
 			}
 			run(t, admin, restart)
-			noError(t, postgres.RepairSequences(ctx, admin, config))
+			assert.Must(t, postgres.RepairSequences(ctx, admin, config))
 			open(t, admin, config)
-			noError(t, write("new"))
+			assert.Must(t, write("new"))
 
 			run(t, admin, restart+" WITH 5000000")
 			open(t, admin, config)
-			noError(t, postgres.RepairSequences(ctx, admin, config))
-			wantText(t, "[true]", texts(t, db.In("SELECT (last_value >= 5000000)::text FROM SCHEMA."+name)))
+			assert.Must(t, postgres.RepairSequences(ctx, admin, config))
+			assert.Equal(t, fmt.Sprint(texts(t, db.In("SELECT (last_value >= 5000000)::text FROM SCHEMA."+name))), "[true]")
 		})
 	}
 }
@@ -60,8 +61,8 @@ func TestSequenceBehindALargeTable(t *testing.T) {
 	if _, err := postgres.Open(t.Context(), admin, config); !errors.Is(err, postgres.ErrUnsafe) {
 		t.Errorf("got %v, want ErrUnsafe", err)
 	}
-	noError(t, postgres.RepairSequences(t.Context(), admin, config))
-	wantText(t, "[true]", texts(t, db.In("SELECT (nextval('SCHEMA.fence') > 9e9)::text")))
+	assert.Must(t, postgres.RepairSequences(t.Context(), admin, config))
+	assert.Equal(t, fmt.Sprint(texts(t, db.In("SELECT (nextval('SCHEMA.fence') > 9e9)::text"))), "[true]")
 }
 
 func TestOpenNamesMissingGrants(t *testing.T) {

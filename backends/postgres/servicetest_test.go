@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 )
 
@@ -31,8 +32,8 @@ func openCounter(t *testing.T, db goferry.DB, views ...goferry.View[int]) *gofer
 	d.Views = views
 	d.Logger = slog.New(slog.DiscardHandler)
 
-	service := must(goferry.Open(t.Context(), db, d))
-	t.Cleanup(func() { noError(t, service.Close(context.Background())) })
+	service := assert.Value(goferry.Open(t.Context(), db, d))
+	t.Cleanup(func() { assert.Must(t, service.Close(context.Background())) })
 
 	return service
 }

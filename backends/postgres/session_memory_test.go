@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // comparisons counts the statements that compare all settings of a session with their saved values.
@@ -41,7 +42,7 @@ func newSoleSession(t *testing.T, connString string) *soleSession {
 	})
 
 	config := postgres.Config{Schema: fmt.Sprint("session", schemas.Add(1)), ViewTimeout: storetest.Patience}
-	noError(t, postgres.Migrate(t.Context(), pool, config))
+	assert.Must(t, postgres.Migrate(t.Context(), pool, config))
 	s.shownLogs = newShownLogs(open(t, pool, config))
 	return s
 }
@@ -51,15 +52,15 @@ func (s *soleSession) commit(sql string) int64 {
 	s.t.Helper()
 	before := s.compared.count.Load()
 
-	results := must(s.bothViews(sql, noArgs)["tx"].Call(s.t.Context(), "k", []string{fmt.Sprint(schemas.Add(1))}))
-	wantText(s.t, "projected", results[0].Status)
+	results := assert.Value(s.bothViews(sql, noArgs)["tx"].Call(s.t.Context(), "k", []string{fmt.Sprint(schemas.Add(1))}))
+	assert.Equal(s.t, fmt.Sprint(results[0].Status), "projected")
 	return s.compared.count.Load() - before
 }
 
 // show returns the session's value of an SQL expression.
 func (s *soleSession) show(expression string) (value string) {
 	s.t.Helper()
-	noError(s.t, s.db.Pool().QueryRow(s.t.Context(), "SELECT "+expression).Scan(&value))
+	assert.Must(s.t, s.db.Pool().QueryRow(s.t.Context(), "SELECT "+expression).Scan(&value))
 	return value
 }
 
@@ -70,7 +71,7 @@ func TestSettingsAreComparedOncePerConnection(t *testing.T) {
 		(SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()))`
 	s := newSoleSession(t, server.ConnString("postgres"))
 	before := s.show(state)
-	wantText(t, "1", s.commit("SELECT 1"))
+	assert.Equal(t, s.commit("SELECT 1"), 1)
 
 	for _, view := range []string{
 		"SET synchronous_commit = off",
@@ -79,8 +80,8 @@ func TestSettingsAreComparedOncePerConnection(t *testing.T) {
 		"SET SESSION AUTHORIZATION pg_monitor; SET ROLE pg_read_all_stats",
 		"SELECT pg_advisory_lock(pg_backend_pid())",
 	} {
-		wantText(t, "0", s.commit(view))
-		wantText(t, before, s.show(state))
+		assert.Equal(t, s.commit(view), 0)
+		assert.Equal(t, s.show(state), before)
 	}
 }
 
@@ -93,14 +94,14 @@ func TestSettingsOfTheApplicationSurvive(t *testing.T) {
 	run(t, s.db.Pool(), "SET work_mem = '7MB'")
 	for range 2 {
 		s.commit("SET work_mem = '9MB'")
-		wantText(t, "7MB", s.show("current_setting('work_mem')"))
+		assert.Equal(t, s.show("current_setting('work_mem')"), "7MB")
 	}
 
 	// RESET ALL leaves a role alone, so from the second commit on only the roles are restored.
 	run(t, s.db.Pool(), "RESET work_mem; SET ROLE postgres")
 	for _, view := range []string{"SELECT 1", "SET ROLE pg_monitor", "SET SESSION AUTHORIZATION pg_monitor"} {
 		s.commit(view)
-		wantText(t, "postgres postgres", s.show("session_user || ' ' || current_setting('role')"))
+		assert.Equal(t, s.show("session_user || ' ' || current_setting('role')"), "postgres postgres")
 	}
 }
 
@@ -120,5 +121,5 @@ func TestSettingsAreComparedAgainAfterAReload(t *testing.T) {
 
 	run(t, s.db.Pool(), "SET synchronous_commit = on")
 	s.commit("SELECT 1")
-	wantText(t, "on", s.show(setting))
+	assert.Equal(t, s.show(setting), "on")
 }

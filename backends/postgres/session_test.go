@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -51,22 +52,25 @@ func TestViewLeavesNoSettings(t *testing.T) {
 			}
 		}))
 		run(t, admin, s.db.In(`CREATE PROCEDURE SCHEMA.change() LANGUAGE plpgsql AS $$ BEGIN `+tt.view+` END $$`))
-		session := func() (text string) { noError(t, s.db.Pool().QueryRow(t.Context(), state).Scan(&text)); return text }
+		session := func() (text string) {
+			assert.Must(t, s.db.Pool().QueryRow(t.Context(), state).Scan(&text))
+			return text
+		}
 		before := session()
 		for key, write := range s.bothViews("CALL SCHEMA.change()", noArgs) {
 			t.Run(name+"/"+key, func(t *testing.T) {
 				s.backlog(t, key, 1)
-				must(write.Resume(t.Context(), key))
-				wantText(t, before, session())
-				wantText(t, "projected", must(write.Call(t.Context(), key, []string{"a"}))[0].Status)
-				wantText(t, before, session())
+				assert.Value(write.Resume(t.Context(), key))
+				assert.Equal(t, session(), before)
+				assert.Equal(t, fmt.Sprint(assert.Value(write.Call(t.Context(), key, []string{"a"}))[0].Status), "projected")
+				assert.Equal(t, session(), before)
 			})
 		}
 		if tt.hook == "" {
-			must(s.bothViews("SELECT pg_advisory_lock(pg_backend_pid()); SELECT FROM absent", noArgs)["tx"].Call(t.Context(), "fails", []string{"a"}))
-			wantText(t, before, session())
+			assert.Value(s.bothViews("SELECT pg_advisory_lock(pg_backend_pid()); SELECT FROM absent", noArgs)["tx"].Call(t.Context(), "fails", []string{"a"}))
+			assert.Equal(t, session(), before)
 			s.bothViews("SET ROLE pg_monitor; COMMIT", noArgs)["tx"].Call(t.Context(), "commits", []string{"a"})
-			wantText(t, strings.SplitN(before, " ", 2)[1], strings.SplitN(session(), " ", 2)[1]) // On a new connection.
+			assert.Equal(t, strings.SplitN(session(), " ", 2)[1], strings.SplitN(before, " ", 2)[1]) // On a new connection.
 		}
 	}
 }
@@ -77,7 +81,7 @@ func TestJoinedViewsKeepTheirSettings(t *testing.T) {
 	s := newShownLogs(newDB(t, nil))
 	var seen []string
 	view := func(name string) shownView {
-		noError(t, s.Register(t.Context(), name))
+		assert.Must(t, s.Register(t.Context(), name))
 		return projected.InTx(name, func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
 			var state string
 			err := tx.QueryRow(ctx, `SELECT concat_ws(' ', txid_current(), current_user, nullif(current_setting('app.tenant', true), ''),
@@ -88,8 +92,8 @@ func TestJoinedViewsKeepTheirSettings(t *testing.T) {
 			return err
 		})
 	}
-	wantText(t, "projected", must(s.pipelineOf(projected.Views(view("a"), view("b"))).Call(t.Context(), "k", []string{"a"}))[0].Status)
-	wantText(t, fmt.Sprint([]string{seen[0], seen[0]}), seen)
+	assert.Equal(t, fmt.Sprint(assert.Value(s.pipelineOf(projected.Views(view("a"), view("b"))).Call(t.Context(), "k", []string{"a"}))[0].Status), "projected")
+	assert.EqualSlices(t, seen, []string{seen[0], seen[0]})
 }
 
 // L82: the server waits for the WAL. It would otherwise write it much later, because of wal_writer_delay.
@@ -102,20 +106,20 @@ func TestViewCannotWeakenTheCommit(t *testing.T) {
 	pool := newPool(t, own.ConnString("postgres"), func(c *pgxpool.Config) {
 		c.AfterConnect = func(context.Context, *pgx.Conn) error { return nil } // So there is no RESET ALL.
 	})
-	noError(t, postgres.Migrate(t.Context(), pool, postgres.Config{}))
+	assert.Must(t, postgres.Migrate(t.Context(), pool, postgres.Config{}))
 	s := newShownLogs(open(t, pool, postgres.Config{}))
 	run(t, pool, `CREATE TABLE written (lsn pg_lsn); CREATE PROCEDURE hurry() LANGUAGE plpgsql AS $$
 		BEGIN SET LOCAL synchronous_commit = off; INSERT INTO written VALUES (pg_current_wal_insert_lsn()); END $$`)
 	wantFlushed := func(what string) {
 		var flushed bool
-		noError(t, pool.QueryRow(t.Context(), "SELECT bool_and(lsn < pg_current_wal_flush_lsn()) FROM written").Scan(&flushed))
-		wantText(t, what+" true", what, flushed)
+		assert.Must(t, pool.QueryRow(t.Context(), "SELECT bool_and(lsn < pg_current_wal_flush_lsn()) FROM written").Scan(&flushed))
+		assert.Equal(t, printed(what, flushed), what+" true")
 	}
 	for key, write := range s.bothViews("CALL hurry()", noArgs) {
 		s.backlog(t, key, 1)
-		must(write.Resume(t.Context(), key))
+		assert.Value(write.Resume(t.Context(), key))
 		wantFlushed(key + " catch-up")
-		must(write.Call(t.Context(), key, []string{"a"}))
+		assert.Value(write.Call(t.Context(), key, []string{"a"}))
 		wantFlushed(key + " commit")
 	}
 }
@@ -132,13 +136,13 @@ func TestViewRecoversAfterAlterType(t *testing.T) {
 				b.Queue(insert, large)
 				return nil
 			}).Strict())
-			wantText(t, "committed", must(write.Call(t.Context(), "k", []string{"a"}))[0].Status)
+			assert.Equal(t, fmt.Sprint(assert.Value(write.Call(t.Context(), "k", []string{"a"}))[0].Status), "committed")
 			write.Resume(t.Context(), "k") // Stores the stall.
-			concurrently(8, func(int) any { return must(s.db.Pool().Exec(t.Context(), insert, 0)) })
+			concurrently(8, func(int) any { return assert.Value(s.db.Pool().Exec(t.Context(), insert, 0)) })
 			run(t, admin, s.db.In("DELETE FROM SCHEMA.amount; ALTER TABLE SCHEMA.amount ALTER n TYPE bigint"))
 			_, err := write.Resume(t.Context(), "k")
-			noError(t, err)
-			wantText(t, "[3000000000]", texts(t, s.db.In("SELECT n::text FROM SCHEMA.amount")))
+			assert.Must(t, err)
+			assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT n::text FROM SCHEMA.amount"))), "[3000000000]")
 		}
 	}
 }
@@ -157,8 +161,8 @@ func TestBytesForTextSkipNothing(t *testing.T) {
 		} {
 			for view, write := range s.bothViews("SELECT $1::"+tt.column, func(string) []any { return []any{tt.value} }) {
 				key := fmt.Sprint(schemas.Add(1))
-				err := must(write.Call(t.Context(), key, []string{"a"}))[0].Err
-				if left := must(s.Left(t.Context(), key, "kit")); len(left) != tt.skipped || strings.Contains(fmt.Sprint(err), "as a string") != (tt.skipped == 0) {
+				err := assert.Value(write.Call(t.Context(), key, []string{"a"}))[0].Err
+				if left := assert.Value(s.Left(t.Context(), key, "kit")); len(left) != tt.skipped || strings.Contains(fmt.Sprint(err), "as a string") != (tt.skipped == 0) {
 					t.Errorf("%s, %s, %s: got %d skipped for %v, want %d, and the remedy unless skipped", mode, view, tt.column, len(left), err, tt.skipped)
 				}
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/projected"
 )
@@ -91,7 +92,7 @@ func TestWaitingKeysShareRoundTrips(t *testing.T) {
 			waiting.Add(keys)
 			write := s.batched(func(*postgres.Batch, string) { waiting.Done(); waiting.Wait() })
 			trips, transactions := sent.trips.Load(), s.db.Stats().Transactions
-			noError(t, errors.Join(concurrently(keys, func(key int) error { return call(s, write, fmt.Sprint(key)) })...))
+			assert.Must(t, errors.Join(concurrently(keys, func(key int) error { return call(s, write, fmt.Sprint(key)) })...))
 			trips, transactions = sent.trips.Load()-trips, s.db.Stats().Transactions-transactions
 			if float64(trips) > maxTrips*keys || float64(transactions) > 0.05*keys {
 				t.Errorf("%s: got %d round trips and %d transactions for %d keys", what, trips, transactions, keys)
@@ -154,16 +155,16 @@ func TestSharedFailureAffectsOneKey(t *testing.T) {
 				})
 				run(t, admin, s.db.In("DELETE FROM SCHEMA.shown; DELETE FROM SCHEMA.log"))
 				s.db.ShareCommits(3)
-				wantText(t, "[projected committed projected]", submit(t, write, 3, "a"))
-				wantText(t, fmt.Sprint(tt.skipped), len(must(s.Left(t.Context(), "1", "kit"))))
+				assert.Equal(t, fmt.Sprint(submit(t, write, 3, "a")), "[projected committed projected]")
+				assert.Equal(t, len(assert.Value(s.Left(t.Context(), "1", "kit"))), tt.skipped)
 				s.wantRows(t, 2)
 
 				run(t, admin, s.db.In("DELETE FROM SCHEMA.shown; UPDATE SCHEMA.mark SET shown = 0, behind = true, stall = ''"))
 				s.db.ShareMoves(3)
-				wantText(t, "[true false true]", concurrently(3, func(key int) bool {
+				assert.Equal(t, fmt.Sprint(concurrently(3, func(key int) bool {
 					_, err := write.Resume(t.Context(), fmt.Sprint(key))
 					return err == nil
-				}))
+				})), "[true false true]")
 				s.wantRows(t, 2)
 			})
 		}
@@ -185,7 +186,7 @@ func TestL122FailedTransactionStaysShared(t *testing.T) {
 	})
 	s.wantRows(t, 31)
 	after := s.db.Engine("test").Sharing()
-	wantText(t, "1 5", after.KeysApart, after.Transactions-before) // Merged, unmerged, the others, the key, its stall.
+	assert.Equal(t, printed(after.KeysApart, after.Transactions-before), "1 5") // Merged, unmerged, the others, the key, its stall.
 }
 
 // One transaction has a stale commit, two commits with the same fence, and one whose view is behind.
@@ -194,8 +195,8 @@ func TestSharedConflicts(t *testing.T) {
 	s := onFourConnections(t, storetest.Patience)
 	submit(t, s.pipelineOf(inBatch), 3, "a")
 	keys := []string{"0", "1", "1", "2"}
-	read := concurrently(len(keys), func(i int) backends.Log[int, string, string] { return must(s.Read(t.Context(), keys[i])) })
-	must(s.Commit(t.Context(), "0", read[0], appended(read[0])))
+	read := concurrently(len(keys), func(i int) backends.Log[int, string, string] { return assert.Value(s.Read(t.Context(), keys[i])) })
+	assert.Value(s.Commit(t.Context(), "0", read[0], appended(read[0])))
 	run(t, admin, s.db.In("UPDATE SCHEMA.mark SET shown = 0, behind = true WHERE log = (SELECT id FROM SCHEMA.log WHERE key = '2'); DELETE FROM SCHEMA.shown"))
 	s.db.ShareCommits(len(keys))
 	before := s.db.Stats().Transactions
@@ -203,11 +204,11 @@ func TestSharedConflicts(t *testing.T) {
 		_, err := inBatch.Commit(s, t.Context(), keys[i], read[i], appended(read[i]))
 		return errors.Is(err, backends.ErrConflict)
 	})
-	wantText(t, "true true false 1", lost[0], lost[1] != lost[2], lost[3], s.db.Stats().Transactions-before)
+	assert.Equal(t, printed(lost[0], lost[1] != lost[2], lost[3], s.db.Stats().Transactions-before), "true true false 1")
 	if _, err := inBatch.Commit(s, t.Context(), "0", read[0], appended(read[0])); !errors.Is(err, backends.ErrConflict) {
 		t.Errorf("a stale commit by itself: got %v, want a conflict", err)
 	}
-	wantText(t, "[1]", texts(t, s.db.In("SELECT key FROM SCHEMA.shown")))
+	assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT key FROM SCHEMA.shown"))), "[1]")
 
 	s.db.ShareMoves(2) // Two projections of one checkpoint.
 	errs := concurrently(2, func(int) error {
@@ -222,7 +223,7 @@ func TestSharedConflicts(t *testing.T) {
 
 func TestSharedUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	p := must(proxy.New("unix", server.Socket()))
+	p := assert.Value(proxy.New("unix", server.Socket()))
 	defer p.Close()
 	var lose atomic.Bool
 	s := traced(t, connStringOf(p.Addr().String())+" default_query_exec_mode=exec", &beforeTrips{do: func(sql string) {
@@ -232,11 +233,11 @@ func TestSharedUnknownOutcome(t *testing.T) {
 	}})
 	lose.Store(true)
 	s.db.ShareCommits(3)
-	wantText(t, "[true true true]", concurrently(3, func(key int) bool {
+	assert.Equal(t, fmt.Sprint(concurrently(3, func(key int) bool {
 		_, err := inBatch.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog))
 		return errors.Is(err, backends.ErrUnknown)
-	}))
-	wantText(t, "[projected projected projected]", submit(t, s.pipelineOf(inBatch), 3, "0"))
+	})), "[true true true]")
+	assert.Equal(t, fmt.Sprint(submit(t, s.pipelineOf(inBatch), 3, "0")), "[projected projected projected]")
 	s.wantRows(t, 3)
 }
 
@@ -256,7 +257,7 @@ func TestSharedDeadlocks(t *testing.T) {
 		submit(t, write, keys, id)
 	}
 	drain(t, write, numbered(keys)...)
-	wantText(t, "[24 24 24 24]", texts(t, s.db.In("SELECT n::text FROM SCHEMA.total")))
+	assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT n::text FROM SCHEMA.total"))), "[24 24 24 24]")
 }
 
 // A statement of 2.1 s does not fail its commit, and is part of it if ViewTimeout allows.
@@ -279,8 +280,8 @@ func TestViewTimeout(t *testing.T) {
 				return nil
 			}),
 		} {
-			log := must(view.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog)))
-			wantText(t, fmt.Sprint(1, shown), log.Len, log.Marks[0].Shown)
+			log := assert.Value(view.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog)))
+			assert.Equal(t, printed(log.Len, log.Marks[0].Shown), fmt.Sprint(1, shown))
 		}
 	}
 }
@@ -290,7 +291,7 @@ func TestViewRestartsItsTransaction(t *testing.T) {
 	s := onFourConnections(t, 0)
 	for _, sql := range []string{"ROLLBACK; BEGIN", "ROLLBACK AND CHAIN", "COMMIT AND CHAIN"} {
 		_, err := s.CommitWith(t.Context(), sql, emptyLog, appended(emptyLog), "kit", func(ctx context.Context, tx any) error {
-			must(tx.(postgres.Tx).Exec(ctx, sql))
+			assert.Value(tx.(postgres.Tx).Exec(ctx, sql))
 			return s.show(ctx, tx.(postgres.Tx), sql, entries{{}})
 		})
 		if !errors.Is(err, backends.ErrUnknown) {

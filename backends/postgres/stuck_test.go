@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/projected"
 )
@@ -33,24 +34,24 @@ func TestL83DeadConnections(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for connections to be found dead")
 	}
-	pooler := must(server.Pooler())
+	pooler := assert.Value(server.Pooler())
 	t.Cleanup(func() { pooler.Close() })
 	for name, socket := range map[string]string{"pinged": server.Socket(), "busy": server.Socket(), "pooler": pooler.Socket()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := must(proxy.New("unix", socket))
+			p := assert.Value(proxy.New("unix", socket))
 			pool := newPool(t, connStringOf(p.Addr().String())+" default_query_exec_mode=exec", func(c *pgxpool.Config) {
 				smallestDefault(c)
 				c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return name == "pinged" }
 			})
 			s := newShownLogs(open(t, pool, newSchema(t)))
 			t.Cleanup(func() { p.Close() })
-			for _, conn := range concurrently(4, func(int) *pgxpool.Conn { return must(pool.Acquire(t.Context())) }) {
+			for _, conn := range concurrently(4, func(int) *pgxpool.Conn { return assert.Value(pool.Acquire(t.Context())) }) {
 				conn.Release()
 			}
 			p.BlackHole()
-			noError(t, errors.Join(concurrently(4, func(int) error { _, err := s.Lag(t.Context(), "kit"); return err })...))
-			noError(t, errors.Join(concurrently(30, func(key int) error {
+			assert.Must(t, errors.Join(concurrently(4, func(int) error { _, err := s.Lag(t.Context(), "kit"); return err })...))
+			assert.Must(t, errors.Join(concurrently(30, func(key int) error {
 				_, err := s.pipelineOf(inBatch).Call(t.Context(), fmt.Sprint(key), []string{"a"})
 				return err
 			})...))
@@ -62,7 +63,7 @@ func TestL83DeadConnections(t *testing.T) {
 			if !errors.Is(err, backends.ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("a write on a dead connection: got %v, want it unknown before its deadline", err)
 			}
-			must(s.Commit(t.Context(), "new", emptyLog, appended(emptyLog)))
+			assert.Value(s.Commit(t.Context(), "new", emptyLog, appended(emptyLog)))
 		})
 	}
 }
@@ -83,8 +84,8 @@ func TestL83LargeReplyOnASlowLink(t *testing.T) {
 		c.ConnConfig.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) { return slowLink{conn}, nil }
 	}).Engine("test")
 	_, _, err := e.CommitLog(t.Context(), "k", 0, make([]byte, 120_000), []durable.StoredEntry{{ID: "a", Body: []byte("0")}})
-	noError(t, err)
-	wantText(t, "120000", len(must(e.ReadLog(t.Context(), "k", nil)).State))
+	assert.Must(t, err)
+	assert.Equal(t, len(assert.Value(e.ReadLog(t.Context(), "k", nil)).State), 120000)
 }
 
 // L84: the keys below stuck are stuck until the others have finished, and have no deadline. There
@@ -95,7 +96,7 @@ func TestL84StuckKeys(t *testing.T) {
 	const lockLogs = "SELECT FROM SCHEMA.log WHERE key::int < 10 FOR UPDATE"
 	var hang atomic.Bool
 	hanging := projected.InTx("kit", func(s *shownLogs, ctx context.Context, tx postgres.Tx, key string, rows entries) error {
-		if hang.Load() && must(strconv.Atoi(key)) < stuck {
+		if hang.Load() && assert.Value(strconv.Atoi(key)) < stuck {
 			if _, err := tx.Exec(ctx, "SELECT pg_sleep(60)"); err != nil {
 				return err
 			}
@@ -145,7 +146,7 @@ func TestL84StuckKeys(t *testing.T) {
 			patient, stop := context.WithTimeout(t.Context(), storetest.Patience)
 			defer stop()
 			began := time.Now()
-			noError(t, errors.Join(concurrently(keys-stuck, func(n int) error {
+			assert.Must(t, errors.Join(concurrently(keys-stuck, func(n int) error {
 				for _, id := range numbered(rounds) {
 					if _, err := write.Call(patient, fmt.Sprint(stuck+n), []string{id}); err != nil {
 						return err
@@ -174,8 +175,8 @@ func TestL84WaitingForTheTurnSetsNoKeyApart(t *testing.T) {
 	t.Parallel()
 	s := newShownLogs(newDB(t, smallestDefault))
 	submit(t, s.pipelineOf(inBatch), 1, "first")
-	read := must(s.Read(t.Context(), "0"))
-	noError(t, s.db.BesideStuckKeys(t.Context(), func() error {
+	read := assert.Value(s.Read(t.Context(), "0"))
+	assert.Must(t, s.db.BesideStuckKeys(t.Context(), func() error {
 		_, err := inBatch.Commit(s, t.Context(), "0", read, appended(read))
 		return err
 	}))
@@ -186,24 +187,24 @@ func TestL84WaitingForTheTurnSetsNoKeyApart(t *testing.T) {
 func TestLockedRowsLeaveTheirStatement(t *testing.T) {
 	t.Parallel()
 	db, keys := newDB(t, nil), numbered(1000)
-	noError(t, errors.Join(db.CommitTogether(t.Context(), keys, nil)...))
+	assert.Must(t, errors.Join(db.CommitTogether(t.Context(), keys, nil)...))
 	var fences []backends.Fence
 	for _, key := range keys {
-		fences = append(fences, must(db.Kind("test").Read(t.Context(), key)).Fence)
+		fences = append(fences, assert.Value(db.Kind("test").Read(t.Context(), key)).Fence)
 	}
 	unlock := inOpenTx(t, db.In("SELECT FROM SCHEMA.record WHERE key::int < 100 FOR UPDATE"))
 	defer unlock()
 	before := db.Stats().Transactions
 	errs := db.UpdateAroundLocks(t.Context(), keys, fences)
-	noError(t, errors.Join(errs[100:]...))
-	wantText(t, "false 2", slices.Contains(errs[:100], nil), db.Stats().Transactions-before)
+	assert.Must(t, errors.Join(errs[100:]...))
+	assert.Equal(t, printed(slices.Contains(errs[:100], nil), db.Stats().Transactions-before), "false 2")
 }
 
 // L85: more writers want a turn than PgBouncer has connections. The holder of the turn still commits.
 func TestL85TurnsLeavePoolerConnections(t *testing.T) {
 	t.Parallel()
 	const writers, connections = 24, 20
-	pooler, config := must(server.Pooler()), newSchema(t)
+	pooler, config := assert.Value(server.Pooler()), newSchema(t)
 	t.Cleanup(func() { pooler.Close() })
 	db := open(t, newPool(t, pooler.ConnString("stock")+" default_query_exec_mode=exec pool_max_conns=80", nil), config)
 	take := func() func() {
@@ -228,5 +229,5 @@ func TestL85TurnsLeavePoolerConnections(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	must(newLogs(db).Commit(ctx, "k", emptyLog, appended(emptyLog)))
+	assert.Value(newLogs(db).Commit(ctx, "k", emptyLog, appended(emptyLog)))
 }

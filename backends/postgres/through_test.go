@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 
@@ -75,13 +76,13 @@ func TestRoundTripsOfWriteThrough(t *testing.T) {
 		tripsOf := func(key string) (trips []int64) {
 			for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}} {
 				sent.trips.Store(0)
-				must(outboxtest.Pay(t.Context(), store, writeThrough, key, ids...))
+				assert.Value(outboxtest.Pay(t.Context(), store, writeThrough, key, ids...))
 				trips = append(trips, sent.trips.Load())
 			}
 			return trips
 		}
-		wantText(t, "[3 3 3 1]", tripsOf("while the connection prepares its statements"))
-		wantText(t, "[2 2 2 1]", tripsOf("afterwards"))
+		assert.Equal(t, fmt.Sprint(tripsOf("while the connection prepares its statements")), "[3 3 3 1]")
+		assert.Equal(t, fmt.Sprint(tripsOf("afterwards")), "[2 2 2 1]")
 	})
 }
 
@@ -172,13 +173,13 @@ func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB) {
 
 	for _, id := range []string{"new key", "old key", "free", "prepared", "failed"} {
 		if id == "free" {
-			must(outboxtest.Pay(ctx, store, writeThrough, "k", id))
+			assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", id))
 			continue
 		}
 
-		tx := must(admin.Begin(ctx))
+		tx := assert.Value(admin.Begin(ctx))
 		defer tx.Rollback(ctx)
-		must(tx.Exec(ctx, db.In("LOCK SCHEMA.view_row IN SHARE MODE")))
+		assert.Value(tx.Exec(ctx, db.In("LOCK SCHEMA.view_row IN SHARE MODE")))
 
 		var outcomes []outbox.Outcome[outboxtest.Receipt]
 		done := make(chan error, 1)
@@ -188,26 +189,26 @@ func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB) {
 			done <- err
 		}()
 		storetest.Until(t, "the commit of "+id, func() bool {
-			return must(tx.Exec(ctx, db.In("SELECT FROM SCHEMA.record WHERE behind"))).RowsAffected() == 1
+			return assert.Value(tx.Exec(ctx, db.In("SELECT FROM SCHEMA.record WHERE behind"))).RowsAffected() == 1
 		})
 
 		assert.Must(t, tx.Rollback(ctx))
 		assert.Must(t, <-done)
 		assert.Equal(t, outcomes[0].Status, projected.Projected)
 	}
-	assert.Equal(t, len(must(store.Rows(ctx, "k"))), 5)
+	assert.Equal(t, len(assert.Value(store.Rows(ctx, "k"))), 5)
 }
 
 func TestWriteThroughLeavesALockedRecordToCommit(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), newDB(t, nil)
 	engine, store := db.Engine("test"), newReceipts(db)
-	must(outboxtest.Pay(ctx, store, writeThrough, "k", "a"))
-	fence := must(engine.Read(ctx, "k")).Fence
+	assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", "a"))
+	fence := assert.Value(engine.Read(ctx, "k")).Fence
 
-	tx := must(db.Pool().Begin(ctx))
+	tx := assert.Value(db.Pool().Begin(ctx))
 	defer tx.Rollback(ctx)
-	must(tx.Exec(ctx, db.In("SELECT FROM SCHEMA.record FOR UPDATE")))
+	assert.Value(tx.Exec(ctx, db.In("SELECT FROM SCHEMA.record FOR UPDATE")))
 
 	// Once the lock is known, nothing is sent.
 	for _, want := range []uint64{1, 0} {
@@ -218,9 +219,9 @@ func TestWriteThroughLeavesALockedRecordToCommit(t *testing.T) {
 	}
 
 	assert.Must(t, tx.Rollback(ctx))
-	must(outboxtest.Pay(ctx, store, writeThrough, "k", "b"))
+	assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", "b"))
 	before := db.Stats().Transactions
-	must(outboxtest.Pay(ctx, store, writeThrough, "k", "c"))
+	assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", "c"))
 	assert.Equal(t, db.Stats().Transactions-before, 1)
 }
 
@@ -229,11 +230,11 @@ func TestWriteThroughConflictsAfterARestore(t *testing.T) {
 	t.Parallel()
 	ctx, config := t.Context(), newSchema(t)
 	engine := open(t, admin, config).Engine("test")
-	lost := must(engine.CommitWithRows(ctx, "k", 0, []byte("lost"), nil))
+	lost := assert.Value(engine.CommitWithRows(ctx, "k", 0, []byte("lost"), nil))
 
 	run(t, admin, `DROP SCHEMA "`+config.Schema+`" CASCADE`)
-	noError(t, postgres.Migrate(ctx, admin, config))
-	fence := must(engine.CommitWithRows(ctx, "k", 0, []byte("new"), nil))
+	assert.Must(t, postgres.Migrate(ctx, admin, config))
+	fence := assert.Value(engine.CommitWithRows(ctx, "k", 0, []byte("new"), nil))
 
 	for _, ids := range [][]string{{"a"}, {"a", "b"}} {
 		_, err := engine.CommitWithRows(ctx, "k", lost, []byte("late"), outboxtest.StoredRows(ids...))
@@ -248,15 +249,15 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
-	primary := must(pgserver.Start("synchronous_standby_names = '*'"))
+	primary := assert.Value(pgserver.Start("synchronous_standby_names = '*'"))
 	t.Cleanup(func() { primary.Close() })
 	local := newPool(t, primary.ConnString("postgres")+" synchronous_commit=local", nil)
-	noError(t, postgres.Migrate(t.Context(), local, postgres.Config{}))
+	assert.Must(t, postgres.Migrate(t.Context(), local, postgres.Config{}))
 
 	pool := newPool(t, primary.ConnString("postgres")+" application_name=app", nil)
 	first, second := newReceipts(open(t, pool, postgres.Config{})), newReceipts(open(t, pool, postgres.Config{}))
 	hasSession := func(condition string) bool {
-		return must(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE application_name = 'app' AND "+condition)).RowsAffected() > 0
+		return assert.Value(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE application_name = 'app' AND "+condition)).RowsAffected() > 0
 	}
 
 	wantWait := func(store *receiptStore, config outbox.Config) {
@@ -276,6 +277,6 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 	wantWait(second, outbox.Config{})
 
 	// A duplicate of two steps does not wait.
-	must(outboxtest.Pay(t.Context(), newReceipts(open(t, local, postgres.Config{})), outbox.Config{}, "two steps", "a"))
-	assert.Equal(t, must(outboxtest.Pay(t.Context(), second, outbox.Config{}, "two steps", "a"))[0].Result.Duplicate, true)
+	assert.Value(outboxtest.Pay(t.Context(), newReceipts(open(t, local, postgres.Config{})), outbox.Config{}, "two steps", "a"))
+	assert.Equal(t, assert.Value(outboxtest.Pay(t.Context(), second, outbox.Config{}, "two steps", "a"))[0].Result.Duplicate, true)
 }

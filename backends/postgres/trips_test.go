@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/projected"
 )
@@ -59,7 +60,7 @@ func TestRoundTripsOfALoneCaller(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			wantText(t, fmt.Sprint([]int{tt.uncached, tt.cached, tt.cached}), countTrips(t, tt.definition, tt.command, 3))
+			assert.Equal(t, fmt.Sprint(countTrips(t, tt.definition, tt.command, 3)), fmt.Sprint([]int{tt.uncached, tt.cached, tt.cached}))
 		})
 	}
 }
@@ -72,16 +73,16 @@ func countTrips(t *testing.T, d goferry.Definition[int, note, note], command not
 	synctest.Test(t, func(t *testing.T) {
 		var sent statements
 		pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
-		s := must(goferry.Open(t.Context(), open(t, pool, config), d))
+		s := assert.Value(goferry.Open(t.Context(), open(t, pool, config), d))
 		synctest.Wait()
 
 		for id := range times {
 			sent.trips.Store(0)
-			must(s.Submit(t.Context(), "a", fmt.Sprint(id), command))
+			assert.Value(s.Submit(t.Context(), "a", fmt.Sprint(id), command))
 			synctest.Wait()
 			trips = append(trips, sent.trips.Load())
 		}
-		noError(t, s.Close(t.Context()))
+		assert.Must(t, s.Close(t.Context()))
 	})
 	return trips
 }
@@ -92,16 +93,16 @@ func TestRoundTripsOfAGroup(t *testing.T) {
 	const keys = 8
 	sent := &beforeTrips{do: func(string) {}}
 	s := traced(t, server.ConnString("postgres"), sent)
-	noError(t, s.Register(t.Context(), "kit"))
+	assert.Must(t, s.Register(t.Context(), "kit"))
 
 	s.db.ShareCommits(keys)
 	sent.trips.Store(0)
-	noError(t, errors.Join(concurrently(keys, func(key int) error {
+	assert.Must(t, errors.Join(concurrently(keys, func(key int) error {
 		_, err := inBatch.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog))
 		return err
 	})...))
 
-	wantText(t, "3", sent.trips.Load())
+	assert.Equal(t, sent.trips.Load(), 3)
 	s.wantRows(t, keys)
 }
 
@@ -115,9 +116,9 @@ func (s *shownLogs) trigger(t *testing.T, each, body string) {
 // firstEntry commits the first entry of the key "k" with a Batch view, and returns the log as a read finds it.
 func (s *shownLogs) firstEntry(t *testing.T) backends.Log[int, string, string] {
 	t.Helper()
-	noError(t, s.Register(t.Context(), "kit"))
-	must(inBatch.Commit(s, t.Context(), "k", emptyLog, appended(emptyLog)))
-	return must(s.Read(t.Context(), "k"))
+	assert.Must(t, s.Register(t.Context(), "kit"))
+	assert.Value(inBatch.Commit(s, t.Context(), "k", emptyLog, appended(emptyLog)))
+	return assert.Value(s.Read(t.Context(), "k"))
 }
 
 // L173: a statement-level trigger fires even for an insert of no rows, so only a rollback hides a conflict from it.
@@ -125,7 +126,7 @@ func TestAConflictLeavesNoTraceOfATrigger(t *testing.T) {
 	t.Parallel()
 	s := onFourConnections(t, storetest.Patience)
 	stale := s.firstEntry(t)
-	must(inBatch.Commit(s, t.Context(), "k", stale, appended(stale)))
+	assert.Value(inBatch.Commit(s, t.Context(), "k", stale, appended(stale)))
 
 	run(t, admin, s.db.In("CREATE TABLE SCHEMA.fired ()"))
 	s.trigger(t, "STATEMENT", "INSERT INTO SCHEMA.fired DEFAULT VALUES")
@@ -134,11 +135,11 @@ func TestAConflictLeavesNoTraceOfATrigger(t *testing.T) {
 	if _, err := inBatch.Commit(s, t.Context(), "k", stale, appended(stale)); !errors.Is(err, backends.ErrConflict) {
 		t.Errorf("got %v, want a conflict", err)
 	}
-	wantText(t, "[0]", fired())
+	assert.Equal(t, fmt.Sprint(fired()), "[0]")
 
-	current := must(s.Read(t.Context(), "k"))
-	must(inBatch.Commit(s, t.Context(), "k", current, appended(current)))
-	wantText(t, "[1]", fired())
+	current := assert.Value(s.Read(t.Context(), "k"))
+	assert.Value(inBatch.Commit(s, t.Context(), "k", current, appended(current)))
+	assert.Equal(t, fmt.Sprint(fired()), "[1]")
 }
 
 // L173: each of three inserts stays below the server's limit of 1.25 s, and together they exceed the view's 2 s.
@@ -154,16 +155,16 @@ func TestTheInsertsOfAViewShareOneTimeLimit(t *testing.T) {
 	threeInserts := projected.InTx("kit", func(s *shownLogs, ctx context.Context, b *postgres.Batch, key string, rows entries) error {
 		return s.queue(ctx, b, key, slices.Repeat(rows, 3))
 	})
-	log := must(threeInserts.Commit(s, t.Context(), "k", read, appended(read)))
+	log := assert.Value(threeInserts.Commit(s, t.Context(), "k", read, appended(read)))
 
-	wantText(t, "2 true", log.Len, log.Marks[0].Shown < log.Len)
-	wantText(t, "[]", texts(t, s.db.In("SELECT id FROM SCHEMA.shown WHERE id = '1'")))
+	assert.Equal(t, printed(log.Len, log.Marks[0].Shown < log.Len), "2 true")
+	assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT id FROM SCHEMA.shown WHERE id = '1'"))), "[]")
 }
 
 // L173: the round trip with the statements of a view has no COMMIT, so the store knows that it may repeat them.
 func TestAConnectionThatIsLostInAViewLeavesNoDoubt(t *testing.T) {
 	t.Parallel()
-	p := must(proxy.New("unix", server.Socket()))
+	p := assert.Value(proxy.New("unix", server.Socket()))
 	defer p.Close()
 
 	var lose atomic.Bool
@@ -177,8 +178,8 @@ func TestAConnectionThatIsLostInAViewLeavesNoDoubt(t *testing.T) {
 	lose.Store(true)
 	before := s.db.Stats().Transactions
 	log, err := inBatch.Commit(s, t.Context(), "k", read, appended(read))
-	noError(t, err)
+	assert.Must(t, err)
 
-	wantText(t, "2 2 2", log.Len, log.Marks[0].Shown, s.db.Stats().Transactions-before)
+	assert.Equal(t, printed(log.Len, log.Marks[0].Shown, s.db.Stats().Transactions-before), "2 2 2")
 	s.wantRows(t, 2)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestMigrationsAreUnchanged(t *testing.T) {
@@ -31,35 +32,17 @@ func TestMigrationsAreUnchanged(t *testing.T) {
 		"migrations/0003_stalls.sql": "5b1185b01aea3e68c15d1b544f8f80fb421f79a1e75c6f8f8c253ac33b1a41df",
 	}
 	got := map[string]string{}
-	for _, name := range must(fs.Glob(postgres.Migrations, "migrations/*")) {
-		got[name] = fmt.Sprintf("%x", sha256.Sum256(must(postgres.Migrations.ReadFile(name))))
+	for _, name := range assert.Value(fs.Glob(postgres.Migrations, "migrations/*")) {
+		got[name] = fmt.Sprintf("%x", sha256.Sum256(assert.Value(postgres.Migrations.ReadFile(name))))
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v: never edit a released migration; add a new one, and list it here", got, want)
 	}
 }
 
-// must is for the steps that prepare or inspect a test.
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// wantText compares values as they are printed.
-func wantText(t *testing.T, want string, values ...any) {
-	t.Helper()
-	if got := strings.TrimSuffix(fmt.Sprintln(values...), "\n"); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
+// printed returns the values as one text, separated by spaces.
+func printed(values ...any) string {
+	return strings.TrimSuffix(fmt.Sprintln(values...), "\n")
 }
 
 // texts returns the only column of a query.
@@ -67,7 +50,7 @@ func texts(t *testing.T, sql string, args ...any) []string {
 	t.Helper()
 	rows, _ := admin.Query(t.Context(), sql, args...)
 	all, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	noError(t, err)
+	assert.Must(t, err)
 	return all
 }
 
@@ -80,7 +63,7 @@ func restored(t *testing.T, release string) postgres.Config {
 }
 
 func dumpOf(release string) string {
-	return string(must(os.ReadFile("testdata/releases/" + release + "/dump.sql")))
+	return string(assert.Value(os.ReadFile("testdata/releases/" + release + "/dump.sql")))
 }
 
 // layout describes the tables, indexes and sequences of a schema, ignoring the order of columns.
@@ -107,16 +90,16 @@ func TestUpgrade(t *testing.T) {
 			if _, err := postgres.Open(t.Context(), admin, config); !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), "call Migrate") {
 				t.Errorf("got %v, want ErrSchema with the remedy", err)
 			}
-			noError(t, postgres.Migrate(t.Context(), admin, config))
-			wantText(t, fresh, layout(t, config))
+			assert.Must(t, postgres.Migrate(t.Context(), admin, config))
+			assert.Equal(t, layout(t, config), fresh)
 			db := open(t, admin, config)
-			wantText(t, cmp.Or(tt.kind, "default"), must(db.Kinds(t.Context()))[0])
+			assert.Equal(t, assert.Value(db.Kinds(t.Context()))[0], cmp.Or(tt.kind, "default"))
 			wantReleasedRecords(t, db, tt.lastFence)
 			if tt.release == "b655c3e" {
 				wantReleasedLogs(t, db)
 			}
 			_, err := newLogs(db).Commit(t.Context(), "k", emptyLog, appended(emptyLog))
-			noError(t, err)
+			assert.Must(t, err)
 		})
 	}
 }
@@ -125,9 +108,9 @@ func TestUpgradeKeepsOperatorsFillFactor(t *testing.T) {
 	t.Parallel()
 	config := restored(t, "b655c3e")
 	run(t, admin, "ALTER TABLE "+config.Schema+".log SET (fillfactor = 50)")
-	noError(t, postgres.Migrate(t.Context(), admin, config))
-	wantText(t, "[log 50 mark 85]", texts(t, `SELECT relname || ' ' || option_value FROM pg_class, pg_options_to_table(reloptions)
-		WHERE relnamespace = $1::text::regnamespace AND option_name = 'fillfactor' ORDER BY 1`, config.Schema))
+	assert.Must(t, postgres.Migrate(t.Context(), admin, config))
+	assert.Equal(t, fmt.Sprint(texts(t, `SELECT relname || ' ' || option_value FROM pg_class, pg_options_to_table(reloptions)
+		WHERE relnamespace = $1::text::regnamespace AND option_name = 'fillfactor' ORDER BY 1`, config.Schema)), "[log 50 mark 85]")
 }
 
 var emptyLog backends.Log[int, string, string]
@@ -143,33 +126,33 @@ func wantReleasedRecords(t *testing.T, db *postgres.DB, lastFence backends.Fence
 		}
 		return maps.All(byID)
 	}, func(n int) int { return n })
-	wantText(t, "[pending é projected rows] [pending é rows]", must(listed(views.Keys(ctx))), must(listed(views.PendingKeys(ctx))))
+	assert.Equal(t, printed(assert.Value(listed(views.Keys(ctx))), assert.Value(listed(views.PendingKeys(ctx)))), "[pending é projected rows] [pending é rows]")
 	for key, want := range map[string]string{
 		"projected": "[1 2] 2 false 2 []",
 		"pending é": "[3 4] 5 true 3 []",
 		"rows":      "[7 5 6] 8 true 0 [7 5]",
 		"deleted":   "[] 0 false 0 []",
 	} {
-		record := must(views.Read(ctx, key))
+		record := assert.Value(views.Read(ctx, key))
 		view, _, err := views.View(ctx, key)
-		noError(t, err)
-		wantText(t, want, record.Body, db.Stored(record.Fence), record.Behind, view, must(rows.Rows(ctx, key)))
+		assert.Must(t, err)
+		assert.Equal(t, printed(record.Body, db.Stored(record.Fence), record.Behind, view, assert.Value(rows.Rows(ctx, key))), want)
 		if next, err := views.Commit(ctx, key, record, record); err != nil || db.Stored(next.Fence) <= lastFence {
 			t.Errorf("%s: got fence %d, %v, want one above %d", key, db.Stored(next.Fence), err, lastFence)
 		}
 	}
-	must(rows.ProjectRows(ctx, "rows", must(rows.Read(ctx, "rows"))))
-	wantText(t, "[7 5 6]", must(rows.Rows(ctx, "rows")))
+	assert.Value(rows.ProjectRows(ctx, "rows", assert.Value(rows.Read(ctx, "rows"))))
+	assert.Equal(t, fmt.Sprint(assert.Value(rows.Rows(ctx, "rows"))), "[7 5 6]")
 }
 
 func wantReleasedLogs(t *testing.T, db *postgres.DB) {
 	t.Helper()
 	ctx := t.Context()
-	record := must(db.Kind("other").Read(ctx, "parked"))
-	wantText(t, "[9] true rejected", string(record.Body), record.Parked, record.Refused().Cause)
+	record := assert.Value(db.Kind("other").Read(ctx, "parked"))
+	assert.Equal(t, printed(string(record.Body), record.Parked, record.Refused().Cause), "[9] true rejected")
 	store := durable.NewLog[string, int, string, string](db.Kind("other"))
-	lag := must(store.Lag(ctx, "v"))
-	wantText(t, "[pending skipped] 2 3 1", must(listed(store.Behind(ctx, "v"))), lag.Pending, lag.Entries, lag.Parked)
+	lag := assert.Value(store.Lag(ctx, "v"))
+	assert.Equal(t, printed(assert.Value(listed(store.Behind(ctx, "v"))), lag.Pending, lag.Entries, lag.Parked), "[pending skipped] 2 3 1")
 	for key, want := range map[string]string{
 		"pending": "12 3 true aA bB cC v 1",
 		"skipped": "15 3 true aA bB cC v 3 1 2001 2 rejected false",
@@ -177,40 +160,40 @@ func wantReleasedLogs(t *testing.T, db *postgres.DB) {
 		"trimmed": "21 3 true cC v 3",
 		"deleted": "0 0 false",
 	} {
-		log := must(store.ReadFor(ctx, key, []string{"a"}))
+		log := assert.Value(store.ReadFor(ctx, key, []string{"a"}))
 		_, found := log.Find("a")
 		got := []any{db.Stored(log.Fence), log.State, found}
 		for at, err := range store.Entries(ctx, key, 0, log.Len) {
-			noError(t, err)
+			assert.Must(t, err)
 			got = append(got, at.ID+at.Entry)
 		}
 		for _, mark := range log.Marks {
 			got = append(got, mark.View+mark.Stall, mark.Shown)
 		}
-		for _, left := range must(store.Left(ctx, key, "v")) {
+		for _, left := range assert.Value(store.Left(ctx, key, "v")) {
 			got = append(got, left.Pos, left.Since.Year(), left.Tries, left.Cause, left.Parked)
 		}
-		wantText(t, want, got...)
-		must(store.Commit(ctx, key, log, appended(log)))
+		assert.Equal(t, printed(got...), want)
+		assert.Value(store.Commit(ctx, key, log, appended(log)))
 	}
 
 	// An entry is unparked although its key now has a newer one.
-	noError(t, store.Unpark(ctx, "parked", "v"))
-	wantText(t, "false", must(store.Left(ctx, "parked", "v"))[0].Parked)
+	assert.Must(t, store.Unpark(ctx, "parked", "v"))
+	assert.Equal(t, assert.Value(store.Left(ctx, "parked", "v"))[0].Parked, false)
 }
 
 // childMigrate migrates a schema. Its arguments are the connection string and the schema.
 func childMigrate(ctx context.Context, args []string) error {
-	return postgres.Migrate(ctx, must(pgxpool.New(ctx, args[0])), postgres.Config{Schema: args[1]})
+	return postgres.Migrate(ctx, assert.Value(pgxpool.New(ctx, args[0])), postgres.Config{Schema: args[1]})
 }
 
 // inOpenTx runs a statement in a transaction that stays open, and returns a function that ends it.
 func inOpenTx(t *testing.T, sql string) (rollback func()) {
 	t.Helper()
-	tx := must(newPool(t, server.ConnString("postgres"), nil).Begin(t.Context()))
+	tx := assert.Value(newPool(t, server.ConnString("postgres"), nil).Begin(t.Context()))
 	rollback = func() { tx.Rollback(context.Background()) }
 	t.Cleanup(rollback)
-	must(tx.Exec(t.Context(), sql))
+	assert.Value(tx.Exec(t.Context(), sql))
 	return rollback
 }
 
@@ -230,16 +213,16 @@ func TestKilledMigration(t *testing.T) {
 	unlock := inOpenTx(t, "SELECT FROM "+config.Schema+".view_row")
 	args := []string{server.ConnString("postgres") + " application_name=" + config.Schema, config.Schema}
 	killed := child(t, "migrate", args...)
-	noError(t, killed.Start())
+	assert.Must(t, killed.Start())
 	awaitWaiter(t, config.Schema+".view_row")
-	noError(t, killed.Process.Kill())
+	assert.Must(t, killed.Process.Kill())
 	killed.Wait()
 	unlock()
 	awaitSessionsEnd(t, admin, config.Schema)
-	wantText(t, before, layout(t, config))
+	assert.Equal(t, layout(t, config), before)
 
 	first, second := child(t, "migrate", args...), child(t, "migrate", args...)
-	noError(t, errors.Join(first.Start(), second.Start(), first.Wait(), second.Wait()))
+	assert.Must(t, errors.Join(first.Start(), second.Start(), first.Wait(), second.Wait()))
 	wantReleasedRecords(t, open(t, admin, config), 9)
 }
 

@@ -95,7 +95,7 @@ func TestViewErrors(t *testing.T) {
 					t.Fatalf("got %+v, %v, want it committed, and refused by the view", got, err)
 				}
 				write.Resume(t.Context(), key) // Stores the cause of a stall.
-				stored, left := must(s.Read(t.Context(), key)).Marks[0].Stall, must(s.Left(t.Context(), key, "kit"))
+				stored, left := assert.Value(s.Read(t.Context(), key)).Marks[0].Stall, assert.Value(s.Left(t.Context(), key, "kit"))
 				if len(left) > 0 {
 					stored = left[0].Cause
 				}
@@ -141,5 +141,5 @@ func TestResetAllIsNamedAsTheCause(t *testing.T) {
 	if !errors.Is(err, backends.ErrUnknown) || !strings.Contains(err.Error(), "has run RESET ALL") {
 		t.Errorf("got %v, want an unknown outcome that names RESET ALL", err)
 	}
-	wantText(t, "0", must(db.Kind("counter").ReadLog(t.Context(), "k", nil)).Len)
+	assert.Equal(t, assert.Value(db.Kind("counter").ReadLog(t.Context(), "k", nil)).Len, 0)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -46,13 +47,13 @@ func (s *shownLogs) backlog(t *testing.T, key string, n int) backends.Log[int, s
 		log = appended(log)
 	}
 	log, err := s.Commit(t.Context(), key, emptyLog, log)
-	noError(t, err)
+	assert.Must(t, err)
 	return log
 }
 
 func (s *shownLogs) wantRows(t *testing.T, n int) {
 	t.Helper()
-	wantText(t, fmt.Sprint([]int{n, n}), texts(t, s.db.In("SELECT count(*) || ' ' || count(DISTINCT (key, id)) FROM SCHEMA.shown")))
+	assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT count(*) || ' ' || count(DISTINCT (key, id)) FROM SCHEMA.shown"))), fmt.Sprint([]int{n, n}))
 }
 
 func onFourConnections(t *testing.T, lockTimeout time.Duration) *shownLogs {
@@ -89,7 +90,7 @@ func drain(t *testing.T, write pipeline, keys ...string) {
 			_, err = write.Resume(t.Context(), key)
 			return !postgres.IsLockTimeout(err)
 		})
-		noError(t, err)
+		assert.Must(t, err)
 	}
 }
 
@@ -125,7 +126,7 @@ func TestViewReadsItsStore(t *testing.T) {
 
 // childFreeze stops itself inside a commit. Its arguments are the connection string and the schema.
 func childFreeze(ctx context.Context, args []string) error {
-	db := must(postgres.Open(ctx, must(pgxpool.New(ctx, args[0])), postgres.Config{Schema: args[1], IdleTxTimeout: 2 * time.Second}))
+	db := assert.Value(postgres.Open(ctx, assert.Value(pgxpool.New(ctx, args[0])), postgres.Config{Schema: args[1], IdleTxTimeout: 2 * time.Second}))
 	_, err := newLogs(db).CommitWith(ctx, "k", emptyLog, appended(emptyLog), "kit", func(context.Context, any) error {
 		fmt.Println("freezing")
 		defer time.Sleep(storetest.Patience) // The signal may arrive later.
@@ -142,10 +143,10 @@ func TestFrozenProcess(t *testing.T) {
 	config := newSchema(t)
 	s := newShownLogs(open(t, newPool(t, server.ConnString("postgres"), nil), config))
 	frozen := child(t, "freeze", server.ConnString("postgres"), config.Schema)
-	out := must(frozen.StdoutPipe())
-	noError(t, frozen.Start())
+	out := assert.Value(frozen.StdoutPipe())
+	assert.Must(t, frozen.Start())
 	t.Cleanup(func() { frozen.Wait() }) // The end of the test's context kills it.
-	must(out.Read(make([]byte, 1)))
+	assert.Value(out.Read(make([]byte, 1)))
 
 	ctx, cancel := context.WithTimeout(t.Context(), storetest.Patience/4)
 	defer cancel()
@@ -158,8 +159,8 @@ func TestFrozenProcess(t *testing.T) {
 			done <- err
 		}()
 	}
-	noError(t, errors.Join(<-done, <-done, <-done))
-	wantText(t, "1", must(s.Read(t.Context(), "k")).Len)
+	assert.Must(t, errors.Join(<-done, <-done, <-done))
+	assert.Equal(t, assert.Value(s.Read(t.Context(), "k")).Len, 1)
 }
 
 func writeNothing(context.Context, any) error { return nil }
@@ -171,7 +172,7 @@ func TestRetryAndCommitLockInOneOrder(t *testing.T) {
 	config.LockTimeout, config.IdleTxTimeout = storetest.Patience, storetest.Patience
 	s := newShownLogs(open(t, newPool(t, server.ConnString("postgres"), nil), config))
 	log := s.backlog(t, "k", 1)
-	mark := must(s.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1, Left: []backends.Left{{Pos: 0}}}))
+	mark := assert.Value(s.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1, Left: []backends.Left{{Pos: 0}}}))
 	done := make(chan error, 1)
 	_, err := s.MoveWith(t.Context(), "k", mark, backends.Move{Shown: 1, Done: []int64{0}}, func(context.Context, any) error {
 		go func() {
@@ -181,8 +182,8 @@ func TestRetryAndCommitLockInOneOrder(t *testing.T) {
 		awaitLockWait(t, admin, config)
 		return nil
 	})
-	noError(t, err)
-	noError(t, <-done)
+	assert.Must(t, err)
+	assert.Must(t, <-done)
 }
 
 // Neither a current commit nor a stale one waits for a view function that works on a backlog.
@@ -197,7 +198,7 @@ func TestCommitsPassACatchUp(t *testing.T) {
 		_, err := s.CommitWith(ctx, "k", log, appended(log), "kit", writeNothing)
 		return err
 	})
-	noError(t, err)
+	assert.Must(t, err)
 }
 
 func TestCommitsPassASharedCatchUp(t *testing.T) {
@@ -206,13 +207,13 @@ func TestCommitsPassASharedCatchUp(t *testing.T) {
 	log := s.backlog(t, "k", 1)
 	unlock := inOpenTx(t, s.db.In("LOCK SCHEMA.shown"))
 	var catchUp sync.WaitGroup
-	catchUp.Go(func() { must(s.pipelineOf(inBatch).Resume(t.Context(), "k")) })
+	catchUp.Go(func() { assert.Value(s.pipelineOf(inBatch).Resume(t.Context(), "k")) })
 	awaitWaiter(t, s.db.In("SCHEMA.shown"))
 	before := s.db.Stats().Transactions
-	must(inBatch.Commit(s, t.Context(), "k", log, appended(log)))
+	assert.Value(inBatch.Commit(s, t.Context(), "k", log, appended(log)))
 	unlock()
 	catchUp.Wait()
-	wantText(t, "1", s.db.Stats().Transactions-before) // The catch-up did not time out and run again.
+	assert.Equal(t, s.db.Stats().Transactions-before, 1) // The catch-up did not time out and run again.
 	s.wantRows(t, 1)
 }
 
@@ -246,9 +247,9 @@ func TestViewSetsItsRole(t *testing.T) {
 	})
 	s.backlog(t, "k", 1)
 	_, err := write.Resume(t.Context(), "k")
-	noError(t, err)
-	must(write.Call(t.Context(), "k", []string{"a"}))
-	wantText(t, fmt.Sprint([]string{role, role}), texts(t, "TABLE "+role))
+	assert.Must(t, err)
+	assert.Value(write.Call(t.Context(), "k", []string{"a"}))
+	assert.EqualSlices(t, texts(t, "TABLE "+role), []string{role, role})
 }
 
 // The registration fails on its second page.
@@ -263,7 +264,7 @@ func TestLagOfInterruptedRegister(t *testing.T) {
 	}
 	run(t, admin, s.db.In("UPDATE SCHEMA.log_view SET registered = now() - interval '1 hour'"))
 	s.backlog(t, "newer than the view", 1)
-	if lag := must(s.Lag(t.Context(), "late")); lag.Pending != 1201 || lag.Entries != 2401 || lag.Age < time.Hour {
+	if lag := assert.Value(s.Lag(t.Context(), "late")); lag.Pending != 1201 || lag.Entries != 2401 || lag.Age < time.Hour {
 		t.Errorf("got %+v, want 1201 keys with 2401 entries, for an hour", lag)
 	}
 }

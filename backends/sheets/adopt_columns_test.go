@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // typeRow enters values in the visible sheet of the users. Rows and columns count from 0.
@@ -32,7 +33,7 @@ func TestANewColumnKeepsPeoplesValues(t *testing.T) {
 		w.typeRow(0, 3, "phone")
 		w.wantError(next.Initialize(w.Context()), sheets.CodeSchemaDrift, "row 5")
 		w.typeRow(4, 0, "")
-		w.must(next.Initialize(w.Context()))
+		assert.Must(w, next.Initialize(w.Context()))
 		w.shown(old)
 		w.wantRows(usersTitle, "a|A|1|111", "b|B|1", "c|C|1|0333")
 		w.wantRows("Users", "c|C|1|0333", "b|B|1", "a|A|1|111", "|||999")
@@ -51,14 +52,14 @@ func TestANewColumnBeyondOneRequestIsRefused(t *testing.T) {
 		both := func() [][]any { return append(w.server.Rows(w.id, "Users"), w.server.Rows(w.id, usersTitle)...) }
 		before, next := both(), w.process(withPhone)
 		w.wantError(next.Initialize(w.Context()), sheets.CodeSchemaDrift, `["phone"] hold more than one request`)
-		w.must(old.ResyncProjection(w.Context(), "Users"))
+		assert.Must(w, old.ResyncProjection(w.Context(), "Users"))
 		if !reflect.DeepEqual(both(), before) {
 			w.Fatal("the refused column changed a sheet")
 		}
 
 		w.typeRow(0, 3, "old phone") // The remedy that the error names.
-		w.must(next.Initialize(w.Context()))
-		w.must(next.ResyncProjection(w.Context(), "Users"))
+		assert.Must(w, next.Initialize(w.Context()))
+		assert.Must(w, next.ResyncProjection(w.Context(), "Users"))
 		if !reflect.DeepEqual(both()[1:1+rows], before[1:1+rows]) {
 			w.Fatal("the renamed column lost values")
 		}
@@ -74,7 +75,7 @@ func TestAdoptionRefusesWhatItWouldMiss(t *testing.T) {
 			w.wantError(w.process().Initialize(w.Context()), sheets.CodeSchemaDrift, want)
 			w.typeRow(0, 0, "id", "name", "phone")
 			q := w.process(withPhone)
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 			rows, err := q.ReadCanonical(w.Context(), "Users")
 			if got := fmt.Sprint(rows); err != nil || got != "[map[_version:1 id:a name:Ann phone:111]]" {
 				t.Errorf("%s: got %s, %v", want, got, err)
@@ -91,9 +92,9 @@ func TestColumnTypesAreStored(t *testing.T) {
 			return w.process(func(c *sheets.Config) { c.Tables[0].Types = types }).Initialize(w.Context())
 		}
 		w.wantError(declare(map[string]string{"name": "text"}), sheets.CodeConfiguration, `unknown type "text"`)
-		w.must(declare(map[string]string{"id": "int8", "name": "string"}))
-		w.must(declare(map[string]string{"id": "int"}))
-		w.must(declare(nil))
+		assert.Must(w, declare(map[string]string{"id": "int8", "name": "string"}))
+		assert.Must(w, declare(map[string]string{"id": "int"}))
+		assert.Must(w, declare(nil))
 		if got, err := w.process().Tables(w.Context()); err != nil || fmt.Sprint(got[1].Types) != "map[id:int name:string]" {
 			w.Errorf("got %+v, %v, want the latest type of each column", got, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type Item struct {
@@ -43,7 +44,7 @@ func (w world) itemSheet(rows ...[]any) {
 func (w world) readItems(q *sheets.Queue) (n int) {
 	w.Helper()
 	for _, err := range tables.Of[Item](tables.NewDB(q)).All(w.Context()) {
-		w.must(err)
+		assert.Must(w, err)
 		n++
 	}
 	return n
@@ -85,8 +86,8 @@ func TestL150AdoptionListsEveryProblem(t *testing.T) {
 			}
 		})
 		before := w.server.Rows(w.id, "Items")[1:]
-		w.must(q.Initialize(w.Context()))
-		w.must(q.ResyncProjection(w.Context(), "Items"))
+		assert.Must(w, q.Initialize(w.Context()))
+		assert.Must(w, q.ResyncProjection(w.Context(), "Items"))
 		if n, after := w.readItems(q), w.server.Rows(w.id, "Items")[1:]; n != 7 || !reflect.DeepEqual(after, before) {
 			t.Errorf("got %d items and the sheet %v, want 7 and %v", n, after, before)
 		}
@@ -112,7 +113,7 @@ func TestAdoptionNamesHeadersAndTotals(t *testing.T) {
 		one(t, func(w world) {
 			w.itemSheet(tt.rows...)
 			if err := w.process(withItems).Initialize(w.Context()); tt.want == "" {
-				w.must(err)
+				assert.Must(w, err)
 			} else {
 				w.wantError(err, sheets.CodeSchemaDrift, tt.want)
 			}
@@ -134,7 +135,7 @@ func TestL150WhatIsAdoptedCanBeRead(t *testing.T) {
 
 			q := w.process(withItems)
 			if err := q.Initialize(w.Context()); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
-				w.must(err)
+				assert.Must(w, err)
 				w.readItems(q)
 			}
 		})
@@ -158,8 +159,8 @@ func TestExamineNamesValuesOfAnotherType(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		w.itemSheet([]any{"sku", "name", "count"}, nil, []any{"a", "A", "n/a"})
-		w.must(w.process(withItems, func(c *sheets.Config) { c.Tables[0].Types, c.Tables[0].CheckEdit = nil, nil }).Initialize(w.Context()))
-		w.must(w.process(withItems).Initialize(w.Context()))
+		assert.Must(w, w.process(withItems, func(c *sheets.Config) { c.Tables[0].Types, c.Tables[0].CheckEdit = nil, nil }).Initialize(w.Context()))
+		assert.Must(w, w.process(withItems).Initialize(w.Context()))
 		w.wantFinding(`Items: row 3: the table's value in column "count" is not of type uint8`)
 	})
 }

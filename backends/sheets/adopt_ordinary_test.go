@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // clock is a cell that is formatted as a time.
@@ -138,7 +139,7 @@ func TestL150OrdinarySheetsAreAdopted(t *testing.T) {
 			subtest(t, name+"/"+way, one, func(w world) {
 				q := w.keptByHand()
 				w.typeRecords(0, rows[:adopted]...)
-				w.must(q.Initialize(w.Context()))
+				assert.Must(w, q.Initialize(w.Context()))
 				w.typeRecords(adopted, rows[adopted:]...)
 				w.shown(q)
 
@@ -194,7 +195,7 @@ func TestL150MisleadingSheetsAreRefused(t *testing.T) {
 			w.wantError(q.Initialize(w.Context()), sheets.CodeSchemaDrift, "3: "+tt.problem)
 
 			w.typeRow(2, 0, "")
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 			w.typeRecords(1, tt.rows[0])
 			w.shown(q)
 			w.wantRows(usersTitle, append([]string{"a|8|1"}, recordsOf(tt.rows[1:])...)...)
@@ -234,7 +235,7 @@ func TestAnUntickedCheckboxMakesNoRecord(t *testing.T) {
 				w.userSheet([]any{"id", "value", "own", "more"}, []any{"a", false, nil, 5})
 				q := w.process(withValue("bool"))
 				if !adopt {
-					w.must(q.Initialize(w.Context()))
+					assert.Must(w, q.Initialize(w.Context()))
 				}
 				w.typeRecords(1, tt.row)
 
@@ -243,7 +244,7 @@ func TestAnUntickedCheckboxMakesNoRecord(t *testing.T) {
 					w.wantError(err, sheets.CodeSchemaDrift, "A3: the row adds up other rows")
 					return
 				}
-				w.must(err)
+				assert.Must(w, err)
 				w.shown(q)
 				if tt.refused {
 					w.wantRows(usersTitle, "a|false|1")
@@ -283,7 +284,7 @@ func TestL150AColumnOfHoursKeepsItsUnit(t *testing.T) {
 				}
 				w.typeRecords(i, []any{rows[i][0], cell})
 			}
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 
 			w.typeRecords(0, rows...)
 			w.typeRecords(0, []any{"k0", clock{0.3125}})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // withValue declares a table that imports edits, and has a key and a value of the given type.
@@ -62,7 +63,7 @@ func TestL150FormattedNumbersAreReadOrRefused(t *testing.T) {
 				w.userSheet(valueHeader)
 				q := w.process(withValue(tt.kind))
 				if !adopt {
-					w.must(q.Initialize(w.Context()))
+					assert.Must(w, q.Initialize(w.Context()))
 				}
 				w.typeRow(1, 0, "a", tt.number)
 				w.editUsers(func(tab tabEditor) { tab.Format(1, 1, tt.format) })
@@ -72,7 +73,7 @@ func TestL150FormattedNumbersAreReadOrRefused(t *testing.T) {
 					w.wantError(err, sheets.CodeSchemaDrift, "B2: "+tt.problem)
 					return
 				}
-				w.must(err)
+				assert.Must(w, err)
 				w.shown(q)
 				if tt.problem != "" {
 					w.wantRows(usersTitle)
@@ -91,7 +92,7 @@ func TestADateDoesNotReplaceANumber(t *testing.T) {
 	one(t, func(w world) {
 		w.userSheet(valueHeader, []any{"a", 2.5})
 		q := w.process(withValue("float64"))
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		enter := func(number float64, format string) {
 			w.typeRow(1, 1, number)
 			w.editUsers(func(tab tabEditor) { tab.Format(1, 1, format) })
@@ -131,7 +132,7 @@ func TestL150OnlyRecordsAreImported(t *testing.T) {
 
 			w.typeRow(1, 0, "a")
 			w.typeRow(2, 0, "")
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 			w.typeRow(2, 0, tt.row...)
 			w.shown(q)
 			w.wantRows(usersTitle, "a|one|1", "z|2|1")
@@ -144,7 +145,7 @@ func TestL150OnlyRecordsAreImported(t *testing.T) {
 			w.typeRow(2, 0, key, 1)
 			w.shown(q)
 			w.typeRow(2, 0, tt.row...)
-			w.must(w.process(withValue("string")).Initialize(w.Context()))
+			assert.Must(w, w.process(withValue("string")).Initialize(w.Context()))
 			w.shown(q)
 			w.wantFinding("Users: row 3: A3: " + tt.problem)
 		})
@@ -156,14 +157,14 @@ func TestATableWithComputedKeysAndDatesKeepsWorking(t *testing.T) {
 	one(t, func(w world) {
 		w.userSheet(valueHeader, []any{1, 46145})
 		q := w.process(withValue("float64"))
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.editUsers(func(tab tabEditor) {
 			tab.Set(1, 0, computed("=ROW()-1", 1.0))
 			tab.Format(1, 1, "yyyy-mm-dd")
 			tab.SetRow(2, 0, computed("=ROW()-1", 2.0), 7)
 		})
 
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.shown(q)
 		w.wantRows(usersTitle, "1|46145|1", "2|7|1")
 		w.wantNotes("Users", "")
@@ -189,7 +190,7 @@ func TestATableWithDurationsKeepsWorking(t *testing.T) {
 		subtest(t, name, one, func(w world) {
 			w.userSheet(valueHeader, []any{"a", 0.5}, []any{"b", 0.5}, []any{"c", 0.5})
 			q := w.process(withValue("float64"))
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 
 			w.typeRow(1, 1, tt.entered)
 			for i, format := range tt.formats {
@@ -211,7 +212,7 @@ func TestRowsUnderAMergedKeyAreNamed(t *testing.T) {
 		w.wantError(q.Initialize(w.Context()), sheets.CodeSchemaDrift, want)
 
 		w.typeRow(3, 1, "")
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.typeRow(3, 1, 2)
 		w.wantFinding(want)
 	})
@@ -228,7 +229,7 @@ func TestAHeaderBelowATitleIsNamed(t *testing.T) {
 
 			w.editUsers(func(tab tabEditor) { tab.DeleteRows(0, 2) })
 			w.typeRow(0, 0, "id")
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 			w.editUsers(func(tab tabEditor) {
 				tab.InsertRows(0, 2)
 				tab.SetRow(0, 0, title[0]...)

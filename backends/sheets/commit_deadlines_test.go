@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // An operation that gets nowhere gives up after two minutes, and says what the service replied. MaxRuntime ends a pass
@@ -91,7 +92,7 @@ func TestCallersWhoNeverHadTheirTurn(t *testing.T) {
 			briefly("other operations of this process came first")
 			slow.Wait()
 			w.enqueue(other, people("other")...)
-			w.must(q.SyncProjection(w.Context(), "Orders"))
+			assert.Must(w, q.SyncProjection(w.Context(), "Orders"))
 			w.enqueue(q, people("again")...) // Now it is the turn of the other process.
 			briefly("other processes came first")
 		})
@@ -114,7 +115,7 @@ func TestLargeSyncsAreDivided(t *testing.T) {
 			return sheetstest.Fault{}
 		})
 		w.server.ResetStats()
-		w.must(q.ResyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
 		if calls := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; calls != 2 || largest > 1_800_000 || len(w.server.Rows(w.id, "Users")) != 183 {
 			t.Errorf("got %d commits of up to %d bytes, want 2 of up to 1,800,000", calls, largest)
 		}
@@ -138,7 +139,7 @@ func TestRetention(t *testing.T) {
 		}
 		w.enqueue(q, update("t1", "none", "x", 1))
 		w.processAll(q)
-		w.must(q.Discard(w.Context(), "t1"))
+		assert.Must(w, q.Discard(w.Context(), "t1"))
 		time.Sleep(7*24*time.Hour - time.Minute)
 		cleanup(sheets.CleanupOptions{}, sheets.Cleaned{})
 		time.Sleep(time.Minute)
@@ -147,8 +148,8 @@ func TestRetention(t *testing.T) {
 		w.processAll(q)
 		time.Sleep(24 * time.Hour)
 		cleanup(sheets.CleanupOptions{RedactFailedAfter: 24 * time.Hour}, sheets.Cleaned{Redacted: 2})
-		w.must(q.Discard(w.Context(), "t2"))
-		w.must(q.Discard(w.Context(), "t3"))
+		assert.Must(w, q.Discard(w.Context(), "t2"))
+		assert.Must(w, q.Discard(w.Context(), "t3"))
 		time.Sleep(24 * time.Hour)
 		cleanup(sheets.CleanupOptions{MinRetention: 24 * time.Hour}, sheets.Cleaned{Removed: 2})
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // refuseWith refuses the last request of a batch that has all of texts.
@@ -40,7 +41,7 @@ func TestL149ARefusalNamesItsCause(t *testing.T) {
 	} {
 		inLive(t, func(l live) {
 			q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})
-			l.must(q.Initialize(l.Context()))
+			assert.Must(l, q.Initialize(l.Context()))
 			l.enqueue(q, insert("t", "u1", "secret"))
 			l.processAll(q)
 
@@ -52,7 +53,7 @@ func TestL149ARefusalNamesItsCause(t *testing.T) {
 			l.wantFinding("Users: syncs have failed", want)
 
 			l.refusal = nil
-			l.must(q.SyncProjection(l.Context(), "Users"))
+			assert.Must(l, q.SyncProjection(l.Context(), "Users"))
 			l.wantFindings(q)
 		})
 	}
@@ -62,7 +63,7 @@ func TestARefusedTransactionKeepsTheReason(t *testing.T) {
 	t.Parallel()
 	inLive(t, func(l live) {
 		q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}, MaxAttempts: 1})
-		l.must(q.Initialize(l.Context()))
+		assert.Must(l, q.Initialize(l.Context()))
 		l.refusal = refuseWith("The column is typed.", `"secret"`)
 		l.enqueue(q, insert("t", "a", "secret"))
 		l.processAll(q)
@@ -95,7 +96,7 @@ func TestL149APermanentRefusalIsNeverUnknown(t *testing.T) {
 			t.Parallel()
 			inLive(t, func(l live) {
 				q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})
-				l.must(q.Initialize(l.Context()))
+				assert.Must(l, q.Initialize(l.Context()))
 				l.enqueue(q, insert("done", "a", "A"), update("failed", "none", "x", 1))
 				l.processAll(q)
 				l.enqueue(q, people("b")...)
@@ -131,7 +132,7 @@ func TestL149ARefusedRetryStaysUnknown(t *testing.T) {
 	t.Parallel()
 	inLive(t, func(l live) {
 		q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})
-		l.must(q.Initialize(l.Context()))
+		assert.Must(l, q.Initialize(l.Context()))
 		l.beforeWrite(sheetstest.Late, func() { l.refusal = func([]byte) string { return "This document is too large." } })
 		_, err := q.EnqueueTasks(l.Context(), people("a"), sheets.EnqueueOptions{})
 		l.wantError(err, sheets.CodeUnknownOutcome, "too large")

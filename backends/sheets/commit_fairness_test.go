@@ -16,6 +16,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // operation is a public method, called so that it has something to do.
@@ -278,7 +279,7 @@ func TestProvenRefusalsAreNamedAtOnce(t *testing.T) {
 			t.Parallel()
 			one(t, func(w world) {
 				q := w.process(unpaced)
-				w.must(q.Initialize(w.Context()))
+				assert.Must(w, q.Initialize(w.Context()))
 				w.server.ResetStats()
 				start := time.Now()
 				e := w.wantCode(tt.op(w, q), tt.code)
@@ -301,13 +302,13 @@ func TestProvenRefusalsAreNamedAtOnce(t *testing.T) {
 func (w world) grow(cells int64) {
 	w.Helper()
 	service, err := w.server.Service(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	_, err = service.Spreadsheets.BatchUpdate(w.id, &sheetsv4.BatchUpdateSpreadsheetRequest{Requests: []*sheetsv4.Request{{
 		AddSheet: &sheetsv4.AddSheetRequest{Properties: &sheetsv4.SheetProperties{
 			Title: "Large", GridProperties: &sheetsv4.GridProperties{RowCount: cells / 100, ColumnCount: 100},
 		}},
 	}}}).Do()
-	w.must(err)
+	assert.Must(w, err)
 }
 
 // A sweeper does not go on writing to a sheet that somebody has protected.
@@ -344,11 +345,11 @@ func TestAnswersAreFresh(t *testing.T) {
 	one(t, func(w world) {
 		writer, reader := w.start(), w.process()
 		_, err := reader.ReadTaskQueueStatus(w.Context()) // What it knows is old with each write below.
-		w.must(err)
+		assert.Must(w, err)
 		w.enqueue(writer, insert("t1", "u1", "x"))
 		w.server.ResetStats()
 		status, err := reader.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		if reads := w.server.Stats()[sheetstest.OpGet].Calls; status.Waiting != 1 || reads != 1 {
 			t.Errorf("status: got %+v by %d reads, want 1 waiting, by one read", status, reads)
 		}
@@ -358,7 +359,7 @@ func TestAnswersAreFresh(t *testing.T) {
 		}
 		w.enqueue(writer, insert("t3", "u3", "x"))
 		_, err = reader.Resume(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		w.wantColumn(colStatus, "done", "done", "done")
 		for i, want := range []sheets.Verdict{{}, {Status: sheets.StatusPending}, {Status: sheets.StatusDone}} {
 			switch i {
@@ -368,7 +369,7 @@ func TestAnswersAreFresh(t *testing.T) {
 				w.processAll(writer)
 			}
 			r, err := reader.Lookup(w.Context(), "t4")
-			w.must(err)
+			assert.Must(w, err)
 			if r.TransactionID != "t4" || r.Verdict != want {
 				t.Errorf("lookup: got %+v, want %v", r, want)
 			}
@@ -426,6 +427,6 @@ func TestAnOverloadLeavesNoBacklog(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		callers.Wait()
-		w.must(read())
+		assert.Must(w, read())
 	})
 }

@@ -55,7 +55,7 @@ func TestABrokenFenceStopsTheQueueUntilItIsRepaired(t *testing.T) {
 				_, err := other.EnqueueTasks(w.Context(), []sheets.Transaction{insert("t2", "u2", "Bob")}, sheets.EnqueueOptions{})
 				w.wantCode(err, tt.code)
 				before := len(w.queueRows(0))
-				w.must(other.RepairFence(w.Context()))
+				assert.Must(w, other.RepairFence(w.Context()))
 				quiet()
 				w.enqueue(q, insert("t2", "u2", "Bob"))
 				w.processAll(other)
@@ -72,7 +72,7 @@ func TestABrokenFenceStopsTheQueueUntilItIsRepaired(t *testing.T) {
 						t.Errorf("row %d: got %s, want done", i, status)
 					}
 				}
-				w.must(other.Initialize(w.Context())) // It finds everything else in place.
+				assert.Must(w, other.Initialize(w.Context())) // It finds everything else in place.
 			})
 		})
 	}
@@ -108,7 +108,7 @@ func TestATableThatAStaleReadLacksIsNotGone(t *testing.T) {
 	t.Parallel()
 	for first, met := 1, true; met; first++ {
 		one(t, func(w world) {
-			w.must(w.process(func(c *sheets.Config) { c.Tables = nil }).Initialize(w.Context()))
+			assert.Must(w, w.process(func(c *sheets.Config) { c.Tables = nil }).Initialize(w.Context()))
 			reads, commits := 0, 0 // Commits since there was no table.
 			w.server.SetFaults(func(c sheetstest.Call) (f sheetstest.Fault) {
 				if c.Write {
@@ -140,14 +140,14 @@ func TestACopyIsRefusedUntilItIsRepaired(t *testing.T) {
 	each(t, func(w world) {
 		w.enqueue(w.start(), insert("t1", "u1", "Ann"))
 		id, err := w.server.Copy(w.id)
-		w.must(err)
+		assert.Must(w, err)
 		original := w
 		w.id = id
 		quiet()
 		q := w.process()
 		_, err = q.ProcessTaskQueue(w.Context(), sheets.ProcessOptions{})
 		w.wantCode(err, sheets.CodeFenceBroken)
-		w.must(q.RepairFence(w.Context()))
+		assert.Must(w, q.RepairFence(w.Context()))
 		w.processAll(q)
 		w.wantColumn(colStatus, "done")
 		original.wantColumn(colStatus, "pending")
@@ -188,7 +188,7 @@ func TestEditsInsideTheWindowAreDetected(t *testing.T) {
 			w.processAll(q)
 			w.enqueue(q, insert("t4", "u4", "d"))
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
-				w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab(queueTitle)) }))
+				assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab(queueTitle)) }))
 			}})
 			_, _ = q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
 			quiet()
@@ -216,7 +216,7 @@ func TestRowsThatMoveBetweenBatchesAreFound(t *testing.T) {
 		w.enqueue(q, insert("t1", "u1", "a"), insert("t2", "u2", "b"))
 		w.processAll(q)
 		w.enqueue(q, insert("t3", "u3", "c"), insert("t4", "u4", "d"))
-		w.must(q.SyncProjection(w.Context(), "Users")) // A commit that writes no row of the queue.
+		assert.Must(w, q.SyncProjection(w.Context(), "Users")) // A commit that writes no row of the queue.
 		w.edit(func(e *sheetstest.Editor) {
 			e.Tab(queueTitle).DeleteRows(1, 1)
 			e.Tab(queueTitle).Set(4, 20, "a remark")
@@ -254,7 +254,7 @@ func TestL125ADoubleCommitStopsTheQueue(t *testing.T) {
 				if findings, err := b.Examine(w.Context()); err != nil || !strings.Contains(fmt.Sprint(findings), "two racing commits") {
 					w.Errorf("got %v, %v, want the double commit", findings, err)
 				}
-				w.must(b.RepairFence(w.Context()))
+				assert.Must(w, b.RepairFence(w.Context()))
 				w.enqueue(a, update("ta", "a", "Ann", 1), update("tb", "b", "Bea", 1))
 				w.processAll(a)
 				w.wantRows(usersTitle, "a|Ann|2", "b|Bea|2")

@@ -21,6 +21,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -83,7 +84,7 @@ func inLive(t *testing.T, test func(l live)) {
 		defer w.close()
 		n := &network{next: w.server.Client().Transport}
 		service, err := sheetsv4.NewService(t.Context(), option.WithHTTPClient(&http.Client{Transport: n}))
-		w.must(err)
+		assert.Must(w, err)
 		test(live{w, n, service, t.Logf})
 	})
 }
@@ -185,7 +186,7 @@ func TestL147TheGuideStaysWithinTheQuota(t *testing.T) {
 			inLive(t, func(l live) {
 				rows, n := tt.rows, int(3*time.Minute/tt.every)
 				l.fillUsers(rows)
-				l.must(l.guide(func(users tables.Table[User]) {
+				assert.Must(l, l.guide(func(users tables.Table[User]) {
 					l.steadily(n, tt.every, func(i int) error { return signUp(l.Context(), users, address(rows+i), "Ann") })
 					if shown := len(l.server.Rows(l.id, "Users")) - 1 - rows; shown < n*3/4 {
 						l.Errorf("the visible sheet shows %d sign-ups, want all but those of the last 45 seconds", shown)
@@ -222,7 +223,7 @@ func (l live) guides(n int, handle func(instances []tables.Table[User])) {
 		return
 	}
 
-	l.must(l.guide(func(users tables.Table[User]) {
+	assert.Must(l, l.guide(func(users tables.Table[User]) {
 		l.guides(n-1, func(others []tables.Table[User]) { handle(append(others, users)) })
 	}))
 }
@@ -237,7 +238,7 @@ func TestTheGuideFindsAndUpdatesWithinTheQuota(t *testing.T) {
 			inLive(t, func(l live) {
 				n := int(3 * time.Minute / tt.every)
 				l.fillUsers(n)
-				l.must(l.guide(func(users tables.Table[User]) {
+				assert.Must(l, l.guide(func(users tables.Table[User]) {
 					l.steadily(n, tt.every, func(i int) error {
 						return l.within(tt.limit, func(ctx context.Context) error { return rename(ctx, users, i) })
 					})
@@ -255,7 +256,7 @@ func TestL147QueuesShareAPacer(t *testing.T) {
 		var both []tables.Table[User]
 		for _, id := range []string{l.id, l.server.Create("other")} {
 			q := l.open(id, config)
-			l.must(q.Initialize(l.Context()))
+			assert.Must(l, q.Initialize(l.Context()))
 			defer l.background(func(ctx context.Context) { _ = q.Run(ctx, nil) })()
 			both = append(both, tables.Of[User](tables.NewDB(q)))
 		}
@@ -297,11 +298,11 @@ func TestL147AFailingSyncStopsNoWriter(t *testing.T) {
 func testFailingSync(t *testing.T, kind sheetstest.Kind, reason string) {
 	inLive(t, func(l live) {
 		l.fillUsers(2)
-		l.must(l.guide(func(users tables.Table[User]) {
+		assert.Must(l, l.guide(func(users tables.Table[User]) {
 			l.failIf(kind, l.deletesRowsOf("Users"))
 			user, err := users.Find(l.Context(), address(0))
-			l.must(err)
-			l.must(users.Delete(l.Context(), user))
+			assert.Must(l, err)
+			assert.Must(l, users.Delete(l.Context(), user))
 
 			l.steadily(120, time.Second, func(i int) error { return signUp(l.Context(), users, address(2+i), "Ann") })
 			l.wantFinding("Users: syncs have failed since", reason)
@@ -322,13 +323,13 @@ func TestAFailingCleanupStopsNoWriter(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	inLive(t, func(l live) {
-		l.must(l.guide(func(users tables.Table[User]) { l.must(signUp(l.Context(), users, "old@example.com", "Ann")) }))
+		assert.Must(l, l.guide(func(users tables.Table[User]) { assert.Must(l, signUp(l.Context(), users, "old@example.com", "Ann")) }))
 		time.Sleep(8 * 24 * time.Hour)
 
 		var failed atomic.Int32
 		deletes := l.deletesRowsOf(queueTitle)
 		l.failIf(sheetstest.Internal, func(c sheetstest.Call) bool { return deletes(c) && failed.Add(1) > 0 })
-		l.must(serve(l.Context(), l.service, l.id, func(users tables.Table[User]) error {
+		assert.Must(l, serve(l.Context(), l.service, l.id, func(users tables.Table[User]) error {
 			time.Sleep(20 * time.Second)
 			l.steadily(120, time.Second, func(i int) error { return signUp(l.Context(), users, address(i), "Ann") })
 			return nil
@@ -344,7 +345,7 @@ func TestASlowServiceStarvesNeitherCallersNorSyncs(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	inLive(t, func(l live) {
-		l.must(l.guide(func(users tables.Table[User]) {
+		assert.Must(l, l.guide(func(users tables.Table[User]) {
 			l.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 4 * time.Second} })
 			l.steadily(100, 3*time.Second, func(i int) error {
 				return l.within(2*time.Minute, func(ctx context.Context) error { return users.Insert(ctx, &User{Email: address(i)}) })
@@ -367,7 +368,7 @@ func TestImportingEditsLeavesMostTurnsToCallers(t *testing.T) {
 		table := tables.Schema[User]()
 		table.Edits = sheets.ImportEdits
 		q := l.open(l.id, sheets.Config{Tables: []sheets.Table{table}, Sync: sheets.SyncSweeper})
-		l.must(q.Initialize(l.Context()))
+		assert.Must(l, q.Initialize(l.Context()))
 		if *sheetRows == 0 { // As long as the reads of a large table would take.
 			l.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
 				if c.Write && bytes.Contains(c.Body, []byte("syncLog:")) {
@@ -406,7 +407,7 @@ func TestEnqueueOnlyAndProcessOnly(t *testing.T) {
 			}
 
 			q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})
-			l.must(q.Initialize(l.Context()))
+			assert.Must(l, q.Initialize(l.Context()))
 			l.shown(q, people("warm")...)
 			var txs []sheets.Transaction
 			for i := range n {

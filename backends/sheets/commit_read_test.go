@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // slowReads makes every read take a second.
@@ -105,7 +106,7 @@ func TestNobodySharesAReadFromBeforeItsOwnWrite(t *testing.T) {
 		var before sync.WaitGroup
 		before.Go(func() { _, _ = q.ReadTaskQueueStatus(w.Context()) })
 		synctest.Wait()
-		w.must(q.Reset(w.Context(), "t1"))
+		assert.Must(w, q.Reset(w.Context(), "t1"))
 		status := w.status(q)
 		if status.State != sheets.StatePending {
 			t.Errorf("after a reset: got %s, want %s", status.State, sheets.StatePending)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Nothing can keep people from moving rows of internal sheets between the read and the write of a
@@ -48,7 +49,7 @@ func simulateWindow(rt *rapid.T) {
 		w.processAll(w.process())
 	}
 	status, err := w.process().ReadTaskQueueStatus(context.Background())
-	w.must(err)
+	assert.Must(w, err)
 	table := w.server.Rows(w.id, usersTitle)
 	for _, id := range acked {
 		at := slices.Index(w.queueRows(colTransaction), id)
@@ -106,10 +107,10 @@ func simulatePeople(rt *rapid.T) {
 			disturbed = true
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { w.editShown(rt, 100+i) }})
 		}
-		w.must(q.SyncProjection(context.Background(), "Users"))
+		assert.Must(w, q.SyncProjection(context.Background(), "Users"))
 		w.server.SetFaults(nil)
 	}
-	w.must(q.ResyncProjection(context.Background(), "Users"))
+	assert.Must(w, q.ResyncProjection(context.Background(), "Users"))
 	rows := w.server.Rows(w.id, "Users")
 	if got, want := tableOf(rows), tableOf(w.server.Rows(w.id, usersTitle)); got != want {
 		rt.Errorf("the visible sheet shows %s, the table has %s", got, want)
@@ -132,7 +133,7 @@ func (w world) editShown(rt *rapid.T, n int) (added int) {
 	rows := w.server.Rows(w.id, "Users")
 	at := rapid.IntRange(1, len(rows)).Draw(rt, "row")
 	what := rapid.SampledFrom([]string{"own row", "note", "swap", "remove"}).Draw(rt, "edit")
-	w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+	assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) {
 		tab := e.Tab("Users")
 		keyed := at < len(rows) && len(rows[at]) > 0 && rows[at][0] != nil
 		switch {
@@ -162,7 +163,7 @@ func (w world) moveRows(rt *rapid.T) {
 	}
 	at := rapid.IntRange(1, last-1).Draw(rt, "row")
 	remove := rapid.Bool().Draw(rt, "remove") && title == queueTitle // To delete a row of a table is a valid edit, which nothing need notice.
-	w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+	assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) {
 		if remove {
 			e.Tab(title).DeleteRows(at, 1)
 		} else {

@@ -44,15 +44,15 @@ func (r rewriting) RoundTrip(request *http.Request) (*http.Response, error) {
 // replaceInResponses makes the responses to writes show another value in place of one.
 func (l live) replaceInResponses(written, shown any) {
 	from, err := json.Marshal(written)
-	l.must(err)
+	assert.Must(l, err)
 	to, err := json.Marshal(shown)
-	l.must(err)
+	assert.Must(l, err)
 	l.next = rewriting{l.next, func(body []byte) []byte { return bytes.ReplaceAll(body, from, to) }}
 }
 
 func (l live) startUsers() *sheets.Queue {
 	q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})
-	l.must(q.Initialize(l.Context()))
+	assert.Must(l, q.Initialize(l.Context()))
 	return q
 }
 
@@ -105,7 +105,7 @@ func TestAStaleResponseIsNoDoubleCommit(t *testing.T) {
 		var previous json.RawMessage
 		l.next = rewriting{l.next, func(body []byte) []byte {
 			var response struct{ UpdatedSpreadsheet json.RawMessage }
-			l.must(json.Unmarshal(body, &response))
+			assert.Must(l, json.Unmarshal(body, &response))
 			if previous != nil {
 				body = bytes.Replace(body, response.UpdatedSpreadsheet, previous, 1)
 			}
@@ -115,7 +115,7 @@ func TestAStaleResponseIsNoDoubleCommit(t *testing.T) {
 
 		for _, tx := range people("a", "b") {
 			out, err := q.Submit(l.Context(), tx)
-			l.must(err)
+			assert.Must(l, err)
 			assert.Equal(l, out.Result.Verdict.Status, sheets.StatusDone)
 		}
 		l.wantRows(usersTitle, "a|A|1", "b|B|1")

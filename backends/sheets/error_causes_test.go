@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestSetupMistakesAreNamedAtOnce(t *testing.T) {
@@ -65,7 +66,7 @@ func TestRevokedKeysAreNotRetried(t *testing.T) {
 			for _, cause := range []error{&oauth2.RetrieveError{Response: response}, &auth.Error{Response: response}} {
 				client := &http.Client{Transport: &oauth2.Transport{Source: failingTokens{cause}, Base: w.server.Client().Transport}}
 				service, err := sheetsv4.NewService(w.Context(), option.WithHTTPClient(client))
-				w.must(err)
+				assert.Must(w, err)
 				w.wantCode(sheets.Open(service, w.id, sheets.Config{}).Initialize(w.Context()), code)
 			}
 		}
@@ -80,6 +81,6 @@ func TestMissingCertificatesAreNamed(t *testing.T) {
 	web.StartTLS()
 	defer web.Close()
 	service, err := sheetsv4.NewService(t.Context(), option.WithEndpoint(web.URL), option.WithHTTPClient(&http.Client{Transport: &http.Transport{}}))
-	w.must(err)
+	assert.Must(w, err)
 	w.wantError(sheets.Open(service, w.id, sheets.Config{}).Initialize(t.Context()), sheets.CodeConfiguration, "CA certificates")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // job is an operation that has something to do whenever it is called.
@@ -37,7 +38,7 @@ func (w world) denied(jobs ...job) {
 			err := j.call(w, q, nth)
 			w.server.SetFaults(nil)
 			if nth == 0 {
-				w.must(err)
+				assert.Must(w, err)
 				all = sent - j.without
 				continue
 			}
@@ -150,7 +151,7 @@ func TestRepairsSayWhatWasDenied(t *testing.T) {
 			job{name: "Cleanup", prepare: func(w *world, n int) { // One transaction to remove, and one to redact.
 				none++
 				failed(w, 1000+none)
-				w.must(helper.Discard(w.Context(), fmt.Sprint("f", 1000+none)))
+				assert.Must(w, helper.Discard(w.Context(), fmt.Sprint("f", 1000+none)))
 				time.Sleep(50 * time.Hour)
 				none++
 				failed(w, 1000+none)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // FuzzValues submits one row with the given values. It must be refused, or come back as it was.
@@ -36,7 +37,7 @@ func FuzzValues(f *testing.F) {
 				t.Fatalf("verdict: got %+v, want done", v)
 			}
 			rows, err := q.ReadCanonical(w.Context(), "Users")
-			w.must(err)
+			assert.Must(w, err)
 			var want any = name
 			if name == "" {
 				want = nil // Blank and "" are one value.
@@ -65,11 +66,11 @@ func FuzzTitles(f *testing.F) {
 			}
 			tx := sheets.Transaction{ID: "t", Tasks: []sheets.Task{sheets.Insert("i", name, "id", sheets.Row{"id": "k", "_version": 1})}}
 			receipts, err := q.EnqueueTasks(w.Context(), []sheets.Transaction{tx}, sheets.EnqueueOptions{Process: true})
-			w.must(err)
+			assert.Must(w, err)
 			if v := receipts[0].Verdict; v.Status != sheets.StatusDone {
 				t.Errorf("%q: got %+v, want done", name, v)
 			}
-			w.must(q.SyncProjection(w.Context(), name))
+			assert.Must(w, q.SyncProjection(w.Context(), name))
 		})
 	})
 }

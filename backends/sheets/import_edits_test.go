@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // editable returns a queue that imports edits, with the synced rows a, b and c.
@@ -26,7 +27,7 @@ func (w world) editable(policy sheets.EditPolicy) *sheets.Queue {
 			return nil
 		}
 	})
-	w.must(q.Initialize(w.Context()))
+	assert.Must(w, q.Initialize(w.Context()))
 	w.shown(q, people("a", "b", "c")...)
 	return q
 }
@@ -147,7 +148,7 @@ func TestImportOfEdits(t *testing.T) {
 				tt.do(w, q)
 				for range 2 {
 					w.server.ResetStats()
-					w.must(q.SyncProjection(w.Context(), "Users"))
+					assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 					w.wantRows(usersTitle, strings.Fields(tt.table)...)
 					w.wantNotes("Users", tt.notes)
 				}
@@ -176,7 +177,7 @@ func TestRunImportsEditsButNotDeletions(t *testing.T) {
 		w.wantRows(usersTitle, "a|Ann|2", "b|B|1", "c|C|1")
 		w.wantNotes("Users", "Restored: rows cannot be deleted in this sheet.")
 		w.wantFindings(q, "Users: row 4: an edit was rejected: read the row's _sync_note, then edit again or clear the note")
-		w.must(w.process(func(c *sheets.Config) { c.Tables[0].Edits = sheets.OverwriteEdits }).Initialize(w.Context()))
+		assert.Must(w, w.process(func(c *sheets.Config) { c.Tables[0].Edits = sheets.OverwriteEdits }).Initialize(w.Context()))
 		w.typeRow(2, 1, "Bob")
 		time.Sleep(2 * time.Minute)
 		w.wantRows(usersTitle, "a|Ann|2", "b|B|1", "c|C|1")
@@ -193,12 +194,12 @@ func TestEditsOfAnAdoptedSheetKeepItsTypes(t *testing.T) {
 			}
 		})
 		q := w.process(func(c *sheets.Config) { c.Tables[1].Edits = sheets.ImportEdits })
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.edit(func(e *sheetstest.Editor) {
 			e.Tab("Orders").Set(1, 1, "five")
 			e.Tab("Orders").Set(2, 1, 6.5)
 		})
-		w.must(q.SyncProjection(w.Context(), "Orders"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Orders"))
 		w.wantRows(w.canonical("Orders"), "1|5|1", "2|6.5|2")
 		w.wantNotes("Orders", "Not saved: total must be a number. You entered: total = five")
 	})

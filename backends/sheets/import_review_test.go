@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type tabEditor = *sheetstest.TabEditor
@@ -127,7 +128,7 @@ func TestEditsAreNeitherLostNorInvented(t *testing.T) {
 		}, renamed, []string{"You entered: name = typed"}},
 		{"cleared while a release adds a column", func(w world, _ queue) {
 			w.typeRow(1, 2, "")
-			w.must(w.process(withCity(sheets.ImportEditsAndDeletes), withPhone).Initialize(w.Context()))
+			assert.Must(w, w.process(withCity(sheets.ImportEditsAndDeletes), withPhone).Initialize(w.Context()))
 		}, same, []string{"You entered: city = (blank)"}},
 		{"deletion after cleanup", func(w world, q queue) {
 			time.Sleep(8 * 24 * time.Hour)
@@ -141,7 +142,7 @@ func TestEditsAreNeitherLostNorInvented(t *testing.T) {
 			apply(w, q, people("d")...)
 			time.Sleep(8 * 24 * time.Hour)
 			_, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
-			w.must(err)
+			assert.Must(w, err)
 			w.deleteRow(3)
 		}, same + " d|D||1", []string{"c|C|Oslo|1|Restored", "d|D||1||"}},
 		{"merged and split cells", func(w world, q queue) {
@@ -177,7 +178,7 @@ func TestEditsAreNeitherLostNorInvented(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			each(t, func(w world) {
 				q := w.process(withCity(sheets.ImportEditsAndDeletes))
-				w.must(q.Initialize(w.Context()))
+				assert.Must(w, q.Initialize(w.Context()))
 				w.edit(func(e *sheetstest.Editor) {
 					for i, key := range []string{"a", "b", "c"} {
 						e.Tab("Users").SetRow(1+i, 0, key, strings.ToUpper(key), "Oslo")
@@ -187,7 +188,7 @@ func TestEditsAreNeitherLostNorInvented(t *testing.T) {
 				tt.do(w, q)
 				for range 2 {
 					w.server.ResetStats()
-					w.must(q.SyncProjection(w.Context(), "Users"))
+					assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 					w.wantRows(usersTitle, strings.Fields(tt.table)...)
 					w.wantInSheet(tt.sheet...)
 				}
@@ -225,7 +226,7 @@ func TestTypingDuringAdoptionLeavesANote(t *testing.T) {
 			w.edit(func(e *sheetstest.Editor) { e.Tab("Staff").Set(1, 1, "Anne") })
 		}})
 		staff := sheets.Table{Name: "Staff", Key: "id", Columns: []string{"id", "name"}, Edits: sheets.ImportEdits}
-		w.must(w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{staff} }).Initialize(w.Context()))
+		assert.Must(w, w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{staff} }).Initialize(w.Context()))
 		w.wantNotes("Staff", "Not saved: the table has another version of this row. You entered: name = Anne")
 	})
 }
@@ -253,7 +254,7 @@ func TestFormattedNumbersKeepTheirMeaning(t *testing.T) {
 			c.Tables[0] = sheets.Table{Name: "Users", Key: "id", Columns: []string{"id", "name", "due"}, Edits: sheets.ImportEdits}
 			c.Tables[0].Types = map[string]string{"id": "string", "name": "string", "due": "time,optional"}
 		})
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		enter(2, "b", 46085, "yyyy-mm-dd", nil, "")
 		enter(3, "c", 7, "", 2026, "")
 		enter(4, 2134, "x", "", nil, "")
@@ -293,7 +294,7 @@ func TestEditsAreSavedBesideABusyProcess(t *testing.T) {
 			for i := range 12 {
 				time.Sleep(time.Duration(i%3*65) * time.Second) // After two minutes the busy process has forgotten this one.
 				w.typeRow(1, 1, fmt.Sprint(i))
-				w.must(q.SyncProjection(w.Context(), "Users"))
+				assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 				if got, want := line(w.server.Rows(w.id, usersTitle)[1]), fmt.Sprintf("a|%d|%d", i, i+2); got != want {
 					w.Fatalf("got %s, want %s", got, want)
 				}
@@ -311,7 +312,7 @@ func TestCallsOfASyncThatImports(t *testing.T) {
 		w.typeRow(1, 1, "Ann")
 		for _, want := range [][2]int{{5, 3}, {3, 0}} {
 			w.server.ResetStats()
-			w.must(q.SyncProjection(w.Context(), "Users"))
+			assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 			if stats := w.server.Stats(); [2]int{stats[sheetstest.OpGet].Calls, stats[sheetstest.OpBatchUpdate].Calls} != want {
 				t.Errorf("got %+v, want %v reads and writes", stats, want)
 			}
@@ -337,7 +338,7 @@ func TestALargeWriteIsVerifiedByARead(t *testing.T) {
 		}
 		w.beforeWrite(sheetstest.None, swap)
 		w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Before: swap})
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		if got := w.queueRows(colTransaction); len(got) != 3+40+1 {
 			t.Errorf("got the transactions %q, want none imported", got)
 		}

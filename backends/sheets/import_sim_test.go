@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // People edit, move, undo and return to old copies between any two requests, while the program writes
@@ -48,7 +49,7 @@ func simulateOffice(rt *rapid.T) {
 	}
 	defer o.close()
 	q := o.process(withCity(sheets.ImportEditsAndDeletes))
-	o.must(q.Initialize(o.Context()))
+	assert.Must(o, q.Initialize(o.Context()))
 	o.shown(q, o.insert(), o.insert(), o.insert())
 	o.typeRow(0, 6, "memo")
 	o.editUsers(func(tab tabEditor) { tab.InsertRows(4, 5) })
@@ -120,7 +121,7 @@ func (o *office) program(q *sheets.Queue) {
 	if o.draw(5) == 4 {
 		time.Sleep(8 * 24 * time.Hour)
 		_, err := q.Cleanup(o.Context(), sheets.CleanupOptions{})
-		o.must(err)
+		assert.Must(o, err)
 	}
 }
 
@@ -184,12 +185,12 @@ func (o *office) act() {
 	case action == "return" && o.copied != nil:
 		rows, o.copied, o.undo, o.owed = o.copied, nil, nil, ""
 		clear(o.blanked)
-		o.must(o.server.Edit(o.id, func(e *sheetstest.Editor) {
+		assert.Must(o, o.server.Edit(o.id, func(e *sheetstest.Editor) {
 			e.Tab("Users").Delete()
 			e.AddTab("Users")
 		}))
 	}
-	o.must(o.server.Edit(o.id, func(e *sheetstest.Editor) {
+	assert.Must(o, o.server.Edit(o.id, func(e *sheetstest.Editor) {
 		if action != "return" && len(rows) < height {
 			e.Tab("Users").DeleteRows(at, 1)
 		} else if len(rows) > height {

@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func withOwnCheck(c *sheets.Config) {
@@ -19,7 +20,7 @@ var importers = map[string]func(w world, declare func(*sheets.Config)) *sheets.Q
 	"own check": func(w world, declare func(*sheets.Config)) *sheets.Queue { return w.process(declare, withOwnCheck) },
 	"as sheetsq": func(w world, _ func(*sheets.Config)) *sheets.Queue {
 		stored, err := w.process().Tables(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		return w.process(func(c *sheets.Config) { c.Tables = stored })
 	},
 }
@@ -45,7 +46,7 @@ func TestEditsAreCheckedAgainstDeclaredTypes(t *testing.T) {
 		for name, importer := range importers {
 			subtest(t, fmt.Sprint(tt.kind, " ", tt.invalid, "/", name), one, func(w world) {
 				w.userSheet(valueHeader, []any{"a", tt.valid})
-				w.must(w.process(withValue(tt.kind)).Initialize(w.Context()))
+				assert.Must(w, w.process(withValue(tt.kind)).Initialize(w.Context()))
 				q := importer(w, withValue(tt.kind))
 				first, second := line([]any{"a", tt.valid, 1}), line([]any{"b", tt.valid, 1})
 
@@ -68,7 +69,7 @@ func TestTheKeyOfANewRowIsCheckedAgainstItsType(t *testing.T) {
 	one(t, func(w world) {
 		w.userSheet(valueHeader, []any{1, 1})
 		q := w.process(withValue("int"), withOwnCheck, func(c *sheets.Config) { c.Tables[0].Types["id"] = "int" })
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 
 		w.typeRow(2, 0, "two", 2)
 		w.shown(q)
@@ -82,11 +83,11 @@ func TestNoEditMakesFindFail(t *testing.T) {
 	one(t, func(w world) {
 		w.itemSheet([]any{"sku", "name", "count"}, []any{"a", "A", 1})
 		q := w.process(withItems, withOwnCheck, func(c *sheets.Config) { c.Tables[0].Edits = sheets.ImportEdits })
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 
 		for _, cell := range []any{"two", 2.5, ""} {
 			w.edit(func(e *sheetstest.Editor) { e.Tab("Items").Set(1, 2, cell) })
-			w.must(q.SyncProjection(w.Context(), "Items"))
+			assert.Must(w, q.SyncProjection(w.Context(), "Items"))
 			item, err := tables.Of[Item](tables.NewDB(q)).Find(w.Context(), "a")
 			if err != nil || item.Count != 1 {
 				w.Fatalf("after %#v: got %v, %v, want a count of 1", cell, item, err)
@@ -107,7 +108,7 @@ func TestHarmlessBlanksAreImported(t *testing.T) {
 	} {
 		subtest(t, name, one, func(w world) {
 			w.userSheet(valueHeader, []any{"a", 1})
-			w.must(w.process(withValue(tt.kind)).Initialize(w.Context()))
+			assert.Must(w, w.process(withValue(tt.kind)).Initialize(w.Context()))
 			q := w.process(withValue(tt.kind), withOwnCheck, func(c *sheets.Config) {
 				if tt.retired {
 					c.Tables[0].Columns = []string{"id"}
@@ -136,13 +137,13 @@ func TestValuesOfAnotherTypeAreFoundAndCanBeCorrected(t *testing.T) {
 		w.userSheet([]any{"id", "value", "name"}, []any{"a", 1}, []any{"b", 1})
 		withName := func(c *sheets.Config) { c.Tables[0].Columns = []string{"id", "value", "name"} }
 		unchecked := w.process(withValue("string"), withName, withOwnCheck)
-		w.must(unchecked.Initialize(w.Context()))
+		assert.Must(w, unchecked.Initialize(w.Context()))
 		w.typeRow(1, 1, "two")
 		w.typeRow(2, 1, "")
 		w.shown(unchecked)
 
 		q := w.process(withValue("int"), withName, withOwnCheck)
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.typeRow(1, 2, "Ann")
 		w.typeRow(2, 2, "Bob")
 		w.shown(q)
@@ -165,7 +166,7 @@ func TestAProgramsOwnCheckWordsTheNote(t *testing.T) {
 		q := w.process(withValue("int"), func(c *sheets.Config) {
 			c.Tables[0].CheckEdit = func(sheets.Row) error { return errors.New("ask Sales") }
 		})
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 
 		w.typeRow(1, 0, "a", "two")
 		w.shown(q)
@@ -199,7 +200,7 @@ func TestATimeWithAPointIsNoNumber(t *testing.T) {
 		subtest(t, fmt.Sprint("edit of ", rows), one, func(w world) {
 			w.userSheet(valueHeader, []any{"k1", 0.5})
 			q := w.process(withValue("float64"))
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 
 			w.typePointedTimes(rows)
 			w.shown(q)
@@ -212,7 +213,7 @@ func TestATimeWithAPointIsNoNumber(t *testing.T) {
 		w.userSheet(valueHeader)
 		w.typePointedTimes(2)
 		keyOnly := func(c *sheets.Config) { c.Tables = []sheets.Table{{Name: "Users", Key: "id", Columns: []string{"id"}}} }
-		w.must(w.process(keyOnly).Initialize(w.Context()))
+		assert.Must(w, w.process(keyOnly).Initialize(w.Context()))
 		w.wantError(w.process(withValue("float64,optional")).Initialize(w.Context()), sheets.CodeSchemaDrift, dottedProblem)
 	})
 }
@@ -222,7 +223,7 @@ func TestTimesWithAPointThatATableHasAreFound(t *testing.T) {
 	one(t, func(w world) {
 		w.userSheet(valueHeader, []any{"k1", twelveFifty}, []any{"k2", twelveFifty})
 		q := w.process(withValue("float64"))
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.typePointedTimes(2)
 
 		w.shown(q)

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // fillWeek writes n finished transactions into the queue. The first six hours of that week have expired,
@@ -46,17 +47,17 @@ func TestL147ACleanupStopsNoWriter(t *testing.T) {
 			t.Parallel()
 			inLive(t, func(l live) {
 				rows, n := max(*sheetRows, 1000), int(3*time.Minute/every)
-				l.must(l.guide(func(tables.Table[User]) {}))
+				assert.Must(l, l.guide(func(tables.Table[User]) {}))
 				expired := l.fillWeek(rows)
 				quiet()
 				_, err := l.process().Submit(l.Context(), sheets.Transaction{ID: "first", Tasks: []sheets.Task{
 					sheets.Insert("first", "Users", "email", sheets.Row{"email": "first", "_version": 1}),
 				}})
-				l.must(err)
+				assert.Must(l, err)
 				quiet()
 				l.pageScale = int64(70_000 / rows)
 
-				l.must(serve(l.Context(), l.service, l.id, func(users tables.Table[User]) error {
+				assert.Must(l, serve(l.Context(), l.service, l.id, func(users tables.Table[User]) error {
 					time.Sleep(20 * time.Second)
 					l.steadily(n, every, func(i int) error { return signUp(l.Context(), users, address(i), "Ann") })
 					return nil
@@ -136,7 +137,7 @@ func TestL147ALongReadOfTheQueueLengthensNoPause(t *testing.T) {
 		ctx, cancel := context.WithTimeout(w.Context(), 5*time.Second)
 		defer cancel()
 		_, err := q.Submit(ctx, insert("t", "c", "C"))
-		w.must(err)
+		assert.Must(w, err)
 	})
 }
 

@@ -120,7 +120,7 @@ func TestEveryLostAnswerIsFoundAgain(t *testing.T) {
 						return sheetstest.Fault{}
 					})
 					out, err := q.Submit(w.Context(), insert("t1", "u1", "Ann"))
-					w.must(err)
+					assert.Must(w, err)
 					if times == 1 && out.Status != projected.Projected || times > 1 && out.Result.Verdict.Status == sheets.StatusFailed {
 						w.Errorf("got %v %+v (%v), want projected and done, or committed after six faults", out.Status, out.Result, out.Err)
 					}
@@ -301,7 +301,7 @@ func TestEditedRowsAreQuarantined(t *testing.T) {
 			assert.Equal(w, w.queueRows(colCode)[0], tt.want)
 			w.wantRows(usersTitle, "u2|Bob|1")
 			out, err := q.Submit(w.Context(), insert("t3", "u3", "Cy"))
-			w.must(err)
+			assert.Must(w, err)
 			if out.Status != projected.Projected {
 				w.Errorf("the next transaction: got %v (%v), want projected", out.Status, out.Err)
 			}

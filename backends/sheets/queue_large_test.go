@@ -47,7 +47,7 @@ func TestWarmPassesReadTheSameWhateverIsDone(t *testing.T) {
 			submit := func(i int) {
 				id := fmt.Sprint("new", i)
 				_, err := q.EnqueueTasks(w.Context(), []sheets.Transaction{insert(id, id, "x")}, sheets.EnqueueOptions{})
-				w.must(err)
+				assert.Must(w, err)
 				quiet()
 				w.processAll(q)
 				quiet()
@@ -93,7 +93,7 @@ func TestSubmitsCostTheSameWhateverTheTableHolds(t *testing.T) {
 				tx := insert(id, id, "y")
 				tx.Tasks = append(tx.Tasks, update(id+"u", old, "y", 1).Tasks[0], remove(id+"d", fmt.Sprintf("old%05d", 99-i), "x", 1).Tasks[0])
 				out, err := processes[i%2].Submit(w.Context(), tx)
-				w.must(err)
+				assert.Must(w, err)
 				if out.Result.Verdict.Status != sheets.StatusDone {
 					t.Fatalf("%s: got %v, want done", id, out.Result.Verdict)
 				}
@@ -126,7 +126,7 @@ func TestCleanupKeepsToTheRequestLimit(t *testing.T) {
 		})
 		w.server.ResetStats()
 		cleaned, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
-		w.must(err)
+		assert.Must(w, err)
 		if commits := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; cleaned.Removed != n/2 || commits != 2 {
 			t.Errorf("got %+v in %d commits, want %d removed in 2", cleaned, commits, n/2)
 		}
@@ -231,7 +231,7 @@ func TestNewProcessesReadWhatTheyNeed(t *testing.T) {
 			for _, op := range operations {
 				other := w.process()
 				w.server.ResetStats()
-				w.must(op.call(w, other))
+				assert.Must(w, op.call(w, other))
 				bytes := int64(0)
 				for _, stat := range w.server.Stats() {
 					bytes += stat.Received

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Between the two pages another process commits, which does no harm, and then moves all rows, which does.
@@ -72,7 +73,7 @@ func TestCleanupKeepsFailuresUntilTheyAreHandled(t *testing.T) {
 			if s, err := q.ReadTaskQueueStatus(w.Context()); err != nil || s.State != sheets.StateFailed || s.Holes > 0 {
 				t.Errorf("got %+v, %v, want the failure", s, err)
 			}
-			w.must(q.Discard(w.Context(), "failed"))
+			assert.Must(w, q.Discard(w.Context(), "failed"))
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestAZeroReceiptWaitsForNothing(t *testing.T) {
@@ -30,8 +31,8 @@ func TestADiscardedTransactionIsNoFailureAnyMore(t *testing.T) {
 		q := w.start()
 		w.enqueue(q, update("t1", "u1", "x", 1))
 		w.processAll(q)
-		w.must(q.Discard(w.Context(), "t1"))
-		w.must(q.Discard(w.Context(), "t1")) // Once more, as after a lost response.
+		assert.Must(w, q.Discard(w.Context(), "t1"))
+		assert.Must(w, q.Discard(w.Context(), "t1")) // Once more, as after a lost response.
 		w.wantColumn(colCode, "discarded")
 		w.wantColumn(colMessage, "failed before: conflict")
 		status := w.status(w.process())
@@ -91,9 +92,9 @@ func TestInitializeHidesAndProtects(t *testing.T) {
 		w.server.SetFaults(nil)
 		state := func() (hidden, protected int) {
 			service, err := w.server.Service(w.Context())
-			w.must(err)
+			assert.Must(w, err)
 			book, err := service.Spreadsheets.Get(w.id).Do()
-			w.must(err)
+			assert.Must(w, err)
 			for _, tab := range book.Sheets {
 				if tab.Properties.Hidden {
 					hidden++
@@ -109,7 +110,7 @@ func TestInitializeHidesAndProtects(t *testing.T) {
 		}
 		w.unhide()
 		for range 2 {
-			w.must(q.Initialize(w.Context()))
+			assert.Must(w, q.Initialize(w.Context()))
 			if hidden, protected := state(); hidden != 5 || protected != 5 {
 				t.Errorf("after Initialize: got %d hidden and %d protected, want 5 of each", hidden, protected)
 			}
@@ -121,14 +122,14 @@ func TestInitializeHidesAndProtects(t *testing.T) {
 func (w world) unhide() {
 	w.Helper()
 	service, err := w.server.Service(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	for _, tab := range w.server.Tabs(w.id) {
 		_, err = service.Spreadsheets.BatchUpdate(w.id, &sheetsv4.BatchUpdateSpreadsheetRequest{Requests: []*sheetsv4.Request{{
 			UpdateSheetProperties: &sheetsv4.UpdateSheetPropertiesRequest{
 				Properties: &sheetsv4.SheetProperties{SheetId: tab.SheetId}, Fields: "hidden",
 			},
 		}}}).Do()
-		w.must(err)
+		assert.Must(w, err)
 	}
 }
 
@@ -141,7 +142,7 @@ func TestFormulaErrorsAreRead(t *testing.T) {
 		w.processAll(q)
 		w.edit(func(e *sheetstest.Editor) { e.Tab(usersTitle).Set(1, 1, sheetstest.Formula("=A0")) })
 		rows, err := q.ReadCanonical(w.Context(), "Users")
-		w.must(err)
+		assert.Must(w, err)
 		if text, ok := rows[0]["name"].(string); !ok || !strings.HasPrefix(text, "#") {
 			t.Errorf("got %#v, want the text of the error", rows[0]["name"])
 		}
@@ -268,7 +269,7 @@ func TestNotWrittenWithoutATurn(t *testing.T) {
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
 			if c.Write && calls == 0 {
 				calls++
-				other.Go(func() { w.must(q.Initialize(w.Context())) }) // It takes the turn after the commit.
+				other.Go(func() { assert.Must(w, q.Initialize(w.Context())) }) // It takes the turn after the commit.
 				return sheetstest.Fault{Delay: time.Second}
 			} else if calls == 1 {
 				cancel()

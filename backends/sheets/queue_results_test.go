@@ -26,11 +26,11 @@ func TestSnapshotsAndWhatIsPending(t *testing.T) {
 		want := func(settled int64, pending string) {
 			w.Helper()
 			s, err := q.ReadSnapshot(w.Context(), "Users")
-			w.must(err)
+			assert.Must(w, err)
 			got := fmt.Sprint(s.Sheet == usersTitle, s.Numbers, len(s.Rows), s.Rows[2]["name"], s.Settled)
 			assert.Equal(w, got, fmt.Sprint(true, []int{2, 4, 5}, 3, "C", settled))
 			tasks, err := q.ReadPending(w.Context(), "Users")
-			w.must(err)
+			assert.Must(w, err)
 			text := ""
 			for _, task := range tasks {
 				text += fmt.Sprint(task.TransactionID, " ", task.Operation, " ", task.Key, " ", task.Row["name"], "; ")
@@ -62,7 +62,7 @@ func TestStatusCountsEverything(t *testing.T) {
 		}
 		w.enqueue(q, txs...)
 		w.processAll(q)
-		w.must(q.Discard(w.Context(), "f0"))
+		assert.Must(w, q.Discard(w.Context(), "f0"))
 		w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).DeleteRows(1, 1) })
 		w.enqueue(q, people("c")...)
 		time.Sleep(time.Minute)
@@ -116,7 +116,7 @@ func TestResetSaysWhyNot(t *testing.T) {
 				}
 			}
 		}
-		w.must(q.Reset(w.Context(), "fine"))
+		assert.Must(w, q.Reset(w.Context(), "fine"))
 		w.wantColumn(colAttempts, "1", "1", "1", "1", "0", "0")
 	})
 }
@@ -138,7 +138,7 @@ func TestWaiting(t *testing.T) {
 			return sheetstest.Fault{}
 		})
 		out, err := q.Submit(w.Context(), insert("t1", "u1", "Ann"))
-		w.must(err)
+		assert.Must(w, err)
 		if out.Status != projected.Committed || out.Err == nil || out.Result.Verdict.Status != sheets.StatusPending {
 			t.Errorf("got %+v, want it to be committed", out)
 		}
@@ -170,7 +170,7 @@ func TestWaiting(t *testing.T) {
 		w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).DeleteRows(2, 1) })
 		quiet()
 		r, err := w.process().Lookup(w.Context(), "t2")
-		w.must(err)
+		assert.Must(w, err)
 		if v, err := r.Wait(w.Context()); err != nil || v != (sheets.Verdict{}) {
 			t.Errorf("a transaction that is gone: got %v, %v, want no verdict", v, err)
 		}
@@ -265,7 +265,7 @@ func TestSubmitBehindAClaim(t *testing.T) {
 		w.enqueue(q, people("a")...)
 		w.markProcessing(1)
 		out, err := w.process().Submit(w.Context(), people("b")[0])
-		w.must(err)
+		assert.Must(w, err)
 		if why, ok := errors.AsType[*sheets.WaitingError](out.Err); !ok || why.Behind != "t-a" || out.Status != projected.Committed {
 			t.Errorf("got %+v, want it to wait behind t-a", out)
 		}
@@ -282,10 +282,10 @@ func TestVerdictsAfterAnEdit(t *testing.T) {
 		w.enqueue(q, people("a", "b")...)
 		w.processAll(q)
 		w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Before: func() {
-			w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab(usersTitle).InsertRows(1, 1) }))
+			assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab(usersTitle).InsertRows(1, 1) }))
 		}})
 		out, err := q.Submit(w.Context(), update("t1", "b", "Bea", 1))
-		w.must(err)
+		assert.Must(w, err)
 		if out.Status != projected.Projected || out.Result.Verdict.Status != sheets.StatusDone {
 			t.Errorf("got %+v, want it to be done", out)
 		}
@@ -382,7 +382,7 @@ func TestWhatARepairedFenceKnows(t *testing.T) {
 		w.processAll(q)
 		time.Sleep(8 * 24 * time.Hour)
 		_, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
-		w.must(err)
+		assert.Must(w, err)
 		w.enqueue(q, insert("t3", "c", "C"), update("t4", "none", "x", 1))
 		w.processAll(q)
 		w.enqueue(q, people("d", "e", "f")...)
@@ -408,7 +408,7 @@ func TestWhatARepairedFenceKnows(t *testing.T) {
 		for _, tt := range tests {
 			before := row()
 			w.edit(tt.edit)
-			w.must(w.process().RepairFence(w.Context()))
+			assert.Must(w, w.process().RepairFence(w.Context()))
 			after := row()
 			if got := numbers(after); got != tt.want || after[removedAt] != tt.when {
 				t.Errorf("%s: got %s, removed at %v, want %s at %v", tt.name, got, after[removedAt], tt.want, tt.when)

@@ -23,7 +23,7 @@ func TestSubmitAppliesAndAnswers(t *testing.T) {
 	each(t, func(w world) {
 		q := w.start()
 		out, err := q.Submit(w.Context(), insert("t1", "u1", "Ann"))
-		w.must(err)
+		assert.Must(w, err)
 		want := sheets.Verdict{Status: sheets.StatusDone}
 		if out.Status != projected.Projected || out.Result.Verdict != want || out.Result.Sequence != 1 {
 			w.Errorf("got %v %+v (%v), want projected, done, sequence 1", out.Status, out.Result, out.Err)
@@ -32,7 +32,7 @@ func TestSubmitAppliesAndAnswers(t *testing.T) {
 		w.wantColumn(colStatus, "done")
 		w.wantColumn(colPayload, `{"redacted":true}`)
 		out, err = q.Submit(w.Context(), insert("t2", "u1", "Bob"))
-		w.must(err)
+		assert.Must(w, err)
 		if v := out.Result.Verdict; v.Status != sheets.StatusFailed || v.Code != sheets.CodeConflict {
 			w.Errorf("verdict of a second insert: got %+v, want failed by a conflict", v)
 		}
@@ -63,7 +63,7 @@ func TestSubmitUnderLoadWritesTwiceAndReadsNothing(t *testing.T) {
 	one(t, func(w world) {
 		q := w.start()
 		_, err := q.Submit(w.Context(), insert("first", "u", "warm"))
-		w.must(err)
+		assert.Must(w, err)
 		slow := sheetstest.Fault{Delay: 500 * time.Millisecond}
 		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return slow })
 		w.server.ResetStats()
@@ -96,7 +96,7 @@ func TestCallersOfABatchHaveTheirOwnAnswers(t *testing.T) {
 	one(t, func(w world) {
 		q := w.start()
 		_, err := q.Submit(w.Context(), insert("t0", "u0", "Zed"))
-		w.must(err)
+		assert.Must(w, err)
 		taken := insert("t2", "u2", "Bob")
 		taken.Tasks[0].ID = "t0-1"
 		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: time.Second} })
@@ -329,7 +329,7 @@ func TestValuesComeBackAsWritten(t *testing.T) {
 		w.processAll(q)
 		quiet()
 		rows, err := q.ReadCanonical(w.Context(), "Users")
-		w.must(err)
+		assert.Must(w, err)
 		if len(rows) != len(values) {
 			w.Fatalf("rows: got %d, want %d", len(rows), len(values))
 		}
@@ -347,7 +347,7 @@ func TestProcessIsBounded(t *testing.T) {
 		q := w.start()
 		w.enqueue(q, insert("t1", "u1", "a"), insert("t2", "u2", "b"), insert("t3", "u3", "c"), insert("t4", "u4", "d"))
 		p, err := q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{MaxTransactions: 2})
-		w.must(err)
+		assert.Must(w, err)
 		w.wantColumn(colStatus, "done", "done", "pending", "pending")
 		why, _ := errors.AsType[*sheets.WaitingError](p.Waiting["t3"])
 		behind, _ := errors.AsType[*sheets.WaitingError](p.Waiting["t4"])
@@ -357,7 +357,7 @@ func TestProcessIsBounded(t *testing.T) {
 		// L42: maxRuntime is checked before each transaction.
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 4 * time.Second} })
 		p, err = q.ProcessTaskQueue(w.Context(), sheets.ProcessOptions{MaxRuntime: 10 * time.Second})
-		w.must(err)
+		assert.Must(w, err)
 		w.wantColumn(colStatus, "done", "done", "done", "pending")
 		w.wantColumn(colAttempts, "1", "1", "1", "0")
 		if p.Done != 1 {
@@ -400,7 +400,7 @@ func TestAnAbandonedProjectionKeepsNoTurn(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q := w.process(unpaced, func(c *sheets.Config) { c.Ferry.StallAfter = time.Second })
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		var committed atomic.Bool
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
 			if committed.Load() {
@@ -412,14 +412,14 @@ func TestAnAbandonedProjectionKeepsNoTurn(t *testing.T) {
 		ctx, cancel := context.WithTimeout(w.Context(), 3*time.Second)
 		defer cancel()
 		out, err := q.Submit(ctx, insert("t1", "u1", "Ann"))
-		w.must(err)
+		assert.Must(w, err)
 		if !errors.Is(out.Err, projected.ErrStillProjecting) {
 			w.Fatalf("got %v (%v), want an answer before the projection ends", out.Status, out.Err)
 		}
 		quiet()
 		w.server.SetFaults(nil)
 		_, err = q.Submit(w.Context(), insert("t2", "u2", "Bob"))
-		w.must(err)
+		assert.Must(w, err)
 		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
 	})
 }

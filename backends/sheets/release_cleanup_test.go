@@ -34,8 +34,8 @@ func readsAfterCleanup(t *testing.T, batches []byte) (reads int) {
 		url := "https://sheets.invalid/v4/spreadsheets/" + w.id + ":batchUpdate" // The fake's client uses no network.
 		for batch := range bytes.Lines(batches) {
 			response, err := w.server.Client().Post(url, "application/json", bytes.NewReader(batch))
-			w.must(err)
-			w.must(response.Body.Close())
+			assert.Must(w, err)
+			assert.Must(w, response.Body.Close())
 			assert.Equal(w, response.StatusCode, http.StatusOK)
 		}
 		w.wantColumn(colCode, "", "discarded", "", "")

@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // In the fixture, the services orders and reviews each have a row for ann and one for bob. Only the column "_service"
@@ -21,20 +22,20 @@ func TestDeleteHonoursTheServiceColumnOfRelease9764680b(t *testing.T) {
 		// Initialize is not called, because it would add the column if the fixture lacked it.
 		q := w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{sheetstore.LogTable("Notes", "text")} })
 		db := sheetstore.New(q)
-		defer func() { w.must(db.Close(w.Context())) }()
+		defer func() { assert.Must(w, db.Close(w.Context())) }()
 
 		service, err := goferry.Open(w.Context(), goferry.Memory(), notingOrders(db))
-		w.must(err)
-		defer func() { w.must(service.Close(w.Context())) }()
+		assert.Must(w, err)
+		defer func() { assert.Must(w, service.Close(w.Context())) }()
 
 		for _, key := range []string{"ann", "bob"} {
 			_, err := service.Submit(w.Context(), key, "new", "new of "+key)
-			w.must(err)
+			assert.Must(w, err)
 		}
-		w.must(service.WaitIdle(w.Context()))
-		w.must(service.Delete(w.Context(), "ann"))
-		w.must(service.WaitIdle(w.Context()))
-		w.must(q.SyncProjection(w.Context(), "Notes"))
+		assert.Must(w, service.WaitIdle(w.Context()))
+		assert.Must(w, service.Delete(w.Context(), "ann"))
+		assert.Must(w, service.WaitIdle(w.Context()))
+		assert.Must(w, q.SyncProjection(w.Context(), "Notes"))
 
 		w.wantOwners("new of bob|orders", "orders of bob|orders", "reviews of ann|reviews", "reviews of bob|reviews")
 		quiet()

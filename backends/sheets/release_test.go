@@ -14,12 +14,13 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // batch sends requests as another program would.
 func (w world) batch(requests ...*sheetsv4.Request) error {
 	service, err := w.server.Service(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	_, err = service.Spreadsheets.BatchUpdate(w.id, &sheetsv4.BatchUpdateSpreadsheetRequest{Requests: requests}).Do()
 	return err
 }
@@ -27,18 +28,18 @@ func (w world) batch(requests ...*sheetsv4.Request) error {
 // restore loads a fixture of testdata/releases.
 func (w world) restore(release string) {
 	text, err := os.ReadFile("testdata/releases/" + release + ".jsonl")
-	w.must(err)
+	assert.Must(w, err)
 	var requests []*sheetsv4.Request
 	id, at := int64(0), 0
 	for line := range bytes.Lines(text) {
 		if at++; line[0] != '{' {
 			var row []any
-			w.must(json.Unmarshal(line, &row))
+			assert.Must(w, json.Unmarshal(line, &row))
 			requests = append(requests, grid.Write(id, at, 0, [][]any{row}))
 			continue
 		}
 		var sheet sheetsv4.Sheet
-		w.must(json.Unmarshal(line, &sheet))
+		assert.Must(w, json.Unmarshal(line, &sheet))
 		id, at = sheet.Properties.SheetId, 0
 		requests = append(requests, &sheetsv4.Request{AddSheet: &sheetsv4.AddSheetRequest{Properties: sheet.Properties}})
 		for _, p := range sheet.ProtectedRanges {
@@ -48,7 +49,7 @@ func (w world) restore(release string) {
 			requests = append(requests, &sheetsv4.Request{CreateDeveloperMetadata: &sheetsv4.CreateDeveloperMetadataRequest{DeveloperMetadata: m}})
 		}
 	}
-	w.must(w.batch(requests...))
+	assert.Must(w, w.batch(requests...))
 	time.Sleep(9 * 24 * time.Hour) // Past the timestamps of the fixture.
 }
 
@@ -72,12 +73,12 @@ func TestSpreadsheetsOfEarlierReleases(t *testing.T) {
 					w.Errorf("got %+v, want a replay of sequence 2, and sequence 8", r)
 				}
 				w.processAll(q)
-				w.must(q.Reset(w.Context(), "failed"))
+				assert.Must(w, q.Reset(w.Context(), "failed"))
 				w.shown(q)
 				for _, title := range []string{usersTitle, "Users"} {
 					w.wantRows(title, "b|<Bob>|1", "c|Cyd|2", "d|Dee|1", "e|Eve|1")
 				}
-				w.must(q.Initialize(w.Context()))
+				assert.Must(w, q.Initialize(w.Context()))
 				quiet()
 				w.wantFindings(q)
 				if s, err := q.ReadTaskQueueStatus(w.Context()); err != nil || s.Done != 6 || s.Tampered+s.Holes != 0 {
@@ -96,7 +97,7 @@ func TestTwoProcessesConvertASwapFenceOnce(t *testing.T) {
 			a, b := w.process(), w.process()
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { w.enqueue(b, people("e")...) }})
 			w.server.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: kind})
-			w.must(a.Initialize(w.Context()))
+			assert.Must(w, a.Initialize(w.Context()))
 			w.shown(a, people("f")...)
 			w.wantRows("Users", "b|<Bob>|1", "c|Cy|1", "d|Dee|1", "e|E|1", "f|F|1")
 			if epoch := w.server.Rows(w.id, fenceTitle)[1][2]; epoch != 2.0 {

@@ -18,7 +18,7 @@ var discardingConflicts = sheets.CleanupOptions{DiscardConflictsAfter: time.Hour
 func (w world) cleanUp(q *sheets.Queue, want sheets.Cleaned) {
 	w.Helper()
 	got, err := q.Cleanup(w.Context(), discardingConflicts)
-	w.must(err)
+	assert.Must(w, err)
 	assert.Equal(w, got, want)
 }
 
@@ -28,7 +28,7 @@ func (w world) bytesOfSubmit(q *sheets.Queue, key string) (received int64) {
 	quiet()
 	w.server.ResetStats()
 	out, err := q.Submit(w.Context(), people(key)[0])
-	w.must(err)
+	assert.Must(w, err)
 	assert.Equal(w, out.Result.Verdict.Status, sheets.StatusDone)
 
 	for _, stat := range w.server.Stats() {
@@ -44,7 +44,7 @@ func (w world) wantSameAsNew(q *sheets.Queue, ids ...string) {
 		facts := []any{w.status(q)}
 		for _, id := range ids {
 			receipt, err := q.Lookup(w.Context(), id)
-			w.must(err)
+			assert.Must(w, err)
 			facts = append(facts, id, receipt.Sequence, receipt.Verdict)
 		}
 		return facts
@@ -112,10 +112,10 @@ func TestL160AnIdleProcessInsertsNoKeyTwice(t *testing.T) {
 		w.processAll(busy)
 		time.Sleep(8 * 24 * time.Hour)
 		_, err := busy.Cleanup(w.Context(), discardingConflicts)
-		w.must(err)
+		assert.Must(w, err)
 
 		_, err = idle.Submit(w.Context(), insert("again", "new", "y"))
-		w.must(err)
+		assert.Must(w, err)
 		assert.Equal(w, len(w.server.Rows(w.id, usersTitle))-1, 101)
 	})
 }
@@ -142,7 +142,7 @@ func TestL160ProcessesAgreeAcrossCleanups(t *testing.T) {
 
 				time.Sleep(time.Duration(rapid.SampledFrom([]int{8, 4, 0}).Draw(rt, "days")) * 24 * time.Hour)
 				_, err := pick().Cleanup(w.Context(), discardingConflicts)
-				w.must(err)
+				assert.Must(w, err)
 			}
 
 			for _, q := range processes {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestExamine lets people break one thing at a time in a queue in which nothing is wrong.
@@ -90,7 +91,7 @@ func TestExamine(t *testing.T) {
 func (w world) wantFindings(q *sheets.Queue, want ...string) {
 	w.Helper()
 	findings, err := q.Examine(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	var got []string
 	for _, f := range findings {
 		got = append(got, f.String())
@@ -139,7 +140,7 @@ func TestExamineAnOldFence(t *testing.T) {
 		w.enqueue(q, insert("t1", "u1", "Ann"))
 		w.edit(func(e *sheetstest.Editor) { e.Tab(fenceTitle).SetRow(1, 0, old...) })
 		findings, err := q.Examine(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		if len(findings) != 1 || !strings.HasPrefix(findings[0].String(), fenceTitle+": row 2: the fence went back: ") {
 			w.Errorf("got %v, want the fence that went back", findings)
 		}
@@ -152,12 +153,12 @@ func TestExamineACopyAndABlankSpreadsheet(t *testing.T) {
 		w.start()
 		quiet()
 		id, err := w.server.Copy(w.id)
-		w.must(err)
+		assert.Must(w, err)
 		service, err := w.server.Service(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		for id, want := range map[string]string{id: "the spreadsheet is a copy", w.server.Create("blank"): "there is no queue"} {
 			findings, err := sheets.Open(service, id, sheets.Config{}).Examine(w.Context())
-			w.must(err)
+			assert.Must(w, err)
 			if len(findings) != 1 || !strings.HasPrefix(findings[0].Problem, want) {
 				w.Errorf("got %v, want %s", findings, want)
 			}
@@ -174,7 +175,7 @@ func TestTables(t *testing.T) {
 		wantTables := func(q *sheets.Queue, want string) {
 			w.Helper()
 			tables, err := q.Tables(w.Context())
-			w.must(err)
+			assert.Must(w, err)
 			got := ""
 			for _, table := range tables {
 				got += fmt.Sprint(table.Name, " by ", table.Key, " ", table.Columns, " ")
@@ -183,9 +184,9 @@ func TestTables(t *testing.T) {
 				w.Errorf("got %q, want %q", got, want)
 			}
 		}
-		w.must(w.process(func(c *sheets.Config) { c.Tables = nil }).Initialize(w.Context()))
+		assert.Must(w, w.process(func(c *sheets.Config) { c.Tables = nil }).Initialize(w.Context()))
 		wantTables(q, "")
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		wantTables(q, "Orders by id [id total _version] People by email [email id _version] ")
 		w.edit(func(e *sheetstest.Editor) {
 			for i, row := range w.server.Rows(w.id, metaTitle) {

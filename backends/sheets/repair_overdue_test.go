@@ -11,13 +11,14 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // wantFinding checks that a new process has a finding with all of texts.
 func (w world) wantFinding(texts ...string) {
 	w.Helper()
 	findings, err := w.process().Examine(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	matches := func(f sheets.Finding) bool {
 		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(f.String(), text) })
 	}
@@ -65,7 +66,7 @@ func TestL148ATransactionThatKillsItsProcessorIsFound(t *testing.T) {
 
 			w.processUntilPoison(singly)
 			w.wantFinding(`transaction "bad" has been open`)
-			w.must(w.process().Discard(w.Context(), "bad"))
+			assert.Must(w, w.process().Discard(w.Context(), "bad"))
 			w.processAll(w.process())
 			w.wantColumn(colCode, slices.Insert(make([]string, 6), at, "discarded")...)
 			w.wantColumn(colStatus, slices.Insert(slices.Repeat([]string{"done"}, 6), at, "failed")...)
@@ -85,7 +86,7 @@ func TestL148ATimedProcessorAppliesEverything(t *testing.T) {
 
 			w.server.ResetStats()
 			progress, err := inBulk(w.process(), w.Context(), sheets.ProcessOptions{MaxRuntime: 5 * time.Second})
-			w.must(err)
+			assert.Must(w, err)
 			if writes := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; progress.Done != 1 || writes != 1 {
 				w.Fatalf("run %d: got %+v after %d writes, want one done by one write", i, progress, writes)
 			}
@@ -178,7 +179,7 @@ func TestL148TheHeadIsNamedAndCanBeDiscarded(t *testing.T) {
 			quiet()
 
 			w.wantFinding(`transaction "bad" has been open`, "1 behind it", cause, "sheetsq discard")
-			w.must(w.process().Discard(w.Context(), "bad"))
+			assert.Must(w, w.process().Discard(w.Context(), "bad"))
 			w.processAll(q)
 			w.wantRows(usersTitle, "a|A|1")
 			w.wantColumn(colCode, "discarded", "")
@@ -197,7 +198,7 @@ func TestL148DiscardNeverUndoesAnApply(t *testing.T) {
 		w.wantError(q.Discard(w.Context(), "t-a"), sheets.CodeInvalidTask, "it has been applied")
 
 		w.enqueue(q, people("b")...)
-		w.beforeWrite(sheetstest.None, func() { w.must(other.Discard(w.Context(), "t-b")) })
+		w.beforeWrite(sheetstest.None, func() { assert.Must(w, other.Discard(w.Context(), "t-b")) })
 		w.processAll(q)
 
 		w.enqueue(q, people("c")...)

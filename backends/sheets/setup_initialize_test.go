@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestInitializeIsIdempotentAndRacesWithItself(t *testing.T) {
@@ -25,7 +26,7 @@ func TestInitializeIsIdempotentAndRacesWithItself(t *testing.T) {
 		}
 		all.Wait()
 		quiet()
-		w.must(w.process().Initialize(w.Context()))
+		assert.Must(w, w.process().Initialize(w.Context()))
 		var titles, hidden []string
 		for _, tab := range w.server.Tabs(w.id) {
 			titles = append(titles, tab.Title)
@@ -54,7 +55,7 @@ func TestInitializeSurvivesInterruption(t *testing.T) {
 				w.diesBy(kind, write, func(ctx ctx) { _ = w.process().Initialize(ctx) })
 				quiet()
 				q := w.process()
-				w.must(q.Initialize(w.Context()))
+				assert.Must(w, q.Initialize(w.Context()))
 				w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|4")
 				w.enqueue(q, insert("t1", "u3", "Cy"))
 				w.processAll(q)
@@ -117,7 +118,7 @@ func TestImport(t *testing.T) {
 		w.enqueue(q, remove("t1", "u0", "name", 1))
 		w.processAll(q)
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Users").SetRow(3000, 0, "new", "by hand", 1) })
-		w.must(w.process().Initialize(w.Context()))
+		assert.Must(w, w.process().Initialize(w.Context()))
 		if got := len(w.server.Rows(w.id, usersTitle)); got != 2499 {
 			w.Errorf("rows: got %d, want 2499", got)
 		}
@@ -259,7 +260,7 @@ func TestDonePayloadsAreRedacted(t *testing.T) {
 				e.Tab(queueTitle).Set(2, colPayload, `{"row":{"id":"u2","name":"secret","_version":1}}`)
 				e.Tab(queueTitle).Set(2, colAttempts, "many") // Also in a row that cannot be read.
 			})
-			w.must(tidy(w))
+			assert.Must(w, tidy(w))
 			if got := w.queueRows(colPayload); !slices.Equal(got, []string{`{"redacted":true}`, `{"redacted":true}`, failed}) {
 				w.Errorf("%s: got payloads %q, want those of done rows redacted, and no other", name, got)
 			}
@@ -308,7 +309,7 @@ func TestResetRunsAFailedTransactionAgain(t *testing.T) {
 		w.processAll(q)
 		w.processAll(other) // It knows t1 as failed.
 		w.wantColumn(colCode, "conflict", "")
-		w.must(q.Reset(w.Context(), "t1"))
+		assert.Must(w, q.Reset(w.Context(), "t1"))
 		w.wantColumn(colStatus, "pending", "done")
 		quiet()
 		w.processAll(other)
@@ -329,7 +330,7 @@ func TestDiscardedTransactionsCannotBeReset(t *testing.T) {
 		if got := w.queueRows(colPayload)[0]; got == `{"redacted":true}` {
 			t.Fatal("a failed transaction lost its payload at once")
 		}
-		w.must(q.Discard(w.Context(), "t1"))
+		assert.Must(w, q.Discard(w.Context(), "t1"))
 		w.wantColumn(colPayload, `{"redacted":true}`)
 		w.wantColumn(colStatus, "failed")
 		w.wantCode(q.Reset(w.Context(), "t1"), sheets.CodeInvalidTask)
@@ -352,14 +353,14 @@ func TestCleanup(t *testing.T) {
 		_, err := q.Cleanup(w.Context(), sheets.CleanupOptions{MinRetention: time.Hour})
 		w.wantCode(err, sheets.CodeConfiguration)
 		cleaned, err := q.Cleanup(w.Context(), sheets.CleanupOptions{RedactFailedAfter: time.Hour})
-		w.must(err)
+		assert.Must(w, err)
 		if cleaned != (sheets.Cleaned{Redacted: 1}) {
 			w.Errorf("before the retention: got %+v, want 1 redacted", cleaned)
 		}
 		w.wantColumn(colTransaction, "t1", "t2", "t3", "t4", "t5")
 		w.edit(func(e *sheetstest.Editor) { e.Tab(queueTitle).Set(2, colCode, string(sheets.CodeDiscarded)) }) // As if at once.
 		cleaned, err = q.Cleanup(w.Context(), sheets.CleanupOptions{MinRetention: 25 * time.Hour})
-		w.must(err)
+		assert.Must(w, err)
 		if cleaned != (sheets.Cleaned{Removed: 2}) {
 			w.Errorf("got %+v, want 2 removed", cleaned)
 		}
@@ -374,13 +375,13 @@ func TestCleanup(t *testing.T) {
 		w.processAll(other)
 		w.wantColumn(colStatus, "done", "done", "done", "done", "done")
 		status, err := other.ReadTaskQueueStatus(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		if status.Holes != 0 {
 			w.Errorf("holes after a cleanup: got %d, want 0", status.Holes)
 		}
 		time.Sleep(8 * 24 * time.Hour)
 		cleaned, err = q.Cleanup(w.Context(), sheets.CleanupOptions{})
-		w.must(err)
+		assert.Must(w, err)
 		if len(w.queueRows(0)) != 0 || cleaned.Removed != 5 {
 			w.Errorf("got %+v, want all 5 removed", cleaned)
 		}
@@ -406,7 +407,7 @@ func TestSyncProjection(t *testing.T) {
 		w.enqueue(q, insert("t1", "u1", "Ann"), insert("t2", "u2", "Bob"), insert("t3", "u3", "Cy"))
 		w.processAll(q)
 		w.wantRows("Users")
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		w.wantRows("Users", "u1|Ann|1", "u2|Bob|1", "u3|Cy|1")
 		w.edit(func(e *sheetstest.Editor) {
 			tab := e.Tab("Users")
@@ -416,12 +417,12 @@ func TestSyncProjection(t *testing.T) {
 		})
 		w.enqueue(q, remove("t4", "u3", "Cy", 1))
 		w.processAll(q)
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		w.wantRows("Users", "u1|Ann|1", "u2|Bob|1||a remark")
 		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
 		quiet()
 		w.server.ResetStats()
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		if got := w.server.Stats()[sheetstest.OpBatchUpdate].Calls; got != 0 {
 			w.Errorf("writes of a sync with nothing to do: got %d, want 0", got)
 		}
@@ -436,13 +437,13 @@ func TestReadCanonicalShowsOnlyWhatIsApplied(t *testing.T) {
 		q := w.start()
 		w.enqueue(q, insert("t1", "u1", "Ann"))
 		rows, err := q.ReadCanonical(w.Context(), "Users")
-		w.must(err)
+		assert.Must(w, err)
 		if len(rows) != 0 {
 			t.Errorf("got %v, want no rows", rows)
 		}
 		w.processAll(q)
 		rows, err = q.ReadCanonical(w.Context(), "Users")
-		w.must(err)
+		assert.Must(w, err)
 		if len(rows) != 1 || rows[0]["name"] != "Ann" || rows[0]["_version"] != 1.0 {
 			t.Errorf("got %v, want Ann at version 1", rows)
 		}
@@ -465,7 +466,7 @@ func TestRunFinishesAndSyncs(t *testing.T) {
 		var running sync.WaitGroup
 		running.Go(func() { _ = sweeper.Run(ctx, nil) })
 		verdict, err := receipts[0].Wait(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		if verdict.Status != sheets.StatusDone {
 			t.Errorf("verdict: got %+v, want done", verdict)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // wantProtection checks the protection of every internal sheet.
@@ -17,9 +18,9 @@ func (w world) wantProtection(want string) {
 	w.Helper()
 	quiet()
 	service, err := w.server.Service(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	view, err := grid.NewClient(service, w.id).Tabs(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	for title, tab := range view.Tabs {
 		got := strings.Join(slices.Sorted(slices.Values(tab.Guard.Editors)), " ")
 		if tab.Guard.WarningOnly {
@@ -33,7 +34,7 @@ func (w world) wantProtection(want string) {
 
 // fillFence makes the next commit move the fence to a new sheet.
 func (w world) fillFence() {
-	w.must(w.process().RepairFence(w.Context())) // It skips a thousand numbers.
+	assert.Must(w, w.process().RepairFence(w.Context())) // It skips a thousand numbers.
 	quiet()
 	w.start()
 	row := w.server.Rows(w.id, fenceTitle)[1]
@@ -48,14 +49,14 @@ func TestTheProtectionPolicyIsStoredInTheFile(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, sheetstest.Options{TB: t, Profile: profile, Account: "me@x"})
 			defer w.close()
-			w.must(w.process(func(c *sheets.Config) { c.Editors = []string{"a@x"} }).Initialize(w.Context()))
+			assert.Must(w, w.process(func(c *sheets.Config) { c.Editors = []string{"a@x"} }).Initialize(w.Context()))
 			w.wantProtection("a@x me@x")
 			w.fillFence()
 			w.shown(w.process(), people("a")...)
 			w.wantProtection("a@x me@x")
-			w.must(w.process(func(c *sheets.Config) { c.Editors = []string{"b@x"} }).Initialize(w.Context()))
+			assert.Must(w, w.process(func(c *sheets.Config) { c.Editors = []string{"b@x"} }).Initialize(w.Context()))
 			w.wantProtection("a@x b@x me@x")
-			w.must(w.process(func(c *sheets.Config) { c.WarnOnly = true }).Initialize(w.Context()))
+			assert.Must(w, w.process(func(c *sheets.Config) { c.WarnOnly = true }).Initialize(w.Context()))
 			w.start()
 			w.wantProtection("warning")
 		})

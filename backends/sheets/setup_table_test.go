@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestWhoMayEditInternalSheets has what the configuration says of the five internal sheets.
@@ -25,11 +26,11 @@ func TestWhoMayEditInternalSheets(t *testing.T) {
 	}
 	for _, tt := range tests {
 		one(t, func(w world) {
-			w.must(w.process(tt.config).Initialize(w.Context()))
+			assert.Must(w, w.process(tt.config).Initialize(w.Context()))
 			service, err := w.server.Service(w.Context())
-			w.must(err)
+			assert.Must(w, err)
 			book, err := service.Spreadsheets.Get(w.id).Do()
-			w.must(err)
+			assert.Must(w, err)
 			protected, hidden, how := 0, 0, ""
 			for _, tab := range book.Sheets {
 				if tab.Properties.Hidden {
@@ -62,7 +63,7 @@ func TestColumnsKeepTheirOrder(t *testing.T) {
 		q := w.process(func(c *sheets.Config) {
 			c.Tables = []sheets.Table{{Name: "Users", Key: "id", Columns: []string{"email", "name", "id", "phone"}}}
 		})
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		want := []any{"id", "name", "_version", "email", "phone"}
 		for _, title := range []string{"Users", usersTitle} {
 			if got := w.server.Rows(w.id, title)[0]; !slices.Equal(got, want) {
@@ -70,7 +71,7 @@ func TestColumnsKeepTheirOrder(t *testing.T) {
 			}
 		}
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Users").Delete() })
-		w.must(w.process().SyncProjection(w.Context(), "Users"))
+		assert.Must(w, w.process().SyncProjection(w.Context(), "Users"))
 		if got := w.server.Rows(w.id, "Users"); !slices.Equal(got[0], want) || line(got[1]) != "a|A|1" {
 			t.Errorf("made anew: got %q, want %q and a row", got, want)
 		}
@@ -89,7 +90,7 @@ func TestTheFenceMovesOn(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		w.start()
-		w.must(w.process().RepairFence(w.Context())) // So that the number of the last commit is above a thousand.
+		assert.Must(w, w.process().RepairFence(w.Context())) // So that the number of the last commit is above a thousand.
 		row := w.server.Rows(w.id, fenceTitle)[1]
 		const epoch, blockStart, blockFirst = 2, 3, 4
 		w.edit(func(e *sheetstest.Editor) { // As if this fence had begun a thousand commits ago.
@@ -127,13 +128,13 @@ func TestSyncsOfSheetsThatComeAndGo(t *testing.T) {
 			w.unfreeze("Users")
 			w.enqueue(q, people("a", "b")...)
 			w.processAll(q)
-			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { w.must(w.server.Edit(w.id, tt.edit)) }})
-			w.must(q.SyncProjection(w.Context(), "Users"))
+			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { assert.Must(w, w.server.Edit(w.id, tt.edit)) }})
+			assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 			w.wantRows(tt.want, "a|A|1", "b|B|1")
 		})
 	}
 	one(t, func(w world) {
-		w.must(w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{orders} }).Initialize(w.Context()))
+		assert.Must(w, w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{orders} }).Initialize(w.Context()))
 		q := w.start()
 		w.enqueue(q, people("a")...)
 		w.processAll(q)
@@ -145,7 +146,7 @@ func TestSyncsOfSheetsThatComeAndGo(t *testing.T) {
 			}
 			return sheetstest.Fault{}
 		})
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		w.wantRows("Users", "a|A|1")
 		if reads < 5 {
 			t.Errorf("got %d requests, want the sheets to be looked for again", reads)

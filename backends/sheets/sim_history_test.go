@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestOneLongHistory is a day in the life of a spreadsheet: two processes that work at the same time,
@@ -37,7 +38,7 @@ func TestOneLongHistory(t *testing.T) {
 		actors.Wait()
 		s.server.SetFaults(nil)
 		s.heal()
-		s.must(s.world.process().ResyncProjection(s.Context(), "Users"))
+		assert.Must(s, s.world.process().ResyncProjection(s.Context(), "Users"))
 		if got, want := tableOf(s.server.Rows(s.id, "Users")), tableOf(s.server.Rows(s.id, usersTitle)); got != want {
 			t.Errorf("the visible sheet shows %s, the table has %s", got, want)
 		}
@@ -122,7 +123,7 @@ func (h *history) person() {
 	for i := range 200 {
 		time.Sleep(time.Duration(h.choose(60)) * time.Second)
 		at := 1 + h.choose(6)
-		h.must(h.server.Edit(h.id, func(e *sheetstest.Editor) {
+		assert.Must(h, h.server.Edit(h.id, func(e *sheetstest.Editor) {
 			switch tab := e.Tab("Users"); h.choose(4) {
 			case 0:
 				tab.SetRow(at, 0, "a", "by hand", 99)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -287,13 +288,13 @@ func (s *simulation) editInternal(rt *rapid.T) {
 			}
 		}
 	})
-	s.must(err)
+	assert.Must(s, err)
 	time.Sleep(10 * time.Second)
 }
 
 func (s *simulation) editVisible(rt *rapid.T) {
 	at := rapid.IntRange(1, 4).Draw(rt, "row")
-	s.must(s.server.Edit(s.id, func(e *sheetstest.Editor) { e.Tab("Users").SetRow(at, 0, "a", "by hand", 99) }))
+	assert.Must(s, s.server.Edit(s.id, func(e *sheetstest.Editor) { e.Tab("Users").SetRow(at, 0, "a", "by hand", 99) }))
 }
 
 // heal ends the faults, lets one process finish everything, and compares the spreadsheet with the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestASyncKeepsLinksInUnchangedCells(t *testing.T) {
@@ -45,7 +46,7 @@ func TestTheLastRowBelowAFrozenHeaderCanBeDeleted(t *testing.T) {
 		trim(queueTitle)
 		time.Sleep(8 * 24 * time.Hour)
 		_, err := q.Cleanup(w.Context(), sheets.CleanupOptions{})
-		w.must(err)
+		assert.Must(w, err)
 		w.shown(q, people("b")...)
 		w.wantRows("Users", "b|B|1")
 	})
@@ -60,7 +61,7 @@ func (w world) large(n int) *sheets.Queue {
 			e.Tab("Users").SetRow(i, 0, fmt.Sprint("k", i), "x", 1)
 		}
 	})
-	w.must(q.ResyncProjection(w.Context(), "Users"))
+	assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
 	return q
 }
 
@@ -72,7 +73,7 @@ func TestASyncReadsOnlyChangedRows(t *testing.T) {
 			w.enqueue(q, tx)
 			w.processAll(q)
 			w.server.ResetStats()
-			w.must(q.SyncProjection(w.Context(), "Users"))
+			assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 			if reads := w.server.Stats()[sheetstest.OpGet]; reads.Calls > 4 || reads.Received > 20_000 {
 				t.Errorf("transaction %s: got %+v, want at most 4 reads of 20 KB", tx.ID, reads)
 			}
@@ -105,7 +106,7 @@ func TestIncrementalSyncsFollowMovedRows(t *testing.T) {
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Users").InsertRows(3, 2) })
 		w.shown(q, update("7", "k50", "y", 1), remove("8", "k60", "x", 1))
 		w.wantSynced()
-		w.must(q.Reset(w.Context(), "failed")) // Its row is above the cursor.
+		assert.Must(w, q.Reset(w.Context(), "failed")) // Its row is above the cursor.
 		w.shown(q, people("a")...)
 		w.wantSynced()
 	})
@@ -161,7 +162,7 @@ func TestASlowServiceStarvesNoSync(t *testing.T) {
 			})()
 			for range 3 {
 				time.Sleep(15 * time.Second)
-				w.must(other.SyncProjection(w.Context(), "Users"))
+				assert.Must(w, other.SyncProjection(w.Context(), "Users"))
 			}
 		})
 	}

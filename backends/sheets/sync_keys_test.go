@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var nameHeader = []any{"id", "name", "city", "own", "helper"}
@@ -56,7 +57,7 @@ func TestAComputedKeyKeepsItsValue(t *testing.T) {
 			subtest(t, fmt.Sprint(name, "/", policy), one, func(w world) {
 				w.userSheet(nameHeader, []any{key, "Ann", "Oslo", "mine", tt.helper}, joinedRow(3, "Bob", "Rome"))
 				q := w.process(withNames(policy))
-				w.must(q.Initialize(w.Context()))
+				assert.Must(w, q.Initialize(w.Context()))
 				w.typeRow(1, 0, computed(tt.formula, key))
 
 				w.shown(q, update("t1", key, "Anna", 1))
@@ -85,8 +86,8 @@ func TestAComputedKeyKeepsItsValueInALargeTable(t *testing.T) {
 		}
 		w.userSheet(rows...)
 		q := w.process(withNames(sheets.OverwriteEdits))
-		w.must(q.Initialize(w.Context()))
-		w.must(q.ResyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.Initialize(w.Context()))
+		assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
 
 		w.shown(q, update("t1", "n7-Oslo", "Anna", 1))
 		w.wantCells(8, "n7-Oslo", "Anna", "Oslo", "mine")
@@ -98,7 +99,7 @@ func TestAKeyThatIsWrittenToTheWrongRowChangesNoRecord(t *testing.T) {
 	one(t, func(w world) {
 		w.userSheet(nameHeader, []any{"Ann-Oslo", "Ann", "Oslo"}, joinedRow(3, "Bob", "Rome"))
 		q := w.process(withNames(sheets.ImportEditsAndDeletes))
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.enqueue(q, update("t1", "Bob-Rome", "Rob", 1))
 		w.processAll(q)
 
@@ -115,7 +116,7 @@ func TestAPartOfAComputedKeyMayBeBlank(t *testing.T) {
 	one(t, func(w world) {
 		w.userSheet(nameHeader, joinedRow(2, "Ann", "Oslo"))
 		q := w.process(withNames(sheets.ImportEdits))
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 
 		w.typeRow(2, 0, joinedRow(3, "Eve", "")...)
 		w.shown(q)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // people returns inserts of users with the given keys, whose names are the keys in capitals.
@@ -24,7 +25,7 @@ func (w world) shown(q *sheets.Queue, txs ...sheets.Transaction) {
 	w.Helper()
 	w.enqueue(q, txs...)
 	w.processAll(q)
-	w.must(q.SyncProjection(w.Context(), "Users"))
+	assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 }
 
 // L43: what people write in their own columns stays beside its row, whatever happens to the others,
@@ -80,8 +81,8 @@ func TestAnImportLosesNoRow(t *testing.T) {
 			tab.SetRow(1, 0, "first", "by hand")
 		})
 		q := w.process()
-		w.must(q.Initialize(w.Context()))
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.Initialize(w.Context()))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		for _, title := range []string{usersTitle, "Users"} {
 			if got := len(w.server.Rows(w.id, title)); got != 1502 {
 				t.Errorf("%s: got %d rows, want 1502", title, got)
@@ -112,14 +113,14 @@ func TestRowsAddedDuringAnImportAreImported(t *testing.T) {
 				typed++
 				want = append(want, fmt.Sprintf("typed%d|by hand|1", typed))
 				return sheetstest.Fault{Before: func() {
-					w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+					assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) {
 						e.Tab("Users").SetRow(0, 0, "id", "name", "_version")
 						e.Tab("Users").SetRow(len(want), 0, fmt.Sprint("typed", typed), "by hand")
 					}))
 				}}
 			})
 			q := w.start()
-			w.must(q.SyncProjection(w.Context(), "Users"))
+			assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 			w.wantRows(usersTitle, want...)
 			w.wantRows("Users", want...)
 			if typed != 3 {
@@ -151,9 +152,9 @@ func TestASyncMendsWhatItWroteToTheWrongRows(t *testing.T) {
 			w.enqueue(q, update("t5", "b", "Bea", 1), remove("t6", "c", "C", 1), insert("t7", "e", "E"))
 			w.processAll(q)
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
-				w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab("Users")) }))
+				assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) { tt.edit(e.Tab("Users")) }))
 			}})
-			w.must(q.SyncProjection(w.Context(), "Users"))
+			assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 			if got, want := tableOf(w.server.Rows(w.id, "Users")), "a A 1, b Bea 2, d D 1, e E 1"; got != want {
 				w.Errorf("got %s, want %s", got, want)
 			}
@@ -179,9 +180,9 @@ func TestNotesSurviveAMoveDuringASync(t *testing.T) {
 		w.enqueue(q, update("t3", "b", "Bea", 1))
 		w.processAll(q)
 		w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() {
-			w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab("Users").InsertRows(1, 1) }))
+			assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab("Users").InsertRows(1, 1) }))
 		}})
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		w.wantRows("Users", "", "a|A|1|of a", "b|Bea|2|of b")
 	})
 }
@@ -211,9 +212,9 @@ func TestResyncOverwritesEdits(t *testing.T) {
 		q := w.start()
 		w.shown(q, people("a", "b")...)
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Users").SetRow(2, 0, "a", "by hand") })
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		w.wantRows("Users", "a|A|1", "a|by hand|1")
-		w.must(q.ResyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
 		w.wantRows("Users", "a|A|1", "b|B|1")
 		w.wantCode(q.ResyncProjection(w.Context(), "Nothing"), sheets.CodeSheetNotFound)
 	})
@@ -228,11 +229,11 @@ func TestVisibleSheetsThatPeopleRenamedOrDeleted(t *testing.T) {
 		for i, title := range []string{"USERS", "Our users"} {
 			w.edit(func(e *sheetstest.Editor) { e.Tab(w.visibleTitle()).Rename(title) })
 			w.shown(q, insert(fmt.Sprint("t", i), fmt.Sprint(i), "x"))
-			w.must(w.process().Initialize(w.Context()))
+			assert.Must(w, w.process().Initialize(w.Context()))
 		}
 		w.wantRows("Our users", "a|A|1", "0|x|1", "1|x|1")
 		w.edit(func(e *sheetstest.Editor) { e.Tab("Our users").Delete() })
-		w.must(q.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 		w.wantRows("Our users", "a|A|1", "0|x|1", "1|x|1")
 	})
 }
@@ -265,8 +266,8 @@ func TestANewColumnIsARelease(t *testing.T) {
 		next := w.process(release)
 		_, err := next.EnqueueTasks(w.Context(), []sheets.Transaction{withEmail}, sheets.EnqueueOptions{})
 		w.wantCode(err, sheets.CodeInvalidTask) // Initialize comes first.
-		w.must(next.Initialize(w.Context()))
-		w.must(w.process().Initialize(w.Context())) // A process of the old release that starts late.
+		assert.Must(w, next.Initialize(w.Context()))
+		assert.Must(w, w.process().Initialize(w.Context())) // A process of the old release that starts late.
 		w.enqueue(next, withEmail)
 		w.shown(old, insert("t2", "c", "C"))
 		w.wantRows(usersTitle, "a|A|1", "b|B|2|b@x", "c|C|1")
@@ -289,7 +290,7 @@ func TestAPlainSheetIsTakenOver(t *testing.T) {
 			sheets.Update("t1-1", "Orders", "id", 1, sheets.Row{"id": "o1", "total": 6, "_version": 2}),
 		}})
 		w.processAll(q)
-		w.must(q.SyncProjection(w.Context(), "Orders"))
+		assert.Must(w, q.SyncProjection(w.Context(), "Orders"))
 		w.wantRows("Orders", "6|o1")
 	})
 }
@@ -346,7 +347,7 @@ func TestSyncWritesRows(t *testing.T) {
 	one(t, func(w world) {
 		table := sheets.Table{Name: "Big", Key: "id", Columns: []string{"id", "a", "b", "c", "d"}}
 		q := w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{table} })
-		w.must(q.Initialize(w.Context()))
+		assert.Must(w, q.Initialize(w.Context()))
 		w.edit(func(e *sheetstest.Editor) {
 			tab := e.Tab(w.canonical("Big"))
 			for i := range 10_000 {
@@ -354,7 +355,7 @@ func TestSyncWritesRows(t *testing.T) {
 			}
 		})
 		w.server.ResetStats()
-		w.must(q.ResyncProjection(w.Context(), "Big"))
+		assert.Must(w, q.ResyncProjection(w.Context(), "Big"))
 		writes := w.server.Stats()[sheetstest.OpBatchUpdate]
 		if writes.Calls != 2 || writes.Sent > 3_500_000 {
 			t.Errorf("got %d commits of %d bytes, want 2 of at most 3.5 MB", writes.Calls, writes.Sent)

@@ -9,13 +9,14 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // wantSelected compares a linearizable read of users with the sheet.
 func (w world) wantSelected(q *sheets.Queue, keys ...string) {
 	w.Helper()
 	read, err := q.ReadRows(w.Context(), sheets.Selection{Keys: map[string][]string{"Users": keys}, Linearizable: true})
-	w.must(err)
+	assert.Must(w, err)
 	var got, want [][]any
 	for i, row := range read["Users"].Rows {
 		got = append(got, []any{row["id"], row["name"], row["_version"], read["Users"].Numbers[i]})

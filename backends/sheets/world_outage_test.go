@@ -11,6 +11,7 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // outage is a transport that fails the requests of one method if they name a canonical sheet.
@@ -50,7 +51,7 @@ func (w world) processIn(o outage) *sheets.Queue {
 	w.Helper()
 	o.next = w.server.Client().Transport
 	service, err := sheetsv4.NewService(context.Background(), option.WithHTTPClient(&http.Client{Transport: o}))
-	w.must(err)
+	assert.Must(w, err)
 
 	q := sheets.Open(service, w.id, sheets.Config{})
 	*w.opened = append(*w.opened, q)

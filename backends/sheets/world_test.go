@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 const (
@@ -37,13 +38,10 @@ type world struct {
 func each(t *testing.T, test func(w world)) {
 	t.Helper()
 	for _, profile := range []sheetstest.Profile{sheetstest.P1, sheetstest.P2} {
-		t.Run(profile.String(), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, sheetstest.Options{TB: t, Profile: profile})
-				defer w.close()
-				test(w)
-			})
+		assert.RunInBubble(t, profile.String(), func(t *testing.T) {
+			w := newWorld(t, sheetstest.Options{TB: t, Profile: profile})
+			defer w.close()
+			test(w)
 		})
 	}
 }
@@ -94,7 +92,7 @@ func (w world) close() {
 func (w world) process(change ...func(*sheets.Config)) *sheets.Queue {
 	w.Helper()
 	service, err := w.server.Service(context.Background())
-	w.must(err)
+	assert.Must(w, err)
 	config := sheets.Config{Tables: []sheets.Table{users, orders}}
 	for _, f := range change {
 		f(&config)
@@ -108,15 +106,8 @@ func (w world) process(change ...func(*sheets.Config)) *sheets.Queue {
 func (w world) start() *sheets.Queue {
 	w.Helper()
 	q := w.process()
-	w.must(q.Initialize(w.Context()))
+	assert.Must(w, q.Initialize(w.Context()))
 	return q
-}
-
-func (w world) must(err error) {
-	w.Helper()
-	if err != nil {
-		w.Fatalf("got %v, want no error", err)
-	}
 }
 
 func (w world) wantCode(err error, want sheets.Code) *sheets.Error {
@@ -130,7 +121,7 @@ func (w world) wantCode(err error, want sheets.Code) *sheets.Error {
 
 func (w world) edit(f func(*sheetstest.Editor)) {
 	w.Helper()
-	w.must(w.server.Edit(w.id, f))
+	assert.Must(w, w.server.Edit(w.id, f))
 	time.Sleep(5 * time.Second) // Until no read is stale and no process uses an old state.
 }
 
@@ -223,21 +214,21 @@ func (w world) wantColumn(column int, want ...string) {
 func (w world) enqueue(q *sheets.Queue, txs ...sheets.Transaction) []sheets.Receipt {
 	w.Helper()
 	receipts, err := q.EnqueueTasks(w.Context(), txs, sheets.EnqueueOptions{})
-	w.must(err)
+	assert.Must(w, err)
 	return receipts
 }
 
 func (w world) processAll(q *sheets.Queue) sheets.Progress {
 	w.Helper()
 	p, err := q.ProcessTaskQueueBulk(w.Context(), sheets.ProcessOptions{})
-	w.must(err)
+	assert.Must(w, err)
 	return p
 }
 
 func (w world) status(q *sheets.Queue) sheets.QueueStatus {
 	w.Helper()
 	status, err := q.ReadTaskQueueStatus(w.Context())
-	w.must(err)
+	assert.Must(w, err)
 	return status
 }
 
@@ -289,7 +280,7 @@ func (w world) unfreeze(title string) {
 		if tab.Title == title {
 			r := grid.FreezeHeader(tab.SheetId)
 			r.UpdateSheetProperties.Properties.GridProperties.FrozenRowCount = 0
-			w.must(w.batch(r))
+			assert.Must(w, w.batch(r))
 		}
 	}
 }

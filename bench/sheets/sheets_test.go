@@ -22,6 +22,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var callers = flag.String("callers", "1,64", "numbers of callers that write one transaction each; each number is measured")
@@ -43,16 +44,16 @@ type book struct {
 	queue  *sheets.Queue
 }
 
-// inBubble runs a scenario on a new spreadsheet. The scenario passes what is to be measured to
+// measureScenario runs a scenario on a new spreadsheet. The scenario passes what is to be measured to
 // measure, which returns its cost. The sum is the result.
-func inBubble(t *testing.T, scenario func(b book, measure func(func()) figures)) figures {
+func measureScenario(t *testing.T, scenario func(b book, measure func(func()) figures)) figures {
 	t.Helper()
 	var total figures
 	synctest.Test(t, func(t *testing.T) {
 		server := sheetstest.New(sheetstest.Options{TB: t, Quota: true})
 		b := book{T: t, server: server, id: server.Create("book")}
 		b.queue = b.open()
-		b.must(b.queue.Initialize(t.Context()))
+		assert.Must(b, b.queue.Initialize(t.Context()))
 		b.enqueue(order("warm"))
 		b.process(0)
 		time.Sleep(10 * time.Minute)
@@ -73,7 +74,7 @@ func inBubble(t *testing.T, scenario func(b book, measure func(func()) figures))
 func (b book) open() *sheets.Queue {
 	b.Helper()
 	service, err := b.server.Service(b.Context())
-	b.must(err)
+	assert.Must(b, err)
 	queue := sheets.Open(service, b.id, sheets.Config{
 		Tables: []sheets.Table{{Name: "Orders", Key: "id", Columns: []string{"id", "total"}}},
 		Ferry:  ferry.Config{MaxBatch: 1024, BatchTimeout: time.Hour},
@@ -87,7 +88,7 @@ func (b book) fill(n int) {
 	b.Helper()
 	for _, tab := range b.server.Tabs(b.id) {
 		if strings.HasPrefix(tab.Title, "_typed_sheets_data_Orders") {
-			b.must(b.server.Edit(b.id, func(e *sheetstest.Editor) {
+			assert.Must(b, b.server.Edit(b.id, func(e *sheetstest.Editor) {
 				for i := range n {
 					e.Tab(tab.Title).SetRow(1+i, 0, fmt.Sprintf("old%06d", i), 12.5, 1)
 				}
@@ -113,13 +114,6 @@ func (b book) cost(f func()) figures {
 	return got
 }
 
-func (b book) must(err error) {
-	b.Helper()
-	if err != nil {
-		b.Fatal(err)
-	}
-}
-
 func order(id string) sheets.Transaction {
 	return sheets.Transaction{ID: id, Tasks: []sheets.Task{
 		sheets.Insert(id+"/1", "Orders", "id", sheets.Row{"id": id, "total": 12.5, "_version": 1}),
@@ -137,13 +131,13 @@ func orders(n int) []sheets.Transaction {
 func (b book) enqueue(txs ...sheets.Transaction) {
 	b.Helper()
 	_, err := b.queue.EnqueueTasks(b.Context(), txs, sheets.EnqueueOptions{})
-	b.must(err)
+	assert.Must(b, err)
 }
 
 func (b book) process(limit int) {
 	b.Helper()
 	_, err := b.queue.ProcessTaskQueueBulk(b.Context(), sheets.ProcessOptions{MaxTransactions: limit})
-	b.must(err)
+	assert.Must(b, err)
 }
 
 // submit submits every transaction with a caller of its own.
@@ -218,13 +212,13 @@ var tableScenarios = []struct {
 	run  func(b book, other *sheets.Queue)
 }{
 	{"first submit of a process", func(b book, _ *sheets.Queue) { b.submit([]sheets.Transaction{order("first")}) }},
-	{"first sync of the visible sheet", func(b book, _ *sheets.Queue) { b.must(b.queue.ResyncProjection(b.Context(), "Orders")) }},
+	{"first sync of the visible sheet", func(b book, _ *sheets.Queue) { assert.Must(b, b.queue.ResyncProjection(b.Context(), "Orders")) }},
 	{"submit, steady state", func(b book, _ *sheets.Queue) { b.submit([]sheets.Transaction{order("second")}) }},
 	{"submit after one of another process", func(b book, other *sheets.Queue) {
 		b.queue = other
 		b.submit([]sheets.Transaction{order("third")})
 	}},
-	{"sync of two new rows", func(b book, _ *sheets.Queue) { b.must(b.queue.SyncProjection(b.Context(), "Orders")) }},
+	{"sync of two new rows", func(b book, _ *sheets.Queue) { assert.Must(b, b.queue.SyncProjection(b.Context(), "Orders")) }},
 }
 
 // TestTables measures what the size of a table costs.
@@ -234,7 +228,7 @@ func TestTables(t *testing.T) {
 	var table [][]string
 	for _, n := range numbers(t, "rows", *rows) {
 		steady := map[string]figures{}
-		inBubble(t, func(b book, measure func(func()) figures) {
+		measureScenario(t, func(b book, measure func(func()) figures) {
 			b.fill(n)
 			other := b.open()
 			b.queue = other
@@ -260,7 +254,7 @@ func TestReport(t *testing.T) {
 	var table [][]string
 	for _, n := range numbers(t, "callers", *callers) {
 		for _, s := range scenarios {
-			got := inBubble(t, func(b book, measure func(func()) figures) { s.run(b, orders(n), measure) })
+			got := measureScenario(t, func(b book, measure func(func()) figures) { s.run(b, orders(n), measure) })
 			table = append(table, row("%d|%s|%d|%d|%.3f|%.1f|%.0f|%d", n, s.name, got.reads, got.writes,
 				float64(got.reads+got.writes)/float64(n), got.seconds, 1000*got.seconds/float64(n), got.bytes/1024))
 			// The first caller may have a batch of its own, so there are up to two batches with two

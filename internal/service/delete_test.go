@@ -64,7 +64,7 @@ func TestDeleteFailsUntilTheAwaitedViewsHaveTheTombstone(t *testing.T) {
 		b.apply("a", change{Add: 1})
 
 		view.failFrom(1)
-		wantError(db, b.Delete(db.Context(), "a"), "a view may still have its rows")
+		assert.ErrorContains(db, b.Delete(db.Context(), "a"), "a view may still have its rows")
 
 		view.heal()
 		b.delete("a")
@@ -121,7 +121,7 @@ func TestADeletedKeyReturnsAMessageWithoutStoringItsContent(t *testing.T) {
 
 		b.apply("a", change{Add: 10}, change{Add: -3, Peer: "b"})
 		assert.EqualSlices(db, []int{b.balance("a"), b.balance("b")}, []int{10, 0})
-		wantSame(db, *db.lastRow("b").Entry, envelope.Entry{
+		assert.DeepEqual(db, *db.lastRow("b").Entry, envelope.Entry{
 			Time:      time.Now().UnixMicro(),
 			From:      "a",
 			Rejection: service.Deleted,
@@ -137,7 +137,7 @@ func TestADeletedKeyRejectsAReplyAndReturnsNothing(t *testing.T) {
 		b.delete("a")
 
 		assert.Must(db, assert.Err(b.deliver(refund("a", "1", 5, envelope.Cause{}))))
-		wantSame(db, *db.lastRow("a").Entry, envelope.Entry{Time: time.Now().UnixMicro(), From: "sender", Rejection: service.Deleted})
+		assert.DeepEqual(db, *db.lastRow("a").Entry, envelope.Entry{Time: time.Now().UnixMicro(), From: "sender", Rejection: service.Deleted})
 	})
 }
 

@@ -102,7 +102,7 @@ func TestOnlyOldEntriesWaitForTheReadOfTheCutoff(t *testing.T) {
 		assert.Equal(db, len(reads), 0)
 
 		sleep(5 * time.Second)
-		wantError(db, b.Health(db.Context(), time.Second), payRoute)
+		assert.ErrorContains(db, b.Health(db.Context(), time.Second), payRoute)
 
 		db.heal()
 		assert.Must(db, b.WaitIdle(db.Context()))
@@ -139,7 +139,7 @@ func TestAProcessThatSendsOnADroppedRouteRegistersItAgain(t *testing.T) {
 		db.payLongAgo()
 		b := db.open(withViews(since(wholeHistory, routeTo(bankName, "other"))), withRoutes("pay"))
 		db.dropPayRoute()
-		wantError(db, b.Health(db.Context(), time.Hour), "was dropped")
+		assert.ErrorContains(db, b.Health(db.Context(), time.Hour), "was dropped")
 
 		db.failOnce(bankName, opRegister)
 		b.apply("a", pay("pay", 2))
@@ -203,7 +203,7 @@ func TestARouteStaysDroppedWhileTheStoreHasAnUnknownOne(t *testing.T) {
 		b.apply("a", pay("pay", 2))
 		sleep(3 * time.Minute)
 		assert.Equal(db, db.hasPayRoute(), false)
-		wantError(db, b.Health(db.Context(), time.Hour), "was dropped")
+		assert.ErrorContains(db, b.Health(db.Context(), time.Hour), "was dropped")
 
 		assert.Must(db, b.DropView(db.Context(), "goferry:route:other"))
 		sleep(2 * time.Minute)
@@ -330,7 +330,7 @@ func TestDroppingARouteThatNeverExistedHidesNoHistory(t *testing.T) {
 		sleep(time.Hour)
 		db.dropPayRoute()
 
-		wantError(db, assert.Err(db.tryOpen(withRoutes("pay"))), "is new")
+		assert.ErrorContains(db, assert.Err(db.tryOpen(withRoutes("pay"))), "is new")
 
 		b = db.open(withViews(since(wholeHistory, routeTo(bankName, "pay"))))
 		assert.Must(db, b.WaitIdle(db.Context()))

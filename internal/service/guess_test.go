@@ -315,7 +315,7 @@ func TestMemoryThatEvolveKeepsCannotChangeTheDecodedState(t *testing.T) {
 		l.evolved.Totals["other"] = 99
 
 		assert.Equal(db, l.decodesOf(3), 0)
-		wantSame(db, l.seen.Totals, map[string]int{"sum": 3})
+		assert.DeepEqual(db, l.seen.Totals, map[string]int{"sum": 3})
 	})
 }
 
@@ -361,6 +361,6 @@ func TestTheDecodedStateIsNotUsedAfterADeletion(t *testing.T) {
 		assert.Must(db, l.Delete(db.Context(), "a"))
 
 		l.apply("a", change{Add: 1})
-		wantSame(db, l.seen, ledger{})
+		assert.DeepEqual(db, l.seen, ledger{})
 	})
 }

@@ -69,7 +69,7 @@ func TestThePipelineObservesTheLanesAndTheDatabase(t *testing.T) {
 		b := db.open(func(d *service.Definition) { d.Lanes.Observer = observer }, instrumented(func(given service.Pipeline) {
 			p = given
 			p.Observe(observer)
-			wantSame(db, p.Stats(), ferry.Stats[string]{})
+			assert.DeepEqual(db, p.Stats(), ferry.Stats[string]{})
 		}))
 
 		release := db.hold("a")
@@ -182,12 +182,12 @@ func TestMessagesAndCompensationsInheritTheMetadata(t *testing.T) {
 		rows := slices.Concat(db.rows("a"), db.rows("b"))
 		assert.Equal(db, len(rows), 3)
 		for _, row := range rows {
-			wantSame(db, service.DecodeMetadata(row.Entry.Metadata), metadata)
+			assert.DeepEqual(db, service.DecodeMetadata(row.Entry.Metadata), metadata)
 		}
 
 		assert.Must(db, b.submitWith(map[string]string{}, "2", change{}))
 		assert.Equal(db, db.lastRow("a").Entry.Metadata, "")
-		wantSame(db, service.DecodeMetadata(""), map[string]string(nil))
+		assert.DeepEqual(db, service.DecodeMetadata(""), map[string]string(nil))
 	})
 }
 
@@ -218,8 +218,8 @@ func TestATracerAddsMetadataButNeverOverridesOrFailsARequest(t *testing.T) {
 			b := db.open(instrumented(func(p service.Pipeline) { p.Trace(tracer) }))
 
 			assert.Must(db, b.submitWith(test.own, "1", change{}))
-			wantSame(db, service.DecodeMetadata(db.lastRow("a").Entry.Metadata), test.want)
-			wantSame(db, traced, test.traced)
+			assert.DeepEqual(db, service.DecodeMetadata(db.lastRow("a").Entry.Metadata), test.want)
+			assert.DeepEqual(db, traced, test.traced)
 		})
 	}
 }
@@ -239,12 +239,12 @@ func TestATracerSeesEachDeliveryWithItsMetadataAndItsEnd(t *testing.T) {
 		second.Metadata = `{"user":"ann"}`
 		assert.Must(db, assert.Err(b.deliver(message("a", "1", 1), second)))
 		assert.Equal(db, view, envelope.MessagesView)
-		wantSame(db, metadata, []map[string]string{nil, {"user": "ann"}})
+		assert.DeepEqual(db, metadata, []map[string]string{nil, {"user": "ann"}})
 
 		err := service.Traced(db.Context(), b.Model(), "mail", nil, maps.Clone[map[string]string], func(ctx context.Context) error {
 			panic(ctx.Value(callerKey{}))
 		})
-		wantError(db, err, "traced")
+		assert.ErrorContains(db, err, "traced")
 		wantErrors(db, ends, nil, err)
 	})
 }

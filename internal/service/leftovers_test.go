@@ -158,12 +158,12 @@ func TestALeftoverTimerThatIsStuckIsLoggedAndCountsAsLag(t *testing.T) {
 		assert.NoError(db, b.WaitIdle(db.Context()))
 
 		sleep(3 * time.Second)
-		wantError(db, b.Health(db.Context(), time.Second), `view "goferry:timers"`)
+		assert.ErrorContains(db, b.Health(db.Context(), time.Second), `view "goferry:timers"`)
 		assert.Equal(db, db.logged("view=goferry:timers") > 0, true)
 
 		ctx, cancel := context.WithTimeout(db.Context(), 10*time.Millisecond)
 		defer cancel()
-		wantError(db, b.WaitIdle(ctx), envelope.TimersView)
+		assert.ErrorContains(db, b.WaitIdle(ctx), envelope.TimersView)
 	})
 }
 
@@ -172,8 +172,8 @@ func TestAFailedSearchIsReportedAndNotRemembered(t *testing.T) {
 		db.fail(timersNamespace, opList)
 		b := db.open()
 
-		wantError(db, assert.Err(b.Lag(db.Context())), "look for timers")
-		wantError(db, b.Health(db.Context(), time.Second), "look for the routes of other builds")
+		assert.ErrorContains(db, assert.Err(b.Lag(db.Context())), "look for timers")
+		assert.ErrorContains(db, b.Health(db.Context(), time.Second), "look for the routes of other builds")
 
 		db.heal()
 		assert.NoError(db, b.Health(db.Context(), time.Second))
@@ -191,7 +191,7 @@ func TestHealthReportsALaggingRouteOfAnotherBuild(t *testing.T) {
 
 		err := b.Health(db.Context(), time.Second)
 		assert.ErrorIs(db, err, projected.ErrLate)
-		wantError(db, err, `view "goferry:route:pay", which this build lacks`)
+		assert.ErrorContains(db, err, `view "goferry:route:pay", which this build lacks`)
 
 		// The subscription of the other build lags too, but it holds back no commands.
 		assert.Must(db, b.DropView(db.Context(), "goferry:route:pay"))
@@ -225,7 +225,7 @@ func TestARouteWithUndeliveredCommandsCannotBeDropped(t *testing.T) {
 
 		err := db.open().DropView(db.Context(), "goferry:route:pay")
 		assert.ErrorIs(db, err, backends.ErrHeldUp)
-		wantError(db, err, `"goferry:route:pay" has not delivered the commands of "a" at offset 1`)
+		assert.ErrorContains(db, err, `"goferry:route:pay" has not delivered the commands of "a" at offset 1`)
 
 		_, registered := db.log("a").Mark("goferry:route:pay")
 		assert.Equal(db, registered, true)
@@ -254,7 +254,7 @@ func TestTheLagIncludesTheWorkOfOtherBuilds(t *testing.T) {
 
 		others, err := pipeline.LeftoverLags(db.Context())
 		assert.Must(db, err)
-		wantSame(db, others, map[string]backends.Lag{payRoute: lags[payRoute]})
+		assert.DeepEqual(db, others, map[string]backends.Lag{payRoute: lags[payRoute]})
 
 		assert.NoError(db, b.WaitIdle(db.Context())) // This process cannot deliver the route.
 

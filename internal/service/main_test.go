@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"reflect"
 	"strconv"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -279,20 +278,6 @@ func background(do func() error) chan error {
 	go func() { done <- do() }()
 	synctest.Wait()
 	return done
-}
-
-func wantError(t assert.T, err error, want string) {
-	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Helper()
-		t.Errorf("got error %v, want one with %q", err, want)
-	}
-}
-
-func wantSame(t assert.T, got, want any) {
-	if !reflect.DeepEqual(got, want) {
-		t.Helper()
-		t.Errorf("got %+v, want %+v", got, want)
-	}
 }
 
 // ferryError returns the [ferry.Error] in err.

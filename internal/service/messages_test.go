@@ -115,7 +115,7 @@ func TestALetterDoesNotOvertakeItsPredecessor(t *testing.T) {
 			second.After = first.ID
 
 			applied, err := b.deliver(second)
-			wantError(db, err, "an earlier message")
+			assert.ErrorContains(db, err, "an earlier message")
 			assert.Equal(db, applied, 0)
 
 			assert.NoError(db, assert.Err(b.deliver(first)))
@@ -237,12 +237,12 @@ func TestRejectMessagesReportsInvalidArgumentsAndOutages(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.leaveMessage()
 
-		wantError(db, assert.Err(b.RejectMessages(db.Context(), "", 1, "closed")), "the key is empty")
+		assert.ErrorContains(db, assert.Err(b.RejectMessages(db.Context(), "", 1, "closed")), "the key is empty")
 		assert.ErrorIs(db, assert.Err(b.RejectMessages(db.Context(), "a", 1, "")), service.ErrInvalid)
 
 		db.fail(bankName, opCommit)
 		_, err := b.RejectMessages(db.Context(), "a", 1, "closed")
 		assert.ErrorIs(db, err, errAway)
-		wantError(db, err, "goferry: reject messages")
+		assert.ErrorContains(db, err, "goferry: reject messages")
 	})
 }

@@ -30,8 +30,8 @@ func TestHealthReportsEachViewThatLagsTooMuch(t *testing.T) {
 
 		err = b.Health(db.Context(), time.Second)
 		assert.ErrorIs(db, err, projected.ErrLate)
-		wantError(db, err, `view "first"`)
-		wantError(db, err, "\n"+`goferry: view "second"`)
+		assert.ErrorContains(db, err, `view "first"`)
+		assert.ErrorContains(db, err, "\n"+`goferry: view "second"`)
 		assert.NoError(db, b.Live())
 	})
 }
@@ -76,7 +76,7 @@ func TestLiveFailsOnceABatchOrAViewHasIgnoredItsContextForAMinute(t *testing.T) 
 			assert.NoError(db, b.Live())
 
 			sleep(2 * time.Second)
-			wantError(db, b.Live(), want)
+			assert.ErrorContains(db, b.Live(), want)
 		})
 	}
 }

@@ -79,8 +79,8 @@ func TestAHandlerThatFailsLiveLosesItsKey(t *testing.T) {
 		assert.Equal(db, healthy.Load(), 0)
 
 		sleep(6 * time.Second)
-		wantError(db, b.Live(), `view "mail"`)
-		wantError(db, b.Live(), "the view's function or a call of the store has not returned")
+		assert.ErrorContains(db, b.Live(), `view "mail"`)
+		assert.ErrorContains(db, b.Live(), "the view's function or a call of the store has not returned")
 		assert.Equal(db, healthy.Load(), 1)
 		assert.Equal(db, db.checkpoint("a", "mail"), 1)
 	})

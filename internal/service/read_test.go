@@ -98,9 +98,9 @@ func TestStateComesFromTheStoreWithTheNextOffset(t *testing.T) {
 
 		state, next, err := b.State(db.Context(), "a")
 		assert.Must(db, err)
-		wantSame(db, state, account{Balance: 16})
+		assert.DeepEqual[any](db, state, account{Balance: 16})
 		assert.Equal(db, next, 7)
-		wantSame(db, b.account("unknown"), account{})
+		assert.DeepEqual(db, b.account("unknown"), account{})
 	})
 }
 
@@ -263,7 +263,7 @@ func TestFollowNoticesThatItsLogWasRemoved(t *testing.T) {
 			assert.EqualSlices(db, f.got(), []int64{0, 1})
 			assert.Equal(db, len(f.done), 1)
 			b.close()
-			wantError(db, <-f.done, "the log was removed")
+			assert.ErrorContains(db, <-f.done, "the log was removed")
 		})
 	}
 }

@@ -41,11 +41,11 @@ func TestOpenChecksTheRetentionPolicy(t *testing.T) {
 			{Entries: time.Second, IDs: time.Second - 1}: "at least Entries",
 			{Entries: time.Second, Rate: -1}:             "Rate is negative",
 		} {
-			wantError(db, assert.Err(db.tryOpen(retaining(policy))), want)
+			assert.ErrorContains(db, assert.Err(db.tryOpen(retaining(policy))), want)
 		}
 
 		shortest := retaining(service.Retention{Entries: time.Second})
-		wantError(db, assert.Err(db.tryOpen(removing, shortest)), "Finished needs Retention.IDs")
+		assert.ErrorContains(db, assert.Err(db.tryOpen(removing, shortest)), "Finished needs Retention.IDs")
 		db.open(shortest).close()
 		db.open(retaining(service.Retention{Entries: time.Second, IDs: time.Second})).close()
 
@@ -83,7 +83,7 @@ func TestRetentionRemovesOnlyKeysThatAreFinishedDeletedOrUnused(t *testing.T) {
 
 		// The cached head has gone with the key.
 		assert.Equal(db, db.count(opCommit, func() { b.apply("finished", change{Add: 1}) }), 1)
-		wantSame(db, b.account("finished"), account{Balance: 1})
+		assert.DeepEqual(db, b.account("finished"), account{Balance: 1})
 	})
 }
 
@@ -235,7 +235,7 @@ func TestHealthReportsAKeyThatRetentionCannotTrim(t *testing.T) {
 		b := db.open(func(d *service.Definition) { d.Retention.Entries = time.Second })
 
 		sleep(5 * time.Second)
-		wantError(db, b.Health(db.Context(), time.Hour), "goferry: retention")
+		assert.ErrorContains(db, b.Health(db.Context(), time.Hour), "goferry: retention")
 		assert.Equal(db, db.log("a").First, 0)
 	})
 }

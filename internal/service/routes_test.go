@@ -163,7 +163,7 @@ func TestOpenFailsUnlessItCanStoreAndReadTheFacts(t *testing.T) {
 
 			_, err := db.tryOpen(removing, withViews(since(wholeHistory, routeTo(bankName, "pay"))))
 			assert.ErrorIs(db, err, errAway)
-			wantError(db, err, want)
+			assert.ErrorContains(db, err, want)
 		})
 	}
 }
@@ -184,15 +184,15 @@ func TestANewRouteOfAServiceWithEntriesNeedsSince(t *testing.T) {
 		db.open(withRoutes("old")).apply("a", change{Add: 10}, pay("new", 3))
 
 		others := withViews(new(inbox).subscription("mail"), since(wholeHistory, routeTo(bankName, "dated")))
-		wantError(db, assert.Err(db.tryOpen(others, withRoutes("old", "new"))), `the route "new" is new`)
+		assert.ErrorContains(db, assert.Err(db.tryOpen(others, withRoutes("old", "new"))), `the route "new" is new`)
 		assert.Equal(db, len(db.log("a").Marks), 1)
 
 		db.fail(factsNamespace, opRead)
-		wantError(db, assert.Err(db.tryOpen(withRoutes("new"))), `check the route "new"`)
+		assert.ErrorContains(db, assert.Err(db.tryOpen(withRoutes("new"))), `check the route "new"`)
 		db.heal()
 
 		db.fail(bankName, opList)
-		wantError(db, assert.Err(db.tryOpen(withRoutes("new"))), `check the route "new"`)
+		assert.ErrorContains(db, assert.Err(db.tryOpen(withRoutes("new"))), `check the route "new"`)
 		db.heal()
 
 		b := db.open(withViews(since(wholeHistory, routeTo(bankName, "new"))))
@@ -246,7 +246,7 @@ func TestARuleThatFailsOrSendsSomethingInvalidFailsItsCommand(t *testing.T) {
 		assert.ErrorIs(db, assert.Err(b.submit("a", "1", change{})), errBroken)
 
 		rule = func() (service.Send, error) { panic("no rule") }
-		wantError(db, assert.Err(b.submit("a", "1", change{})), `the route "pay"`)
+		assert.ErrorContains(db, assert.Err(b.submit("a", "1", change{})), `the route "pay"`)
 		assert.Equal(db, db.log("a").Len, 0)
 
 		rule = func() (service.Send, error) {
@@ -263,7 +263,7 @@ func TestAnInvalidDestinationIsReportedBeforeInvalidReplies(t *testing.T) {
 			return service.Send{Command: change{}, IfAccepted: invalid, IfRejected: invalid}, nil
 		}))
 
-		wantError(db, assert.Err(b.submit("a", "1", change{})), "the destination is empty")
+		assert.ErrorContains(db, assert.Err(b.submit("a", "1", change{})), "the destination is empty")
 	})
 }
 
@@ -352,7 +352,7 @@ func TestARouteMustSendACommandTypeOfItsDestination(t *testing.T) {
 	rule := func() (service.Send, error) { return service.Send{To: "b", Command: []int{3}}, nil }
 
 	run(t, func(db *database) {
-		wantError(db, assert.Err(db.tryOpen(sending(reflect.TypeFor[[]int](), rule))), "sends []int")
+		assert.ErrorContains(db, assert.Err(db.tryOpen(sending(reflect.TypeFor[[]int](), rule))), "sends []int")
 		assert.Equal(db, assert.Err(db.tryOpen(withViews(routeTo("not a name", "pay")))) != nil, true)
 
 		b := db.open(takingAmounts, sending(reflect.TypeFor[[]int](), rule))

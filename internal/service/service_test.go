@@ -47,11 +47,11 @@ func TestOpenRefusesAnInvalidDefinition(t *testing.T) {
 			{withViews(withConcurrency(1, new(inbox).awaited("table"))), "cannot have Concurrency"},
 			{withViews(withConcurrency(1, routeTo(bankName, "pay"))), "cannot have Concurrency"},
 		} {
-			wantError(db, assert.Err(db.tryOpen(test.invalid)), test.want)
+			assert.ErrorContains(db, assert.Err(db.tryOpen(test.invalid)), test.want)
 		}
 
 		db.handle = nil
-		wantError(db, assert.Err(db.tryOpen()), "db is nil")
+		assert.ErrorContains(db, assert.Err(db.tryOpen()), "db is nil")
 	})
 }
 
@@ -123,7 +123,7 @@ func TestAnOpenThatCannotRegisterAViewStoresNoStart(t *testing.T) {
 
 		writes := db.callsDuring(factsNamespace, opCommit, func() {
 			_, err := db.tryOpen(withViews(since(time.Now(), new(inbox).subscription("mail"))))
-			wantError(db, err, `register the view "mail"`)
+			assert.ErrorContains(db, err, `register the view "mail"`)
 		})
 		assert.Equal(db, len(writes), 0)
 	})

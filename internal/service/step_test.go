@@ -27,7 +27,7 @@ func TestAnAcceptedCommandIsStoredWithItsEventsAndTheState(t *testing.T) {
 
 		row := db.lastRow("a")
 		assert.Equal(db, row.ID, "deposit")
-		wantSame(db, *row.Entry, envelope.Entry{Time: time.Now().UnixMicro(), Command: added(5), Events: []envelope.Value{added(5)}})
+		assert.DeepEqual(db, *row.Entry, envelope.Entry{Time: time.Now().UnixMicro(), Command: added(5), Events: []envelope.Value{added(5)}})
 		assert.Equal(db, db.log("a").State, envelope.Head{Version: 3, State: `{"Balance":6}`})
 	})
 }
@@ -50,7 +50,7 @@ func TestARejectionIsStoredWithoutEvents(t *testing.T) {
 			assert.Equal(db, result.Row.Entry.Detail, test.detail)
 
 			want := envelope.Entry{Time: time.Now().UnixMicro(), Command: added(5), Rejection: test.rejection, Detail: test.detail}
-			wantSame(db, *db.lastRow("a").Entry, want)
+			assert.DeepEqual(db, *db.lastRow("a").Entry, want)
 			assert.Equal(db, b.balance("a"), 0)
 		})
 	}
@@ -106,7 +106,7 @@ func TestACommandThatFailsStoresNothingAndSparesItsBatch(t *testing.T) {
 
 			errs := b.together(change{Add: 1}, culprit, change{Add: 2})
 			assert.NoError(db, errs[0])
-			wantError(db, errs[1], want)
+			assert.ErrorContains(db, errs[1], want)
 			assert.NoError(db, errs[2])
 			assert.Equal(db, b.balance("a"), 103)
 			assert.Equal(db, db.log("a").Len, 3)
@@ -269,7 +269,7 @@ func TestOnlyTheZeroStateNeedNotSurviveItsCodec(t *testing.T) {
 		b.apply("a", change{Add: 0})
 		assert.Equal(db, db.log("a").State.State, envelope.ZeroState)
 
-		wantError(db, assert.Err(b.submit("a", "undecodable", change{Add: 2})), "would not be read back")
+		assert.ErrorContains(db, assert.Err(b.submit("a", "undecodable", change{Add: 2})), "would not be read back")
 		assert.ErrorIs(db, assert.Err(b.submit("a", "unencodable", change{Add: 3})), service.ErrInvalid)
 
 		b.apply("a", change{Add: 1})
@@ -301,7 +301,7 @@ func TestAStateWhoseEncodingPanicsFailsOnlyItsOwnCommand(t *testing.T) {
 
 		errs := b.together(change{Add: 2}, change{Add: 1})
 		assert.NoError(db, errs[0])
-		wantError(db, errs[1], "fragile")
+		assert.ErrorContains(db, errs[1], "fragile")
 		assert.Equal(db, db.log("a").State.State, `{"Count":2}`)
 	})
 }

@@ -61,7 +61,7 @@ func TestAServiceRunsOnADatabaseWithOnlyItsOwnNamespace(t *testing.T) {
 		assert.NoError(db, b.Health(db.Context(), time.Second))
 		assert.NoError(db, b.Delete(db.Context(), "unknown"))
 		assert.NoError(db, b.DropView(db.Context(), "unknown"))
-		wantError(db, assert.Err(db.tryOpen(removing)), `no namespace "goferry.retention"`)
+		assert.ErrorContains(db, assert.Err(db.tryOpen(removing)), `no namespace "goferry.retention"`)
 	})
 }
 
@@ -100,20 +100,20 @@ func TestNothingReliesOnFactsThatCannotBeStored(t *testing.T) {
 
 		shop := db.open(sender...)
 		_, err := db.tryOpen(removing)
-		wantError(db, err, "Definition.Finished needs")
-		wantError(db, err, "1 to 64 letters")
+		assert.ErrorContains(db, err, "Definition.Finished needs")
+		assert.ErrorContains(db, err, "1 to 64 letters")
 		db.open().close()
 		shop.close()
 
 		b := db.open(removing, withRoutes("pay"))
-		wantError(db, assert.Err(db.tryOpen(sender...)), "Definition.Finished needs")
+		assert.ErrorContains(db, assert.Err(db.tryOpen(sender...)), "Definition.Finished needs")
 		b.apply("a", change{Add: 5}, pay("pay", 3))
 		assert.Equal(db, b.balance("payee"), 3)
 		b.close()
 
 		err = db.open().DropView(db.Context(), payRoute)
 		assert.ErrorIs(db, err, service.ErrInvalid)
-		wantError(db, err, `no namespace "`+factsNamespace)
+		assert.ErrorContains(db, err, `no namespace "`+factsNamespace)
 		assert.Equal(db, db.hasPayRoute(), true)
 	})
 }
@@ -129,7 +129,7 @@ func TestALogThatIsRemovedAfterItsListingDoesNotHideTheOthers(t *testing.T) {
 			db.purge(c.key)
 			return nil
 		})
-		wantError(db, assert.Err(db.tryOpen(withRoutes("pay"))), "is new")
+		assert.ErrorContains(db, assert.Err(db.tryOpen(withRoutes("pay"))), "is new")
 	})
 }
 
@@ -267,7 +267,7 @@ func TestOpenChecksTheTransactionTypeOfAView(t *testing.T) {
 			if test.wantErr == "" {
 				assert.NoError(db, err)
 			} else {
-				wantError(db, err, test.wantErr)
+				assert.ErrorContains(db, err, test.wantErr)
 			}
 			assert.Equal(db, db.logged("cannot check the view's transaction type"), test.warnings)
 		})

@@ -38,8 +38,8 @@ func TestAnIDWithAnotherCommandIsAMismatchThatRevealsNothing(t *testing.T) {
 		assert.Must(db, assert.Err(b.submit("a", "1", change{Add: 5})))
 
 		result, err := b.submit("a", "1", change{Add: 6})
-		wantSame(db, ferryError(db, err), &ferry.Error{Key: "a", Sent: true, Err: service.ErrMismatch})
-		wantSame(db, result, service.Result{})
+		assert.DeepEqual(db, ferryError(db, err), &ferry.Error{Key: "a", Sent: true, Err: service.ErrMismatch})
+		assert.DeepEqual(db, result, service.Result{})
 		assert.Equal(db, b.balance("a"), 5)
 	})
 }
@@ -74,7 +74,7 @@ func TestAnInvalidRequestIsNotSent(t *testing.T) {
 		} {
 			_, err := b.SubmitRequest(db.Context(), r)
 			assert.ErrorIs(db, err, service.ErrInvalid)
-			wantError(db, err, want)
+			assert.ErrorContains(db, err, want)
 			assert.Equal(db, ferryError(db, err).Sent, false)
 		}
 
@@ -169,10 +169,10 @@ func TestAFailureAfterAnAttemptThatMayBeWrittenIsUnknown(t *testing.T) {
 		})
 
 		_, err := b.submit("a", "1", change{Add: 1})
-		wantSame(db, ferryError(db, err), &ferry.Error{Key: "a", Sent: true, Unknown: true, Err: errBroken})
+		assert.DeepEqual(db, ferryError(db, err), &ferry.Error{Key: "a", Sent: true, Unknown: true, Err: errBroken})
 
 		_, err = b.submit("a", "2", change{Add: 1})
-		wantSame(db, ferryError(db, err), &ferry.Error{Key: "a", Sent: true, Err: errBroken})
+		assert.DeepEqual(db, ferryError(db, err), &ferry.Error{Key: "a", Sent: true, Err: errBroken})
 	})
 }
 
@@ -224,8 +224,8 @@ func TestCommandsThatSendWaitWhileTheOutboxIsFull(t *testing.T) {
 			return errs[0]
 		})
 		cancel()
-		wantSame(db, <-cancelled, &ferry.Error{Key: "a", Err: context.Canceled})
-		wantSame(db, <-cancelledBulk, &ferry.Error{Key: "a", Err: context.Canceled})
+		assert.DeepEqual[error](db, <-cancelled, &ferry.Error{Key: "a", Err: context.Canceled})
+		assert.DeepEqual[error](db, <-cancelledBulk, &ferry.Error{Key: "a", Err: context.Canceled})
 
 		// Neither a command that sends nothing nor a delivery waits.
 		b.apply("a", change{Add: 1})
@@ -252,7 +252,7 @@ func TestACommandThatWaitsForTheOutboxIsRefusedOnceCloseHasBegun(t *testing.T) {
 		closed := background(func() error { return b.Close(db.Context()) })
 		release()
 
-		wantSame(db, <-waiting, &ferry.Error{Key: "a", Err: ferry.ErrClosed})
+		assert.DeepEqual[error](db, <-waiting, &ferry.Error{Key: "a", Err: ferry.ErrClosed})
 		assert.NoError(db, <-closed)
 		assert.Equal(db, db.log("a").Len, 1)
 	})

@@ -45,7 +45,7 @@ func TestHealthAndTheLogNameAViewThatIsNoLongerRegistered(t *testing.T) {
 			db.truncate(test.namespace, test.view)
 			b.apply("a", test.command, test.command)
 
-			wantError(db, b.Health(db.Context(), time.Hour), `view "`+test.view+`" `+noLongerRegistered)
+			assert.ErrorContains(db, b.Health(db.Context(), time.Hour), `view "`+test.view+`" `+noLongerRegistered)
 			assert.Equal(db, db.logged(noLongerRegistered), 1)
 			assert.Equal(db, db.logged("view="+test.view), 1)
 			assert.NoError(db, b.Live())
@@ -53,7 +53,7 @@ func TestHealthAndTheLogNameAViewThatIsNoLongerRegistered(t *testing.T) {
 			sleep(time.Minute)
 			b.apply("a", test.command)
 			assert.Equal(db, db.logged(noLongerRegistered), 2)
-			wantError(db, b.Health(db.Context(), time.Hour), noLongerRegistered)
+			assert.ErrorContains(db, b.Health(db.Context(), time.Hour), noLongerRegistered)
 
 			db.open(test.with)
 			sleep(time.Minute)
@@ -71,7 +71,7 @@ func TestHealthNamesADroppedSubscriptionWithoutACommit(t *testing.T) {
 		sleep(time.Minute)
 
 		err := b.Health(db.Context(), time.Hour)
-		wantError(db, err, `view "mail" `+noLongerRegistered)
+		assert.ErrorContains(db, err, `view "mail" `+noLongerRegistered)
 		assert.Equal(db, strings.Contains(err.Error(), "news"), false)
 	})
 }

@@ -99,7 +99,7 @@ func TestOnlyValuesWithoutMutableMemoryAreShared(t *testing.T) {
 	} {
 		encoded, err := variants.Encode(test.value)
 		assert.Must(t, err)
-		wantSame(t, encoded.Decoded, test.shared)
+		assert.DeepEqual(t, encoded.Decoded, test.shared)
 	}
 }
 
@@ -114,12 +114,12 @@ func TestValuesThatCannotBeEncodedOrDecoded(t *testing.T) {
 
 	for _, stored := range []envelope.Value{{Type: "gone", Data: "1"}, {Type: "change", Data: "1"}} {
 		assert.ErrorIs(t, assert.Err(variants.Decode(stored)), backends.ErrUndecodable)
-		wantSame(t, variants.DecodeOrRaw(stored), json.RawMessage("1"))
+		assert.DeepEqual[any](t, variants.DecodeOrRaw(stored), json.RawMessage("1"))
 	}
 
-	wantSame(t, variants.DecodeOrRaw(envelope.Value{Type: "shout", Data: `"panic"`}), json.RawMessage(`"panic"`))
-	wantSame(t, variants.DecodeOrRaw(envelope.Value{Type: "list", Data: "[1]"}), []int{1})
-	wantSame(t, variants.DecodeOrRaw(envelope.Value{}), nil)
+	assert.DeepEqual[any](t, variants.DecodeOrRaw(envelope.Value{Type: "shout", Data: `"panic"`}), json.RawMessage(`"panic"`))
+	assert.DeepEqual[any](t, variants.DecodeOrRaw(envelope.Value{Type: "list", Data: "[1]"}), []int{1})
+	assert.DeepEqual(t, variants.DecodeOrRaw(envelope.Value{}), nil)
 }
 
 // nested returns a [holder] whose JSON has depth levels.
@@ -136,7 +136,7 @@ func TestCommandsAndEventsHaveTheirOwnLimitsOnDepth(t *testing.T) {
 
 	for depth, variants := range map[int]service.Variants{envelope.MaxCommandDepth: m.Commands, envelope.MaxEventDepth: m.Events} {
 		assert.NoError(t, assert.Err(variants.Encode(nested(depth))))
-		wantError(t, assert.Err(variants.Encode(nested(depth+1))), "levels deep")
+		assert.ErrorContains(t, assert.Err(variants.Encode(nested(depth+1))), "levels deep")
 	}
 }
 
@@ -208,8 +208,8 @@ func TestDecideAndEvolveGetValuesAsTheyAreStored(t *testing.T) {
 		assert.EqualSlices(db, b.account("a").Notes, []string{"COMMAND", "EVENT"})
 		assert.EqualSlices(db, b.Model().EventNames(db.lastRow("a").Entry), []string{"change", "shout"})
 
-		wantError(db, assert.Err(b.submit("a", "1", phase(2))), "invalid request: command")
-		wantError(db, assert.Err(b.submit("a", "1", change{})), "invalid request: event")
+		assert.ErrorContains(db, assert.Err(b.submit("a", "1", phase(2))), "invalid request: command")
+		assert.ErrorContains(db, assert.Err(b.submit("a", "1", change{})), "invalid request: event")
 	})
 }
 
@@ -241,13 +241,13 @@ func TestEventsOfReportsTrimmedAndUndecodableEntries(t *testing.T) {
 	row.Entry = &envelope.Entry{Events: []envelope.Value{{Type: "gone", Data: "1"}}}
 	_, err := service.EventsOf[any](m, "a", row)
 	assert.ErrorIs(t, err, backends.ErrUndecodable)
-	wantError(t, err, `entry 3 of "a"`)
+	assert.ErrorContains(t, err, `entry 3 of "a"`)
 }
 
 func TestEventsHaveNamesOnlyIfThereAreVariants(t *testing.T) {
 	plain, err := service.NewModel(accounts())
 	assert.Must(t, err)
 
-	wantSame(t, plain.EventNames(&envelope.Entry{Events: []envelope.Value{added(1)}}), []string(nil))
-	wantSame(t, variantsModel(t).EventNames(&envelope.Entry{}), []string(nil))
+	assert.DeepEqual(t, plain.EventNames(&envelope.Entry{Events: []envelope.Value{added(1)}}), []string(nil))
+	assert.DeepEqual(t, variantsModel(t).EventNames(&envelope.Entry{}), []string(nil))
 }

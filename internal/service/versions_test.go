@@ -100,7 +100,7 @@ func TestWhereVersionTwoGetsTheStateOfAnotherVersionFrom(t *testing.T) {
 
 			_, _, err := b.State(db.Context(), "a")
 			assert.ErrorIs(db, err, service.ErrVersion)
-			wantError(db, err, test.wantErr)
+			assert.ErrorContains(db, err, test.wantErr)
 		})
 	}
 }
@@ -115,7 +115,7 @@ func TestAFailureOfMigrateIsReturned(t *testing.T) {
 			b := db.open(withVersion(1), func(d *service.Definition) { d.Migrate = migrate })
 
 			_, _, err := b.State(db.Context(), "a")
-			wantError(db, err, want)
+			assert.ErrorContains(db, err, want)
 		})
 	}
 }
@@ -263,7 +263,7 @@ func TestAnUndecodableStateIsRebuiltOnlyIfItsEntriesGiveTheSameJSON(t *testing.T
 		b := db.open(phases)
 
 		_, _, err := b.State(db.Context(), "a")
-		wantError(db, err, "raise Definition.Version")
+		assert.ErrorContains(db, err, "raise Definition.Version")
 
 		db.fail(bankName, opEntries)
 		_, _, err = b.State(db.Context(), "a")

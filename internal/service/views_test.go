@@ -339,7 +339,7 @@ func TestTheRemediesRefuseInvalidArguments(t *testing.T) {
 			{b.DropView(ctx, ""), "the view is empty"},
 		} {
 			assert.ErrorIs(db, test.err, service.ErrInvalid)
-			wantError(db, test.err, test.want)
+			assert.ErrorContains(db, test.err, test.want)
 		}
 	})
 }
@@ -377,7 +377,7 @@ func TestAModelNamesItsCheckpointsAndBuildsAllViewsButRoutes(t *testing.T) {
 		view, err := m.ViewOf("table")
 		assert.Must(db, err)
 		assert.Equal(db, view.Name, "table")
-		wantError(db, assert.Err(m.ViewOf("pay")), "no view")
-		wantError(db, assert.Err(m.ViewOf("other")), "no view")
+		assert.ErrorContains(db, assert.Err(m.ViewOf("pay")), "no view")
+		assert.ErrorContains(db, assert.Err(m.ViewOf("other")), "no view")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // add is the command of a counter, and its event. Unless To is empty, N moves there by a message.
@@ -54,13 +55,13 @@ func checkedCounter(name string, check func(add) error, views ...goferry.View[ad
 func (s scene) submit(service *counters, key, id string, command add, want error) goferry.Result[add] {
 	s.Helper()
 	result, err := service.Submit(s.Context(), key, id, command)
-	s.wantErr(err, want)
+	assert.MustErrorIs(s, err, want)
 	return result
 }
 
 func (s scene) wantSum(service *counters, key string, want int) {
 	s.Helper()
 	got, _, err := service.State(s.Context(), key)
-	s.wantErr(err, nil)
-	equal(s, got, want)
+	assert.Must(s, err)
+	assert.DeepEqual(s, got, want)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -50,11 +51,11 @@ func deleteKey(s scene) {
 	s.submit(service, "a", "1", add{N: 9}, nil)
 	s.submit(service, "b", "1", add{N: 5}, nil)
 	for _, key := range []string{"b", "b", "unused"} {
-		s.wantErr(service.Delete(ctx, key), nil)
+		assert.Must(s, service.Delete(ctx, key))
 	}
 	history, err := service.History(ctx, "b", 0, 9)
-	s.wantErr(err, nil)
-	equal(s, history, []entry{{Key: "b", ID: "goferry:deleted:1", Offset: 1, Time: history[0].Time, Events: []add{}, Deleted: true}})
+	assert.Must(s, err)
+	assert.DeepEqual(s, history, []entry{{Key: "b", ID: "goferry:deleted:1", Offset: 1, Time: history[0].Time, Events: []add{}, Deleted: true}})
 	s.await("the tombstone in the view", func() bool { return last.Load().UID() == history[0].UID() })
 	s.submit(service, "b", "1", add{N: 5}, goferry.ErrTrimmed)
 
@@ -63,16 +64,16 @@ func deleteKey(s scene) {
 	s.settle(service)
 	s.wantSum(service, "a", 9)
 	history, err = service.History(ctx, "b", 3, 9)
-	s.wantErr(err, nil)
-	equal(s, history[0].Rejection, goferry.ErrDeleted)
+	assert.Must(s, err)
+	assert.DeepEqual(s, history[0].Rejection, goferry.ErrDeleted)
 	var keys []string
 	for key, err := range service.Keys(ctx) {
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		keys = append(keys, key)
 	}
-	equal(s, keys, []string{"a"})
+	assert.DeepEqual(s, keys, []string{"a"})
 
-	equal(s, s.submit(service, "b", "3", add{N: 2}, nil).Offset, 4)
+	assert.DeepEqual(s, s.submit(service, "b", "3", add{N: 2}, nil).Offset, 4)
 	s.submit(service, "a", "3", add{N: 1, To: "b"}, nil)
 	s.settle(service)
 	d.Version++ // It rebuilds from the tombstone.
@@ -89,7 +90,7 @@ func deleteReceiver(s scene, at faults.Op) {
 	sender := open(slow, impatient())
 	defer release()
 	s.submit(sender, "a", "2", add{N: 4, To: "b"}, nil)
-	s.wantErr(sender.Delete(s.Context(), "a"), backends.ErrHeldUp)
+	assert.MustErrorIs(s, sender.Delete(s.Context(), "a"), backends.ErrHeldUp)
 
 	s.await("the deletion", func() bool {
 		sum, _, _ := other.State(s.Context(), "b")
@@ -98,7 +99,7 @@ func deleteReceiver(s scene, at faults.Op) {
 	s.submit(other, "b", "1", add{N: 1}, nil)
 	s.settle(other)
 	release()
-	s.wantErr(sender.Close(s.Context()), nil)
+	assert.Must(s, sender.Close(s.Context()))
 	s.wantSum(other, "a", 5)
 	s.wantSum(other, "b", 1)
 }
@@ -114,12 +115,12 @@ func deleteSender(s scene) {
 	defer cancel()
 	s.await("the receiver's rejection", func() bool {
 		err := service.Delete(ctx, "a")
-		s.wantErr(err, backends.ErrHeldUp)
+		assert.MustErrorIs(s, err, backends.ErrHeldUp)
 		return strings.Contains(err.Error(), `of "b"`)
 	})
 	release()
 	s.settle(service)
-	s.wantErr(service.Delete(ctx, "a"), nil)
+	assert.Must(s, service.Delete(ctx, "a"))
 }
 
 // L107: Delete does not succeed before the views that callers wait for have the tombstone.
@@ -141,11 +142,11 @@ func deleteWithFailingView(s scene) {
 	service := open(s, counter(view))
 	s.submit(service, "a", "1", add{N: 1}, nil)
 	s.settle(service)
-	s.wantErr(service.Delete(s.Context(), "a"), errLocked)
+	assert.MustErrorIs(s, service.Delete(s.Context(), "a"), errLocked)
 	s.wantSum(service, "a", 0)
 	fixed.Store(true)
 	s.await("the deletion", func() bool { return service.Delete(s.Context(), "a") == nil })
-	equal(s, erased.Load(), true)
+	assert.DeepEqual(s, erased.Load(), true)
 }
 
 // L107: in any process, and however far behind it is, a follower gets the tombstone and then continues.
@@ -156,15 +157,15 @@ func followDeletion(s scene) {
 	defer stop()
 	behind()
 	s.submit(service, "a", "2", add{N: 1}, nil)
-	s.wantErr(service.Delete(s.Context(), "a"), nil)
+	assert.Must(s, service.Delete(s.Context(), "a"))
 	s.submit(service, "a", "3", add{N: 1}, nil)
 	late, stop := iter.Pull2(service.Follow(s.Context(), "a", 0))
 	defer stop()
 	for _, want := range []string{"goferry:deleted:2", "3"} {
 		for _, next := range []func() (entry, error, bool){behind, late} {
 			e, err, _ := next()
-			s.wantErr(err, nil)
-			equal(s, e.ID, want)
+			assert.Must(s, err)
+			assert.DeepEqual(s, e.ID, want)
 		}
 	}
 }
@@ -188,26 +189,26 @@ func redrive(s scene) {
 		s.await("the next attempt", func() bool { return tries.Load() > before })
 	}
 	began, before := time.Now(), tries.Load()
-	s.await("the retry", func() bool { s.wantErr(old.Retry(ctx, "a", "mail"), nil); return tries.Load() > before })
-	equal(s, s.store.Virtual && time.Since(began) > 15*time.Second, false)
+	s.await("the retry", func() bool { assert.Must(s, old.Retry(ctx, "a", "mail")); return tries.Load() > before })
+	assert.DeepEqual(s, s.store.Virtual && time.Since(began) > 15*time.Second, false)
 	for _, err := range []error{
 		old.Retry(ctx, "a", "typo"), old.Discard(ctx, "a", "mail", 1), old.Discard(ctx, "a", "goferry:messages", 0),
 		old.DropView(ctx, "mail"), old.DropView(ctx, "goferry:messages"), old.Delete(ctx, ""),
 	} {
-		s.wantErr(err, goferry.ErrInvalid)
+		assert.MustErrorIs(s, err, goferry.ErrInvalid)
 	}
-	s.wantErr(old.Delete(ctx, "a"), backends.ErrHeldUp)
-	s.wantErr(old.Discard(ctx, "a", "mail", 0), nil)
+	assert.MustErrorIs(s, old.Delete(ctx, "a"), backends.ErrHeldUp)
+	assert.Must(s, old.Discard(ctx, "a", "mail", 0))
 	s.settle(old)
-	equal(s, done.Load(), 1)
-	s.wantErr(old.Close(ctx), nil)
+	assert.DeepEqual(s, done.Load(), 1)
+	assert.Must(s, old.Close(ctx))
 
 	service := open(s, impatient())
 	s.submit(service, "a", "last", add{N: 1}, nil)
 	s.settle(service)
-	s.wantErr(service.Delete(ctx, "a"), backends.ErrHeldUp)
+	assert.MustErrorIs(s, service.Delete(ctx, "a"), backends.ErrHeldUp)
 	s.wantSum(service, "a", 3)
-	s.wantErr(errors.Join(service.DropView(ctx, "mail"), service.DropView(ctx, "mail"), service.Delete(ctx, "a")), nil)
+	assert.Must(s, errors.Join(service.DropView(ctx, "mail"), service.DropView(ctx, "mail"), service.Delete(ctx, "a")))
 	s.wantSum(service, "a", 0)
 }
 
@@ -220,9 +221,9 @@ func trimPrevious(s scene) {
 	s.submit(newer, "a", "2", add{N: 2}, nil)
 	s.settle(newer)
 	first, err := newer.Trim(s.Context(), "a", goferry.End)
-	s.wantErr(err, nil)
-	equal(s, first, 1) // The last entry stays.
+	assert.Must(s, err)
+	assert.DeepEqual(s, first, 1) // The last entry stays.
 	s.wantSum(newer, "a", 3)
 	_, _, err = older.State(s.Context(), "a")
-	s.wantErr(err, goferry.ErrVersion)
+	assert.MustErrorIs(s, err, goferry.ErrVersion)
 }

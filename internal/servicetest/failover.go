@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/stable/stuck"
 )
@@ -161,7 +162,7 @@ func (l lostTransfer) on(s scene) failover {
 			wantOfBob = "[0 5]"
 		}
 		got := fmt.Sprint(l.name, ": ", s.amounts(sender, "alice"), s.amounts(receiver, "bob"))
-		equal(s, got, fmt.Sprint(l.name, ": [100 5]", wantOfBob))
+		assert.DeepEqual(s, got, fmt.Sprint(l.name, ": [100 5]", wantOfBob))
 	}
 	return failover{before, during, promoted, after}
 }
@@ -231,7 +232,7 @@ func undoneDetour(s scene) failover {
 		s.await("the second message", func() bool { return strings.Contains(s.amounts(service, "bob"), "3") })
 		repaired.Store(true)
 		s.settle(service)
-		equal(s, "detour: "+s.amounts(service, "bob"), "detour: [2 3]")
+		assert.DeepEqual(s, "detour: "+s.amounts(service, "bob"), "detour: [2 3]")
 	}
 	return failover{before, during, promoted, after}
 }
@@ -268,10 +269,10 @@ func steadyTransfers(s scene, via carrier) failover {
 		sum := 0
 		for key := range keys {
 			balance, _, err := service.State(s.Context(), fmt.Sprint(key))
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 			sum += balance
 		}
-		equal(s, sum, keys*deposit)
+		assert.DeepEqual(s, sum, keys*deposit)
 	}
 	return failover{before, during, func() {}, after}
 }
@@ -280,7 +281,7 @@ func steadyTransfers(s scene, via carrier) failover {
 func (s scene) amounts(service *counters, key string) string {
 	s.Helper()
 	history, err := service.History(s.Context(), key, 0, 10)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 
 	var all []string
 	for _, e := range history {

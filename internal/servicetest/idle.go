@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/memengine"
 )
 
@@ -31,7 +32,7 @@ func idleKeys(s scene) {
 		callers.Go(func() {
 			for n := 0; n == 0 || n < 3 && i%50 == 0; n++ {
 				_, err := writer.Submit(s.Context(), fmt.Sprint(i), fmt.Sprint(n), add{N: 1})
-				equal(s, err, nil)
+				assert.DeepEqual(s, err, nil)
 			}
 		})
 	}
@@ -50,7 +51,7 @@ func idleKeys(s scene) {
 		}
 		counted.last.Store(keys)
 		s.await("a pass with one call per 500 keys", func() bool { return counted.last.Load() <= keys/500 })
-		s.wantErr(service.Close(s.Context()), nil)
+		assert.Must(s, service.Close(s.Context()))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
 	horizon "github.com/goferry/goferry/internal/service/retention"
@@ -53,7 +54,7 @@ func shopLevelsOff(s scene) {
 	}
 	for n := range 10 * perPeriod {
 		_, err := service.Submit(ctx, fmt.Sprint(n), "order", 1)
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		if time.Sleep(period / perPeriod); n%perPeriod == 0 {
 			rowsAtMost(3*perPeriod*5, "orders", "stock") // An order has five rows.
 		}
@@ -69,8 +70,8 @@ func shopLevelsOff(s scene) {
 	openIn(ctx, s, placed) // It deletes the delivered slots at once.
 	rowsAtMost(0, names[2])
 	sum, _, err := items.State(ctx, "item")
-	s.wantErr(err, nil)
-	equal(s, sum, 2*10*perPeriod)
+	assert.Must(s, err)
+	assert.DeepEqual(s, sum, 2*10*perPeriod)
 }
 
 // countRows counts the entries and IDs in namespaces whose logs are shorter than a page.
@@ -83,7 +84,7 @@ func (s scene) countRows(namespaces []string) (n int) {
 			rows, err = engine.Identities(s.Context(), keys[i], 0, goferry.End)
 			n += len(rows)
 		}
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 	}
 	return n
 }

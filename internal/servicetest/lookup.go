@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func init() {
@@ -35,22 +36,22 @@ func lookup(s scene) {
 		s.Helper()
 
 		got, found, err := other.Lookup(ctx, key, id)
-		s.wantErr(err, wantErr)
-		equal(s, got, want)
-		equal(s, found, want.ID != "")
+		assert.MustErrorIs(s, err, wantErr)
+		assert.DeepEqual(s, got, want)
+		assert.DeepEqual(s, found, want.ID != "")
 	}
 
 	var none goferry.Entry[int]
 	check("k", "accepted", none, nil)
 
 	accepted, err := sums.Submit(ctx, "k", "accepted", 5)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	rejected, err := sums.Submit(ctx, "k", "rejected", -1)
-	s.wantErr(err, errNegative)
+	assert.MustErrorIs(s, err, errNegative)
 
 	mismatch, err := sums.Submit(ctx, "k", "accepted", 6)
-	s.wantErr(err, goferry.ErrMismatch)
-	equal(s, mismatch, goferry.Result[int]{})
+	assert.MustErrorIs(s, err, goferry.ErrMismatch)
+	assert.DeepEqual(s, mismatch, goferry.Result[int]{})
 
 	check("k", "accepted", accepted.Entry, nil)
 	check("k", "rejected", rejected.Entry, nil)
@@ -61,17 +62,17 @@ func lookup(s scene) {
 	check("", "accepted", none, goferry.ErrInvalid)
 
 	_, next, err := sums.State(ctx, "k")
-	s.wantErr(err, nil)
-	equal(s, next, 2)
+	assert.Must(s, err)
+	assert.DeepEqual(s, next, 2)
 
 	s.settle(sums)
 	_, err = sums.Trim(ctx, "k", 1)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	check("k", "accepted", none, goferry.ErrTrimmed)
 	check("k", "rejected", rejected.Entry, nil)
 	check("k", "unknown", none, nil)
 
-	s.wantErr(sums.Delete(ctx, "k"), nil)
+	assert.Must(s, sums.Delete(ctx, "k"))
 	check("k", "rejected", none, goferry.ErrTrimmed)
 }
 
@@ -85,30 +86,30 @@ func keyPages(s scene) {
 	create(s, sums, slices.Concat(live, deleted))
 
 	for _, key := range deleted {
-		s.wantErr(sums.Delete(ctx, key), nil)
+		assert.Must(s, sums.Delete(ctx, key))
 	}
 
 	for _, prefix := range slices.Concat(live, []string{"", "a%2", "c", "z"}) {
 		want := slices.DeleteFunc(slices.Clone(live), func(key string) bool { return !strings.HasPrefix(key, prefix) })
 
 		for _, limit := range []int{1, 3, 100} {
-			equal(s, slices.Sorted(slices.Values(allPages(s, sums, prefix, limit))), slices.Sorted(slices.Values(want)))
+			assert.DeepEqual(s, slices.Sorted(slices.Values(allPages(s, sums, prefix, limit))), slices.Sorted(slices.Values(want)))
 		}
 	}
 
 	// The last key of a page may be gone by the next.
 	order := allPages(s, sums, "", 100)
-	s.wantErr(sums.Delete(ctx, order[3]), nil)
+	assert.Must(s, sums.Delete(ctx, order[3]))
 	rest, err := sums.ListKeys(ctx, "", order[3], 100)
-	s.wantErr(err, nil)
-	equal(s, rest, order[4:])
+	assert.Must(s, err)
+	assert.DeepEqual(s, rest, order[4:])
 
 	for _, bad := range []struct {
 		prefix, after string
 		limit         int
 	}{{"", "", 0}, {"\x00", "", 1}, {"\xc3", "", 1}, {"", "\xff", 1}, {"a", "b", 1}} {
 		_, err := sums.ListKeys(ctx, bad.prefix, bad.after, bad.limit)
-		s.wantErr(err, goferry.ErrInvalid)
+		assert.MustErrorIs(s, err, goferry.ErrInvalid)
 	}
 }
 
@@ -122,7 +123,7 @@ func manyKeyPages(s scene) {
 	}
 
 	create(s, sums, append([]string{"a", "z"}, keys...))
-	equal(s, allPages(s, sums, "m", 1050), keys)
+	assert.DeepEqual(s, allPages(s, sums, "m", 1050), keys)
 }
 
 func create(s scene, sums *goferry.Service[int, int, int], keys []string) {
@@ -135,7 +136,7 @@ func create(s scene, sums *goferry.Service[int, int, int], keys []string) {
 
 	_, errs := sums.SubmitAll(s.Context(), requests)
 	for _, err := range errs {
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 	}
 
 	s.settle(sums)
@@ -146,7 +147,7 @@ func allPages(s scene, sums *goferry.Service[int, int, int], prefix string, limi
 
 	for after := ""; ; after = keys[len(keys)-1] {
 		page, err := sums.ListKeys(s.Context(), prefix, after, limit)
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 
 		repeats := len(page) > 0 && slices.Contains(keys, page[0])
 		if len(page) > limit || repeats {

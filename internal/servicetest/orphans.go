@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/service"
 )
 
@@ -28,7 +29,7 @@ func orphans(s scene) {
 	s.settle(counters)
 	expirer, _ := durable.As[durable.Expirer](engine)
 	_, err := expirer.ExpireLog(ctx, "expired", []durable.StoredEntry{{ID: "a"}, {Pos: 1, ID: "b"}})
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 
 	type logs = *durable.LogStore[string, json.RawMessage, string, json.RawMessage]
 	for _, test := range []struct {
@@ -46,6 +47,6 @@ func orphans(s scene) {
 			func(_ logs, _ context.Context, _ string, ids []string) error { removed += len(ids); return nil })
 		view.RemoveOrphans = true
 		found, err := view.Rebuild(ctx, audit.Keys(test.key))
-		equal(s, []any{test.key, found.Orphaned, removed, err != nil}, []any{test.key, test.orphaned, test.removed, test.orphaned > test.removed})
+		assert.DeepEqual(s, []any{test.key, found.Orphaned, removed, err != nil}, []any{test.key, test.orphaned, test.removed, test.orphaned > test.removed})
 	}
 }

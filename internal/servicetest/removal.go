@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	horizon "github.com/goferry/goferry/internal/service/retention"
 )
 
@@ -66,13 +67,13 @@ func (r removal) write(s scene) {
 		})
 	}
 	callers.Wait()
-	s.wantErr(service.Close(s.Context()), nil)
+	assert.Must(s, service.Close(s.Context()))
 	time.Sleep(removalAge)
 
 	if r.trimmed {
 		d := counter()
 		d.Retention = goferry.Retention{Entries: removalAge, IDs: time.Hour, Rate: r.rate}
-		s.wantErr(open(s, d).Close(s.Context()), nil) // Close waits for the pass.
+		assert.Must(s, open(s, d).Close(s.Context())) // Close waits for the pass.
 	}
 }
 
@@ -93,7 +94,7 @@ func removeKeys[S, C, E any](s scene, d goferry.Definition[S, C, E], keys, rate 
 		remaining, err := service.ListKeys(s.Context(), "", "", 1)
 		return err == nil && len(remaining) == 0
 	})
-	s.wantErr(service.Close(s.Context()), nil)
+	assert.Must(s, service.Close(s.Context()))
 }
 
 // openHurried opens a service whose retention hardly waits for the horizon of its messages before it removes a key.

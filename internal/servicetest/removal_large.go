@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // LargeKeys is a backlog of finished keys, whose entries have about Size bytes each.
@@ -25,10 +26,10 @@ func (l LargeKeys) Remove(t *testing.T, db goferry.DB, received func() int64) fl
 	for key := range l.Keys {
 		for id := range l.Entries {
 			_, err := service.Submit(s.Context(), fmt.Sprint(key), fmt.Sprint(id), strings.Repeat("é", l.Size/len("é")))
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 		}
 	}
-	s.wantErr(service.Close(s.Context()), nil)
+	assert.Must(s, service.Close(s.Context()))
 	time.Sleep(removalAge)
 
 	before := received()

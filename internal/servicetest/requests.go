@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -55,7 +56,7 @@ func bulk(s scene) {
 	for keys, want := range map[int]int64{1: 8, 20: 20} {
 		for range 2 { // The second call is a retry.
 			s.submitRecords(service, fmt.Sprint(keys, "/"), 2000, keys)
-			equal(s, batches.Swap(0), want)
+			assert.DeepEqual(s, batches.Swap(0), want)
 		}
 	}
 }
@@ -113,7 +114,7 @@ func bulkAfterOutage(s scene) {
 	_, errs := service.SubmitAll(s.Context(), []request{
 		{Key: "k", ID: "fails", Command: add{N: 2}}, {Key: "k", ID: "old", Command: add{N: 1}}, {Key: "k", ID: "new", Command: add{N: 4}},
 	})
-	s.wantErr(errs[2], goferry.ErrSkipped)
+	assert.MustErrorIs(s, errs[2], goferry.ErrSkipped)
 	s.wantSum(service, "k", 1)
 }
 
@@ -138,15 +139,15 @@ func bulkSharesTheQueue(s scene) {
 	for i := range 10 {
 		callers.Go(func() {
 			_, err := service.Submit(s.Context(), "single", fmt.Sprint(i), add{})
-			equal(s, err, nil)
+			assert.DeepEqual(s, err, nil)
 		})
 	}
 	s.await("the single requests", func() bool { return stats().Queued >= 30 || s.Failed() })
 	time.Sleep(10 * time.Millisecond)
-	equal(s, stats().Queued, 30)
+	assert.DeepEqual(s, stats().Queued, 30)
 	close(release)
 	callers.Wait()
-	equal(s, len(stats().Refused), 0)
+	assert.DeepEqual(s, len(stats().Refused), 0)
 }
 
 // L105: of the requests that expect one offset, one is stored.
@@ -182,8 +183,8 @@ func expectedOffset(s scene) {
 		{"b", 2, -9, 2, errNegative},
 	} {
 		offset, err := at(i%2, tt.id, tt.expected, tt.n)
-		s.wantErr(err, tt.want)
-		equal(s, offset, tt.offset)
+		assert.MustErrorIs(s, err, tt.want)
+		assert.DeepEqual(s, offset, tt.offset)
 	}
 }
 
@@ -199,22 +200,22 @@ func metadata(s scene) {
 	s.submit(service, "a", "fund", add{N: 1}, nil)
 	for _, metadata := range []map[string]string{ann, {"user": "bob"}, nil} {
 		result, err := service.SubmitRequest(s.Context(), request{Key: "a", ID: "send", Command: add{N: -5, To: "b"}, Metadata: metadata})
-		s.wantErr(err, nil)
-		equal(s, result.Metadata, ann)
+		assert.Must(s, err)
+		assert.DeepEqual(s, result.Metadata, ann)
 	}
 	for _, invalid := range []map[string]string{{"": "x"}, {"user": "\xff"}, {"user": strings.Repeat("x", 4096)}} {
 		_, err := service.SubmitRequest(s.Context(), request{Key: "a", ID: "invalid", Metadata: invalid})
-		s.wantErr(err, goferry.ErrInvalid)
+		assert.MustErrorIs(s, err, goferry.ErrInvalid)
 	}
 	for key, want := range map[string][]map[string]string{"a": {nil, ann, ann, ann}, "b": {ann}, "routed": {ann}, "timer": {ann}} {
 		s.await("the entries of "+key, func() bool { _, next, _ := service.State(s.Context(), key); return int(next) >= len(want) })
 		entries, err := service.History(s.Context(), key, 0, 10)
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		var got []map[string]string
 		for _, e := range entries {
 			got = append(got, e.Metadata)
 		}
-		equal(s, got, want)
+		assert.DeepEqual(s, got, want)
 	}
 }
 
@@ -223,13 +224,13 @@ func command(s scene) {
 	d := goferry.Define("variants", func(int, any) ([]int, error) { return nil, fmt.Errorf("%w: secret", errNegative) }, func(int, int) int { return 0 })
 	d.Commands = map[string]any{"text": "", "number": 0}
 	result, err := open(s, d).SubmitRequest(s.Context(), goferry.Request[any]{Key: "k", ID: "1", Command: "secret", Metadata: map[string]string{"user": "secret"}})
-	s.wantErr(err, errNegative)
-	equal(s, []any{result.Command, result.Detail}, []any{"secret", "negative: secret"})
+	assert.MustErrorIs(s, err, errNegative)
+	assert.DeepEqual(s, []any{result.Command, result.Detail}, []any{"secret", "negative: secret"})
 	if encoded, err := json.Marshal(result); err != nil || strings.Contains(string(encoded), "secret") {
 		s.Errorf("got the JSON %s, %v", encoded, err)
 	}
 	d.Commands = map[string]any{"number": 0}
 	entries, err := open(s, d).History(s.Context(), "k", 0, 1)
-	s.wantErr(err, nil)
-	equal(s, entries[0].Command, any(json.RawMessage(`"secret"`)))
+	assert.Must(s, err)
+	assert.DeepEqual(s, entries[0].Command, any(json.RawMessage(`"secret"`)))
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 //go:embed testdata/c356395/finished.txt
@@ -22,20 +23,20 @@ func ResumeC356395(t *testing.T, db goferry.DB) {
 	stock, sender, visits := open(s, sums("stock")), open(s, orders()), open(s, sums("visits"))
 	retry := func(key string, want error) int64 {
 		result, err := visits.Submit(s.Context(), key, "0", 1)
-		s.wantErr(err, want)
+		assert.MustErrorIs(s, err, want)
 		return result.Offset
 	}
-	equal(s, []int64{retry("forgotten", nil), retry("unvisited", nil)}, []int64{3, 0})
+	assert.DeepEqual(s, []int64{retry("forgotten", nil), retry("unvisited", nil)}, []int64{3, 0})
 	retry("trimmed", goferry.ErrTrimmed)
 
 	d := sums("visits")
 	d.Retention = goferry.Retention{Entries: time.Hour, IDs: time.Hour}
 	retaining := open(s, d)
 	s.await("the end of the pass", func() bool { return retaining.Health(s.Context(), time.Hour) == nil })
-	s.wantErr(retaining.Close(s.Context()), nil)
+	assert.Must(s, retaining.Close(s.Context()))
 	s.settle(sender)
 	s.settle(sender) // A timer that moves to a finer slot may escape one listing.
-	equal(s, []int64{retry("trimmed", nil), retry("unvisited", nil)}, []int64{3, 3})
+	assert.DeepEqual(s, []int64{retry("trimmed", nil), retry("unvisited", nil)}, []int64{3, 3})
 
 	s.wantFinished(finishedC356395, map[string]*goferry.Service[int, int, int]{"stock": stock, "orders": sender, "visits": visits})
 }
@@ -46,8 +47,8 @@ func (s scene) wantFinished(finished string, services map[string]*goferry.Servic
 	for line := range strings.Lines(want) {
 		name, key := strings.Fields(line)[0], strings.Fields(line)[1]
 		got, err := describe(s.Context(), services[name], key)
-		s.wantErr(err, nil)
-		equal(s, fmt.Sprintln(name, key, got), line)
+		assert.Must(s, err)
+		assert.DeepEqual(s, fmt.Sprintln(name, key, got), line)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/operator"
 	worker "github.com/goferry/goferry/internal/service/retention"
@@ -24,7 +25,7 @@ func Resume39af6d8d(t *testing.T, db goferry.DB) {
 
 	// No service with a policy is open, so only the stored interval says when the next pass was due.
 	all, err := admin.Retentions(s.Context(), db.Kind(worker.Namespace))
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	if len(all) != 1 || !all[0].LagKnown || all[0].Age-all[0].Lag != time.Hour {
 		s.Errorf("got %+v, want one service whose pass was due an hour after the last", all)
 	}
@@ -36,28 +37,28 @@ func (s scene) finishHandover(service, stall string) {
 	logs := durable.NewLogWith(s.db.Kind(service), envelope.Codecs())
 	checkpoint := func() backends.Mark {
 		log, err := logs.Read(s.Context(), "busy")
-		equal(s, err, nil)
+		assert.DeepEqual(s, err, nil)
 
 		mark, _ := log.Mark("mail")
 		return mark
 	}
 
 	stored := checkpoint()
-	equal(s, stored.Stall, stall)
-	s.wantErr(logs.Discard(s.Context(), "busy", "mail", stored.Shown), backends.ErrInvalid)
+	assert.DeepEqual(s, stored.Stall, stall)
+	assert.MustErrorIs(s, logs.Discard(s.Context(), "busy", "mail", stored.Shown), backends.ErrInvalid)
 
 	var calls []string
 	d := sums(service)
 	d.Views = append(d.Views, goferry.BatchSubscription("mail", func(_ context.Context, entries []goferry.Entry[int]) error {
 		calls = append(calls, fmt.Sprint(len(entries), " from ", entries[0].Offset))
-		equal(s, checkpoint().Stall, operator.Taken)
+		assert.DeepEqual(s, checkpoint().Stall, operator.Taken)
 		return nil
 	}))
 
 	successor := open(s, d)
 	s.settle(successor)
-	s.wantErr(successor.Close(s.Context()), nil)
+	assert.Must(s, successor.Close(s.Context()))
 
-	equal(s, calls, []string{fmt.Sprint("3 from ", stored.Shown)})
-	equal(s, checkpoint().Stall, "")
+	assert.DeepEqual(s, calls, []string{fmt.Sprint("3 from ", stored.Shown)})
+	assert.DeepEqual(s, checkpoint().Stall, "")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 //go:embed testdata/6e9a9035/finished.txt
@@ -31,7 +32,7 @@ func Resume6e9a9035(t *testing.T, db goferry.DB) {
 
 	_, before := mailed.Load("before")
 	_, after := mailed.Load("after")
-	equal(s, []bool{before, after}, []bool{false, true})
+	assert.DeepEqual(s, []bool{before, after}, []bool{false, true})
 
 	s.wantHorizon()
 }
@@ -73,7 +74,7 @@ func (s scene) wantHorizon() {
 	d.Retention = goferry.Retention{Entries: time.Second}
 	trimming := open(s, d)
 	s.await("a pass", func() bool { return trimming.Health(s.Context(), time.Hour) == nil })
-	s.wantErr(trimming.Close(s.Context()), nil)
+	assert.Must(s, trimming.Close(s.Context()))
 
 	d.Retention.IDs = time.Second
 	stock := open(s, d)
@@ -82,7 +83,7 @@ func (s scene) wantHorizon() {
 	for _, key := range keys {
 		for _, id := range []string{"expiring", "newest"} {
 			_, err := stock.Submit(s.Context(), key, id, 1)
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 		}
 	}
 	for _, key := range keys {
@@ -90,14 +91,14 @@ func (s scene) wantHorizon() {
 	}
 
 	got := fmt.Sprint(s.storedIDs("stock", "old"), s.storedIDs("stock", "unanswered"))
-	equal(s, got, "[newest] [goferry:route:orders:* newest]")
+	assert.DeepEqual(s, got, "[newest] [goferry:route:orders:* newest]")
 }
 
 // storedIDs returns the IDs of key that are not forgotten.
 func (s scene) storedIDs(service, key string) (ids []string) {
 	engine, _ := durable.As[durable.Expirer](s.db.Kind(service))
 	entries, err := engine.Identities(s.Context(), key, 0, 10)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 
 	for _, e := range entries {
 		ids = append(ids, hash.ReplaceAllString(e.ID, "*"))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	worker "github.com/goferry/goferry/internal/service/retention"
 	"github.com/goferry/goferry/internal/stable/erase"
@@ -40,9 +41,9 @@ func Resume9764680b(t *testing.T, db goferry.DB) {
 		plain[name] = open(s, sums(name))
 	}
 
-	equal(s, s.storedFacts(slices.Sorted(maps.Keys(plain))), facts9764680b)
-	equal(s, s.storedUnused("tickets", "unused"), []bool{false, true})
-	equal(s, s.storedUnused("tickets", "used"), []bool{false, false})
+	assert.DeepEqual(s, s.storedFacts(slices.Sorted(maps.Keys(plain))), facts9764680b)
+	assert.DeepEqual(s, s.storedUnused("tickets", "unused"), []bool{false, true})
+	assert.DeepEqual(s, s.storedUnused("tickets", "used"), []bool{false, false})
 	s.wantFinished(stored9764680b, plain)
 
 	s.removeTickets()
@@ -52,11 +53,11 @@ func Resume9764680b(t *testing.T, db goferry.DB) {
 	// The service has entries, so its route may omit Since only because it was dropped.
 	returned := open(s, orders())
 	_, err := returned.Submit(s.Context(), "new", "order", 1)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	s.settle(returned)
 
 	// A repeated command would have started the key again, and its tombstone would not be the first entry.
-	s.wantErr(plain["stock"].Delete(s.Context(), "removed"), nil)
+	assert.Must(s, plain["stock"].Delete(s.Context(), "removed"))
 
 	s.wantFinished(finished9764680b, plain)
 }
@@ -83,11 +84,11 @@ func (s scene) removeTickets() {
 	for _, key := range []string{"finished", "unused"} {
 		s.await("the removal of the key "+key, func() bool {
 			log, err := s.db.Kind("tickets").ReadLog(s.Context(), key, nil)
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 			return log.Len == 0
 		})
 	}
-	s.wantErr(tickets.Close(s.Context()), nil)
+	assert.Must(s, tickets.Close(s.Context()))
 }
 
 // microseconds matches a stored time.
@@ -99,15 +100,15 @@ func (s scene) storedFacts(services []string) string {
 	for _, service := range services {
 		engine := s.db.Kind(erase.StartsOf(service))
 		keys, _, err := engine.ListLogs(s.Context(), "")
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		slices.Sort(keys)
 
 		for _, key := range keys {
 			log, err := engine.ReadLog(s.Context(), key, nil)
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 
 			var head envelope.Head
-			s.wantErr(json.Unmarshal(log.State, &head), nil)
+			assert.Must(s, json.Unmarshal(log.State, &head))
 			fmt.Fprintln(&lines, service, key, microseconds.ReplaceAllString(string(head.State), "*"))
 		}
 	}
@@ -117,7 +118,7 @@ func (s scene) storedFacts(services []string) string {
 // storedUnused reports for each entry of key whether its stored bytes have the field "unused".
 func (s scene) storedUnused(service, key string) (unused []bool) {
 	entries, err := s.db.Kind(service).Entries(s.Context(), key, 0, 10)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 
 	for _, entry := range entries {
 		unused = append(unused, bytes.Contains(entry.Body, []byte(`"unused":true`)))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/audit"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func init() { cases["retention"] = retention }
@@ -42,7 +43,7 @@ func retention(s scene) {
 	s.await("a report", func() bool {
 		return strings.Contains(fmt.Sprint(service.Health(s.Context(), time.Hour)), `"slow" lacks an expired`)
 	})
-	equal(s, s.submit(service, "held", "0", add{N: 1}, nil).Offset, 0)
+	assert.DeepEqual(s, s.submit(service, "held", "0", add{N: 1}, nil).Offset, 0)
 	repaired.Store(true)
 	runsAgain("held", "0")
 	s.await("health", func() bool { return service.Health(s.Context(), time.Hour) == nil })
@@ -51,7 +52,7 @@ func retention(s scene) {
 			return map[string]bool{entries[0].ID: true, entries[len(entries)-1].ID: true}, nil
 		})
 		summary, err := view.Verify(s.Context(), keys(s.Context()))
-		s.wantErr(err, nil)
-		equal(s, []int{summary.Entries + summary.Trimmed, summary.Missing}, []int{15, 0})
+		assert.Must(s, err)
+		assert.DeepEqual(s, []int{summary.Entries + summary.Trimmed, summary.Missing}, []int{15, 0})
 	}
 }

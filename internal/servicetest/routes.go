@@ -1,6 +1,9 @@
 package servicetest
 
-import "github.com/goferry/goferry"
+import (
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
+)
 
 func init() { cases["reply to a reused key"] = replyToAReusedKey }
 
@@ -13,12 +16,12 @@ func replyToAReusedKey(s scene) {
 		defer close(held)
 		for _, key := range []string{"trimmed", "reused"} {
 			_, err := sender.SubmitRequest(ctx, goferry.Request[int]{Key: key, ID: "order", Command: 1, Metadata: map[string]string{"delay": "0s"}})
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 		}
 		s.await("the deletion", func() bool { return sender.Delete(ctx, "reused") == nil })
 		for _, key := range []string{"trimmed", "reused"} {
 			_, err := sender.Submit(ctx, key, "more", 2)
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 		}
 		s.await("the trim", func() bool { first, _ := sender.Trim(ctx, "trimmed", 1); return first == 1 })
 	}()
@@ -28,6 +31,6 @@ func replyToAReusedKey(s scene) {
 			return err == nil && last[0].From != ""
 		})
 		sum, _, _ := sender.State(ctx, key)
-		equal(s, sum, want)
+		assert.DeepEqual(s, sum, want)
 	}
 }

@@ -6,14 +6,13 @@ package servicetest
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
-	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Store is a database under test.
@@ -61,7 +60,7 @@ func openIn[S, C, E any](ctx context.Context, s scene, d goferry.Definition[S, C
 	if err != nil {
 		s.Fatal(err)
 	}
-	s.Cleanup(func() { s.wantErr(service.Close(context.Background()), nil) })
+	s.Cleanup(func() { assert.Must(s, service.Close(context.Background())) })
 	return service
 }
 
@@ -70,7 +69,7 @@ func (s scene) settle(service interface{ WaitIdle(context.Context) error }) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
 	defer cancel()
-	s.wantErr(service.WaitIdle(ctx), nil)
+	assert.Must(s, service.WaitIdle(ctx))
 }
 
 // await waits until done returns true. Its deadline only keeps a test from hanging.
@@ -80,19 +79,5 @@ func (s scene) await(what string, done func() bool) {
 		if time.Since(began) > 2*time.Minute {
 			s.Fatalf("gave up waiting for %s", what)
 		}
-	}
-}
-
-func (s scene) wantErr(got, want error) {
-	s.Helper()
-	if !errors.Is(got, want) {
-		s.Fatalf("got error %v, want %v", got, want)
-	}
-}
-
-func equal[T any](s scene, got, want T) {
-	s.Helper()
-	if !reflect.DeepEqual(got, want) {
-		s.Errorf("got %+v, want %+v", got, want)
 	}
 }

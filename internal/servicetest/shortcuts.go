@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
@@ -36,13 +37,13 @@ func cachedHeads(s scene) {
 	s.submit(mine, "k", "credit", add{N: 10}, nil)
 	debit := s.submit(mine, "k", "debit", add{N: -4}, nil)
 	s.submit(mine, "k", "too much", add{N: -7}, errNegative)
-	if equal(s, moves.Load(), 0); caches {
-		equal(s, reads.Load(), 1)
+	if assert.DeepEqual(s, moves.Load(), 0); caches {
+		assert.DeepEqual(s, reads.Load(), 1)
 	}
 
-	equal(s, s.submit(mine, "k", "debit", add{N: -4}, nil).Offset, debit.Offset)
+	assert.DeepEqual(s, s.submit(mine, "k", "debit", add{N: -4}, nil).Offset, debit.Offset)
 	s.submit(mine, "k", "rest", add{N: -6}, nil)
-	equal(s, s.submit(mine, "k", "debit", add{N: -4}, nil).Offset, debit.Offset) // The head would reject it.
+	assert.DeepEqual(s, s.submit(mine, "k", "debit", add{N: -4}, nil).Offset, debit.Offset) // The head would reject it.
 	s.submit(mine, "k", "nothing", add{}, nil)
 	s.submit(mine, "k", "debit", add{N: 1}, goferry.ErrMismatch)
 
@@ -51,7 +52,7 @@ func cachedHeads(s scene) {
 	s.submit(mine, "k", "needs that", add{N: -5}, nil)
 
 	s.submit(mine, "k", "before the deletion", add{N: 9}, nil)
-	s.wantErr(other.Delete(s.Context(), "k"), nil)
+	assert.Must(s, other.Delete(s.Context(), "k"))
 	s.submit(other, "k", "recreated", add{N: 1}, nil)
 	s.submit(mine, "k", "needs the old state", add{N: -9}, errNegative)
 	s.wantSum(mine, "k", 1)
@@ -66,7 +67,7 @@ func cachedHeadsUnderLoad(s scene) {
 			key := fmt.Sprint(n)
 			s.submit(services[0], key, "credit", add{N: 6}, nil)
 			for i := range 12 {
-				equal(s, s.submit(services[i/3%2], key, fmt.Sprint(i/2), add{N: -1}, nil).Offset, int64(1+i/2))
+				assert.DeepEqual(s, s.submit(services[i/3%2], key, fmt.Sprint(i/2), add{N: -1}, nil).Offset, int64(1+i/2))
 			}
 			s.wantSum(services[0], key, 0)
 		})

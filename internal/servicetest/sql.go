@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // EventRow is a row of the view goferry_events.
@@ -52,11 +53,11 @@ func SeedEvents(t *testing.T, db goferry.DB, nul string) (want []EventRow) {
 		t.Helper()
 
 		_, next, err := notes.State(ctx, key)
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 
 		result, err := notes.Submit(ctx, key, fmt.Sprint("id-", next), command)
 		if result.Rejection == "" {
-			s.wantErr(err, nil)
+			assert.Must(s, err)
 		}
 
 		for i, name := range result.EventNames {
@@ -86,16 +87,16 @@ func SeedEvents(t *testing.T, db goferry.DB, nul string) (want []EventRow) {
 	sums := open(s, positiveSums())
 	for _, key := range []string{"deleted", "k"} {
 		_, err := sums.Submit(ctx, key, "1", 5)
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 	}
 	s.settle(sums)
-	s.wantErr(sums.Delete(ctx, "deleted"), nil)
+	assert.Must(s, sums.Delete(ctx, "deleted"))
 
 	sum, _, err := sums.Lookup(ctx, "k", "1")
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 
 	_, _, err = db.Kind("pipeline").CommitLog(ctx, "k", 0, []byte("state"), []durable.StoredEntry{{ID: "1", Body: []byte("\xff\x00 no JSON")}})
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 
 	return append(want, EventRow{Service: "sums", Key: "k", Time: sum.Time, ID: "1"})
 }
@@ -108,5 +109,5 @@ func SeedDeepEvent(t *testing.T, db goferry.DB) {
 	deep := open(s, goferry.Define("deep", echo, func(int, json.RawMessage) int { return 0 }))
 
 	_, err := deep.Submit(t.Context(), "k", "1", json.RawMessage(strings.Repeat("[", 9990)+strings.Repeat("]", 9990)))
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/memengine"
 )
 
@@ -56,16 +57,16 @@ func stateless(s scene) {
 	}))
 	service := open(s, d)
 	_, err := service.Submit(s.Context(), "k", "a", size)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	s.settle(service)
 	first, errFirst := service.History(s.Context(), "k", 0, 1)
 	last, errLast := service.HistoryBefore(s.Context(), "k", goferry.End, 1)
-	equal(s, []any{len(first), errFirst, len(last), errLast, service.Health(s.Context(), time.Hour)}, []any{1, nil, 1, nil, nil})
+	assert.DeepEqual(s, []any{len(first), errFirst, len(last), errLast, service.Health(s.Context(), time.Hour)}, []any{1, nil, 1, nil, nil})
 	for _, err := range service.Follow(s.Context(), "k", 0) {
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		break
 	}
-	equal(s, bytes.Load(), 0)
+	assert.DeepEqual(s, bytes.Load(), 0)
 	state, _, err := service.State(s.Context(), "k")
-	equal(s, []any{len(state), err, bytes.Load() > size}, []any{size, nil, true})
+	assert.DeepEqual(s, []any{len(state), err, bytes.Load() > size}, []any{size, nil, true})
 }

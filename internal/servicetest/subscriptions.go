@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
 )
@@ -43,7 +44,7 @@ func (s scene) wantMails(service *counters, want int) {
 	s.settle(service)
 	s.wantSum(service, "mail", want)
 	s.wantSum(service, "route", want)
-	s.wantErr(service.Close(s.Context()), nil)
+	assert.Must(s, service.Close(s.Context()))
 }
 
 // L102: views get the entries from their first start on, including those from before they were added.
@@ -51,7 +52,7 @@ func storedStart(s scene) {
 	commit := func(id string) time.Time { // The entry is pending for the next process with the views.
 		plain := open(s, counter())
 		at := s.submit(plain, "k", id, add{N: 1}, nil).Time
-		s.wantErr(plain.Close(s.Context()), nil)
+		assert.Must(s, plain.Close(s.Context()))
 		time.Sleep(time.Millisecond)
 		return at
 	}
@@ -64,7 +65,7 @@ func storedStart(s scene) {
 
 	commit("dropped")
 	plain := open(s, counter())
-	s.wantErr(errors.Join(plain.DropView(s.Context(), "mail"), plain.DropView(s.Context(), "goferry:route:route"), plain.Close(s.Context())), nil)
+	assert.Must(s, errors.Join(plain.DropView(s.Context(), "mail"), plain.DropView(s.Context(), "goferry:route:route"), plain.Close(s.Context())))
 	var both [2]*counters
 	var opening sync.WaitGroup
 	for i := range both {
@@ -81,21 +82,21 @@ func slowClocks(s scene) {
 	slow := open(s, mailing(start))
 	s.submit(slow, "k", "before", add{N: 1}, nil)
 	log, err := store.ReadFor(ctx, "k", []string{"fast"})
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	_, err = store.Commit(ctx, "k", log, log.Append("fast", &envelope.Entry{Time: start.UnixMicro()}, log.State))
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	for i := range 3 { // The last could use a cached head.
 		s.submit(slow, "k", fmt.Sprint(i), add{N: 1}, nil)
 	}
 	s.settle(slow)
 	_, err = slow.Trim(ctx, "k", goferry.End)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 	s.wantMails(slow, 4)
 
 	slow = open(s, mailing(start))
 	s.submit(slow, "k", "restarted", add{N: 1}, nil)
 	s.settle(slow)
-	s.wantErr(slow.Delete(ctx, "k"), nil)
+	assert.Must(s, slow.Delete(ctx, "k"))
 	s.wantMails(slow, 6)
 }
 
@@ -116,7 +117,7 @@ func viewAfterTrim(s scene) {
 		d.Logger = slog.New(slog.NewTextHandler(w, nil))
 		added := open(s, d)
 		s.settle(added)
-		s.wantErr(added.Close(s.Context()), nil)
+		assert.Must(s, added.Close(s.Context()))
 		return w.Load()
 	}
 	ignore := func(context.Context, []entry) error { return nil }
@@ -124,14 +125,14 @@ func viewAfterTrim(s scene) {
 	for i := range 9 {
 		s.submit(old, []string{"a", "b", "deleted"}[i%3], fmt.Sprint(i), add{N: 1}, nil)
 	}
-	s.wantErr(old.Delete(s.Context(), "deleted"), nil)
-	equal(s, warningsOf(goferry.AwaitedView("complete", ignore)), 0)
+	assert.Must(s, old.Delete(s.Context(), "deleted"))
+	assert.DeepEqual(s, warningsOf(goferry.AwaitedView("complete", ignore)), 0)
 	for _, key := range []string{"a", "b"} {
 		_, err := old.Trim(s.Context(), key, goferry.End)
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 	}
-	equal(s, warningsOf(goferry.AwaitedView("awaited", ignore)), 1)
-	equal(s, warningsOf(goferry.BatchSubscription("batch", ignore)), 1)
+	assert.DeepEqual(s, warningsOf(goferry.AwaitedView("awaited", ignore)), 1)
+	assert.DeepEqual(s, warningsOf(goferry.BatchSubscription("batch", ignore)), 1)
 
 	var total atomic.Int64
 	var rows sync.Map
@@ -148,7 +149,7 @@ func viewAfterTrim(s scene) {
 		}
 		return save(ctx, e.Key, balance, next) // An upsert that keeps a row with a higher next.
 	}).Since(time.Unix(0, 0))
-	equal(s, []int64{warningsOf(balances), total.Load()}, []int64{0, 6})
+	assert.DeepEqual(s, []int64{warningsOf(balances), total.Load()}, []int64{0, 6})
 }
 
 // broker is the destination of a batch subscription.
@@ -197,7 +198,7 @@ func batches(keys int) func(scene) {
 			service := open(s, counter(goferry.BatchSubscription(name, b.publish)))
 			s.submitRecords(service, "", n, keys)
 			s.settle(service)
-			s.wantErr(service.Close(s.Context()), nil)
+			assert.Must(s, service.Close(s.Context()))
 			if entries, calls := b.received(); entries != n || calls > 50 && s.store.Virtual {
 				s.Errorf("%s: got %d entries in %d calls, want %d in at most 50", name, entries, calls, n)
 			}
@@ -234,15 +235,15 @@ func stuckBatches(s scene) {
 		requests := records(stuck, 2, 1)
 		if stuck == "hangs" {
 			_, errs := service.SubmitAll(s.Context(), requests)
-			s.wantErr(errors.Join(errs...), nil)
+			assert.Must(s, errors.Join(errs...))
 			s.await("the call that hangs", hangs.Load)
 			requests = nil
 		}
 		_, errs := service.SubmitAll(s.Context(), append(records(fmt.Sprint(i, "/"), 20, 10), requests...))
-		s.wantErr(errors.Join(errs...), nil)
+		assert.Must(s, errors.Join(errs...))
 		began := time.Now()
 		s.await("the keys beside one that "+stuck, func() bool { n, _ := b.received(); return n == 20*(i+1) })
-		equal(s, s.store.Virtual && time.Since(began) > 3*time.Second, false)
+		assert.DeepEqual(s, s.store.Virtual && time.Since(began) > 3*time.Second, false)
 	}
 	fix()
 	s.await("the stuck keys", func() bool { n, _ := b.received(); return n == 66 })

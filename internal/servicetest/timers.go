@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/projected"
 )
@@ -58,13 +59,13 @@ func bells(release <-chan struct{}) goferry.Definition[int, string, string] {
 func (s scene) ring(service *goferry.Service[int, alarm, alarm], id string, delay time.Duration, keys ...string) {
 	s.Helper()
 	_, err := service.Submit(s.Context(), "clock", id, alarm{Ring: keys, Delay: delay})
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 }
 
 func (s scene) countSlots() (n int) {
 	slots := goferry.Define(envelope.TimersOf("alarms"), func(int, string) ([]string, error) { return nil, nil }, func(int, string) int { return 0 })
 	for _, err := range open(s, slots).Keys(s.Context()) {
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		n++
 	}
 	return n
@@ -75,14 +76,14 @@ func stuckTimerIsLag(s scene) {
 	service := open(s, alarms("bells"))
 	s.ring(service, "waits", time.Hour, "broken")
 	s.settle(service)
-	s.wantErr(service.Health(s.Context(), time.Nanosecond), nil)
+	assert.Must(s, service.Health(s.Context(), time.Nanosecond))
 	s.ring(service, "fails", -time.Hour, "broken")
 	s.await("the lag of the timer", func() bool {
 		lags, err := service.Lag(s.Context())
-		s.wantErr(err, nil)
+		assert.Must(s, err)
 		return lags["goferry:route:bells"].Pending == 0 && lags[envelope.TimersView].Pending == 1
 	})
-	s.wantErr(service.Health(s.Context(), time.Nanosecond), projected.ErrLate)
+	assert.MustErrorIs(s, service.Health(s.Context(), time.Nanosecond), projected.ErrLate)
 }
 
 func closeDeletesSlots(s scene) {
@@ -91,6 +92,6 @@ func closeDeletesSlots(s scene) {
 	s.ring(service, "waits", time.Hour, "a")
 	s.ring(service, "fires", -time.Hour, "a")
 	s.settle(service)
-	s.wantErr(service.Close(s.Context()), nil)
-	equal(s, s.countSlots(), 1)
+	assert.Must(s, service.Close(s.Context()))
+	assert.DeepEqual(s, s.countSlots(), 1)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/memengine"
 	"github.com/goferry/goferry/internal/stable/stuck"
@@ -27,10 +28,7 @@ func (k *kinds) Kind(name string) durable.Kind {
 
 // virtually runs test in virtual time, on a database in memory.
 func virtually(t *testing.T, name string, test func(scene)) {
-	t.Run(name, func(t *testing.T) {
-		t.Parallel()
-		synctest.Test(t, func(t *testing.T) { test(scene{T: t, db: new(kinds)}) })
-	})
+	assert.RunInBubble(t, name, func(t *testing.T) { test(scene{T: t, db: new(kinds)}) })
 }
 
 // process returns s as another process, whose calls take latency.
@@ -42,8 +40,8 @@ func (s scene) process(latency time.Duration) scene {
 func wantCount[C, E any](s scene, service *goferry.Service[int, C, E], key string, want int) {
 	s.Helper()
 	got, _, err := service.State(s.Context(), key)
-	s.wantErr(err, nil)
-	equal(s, got, want)
+	assert.Must(s, err)
+	assert.DeepEqual(s, got, want)
 }
 
 func TestL115HealthyTimersAreNotHeldBack(t *testing.T) {
@@ -76,11 +74,11 @@ func TestAProcessDeletesSlotsWhenItStarts(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		ended, cancel := context.WithCancel(s.Context())
 		cancel()
-		s.wantErr(service.Close(ended), context.Canceled)
-		equal(s, s.countSlots(), 1)
+		assert.MustErrorIs(s, service.Close(ended), context.Canceled)
+		assert.DeepEqual(s, s.countSlots(), 1)
 		open(s, alarms("bells"))
 		synctest.Wait()
-		equal(s, s.countSlots(), 0)
+		assert.DeepEqual(s, s.countSlots(), 0)
 	})
 }
 
@@ -96,20 +94,20 @@ func TestL117RejectAllSparesHealthyCommands(t *testing.T) {
 			b, service := open(s, bells(release)), open(s, alarms("bells"))
 			defer close(release)
 			if delay == 0 {
-				s.wantErr(b.Close(s.Context()), nil)
+				assert.Must(s, b.Close(s.Context()))
 			}
 			for n := range 300 { // More than a page.
 				s.ring(service, fmt.Sprint(n), delay, "broken", "hangs", "a")
 			}
 			time.Sleep(time.Second)
-			s.wantErr(b.Close(s.Context()), nil)
+			assert.Must(s, b.Close(s.Context()))
 			time.Sleep(2 * time.Minute)
-			s.wantErr(service.Close(s.Context()), nil)
+			assert.Must(s, service.Close(s.Context()))
 
-			s.wantErr(entry.RequestRejection(s.Context(), view, "given up"), nil)
+			assert.Must(s, entry.RequestRejection(s.Context(), view, "given up"))
 			b, service = open(s, bells(release)), open(s, alarms("bells"))
 			time.Sleep(10 * time.Second)
-			s.wantErr(service.Health(s.Context(), time.Second), nil)
+			assert.Must(s, service.Health(s.Context(), time.Second))
 			wantCount(s, service, "clock", 600)
 			wantCount(s, b, "a", 300)
 		})
@@ -125,7 +123,7 @@ func TestL117ARequestOutlastsAnOutage(t *testing.T) {
 		s.ring(service, "1", 0, "broken")
 		time.Sleep(time.Second)
 		f.Break(faults.Commit)
-		s.wantErr(entry.RequestRejection(s.Context(), "goferry:route:bells", "given up"), nil)
+		assert.Must(s, entry.RequestRejection(s.Context(), "goferry:route:bells", "given up"))
 		time.Sleep(time.Minute)
 		f.Heal(faults.Commit)
 		s.settle(service)

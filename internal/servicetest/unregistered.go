@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func init() { cases["view dropped under a service"] = droppedUnderService }
@@ -35,13 +36,13 @@ func droppedUnderService(s scene) {
 		s.submit(running, "k", fmt.Sprint(i), add{N: 1}, nil)
 	}
 	s.settle(running)
-	s.wantErr(running.Health(s.Context(), time.Hour), nil)
-	equal(s, warnings.Load(), 0)
+	assert.Must(s, running.Health(s.Context(), time.Hour))
+	assert.DeepEqual(s, warnings.Load(), 0)
 
-	s.wantErr(open(s, counter()).DropView(s.Context(), "mail"), nil)
+	assert.Must(s, open(s, counter()).DropView(s.Context(), "mail"))
 	s.submit(running, "k", "after the drop", add{N: 1}, nil)
 
 	problems := fmt.Sprint(running.Health(s.Context(), time.Hour))
-	equal(s, strings.Contains(problems, `view "mail" `+noLongerRegistered), true)
-	equal(s, warnings.Load(), 1)
+	assert.DeepEqual(s, strings.Contains(problems, `view "mail" `+noLongerRegistered), true)
+	assert.DeepEqual(s, warnings.Load(), 1)
 }

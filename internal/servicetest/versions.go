@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func init() {
@@ -33,7 +34,7 @@ func trimmedKey(s scene) {
 	s.submit(service, "a", "1", add{N: 1}, nil)
 	s.submit(service, "a", "2", add{N: 2}, nil)
 	_, err := service.Trim(s.Context(), "a", goferry.End)
-	s.wantErr(err, nil)
+	assert.Must(s, err)
 }
 
 // L77: Health reports a key that needs a Migrate: with retention from Open on, and otherwise once it is used.
@@ -42,16 +43,16 @@ func missingMigrate(s scene) {
 	ctx, d := s.Context(), versioned(1)
 	d.Migrate = nil
 	plain := open(s, d)
-	s.wantErr(plain.Health(ctx, time.Hour), nil)
+	assert.Must(s, plain.Health(ctx, time.Hour))
 	s.submit(plain, "a", "3", add{N: 1}, goferry.ErrVersion)
 	d.Retention.Entries = time.Hour
 	retaining := open(s, d)
 	for _, service := range []*counters{plain, retaining} {
-		s.wantErr(service.Health(ctx, time.Hour), goferry.ErrVersion)
+		assert.MustErrorIs(s, service.Health(ctx, time.Hour), goferry.ErrVersion)
 	}
 	s.submit(open(s, versioned(1)), "a", "3", add{N: 1}, nil)
 	for _, service := range []*counters{plain, retaining, open(s, d)} {
-		s.wantErr(service.Health(ctx, time.Hour), nil)
+		assert.Must(s, service.Health(ctx, time.Hour))
 	}
 }
 

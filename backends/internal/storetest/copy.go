@@ -61,56 +61,52 @@ func TakesViews(t *testing.T, e durable.Copier) {
 // have it too.
 func TakesLogs(t *testing.T, from, to durable.LogCopier) {
 	ctx := t.Context()
-	must := func(err error) {
-		t.Helper()
-		assert.Must(t, err)
-	}
 	fence, _, err := from.CommitLog(ctx, "k", 0, []byte("state"), storedEntries(0, 9))
-	must(err)
-	must(from.Register(ctx, "early"))
+	assert.Must(t, err)
+	assert.Must(t, from.Register(ctx, "early"))
 	early := markOf(t, from, "early")
 	_, err = from.MoveMark(ctx, "k", early, backends.Move{Shown: 7, Left: []backends.Left{{Pos: 5, Refusal: backends.Refusal{Since: time.UnixMilli(42), Tries: 3, Cause: "too long"}}}})
-	must(err)
+	assert.Must(t, err)
 	_, _, err = from.TrimLog(ctx, "k", 4)
-	must(err)
-	must(from.Register(ctx, "late")) // It begins at 4.
+	assert.Must(t, err)
+	assert.Must(t, from.Register(ctx, "late")) // It begins at 4.
 	_, _, err = from.CommitLog(ctx, "k", fence, []byte("more"), storedEntries(9, 12))
-	must(err)
+	assert.Must(t, err)
 
 	log, err := from.ReadLog(ctx, "k", nil)
-	must(err)
+	assert.Must(t, err)
 	left, err := from.Left(ctx, "k", "early")
-	must(err)
+	assert.Must(t, err)
 	all, err := from.Identities(ctx, "k", 0, 100)
-	must(err)
+	assert.Must(t, err)
 	kept, err := from.Entries(ctx, "k", 0, 100)
-	must(err)
+	assert.Must(t, err)
 	wantIdentities(t, all, 12, 4)
 	for i := range all {
 		all[i].Body = []byte{} // Engines are never given nil.
 	}
-	must(to.Register(ctx, "late"))
-	must(to.Register(ctx, "early"))
-	must(to.Register(ctx, "other"))
+	assert.Must(t, to.Register(ctx, "late"))
+	assert.Must(t, to.Register(ctx, "early"))
+	assert.Must(t, to.Register(ctx, "other"))
 	if views, err := to.Views(ctx); err != nil || !slices.Equal(views, []string{"early", "late", "other"}) {
 		t.Errorf("views: got %q, %v, want all three", views, err)
 	}
 
 	// At first the log is trimmed less far.
 	first, err := to.RestoreLog(ctx, "k", 0, durable.StoredLog{First: 1, State: []byte("other"), Found: storedEntries(0, 2)})
-	must(err)
+	assert.Must(t, err)
 	log.Found = slices.Concat(all[2:4], kept)
 	second, err := to.RestoreLog(ctx, "k", first, log)
-	must(err)
+	assert.Must(t, err)
 	assert.ErrorIs(t, assert.Err(to.RestoreLog(ctx, "k", first, log)), backends.ErrConflict)
 	log.Found = nil
 	_, err = to.RestoreLog(ctx, "k", second, log) // It changes nothing.
-	must(err)
+	assert.Must(t, err)
 	if late := markOf(t, to, "late"); late.First != 4 || late.Shown != 4 || !late.Behind {
 		t.Errorf("the mark of a view that begins at 4: got %+v", late)
 	}
 	_, err = to.MoveMark(ctx, "k", markOf(t, to, "early"), backends.Move{Shown: 7, Left: left})
-	must(err)
+	assert.Must(t, err)
 	wantSameLog(t, from, to)
 	if other := markOf(t, to, "other"); !other.Behind || other.Shown != 0 {
 		t.Errorf("a view of the copy alone: got %+v, want it behind", other)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // Pages checks what engines do page by page, with some more than two pages of it: all of it is done,
@@ -16,12 +17,6 @@ func Pages(t *testing.T, e Whole, rows func() int) {
 	t.Helper()
 	const many = 2010
 	ctx := t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	var keys []string
 	var entries []durable.StoredEntry
 	var all sync.WaitGroup
@@ -37,10 +32,10 @@ func Pages(t *testing.T, e Whole, rows func() int) {
 	}
 	all.Wait()
 	fence, _, err := e.CommitLog(ctx, "long", 0, []byte{}, entries)
-	must(err)
+	assert.Must(t, err)
 	keys = append(keys, "long")
 
-	must(e.Register(ctx, "v"))
+	assert.Must(t, e.Register(ctx, "v"))
 	if behind, logs, err := e.Progress(ctx, "v"); behind != many+1 || logs != many+1 || err != nil {
 		t.Errorf("registered: got %d of %d behind, %v, want all", behind, logs, err)
 	}
@@ -48,13 +43,13 @@ func Pages(t *testing.T, e Whole, rows func() int) {
 	wantPages(t, "logs that are behind", keys, func(from string) ([]string, string, error) { return e.ListBehind(ctx, "v", false, from) })
 
 	log, err := e.ReadLog(ctx, "long", nil)
-	must(err)
+	assert.Must(t, err)
 	var left []backends.Left
 	for n := range many - 1 {
 		left = append(left, backends.Left{Pos: int64(n)})
 	}
 	mark, err := e.MoveMark(ctx, "long", log.Marks[0], backends.Move{Shown: many, Left: left})
-	must(err)
+	assert.Must(t, err)
 	if got, err := e.Left(ctx, "long", "v"); len(got) != many-1 || err != nil {
 		t.Errorf("got %d entries left out, %v, want %d", len(got), err, many-1)
 	}
@@ -63,14 +58,14 @@ func Pages(t *testing.T, e Whole, rows func() int) {
 		done = append(done, l.Pos)
 	}
 	_, err = e.MoveMark(ctx, "long", mark, backends.Move{Shown: many, Done: done})
-	must(err)
+	assert.Must(t, err)
 	if first, lacking, err := e.TrimLog(ctx, "long", many); first != many-5 || lacking != "v" || err != nil {
 		t.Errorf("trimmed: got %d, %q, %v, want all before the first that v lacks", first, lacking, err)
 	}
 	var identities []string
 	for next := int64(0); next < many; next = int64(len(identities)) {
 		some, err := e.Identities(ctx, "long", next, many)
-		must(err)
+		assert.Must(t, err)
 		for _, entry := range some {
 			identities = append(identities, entry.ID)
 		}
@@ -83,12 +78,12 @@ func Pages(t *testing.T, e Whole, rows func() int) {
 	}
 
 	before := rows()
-	must(e.DeleteLog(ctx, "long", fence))
+	assert.Must(t, e.DeleteLog(ctx, "long", fence))
 	if got, want := before-rows(), 1+many+1+4; got != want { // The log, its entries, its mark, and what this has left out.
 		t.Errorf("deleted a log: got %d rows fewer, want %d", got, want)
 	}
 	before = rows()
-	must(e.Drop(ctx, "v"))
+	assert.Must(t, e.Drop(ctx, "v"))
 	if got, want := before-rows(), many+1; got != want {
 		t.Errorf("dropped a view: got %d rows fewer, want its marks and itself: %d", got, want)
 	}

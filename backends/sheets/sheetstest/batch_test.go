@@ -89,8 +89,8 @@ func TestRequestsOnCells(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
-			r.must(t, updateAt(0, 0, row("a", "b", "c"), row("d", "e", "f"), row("g", "h", "i")))
-			r.must(t, test.request)
+			r.mustBatch(t, updateAt(0, 0, row("a", "b", "c"), row("d", "e", "f"), row("g", "h", "i")))
+			r.mustBatch(t, test.request)
 			if got := show(r.Rows(r.id, "Sheet1")); got != test.want {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
@@ -140,7 +140,7 @@ func TestRequestsOnTabs(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
-			r.must(t, test.requests...)
+			r.mustBatch(t, test.requests...)
 			if got := tabs(r); got != test.want {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
@@ -236,7 +236,7 @@ func TestRefusals(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{MaxCells: 80_000})
-			r.must(t, addTab(1, "Other"), put(0, 0, 0, "kept"), mark(1, 5, "a"), protect(sheets.GridRange{}, 3))
+			r.mustBatch(t, addTab(1, "Other"), put(0, 0, 0, "kept"), mark(1, 5, "a"), protect(sheets.GridRange{}, 3))
 			_, err := r.batch(t.Context(), put(0, 0, 0, "lost"), mark(0, 77, "lost"), addTab(8, "Lost"), test.request)
 			refused(t, err, 400, test.text)
 			if !strings.HasPrefix(err.Error(), "googleapi: Error 400: Invalid requests[3]") {
@@ -289,7 +289,7 @@ func TestBatchSize(t *testing.T) {
 func TestRepliesMatchRequests(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	replies := r.must(t, put(0, 0, 0, "x"), addTab(7, "T"), mark(7, 0, "v"), protect(sheets.GridRange{SheetId: 7}, 0))
+	replies := r.mustBatch(t, put(0, 0, 0, "x"), addTab(7, "T"), mark(7, 0, "v"), protect(sheets.GridRange{SheetId: 7}, 0))
 	if len(replies) != 4 {
 		t.Fatalf("got %d replies, want 4", len(replies))
 	}
@@ -307,7 +307,7 @@ func TestRepliesMatchRequests(t *testing.T) {
 func TestProtection(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "T"), protect(sheets.GridRange{}, 3), put(0, 0, 0, "own protection does not stop its owner"))
+	r.mustBatch(t, addTab(7, "T"), protect(sheets.GridRange{}, 3), put(0, 0, 0, "own protection does not stop its owner"))
 	err := r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("T").Protect() })
 	assert.Must(t, err)
 	tests := []struct {
@@ -338,7 +338,7 @@ func TestProtection(t *testing.T) {
 	_, err = r.batch(t.Context(), unprotect(foreign.ProtectedRangeId))
 	refused(t, err, 400, "protected cell or object")
 	assert.Must(t, r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("T").Unprotect() }))
-	r.must(t, put(7, 0, 0, "x"), unprotect(3))
+	r.mustBatch(t, put(7, 0, 0, "x"), unprotect(3))
 }
 
 // TestProtectedRanges: people protected B2:C3 and column E of a tab. The client may write around
@@ -367,7 +367,7 @@ func TestProtectedRanges(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
-			r.must(t, addTab(7, "T"))
+			r.mustBatch(t, addTab(7, "T"))
 			if err := r.Edit(r.id, func(e *sheetstest.Editor) {
 				e.Tab("Sheet1").ProtectRange("B2:C3")
 				e.Tab("Sheet1").ProtectRange("E:E")
@@ -375,7 +375,7 @@ func TestProtectedRanges(t *testing.T) {
 				t.Fatal(err)
 			}
 			if test.before != nil {
-				r.must(t, test.before)
+				r.mustBatch(t, test.before)
 			}
 			if _, err := r.batch(t.Context(), test.request); (err != nil) != test.refused {
 				t.Errorf("got %v, want refused %t", err, test.refused)
@@ -387,7 +387,7 @@ func TestProtectedRanges(t *testing.T) {
 func TestFrozenRowsStay(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, setProperties("gridProperties.frozenRowCount", sheets.SheetProperties{GridProperties: &sheets.GridProperties{FrozenRowCount: 1}}))
+	r.mustBatch(t, setProperties("gridProperties.frozenRowCount", sheets.SheetProperties{GridProperties: &sheets.GridProperties{FrozenRowCount: 1}}))
 	_, err := r.batch(t.Context(), deleteDim("ROWS", 1, 1000))
 	refused(t, err, 400, "Sorry, it is not possible to delete all non-frozen rows.")
 }
@@ -401,7 +401,7 @@ func TestSortOrder(t *testing.T) {
 	}
 	for _, test := range tests {
 		r := newRig(t, sheetstest.Options{})
-		r.must(t, updateAt(0, 0, row("b"), row(true), row(nil), row(10), row("A"), row(false), row(2), row(-1)), sortBy(sheets.GridRange{}, 0, test.order))
+		r.mustBatch(t, updateAt(0, 0, row("b"), row(true), row(nil), row(10), row("A"), row(false), row(2), row(-1)), sortBy(sheets.GridRange{}, 0, test.order))
 		if got := show(r.Rows(r.id, "Sheet1")); got != test.want {
 			t.Errorf("%s: got %s, want %s", test.order, got, test.want)
 		}

@@ -16,9 +16,9 @@ func TestAppendCells(t *testing.T) {
 		return &sheets.Request{AppendCells: &sheets.AppendCellsRequest{Fields: "*", Rows: put(0, 0, 0, value).UpdateCells.Rows}}
 	}
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, put(0, 999, 0, "last"), add("a"), add("b"))
-	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { r.must(t, add("overwritten")) }})
-	r.must(t, add("c"), add("d"))
+	r.mustBatch(t, put(0, 999, 0, "last"), add("a"), add("b"))
+	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { r.mustBatch(t, add("overwritten")) }})
+	r.mustBatch(t, add("c"), add("d"))
 	assert.Equal(t, show(r.Rows(r.id, "Sheet1")[999:]), "[[last] [a] [b] [c] [d]]")
 }
 
@@ -44,7 +44,7 @@ func TestNotesStayWithTheirCells(t *testing.T) {
 		{&sheets.Request{DeleteDimension: &sheets.DeleteDimensionRequest{Range: first}}, "0:b/B "},
 		{&sheets.Request{UpdateCells: &sheets.UpdateCellsRequest{Range: &sheets.GridRange{}, Fields: "note"}}, "0:b/ "},
 	} {
-		r.must(t, step.request)
+		r.mustBatch(t, step.request)
 		book, err := r.client.Spreadsheets.Get(r.id).Fields("sheets.data.rowData.values(formattedValue,note)").Do()
 		assert.Must(t, err)
 		got := ""

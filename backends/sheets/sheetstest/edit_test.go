@@ -37,7 +37,7 @@ func TestEdit(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
-			r.must(t, put(0, 0, 0, "a", "b"), put(0, 1, 0, "c", "d"))
+			r.mustBatch(t, put(0, 0, 0, "a", "b"), put(0, 1, 0, "c", "d"))
 			assert.Must(t, r.Edit(r.id, test.edit))
 			assert.Equal(t, show(r.Rows(r.id, "Sheet1")), test.want)
 		})
@@ -97,7 +97,7 @@ func TestEditRunsAgain(t *testing.T) {
 	runs := 0
 	err := r.Edit(r.id, func(e *sheetstest.Editor) {
 		if runs++; runs == 1 {
-			r.must(t, put(0, 0, 0, "client"))
+			r.mustBatch(t, put(0, 0, 0, "client"))
 		}
 		e.Tab("Sheet1").Set(0, 1, "person")
 	})
@@ -121,13 +121,13 @@ func TestStateOfNothing(t *testing.T) {
 func TestCopy(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "T"), put(7, 0, 0, "x"), mark(7, 4, "v"), mark(7, 5, "v"), mark(7, 6, "v"))
+	r.mustBatch(t, addTab(7, "T"), put(7, 0, 0, "x"), mark(7, 4, "v"), mark(7, 5, "v"), mark(7, 6, "v"))
 	first := r.id
 	id, err := r.Copy(first)
 	assert.Must(t, err)
-	r.must(t, put(7, 0, 1, "first"), mark(7, 7, "first"))
+	r.mustBatch(t, put(7, 0, 1, "first"), mark(7, 7, "first"))
 	r.id = id
-	r.must(t, put(7, 0, 1, "copy"), mark(7, 7, "copy"))
+	r.mustBatch(t, put(7, 0, 1, "copy"), mark(7, 7, "copy"))
 	for id, name := range map[string]string{first: "first", id: "copy"} {
 		m := r.Metadata(id)
 		assert.Equal(t, fmt.Sprintf("%v %d %s", r.Rows(id, "T"), len(m), m[3].MetadataValue), fmt.Sprintf("[[x %s]] 4 %s", name, name))
@@ -141,9 +141,9 @@ func TestCopy(t *testing.T) {
 func TestStats(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, put(0, 0, 0, "x"))
+	r.mustBatch(t, put(0, 0, 0, "x"))
 	r.ResetStats()
-	r.must(t, put(0, 0, 0, "xx"))
+	r.mustBatch(t, put(0, 0, 0, "xx"))
 	_, _ = r.batch(t.Context(), put(9, 0, 0, "refused calls count"))
 	read(t, r, "Sheet1!A1")
 	stats := r.Stats()

@@ -94,7 +94,7 @@ func TestFaultsOnReads(t *testing.T) {
 func TestInjectCountsFromNow(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, put(0, 0, 0, "x"))
+	r.mustBatch(t, put(0, 0, 0, "x"))
 	r.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: sheetstest.Internal})
 	var got []int
 	for range 3 {
@@ -129,7 +129,7 @@ func TestFaultsFunction(t *testing.T) {
 		t.Errorf("got  %v\nwant %s", calls, want)
 	}
 	r.SetFaults(nil)
-	r.must(t, put(0, 0, 0, "z"))
+	r.mustBatch(t, put(0, 0, 0, "z"))
 }
 
 // TestLateWritesLandInOrder: before the next write of the same spreadsheet, and of no other.
@@ -147,12 +147,12 @@ func TestLateWritesLandInOrder(t *testing.T) {
 	late(put(0, 0, 0, "second", "second"))
 	mine := r.id
 	r.id = other
-	r.must(t, put(0, 0, 0, "x"))
+	r.mustBatch(t, put(0, 0, 0, "x"))
 	if got := show(r.Rows(mine, "Sheet1")); got != "[]" {
 		t.Errorf("another spreadsheet's write delivered: got %s, want []", got)
 	}
 	r.id = mine
-	r.must(t, put(0, 0, 0, "next"))
+	r.mustBatch(t, put(0, 0, 0, "next"))
 	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[next second]]")
 	late(put(0, 1, 0, "on demand"))
 	late(put(9, 0, 0, "refused"))
@@ -190,7 +190,7 @@ func TestStaleReads(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
 	for i := range 5 {
-		r.must(t, put(0, 0, 0, i))
+		r.mustBatch(t, put(0, 0, 0, i))
 	}
 	got := ""
 	for back := range 7 {
@@ -208,9 +208,9 @@ func TestBefore(t *testing.T) {
 		err := r.Edit(r.id, func(e *sheetstest.Editor) { e.Tab("Sheet1").InsertRows(0, 1) })
 		assert.NoError(t, err)
 	}})
-	r.must(t, put(0, 0, 0, "x"))
-	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { r.must(t, put(0, 1, 0, "inner")) }})
-	r.must(t, put(0, 1, 1, "outer"))
+	r.mustBatch(t, put(0, 0, 0, "x"))
+	r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Before: func() { r.mustBatch(t, put(0, 1, 0, "inner")) }})
+	r.mustBatch(t, put(0, 1, 1, "outer"))
 	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[x] [inner outer]]")
 }
 
@@ -220,7 +220,7 @@ func TestDelay(t *testing.T) {
 		r := newRig(t, sheetstest.Options{})
 		r.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Delay: time.Hour})
 		start := time.Now()
-		r.must(t, put(0, 0, 0, "x"))
+		r.mustBatch(t, put(0, 0, 0, "x"))
 		if got := time.Since(start); got != time.Hour {
 			t.Errorf("got %v, want 1h", got)
 		}
@@ -259,7 +259,7 @@ func TestAppendsLoseRows(t *testing.T) {
 func TestAppendToAStaleEnd(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, put(0, 0, 0, "x"))
+	r.mustBatch(t, put(0, 0, 0, "x"))
 	r.Inject(sheetstest.OpValuesAppend, 1, sheetstest.Fault{Stale: 1})
 	r.push(t, "Sheet1", "y")
 	assert.Equal(t, show(r.Rows(r.id, "Sheet1")), "[[y]]")

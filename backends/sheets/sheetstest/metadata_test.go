@@ -20,7 +20,7 @@ func onBook(id int64, value string) *sheets.Request {
 func TestMetadataByID(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, mark(0, 5, "v"))
+	r.mustBatch(t, mark(0, 5, "v"))
 	m, err := r.client.Spreadsheets.DeveloperMetadata.Get(r.id, 5).Do()
 	assert.Must(t, err)
 	if m.MetadataId != 5 || m.MetadataKey != "k" || m.MetadataValue != "v" || m.Location.LocationType != "SHEET" {
@@ -33,7 +33,7 @@ func TestMetadataByID(t *testing.T) {
 func TestMetadataSearch(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "T"), mark(0, 1, "a"), mark(7, 2, "b"), mark(7, 3, "a"), onBook(4, "a"))
+	r.mustBatch(t, addTab(7, "T"), mark(0, 1, "a"), mark(7, 2, "b"), mark(7, 3, "a"), onBook(4, "a"))
 	lookup := func(l sheets.DeveloperMetadataLookup) *sheets.DataFilter {
 		return &sheets.DataFilter{DeveloperMetadataLookup: &l}
 	}
@@ -76,8 +76,8 @@ func TestMetadataSearch(t *testing.T) {
 func TestMetadataEnds(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "T"), mark(7, 1, "a"), mark(0, 2, "b"))
-	r.must(t, deleteTab(7), mark(0, 1, "again"))
+	r.mustBatch(t, addTab(7, "T"), mark(7, 1, "a"), mark(0, 2, "b"))
+	r.mustBatch(t, deleteTab(7), mark(0, 1, "again"))
 	got := ""
 	for _, m := range r.Metadata(r.id) {
 		got += fmt.Sprint(m.MetadataId, m.MetadataValue, " ")
@@ -90,7 +90,7 @@ func TestMetadataLimitIsPerPlace(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
 	full := fmt.Sprintf("%029999d", 0)
-	r.must(t, addTab(7, "T"), mark(0, 1, full), mark(7, 2, full), onBook(3, full))
+	r.mustBatch(t, addTab(7, "T"), mark(0, 1, full), mark(7, 2, full), onBook(3, full))
 	_, err := r.batch(t.Context(), mark(0, 4, ""))
 	refused(t, err, 400, "may hold 30000 characters, got 30001")
 }
@@ -98,7 +98,7 @@ func TestMetadataLimitIsPerPlace(t *testing.T) {
 func TestDataFilters(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "Other"), mark(0, 1, "a"), mark(7, 2, "b"))
+	r.mustBatch(t, addTab(7, "Other"), mark(0, 1, "a"), mark(7, 2, "b"))
 	byID := &sheets.DataFilter{DeveloperMetadataLookup: &sheets.DeveloperMetadataLookup{MetadataId: 2}}
 	for _, want := range []int{1, 0} { // Before and after the deletion.
 		book, err := r.client.Spreadsheets.GetByDataFilter(r.id, &sheets.GetSpreadsheetByDataFilterRequest{DataFilters: []*sheets.DataFilter{byID}}).Do()
@@ -109,7 +109,7 @@ func TestDataFilters(t *testing.T) {
 		if err != nil || len(found.MatchedDeveloperMetadata) != want {
 			t.Errorf("search: got %+v, %v, want %d entries", found, err, want)
 		}
-		replies := r.must(t, &sheets.Request{DeleteDeveloperMetadata: &sheets.DeleteDeveloperMetadataRequest{DataFilter: byID}})
+		replies := r.mustBatch(t, &sheets.Request{DeleteDeveloperMetadata: &sheets.DeleteDeveloperMetadataRequest{DataFilter: byID}})
 		if got := replies[0].DeleteDeveloperMetadata.DeletedDeveloperMetadata; len(got) != want || len(r.Metadata(r.id)) != 1 {
 			t.Errorf("delete: got %v, want %d entries and one left", got, want)
 		}

@@ -42,7 +42,7 @@ func TestProfiles(t *testing.T) {
 			return fmt.Sprint(code(err), len(r.Rows(r.id, "Sheet1")))
 		}, [2]string{"200 1", "500 0"}},
 		{"empty text", func(t *testing.T, r *rig) string {
-			r.must(t, put(0, 0, 0, ""))
+			r.mustBatch(t, put(0, 0, 0, ""))
 			return fmt.Sprintf("%q", r.Rows(r.id, "Sheet1"))
 		}, [2]string{`[]`, `[[""]]`}},
 		{"bad request", func(t *testing.T, r *rig) string {
@@ -55,24 +55,24 @@ func TestProfiles(t *testing.T) {
 			return fmt.Sprint(code(err), r.Rows(r.id, "Sheet1"))
 		}, [2]string{"429 []", "429 [[x]]"}},
 		{"duplicate id", func(t *testing.T, r *rig) string {
-			r.must(t, mark(0, 5, "a"))
+			r.mustBatch(t, mark(0, 5, "a"))
 			_, err := r.batch(t.Context(), mark(0, 5, "b"), put(0, 0, 0, "x"))
 			return fmt.Sprint(code(err), len(r.Metadata(r.id)), r.Rows(r.id, "Sheet1"))
 		}, [2]string{"400 1 []", "400 1 []"}},
 		{"text of a duplicate id", func(t *testing.T, r *rig) string {
-			r.must(t, mark(0, 5, "a"))
+			r.mustBatch(t, mark(0, 5, "a"))
 			_, err := r.batch(t.Context(), mark(0, 5, "b"))
 			return fmt.Sprint(err != nil && strings.Contains(err.Error(), "already exists"))
 		}, [2]string{"true", "false"}},
 		{"read after write", func(t *testing.T, r *rig) string {
 			time.Sleep(time.Minute)
 			for i := range 4 {
-				r.must(t, put(0, 0, 0, i))
+				r.mustBatch(t, put(0, 0, 0, i))
 			}
 			return read(t, r, "Sheet1!A1")
 		}, [2]string{"[[3]]", "[[1]]"}},
 		{"read a while after write", func(t *testing.T, r *rig) string {
-			r.must(t, put(0, 0, 0, "x"))
+			r.mustBatch(t, put(0, 0, 0, "x"))
 			time.Sleep(3 * time.Second)
 			return read(t, r, "Sheet1!A1")
 		}, [2]string{"[[x]]", "[[x]]"}},

@@ -65,7 +65,7 @@ func TestVersionsNeverChange(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		r := newRig(t, sheetstest.Options{})
-		r.must(t, updateAt(0, 0, row("a", "b", "c"), row("d", "e", "f"), row("g", "h", "i")), mark(0, 1, "v"), protect(sheets.GridRange{}, 1))
+		r.mustBatch(t, updateAt(0, 0, row("a", "b", "c"), row("d", "e", "f"), row("g", "h", "i")), mark(0, 1, "v"), protect(sheets.GridRange{}, 1))
 		versions := []string{r.whole(t, 0)}
 		for range rapid.IntRange(1, 8).Draw(t, "batches") {
 			requests := rapid.SliceOfN(rapid.Custom(anyRequest), 1, 3).Draw(t, "requests")

@@ -17,7 +17,7 @@ import (
 func table(t *testing.T) *rig {
 	t.Helper()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "It's"),
+	r.mustBatch(t, addTab(7, "It's"),
 		put(0, 0, 0, "a", 1, true), put(0, 2, 1, 0, false), put(0, 4, 0, sheetstest.Formula("=1+1")),
 		put(7, 0, 0, "x", "y"), put(7, 1, 0, "z"))
 	return r
@@ -26,7 +26,7 @@ func table(t *testing.T) *rig {
 func TestValues(t *testing.T) {
 	t.Parallel()
 	r := table(t)
-	r.must(t, addTab(8, "AB"), put(8, 0, 0, "ab"), addTab(9, "C3"), put(9, 0, 0, "c3"))
+	r.mustBatch(t, addTab(8, "AB"), put(8, 0, 0, "ab"), addTab(9, "C3"), put(9, 0, 0, "c3"))
 	tests := []struct {
 		ranges, render, dimension string
 		wantRange, want           string
@@ -112,7 +112,7 @@ func TestRangesThatDoNotParse(t *testing.T) {
 func TestGet(t *testing.T) {
 	t.Parallel()
 	r := table(t)
-	r.must(t, mark(7, 5, "v"))
+	r.mustBatch(t, mark(7, 5, "v"))
 	tests := []struct{ name, query, want string }{
 		{"titles", "fields=sheets.properties(sheetId,title)",
 			`{"sheets":[{"properties":{"sheetId":0,"title":"Sheet1"}},{"properties":{"sheetId":7,"title":"It's"}}]}`},
@@ -170,7 +170,7 @@ func wire(t fatal, r *rig, query string) string {
 func TestMaskedReadsChangeNothing(t *testing.T) {
 	t.Parallel()
 	r := table(t)
-	r.must(t, protect(sheets.GridRange{SheetId: 7}, 3), mark(7, 5, "v"))
+	r.mustBatch(t, protect(sheets.GridRange{SheetId: 7}, 3), mark(7, 5, "v"))
 	before := wire(t, r, "includeGridData=true")
 	for _, fields := range []string{"sheets.protectedRanges.protectedRangeId", "sheets.developerMetadata.metadataId", "sheets.data.startRow", "sheets.properties.title"} {
 		wire(t, r, "fields="+fields)
@@ -295,7 +295,7 @@ func TestNoSuchSpreadsheet(t *testing.T) {
 func TestZeroValuesOnTheWire(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{Profile: sheetstest.P2})
-	r.must(t, put(0, 0, 0, "x", "x", "x", "x"))
-	r.must(t, put(0, 0, 0, 0, false, "", nil))
+	r.mustBatch(t, put(0, 0, 0, "x", "x", "x", "x"))
+	r.mustBatch(t, put(0, 0, 0, 0, false, "", nil))
 	assert.Equal(t, fmt.Sprintf("%#v", r.Rows(r.id, "Sheet1")), `[][]interface {}{[]interface {}{0, false, ""}}`)
 }

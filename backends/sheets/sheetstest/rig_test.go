@@ -51,7 +51,7 @@ func (r *rig) batch(ctx context.Context, requests ...*sheets.Request) ([]*sheets
 	return res.Replies, nil
 }
 
-func (r *rig) must(t fatal, requests ...*sheets.Request) []*sheets.Response {
+func (r *rig) mustBatch(t fatal, requests ...*sheets.Request) []*sheets.Response {
 	t.Helper()
 	replies, err := r.batch(context.Background(), requests...)
 	if err != nil {

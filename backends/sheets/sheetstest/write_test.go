@@ -39,7 +39,7 @@ func TestAppendFindsItsTable(t *testing.T) {
 		t.Run(test.text, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
-			r.must(t, addTab(7, "Other"), updateAt(0, 0, row("x", "y", "z"), row(1, 2, 3)), updateAt(3, 1, row("x", "y", "z"), row(1, nil, 3), row(4, 5, 6)))
+			r.mustBatch(t, addTab(7, "Other"), updateAt(0, 0, row("x", "y", "z"), row(1, 2, 3)), updateAt(3, 1, row("x", "y", "z"), row(1, nil, 3), row(4, 5, 6)))
 			got := r.push(t, test.text, "a", "b")
 			if got.TableRange != test.table || got.Updates.UpdatedRange != test.updated {
 				t.Errorf("got table %q, updated %s, want %q and %s", got.TableRange, got.Updates.UpdatedRange, test.table, test.updated)
@@ -59,7 +59,7 @@ func TestInsertDataOption(t *testing.T) {
 		t.Run(test.option, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{})
-			r.must(t, updateAt(0, 0, row("a"), row(), row("old"), row("below")))
+			r.mustBatch(t, updateAt(0, 0, row("a"), row(), row("old"), row("below")))
 			_, err := r.client.Spreadsheets.Values.Append(r.id, "A1", &sheets.ValueRange{Values: [][]any{{"new"}, {"new"}}}).
 				ValueInputOption("RAW").InsertDataOption(test.option).Do()
 			if got := show(r.Rows(r.id, "Sheet1")); got != test.want || err != nil {
@@ -74,7 +74,7 @@ func TestAppendGrowsTheGrid(t *testing.T) {
 	t.Parallel()
 	for _, option := range []string{"OVERWRITE", "INSERT_ROWS"} {
 		r := newRig(t, sheetstest.Options{})
-		r.must(t, setProperties("gridProperties", sheets.SheetProperties{GridProperties: &sheets.GridProperties{RowCount: 1, ColumnCount: 1}}), put(0, 0, 0, "a"))
+		r.mustBatch(t, setProperties("gridProperties", sheets.SheetProperties{GridProperties: &sheets.GridProperties{RowCount: 1, ColumnCount: 1}}), put(0, 0, 0, "a"))
 		_, err := r.client.Spreadsheets.Values.Append(r.id, "A1", &sheets.ValueRange{Values: [][]any{{"b", "c"}}}).
 			ValueInputOption("RAW").InsertDataOption(option).Do()
 		if got := tabs(r); got != "Sheet1#0 2x2" || err != nil {
@@ -94,7 +94,7 @@ func TestValuesAsTyped(t *testing.T) {
 		t.Run(test.option, func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, sheetstest.Options{Profile: sheetstest.P2})
-			r.must(t, put(0, 0, 7, "kept", "blanked"))
+			r.mustBatch(t, put(0, 0, 7, "kept", "blanked"))
 			row := []any{"007", "=1+1", "true", "'x", "1e3", "NaN", "plain", nil, "", 5}
 			res, err := r.client.Spreadsheets.Values.Update(r.id, "Sheet1!A1", &sheets.ValueRange{Values: [][]any{row}}).
 				ValueInputOption(test.option).Do()
@@ -131,7 +131,7 @@ func TestUpdateValues(t *testing.T) {
 			t.Run(test.text+"/"+profile.String(), func(t *testing.T) {
 				t.Parallel()
 				r := newRig(t, sheetstest.Options{Profile: profile})
-				r.must(t, updateAt(0, 0, row("a", "b"), row("c", "d")),
+				r.mustBatch(t, updateAt(0, 0, row("a", "b"), row("c", "d")),
 					setProperties("gridProperties", sheets.SheetProperties{GridProperties: &sheets.GridProperties{RowCount: 3, ColumnCount: 3}}))
 				_, err := r.client.Spreadsheets.Values.Update(r.id, test.text, &sheets.ValueRange{Values: test.values, MajorDimension: test.dimension}).
 					ValueInputOption("RAW").Do()
@@ -148,7 +148,7 @@ func TestUpdateValues(t *testing.T) {
 func TestBatchUpdateValues(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, addTab(7, "T"), put(0, 0, 1, "b"))
+	r.mustBatch(t, addTab(7, "T"), put(0, 0, 1, "b"))
 	send := func(data ...*sheets.ValueRange) (string, error) {
 		res, err := r.client.Spreadsheets.Values.BatchUpdate(r.id, &sheets.BatchUpdateValuesRequest{
 			ValueInputOption: "RAW", Data: data, IncludeValuesInResponse: true, ResponseValueRenderOption: "UNFORMATTED_VALUE",
@@ -174,7 +174,7 @@ func TestBatchUpdateValues(t *testing.T) {
 func TestClearValues(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, sheetstest.Options{})
-	r.must(t, updateAt(0, 0, row("a", "b"), row("c", "d"), row("e", "f")))
+	r.mustBatch(t, updateAt(0, 0, row("a", "b"), row("c", "d"), row("e", "f")))
 	one, err := r.client.Spreadsheets.Values.Clear(r.id, "Sheet1!B2:ZZ", &sheets.ClearValuesRequest{}).Do()
 	if got := show(r.Rows(r.id, "Sheet1")); err != nil || one.ClearedRange != "Sheet1!B2:Z1000" || got != "[[a b] [c] [e]]" {
 		t.Fatalf("got %+v, %v and %s, want B2:Z1000 cleared", one, err, got)

@@ -23,7 +23,7 @@ func TestEngineContract(t *testing.T) {
 			storetest.Compared(t, viewStore(b.engine(t)), rowStore(newBook(t, sheetstest.Options{}).engine(t)))
 		},
 	} {
-		t.Run(name, func(t *testing.T) { inBubble(t, test) })
+		t.Run(name, func(t *testing.T) { withBook(t, test) })
 	}
 }
 

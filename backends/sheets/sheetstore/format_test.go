@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -52,16 +51,15 @@ func (b book) restore(t *testing.T, cells map[string][][]any) {
 func equals[T any](t *testing.T, want T) func(T, error) {
 	return func(got T, err error) {
 		t.Helper()
-		if err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("got %+v, %v, want %+v", got, err, want)
-		}
+		assert.NoError(t, err)
+		assert.DeepEqual(t, got, want)
 	}
 }
 
 var fixtureRows = []durable.StoredRow{{ID: "r/1", Body: []byte("=1+1")}, {ID: "", Body: []byte{0xff}}}
 
 func TestFormat1IsWritten(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e, ctx := b.engine(t), t.Context()
 		assert.Must(t, e.Settle(ctx, "a/b", commit(t, e, "a/b", 0, `{"n":1}`), []byte("7"), fixtureRows))
 		assert.Must(t, e.Refuse(ctx, "\x00", commit(t, e, "\x00", 0, "base64:"), "why", true))
@@ -75,7 +73,7 @@ func TestFormat1IsWritten(t *testing.T) {
 }
 
 func TestFormat1IsRead(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		b.restore(t, fixture(t))
 		e, ctx := b.engine(t), t.Context()
 		equals(t, durable.StoredRecord{Fence: 2, Body: []byte(`{"n":1}`)})(e.Read(ctx, "a/b"))
@@ -98,7 +96,7 @@ func TestFormat1IsRead(t *testing.T) {
 }
 
 func TestLaterFormatIsLeftAlone(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		cells := fixture(t)
 		cells["_typed_sheets_data_accounts_"][1][7] = 2
 		b.restore(t, cells)

@@ -37,7 +37,7 @@ func (b book) wantPayments(t *testing.T, want int) {
 }
 
 func TestLogViewIsBatchedAndIdempotent(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		b.SetFaults(slow)
 		for range 2 { // The second process has no checkpoints, and projects every entry again.
 			b.ResetStats()
@@ -57,7 +57,7 @@ func TestLogViewIsBatchedAndIdempotent(t *testing.T) {
 }
 
 func TestLogViewSkipsOnlyTheInvalidRow(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Kind: sheetstest.CutAnswer})
 		outs, err := b.pipeline(t).Call(t.Context(), "acme", []Payment{{"p1", 1}, {"p2", math.Inf(1)}, {"p3", 3}})
 		assert.Must(t, err)
@@ -69,7 +69,7 @@ func TestLogViewSkipsOnlyTheInvalidRow(t *testing.T) {
 }
 
 func TestLogViewWaitsForMissingColumn(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		write := b.pipeline(t)
 		outs, err := write.Call(t.Context(), "acme", []Payment{{"p1", 1}})
 		assert.Must(t, err)
@@ -84,7 +84,7 @@ func TestLogViewWaitsForMissingColumn(t *testing.T) {
 }
 
 func TestLogAuditRefillsLostRows(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		logs, canonical := memory.NewLogOf[Logs](), b.title("_typed_sheets_data_Payments")
 		view := sheetstore.LogView[Logs](b.open(t), payments.Name, paymentRow)
 		_, err := projected.OnLogs(Payment.Ident, pay, paidBefore, schedule.Stop(), view).Provide(logs).
@@ -114,7 +114,7 @@ func noteRow(e goferry.Entry[string]) sheets.Row {
 
 func TestSubscription(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		texts := []string{"=1+1", "007", "1/2/2024", "+49 30", "'quoted", "TRUE"}
 		requests := []goferry.Request[string]{{Key: "ann", ID: "no row"}}
 		for i := range 300 {
@@ -152,7 +152,7 @@ func TestSubscription(t *testing.T) {
 
 func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
 		notes.Views = append(notes.Views, sheetstore.Subscription(b.open(t), "Notes", noteRow))
 		service, err := goferry.Open(t.Context(), goferry.Memory(), notes)
@@ -182,7 +182,7 @@ func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
 // L152: the tombstone has the offset 0, and the key is used again before the view gets it.
 func TestSubscriptionRemovesTheRowsOfARemovedKey(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
 		notes.Views = append(notes.Views, sheetstore.Subscription(b.open(t), "Notes", noteRow))
 		notes.Retention = goferry.Retention{Entries: time.Minute, IDs: time.Minute}
@@ -215,7 +215,7 @@ func TestSubscriptionRemovesTheRowsOfARemovedKey(t *testing.T) {
 // L107: deleting a key in one service leaves the rows that another has for the same key.
 func TestServicesShareALogTable(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		db := b.open(t)
 		open := func(name string) *goferry.Service[int, string, string] {
 			definition := goferry.Define(name, func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
@@ -247,7 +247,7 @@ func TestServicesShareALogTable(t *testing.T) {
 
 // L43: the writer lacks the view, so the tombstone and the entry after it are delivered together.
 func TestATombstoneLeavesTheLaterRowsOfItsKey(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		db := goferry.Memory()
 		notes := goferry.Define("notes", func(_ int, text string) ([]string, error) { return []string{text}, nil }, func(int, string) int { return 0 })
 		writer, err := goferry.Open(t.Context(), db, notes)

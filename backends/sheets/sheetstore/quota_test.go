@@ -32,7 +32,7 @@ func checkTimeout(t *testing.T, err error, namesQuota bool) {
 }
 
 func TestIdleSweeperLeavesTheQuota(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		const minutes = 10
 		for _, e := range []durable.Engine{b.engine(t), &spy{Engine: b.engine(t)}} {
 			b.ResetStats()
@@ -64,7 +64,7 @@ func TestTimeoutNamesTheQuota(t *testing.T) {
 	for _, test := range tests {
 		run := func(name string, check func(*testing.T, ledger)) {
 			t.Run(test.name+"/"+name, func(t *testing.T) {
-				inBubble(t, func(t *testing.T, b book) {
+				withBook(t, func(t *testing.T, b book) {
 					b.quota = test.quota
 					l := newLedger(b.engine(t), writeThrough)
 					l.audit(t, "a") // The first read of a process takes more requests.
@@ -100,7 +100,7 @@ func TestTimeoutNamesTheQuota(t *testing.T) {
 }
 
 func TestTimeoutOfTheQueueNamesTheQuota(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		b.quota = 2
 		queue := b.queue(t)
 		assert.NoError(t, queue.Congestion())

@@ -24,7 +24,7 @@ func TestReleaseD5a755d6(t *testing.T) {
 
 	for name, resume := range outboxtest.ResumptionsD5a755d6() {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, b book) {
+			withBook(t, func(t *testing.T, b book) {
 				b.restore(t, cells)
 				resume(t, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
 			})

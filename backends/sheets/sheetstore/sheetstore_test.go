@@ -119,7 +119,7 @@ func TestReadSeesAnotherProcessAtOnce(t *testing.T) {
 
 // Another process commits between the read of a batch and its write.
 func TestRemoveRowsIsFencedAcrossProcesses(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e, other := b.engine(t), b.engine(t)
 		fence := commit(t, e, "a", 0, "one")
 		assert.Must(t, e.Put(t.Context(), "a", []durable.StoredRow{{ID: "r", Body: []byte("row")}}))
@@ -135,7 +135,7 @@ func TestRemoveRowsIsFencedAcrossProcesses(t *testing.T) {
 }
 
 func TestRejectedWritesFailAlone(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t)
 		tests := []struct {
 			key, body string
@@ -161,7 +161,7 @@ func TestRejectedWritesFailAlone(t *testing.T) {
 }
 
 func TestQueuedWriteHasUnknownOutcome(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t)
 		b.Inject(sheetstest.OpBatchUpdate, 2, sheetstest.Fault{Before: func() {
 			b.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Kind: sheetstest.Forbidden} })
@@ -182,7 +182,7 @@ func TestRowsBeyondOneRequest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes megabytes")
 	}
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t)
 		rows := make([]durable.StoredRow, 40)
 		for i := range rows {
@@ -202,7 +202,7 @@ func TestDeleteIsAtomic(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes megabytes")
 	}
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t)
 		rows, ids := make([]durable.StoredRow, 1300), make([]string, 1300)
 		for i := range rows {

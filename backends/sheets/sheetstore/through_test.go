@@ -24,7 +24,7 @@ import (
 type rowCommitter = hint.RowCommitter[backends.Fence, durable.StoredRow]
 
 func TestRequestsOfABatch(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t)
 		tests := []struct {
 			name    string
@@ -51,7 +51,7 @@ func TestRequestsOfABatch(t *testing.T) {
 }
 
 func TestCommitWithRowsIsFenced(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e, other := b.engine(t), b.engine(t)
 		write := func(fence backends.Fence, id, body string) (backends.Fence, error) {
 			rows := []durable.StoredRow{{ID: id, Body: []byte(body)}}
@@ -83,7 +83,7 @@ func TestCommitWithRowsWritesNothingUnlessAllFits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("encodes megabytes")
 	}
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t).(rowCommitter)
 		tests := []struct{ body, rows, rowSize int }{{1, 500, 1}, {1, 40, 48_000}, {1, 1, 50_000}, {50_000, 1, 1}}
 		for _, test := range tests {
@@ -104,7 +104,7 @@ func TestTooManyRowsTakeTwoSteps(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes 501 rows")
 	}
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		l := newLedger(b.engine(t), writeThrough)
 		l.mustProject(t, "a", numbered(501)...)
 		assert.Equal(t, l.audit(t, "a"), 501)
@@ -113,7 +113,7 @@ func TestTooManyRowsTakeTwoSteps(t *testing.T) {
 }
 
 func TestMissingRowsTableTakesTwoSteps(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		l := newLedger(b.open(t).Kind("half"), outbox.Config{WriteThrough: true, Window: 5})
 		outcomes, err := l.call(t.Context(), "a", "1")
 		assert.Must(t, err)
@@ -174,7 +174,7 @@ func TestCrashLeavesAllOrNothing(t *testing.T) {
 }
 
 func TestWriteThroughKeepsWaitingRows(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		l := newLedger(b.engine(t), twoSteps)
 		assert.Must(t, assert.Err(l.write.Fold.Provide(l.table).Call(t.Context(), "a", []Deposit{{"waits", "a", 1}})))
 
@@ -212,7 +212,7 @@ func TestProcessesWithAndWithoutWriteThroughShareAKey(t *testing.T) {
 }
 
 func TestThrottleDoesNotCauseTwoSteps(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		// The throttle begins after the pipeline's read, and lasts longer than the queue retries a request.
 		b.failAfter(1, sheetstest.None, sheetstest.TooManyRequests)
 		time.AfterFunc(150*time.Second, func() { b.SetFaults(nil) })
@@ -248,7 +248,7 @@ func (s *spy) Commit(ctx context.Context, key string, fence backends.Fence, next
 var _ durable.Wrapper = (*spy)(nil)
 
 func TestWrapperSeesEveryCall(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		wrapper := &spy{Engine: b.engine(t)}
 		newLedger(wrapper, writeThrough).mustProject(t, "a", "1")
 		assert.Equal(t, strings.Join(wrapper.calls, " "), "Read FindRows Commit")
@@ -256,7 +256,7 @@ func TestWrapperSeesEveryCall(t *testing.T) {
 }
 
 func TestLongIDIsRejectedBeforeTheCommit(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e, long := b.engine(t), strings.Repeat("x", 1000)
 		outboxtest.LimitsIDs(t, e, long[:998], long)
 
@@ -267,7 +267,7 @@ func TestLongIDIsRejectedBeforeTheCommit(t *testing.T) {
 }
 
 func TestLookupRejectsOnlyIDsThatNoRowCanHave(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e := b.engine(t)
 		tests := []struct {
 			key, id string
@@ -299,7 +299,7 @@ func TestLookupRejectsOnlyIDsThatNoRowCanHave(t *testing.T) {
 
 // Earlier releases committed such IDs.
 func TestLongIDInTheOutboxStaysADuplicate(t *testing.T) {
-	inBubble(t, func(t *testing.T, b book) {
+	withBook(t, func(t *testing.T, b book) {
 		e, long := b.engine(t), strings.Repeat("x", 1000)
 		commit(t, e, "a", 0, fmt.Sprintf(`{"outbox":[{"id":%q,"row":{"ID":"","Balance":1}}],"version":1,"state":1}`, long))
 

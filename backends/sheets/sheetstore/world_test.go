@@ -3,7 +3,6 @@ package sheetstore_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -39,10 +38,9 @@ func newBook(t *testing.T, opts sheetstest.Options, more ...sheets.Table) book {
 	return b
 }
 
-func inBubble(t *testing.T, test func(*testing.T, book), more ...sheets.Table) {
+func withBook(t *testing.T, test func(*testing.T, book), more ...sheets.Table) {
 	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, newBook(t, sheetstest.Options{TB: t}, more...)) })
+	assert.InBubble(t, func(t *testing.T) { test(t, newBook(t, sheetstest.Options{TB: t}, more...)) })
 }
 
 func (b book) queue(t *testing.T, tables ...sheets.Table) *sheets.Queue {

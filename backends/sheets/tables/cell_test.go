@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type common struct {
@@ -44,10 +45,10 @@ type Everything struct {
 func TestL37ObjectsComeBack(t *testing.T) {
 	in(t, func(w world) {
 		service, err := w.server.Service(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[Everything]()}})
-		defer func() { w.must(queue.Close(w.Context())) }()
-		w.must(queue.Initialize(w.Context()))
+		defer func() { assert.Must(w, queue.Close(w.Context())) }()
+		assert.Must(w, queue.Initialize(w.Context()))
 		all := tables.Of[Everything](tables.NewDB(queue))
 		n := 0
 		rapid.Check(t, func(rt *rapid.T) {
@@ -71,9 +72,9 @@ func TestL37ObjectsComeBack(t *testing.T) {
 				}
 				return
 			}
-			w.must(err)
+			assert.Must(w, err)
 			got, err := all.Find(w.Context(), fmt.Sprint(want.Key))
-			w.must(err)
+			assert.Must(w, err)
 			if !reflect.DeepEqual(*got, want) {
 				rt.Errorf("got %+v, want %+v", *got, want)
 			}
@@ -107,7 +108,7 @@ func TestL37ValuesThatNoCellHolds(t *testing.T) {
 func TestDriftIsNamed(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
-		w.must(c.users.Insert(w.Context(), &User{ID: "bob", Name: "Bob"}))
+		assert.Must(w, c.users.Insert(w.Context(), &User{ID: "bob", Name: "Bob"}))
 		wantDrift := func(err error, row int, column string) {
 			t.Helper()
 			drift, ok := errors.AsType[*sheets.Error](err)
@@ -212,28 +213,28 @@ func TestDateCells(t *testing.T) {
 		Zip          string    `sheet:"zip"`
 	}
 	in(t, func(w world) {
-		w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+		assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) {
 			tab := e.AddTab("Events")
 			tab.SetRow(0, 0, "id", "at", "zip")
 			tab.SetRow(1, 0, "a", 45351.75, 10115)
 			tab.SetRow(2, 0, "unix", 1.7e9)
 		}))
 		service, err := w.server.Service(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[event]()}})
 		*w.opened = append(*w.opened, queue)
 		if err := queue.Initialize(w.Context()); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
 			w.Errorf("adopting a number that is no date: got %v, want schema drift", err)
 		}
-		w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab("Events").Set(2, 1, 45351) }))
-		w.must(queue.Initialize(w.Context()))
+		assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) { e.Tab("Events").Set(2, 1, 45351) }))
+		assert.Must(w, queue.Initialize(w.Context()))
 		w.edit("Events", func(tab *sheetstest.TabEditor) { tab.Set(2, 1, 1.7e9) })
 		events := tables.Of[event](tables.NewDB(queue))
 		if _, err := events.Find(w.Context(), "unix"); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
 			w.Errorf("a number that is no date: got %v, want schema drift", err)
 		}
 		e, err := events.Find(w.Context(), "a")
-		w.must(err)
+		assert.Must(w, err)
 		if want := time.Date(2024, 2, 29, 18, 0, 0, 0, time.UTC); !e.At.Equal(want) {
 			w.Errorf("got %v, want %v", e.At, want)
 		}
@@ -242,7 +243,7 @@ func TestDateCells(t *testing.T) {
 			want any
 		}{{0, 45351.75}, {6 * time.Hour, 45352.0}, {1, "2024-03-01T00:00:00.000000001Z"}} {
 			e.At = e.At.Add(step.add)
-			w.must(events.Update(w.Context(), e))
+			assert.Must(w, events.Update(w.Context(), e))
 			if got := w.table("Events")[0]; got[1] != step.want || got[2] != 10115.0 {
 				w.Errorf("after adding %v: got %#v, want %#v and the zip code as a number", step.add, got, step.want)
 			}
@@ -254,12 +255,12 @@ func TestRowLargerThanATaskStaysWritable(t *testing.T) {
 	in(t, func(w world) {
 		c, name := w.start(), strings.Repeat("x", 50_000)
 		w.edit("Users", func(tab *sheetstest.TabEditor) { tab.Set(1, 1, name) })
-		w.must(w.birthday(c, "ann", false))
+		assert.Must(w, w.birthday(c, "ann", false))
 		u := w.find(c, "ann")
 		if u.Age != 31 || u.Name != name {
 			w.Errorf("got age %d and a name of %d bytes, want 31 and the same name", u.Age, len(u.Name))
 		}
-		w.must(c.users.Delete(w.Context(), u))
+		assert.Must(w, c.users.Delete(w.Context(), u))
 	})
 }
 
@@ -268,17 +269,17 @@ func TestEditsMustDecode(t *testing.T) {
 		c, table := w.start(), tables.Schema[User]()
 		table.Edits = sheets.ImportEdits
 		service, err := w.server.Service(w.Context())
-		w.must(err)
+		assert.Must(w, err)
 		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{table}})
 		*w.opened = append(*w.opened, queue)
-		w.must(queue.Initialize(w.Context()))
-		w.must(queue.SyncProjection(w.Context(), "Users"))
-		w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) {
+		assert.Must(w, queue.Initialize(w.Context()))
+		assert.Must(w, queue.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) {
 			e.Tab("Users").Set(1, 2, 30.5)
 			e.Tab("Users").InsertRows(2, 1)
 			e.Tab("Users").SetRow(2, 0, "bob", "Bob")
 		}))
-		w.must(queue.SyncProjection(w.Context(), "Users"))
+		assert.Must(w, queue.SyncProjection(w.Context(), "Users"))
 		w.wantName(c, "bob", "Bob")
 		if shown := fmt.Sprint(w.server.Rows(w.id, "Users")); w.find(c, "ann").Age != 30 || !strings.Contains(shown, "must be a whole number.") {
 			w.Errorf("got %s, want the fractional age rejected with its reason", shown)

@@ -9,12 +9,13 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // startWith returns a client of a table with the users u0, u1 and so on.
 func (w world) startWith(users int, opts ...tables.Option) client {
 	w.Helper()
-	w.must(w.open().queue.Initialize(w.Context()))
+	assert.Must(w, w.open().queue.Initialize(w.Context()))
 	w.edit("Users", func(tab *sheetstest.TabEditor) {
 		tab.InsertRows(1, users)
 		for i := range users {
@@ -97,11 +98,11 @@ func TestWarmUpdateCostIsIndependentOfTableSize(t *testing.T) {
 			c := w.startWith(rows)
 			byRow := client{db: tables.NewDB(c.queue, tables.ReadByRow())}
 			byRow.users = tables.Of[User](byRow.db)
-			w.must(w.birthday(c, "u7", false))
+			assert.Must(w, w.birthday(c, "u7", false))
 			time.Sleep(time.Minute)
 			w.cost()
-			w.must(w.birthday(c, "u50", false))
-			w.must(w.birthday(byRow, "u30", true))
+			assert.Must(w, w.birthday(c, "u50", false))
+			assert.Must(w, w.birthday(byRow, "u30", true))
 			var calls int
 			if calls, bytes[rows] = w.cost(); calls != 6 {
 				w.Errorf("two updates at %d rows: got %d calls, want 6", rows, calls)
@@ -128,10 +129,10 @@ func TestLoopOfFindsReadsTheTable(t *testing.T) {
 func TestTransactionReadsOneSnapshot(t *testing.T) {
 	in(t, func(w world) {
 		c := w.startWith(50)
-		w.must(c.db.Transact(w.Context(), func(tx *tables.Tx) error {
+		assert.Must(w, c.db.Transact(w.Context(), func(tx *tables.Tx) error {
 			inTx := client{users: c.users.In(tx)}
 			w.find(inTx, "u1")
-			w.must(w.birthday(c, "u30", false))
+			assert.Must(w, w.birthday(c, "u30", false))
 			if got := w.find(inTx, "u30").Age; got != 1 {
 				w.Errorf("age: got %d, want 1, as at the first read", got)
 			}

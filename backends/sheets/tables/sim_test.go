@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // simulation compares several processes, whose requests fail in every way, with a plain map. They
@@ -85,7 +86,7 @@ func simulate(rt *rapid.T, seen *sync.Map) {
 	profile := rapid.SampledFrom([]sheetstest.Profile{sheetstest.P1, sheetstest.P2}).Draw(rt, "profile")
 	s := &simulation{world: newWorld(rt, profile), seen: seen, past: []moment{{users: map[string]row{}, orders: map[int]bool{}}}}
 	defer s.close()
-	s.must(s.open().queue.Initialize(context.Background()))
+	assert.Must(s, s.open().queue.Initialize(context.Background()))
 	for range 3 {
 		s.clients = append(s.clients, s.actor())
 	}
@@ -303,7 +304,7 @@ func (s *simulation) read(rt *rapid.T) {
 	}
 	began, got := time.Now(), map[string]row{}
 	for u, err := range users.All(context.Background()) {
-		s.must(err)
+		assert.Must(s, err)
 		got[u.ID] = row{u.Name, u.Age, u.Version}
 		c.held[u.ID] = u
 	}
@@ -342,7 +343,7 @@ func (s *simulation) pending(rt *rapid.T) {
 	for _, key := range []string{"a", "b", "c"} {
 		var got, want []string
 		pending, err := c.users.FindPending(context.Background(), key)
-		s.must(err)
+		assert.Must(s, err)
 		for _, p := range pending {
 			got = append(got, p.TransactionID+" "+string(p.Operation))
 		}

@@ -45,7 +45,7 @@ func TestL70CallsForOneRowAreJoined(t *testing.T) {
 			in(t, func(w world) {
 				c := w.start()
 				before := w.queued()
-				w.must(c.db.Transact(w.Context(), func(tx *tables.Tx) error {
+				assert.Must(w, c.db.Transact(w.Context(), func(tx *tables.Tx) error {
 					users := c.users.In(tx)
 					u := &User{ID: tt.key, Name: tt.key}
 					if tt.key == "ann" {
@@ -79,8 +79,8 @@ func TestL70OutdatedObjectsAreRefused(t *testing.T) {
 		a, b := w.start(), w.open()
 		old, twin := w.find(b, "ann"), w.find(b, "ann")
 		u := w.find(a, "ann")
-		w.must(a.users.Update(w.Context(), u))
-		w.must(a.users.Update(w.Context(), u)) // The object keeps up with its row.
+		assert.Must(w, a.users.Update(w.Context(), u))
+		assert.Must(w, a.users.Update(w.Context(), u)) // The object keeps up with its row.
 		time.Sleep(6 * time.Second)
 		before := w.queued()
 		want := tables.ConflictError{Table: "Users", Key: "ann", Object: 1, Row: 3}
@@ -92,7 +92,7 @@ func TestL70OutdatedObjectsAreRefused(t *testing.T) {
 		w.wantConflict(b.users.Delete(w.Context(), twin), want)
 		w.wantConflict(b.users.Update(w.Context(), &User{ID: "ann"}), tables.ConflictError{Table: "Users", Key: "ann", Row: 3})
 		w.wantConflict(b.users.Update(w.Context(), &User{ID: "bob"}), tables.ConflictError{Table: "Users", Key: "bob"})
-		w.must(a.users.Delete(w.Context(), u))
+		assert.Must(w, a.users.Delete(w.Context(), u))
 		w.wantConflict(a.users.Delete(w.Context(), u), tables.ConflictError{Table: "Users", Key: "ann", Object: 3})
 		if got := w.queued(); got != before+1 {
 			w.Errorf("tasks: got %d, want only that of the deletion", got-before)
@@ -105,7 +105,7 @@ func TestL70OutdatedObjectsAreRefusedByTheQueue(t *testing.T) {
 	in(t, func(w world) {
 		a, b := w.start(), w.open()
 		old, u := w.find(b, "ann"), w.find(a, "ann")
-		w.must(a.users.Update(w.Context(), u))
+		assert.Must(w, a.users.Update(w.Context(), u))
 		w.wantConflict(b.users.Update(w.Context(), old), tables.ConflictError{Table: "Users", Key: "ann", Object: 1, Row: 2})
 		w.wantConflict(b.users.Insert(w.Context(), &User{ID: "ann"}), tables.ConflictError{Table: "Users", Key: "ann", Row: 2})
 		w.wantName(a, "ann", "Ann")
@@ -119,9 +119,9 @@ func TestNewerObjects(t *testing.T) {
 		w.find(b, "ann")
 		u := w.find(a, "ann")
 		u.Name = "Anna"
-		w.must(a.users.Update(w.Context(), u))
+		assert.Must(w, a.users.Update(w.Context(), u))
 		u.Name = "Annabel"
-		w.must(b.users.Update(w.Context(), u))
+		assert.Must(w, b.users.Update(w.Context(), u))
 		w.wantName(b, "ann", "Annabel")
 	})
 }
@@ -129,7 +129,7 @@ func TestNewerObjects(t *testing.T) {
 func TestL70ChangedKeysAreRefused(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
-		w.must(c.users.Insert(w.Context(), &User{ID: "bob", Name: "Bob"}))
+		assert.Must(w, c.users.Insert(w.Context(), &User{ID: "bob", Name: "Bob"}))
 		before := w.queued()
 		u := w.find(c, "ann")
 		u.ID = "bob" // Both rows are at version 1.
@@ -142,7 +142,7 @@ func TestL70ChangedKeysAreRefused(t *testing.T) {
 			w.Errorf("something was sent")
 		}
 		u.ID = "cid"
-		w.must(c.users.Insert(w.Context(), u)) // A copy under another key.
+		assert.Must(w, c.users.Insert(w.Context(), u)) // A copy under another key.
 		w.wantName(c, "cid", "Ann")
 		w.wantName(c, "bob", "Bob")
 	})
@@ -159,7 +159,7 @@ func TestL71TransactionsEnd(t *testing.T) {
 			defer failure.Recover(&err)
 			return c.db.Transact(w.Context(), func(tx *tables.Tx) error {
 				users = c.users.In(tx)
-				w.must(users.Insert(w.Context(), &User{ID: "bob"}))
+				assert.Must(w, users.Insert(w.Context(), &User{ID: "bob"}))
 				return f()
 			})
 		}
@@ -196,10 +196,10 @@ func TestL71TablesChangeTogether(t *testing.T) {
 				)
 			})
 		}
-		w.must(buy(7))
+		assert.Must(w, buy(7))
 		w.wantConflict(buy(7), tables.ConflictError{Table: "Orders", Key: "7", Row: 1})
 		order, err := c.orders.Find(w.Context(), "7")
-		w.must(err)
+		assert.Must(w, err)
 		assert.Equal(w, *order, (Order{tables.Model{Key: "7", Version: 1}, 7, "ann", 1.5}))
 		assert.Equal(w, w.find(c, "ann").Age, 31)
 	})
@@ -228,7 +228,7 @@ func TestL71LostAnswersAreSettled(t *testing.T) {
 						}
 						err = unsettled.Settle(w.Context())
 					}
-					w.must(err)
+					assert.Must(w, err)
 				}
 				w.server.DeliverLate()
 				if got := w.find(c, "ann"); got.Age != 33 || got.Version != 4 || got.Version != u.Version {
@@ -259,7 +259,7 @@ func TestL72ReadsAreConfirmed(t *testing.T) {
 		w.wantName(b, "ann", "Ann")
 		u := w.find(a, "ann")
 		u.Name = "Anna"
-		w.must(a.users.Update(w.Context(), u))
+		assert.Must(w, a.users.Update(w.Context(), u))
 		w.wantName(a, "ann", "Anna")
 		w.wantName(uncached, "ann", "Anna")
 		w.wantName(b, "ann", "Ann")
@@ -280,7 +280,7 @@ func TestL72ObjectsAreNotShared(t *testing.T) {
 		c := w.start()
 		w.find(c, "ann").Name = "changed"
 		for u, err := range c.users.All(w.Context()) {
-			w.must(err)
+			assert.Must(w, err)
 			u.Name = "changed"
 		}
 		w.wantName(c, "ann", "Ann")
@@ -299,7 +299,7 @@ func TestL72WritesEmptyTheCache(t *testing.T) {
 			time.Sleep(500 * time.Millisecond)
 			w.wantName(c, "ann", "Ann")
 		}()
-		w.must(c.users.Update(w.Context(), u))
+		assert.Must(w, c.users.Update(w.Context(), u))
 		w.wantName(c, "ann", "Anna")
 	})
 }
@@ -311,9 +311,9 @@ func TestQueuedPartOfARow(t *testing.T) {
 		u := w.find(a, "ann")
 		part := sheets.Update("part/1", "Users", "id", 1, sheets.Row{"id": u.ID, "name": "Anna", "_version": 2})
 		_, err := a.queue.EnqueueTasks(w.Context(), []sheets.Transaction{{ID: "part", Tasks: []sheets.Task{part}}}, sheets.EnqueueOptions{})
-		w.must(err)
+		assert.Must(w, err)
 		pending, err := a.users.FindPending(w.Context(), "ann")
-		w.must(err)
+		assert.Must(w, err)
 		if len(pending) != 1 || pending[0].Object.Name != "Anna" {
 			w.Errorf("got %+v, want the new name", pending)
 		}
@@ -328,10 +328,10 @@ func TestL72WhatIsQueued(t *testing.T) {
 		u := w.find(a, "ann")
 		u.Name = "Anna"
 		receipt, err := a.db.Enqueue(w.Context(), func(tx *tables.Tx) error { return a.users.In(tx).Update(w.Context(), u) })
-		w.must(err)
+		assert.Must(w, err)
 		w.wantName(a, "ann", "Ann")
 		pending, err := a.users.FindPending(w.Context(), "ann")
-		w.must(err)
+		assert.Must(w, err)
 		if len(pending) != 1 || pending[0].Object.Name != "Anna" || pending[0].Operation != sheets.OpUpdate || pending[0].TransactionID != receipt.TransactionID {
 			w.Fatalf("pending: got %+v, want the update", pending)
 		}
@@ -344,7 +344,7 @@ func TestL72WhatIsQueued(t *testing.T) {
 		}()
 		began := time.Now()
 		found, err := a.users.AtLeast(receipt).Find(w.Context(), "ann")
-		w.must(err)
+		assert.Must(w, err)
 		if found.Name != "Anna" || time.Since(began) < 30*time.Second {
 			w.Errorf("got %+v after %v, want the update after it was applied", found, time.Since(began))
 		}
@@ -353,7 +353,7 @@ func TestL72WhatIsQueued(t *testing.T) {
 		}
 		w.server.ResetStats()
 		_, err = a.users.AtLeast(receipt).Find(w.Context(), "ann")
-		w.must(err)
+		assert.Must(w, err)
 		if got := w.server.Stats()[sheetstest.OpGet].Calls; got != 0 {
 			w.Errorf("the second read made %d calls though the first one had the write", got)
 		}
@@ -400,21 +400,21 @@ func TestReadsAreShared(t *testing.T) {
 func TestAllAndCount(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
-		w.must(c.users.Insert(w.Context(), &User{ID: "bob"}))
-		w.must(c.users.Insert(w.Context(), &User{ID: "cid"}))
-		w.must(c.db.Transact(w.Context(), func(tx *tables.Tx) error {
+		assert.Must(w, c.users.Insert(w.Context(), &User{ID: "bob"}))
+		assert.Must(w, c.users.Insert(w.Context(), &User{ID: "cid"}))
+		assert.Must(w, c.db.Transact(w.Context(), func(tx *tables.Tx) error {
 			users := c.users.In(tx)
 			var keys []string
 			for u, err := range users.All(w.Context()) {
-				w.must(err)
+				assert.Must(w, err)
 				if u.ID == "bob" {
-					w.must(users.Delete(w.Context(), u))
-					w.must(users.Insert(w.Context(), &User{ID: "dan"}))
+					assert.Must(w, users.Delete(w.Context(), u))
+					assert.Must(w, users.Insert(w.Context(), &User{ID: "dan"}))
 				}
 				keys = append(keys, u.ID)
 			}
 			for u, err := range users.All(w.Context()) {
-				w.must(err)
+				assert.Must(w, err)
 				keys = append(keys, u.ID)
 			}
 			if n, err := users.Count(w.Context()); n != 3 || err != nil {

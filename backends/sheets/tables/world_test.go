@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -15,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TestMain lowers the number of histories in the simulation unless the command line sets it.
@@ -79,8 +79,7 @@ func newWorld(t tb, profile sheetstest.Profile) world {
 // in runs test in a bubble.
 func in(t *testing.T, test func(w world)) {
 	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		w := newWorld(t, sheetstest.P1)
 		defer w.close()
 		test(w)
@@ -97,7 +96,7 @@ func (w world) close() {
 func (w world) open(opts ...tables.Option) client {
 	w.Helper()
 	service, err := w.server.Service(context.Background())
-	w.must(err)
+	assert.Must(w, err)
 	queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[User](), tables.Schema[Order]()}})
 	*w.opened = append(*w.opened, queue)
 	db := tables.NewDB(queue, opts...)
@@ -108,22 +107,15 @@ func (w world) open(opts ...tables.Option) client {
 func (w world) start(opts ...tables.Option) client {
 	w.Helper()
 	c := w.open(opts...)
-	w.must(c.queue.Initialize(w.Context()))
-	w.must(c.users.Insert(w.Context(), &User{ID: "ann", Name: "Ann", Age: 30}))
+	assert.Must(w, c.queue.Initialize(w.Context()))
+	assert.Must(w, c.users.Insert(w.Context(), &User{ID: "ann", Name: "Ann", Age: 30}))
 	return c
-}
-
-func (w world) must(err error) {
-	w.Helper()
-	if err != nil {
-		w.Fatalf("got %v, want no error", err)
-	}
 }
 
 func (w world) find(c client, key string) *User {
 	w.Helper()
 	u, err := c.users.Find(w.Context(), key)
-	w.must(err)
+	assert.Must(w, err)
 	return u
 }
 
@@ -163,6 +155,6 @@ func (w world) table(name string) [][]any { return w.server.Rows(w.id, w.canonic
 // edit is a person who edits a table.
 func (w world) edit(table string, f func(*sheetstest.TabEditor)) {
 	w.Helper()
-	w.must(w.server.Edit(w.id, func(e *sheetstest.Editor) { f(e.Tab(w.canonical(table))) }))
+	assert.Must(w, w.server.Edit(w.id, func(e *sheetstest.Editor) { f(e.Tab(w.canonical(table))) }))
 	time.Sleep(10 * time.Second) // Until no process uses an old state.
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/goferry/goferry/bench/internal/suite"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // The limits are those of "Cost of a request" in bench/README.md. The test is not parallel, because
@@ -21,19 +22,14 @@ func TestCostOfARequest(t *testing.T) {
 	// window is long enough to average out the splits of index pages, which depend on the random IDs.
 	const accounts, warmUp, waves = 512, 8, 16
 	ctx := t.Context()
-	check := func(err error) {
-		if t.Helper(); err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir, err := suite.Folder("")
-	check(err)
+	assert.Must(t, err)
 	defer os.RemoveAll(dir)
 	r := run{accounts: accounts, acked: map[string]*checksum{}}
 	r.server, err = startPostgresWith(ctx, dir, accounts, "full_page_writes = off", "autovacuum = off")
-	check(err)
+	assert.Must(t, err)
 	defer r.close()
-	check(r.seed(ctx, service, noView, subscribed, withMessages))
+	assert.Must(t, r.seed(ctx, service, noView, subscribed, withMessages))
 	// wave sends one request for each account. The credits of transfers go to the other half.
 	wave := func(p process, callers, from, to int, transfer bool) {
 		var all errgroup.Group
@@ -45,14 +41,14 @@ func TestCostOfARequest(t *testing.T) {
 			}
 			all.Go(func() error { _, err := p.post(ctx, request); return err })
 		}
-		check(p.after(ctx, all.Wait()))
+		assert.Must(t, p.after(ctx, all.Wait()))
 	}
 	rowsOf := func(data string) (rows int64) { // A session reports its counts when it ends, at the latest.
 		for others := 1; others > 0; time.Sleep(10 * time.Millisecond) {
 			r.admin.Reset()
-			check(r.admin.QueryRow(ctx, "SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend'").Scan(&others))
+			assert.Must(t, r.admin.QueryRow(ctx, "SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend'").Scan(&others))
 		}
-		check(r.admin.QueryRow(ctx, "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del) FROM pg_stat_user_tables WHERE schemaname = $1", data).Scan(&rows))
+		assert.Must(t, r.admin.QueryRow(ctx, "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del) FROM pg_stat_user_tables WHERE schemaname = $1", data).Scan(&rows))
 		return rows
 	}
 	within := func(name, what string, total, requests, most int64) { // It rounds down, because sweepers poll meanwhile.
@@ -67,13 +63,13 @@ func TestCostOfARequest(t *testing.T) {
 		rows, allocations, bytes int64
 	}{{noView, 2, 65, 650}, {service, 4, 105, 1000}, {subscribed, 8, 350, 2600}, {withMessages, 11, 350, 2900}} {
 		c, rows := r.named(tt.name), rowsOf(r.named(tt.name).data)
-		check(c.with(ctx, uniform, func(_ *client, p []process) error {
+		assert.Must(t, c.with(ctx, uniform, func(_ *client, p []process) error {
 			for range warmUp {
 				wave(p[0], 256, 0, accounts/2, tt.name == withMessages)
 			}
 			var before, after runtime.MemStats
 			_, from, err := r.written(ctx)
-			check(err)
+			assert.Must(t, err)
 			runtime.ReadMemStats(&before)
 			for range waves {
 				wave(p[0], 256, 0, accounts/2, tt.name == withMessages)
@@ -91,7 +87,7 @@ func TestCostOfARequest(t *testing.T) {
 	c := &client{data: "service", conns: 1, tracer: &sent}
 	defer c.close()
 	p, err := r.named(service).open(ctx, c)
-	check(err)
+	assert.Must(t, err)
 	wave(p, 1, 200, 210, false) // Prepares the statements.
 	for _, tt := range []struct {
 		name              string

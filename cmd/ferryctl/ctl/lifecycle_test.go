@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // shop is a file with one service, which counts its events.
@@ -25,17 +25,10 @@ type shop struct {
 func newShop(t *testing.T) shop {
 	s := shop{T: t, path: filepath.Join(t.TempDir(), "shop.db")}
 	db, err := sqlite.Open(t.Context(), s.path, sqlite.Config{})
-	s.must(err)
-	t.Cleanup(func() { s.must(db.Close()) })
+	assert.Must(s, err)
+	t.Cleanup(func() { assert.Must(s, db.Close()) })
 	s.db = db
 	return s
-}
-
-func (s shop) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
 }
 
 func counting(views ...goferry.View[int]) goferry.Definition[int, int, int] {
@@ -48,18 +41,18 @@ func counting(views ...goferry.View[int]) goferry.Definition[int, int, int] {
 func (s shop) run(d goferry.Definition[int, int, int], key string) int {
 	s.Helper()
 	orders, err := goferry.Open(s.Context(), s.db, d)
-	s.must(err)
-	s.must(orders.WaitIdle(s.Context()))
+	assert.Must(s, err)
+	assert.Must(s, orders.WaitIdle(s.Context()))
 
 	state, _, err := orders.State(s.Context(), key)
-	s.must(err)
-	s.must(orders.Close(s.Context()))
+	assert.Must(s, err)
+	assert.Must(s, orders.Close(s.Context()))
 	return state
 }
 
 func (s shop) ferryctl(command string, args ...string) {
 	s.Helper()
-	s.must(s.tryFerryctl(command, args...))
+	assert.Must(s, s.tryFerryctl(command, args...))
 }
 
 // tryFerryctl returns an error with the exit status and the output, unless the command succeeds.
@@ -69,13 +62,6 @@ func (s shop) tryFerryctl(command string, args ...string) error {
 		return fmt.Errorf("%w: %s", err, out)
 	}
 	return nil
-}
-
-func (s shop) wantError(err error, want string) {
-	s.Helper()
-	if err == nil || !strings.Contains(err.Error(), want) {
-		s.Errorf("got error %v, want one with %q", err, want)
-	}
 }
 
 // prefixed is a wrapper that keeps the services of one tenant apart.
@@ -96,13 +82,13 @@ func removing(d goferry.Definition[int, int, int]) goferry.Definition[int, int, 
 func (s shop) runRetention(d goferry.Definition[int, int, int]) {
 	s.Helper()
 	orders, err := goferry.Open(s.Context(), s.db, removing(d))
-	s.must(err)
+	assert.Must(s, err)
 
 	for progress := (durable.StoredLog{}); progress.Len == 0; {
 		progress, err = s.db.Kind("goferry.retention").ReadLog(s.Context(), "orders", nil)
-		s.must(err)
+		assert.Must(s, err)
 	}
-	s.must(orders.Close(s.Context()))
+	assert.Must(s, orders.Close(s.Context()))
 }
 
 func emptyRoute() goferry.View[int] {
@@ -117,11 +103,11 @@ func (s shop) storeOldPayment(delivered bool) {
 	logs := s.db.Kind("orders")
 	paid := `{"time":1700000000000000,"routes":["pay"],"sends":[{"route":"pay","service":"orders","to":"bank","command":{"data":1}}]}`
 	_, marks, err := logs.CommitLog(s.Context(), "order", 0, []byte(`{"version":0,"state":0}`), []durable.StoredEntry{{ID: "1", Body: []byte(paid)}})
-	s.must(err)
+	assert.Must(s, err)
 
 	if delivered {
 		_, err = logs.MoveMark(s.Context(), "order", marks[0], backends.Move{Shown: 1})
-		s.must(err)
+		assert.Must(s, err)
 	}
 }
 
@@ -144,7 +130,7 @@ func TestADropWithoutForceSaysThatItWouldBeRefused(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.storeOldPayment(false)
-	s.wantError(s.tryFerryctl("drop", "goferry:route:pay"), "has not delivered")
+	assert.ErrorContains(s, s.tryFerryctl("drop", "goferry:route:pay"), "has not delivered")
 }
 
 // L155.
@@ -154,8 +140,8 @@ func TestGoferrysOwnLogsCannotBeErased(t *testing.T) {
 	s.runRetention(counting())
 
 	for _, key := range []string{"goferry:removes", "orders"} {
-		s.wantError(s.tryFerryctl("delete", key, "-force"), "goferry's own data")
-		s.wantError(s.tryFerryctl("trim", key, "1", "-state-version", "0", "-force"), "goferry's own data")
+		assert.ErrorContains(s, s.tryFerryctl("delete", key, "-force"), "goferry's own data")
+		assert.ErrorContains(s, s.tryFerryctl("trim", key, "1", "-state-version", "0", "-force"), "goferry's own data")
 	}
 }
 
@@ -169,13 +155,13 @@ func TestARemakeThatLosesRowsOrRepeatsCommandsIsReported(t *testing.T) {
 
 	d := counting(emptyRoute(), goferry.Subscription("revenue", func(context.Context, goferry.Entry[int]) error { return nil }))
 	s.run(d, "order")
-	s.must(copyTo("-remake", "revenue", "-remake", "goferry:route:pay"))
+	assert.Must(s, copyTo("-remake", "revenue", "-remake", "goferry:route:pay"))
 
 	s.runRetention(d)
-	s.must(copyTo())
-	s.wantError(copyTo("-remake", "revenue"), "exit status 1: orders revenue will miss every finished key")
-	s.wantError(copyTo("-remake", "revenue", "-kind", "orders", "-json"), `"removed": [`)
-	s.wantError(copyTo("-remake", "goferry:route:pay"), "would repeat its commands")
+	assert.Must(s, copyTo())
+	assert.ErrorContains(s, copyTo("-remake", "revenue"), "exit status 1: orders revenue will miss every finished key")
+	assert.ErrorContains(s, copyTo("-remake", "revenue", "-kind", "orders", "-json"), `"removed": [`)
+	assert.ErrorContains(s, copyTo("-remake", "goferry:route:pay"), "would repeat its commands")
 }
 
 // L152.

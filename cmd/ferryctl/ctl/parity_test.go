@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type orders = goferry.Service[int, int, int]
@@ -89,25 +90,25 @@ func troubled(routes ...string) goferry.Definition[int, int, int] {
 // openTroubled gives each key two entries, and then opens a build that has removed the routes "left" and "idle".
 func (s shop) openTroubled() *orders {
 	service, err := goferry.Open(s.Context(), s.db, troubled("route", "left", "idle"))
-	s.must(err)
+	assert.Must(s, err)
 	for _, key := range []string{"done", "mail", "message", "route", "left"} {
 		for _, n := range []int{1, 2} {
 			_, err := service.Submit(s.Context(), key, fmt.Sprint(n), n)
-			s.must(err)
+			assert.Must(s, err)
 		}
 	}
-	s.must(service.Close(s.Context()))
+	assert.Must(s, service.Close(s.Context()))
 
 	service, err = goferry.Open(s.Context(), s.db, troubled("route"))
-	s.must(err)
-	s.Cleanup(func() { s.must(service.Close(context.Background())) })
+	assert.Must(s, err)
+	s.Cleanup(func() { assert.Must(s, service.Close(context.Background())) })
 	return service
 }
 
 // describe returns the range of the entries of key, and the views that are still at its first entry or have no checkpoint.
 func (s shop) describe(key string) string {
 	log, err := s.db.Kind("orders").ReadLog(s.Context(), key, nil)
-	s.must(err)
+	assert.Must(s, err)
 
 	text := fmt.Sprint(log.First, "-", log.Len)
 	if log.Len < 2 {
@@ -167,9 +168,9 @@ func TestFerryctlAndTheServiceAgree(t *testing.T) {
 
 				err := perform(s, s.openTroubled())
 				if test.refusal == "" {
-					s.must(err)
+					assert.Must(s, err)
 				} else {
-					s.wantError(err, test.refusal)
+					assert.ErrorContains(s, err, test.refusal)
 				}
 
 				if got := s.describe(test.key); got != test.want {

@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // status returns the output of that command, with single spaces between columns.
 func (s shop) status(args ...string) string {
 	s.Helper()
 	out, err := exec.Command("ferryctl", append([]string{"status", s.path}, args...)...).Output()
-	s.must(err)
+	assert.Must(s, err)
 	return regexp.MustCompile(` +`).ReplaceAllString(string(out), " ")
 }
 
@@ -27,30 +27,23 @@ func (s shop) storeProgress(service string, ago time.Duration, fields string) {
 	entries := []durable.StoredEntry{{ID: "0", Body: []byte(`{"time":1}`)}}
 
 	_, _, err := s.db.Kind("goferry.retention").CommitLog(s.Context(), service, 0, state, entries)
-	s.must(err)
-}
-
-func (s shop) wantText(got, want string, present bool) {
-	s.Helper()
-	if strings.Contains(got, want) != present {
-		s.Errorf("got %q, in which %q should be present: %v", got, want, present)
-	}
+	assert.Must(s, err)
 }
 
 func TestStatusShowsTheLagOfRetention(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.run(counting(emptyRoute()), "k")
-	s.wantText(s.status(), "RETENTION", false)
-	s.wantText(s.status("-json"), "retention", false)
+	assert.NotContains(s, s.status(), "RETENTION")
+	assert.NotContains(s, s.status("-json"), "retention")
 
 	s.storeProgress("orders", 10*24*time.Hour+time.Hour, fmt.Sprintf(`,"interval":%d,"failed":{"keys":7}`, 24*time.Hour))
 	s.storeProgress("older", 5*24*time.Hour+time.Hour, "") // Earlier releases store no interval.
 
 	const table = "\n\nRETENTION LAG LAST PASS SKIPPED\nolder - 5 days ago 0\norders 9 days 10 days ago 7\n"
-	s.wantText(s.status("-max-age", "1h"), table, true)
-	s.wantText(s.status("-kind", "orders"), "orders 9 days", true)
-	s.wantText(s.status("-kind", "orders"), "older", false)
+	assert.Contains(s, s.status("-max-age", "1h"), table)
+	assert.Contains(s, s.status("-kind", "orders"), "orders 9 days")
+	assert.NotContains(s, s.status("-kind", "orders"), "older")
 }
 
 func TestStatusShowsTheRetentionOfARunningService(t *testing.T) {
@@ -65,7 +58,7 @@ func TestStatusShowsTheRetentionOfARunningService(t *testing.T) {
 			LagSeconds *float64
 		}
 	}
-	s.must(json.Unmarshal([]byte(s.status("-json")), &got))
+	assert.Must(s, json.Unmarshal([]byte(s.status("-json")), &got))
 
 	if r := got.Retention; len(r) != 1 || r[0].Kind != "tenant.orders" || r[0].LagSeconds == nil || *r[0].LagSeconds != 0 {
 		t.Errorf("got %+v, want tenant.orders without lag", r)
@@ -88,12 +81,12 @@ func TestStatusCountsFromTheLastCompletePass(t *testing.T) {
 	s.storeProgress("running", 4*day+time.Hour, interval+previous+running)
 
 	const table = "ahead 0s 0s ago 0\nended 3 days 4 days ago 0\nfirst 3 days 4 days ago 0\nrunning 8 days 9 days ago 0\n"
-	s.wantText(s.status(), table, true)
+	assert.Contains(s, s.status(), table)
 
 	var got struct {
 		Retention []struct{ LagSeconds, LastPassSeconds float64 }
 	}
-	s.must(json.Unmarshal([]byte(s.status("-json")), &got))
+	assert.Must(s, json.Unmarshal([]byte(s.status("-json")), &got))
 
 	hours := func(seconds float64) int { return int(seconds / 3600) }
 	if r := got.Retention[3]; hours(r.LagSeconds) != 8*24+1 || hours(r.LastPassSeconds) != 9*24+1 {

@@ -60,7 +60,7 @@ func (b *batches) start(ctx context.Context, keys string, entries int) (wait fun
 }
 
 func TestSmallPartsWaitForOthersToJoin(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(takes(0))
 		b.start(t.Context(), "a", largePartEntries-1)
 		pass(batchLinger - 1)
@@ -76,7 +76,7 @@ func TestSmallPartsWaitForOthersToJoin(t *testing.T) {
 }
 
 func TestTheNextBatchWaitsUntilTheRunningCallEndsOrIsSlow(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for _, handling := range []time.Duration{slowCallAfter / 2, 2 * slowCallAfter} {
 			b := newBatches(takes(handling))
 			b.start(t.Context(), "a", largePartEntries)
@@ -92,7 +92,7 @@ func TestTheNextBatchWaitsUntilTheRunningCallEndsOrIsSlow(t *testing.T) {
 }
 
 func TestFullBatchesStartAtOnceUpToTheLimitOnRunningEntries(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(takes(time.Second))
 		b.start(t.Context(), "a", maxBatchEntries)
 		b.start(t.Context(), "bcde", maxBatchEntries/2)
@@ -106,7 +106,7 @@ func TestFullBatchesStartAtOnceUpToTheLimitOnRunningEntries(t *testing.T) {
 }
 
 func TestABatchNeverExceedsItsLimitOnEntries(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(takes(time.Second))
 		wait := b.start(t.Context(), "abc", maxBatchEntries/2+1)
 		assert.Equal(t, b.calls.take(), "a b")
@@ -117,7 +117,7 @@ func TestABatchNeverExceedsItsLimitOnEntries(t *testing.T) {
 }
 
 func TestOneBadKeyDoesNotFailItsBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(func(_ context.Context, keys string) error {
 			if strings.Contains(keys, "c") {
 				return errDown
@@ -137,7 +137,7 @@ func (throttled) Error() string             { return "throttled" }
 func (throttled) RetryAfter() time.Duration { return time.Second }
 
 func TestARequestForADelayFailsTheWholeBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		later := throttled{}
 		b := newBatches(func(context.Context, string) error { return later })
 
@@ -147,7 +147,7 @@ func TestARequestForADelayFailsTheWholeBatch(t *testing.T) {
 }
 
 func TestATimeoutHalvesTheNextBatchOfItsKeys(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(func(ctx context.Context, keys string) error {
 			if strings.Contains(keys, "a") {
 				return schedule.Sleep(ctx, time.Hour)
@@ -171,7 +171,7 @@ func TestATimeoutHalvesTheNextBatchOfItsKeys(t *testing.T) {
 }
 
 func TestASuccessAfterTheDeadlineDoesNotHalveTheNextBatch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(func(context.Context, string) error {
 			time.Sleep(2 * time.Second)
 			return nil
@@ -186,7 +186,7 @@ func TestASuccessAfterTheDeadlineDoesNotHalveTheNextBatch(t *testing.T) {
 }
 
 func TestTheBatcherRemembersALimitedNumberOfTimeouts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(takes(time.Hour))
 		timeOut := func(key string) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -206,7 +206,7 @@ func TestTheBatcherRemembersALimitedNumberOfTimeouts(t *testing.T) {
 }
 
 func TestACancelledPartLeavesItsQueue(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(takes(0))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancelled := b.start(ctx, "a", 1)
@@ -220,7 +220,7 @@ func TestACancelledPartLeavesItsQueue(t *testing.T) {
 }
 
 func TestCancellingOnePartEndsTheCallThatHasIt(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(takes(time.Second))
 		ctx, cancel := context.WithCancel(t.Context())
 		other := b.start(t.Context(), "a", 1)
@@ -235,7 +235,7 @@ func TestCancellingOnePartEndsTheCallThatHasIt(t *testing.T) {
 }
 
 func TestAHungHandlerBlocksOtherKeysOnlyForTheTimeOfAVisit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		resume := make(chan struct{})
 		b := newBatches(func(_ context.Context, keys string) error {
 			if keys != "e" {
@@ -256,7 +256,7 @@ func TestAHungHandlerBlocksOtherKeysOnlyForTheTimeOfAVisit(t *testing.T) {
 }
 
 func TestAHandlerThatDoesNotReturnFailsItsParts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		b := newBatches(func(_ context.Context, keys string) error {
 			if keys == "a" {
 				runtime.Goexit()

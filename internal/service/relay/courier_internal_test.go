@@ -111,7 +111,7 @@ func (p *post) knownSenders() int {
 }
 
 func TestAPromptDeliveryLeavesNothingBehind(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "aba")
 		assert.Equal(t, Couriers{p.Courier}.Busy(), true)
@@ -127,7 +127,7 @@ func TestAPromptDeliveryLeavesNothingBehind(t *testing.T) {
 }
 
 func TestTheCheckpointStopsAtTheFirstUndeliveredLetter(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("b", fails)
 		p.setFault("c", func(ctx context.Context) error {
@@ -142,7 +142,7 @@ func TestTheCheckpointStopsAtTheFirstUndeliveredLetter(t *testing.T) {
 }
 
 func TestNoLetterPassesAnEntryWhoseLettersAreUnknown(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.mail.Letters = func(key string, row envelope.Row) ([]Letter, error) {
 			if row.Pos == 1 {
@@ -163,7 +163,7 @@ func TestNoLetterPassesAnEntryWhoseLettersAreUnknown(t *testing.T) {
 }
 
 func TestAPanicInASendIsAnError(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", func(context.Context) error { panic("tracer") })
 		p.commit("k", "ab")
@@ -173,7 +173,7 @@ func TestAPanicInASendIsAnError(t *testing.T) {
 }
 
 func TestADetourServesTheOtherDestinationsOfABlockedSender(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", fails)
 		p.commit("k", "a")
@@ -199,7 +199,7 @@ func TestADetourServesTheOtherDestinationsOfABlockedSender(t *testing.T) {
 }
 
 func TestADetourBeginsWhenASenderMakesNoProgress(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "ab")
 
@@ -216,7 +216,7 @@ func TestADetourBeginsWhenASenderMakesNoProgress(t *testing.T) {
 }
 
 func TestNoDetourRepeatsWhatAnotherProcessIsDelivering(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "ab")
 
@@ -233,7 +233,7 @@ func TestNoDetourRepeatsWhatAnotherProcessIsDelivering(t *testing.T) {
 }
 
 func TestASenderInAMovingQueueGetsNoDetourUntilItMayBeTakenOver(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("waiting", "w")
 
@@ -249,7 +249,7 @@ func TestASenderInAMovingQueueGetsNoDetourUntilItMayBeTakenOver(t *testing.T) {
 }
 
 func TestADetourRetriesAQueueWithADoublingBackoff(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("b", fails)
 		p.commit("k", "abb")
@@ -274,7 +274,7 @@ func TestADetourRetriesAQueueWithADoublingBackoff(t *testing.T) {
 }
 
 func TestADetourSendsEachLetterOfSeveralPagesOnceAndInOrder(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("b", fails)
 		p.commit("k", "b"+strings.Repeat("a", 2*detourPageSize)+"b")
@@ -293,7 +293,7 @@ func TestADetourSendsEachLetterOfSeveralPagesOnceAndInOrder(t *testing.T) {
 }
 
 func TestADetourKeepsTheOrderOfASlowQueue(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		resume := make(chan struct{})
 		p.setFault("a", func(context.Context) error {
@@ -319,7 +319,7 @@ func TestADetourKeepsTheOrderOfASlowQueue(t *testing.T) {
 }
 
 func TestADetourStartsOverAfterAFailover(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		leases := make(chan Lease, 2)
 		p.mail.Submit = func(ctx context.Context, letters []Letter) (int, error) {
@@ -341,7 +341,7 @@ func TestADetourStartsOverAfterAFailover(t *testing.T) {
 }
 
 func TestADetourResumesOnlyInTheLogThatItHasRead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		_, stored := appendEntries(t, p.store, "k", emptyEntries(3)...)
 		now := time.Now().UnixMicro()
@@ -369,7 +369,7 @@ func TestADetourResumesOnlyInTheLogThatItHasRead(t *testing.T) {
 }
 
 func TestASilentDestinationGetsNoMoreLetters(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		toA := []Letter{{Message: envelope.Message{To: "a"}}}
 		toOtherService := []Letter{{Message: envelope.Message{To: "a"}, Service: "other"}}
@@ -398,7 +398,7 @@ func TestASilentDestinationGetsNoMoreLetters(t *testing.T) {
 }
 
 func TestAFanOutUsesOnlyItsShareOfTheSlots(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		resume := make(chan struct{})
 		entry := &envelope.Entry{}
@@ -425,7 +425,7 @@ func TestAFanOutUsesOnlyItsShareOfTheSlots(t *testing.T) {
 }
 
 func TestAStoppedCourierForgetsItsSenders(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", hangs)
 		p.commit("k", "a")

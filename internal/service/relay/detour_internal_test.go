@@ -10,7 +10,7 @@ import (
 )
 
 func TestADetourDoesNotResumeInALogThatWasDeletedAfterItsRead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		previous := detour{next: 2, lastID: "1", lastTime: time.Now().UnixMicro()}
 
@@ -21,7 +21,7 @@ func TestADetourDoesNotResumeInALogThatWasDeletedAfterItsRead(t *testing.T) {
 }
 
 func TestADetourRetriesAFailedTimer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPostOf(t, envelope.TimersView)
 		p.setFault("b", fails)
 		p.commit("k", "ab")
@@ -34,7 +34,7 @@ func TestADetourRetriesAFailedTimer(t *testing.T) {
 }
 
 func TestADetourDoesNotPollTheStoreWhileASendHangs(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", hangs)
 		p.commit("k", "a")
@@ -52,7 +52,7 @@ func TestADetourDoesNotPollTheStoreWhileASendHangs(t *testing.T) {
 }
 
 func TestADetourRetriesTheBlockedQueueIfItIsHeldBeyondTheCheckpoint(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "a")
 		pass(minStuckAfter)

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTwoDestinationsAreServedAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", hangs)
 		p.commit("k", "ab")
@@ -23,7 +23,7 @@ func TestTwoDestinationsAreServedAtOnce(t *testing.T) {
 }
 
 func TestSendersWithTwoDestinationsShareTheSlotsForFanOuts(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", hangs)
 		p.setFault("b", hangs)
@@ -38,7 +38,7 @@ func TestSendersWithTwoDestinationsShareTheSlotsForFanOuts(t *testing.T) {
 }
 
 func TestAFanOutToHangingDestinationsLeavesSlotsForOtherSenders(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		entry := &envelope.Entry{}
 		for i := range maxSending + maxSlow {

@@ -20,7 +20,7 @@ func signalled(signal <-chan struct{}) bool {
 }
 
 func TestFollowersAreSignalledOnceForEachLength(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		f := NewFollowers(newStore(t, "view"))
 		signal, leave := f.Join("k")
 		defer leave()
@@ -47,7 +47,7 @@ func TestFollowersAreSignalledOnceForEachLength(t *testing.T) {
 }
 
 func TestTheReadersOfAKeyShareOnePoll(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		store := &watchedStore{Store: newStore(t, "view"), calls: &journal{}}
 		f := NewFollowers(store)
 		first, leaveFirst := f.Join("k")
@@ -72,7 +72,7 @@ func TestTheReadersOfAKeyShareOnePoll(t *testing.T) {
 }
 
 func TestAnIdleKeyIsPolledLessOften(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		store := &watchedStore{Store: newStore(t, "view"), calls: &journal{}}
 		f := NewFollowers(store)
 		_, leave := f.Join("k")
@@ -95,7 +95,7 @@ func TestAnIdleKeyIsPolledLessOften(t *testing.T) {
 }
 
 func TestEveryFailedPollSignalsTheReaders(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		store := &watchedStore{Store: newStore(t, "view"), calls: &journal{}}
 		store.down.Store(true)
 		signal, leave := NewFollowers(store).Join("k")

@@ -22,12 +22,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var errDown = errors.New("down")
 
-// inBubble runs a parallel test with a virtual clock.
-func inBubble(t *testing.T, test func(t *testing.T)) {
-	t.Parallel()
-	synctest.Test(t, test)
-}
-
 // pass advances the virtual clock, and waits until everything that was due has happened.
 func pass(d time.Duration) {
 	time.Sleep(d)

@@ -126,7 +126,7 @@ func (p *process) runSweeper() {
 }
 
 func TestTheCommittingProcessDeliversFromMemory(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commit(2)
 		p.commit(1)
@@ -140,7 +140,7 @@ func TestTheCommittingProcessDeliversFromMemory(t *testing.T) {
 }
 
 func TestACommitWakesTheSweeper(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.runSweeper()
 
@@ -151,7 +151,7 @@ func TestACommitWakesTheSweeper(t *testing.T) {
 }
 
 func TestEntriesCommittedDuringADeliveryFollowAtOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		resume := make(chan struct{})
 		p.handle = func(context.Context) error {
@@ -170,7 +170,7 @@ func TestEntriesCommittedDuringADeliveryFollowAtOnce(t *testing.T) {
 }
 
 func TestEntriesThatAnotherProcessCommittedInBetweenAreRead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commit(1)
 		p.commitElsewhere(1)
@@ -181,7 +181,7 @@ func TestEntriesThatAnotherProcessCommittedInBetweenAreRead(t *testing.T) {
 }
 
 func TestALateDeliveryFirstConfirmsItsOwnership(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commit(1)
 		pass(heartbeatInterval)
@@ -191,7 +191,7 @@ func TestALateDeliveryFirstConfirmsItsOwnership(t *testing.T) {
 }
 
 func TestAKeyIsTakenOverOnceItsFenceStopsChanging(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commitElsewhere(1)
 		p.wantVisit(projected.ErrBehind, "read")
@@ -211,7 +211,7 @@ func TestAKeyIsTakenOverOnceItsFenceStopsChanging(t *testing.T) {
 }
 
 func TestACommitToAnAbandonedKeyTakesItOverWithoutAScan(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.runSweeper()
 		p.commitElsewhere(1)
@@ -244,7 +244,7 @@ func TestNoProcessWaitsWhereADuplicateIsHarmlessOrUnavoidable(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			assert.InBubble(t, func(t *testing.T) {
 				p := newProcess(t, test.view)
 				p.commitElsewhere(1)
 				moveCheckpoint(t, p.shared, "k", backends.Move{Stall: test.stall})
@@ -257,7 +257,7 @@ func TestNoProcessWaitsWhereADuplicateIsHarmlessOrUnavoidable(t *testing.T) {
 }
 
 func TestOnlyFailedTimersAreRetriedBesideAnotherProcess(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for view, want := range map[string]error{envelope.TimersView: nil, "view": projected.ErrBehind} {
 			p := newProcess(t, view)
 			p.commitElsewhere(1)
@@ -270,7 +270,7 @@ func TestOnlyFailedTimersAreRetriedBesideAnotherProcess(t *testing.T) {
 }
 
 func TestASlowDeliveryRenewsItsFenceEverySecond(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.handle = func(ctx context.Context) error { return schedule.Sleep(ctx, 3*heartbeatInterval+1) }
 		p.commit(1)
@@ -282,7 +282,7 @@ func TestASlowDeliveryRenewsItsFenceEverySecond(t *testing.T) {
 }
 
 func TestATakeoverCancelsTheHandler(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		var handlerErr error
 		p.handle = func(ctx context.Context) error {
@@ -299,7 +299,7 @@ func TestATakeoverCancelsTheHandler(t *testing.T) {
 }
 
 func TestTheLoserOfATakeoverDoesNotCallTheHandler(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commitElsewhere(1)
 		p.wantVisit(projected.ErrBehind, "read")
@@ -312,7 +312,7 @@ func TestTheLoserOfATakeoverDoesNotCallTheHandler(t *testing.T) {
 }
 
 func TestACommitThatSeesAForeignFenceDropsTheCachedEntries(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commit(1)
 		moveCheckpoint(t, p.shared, "k", backends.Move{})
@@ -324,7 +324,7 @@ func TestACommitThatSeesAForeignFenceDropsTheCachedEntries(t *testing.T) {
 }
 
 func TestAClaimFromACommitDuringTheReadSurvives(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commit(1)
 		p.wantVisit(nil, "handle:0-0 move:1")
@@ -336,7 +336,7 @@ func TestAClaimFromACommitDuringTheReadSurvives(t *testing.T) {
 }
 
 func TestAReadThatIsOlderThanTheClaimPostponesTheKey(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commitElsewhere(1)
 		p.watched.afterRead = func() {
@@ -350,7 +350,7 @@ func TestAReadThatIsOlderThanTheClaimPostponesTheKey(t *testing.T) {
 }
 
 func TestAClaimEndsWhenAnotherProcessHasDelivered(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commitElsewhere(1)
 		p.wantVisit(projected.ErrBehind, "read")
@@ -362,7 +362,7 @@ func TestAClaimEndsWhenAnotherProcessHasDelivered(t *testing.T) {
 }
 
 func TestAScanForgetsOnlyKeysThatAreNoLongerPending(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commit(1)
 		pass(1)
@@ -379,7 +379,7 @@ func TestAScanForgetsOnlyKeysThatAreNoLongerPending(t *testing.T) {
 }
 
 func TestAWokenKeyHandsALongBacklogBackToTheSweeper(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for backlog, want := range map[int]error{shortBacklog: nil, shortBacklog + 1: errMore} {
 			p := newProcess(t, "view")
 			p.commitElsewhere(backlog)
@@ -394,7 +394,7 @@ func TestAWokenKeyHandsALongBacklogBackToTheSweeper(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForAFailingKey(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.handle = func(context.Context) error { return errDown }
 		p.commit(1)
@@ -413,7 +413,7 @@ func TestCloseDoesNotWaitForAFailingKey(t *testing.T) {
 }
 
 func TestCloseDeliversWhatACrashHasLeft(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.runSweeper()
 		p.commitElsewhere(1)
@@ -432,7 +432,7 @@ func TestCloseDeliversWhatACrashHasLeft(t *testing.T) {
 }
 
 func TestCloseLeavesAnAdoptedKeyToItsLiveOwner(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.commitElsewhere(1)
 		p.wantVisit(projected.ErrBehind, "read")
@@ -455,7 +455,7 @@ func TestCloseLeavesAnAdoptedKeyToItsLiveOwner(t *testing.T) {
 }
 
 func TestCloseAdoptsALimitedNumberOfKeys(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		for key := range maxAdopted + 1 {
 			appendEntries(t, p.shared, fmt.Sprint(key), &envelope.Entry{})
@@ -468,7 +468,7 @@ func TestCloseAdoptsALimitedNumberOfKeys(t *testing.T) {
 
 // A claim would make the other processes wait for a key that this one is not going to deliver.
 func TestAStoppedRelayClaimsNoKey(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "mail")
 		p.commit(1)
 		time.Sleep(takeoverAfter)

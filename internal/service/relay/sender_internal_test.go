@@ -49,7 +49,7 @@ func (p *post) sweepUpTo(key string, log envelope.Log) error {
 }
 
 func TestEachAppliedParcelPostponesTheDetour(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", answersAfter(minStuckAfter-1))
 		p.setFault("b", answersAfter(2*(minStuckAfter-1)))
@@ -61,7 +61,7 @@ func TestEachAppliedParcelPostponesTheDetour(t *testing.T) {
 }
 
 func TestAPageWithoutLettersPostponesTheDetour(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commitEntries("k", &envelope.Entry{})
 		firstPage := readLog(t, p.store, "k")
@@ -78,7 +78,7 @@ func TestAPageWithoutLettersPostponesTheDetour(t *testing.T) {
 }
 
 func TestADetourIsRememberedWhileItIsAheadOfTheCheckpoint(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "a")
 		firstPage := readLog(t, p.store, "k")
@@ -96,7 +96,7 @@ func TestADetourIsRememberedWhileItIsAheadOfTheCheckpoint(t *testing.T) {
 }
 
 func TestTheWaitForTheNextDetourCountsFromTheEndOfTheLast(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		const readTime = minBackoff - minStuckAfter/2
 		p := startPost(t)
 		p.setFault("a", fails)
@@ -116,7 +116,7 @@ func TestTheWaitForTheNextDetourCountsFromTheEndOfTheLast(t *testing.T) {
 
 // A timer that is still set would keep the sender in memory until it fires.
 func TestAForgottenSenderLeavesNoTimer(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "a")
 		timer := p.senders["k"].checkTimer
@@ -127,7 +127,7 @@ func TestAForgottenSenderLeavesNoTimer(t *testing.T) {
 }
 
 func TestADetourThatWaitsForASlotEndsWithTheCourier(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		for key := range maxDetours + 1 {
 			p.commit(fmt.Sprint(key), "a")

@@ -25,7 +25,7 @@ func (p *post) admit(ctx context.Context, key string) <-chan error {
 }
 
 func TestAFloodingSenderDelaysOnlyItself(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commitEntries("k", messagesTo("a", maxTransitPerKey-1))
 		assert.Equal(t, p.full("k"), false)
@@ -47,7 +47,7 @@ func TestAFloodingSenderDelaysOnlyItself(t *testing.T) {
 }
 
 func TestTooManyLettersInTransitDelayEverySender(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		for key := range maxTransit / maxCountedPerKey {
 			assert.Equal(t, p.full("other"), false)
@@ -69,7 +69,7 @@ func TestTooManyLettersInTransitDelayEverySender(t *testing.T) {
 }
 
 func TestLettersForAFailingDestinationDelayNoCommand(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", fails)
 		p.commitEntries("k", messagesTo("a", maxTransitPerKey))
@@ -82,7 +82,7 @@ func TestLettersForAFailingDestinationDelayNoCommand(t *testing.T) {
 }
 
 func TestEachRouteHasItsOwnLimitOnLettersInTransit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		flooded, idle := startPost(t), startPost(t)
 		flooded.mail.View = envelope.RoutePrefix + "flooded"
 		idle.mail.View = envelope.RoutePrefix + "idle"
@@ -96,7 +96,7 @@ func TestEachRouteHasItsOwnLimitOnLettersInTransit(t *testing.T) {
 }
 
 func TestASenderCountsOnlyItsShareTowardsTheTotal(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		const senders = maxTransit / maxCountedPerKey
 		for key := range senders {
@@ -113,7 +113,7 @@ func TestASenderCountsOnlyItsShareTowardsTheTotal(t *testing.T) {
 }
 
 func TestWaitingCommandsAreNotWokenWhileTheTotalIsAtItsLimit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		for key := range maxTransit / maxCountedPerKey {
 			p.commitEntries(fmt.Sprint(key), messagesTo("a", maxCountedPerKey))
@@ -131,7 +131,7 @@ func TestWaitingCommandsAreNotWokenWhileTheTotalIsAtItsLimit(t *testing.T) {
 }
 
 func TestALetterThatADetourSendsToABusyDestinationIsInTransit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.setFault("a", answersAfter(minStuckAfter/2))
 		p.commit("k", "a")
@@ -146,7 +146,7 @@ func TestALetterThatADetourSendsToABusyDestinationIsInTransit(t *testing.T) {
 }
 
 func TestTheLettersOfAHangingSenderStopCountingAsInTransit(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commit("k", "a")
 		p.delayReads(time.Hour)
@@ -160,7 +160,7 @@ func TestTheLettersOfAHangingSenderStopCountingAsInTransit(t *testing.T) {
 }
 
 func TestAStoppedCourierAdmitsTheWaitingCommands(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := startPost(t)
 		p.commitEntries("k", messagesTo("a", maxTransitPerKey))
 		admitted := p.admit(t.Context(), "k")

@@ -22,7 +22,7 @@ func (p *process) visitEarly(granted bool) error {
 }
 
 func TestAnEarlyVisitReadsOnlyAShortBacklogAhead(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		for backlog, want := range map[int]string{maxReadAhead: "entries await", maxReadAhead + 1: "await"} {
 			p := newProcess(t, "view")
 			p.commit(1)
@@ -36,7 +36,7 @@ func TestAnEarlyVisitReadsOnlyAShortBacklogAhead(t *testing.T) {
 }
 
 func TestAnEarlyVisitToALogWithoutACheckpointNeedsASlot(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		p.shared = newStore(t, "another view")
 		p.watched.Store = p.shared
@@ -51,7 +51,7 @@ func TestAnEarlyVisitToALogWithoutACheckpointNeedsASlot(t *testing.T) {
 }
 
 func TestAnOwnerThatReadsTheLogConfirmsItsOwnershipOnceAHeartbeatIsDue(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		tests := map[time.Duration]string{
 			heartbeatInterval - 1: "read entries handle:0-0 move:1",
 			heartbeatInterval:     "read move:0 entries handle:0-0 move:1",
@@ -68,7 +68,7 @@ func TestAnOwnerThatReadsTheLogConfirmsItsOwnershipOnceAHeartbeatIsDue(t *testin
 }
 
 func TestAViewThatHasCaughtUpGetsNoHeartbeat(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")
 		project := p.view.Project
 		p.view.Project = func(
@@ -86,7 +86,7 @@ func TestAViewThatHasCaughtUpGetsNoHeartbeat(t *testing.T) {
 // L130: a bucket whose delivery has failed is retried even just after another process has written its checkpoint.
 // The entries that were cached before that write may have been lost in a failover.
 func TestRetakingAFailedBucketDropsTheCachedEntries(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, envelope.TimersView)
 		p.handle = func(context.Context) error { return errDown }
 		p.commit(1)

@@ -42,7 +42,7 @@ func TestWhenCommandsAreLate(t *testing.T) {
 		"the others are quick":      {quick, quickMargin, time.Minute, 2, 100, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			assert.InBubble(t, func(t *testing.T) {
 				var p Pressure
 				p.Committed("first", test.usual)
 				p.Committed("second", test.quickest)
@@ -61,7 +61,7 @@ func TestWhenCommandsAreLate(t *testing.T) {
 
 // L174.
 func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		const callers = 100
 		l := newLimiter(2)
 		l.pressure = makeLate(new(Pressure))
@@ -103,7 +103,7 @@ func fill(t *testing.T, l *limiter) {
 }
 
 func TestCallsThatHangDoNotCloseAGate(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		l := newLimiter(2)
 		l.pressure = makeLate(new(Pressure))
 		fill(t, l)
@@ -142,7 +142,7 @@ func TestWhichCallsWaitAtAGate(t *testing.T) {
 		"a read does":                {"mail", func(p *process) { p.commitElsewhere(1) }, projected.ErrBehind, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			assert.InBubble(t, func(t *testing.T) {
 				p := newProcess(t, test.view)
 				test.prepare(p)
 
@@ -178,7 +178,7 @@ func TestAProcessThatHasYieldedWatchesAFailedKeyBeforeItRetries(t *testing.T) {
 }
 
 func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, envelope.MessagesView)
 		p.YieldTo(makeLate(new(Pressure)))
 		p.handle = func(ctx context.Context) error { return schedule.Sleep(ctx, 3*heartbeatInterval) }
@@ -190,7 +190,7 @@ func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
 
 // L174.
 func TestADetourWaitsAtItsGate(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		c := NewCourier(newStore(t, envelope.MessagesView), Messages(nil))
 		c.YieldTo(makeLate(new(Pressure)))
 		fill(t, c.detourReads)

@@ -18,7 +18,7 @@ func TestDataMustHaveExpiredByBothClocks(t *testing.T) {
 
 			p.pass()
 			assert.Equal(db, db.ids("k"), "(0) 1 2")
-			wantText(db, p.logged.String(), `msg="goferry: retention has found a wrong clock" error="the clock of this process differs`)
+			assert.Contains(db, p.logged.String(), `msg="goferry: retention has found a wrong clock" error="the clock of this process differs`)
 		})
 	}
 }
@@ -92,7 +92,7 @@ func TestAPassFromTheFutureIsReportedAndStopsNothing(t *testing.T) {
 		p.clockAhead = 61 * time.Second
 		p.pass()
 		p.clockAhead = 0
-		wantText(db, p.health(), "dated 1m1s in the future")
+		assert.Contains(db, p.health(), "dated 1m1s in the future")
 
 		time.Sleep(time.Second)
 		assert.Equal(db, p.health(), "")
@@ -113,6 +113,6 @@ func TestNoPassBeginsAtATimeThatCannotBeStored(t *testing.T) {
 
 		p.pass()
 		assert.Equal(db, db.ids("k000"), "0 1")
-		wantText(db, p.health(), "year outside of range")
+		assert.Contains(db, p.health(), "year outside of range")
 	})
 }

@@ -232,7 +232,7 @@ func TestAKeyStaysWhileAnyOfItsIDsMust(t *testing.T) {
 				for range 3 {
 					p.passAfter(interval)
 					assert.Equal(db, p.keysOf("remove"), "")
-					wantText(db, db.ids("k"), kept)
+					assert.Contains(db, db.ids("k"), kept)
 				}
 			})
 		}

@@ -271,8 +271,8 @@ func TestAFailedMeasurementDoesNotCount(t *testing.T) {
 
 			p.measure()
 			assert.Equal(db, db.recognizes("k", routedID), true)
-			wantText(db, p.health(), skipped(orders, ""))
-			wantText(db, p.health(), "broken")
+			assert.Contains(db, p.health(), skipped(orders, ""))
+			assert.Contains(db, p.health(), "broken")
 
 			p.heal()
 			for range 3 {
@@ -362,13 +362,13 @@ func TestMessagesAreReportedUnderTheNameOfTheService(t *testing.T) {
 
 		p.on("behind", envelope.MessagesView, fail)
 		p.passAfter(pause)
-		wantText(db, p.health(), skipped(shop, ""))
+		assert.Contains(db, p.health(), skipped(shop, ""))
 
 		p.heal()
 		db.register(shop, envelope.MessagesView)
 		db.add("sender", "1", ancient)
 		p.passAfter(pause)
-		wantText(db, p.health(), skipped(shop, "expired IDs are kept"))
+		assert.Contains(db, p.health(), skipped(shop, "expired IDs are kept"))
 	})
 }
 
@@ -388,7 +388,7 @@ func TestNoHorizonIsNeededWhileIDsAreKept(t *testing.T) {
 		assert.Equal(db, measurements(), 0)
 		p.passAfter(pause)
 		assert.Equal(db, measurements(), 1)
-		wantText(db, p.health(), "expired IDs are kept")
+		assert.Contains(db, p.health(), "expired IDs are kept")
 
 		p.IDs = 0
 		p.passAfter(pause)

@@ -94,8 +94,8 @@ func TestAPassThatFallsBehindIsLogged(t *testing.T) {
 		assert.Equal(db, warnings(), 0)
 
 		sleep(10 * time.Second)
-		wantText(db, p.health(), "is Retention.Rate too low")
-		wantText(db, p.logged.String(), `lag=1h0m5s rate=1 advice="if this recurs, raise Retention.Rate"`)
+		assert.Contains(db, p.health(), "is Retention.Rate too low")
+		assert.Contains(db, p.logged.String(), `lag=1h0m5s rate=1 advice="if this recurs, raise Retention.Rate"`)
 		assert.Equal(db, warnings(), 1)
 
 		sleep(25 * time.Minute)
@@ -127,6 +127,6 @@ func TestAHigherRateIsNotAdvisedIfTheDatabaseIsSlow(t *testing.T) {
 
 		p.start()
 		sleep(2 * time.Minute)
-		wantText(db, p.logged.String(), "the database is the limit")
+		assert.Contains(db, p.logged.String(), "the database is the limit")
 	})
 }

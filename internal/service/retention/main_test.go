@@ -403,13 +403,6 @@ func skipped(key, cause string) string {
 	return fmt.Sprintf("the last pass has skipped 1 keys, such as %q: %s", key, cause)
 }
 
-func wantText(t assert.T, got, want string) {
-	if !strings.Contains(got, want) {
-		t.Helper()
-		t.Errorf("got %q, want a text with %q", got, want)
-	}
-}
-
 // engine reports its calls to a process, and lists keys in pages.
 type engine struct {
 	memengine.Engine

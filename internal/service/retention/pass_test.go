@@ -85,8 +85,8 @@ func TestAFailedVisitIsReportedAndRepeated(t *testing.T) {
 				began := time.Now()
 				p.pass()
 				if fault.lasting {
-					wantText(db, p.health(), skipped("k", ""))
-					wantText(db, p.health(), fault.want)
+					assert.Contains(db, p.health(), skipped("k", ""))
+					assert.Contains(db, p.health(), fault.want)
 					for _, later := range strings.Split(p.opsOn("k"), ", ")[step:] {
 						assert.Equal(db, later, op)
 					}
@@ -116,7 +116,7 @@ func TestSkippedKeysAreCountedAndTheFirstIsNamed(t *testing.T) {
 
 		p.pass()
 		assert.Equal(db, p.health(), `the last pass has skipped 2 keys, such as "k001": `+strings.Repeat("x", 500))
-		wantText(db, p.logged.String(), `msg="goferry: retention has skipped keys" keys=2 first="\"k001\": xxx`)
+		assert.Contains(db, p.logged.String(), `msg="goferry: retention has skipped keys" keys=2 first="\"k001\": xxx`)
 	})
 }
 

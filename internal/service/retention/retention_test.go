@@ -120,7 +120,7 @@ func TestALeaseIsRenewedAndTakenOverAfterACrash(t *testing.T) {
 		assert.Equal(db, second.keysOf("read"), "k001")
 
 		stop()
-		wantText(db, first.logged.String(), `msg="goferry: retention is interrupted"`)
+		assert.Contains(db, first.logged.String(), `msg="goferry: retention is interrupted"`)
 	})
 }
 
@@ -219,10 +219,10 @@ func TestNoPassBeginsWithoutTheProgressTheTimeAndTheLease(t *testing.T) {
 			p.pass()
 			assert.Equal(db, time.Since(began), limit)
 			assert.Equal(db, db.ids("k000"), "0 1")
-			wantText(db, p.health(), "deadline exceeded")
+			assert.Contains(db, p.health(), "deadline exceeded")
 
 			p.heal()
-			wantText(db, p.health(), "no pass has ever begun: ")
+			assert.Contains(db, p.health(), "no pass has ever begun: ")
 			p.pass()
 			assert.Equal(db, db.ids("k000"), "1")
 			assert.Equal(db, p.health(), "")
@@ -236,7 +236,7 @@ func TestProgressThatCannotBeDecodedIsReported(t *testing.T) {
 		db.fillKeys(1)
 		db.commit(retention.Namespace, shop, "0", 0, envelope.Head{State: "[]"})
 		p := db.process()
-		wantText(db, p.health(), "cannot unmarshal")
+		assert.Contains(db, p.health(), "cannot unmarshal")
 
 		p.pass()
 		assert.Equal(db, db.ids("k000"), "0 1")
@@ -255,7 +255,7 @@ func TestAPassWhoseEndIsNotStoredIsReported(t *testing.T) {
 				return nil
 			}
 			p.pass()
-			wantText(db, p.logged.String(), "goferry: retention is interrupted")
+			assert.Contains(db, p.logged.String(), "goferry: retention is interrupted")
 		})
 	}
 }

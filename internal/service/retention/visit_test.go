@@ -57,7 +57,7 @@ func TestTheIDOfATrimmedEntryIsForgottenWhenItExpires(t *testing.T) {
 		p.passAfter(keepIDs - expired)
 		assert.Equal(db, db.ids("older"), "1")
 		assert.Equal(db, db.ids("exact"), "(0) 1")
-		wantText(db, db.ids("mixed"), "(1) (2) 3")
+		assert.Contains(db, db.ids("mixed"), "(1) (2) 3")
 
 		p.passAfter(interval)
 		assert.Equal(db, db.ids("exact"), "1")
@@ -187,7 +187,7 @@ func TestAPassStopsAtTheEarliestCheckpoint(t *testing.T) {
 			p := db.process()
 			p.pass()
 			assert.Equal(db, db.ids("k"), test.want)
-			wantText(db, p.health(), test.health)
+			assert.Contains(db, p.health(), test.health)
 			assert.Equal(db, p.health() == "", test.health == "")
 		})
 	}
@@ -202,7 +202,7 @@ func TestAViewThatIsRegisteredDuringAVisitKeepsItsEntries(t *testing.T) {
 
 		p.pass()
 		assert.Equal(db, db.ids("k"), "0 1")
-		wantText(db, p.health(), `the view "new" lacks an expired entry`)
+		assert.Contains(db, p.health(), `the view "new" lacks an expired entry`)
 	})
 }
 
@@ -218,8 +218,8 @@ func TestNothingIsTrimmedUnlessTheStateIsSecured(t *testing.T) {
 			p.pass()
 			assert.Equal(db, db.ids("bad"), "0 1")
 			assert.Equal(db, db.ids("good"), "1")
-			wantText(db, p.health(), skipped("bad", ""))
-			wantText(db, p.health(), "broken")
+			assert.Contains(db, p.health(), skipped("bad", ""))
+			assert.Contains(db, p.health(), "broken")
 		})
 	}
 }
@@ -267,7 +267,7 @@ func TestThePreviousStateStaysWhileAViewHoldsUpTheKey(t *testing.T) {
 
 		p.pass()
 		assert.Equal(db, p.keysOf("drop previous"), "")
-		wantText(db, p.health(), `the view "slow" lacks an expired entry`)
+		assert.Contains(db, p.health(), `the view "slow" lacks an expired entry`)
 	})
 }
 

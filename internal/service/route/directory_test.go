@@ -25,7 +25,7 @@ func TestACommandGoesToTheNewestRunningInstance(t *testing.T) {
 		assert.Must(db, pay.deliver())
 		pay.send(route.Send{To: "k", Command: "third"})
 		stopOlder()
-		wantError(db, pay.deliver(), `the service "bank" is not open on the same DB in this process`)
+		assert.ErrorContains(db, pay.deliver(), `the service "bank" is not open on the same DB in this process`)
 
 		assert.EqualSlices(db, []string{newer.got(), older.got(), other.got(), elsewhere.got()}, []string{"first", "second", "", ""})
 	})
@@ -54,7 +54,7 @@ func TestAMissingDestinationIsNoFailureDuringTheStart(t *testing.T) {
 
 		shop.Starting = func() bool { return true }
 		assert.ErrorIs(db, pay.deliver(), projected.ErrBehind)
-		wantError(db, pay.deliver(), projected.ErrBehind.Error()+`: the service "bank" is not open`)
+		assert.ErrorContains(db, pay.deliver(), projected.ErrBehind.Error()+`: the service "bank" is not open`)
 	})
 }
 
@@ -70,7 +70,7 @@ func TestCheckFindsRoutesOfTheWrongType(t *testing.T) {
 
 		bank.start()
 		db.started("post")
-		wantError(db, shop.Check(), mismatch)
+		assert.ErrorContains(db, shop.Check(), mismatch)
 	})
 	runCase(t, "the destination opens last", func(db *database) {
 		bank, shop := db.service("bank"), db.service("shop")
@@ -80,7 +80,7 @@ func TestCheckFindsRoutesOfTheWrongType(t *testing.T) {
 		bank.Commands = reflect.TypeFor[any]()
 		assert.NoError(db, bank.Check())
 		bank.Commands = reflect.TypeFor[int]()
-		wantError(db, bank.Check(), mismatch)
+		assert.ErrorContains(db, bank.Check(), mismatch)
 	})
 	runCase(t, "a route to its own service", func(db *database) {
 		older := db.service("shop")
@@ -91,7 +91,7 @@ func TestCheckFindsRoutesOfTheWrongType(t *testing.T) {
 		shop.route("again", "shop")
 		assert.NoError(db, shop.Check())
 		shop.Commands = reflect.TypeFor[int]()
-		wantError(db, shop.Check(), `the route "again" of "shop" sends string`)
+		assert.ErrorContains(db, shop.Check(), `the route "again" of "shop" sends string`)
 	})
 }
 
@@ -104,6 +104,6 @@ func TestOnlyRoutesNeedAComparableDB(t *testing.T) {
 		shop.start()()
 
 		shop.route("pay", "bank")
-		wantError(db, shop.Check(), "routes need a comparable DB, and []int is not")
+		assert.ErrorContains(db, shop.Check(), "routes need a comparable DB, and []int is not")
 	})
 }

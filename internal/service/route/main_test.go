@@ -340,17 +340,3 @@ func (o *outlet) mark() backends.Mark {
 func answered(to, command string) route.Send {
 	return route.Send{To: to, Command: command, IfAccepted: accepted, IfRejected: rejected}
 }
-
-func wantError(t assert.T, err error, want string) {
-	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Helper()
-		t.Errorf("got error %v, want one with %q", err, want)
-	}
-}
-
-func wantSame[V any](t assert.T, got, want V) {
-	if !reflect.DeepEqual(got, want) {
-		t.Helper()
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}

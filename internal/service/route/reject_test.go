@@ -54,7 +54,7 @@ func TestARequestRejectsOnlyTheBlockingEntry(t *testing.T) {
 		assert.Equal(db, shop.got(), "rejected rejected")
 		assert.Equal(db, db.rejections("bank", "k"), "first second")
 		assert.Equal(db, db.read("bank", "k").State, envelope.Head{State: envelope.ZeroState})
-		wantSame(db, db.rows("bank", "k")[0], envelope.Row{
+		assert.DeepEqual(db, db.rows("bank", "k")[0], envelope.Row{
 			ID:    envelope.RoutedID("shop", "pay", sender, row, 0, false) + envelope.RejectedSuffix,
 			Entry: &envelope.Entry{Time: time.Now().UnixMicro(), From: sender, Command: row.Entry.Sends[0].Command, Rejection: reason},
 		})
@@ -259,6 +259,6 @@ func TestARejectedMessageReturnsItsCompensation(t *testing.T) {
 		assert.Must(db, messages.deliver())
 		assert.Equal(db, db.rejections("shop", "k"), "credit")
 		assert.Equal(db, db.rows("shop", "k")[0].ID, envelope.MessageID(sender, row, 0))
-		wantSame(db, db.rows("shop", "k")[0].Entry.Messages, []envelope.Message{{To: sender, Compensation: rejected}})
+		assert.DeepEqual(db, db.rows("shop", "k")[0].Entry.Messages, []envelope.Message{{To: sender, Compensation: rejected}})
 	})
 }

@@ -25,7 +25,7 @@ func TestAnEntryStoresTheCommandsOfAllRoutes(t *testing.T) {
 		row := shop.newRow()
 		assert.Must(db, shop.Stamp(sender, row))
 		assert.EqualSlices(db, row.Entry.Routes, []string{"pay", "idle", "ship"})
-		wantSame(db, row.Entry.Sends, []envelope.Send{
+		assert.DeepEqual(db, row.Entry.Sends, []envelope.Send{
 			{Route: "pay", Service: "bank", To: "a", Command: envelope.Value{Type: "bank", Data: `"debit"`}, IfAccepted: accepted, IfRejected: rejected},
 			{Route: "pay", Service: "bank", To: "b", Command: envelope.Value{Type: "bank", Data: `"credit"`}},
 			{Route: "ship", Service: "closed", To: "c", Command: envelope.Value{Type: "goferry:type:string", Data: `"pack"`}},
@@ -52,11 +52,11 @@ func TestAFailingRouteStoresAndDeliversNothing(t *testing.T) {
 			bad.sends, bad.err = test.sends, test.err
 
 			row := shop.newRow()
-			wantError(db, shop.Stamp(sender, row), test.want)
-			wantSame(db, row, shop.newRow())
+			assert.ErrorContains(db, shop.Stamp(sender, row), test.want)
+			assert.DeepEqual(db, row, shop.newRow())
 
 			shop.commit(row)
-			wantError(db, bad.deliver(), test.want)
+			assert.ErrorContains(db, bad.deliver(), test.want)
 			assert.Equal(db, bank.got(), "")
 			assert.Equal(db, bad.mark().Shown, 0)
 		})
@@ -113,7 +113,7 @@ func TestADestinationThatOpensLaterNamesTheVariant(t *testing.T) {
 		runCase(t, test.name, func(db *database) {
 			pay := db.service("shop").route("pay", "bank")
 			pay.send(route.Send{To: "k", Command: "pay"})
-			wantError(db, pay.deliver(), `the service "bank" is not open`)
+			assert.ErrorContains(db, pay.deliver(), `the service "bank" is not open`)
 
 			bank := db.service("bank")
 			bank.Commands, bank.Variants = test.commands, test.variants
@@ -202,7 +202,7 @@ func TestAnEntryIsNotDeliveredWhileOneOfItsCommandsCannotBeNamed(t *testing.T) {
 		}
 		shop.commit(row)
 
-		wantError(db, pay.deliver(), `the service "closed" is not open`)
+		assert.ErrorContains(db, pay.deliver(), `the service "closed" is not open`)
 		assert.Equal(db, bank.got(), "")
 		assert.Equal(db, db.slots(), "")
 	})

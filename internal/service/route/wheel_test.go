@@ -279,7 +279,7 @@ func TestOnlyOpenSlotsCountAsLag(t *testing.T) {
 		sleep(4 * time.Second)
 		lag, err := shop.view.Lag(nil, db.Context())
 		assert.Must(db, err)
-		wantSame(db, lag, backends.Lag{Pending: 1, Entries: 1, Age: 3 * time.Second})
+		assert.DeepEqual(db, lag, backends.Lag{Pending: 1, Entries: 1, Age: 3 * time.Second})
 		assert.Equal(db, shop.view.Name, envelope.TimersView)
 	})
 }
@@ -341,7 +341,7 @@ func TestAStoppedServiceIsNoDestinationAndHasNoDeliveriesRunning(t *testing.T) {
 
 		back := db.service("post").route("back", "shop")
 		back.send(answered("k", "returned"))
-		wantError(db, back.deliver(), `the service "shop" is not open`)
+		assert.ErrorContains(db, back.deliver(), `the service "shop" is not open`)
 	})
 }
 

@@ -13,8 +13,7 @@ import (
 
 // gateTest runs test with a gate, and a way to start a call in the background.
 func gateTest(t *testing.T, slots int, test func(t *testing.T, gate *share.Gate, start func(key int, call func(context.Context) error))) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		gate := share.NewGate(slots, slow)
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup

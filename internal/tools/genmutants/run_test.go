@@ -58,15 +58,6 @@ func runCommand(ctx context.Context, t *testing.T, args ...string) (report, stri
 	return total(reports), out.String(), err
 }
 
-func wantText(t *testing.T, got string, want ...string) {
-	t.Helper()
-	for _, part := range want {
-		if !strings.Contains(got, part) {
-			t.Errorf("got no %q in:\n%s", part, got)
-		}
-	}
-}
-
 func TestOnlyChangedLinesAreMutated(t *testing.T) {
 	t.Parallel()
 	root := write(t, map[string]string{
@@ -85,17 +76,17 @@ func TestOnlyChangedLinesAreMutated(t *testing.T) {
 	got, out, err := runCommand(t.Context(), t, "-base", "HEAD", "-min", "100", root)
 	assert.Equal(t, got, report{pkg: "total", all: 1, judged: 1})
 	assert.Equal(t, err != nil, true)
-	wantText(t, out, "a/a.go:5: not reached", "less than 100 %")
+	assert.Contains(t, out, "a/a.go:5: not reached", "less than 100 %")
 
 	_, out, err = runCommand(t.Context(), t, "-base", "HEAD", root, "b")
 	assert.NoError(t, err)
-	wantText(t, out, "a has changed, but is not mutated: other packages were named", "nothing to mutate")
+	assert.Contains(t, out, "a has changed, but is not mutated: other packages were named", "nothing to mutate")
 
 	_, out, _ = runCommand(t.Context(), t, "-base", "", root)
-	wantText(t, out, "no base commit")
+	assert.Contains(t, out, "no base commit")
 
 	_, out, _ = runCommand(t.Context(), t, "-base", "HEAD", root, "misspelt")
-	wantText(t, out, "find the package misspelt")
+	assert.Contains(t, out, "find the package misspelt")
 }
 
 func TestAMutantOfSeveralLinesIsChangedIfAnyOfThemIs(t *testing.T) {
@@ -126,7 +117,7 @@ func TestChangesThatCannotBeJudgedAreListed(t *testing.T) {
 
 	assert.Equal(t, got, report{pkg: "total", all: 4})
 	assert.ErrorIs(t, err, errNoTests)
-	wantText(t, out,
+	assert.Contains(t, out,
 		"examples/e has changed, but is not mutated: it is not shipped",
 		"untested/other.go has changed, but is not mutated: build constraints",
 		"because they are skipped: [TestServer]",
@@ -142,7 +133,7 @@ func TestCodeThatDoesNotCompileIsNotCalledUnchanged(t *testing.T) {
 
 	_, out, _ := runCommand(t.Context(), t, root)
 
-	wantText(t, out, "cannot judge a:")
+	assert.Contains(t, out, "cannot judge a:")
 	assert.Equal(t, strings.Contains(out, "nothing to mutate"), false)
 }
 
@@ -157,7 +148,7 @@ func TestEveryRunNamesABrokenTestBesideItsSurvivors(t *testing.T) {
 	for _, pending := range []string{"2 of them to be judged", "1 of them to be judged"} {
 		_, out, err := runCommand(t.Context(), t, root)
 		assert.NoError(t, err)
-		wantText(t, out, pending, "fail without a mutant: [TestTwo]", "a/a.go:5: not reached")
+		assert.Contains(t, out, pending, "fail without a mutant: [TestTwo]", "a/a.go:5: not reached")
 	}
 }
 
@@ -208,7 +199,7 @@ func TestARunContinuesWhereItStopped(t *testing.T) {
 	})
 
 	_, out, _ := runCommand(t.Context(), t, "-for", "1ns", root)
-	wantText(t, out, "2 of 2 mutants are left", "no mutant was judged")
+	assert.Contains(t, out, "2 of 2 mutants are left", "no mutant was judged")
 
 	_, _, err := runCommand(t.Context(), t, "-n", "1", root)
 	assert.NoError(t, err)
@@ -216,7 +207,7 @@ func TestARunContinuesWhereItStopped(t *testing.T) {
 	got, out, err := runCommand(t.Context(), t, "-for", "1ns", root)
 	assert.NoError(t, err)
 	assert.Equal(t, got.judged, 1)
-	wantText(t, out, "1 of 2 mutants are left")
+	assert.Contains(t, out, "1 of 2 mutants are left")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -227,7 +218,7 @@ func TestARunContinuesWhereItStopped(t *testing.T) {
 	got, out, err = runCommand(t.Context(), t, root)
 	assert.NoError(t, err)
 	assert.Equal(t, got, report{pkg: "total", all: 2, judged: 2, noticed: 1})
-	wantText(t, out, "1 of them to be judged")
+	assert.Contains(t, out, "1 of them to be judged")
 }
 
 func TestANewTestJudgesOnlyTheSurvivorsAgain(t *testing.T) {
@@ -236,20 +227,20 @@ func TestANewTestJudgesOnlyTheSurvivorsAgain(t *testing.T) {
 	root := write(t, map[string]string{"a/a.go": twoNumbers("a"), "a/a_test.go": testOne})
 
 	_, out, _ := runCommand(t.Context(), t, "-quick", root)
-	wantText(t, out, "2 of them to be judged")
+	assert.Contains(t, out, "2 of them to be judged")
 
 	_, out, _ = runCommand(t.Context(), t, "-quick", root)
-	wantText(t, out, "0 of them to be judged")
+	assert.Contains(t, out, "0 of them to be judged")
 
 	// A slower test could notice the survivor.
 	_, out, _ = runCommand(t.Context(), t, "-for", "1ns", root)
-	wantText(t, out, "1 of them to be judged")
+	assert.Contains(t, out, "1 of them to be judged")
 
 	writeFile(t, root, "a/a_test.go", testOne+"\nfunc TestTwo(t *testing.T) {\n\tif Two() != 2 {\n\t\tt.Error()\n\t}\n}\n")
 	got, out, err := runCommand(t.Context(), t, "-quick", "-min", "100", root)
 	assert.NoError(t, err)
 	assert.Equal(t, got.noticed, 2)
-	wantText(t, out, "1 of them to be judged")
+	assert.Contains(t, out, "1 of them to be judged")
 }
 
 func TestAFingerprintChangesWithWhatATestCanUse(t *testing.T) {
@@ -319,7 +310,7 @@ func TestWiderSuitesJudgeOnlyWhatSurvives(t *testing.T) {
 	assert.NoError(t, err)
 	assert.Equal(t, got.noticed, 4)
 	assert.Equal(t, strings.Count(out, "tests judge mutants"), 1)
-	wantText(t, out, ".: 1 tests judge mutants")
+	assert.Contains(t, out, ".: 1 tests judge mutants")
 }
 
 // The test is not parallel: a script cannot be executed while a fork elsewhere holds it open for writing.

@@ -17,10 +17,10 @@ func TestInstallFromGit(t *testing.T) {
 		t.Fatal(err)
 	}
 	query := ""
-	if must(t, r, "git", "tag") != "" { // Pins build on the tags, but HEAD is what is tested.
-		query = "@" + must(t, r, "git", "rev-parse", "HEAD")
+	if outputOf(t, r, "git", "tag") != "" { // Pins build on the tags, but HEAD is what is tested.
+		query = "@" + outputOf(t, r, "git", "rev-parse", "HEAD")
 	}
-	must(t, r, "git", "checkout", "--quiet", "-B", "main")
+	outputOf(t, r, "git", "checkout", "--quiet", "-B", "main")
 	env := append(emptyModuleCache(t, r), "GOPRIVATE="+core, "GIT_ALLOW_PROTOCOL=file",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+string(r)+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+core)
 

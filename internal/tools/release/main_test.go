@@ -32,9 +32,9 @@ func TestRelease(t *testing.T) {
 	push, err := r.release("v0.1.0", day)
 	assert.Must(t, err)
 	assert.Equal(t, push, "git push --atomic origin HEAD v0.1.0 b/v0.1.0 a/v0.1.0")
-	tags := must(t, r, "git", "tag", "--points-at", "HEAD")
+	tags := outputOf(t, r, "git", "tag", "--points-at", "HEAD")
 	assert.Equal(t, tags, "a/v0.1.0\nb/v0.1.0\nv0.1.0")
-	if status := must(t, r, "git", "status", "--porcelain"); status != "" {
+	if status := outputOf(t, r, "git", "status", "--porcelain"); status != "" {
 		t.Errorf("left %q", status)
 	}
 	for name, version := range map[string]string{"a/go.mod": "v0.1.0", "b/go.mod": "v0.1.0", "examples/go.mod": localVersion} {
@@ -86,7 +86,7 @@ func TestRefusesOtherChanges(t *testing.T) {
 func (r repository) refuses(t *testing.T, version, reason string) {
 	t.Helper()
 	state := func() string {
-		return must(t, r, "git", "rev-parse", "HEAD") + must(t, r, "git", "tag") + must(t, r, "git", "status", "--porcelain")
+		return outputOf(t, r, "git", "rev-parse", "HEAD") + outputOf(t, r, "git", "tag") + outputOf(t, r, "git", "status", "--porcelain")
 	}
 	before := state()
 	if _, err := r.release(version, day); err == nil || !strings.Contains(err.Error(), reason) {
@@ -100,14 +100,14 @@ func (r repository) refuses(t *testing.T, version, reason string) {
 func small(t *testing.T) repository {
 	t.Helper()
 	r := repository(t.TempDir())
-	must(t, r, "git", "init", "--quiet")
+	outputOf(t, r, "git", "init", "--quiet")
 	for name, text := range files {
 		assert.Must(t, write(filepath.Join(string(r), name), []byte(text)))
 	}
 	r.configure(t)
-	must(t, r, "git", "add", ".")
-	must(t, r, "git", "commit", "--quiet", "--message=All of it")
-	must(t, r, "git", "tag", "b/v0.0.2")
+	outputOf(t, r, "git", "add", ".")
+	outputOf(t, r, "git", "commit", "--quiet", "--message=All of it")
+	outputOf(t, r, "git", "tag", "b/v0.0.2")
 	return r
 }
 
@@ -117,11 +117,11 @@ func (r repository) configure(t *testing.T) {
 	t.Helper()
 	for _, setting := range []string{"user.name=t", "user.email=t@example.com", "commit.gpgSign=false", "tag.gpgSign=false"} {
 		name, value, _ := strings.Cut(setting, "=")
-		must(t, r, "git", "config", name, value)
+		outputOf(t, r, "git", "config", name, value)
 	}
 }
 
-func must(t *testing.T, r repository, name string, args ...string) string {
+func outputOf(t *testing.T, r repository, name string, args ...string) string {
 	t.Helper()
 	out, err := r.run("", name, args...)
 	assert.Must(t, err)
@@ -143,5 +143,5 @@ func (r repository) change(t *testing.T, name, old, new string) {
 		t.Fatalf("%s has no %q", name, old)
 	}
 	assert.Must(t, write(filepath.Join(string(r), name), []byte(strings.Replace(text, old, new, 1))))
-	must(t, r, "git", "commit", "--quiet", "--all", "--message=Change "+name)
+	outputOf(t, r, "git", "commit", "--quiet", "--all", "--message=Change "+name)
 }

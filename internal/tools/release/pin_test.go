@@ -23,15 +23,15 @@ func TestPin(t *testing.T) {
 		{"the core changed", func() { r.change(t, "m.go", "package m", "package m // M.") }, ".", "1"},
 		{"a sibling's go.mod changed", func() { r.change(t, "b/go.mod", "go 1.26.0", "go 1.26.0 // Changed.") }, "b", "1"},
 		{"the pinned commit was squashed", func() {
-			must(t, r, "git", "reset", "--soft", "HEAD~2")
-			must(t, r, "git", "commit", "--message=Squash")
+			outputOf(t, r, "git", "reset", "--soft", "HEAD~2")
+			outputOf(t, r, "git", "commit", "--message=Squash")
 		}, "b", "1"},
 		{"a commit that a sibling pins was squashed", func() {
-			base := must(t, r, "git", "rev-parse", "HEAD")
+			base := outputOf(t, r, "git", "rev-parse", "HEAD")
 			r.change(t, "m.go", "M.", "M, too.")
 			assert.Must(t, r.pin())
-			must(t, r, "git", "reset", "--soft", base)
-			must(t, r, "git", "commit", "--message=Squash")
+			outputOf(t, r, "git", "reset", "--soft", base)
+			outputOf(t, r, "git", "commit", "--message=Squash")
 		}, ". b", "2"},
 		{"released", func() { r.releaseAfter(t, "v0.0.2") }, "", "0"},
 		{"changed after a release", func() { r.change(t, "m.go", "too.", "again.") }, ".", "1"},
@@ -40,7 +40,7 @@ func TestPin(t *testing.T) {
 		step.do()
 		if step.stale != "" { // Pseudo-versions sort by the second.
 			later := time.Now().Add(time.Duration(i) * time.Hour).Format(time.RFC3339)
-			must(t, r, "env", "GIT_COMMITTER_DATE="+later, "git", "commit", "--amend", "--no-edit")
+			outputOf(t, r, "env", "GIT_COMMITTER_DATE="+later, "git", "commit", "--amend", "--no-edit")
 		}
 		if got := r.staleDirs(t); got != step.stale {
 			t.Errorf("%s: got stale %q, want %q", step.name, got, step.stale)
@@ -48,11 +48,11 @@ func TestPin(t *testing.T) {
 		if err := r.checkPins(); (err != nil) != (step.stale != "") {
 			t.Errorf("%s: the check returned %v, with stale %q", step.name, err, step.stale)
 		}
-		before := must(t, r, "git", "rev-parse", "HEAD")
+		before := outputOf(t, r, "git", "rev-parse", "HEAD")
 		if err := r.pin(); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
-		if got := must(t, r, "git", "rev-list", "--count", before+".."); got != step.commits {
+		if got := outputOf(t, r, "git", "rev-list", "--count", before+".."); got != step.commits {
 			t.Errorf("%s: got %s commits, want %s", step.name, got, step.commits)
 		}
 	}
@@ -70,11 +70,11 @@ func TestPinLeavesUnpublishedModulesAlone(t *testing.T) {
 
 	r.change(t, "m.go", "package m", "package m // M.")
 	later := time.Now().Add(time.Hour).Format(time.RFC3339) // Pseudo-versions sort by the second.
-	must(t, r, "env", "GIT_COMMITTER_DATE="+later, "git", "commit", "--amend", "--no-edit")
+	outputOf(t, r, "env", "GIT_COMMITTER_DATE="+later, "git", "commit", "--amend", "--no-edit")
 	assert.Must(t, r.pin())
 
-	assert.Equal(t, must(t, r, "git", "diff", "--name-only", "HEAD~1"), "a/go.mod\nb/go.mod")
-	must(t, r, "go", "-C", "examples", "vet", "-mod=readonly", ".")
+	assert.Equal(t, outputOf(t, r, "git", "diff", "--name-only", "HEAD~1"), "a/go.mod\nb/go.mod")
+	outputOf(t, r, "go", "-C", "examples", "vet", "-mod=readonly", ".")
 }
 
 func (r repository) staleDirs(t *testing.T) string {

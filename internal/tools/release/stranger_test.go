@@ -36,7 +36,7 @@ func TestStrangers(t *testing.T) {
 	}
 	latest := r.releaseAfter(t, before)
 
-	tags := strings.Fields(must(t, r, "git", "tag"))
+	tags := strings.Fields(outputOf(t, r, "git", "tag"))
 	tags = slices.DeleteFunc(tags, func(tag string) bool { return path.Base(tag) != before && path.Base(tag) != latest })
 	env := environment(t, r, tags)
 	for _, tag := range tags {
@@ -156,7 +156,7 @@ func clone(t *testing.T) repository {
 	root, err := filepath.Abs("../../..")
 	assert.Must(t, err)
 	r := repository(t.TempDir())
-	must(t, r, "git", "clone", "--quiet", root, ".")
+	outputOf(t, r, "git", "clone", "--quiet", root, ".")
 	r.configure(t)
 	return r
 }

@@ -58,7 +58,7 @@ func (u user) testsAnEngine() {
 // proxies, then from the module cache of this machine, then from its usual proxy.
 func emptyModuleCache(t *testing.T, r repository, proxies ...string) []string {
 	t.Helper()
-	proxies = append(proxies, "file://"+must(t, r, "go", "env", "GOMODCACHE")+"/cache/download", must(t, r, "go", "env", "GOPROXY"))
+	proxies = append(proxies, "file://"+outputOf(t, r, "go", "env", "GOMODCACHE")+"/cache/download", outputOf(t, r, "go", "env", "GOPROXY"))
 	return append(os.Environ(),
 		"GOMODCACHE="+t.TempDir(),
 		"GOPROXY="+strings.Join(proxies, ","),

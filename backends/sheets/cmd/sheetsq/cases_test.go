@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
@@ -25,8 +24,7 @@ type shop struct {
 }
 
 func inShop(t *testing.T, test func(s shop)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
 		server := sheetstest.New(sheetstest.Options{TB: t, Account: "app@example.iam.gserviceaccount.com"})
 		s := shop{fake{server, server.Create("Shop")}, t}
 		s.want(0, "initialised", "init", "-table", "Items", "-columns", "id,price,sold,note")

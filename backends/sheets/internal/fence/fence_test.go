@@ -29,10 +29,7 @@ type world struct {
 func each(t *testing.T, test func(w world)) {
 	t.Helper()
 	for _, profile := range []sheetstest.Profile{sheetstest.P1, sheetstest.P2} {
-		t.Run(profile.String(), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { test(newWorld(t, profile)) })
-		})
+		assert.RunInBubble(t, profile.String(), func(t *testing.T) { test(newWorld(t, profile)) })
 	}
 }
 
@@ -101,20 +98,13 @@ func (w world) settled(from, next fence.State, err error) error {
 	return err
 }
 
-func (w world) wantErr(err, want error) {
-	w.Helper()
-	if !errors.Is(err, want) {
-		w.Fatalf("error: got %v, want %v", err, want)
-	}
-}
-
 func TestCommitsFollowOneAnother(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
 		s := w.lay()
 		for i := range 5 {
 			next, err := w.commit(s, fmt.Sprint(i))
-			w.wantErr(err, nil)
+			assert.Must(w, err)
 			s = next
 		}
 		w.wantLog("0", "1", "2", "3", "4")
@@ -130,9 +120,9 @@ func TestOfTwoCommittersOneWins(t *testing.T) {
 	each(t, func(w world) {
 		s := w.lay()
 		_, err := w.commit(s, "first")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		next, err := w.commit(s, "second")
-		w.wantErr(w.settled(s, next, err), fence.ErrConflict)
+		assert.MustErrorIs(w, w.settled(s, next, err), fence.ErrConflict)
 		w.wantLog("first")
 	})
 }
@@ -174,7 +164,7 @@ func (w world) lost(from fence.State, name string, kind sheetstest.Kind) fence.S
 	defer cancel()
 	next := from.Next()
 	_, err := w.Commit(ctx, from, next, entry(name))
-	w.wantErr(err, fence.ErrUnknown)
+	assert.MustErrorIs(w, err, fence.ErrUnknown)
 	w.server.SetFaults(nil)
 	return next
 }
@@ -209,14 +199,14 @@ func TestAnUnknownCommitIsSettledForGood(t *testing.T) {
 						w.Errorf("rival committed: got %v, want %v (%v)", got, want, err)
 					}
 				}
-				w.wantErr(w.Settle(w.Context(), s, mine, &grid.Failure{Kind: grid.Unclear}, 1), tt.want)
+				assert.MustErrorIs(w, w.Settle(w.Context(), s, mine, &grid.Failure{Kind: grid.Unclear}, 1), tt.want)
 
 				// The outcome is final, also after a server error, for which settle probes before it reads.
 				wantAgain := tt.want
 				if errors.Is(tt.want, fence.ErrLost) {
 					wantAgain = fence.ErrConflict // The second call takes the first one's probe for a rival.
 				}
-				w.wantErr(w.Settle(w.Context(), s, mine, &grid.Failure{Kind: grid.Unclear, Status: 500}, 1), wantAgain)
+				assert.MustErrorIs(w, w.Settle(w.Context(), s, mine, &grid.Failure{Kind: grid.Unclear, Status: 500}, 1), wantAgain)
 
 				w.server.DeliverLate()
 				w.wantLog(tt.log...)
@@ -234,7 +224,7 @@ func TestALateBatchDiesOfARival(t *testing.T) {
 		mine := s.Next()
 		late := append(w.Guard(s, mine), entry("late")...)
 		_, err := w.commit(s, "rival")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		if _, err := w.client.Batch(w.Context(), late); err == nil {
 			w.Fatal("a late batch landed after its rival")
 		}
@@ -250,7 +240,7 @@ func TestABadBatchIsRefusedForGood(t *testing.T) {
 		next := s.Next()
 		_, err := w.Commit(w.Context(), s, next, append(entry("bad"), bad...))
 		if err = w.settled(s, next, err); !errors.Is(err, fence.ErrLost) { // Some services do not say that it is the batch's fault.
-			w.wantErr(err, fence.ErrRefused)
+			assert.MustErrorIs(w, err, fence.ErrRefused)
 		}
 		w.wantLog()
 		got := w.read()
@@ -259,7 +249,7 @@ func TestABadBatchIsRefusedForGood(t *testing.T) {
 				got.Number, got.Token == next.Token, s.Number+1)
 		}
 		_, err = w.commit(got, "good")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		w.wantLog("good")
 	})
 }
@@ -270,7 +260,7 @@ func TestClassifyingUnderStaleReads(t *testing.T) {
 	each(t, func(w world) {
 		s := w.lay()
 		_, err := w.commit(s, "rival")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		reads := 0
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
 			if c.Write {
@@ -282,7 +272,7 @@ func TestClassifyingUnderStaleReads(t *testing.T) {
 			return sheetstest.Fault{}
 		})
 		next, err := w.commit(s, "mine")
-		w.wantErr(w.settled(s, next, err), fence.ErrConflict)
+		assert.MustErrorIs(w, w.settled(s, next, err), fence.ErrConflict)
 		w.wantLog("rival")
 	})
 }
@@ -299,7 +289,7 @@ func TestThrottlingIsWaitedOut(t *testing.T) {
 			return sheetstest.Fault{}
 		})
 		_, err := w.commit(s, "once")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		w.wantLog("once")
 	})
 }
@@ -311,7 +301,7 @@ func TestDeniedIsNotRetried(t *testing.T) {
 		for _, kind := range []sheetstest.Kind{sheetstest.Unauthenticated, sheetstest.Forbidden} {
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Kind: kind})
 			_, err := w.commit(s, "never")
-			w.wantErr(err, fence.ErrDenied)
+			assert.MustErrorIs(w, err, fence.ErrDenied)
 		}
 		// If the first response was lost, a later 401 does not prove that the first batch was not
 		// applied.
@@ -336,11 +326,11 @@ func TestRollingKeepsStaleWritersOut(t *testing.T) {
 			stale = append(stale, s)
 			if w.Full(s) {
 				next, err := w.Roll(w.Context(), s)
-				w.wantErr(err, nil)
+				assert.Must(w, err)
 				s = next
 			}
 			next, err := w.commit(s, fmt.Sprintf("%02d", i))
-			w.wantErr(err, nil)
+			assert.Must(w, err)
 			want = append(want, fmt.Sprintf("%02d", i))
 			s = next
 		}
@@ -361,7 +351,7 @@ func TestRollingKeepsStaleWritersOut(t *testing.T) {
 		slices.Sort(titles)
 		assert.EqualSlices(t, titles, []string{"Sheet1", fence.Title, fence.PrevTitle})
 		_, err := w.Roll(t.Context(), stale[len(stale)-1])
-		w.wantErr(err, fence.ErrConflict)
+		assert.MustErrorIs(w, err, fence.ErrConflict)
 	})
 }
 
@@ -370,10 +360,10 @@ func TestABlockAvoidsForeignIds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, sheetstest.P1)
 		first, err := w.First(t.Context(), 0, 0)
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		w.foreignMark(first.BlockStart + 7)
 		second, err := w.First(t.Context(), 0, 0)
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		if second.BlockStart <= first.BlockStart+7 {
 			t.Errorf("block: got %d, want one beyond the foreign id %d", second.BlockStart, first.BlockStart+7)
 		}
@@ -388,7 +378,7 @@ func (w world) foreignMark(id int64) {
 			Location: &sheetsv4.DeveloperMetadataLocation{Spreadsheet: true},
 		},
 	}}})
-	w.wantErr(err, nil)
+	assert.Must(w, err)
 }
 
 func TestAForeignEntryOnTheNeededId(t *testing.T) {
@@ -398,7 +388,7 @@ func TestAForeignEntryOnTheNeededId(t *testing.T) {
 		s := w.lay()
 		w.foreignMark(fence.MarkOf(s))
 		_, err := w.commit(s, "mine")
-		w.wantErr(err, fence.ErrForeign)
+		assert.MustErrorIs(w, err, fence.ErrForeign)
 		w.wantLog()
 	})
 }
@@ -411,7 +401,7 @@ func TestAForeignSheetWithTheTitle(t *testing.T) {
 		s := w.lay()
 		edit(w, func(e *sheetstest.Editor) { e.AddTab(fence.PrevTitle) })
 		_, err := w.Roll(t.Context(), s)
-		w.wantErr(err, fence.ErrForeign)
+		assert.MustErrorIs(w, err, fence.ErrForeign)
 	})
 }
 
@@ -424,11 +414,11 @@ func TestFirstFenceIsLaidOnce(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
 		a, err := w.First(w.Context(), 0, 0)
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		b, err := w.First(w.Context(), 0, 0)
-		w.wantErr(err, nil)
-		w.wantErr(w.Lay(w.Context(), a, nil, entry("a")), nil)
-		w.wantErr(w.Lay(w.Context(), b, nil, entry("b")), fence.ErrConflict)
+		assert.Must(w, err)
+		assert.Must(w, w.Lay(w.Context(), a, nil, entry("a")))
+		assert.MustErrorIs(w, w.Lay(w.Context(), b, nil, entry("b")), fence.ErrConflict)
 		w.wantLog("a")
 	})
 }
@@ -438,9 +428,9 @@ func TestLayingSurvivesALostAnswer(t *testing.T) {
 	for _, kind := range []sheetstest.Kind{sheetstest.CutAnswer, sheetstest.Unavailable, sheetstest.Late, sheetstest.JunkAnswer} {
 		each(t, func(w world) {
 			s, err := w.First(w.Context(), 0, 0)
-			w.wantErr(err, nil)
+			assert.Must(w, err)
 			w.server.Inject(sheetstest.OpBatchUpdate, 1, sheetstest.Fault{Kind: kind})
-			w.wantErr(w.Lay(w.Context(), s, nil, entry("a")), nil)
+			assert.Must(w, w.Lay(w.Context(), s, nil, entry("a")))
 			w.wantLog("a")
 		})
 	}
@@ -452,18 +442,18 @@ func TestARepairedFenceRefusesTheOldOnesWriters(t *testing.T) {
 	each(t, func(w world) {
 		s := w.lay()
 		old, err := w.commit(s, "before")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		repaired, err := w.First(w.Context(), old.Number+1000, old.Epoch+1)
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		w.read() // Until no read is stale.
 		view, err := w.client.Tabs(w.Context())
-		w.wantErr(err, nil)
-		w.wantErr(w.Lay(w.Context(), repaired, []int64{view.Tabs[fence.Title].ID}, nil), nil)
+		assert.Must(w, err)
+		assert.Must(w, w.Lay(w.Context(), repaired, []int64{view.Tabs[fence.Title].ID}, nil))
 		if _, err := w.client.Batch(w.Context(), append(w.Guard(old, old.Next()), entry("stale")...)); err == nil {
 			w.Error("a writer of the old fence landed")
 		}
 		_, err = w.commit(w.read(), "after")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 		w.wantLog("after", "before")
 	})
 }
@@ -505,9 +495,9 @@ func TestDecodeRefusesWhatNoCommitWrote(t *testing.T) {
 					}
 					return
 				}
-				w.wantErr(err, nil)
+				assert.Must(w, err)
 				_, err = w.Decode(view)
-				w.wantErr(err, tt.want)
+				assert.MustErrorIs(w, err, tt.want)
 			})
 		})
 	}
@@ -546,7 +536,7 @@ func TestARefusalWithoutItsTextMayBeAConflict(t *testing.T) {
 		w := newWorld(t, sheetstest.P1)
 		s := w.lay()
 		_, err := w.commit(s, "first")
-		w.wantErr(err, nil)
+		assert.Must(w, err)
 
 		visibleAt := time.Now().Add(3 * time.Second)
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
@@ -560,7 +550,7 @@ func TestARefusalWithoutItsTextMayBeAConflict(t *testing.T) {
 		})
 
 		_, err = w.commit(s, "second")
-		w.wantErr(err, fence.ErrConflict)
+		assert.MustErrorIs(w, err, fence.ErrConflict)
 		w.wantLog("first")
 	})
 }
