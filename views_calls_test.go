@@ -85,7 +85,7 @@ func withBothSubscriptions(t *testing.T, test func(t *testing.T, db goferry.DB, 
 
 	for name, view := range map[string]partnerView{"single": (*partner).single, "batched": (*partner).batched} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) { test(t, db, view) })
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) { test(t, db, view) })
 		})
 	}
 }
@@ -145,7 +145,7 @@ func TestL178ACallThatIgnoresItsContextKeepsItsTurn(t *testing.T) {
 		s := open(t, db, bank(view(p).MaxCalls(1)))
 		depositToKeys(t, s, "key", 4, time.Minute)
 		assert.Equal(t, p.seen().calls, 1)
-		wantText(t, s.Live(), `view "v"`)
+		assert.ErrorContains(t, s.Live(), `view "v"`)
 
 		close(answer)
 		settle(t, s)
@@ -154,7 +154,7 @@ func TestL178ACallThatIgnoresItsContextKeepsItsTurn(t *testing.T) {
 }
 
 func TestMaxCallsIsPerProcessAndRepeatsNothing(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		writer, idle := partnerTaking(3*time.Second), partnerTaking(3*time.Second)
 		open(t, slow(db, 1), bank(idle.single().MaxCalls(4)))
 		s := open(t, slow(db, 2), bank(writer.single().MaxCalls(4)))
@@ -169,7 +169,7 @@ func TestMaxCallsIsPerProcessAndRepeatsNothing(t *testing.T) {
 }
 
 func TestMaxCallsDoesNotShrinkBatches(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		p := partnerTaking(5 * time.Second)
 		s := open(t, db, bank(p.batched().MaxCalls(1)))
 
@@ -182,7 +182,7 @@ func TestMaxCallsDoesNotShrinkBatches(t *testing.T) {
 }
 
 func TestMaxCallsLeavesConcurrencyInForce(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		p := partnerTaking(time.Millisecond)
 		s := open(t, db, bank(p.single().Concurrency(2).MaxCalls(10)))
 		synctest.Wait()
@@ -198,7 +198,7 @@ func TestMaxCallsLeavesConcurrencyInForce(t *testing.T) {
 func TestMaxCallsDeliversHealthyKeysBetweenCallsThatHang(t *testing.T) {
 	for _, limit := range []int{1, 4} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				var healed atomic.Bool
 				p := &partner{serve: func(ctx context.Context, entries []Entry) error {
 					if strings.HasPrefix(entries[0].Key, "hangs") && !healed.Load() {
@@ -233,7 +233,7 @@ func TestMaxCallsLetsNewEntriesPassABacklog(t *testing.T) {
 		"of one key":   {limit: 1, keys: 1, entries: 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T, db goferry.DB) {
+			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 				old := open(t, db, bank())
 				for i := range test.keys * test.entries {
 					submit(t, old, fmt.Sprint("old", i%test.keys), i, Deposit{1}, nil)
@@ -253,14 +253,14 @@ func TestMaxCallsLetsNewEntriesPassABacklog(t *testing.T) {
 }
 
 func TestOpenRejectsAnInvalidMaxCalls(t *testing.T) {
-	bubble(t, func(t *testing.T, db goferry.DB) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		p := partnerTaking(0)
 
 		_, err := goferry.Open(t.Context(), db, bank(p.single().MaxCalls(-1)))
-		wantText(t, err, "negative MaxCalls")
+		assert.ErrorContains(t, err, "negative MaxCalls")
 
 		_, err = goferry.Open(t.Context(), db, bank(goferry.AwaitedView("v", p.call).MaxCalls(1)))
-		wantText(t, err, "cannot have MaxCalls")
+		assert.ErrorContains(t, err, "cannot have MaxCalls")
 	})
 }
 
@@ -282,6 +282,6 @@ func TestADroppedSubscriptionWithABacklogStops(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		assert.Equal(t, p.seen().calls, calls)
 		assert.Equal(t, p.delivered("history"), 50)
-		wantText(t, old.Health(t.Context(), time.Hour), "no longer registered")
+		assert.ErrorContains(t, old.Health(t.Context(), time.Hour), "no longer registered")
 	})
 }

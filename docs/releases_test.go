@@ -94,6 +94,9 @@ func TestAnchorsThatReleasesCiteStay(t *testing.T) {
 			"data", "deprecated-names", "exceptions", "upgrading-from-01-and-02",
 			"from-03-or-earlier", "from-04-or-earlier", "from-06-or-earlier", "from-07-or-earlier",
 		},
+		"operations.md": {"backup-and-restore", "metrics"},
+		"pipelines.md":  {"choosing-a-design"},
+		"stores.md":     {"failover", "pgbouncer", "postgresql-connections", "slow-transactional-views"},
 		"upgrading.md": {
 			"behaviour-changes-since-c356395", "code-that-you-have-copied-from-the-manual", "data", "exceptions",
 			"from-06-or-earlier", "from-09-or-earlier", "keyless-ferries-and-lookups", "releases", "steps",

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// This file saves a commit three kinds of work: see docs/dev/adr/0092 and 0112.
+// This file saves a commit three kinds of work: see docs/dev/adr/0107.
 //
 //   - The read: a batch starts from the head that this process has last committed. A head is a log's state,
 //     length, fence and checkpoints. That is only a guess, and the commit checks its fence and the new IDs.
@@ -141,7 +141,7 @@ func (s *Service) takeState(key string, stored envelope.JSON) (any, error) {
 
 // copyStateForCache returns a copy of next.state, whose JSON must already be in next.State. It returns the zero value
 // if a copy is impossible or not worth its cost. The user's evolve may have kept a reference to the original, and could
-// change it later. So the copy is made before the commit, and shares no memory with the original: see docs/dev/adr/0112.
+// change it later. So the copy is made before the commit, and shares no memory with the original: see docs/dev/adr/0107.
 func (s *Service) copyStateForCache(key string, next stream) heads.State {
 	preserved := next.encoded == "" // If JSON changes the state, only decoding gives the right value.
 	if !preserved || !s.heads.WantsState(key, next.State.State) {

@@ -82,7 +82,7 @@ func TestHealthPassesAsSoonAsADroppedRouteIsRegisteredAgain(t *testing.T) {
 		b := db.open(withRoutes("pay"))
 		b.apply("a", change{Add: 1})
 		assert.Must(db, db.open().DropView(db.Context(), payRoute))
-		wantError(db, b.Health(db.Context(), time.Hour), "was dropped")
+		assert.ErrorContains(db, b.Health(db.Context(), time.Hour), "was dropped")
 
 		db.open(withRoutes("pay"))
 		assert.NoError(db, b.Health(db.Context(), time.Hour))
