@@ -31,7 +31,7 @@ func loadsAt(delay time.Duration, suffix string) []workload {
 
 func summarizeLoad(t *report.Tables, r suite.Result) { setRates(t, "entries/s", r.Title(), r) }
 
-// drawLoads charts the best, a middle and the worst load for batching, on each database without a delay.
+// drawLoads charts a hot key, many keys and a lone caller, on each database without a delay.
 func drawLoads(results []suite.Result) []byte {
 	charted := []string{"64 callers on one key", "64 callers on 2000 keys", "one caller on 20 keys"}
 	isOmitted := func(r suite.Result) bool { return !slices.Contains(charted, r.Workload) }
