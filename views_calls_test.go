@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
@@ -191,6 +192,20 @@ func TestMaxCallsLeavesConcurrencyInForce(t *testing.T) {
 		settle(t, s)
 
 		assert.Equal(t, p.seen().most, 2)
+	})
+}
+
+func TestMaxCallsDoesNotCountTheCheckpointOfANewEntry(t *testing.T) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
+		slowCheckpoints := faults.Plan{Clear: faults.Mix{Latency: faults.Latency{Min: time.Second, Max: time.Second}}}
+		p := partnerTaking(0)
+		s := open(t, goferry.WithFaults(db, faults.New(slowCheckpoints)), bank(p.single().MaxCalls(1)))
+		synctest.Wait()
+
+		depositToKeys(t, s, "key", 5, 0)
+		synctest.Wait()
+
+		assert.Equal(t, p.delivered(""), 5)
 	})
 }
 
