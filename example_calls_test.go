@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"sync/atomic"
+	"time"
 
 	"github.com/goferry/goferry"
 )
@@ -18,7 +19,7 @@ func ExampleView_MaxCalls() {
 		sent.Add(1)
 		return nil
 	}
-	mail := goferry.Subscription("mail", send).MaxCalls(4)
+	mail := goferry.Subscription("mail", send).Since(time.Now()).MaxCalls(4)
 
 	signups := goferry.Define("signups",
 		func(_ bool, address string) ([]string, error) { return []string{address}, nil },

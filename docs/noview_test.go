@@ -1,0 +1,29 @@
+package docs_test
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/fold"
+)
+
+func depositWithoutView(r backends.Record[Account], d Deposit) (next backends.Record[Account], balance int, changed bool) {
+	r.Body, balance, changed = deposit(r.Body, d)
+	return r, balance, changed
+}
+
+func Example_withoutAView() {
+	ctx := context.Background()
+	store := memory.New[string](func(Account) struct{} { return struct{}{} })
+
+	commit := fold.New[*backends.Error](Deposit.Ident, Store.Read, depositWithoutView, Store.Commit, retry)
+	fmt.Println(commit.Provide(store).Call(ctx, "ann", []Deposit{{ID: "a", Cents: 500}}))
+
+	record, err := store.Read(ctx, "ann")
+	fmt.Println(record.Pending(), err)
+	// Output:
+	// [500] <nil>
+	// false <nil>
+}
