@@ -52,7 +52,7 @@ type Batcher struct {
 
 	mu        sync.Mutex
 	queues    map[int]*batchQueue // guarded by mu; by their maxKeys
-	keyLimits map[string]int      // guarded by mu; the maxKeys for each key whose last call timed out
+	keyLimits map[string]int      // guarded by mu; the maxKeys for each key whose last call timed out, or that retriesApart
 
 	runningCalls int // guarded by mu; includes the calls that ignore their deadline
 }
@@ -239,13 +239,17 @@ func (b *Batcher) callOrBisect(parts []*Part) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if timedOut && len(b.keyLimits) > maxLimitedKeys {
+	retriesApart := called && b.retriesApart(err)
+	if (timedOut || retriesApart) && len(b.keyLimits) > maxLimitedKeys {
 		clear(b.keyLimits)
 	}
 	for _, p := range parts {
-		if timedOut {
+		switch {
+		case timedOut:
 			b.keyLimits[p.Key] = max(half, 1)
-		} else if called {
+		case retriesApart:
+			b.keyLimits[p.Key] = maxFailedKeys
+		case called:
 			delete(b.keyLimits, p.Key)
 		}
 		p.result <- err

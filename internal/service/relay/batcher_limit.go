@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/goferry/goferry/failure"
 )
 
 // This file implements [Batcher].MaxCalls. Parts wait for a free call in their queues, so the limit makes batches larger.
@@ -11,6 +13,16 @@ import (
 // LimitedVisitTimeout is the Timeout for the sweeper of a [Batcher] with MaxCalls. It leaves a handler call its usual
 // time after the longest wait.
 const LimitedVisitTimeout = maxQueueTime + visitTimeout
+
+// maxFailedKeys is the maxKeys of the queue for keys that have failed alone. It only has to differ from that of the other
+// queues. A low limit would slow down the recovery from an outage, in which every key fails alone.
+const maxFailedKeys = maxBatchEntries - 1
+
+// retriesApart reports whether a key whose own call has returned err must stay out of the batches of healthy keys.
+// Otherwise each of its retries would split such a batch again, and the splits would use up the few calls.
+func (b *Batcher) retriesApart(err error) bool {
+	return b.MaxCalls > 0 && err != nil && failure.After(err) == 0
+}
 
 // isAtLimitLocked reports whether no further handler call may begin. The caller holds b.mu.
 func (b *Batcher) isAtLimitLocked() bool { return b.MaxCalls > 0 && b.runningCalls >= b.MaxCalls }

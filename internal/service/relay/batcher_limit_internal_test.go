@@ -53,3 +53,24 @@ func TestWithoutMaxCallsAPartOfAnOldVisitStillWaits(t *testing.T) {
 		assert.NoError(t, errors.Join(b.start(visit, "b", 1)()...))
 	})
 }
+
+func TestWithMaxCallsFailedKeysShareCallsOnlyWithEachOther(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		for limit, want := range map[int]string{0: "abcd", 1: "ab cd"} {
+			outage := errors.New("down")
+			b := newBatches(func(context.Context, string) error { return outage })
+			b.MaxCalls = limit
+			b.start(t.Context(), "ab", 1)()
+			assert.Equal(t, b.calls.take(), "ab a b")
+
+			outage = nil
+			b.start(t.Context(), "ab", 1)
+			pass(time.Millisecond)
+			b.start(t.Context(), "cd", 1)()
+			assert.Equal(t, b.calls.take(), want)
+
+			b.start(t.Context(), "abcd", 1)()
+			assert.Equal(t, b.calls.take(), "abcd")
+		}
+	})
+}
