@@ -627,15 +627,26 @@ func sweeper() *projected.Sweeper[string, string] {
 	return s
 }
 
-// The table in the package documentation has all metrics, with their units.
+// documentedMetrics returns the type and the unit of each metric that the manual lists under the given headings.
+func documentedMetrics(headings ...string) map[string]string {
+	page := string(assert.Value(os.ReadFile("../../docs/operations.md")))
+	row := regexp.MustCompile("(?m)^\\| `(goferry\\.\\S+)` \\| (\\w+) \\| `(\\S+)`")
+
+	documented := map[string]string{}
+	for _, heading := range headings {
+		_, rest, _ := strings.Cut(page, "\n### "+heading+"\n")
+		section, _, _ := strings.Cut(rest, "\n#")
+		for _, m := range row.FindAllStringSubmatch(section, -1) {
+			documented[m[1]] = m[2] + ", " + m[3]
+		}
+	}
+	return documented
+}
+
+// The manual has all metrics of a pipeline, with their units.
 func TestTheDocumentedMetricsAreThoseReported(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("otelferry.go")
-	assert.Must(t, err)
-	documented := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^//\t(goferry\.\S+) +(counter|sum|gauge|histogram), (\S+)`).FindAllStringSubmatch(string(source), -1) {
-		documented[m[1]] = m[2] + ", " + m[3]
-	}
+	documented := documentedMetrics("Observer", "Gauges", "Lag", "Sweeps")
 	synctest.Test(t, func(t *testing.T) {
 		l := listen()
 		f := carry(t, ferry.Config{Observer: l.observer(t), MaxQueued: 1, BatchTimeout: time.Second}, func(ctx context.Context, _ string, ins []string) ([]string, error) {
