@@ -52,7 +52,7 @@ type Batcher struct {
 
 	mu        sync.Mutex
 	queues    map[int]*batchQueue // guarded by mu; by their maxKeys
-	keyLimits map[string]int      // guarded by mu; the maxKeys for each key whose last call timed out, or that retriesApart
+	keyLimits map[string]int      // guarded by mu; the maxKeys for each key whose last call timed out, or failed under MaxCalls
 
 	runningCalls int // guarded by mu; includes the calls that ignore their deadline
 }

@@ -74,3 +74,22 @@ func TestWithMaxCallsFailedKeysShareCallsOnlyWithEachOther(t *testing.T) {
 		}
 	})
 }
+
+func TestAKeyWhoseHalfWasNeverCalledHasNotFailed(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		b := newBatches(func(context.Context, string) error {
+			defer cancel()
+
+			if ctx.Err() == nil {
+				return errors.New("the first call fails, and leaves no time for its halves")
+			}
+			return nil
+		})
+		b.MaxCalls = 1
+
+		b.start(ctx, "ab", 1)()
+		b.start(t.Context(), "abc", 1)()
+		assert.Equal(t, b.calls.take(), "ab abc")
+	})
+}
