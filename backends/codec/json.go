@@ -36,7 +36,8 @@ import (
 // A type that marshals itself may hold binary data, so Encode refuses it only if decoding it shows
 // that text was replaced. Invalid text can go unnoticed if the type's MarshalJSON computes it,
 // changes it or quotes it by hand, or if it is read back in another form. Such a method should check
-// its text with utf8.ValidString.
+// its text with utf8.ValidString. To learn how a type is written, the codec may try its method on a
+// zero value or, for a string type, on invalid text. It recovers from a panic in such a trial.
 //
 // Decode returns an error for unknown fields, and for anything that follows the value. If a value
 // does not fit its type, the error names the field, but neither the value nor the keys of maps. Three
@@ -91,7 +92,7 @@ type shape struct {
 	names    []string // of all fields, in JSON
 	dynamic  bool     // There is an any, whose types are seen only when it is encoded.
 	opaque   bool     // A type marshals itself, and may call json.Marshal for that.
-	quoting  bool     // A type may put a string into the JSON without encoding it.
+	quoting  bool     // A type puts a string into the JSON without encoding it.
 	doubtful bool     // A type loses only some of its values, so each must be checked.
 }
 
@@ -118,7 +119,7 @@ func (s *shape) check(at place, path string) error {
 		if parts, ok := partsOf(reflect.Zero(at.Type)); ok {
 			return s.check(place{parts.Type(), false}, path)
 		}
-		s.quoting = s.quoting || mayQuoteByHand(at)
+		s.quoting = s.quoting || quotesByHand(at)
 		return nil
 	}
 	if at.Kind() != reflect.Pointer && needsAddress(at.Type) {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
@@ -40,11 +41,19 @@ func isVerbatim(t reflect.Type) bool {
 	return t == reflect.TypeFor[time.Time]() || t == reflect.TypeFor[json.Number]() || t == reflect.TypeFor[json.RawMessage]()
 }
 
-// mayQuoteByHand reports whether the type is a string with a MarshalJSON, which may just put it between quotes. Bytes
-// that are not UTF-8 then reach the JSON, and are replaced only when it is read. Searching the JSON for them costs up to
-// a third more time, so other types are spared that. From Go 1.27 on, jsonvalue.Marshal finds them at no cost.
-func mayQuoteByHand(at place) bool {
-	return !jsonvalue.V2 && at.Kind() == reflect.String && at.method() == jsonvalue.MarshalJSON
+// quotesByHand reports whether the type is a string whose MarshalJSON just puts it between quotes. Bytes that are not
+// UTF-8 then reach the JSON, and are replaced only when it is read. Searching all JSON for them would cost up to a third
+// more time, so the method is tried once. From Go 1.27 on, jsonvalue.Marshal finds them at no cost.
+func quotesByHand(at place) bool {
+	if jsonvalue.V2 || at.Kind() != reflect.String || at.method() != jsonvalue.MarshalJSON {
+		return false
+	}
+	defer func() { _ = recover() }() // The method may take only certain strings.
+
+	invalid := reflect.New(at.Type)
+	invalid.Elem().SetString("\xff")
+	text, _ := json.Marshal(invalid.Interface())
+	return !utf8.Valid(text)
 }
 
 // checkMarshaler returns an error for a type that cannot read what it writes. It also does for a

@@ -3,7 +3,6 @@ package codec_test
 import (
 	"encoding/json"
 	"regexp"
-	"sync/atomic"
 	"testing"
 	"unicode/utf8"
 
@@ -177,24 +176,19 @@ func TestL37InvalidTextIsFoundBesideItsLookalike(t *testing.T) {
 	}
 }
 
-// currency counts the calls on values that the program does not have.
+// currency can marshal only the values that the program has.
 type currency string
-
-var unknownCurrencies atomic.Int64
 
 func (c currency) MarshalJSON() ([]byte, error) {
 	if c != "EUR" {
-		unknownCurrencies.Add(1)
+		panic("unknown currency")
 	}
 	return json.Marshal(string(c))
 }
 
 func (c *currency) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, (*string)(c)) }
 
-func TestJSONTriesNoMethodOnAnInventedString(t *testing.T) {
+func TestJSONStoresAnEnumWhoseMethodPanicsOnOtherValues(t *testing.T) {
 	t.Parallel()
 	assert.NoError(t, encodes(currency("EUR")))
-	if got := unknownCurrencies.Load(); got != 0 {
-		t.Errorf("got %d calls on other values, want none", got)
-	}
 }
