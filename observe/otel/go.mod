@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261231033718-df07eb5536be
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261230203217-ca60f208b3b9
+	github.com/goferry/goferry v0.0.0-20261231065654-d111546090fe
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261231065654-d111546090fe
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
