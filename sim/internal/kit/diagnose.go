@@ -14,6 +14,11 @@ func (s *session) diagnose(v *Violation) *Violation {
 	}
 
 	lostEntries := slices.Contains([]Law{Grows, Follows, AddUp, Durable, Whole}, v.Law)
+	if v.Law == Grows && s.store.Rows != nil && s.store.ReadWithoutIDs != nil {
+		if gone := without(s.state.View, s.state.Log); len(gone) > 0 {
+			return broke(Dropped, "%s. The view has %q, and the step does not take all of those for duplicates", v.Text, gone)
+		}
+	}
 	if lostEntries && s.held != nil {
 		if full, err := s.windowIsFull(s.held.record); full && err == nil {
 			return broke(Window, "the step keeps only %d IDs", len(s.state.Log))
@@ -43,4 +48,6 @@ func (s *session) windowIsFull(record any) (full bool, err error) {
 }
 
 // namesCause reports whether the law is more precise than that of any script.
-func (l Law) namesCause() bool { return l == Untouched || l == Window || l == PutAgain || l == Outbox }
+func (l Law) namesCause() bool {
+	return l == Untouched || l == Window || l == PutAgain || l == Outbox || l == Dropped
+}

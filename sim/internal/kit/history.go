@@ -52,6 +52,7 @@ type State struct {
 	Pending   bool
 	stamp
 	want       []any
+	dropped    []any // The entries of Log that only the view still has.
 	parked     bool
 	checkpoint int64
 }

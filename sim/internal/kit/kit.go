@@ -172,7 +172,7 @@ type Effort struct {
 }
 
 // Has says which functions the stores under test have.
-type Has struct{ View, Rows, Delete, Park, Reopen, Second, RefuseRow bool }
+type Has struct{ View, Rows, Delete, Park, Reopen, Second, RefuseRow, ReadFor bool }
 
 // Test runs Conform, Simulate, Stress and Expire. It stops after the first of them that fails, because
 // the others rely on it. It returns the result of Expire.

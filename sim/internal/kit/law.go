@@ -42,7 +42,7 @@ var (
 	Once = Law{"no entry is twice",
 		"If the entry is twice in the log, the step does not find replays, or a write does not compare the fence. If it is twice in the view, put must write a row only if it is absent (insert ... on conflict do nothing), or replace the whole view."}
 	Grows = Law{"what was written stays",
-		"No entry may vanish from the log or the view. Look for a write that does not compare the fence, or for a projection that writes an older view over a newer one."}
+		"No entry may vanish from the log or the view. Look for a write that does not compare the fence, or for a projection that writes an older view over a newer one. With ForRows, an entry whose row is written may leave the log, if the step still finds its duplicates: see FoldWrite.ReadFor."}
 	Follows = Law{"the view shows only what the log holds",
 		"Make the view only from the committed record, and write it only if the commit succeeded."}
 	Honest = Law{"a record that is not pending has a complete view",
@@ -81,6 +81,10 @@ var (
 		"Put must return exactly one error for each row, in the order of the rows. The error is nil if the row is there now."}
 	Outbox = Law{"a record is stored with all its rows",
 		"Write must store, and Read must return, everything that the rows are made from, because a sweeper has only the stored record. Look for a field that is not exported or not encoded. To bound the rows that wait, refuse the commit: never cut them off in the step, in Write or in the function that yields them."}
+	Dropped = Law{"an entry that has left the record is still a duplicate",
+		"If a record drops its written rows, ReadFor must look up all IDs of a batch in the view, and the step must check what it has found. If the record is meant to keep them, look for a write that loses a part of it."}
+	Handover = Law{"a duplicate is found while its row is being written",
+		"ReadFor must read the record first and the rows after it, or both from one snapshot. In the other order, an entry that leaves the record between the two reads is seen in neither."}
 	ManyRows = Law{"a put of many rows writes each or returns its error",
 		"If the store limits a request, put must split its rows, send every chunk, and place each error at the chunk's offset plus the row's index in the chunk. If the rows are in fact stored, Kit.View returns only its first page."}
 	Refusals = Law{"a row that the store refuses has an error",

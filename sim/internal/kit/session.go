@@ -100,7 +100,8 @@ func (s *session) look(ctx context.Context) {
 		return
 	}
 	before := s.state
-	s.state.Log, s.state.View = s.store.Log(record), view
+	s.state.dropped = s.store.dropped(s.key, record, view)
+	s.state.Log, s.state.View = s.state.withDropped(s.store.Log(record)), view
 	s.state.Pending, s.state.want = s.store.Pending(record), s.store.Want(record)
 	if s.store.OwnMarks {
 		s.state.checkpoint = s.store.Checkpoint(record)
@@ -174,6 +175,9 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 		if !contains(after.View, op.IDs) {
 			s.broke(ReadBack, "the put of %s succeeded for the rows %q, and the view is %q", who, op.IDs, after.View)
 		}
+		if !contains(before.Log, without(after.dropped, op.IDs)) {
+			s.broke(Follows, "after the put of %s the view is %q, and the log was %q", who, after.View, before.Log)
+		}
 	case Commit:
 		answered, pending := op.Answered()
 		waiting, known := op.rowsToProject(after.View)
@@ -182,9 +186,9 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 		switch {
 		case seen.logs != before.logs:
 			s.broke(StaleCommit, "%s committed on a record that had been changed since it was read, and was not refused", who)
-		case !same(after.Log, op.IDs):
+		case !same(after.Log, after.withDropped(op.IDs)):
 			s.broke(ReadBack, "the commit of %s succeeded with the log %q, and a read after it returned %q", who, op.IDs, after.Log)
-		case !same(answered, op.IDs):
+		case !same(after.withDropped(answered), after.Log):
 			s.broke(ReadBack, "the commit of %s returned a record with the log %q, and had been given %q", who, answered, op.IDs)
 		case !contains(after.want, waiting):
 			s.broke(Outbox, "the commit of %s succeeded with the rows %q, and a read after it returned a record with the rows %q", who, waiting, after.want)
@@ -218,7 +222,9 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 }
 
 func (s *session) checkRead(who string, op Op) {
-	if got, pending := op.Answered(); !same(got, s.state.Log) || pending != s.state.Pending {
+	got, pending := op.Answered()
+	got = s.state.withDropped(got)
+	if !same(got, s.state.Log) || pending != s.state.Pending {
 		s.broke(ReadBack, "%s read %q (pending: %v), and the store had %q (pending: %v)", who, got, pending, s.state.Log, s.state.Pending)
 	}
 }

@@ -25,6 +25,7 @@ func Stress(t T, has Has, effort Effort) {
 		law Law
 		run func(crowd) *Violation
 	}{
+		{Handover, crowd.handovers},
 		{AddUp, crowd.increments},
 		{Honest, crowd.readers},
 		{OneLands, crowd.projections},
@@ -33,6 +34,9 @@ func Stress(t T, has Has, effort Effort) {
 		{Linear, crowd.linear},
 	} {
 		if (part.law == OneLands || part.law == Honest) && !has.View {
+			continue
+		}
+		if part.law == Handover && !(has.View && has.ReadFor) {
 			continue
 		}
 		t.Run("at once: "+part.law.Name, func(t T, store *Store) {
@@ -132,7 +136,8 @@ func sleep(ctx context.Context, d time.Duration) {
 // watch reads the record and then the view, again and again. Neither may shrink. The view only
 // grows, so it must show all entries of a record that was read before and was not pending.
 func (c crowd) watch(ctx context.Context, found *first) {
-	var log, view int
+	var log []any
+	var view int
 	for ctx.Err() == nil {
 		record, err := c.store.Read(c.ctx, c.key)
 		shown, viewErr := c.store.View(c.ctx, c.key)
@@ -141,15 +146,16 @@ func (c crowd) watch(ctx context.Context, found *first) {
 			return
 		}
 		now, want := c.store.Log(record), c.store.Want(record)
+		now = slices.Concat(now, c.store.dropped(c.key, record, among(log, shown)))
 		switch {
 		case !c.store.Pending(record) && !contains(shown, want):
 			found.broke(Honest, "a reader read a record with %d entries that was not pending, and after it a view with only %d of them", len(want), len(want)-len(without(want, shown)))
 			return
-		case len(now) < log || len(shown) < view:
-			found.broke(Backwards, "a reader read %d entries in the log and %d in the view, and after that only %d and %d", log, view, len(now), len(shown))
+		case len(now) < len(log) || len(shown) < view:
+			found.broke(Backwards, "a reader read %d entries in the log and %d in the view, and after that only %d and %d", len(log), view, len(now), len(shown))
 			return
 		}
-		log, view = len(now), len(shown)
+		log, view = now, len(shown)
 		c.next()
 	}
 }

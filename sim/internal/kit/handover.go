@@ -1,0 +1,124 @@
+package kit
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/sourcegraph/conc"
+)
+
+// handovers resubmits inputs while their entries move from the record to the view. A ReadFor that reads the rows
+// before the record can miss an entry in both.
+//
+// The simulation cannot find that, because ReadFor is one operation to it. So ReadFor is held up each time that it
+// consults its context, which a client does for every request. For a store that ignores its context, goroutines race.
+func (c crowd) handovers() *Violation {
+	for calls := range maxExpiries {
+		held := false
+		v := c.handover(2*calls, func(resubmit func(context.Context), project func()) {
+			held = c.holdUp(calls, resubmit, project)
+		})
+		if v != nil {
+			return v
+		}
+		if !held {
+			break
+		}
+	}
+
+	return c.often(4, func(c crowd) (v *Violation) {
+		for round := 0; round < each && v == nil; round++ {
+			v = c.handover(2*round, c.race)
+		}
+		return v
+	})
+}
+
+// handover commits input n, and has overlap submit it again during its projection. Only a second commit that succeeds
+// is a violation, because the store may have another guard. Other parts of the test check errors.
+func (c crowd) handover(n int, overlap func(resubmit func(context.Context), project func())) *Violation {
+	defer c.store.Resume(Direct, never, c.ctx, c.key)
+	if _, err := c.store.Call(onlyCommit, never, c.ctx, c.key, []int{n}); err != nil {
+		return nil
+	}
+
+	var found first
+	resubmit := func(ctx context.Context) {
+		read, err := c.store.ReadFor(ctx, c.key, []int{n})
+		if err != nil {
+			return
+		}
+		next, changed := c.store.Step(read, c.key, n)
+		if !changed {
+			return
+		}
+		if _, err := c.store.Write(c.ctx, c.key, read, next); err == nil {
+			found.broke(Handover, "the input %q was submitted again while its row was being written, and was committed a second time", c.store.ID(c.key, n))
+		}
+	}
+
+	overlap(resubmit, func() {
+		c.store.Resume(Direct, never, c.ctx, c.key)
+		c.store.Call(onlyCommit, never, c.ctx, c.key, []int{n + 1}) // Some records drop their rows only in the next commit.
+	})
+	return found.v
+}
+
+// holdUp runs project when resubmit has consulted its context so many times. It reports whether that has happened.
+func (c crowd) holdUp(calls int, resubmit func(context.Context), project func()) bool {
+	started, finished := make(chan struct{}), make(chan struct{})
+	start := sync.OnceFunc(func() { close(started) })
+
+	var beside conc.WaitGroup
+	defer beside.Wait()
+	defer start()
+	beside.Go(func() {
+		defer close(finished)
+		<-started
+		project()
+	})
+
+	ctx := &expiring{Context: c.ctx, cancel: func() { // It waits in place of being cancelled.
+		start()
+		c.awaitBriefly(finished)
+	}}
+	ctx.remaining.Store(int64(calls))
+
+	resubmit(ctx)
+	return ctx.expired()
+}
+
+// awaitBriefly gives up soon, because its caller may hold a lock or a connection that the projection needs.
+func (c crowd) awaitBriefly(finished <-chan struct{}) {
+	if !c.effort.Virtual {
+		select {
+		case <-finished:
+		case <-time.After(250 * time.Millisecond):
+		}
+		return
+	}
+
+	// Virtual time stands still while a goroutine waits for a lock, so no timer would fire.
+	for range 500_000 {
+		select {
+		case <-finished:
+			return
+		default:
+			runtime.Gosched()
+		}
+	}
+}
+
+func (c crowd) race(resubmit func(context.Context), project func()) {
+	together(4, func(i int) {
+		if i == 0 {
+			project()
+			return
+		}
+		for range each {
+			resubmit(c.ctx)
+		}
+	})
+}
