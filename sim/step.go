@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
 )
 
 // StepKit tests a step of yours, which is the function that applies one input to a body. It also
@@ -17,18 +18,33 @@ import (
 //
 // The zero value is not usable. A StepKit may be used by one test at a time.
 type StepKit[I any, ID comparable, B, O any] struct {
-	// Input draws inputs. Draw from few IDs, so that some inputs have the same ID and different
-	// contents, as when a client reuses an ID. The StepKit adds exact duplicates itself.
+	// Input draws inputs. Some should have the same ID and different contents, as when a client
+	// reuses an ID, and long histories need many IDs. rapid.String gives both, because it prefers
+	// short strings. The StepKit adds exact duplicates itself.
 	Input *rapid.Generator[I]
 	// Log returns the IDs of the entries in a body.
 	Log func(body B) []ID
 
 	// The fields below are optional. What they are for is not tested if they are not set.
 
+	// Invariant returns an error if a body breaks a rule of yours. It is called after each input
+	// that changes the body, with the outputs of all such inputs, the oldest first. It must not
+	// modify its arguments.
+	Invariant func(body B, outputs []O) error
+	// InputFor returns the generator of the next input, or nil for Input. It is for inputs that must
+	// name something that the step has made. It gets the arguments of Invariant, and at first the
+	// zero body. It must not modify them, or depend on anything else, such as the order of a map.
+	InputFor func(body B, outputs []O) *rapid.Generator[I]
+	// Kind, ExpectRejected and Length are as in [OutboxStepKit]. An input counts as rejected if it
+	// is no duplicate and does not change the body.
+	Kind           func(input I) string
+	ExpectRejected []string
+	Length         int
+
 	// Forgets reports whether next, which a step returned, may omit the previously applied entry
-	// id. It is for steps that remove old entries. If it is nil, no entry may be removed. An entry
-	// that is removed before its row is written never gets one; backends.StepForgetting avoids
-	// that.
+	// id. It is for steps that remove old entries. If it is nil, only a long history may
+	// remove them. An entry that is removed before its row is written never gets one;
+	// backends.StepForgetting avoids that.
 	Forgets func(next B, id ID) bool
 	// SameOutput reports whether again, the output for a duplicate, is equivalent to first, the
 	// original output. It is for steps that return "accepted" the first time and "duplicate" after
@@ -45,6 +61,7 @@ type StepKit[I any, ID comparable, B, O any] struct {
 	id      func(I) ID
 	step    func(B, I) (B, O, bool)
 	applied bool // Some step has changed a body.
+	long    bool // This copy of the kit checks long histories.
 }
 
 // ForStep returns the StepKit of a step. id returns an input's idempotency key, as for fold.New.
@@ -79,15 +96,26 @@ func ViewOf[B, V any](show func(body B) V) func(B) any {
 // others rely on it. The failure says what to fix, and prints a short list of inputs that breaks
 // it.
 //
+// The last subtest checks all laws on one long history for every 25 short ones. Those histories
+// apply no ID twice, and compare values as [OutboxStepKit.Test] does.
+//
 // Inputs are drawn by the rapid module, whose flags set the number of checks (-rapid.checks) and
 // repeat a failure.
 func (k *StepKit[I, ID, B, O]) Test(t *testing.T) {
 	t.Helper()
 	must(t, k.prepare())
-	for _, r := range k.rules() {
+	tally := &reach.Tally[I]{Kind: k.Kind, ExpectRejected: k.ExpectRejected}
+
+	for i, r := range k.rules() {
+		if i == 0 {
+			r = k.counting(r, tally)
+		}
 		if !t.Run(r.law.Name, func(t *testing.T) { k.test(t, r) }) {
 			return
 		}
+	}
+	if t.Run(longHistories, func(t *testing.T) { k.testLong(t, tally) }) {
+		tally.Report(t)
 	}
 }
 
@@ -115,7 +143,7 @@ func (k *StepKit[I, ID, B, O]) test(t *testing.T, r rule[I]) {
 		}
 	}()
 	rapid.Check(t, func(rt *rapid.T) {
-		if text := r.check(t, rapid.SliceOfN(k.Input, 1, 20).Draw(rt, "inputs")); text != "" {
+		if text := r.check(t, k.shortHistories(t).Draw(rt, "inputs")); text != "" {
 			broken = text
 			rt.FailNow() // Without the text, because it may differ each time, which rapid would report as a flaky test.
 		}

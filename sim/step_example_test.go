@@ -48,10 +48,11 @@ func TestPut(t *testing.T) {
 	t.Parallel()
 	steps := sim.ForStep(Parcel.Ident, put)
 	steps.Input = rapid.Custom(func(t *rapid.T) Parcel {
-		return Parcel{ID: rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(t, "id"), Grams: rapid.Int().Draw(t, "grams")}
+		return Parcel{ID: rapid.String().Draw(t, "id"), Grams: rapid.Int().Draw(t, "grams")}
 	})
 	steps.Log = Shelf.IDs
 	steps.Codec = codec.JSON[Shelf]()
 	steps.View = sim.ViewOf(Shelf.Weight)
+	steps.Length = 50 // A shelf has no cap that more parcels would reach.
 	steps.Test(t)
 }

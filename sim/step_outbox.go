@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim/internal/reach"
 	"github.com/goferry/goferry/sim/internal/stepcheck"
 )
 
@@ -16,7 +17,25 @@ type OutboxStepKit[S, I, Row any] struct {
 	// rows of all inputs that led to the state, the oldest first. It gets its own copies, as a reader of the store does.
 	Invariant func(state S, rows []Row) error
 
-	// Table is where the histories are stored, each under a new key. They are not removed. Test the table itself
+	// InputFor returns the generator of the next input, for inputs that must name something that the step has made,
+	// such as a refund. If it returns nil, the input comes from the generator that ForOutboxStep got. To mix both, use
+	// rapid.OneOf. It is called with what the earlier inputs lead to in order, starting with the zero state and no rows.
+	// Writers then race with the same inputs, so the step also gets each of them in other states.
+	//
+	// InputFor must not modify the rows. It must depend on its arguments alone, so sort the keys of a map.
+	InputFor func(state S, rows []Row) *rapid.Generator[I]
+
+	// Kind names the kind of an input, such as "refund". The test logs how many of each kind were accepted, rejected and
+	// duplicates. It fails if a kind has 50 inputs or more and none was accepted, unless ExpectRejected lists that kind.
+	Kind           func(input I) string
+	ExpectRejected []string
+
+	// Length is how many inputs each long history accepts. Make it exceed the largest window or cap of your state.
+	// 0 means 300, or fewer if the state gets large or the step slow. A negative number switches long histories off.
+	// A history also ends after 100 duplicates or 100 rejections without an accepted input. The log says why it ended.
+	Length int
+
+	// Table is where the short histories are stored, each under a new key. They are not removed. Test the table itself
 	// with [ForOutbox]. If the pipeline has a Window, rows are read back only from an [outbox.Store].
 	// The default is a table in memory.
 	Table outbox.Table[Row]
@@ -48,7 +67,11 @@ func ForOutboxStep[S, I, Row any](write outbox.Pipeline[S, I, Row], inputs *rapi
 // Test runs random histories in a subtest. In each, several writers submit batches and duplicates through refused
 // and delayed writes, lost replies and crashes. The stored state, the rows and every answer must equal those of a
 // model that applies the accepted inputs one at a time, without a store. The test also fails if the step panics,
-// modifies its arguments, depends on anything but them or breaks Invariant, and if no input is ever stored.
+// modifies its arguments, depends on anything but them or breaks Invariant, if its error is a nil pointer, and if
+// no input is ever stored.
+//
+// A second subtest runs one long history for every 25 short ones. It makes the same checks of the step, without a
+// table or faults. Such a history shrinks by losing inputs, whose values stay as they were drawn.
 //
 // Comparisons ignore what storing may change without harm, such as nil or empty and the zone of a time. They also
 // ignore the text of a rejection. A duplicate is never applied again, even if it has left the pipeline's Window.
@@ -60,10 +83,18 @@ func ForOutboxStep[S, I, Row any](write outbox.Pipeline[S, I, Row], inputs *rapi
 // timers or new channels with others, as an asynchronous logger may. The runtime could end the whole test binary.
 func (k *OutboxStepKit[S, I, Row]) Test(t *testing.T) {
 	t.Helper()
-	subject := stepcheck.Subject[S, I, Row]{Write: k.write, Inputs: k.inputs, Invariant: k.Invariant, Table: k.Table, Key: k.Key}
+	subject := stepcheck.Subject[S, I, Row]{
+		Write: k.write, Inputs: k.inputs, InputFor: k.InputFor, Invariant: k.Invariant, Length: k.Length, Table: k.Table, Key: k.Key,
+		Tally: &reach.Tally[I]{Kind: k.Kind, ExpectRejected: k.ExpectRejected},
+	}
 
-	t.Run("step", func(t *testing.T) { // rapid panics if its test has already failed.
-		t.Helper()
-		subject.Check(t, t)
-	})
+	run := func(name string, check func(*testing.T, rapid.TB)) bool {
+		return t.Run(name, func(t *testing.T) { // rapid panics if its test has already failed.
+			t.Helper()
+			check(t, t)
+		})
+	}
+	if run("step", subject.Check) && run(longHistories, subject.CheckLong) {
+		subject.Tally.Report(t)
+	}
 }

@@ -1,13 +1,14 @@
 package sim
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
 
 	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
+	"github.com/goferry/goferry/sim/internal/snapshot"
 )
 
 // The laws of the user's functions that are tested without a store, beside [kit.Pure] and
@@ -53,6 +54,9 @@ func (k *StepKit[I, ID, B, O]) rules() []rule[I] {
 	if k.Rows != nil {
 		rules = append(rules, rule[I]{shownRows, k.shown(k.rowsByID)}, rule[I]{oneRow, k.oneRow}, rule[I]{sameRow, k.sameRow})
 	}
+	if k.Invariant != nil {
+		rules = append(rules, rule[I]{reach.Holds, k.invariant})
+	}
 	return rules
 }
 
@@ -65,7 +69,7 @@ type stage[I, B, O any] struct {
 }
 
 func (s stage[I, B, O]) String() string {
-	return fmt.Sprintf("(%+v, %+v, %v)", s.body, s.output, s.changed)
+	return snapshot.Sprintf("(%+v, %+v, %v)", s.body, s.output, s.changed)
 }
 
 // run applies inputs to the zero body.
@@ -97,8 +101,9 @@ func (k *StepKit[I, ID, B, O]) alone(t *testing.T, inputs []I) string {
 	var then []stage[I, B, O]
 	inAnotherYear(t, func() { then = k.run(inputs) })
 	for i, s := range now {
-		if !reflect.DeepEqual(s, then[i]) {
-			return fmt.Sprintf("a step with %+v returned %v, and when the same inputs were folded again %v", s.input, s, then[i])
+		if !k.equal(s, then[i]) {
+			return snapshot.Sprintf("a step with %+v returned %v, and when the same inputs were folded again %v", s.input, s, then[i]) +
+				difference("result", s, then[i])
 		}
 	}
 	return ""
@@ -107,32 +112,36 @@ func (k *StepKit[I, ID, B, O]) alone(t *testing.T, inputs []I) string {
 func (k *StepKit[I, ID, B, O]) unchanged(_ *testing.T, inputs []I) string {
 	var before B
 	for _, s := range k.run(inputs) {
-		if !s.changed && !reflect.DeepEqual(before, s.body) {
-			return fmt.Sprintf("a step with %+v was given %+v and returned %v", s.input, before, s)
+		if !s.changed && !k.equal(before, s.body) {
+			return snapshot.Sprintf("a step with %+v was given %+v and returned %v", s.input, before, s) + difference("body", before, s.body)
 		}
 		before = s.body
 	}
 	return ""
 }
 
-// pure applies two inputs to the same body, and compares the results with bodies that were made
-// from the beginning.
+// pure applies two inputs to the same body, and compares the results with a body that shares no
+// memory with it.
 func (k *StepKit[I, ID, B, O]) pure(_ *testing.T, inputs []I) string {
+	var body, want B
 	for i, input := range inputs {
-		body := k.body(inputs[:i])
 		giveRoom(reflect.ValueOf(&body).Elem())
 		next, _, _ := k.step(body, input)
-		if want := k.body(inputs[:i]); !reflect.DeepEqual(body, want) {
-			return fmt.Sprintf("a step with %+v changed the record that it was given from %+v to %+v", input, want, body)
+		if !k.equal(body, want) {
+			return snapshot.Sprintf("a step with %+v changed the record that it was given from %+v to %+v", input, want, body) +
+				difference("body", want, body)
 		}
 		if i+1 == len(inputs) {
 			break
 		}
+
 		k.step(body, inputs[i+1])
-		if want := k.body(inputs[:i+1]); !reflect.DeepEqual(next, want) {
-			return fmt.Sprintf("a step with %+v from %+v made %+v, and another one from there, with %+v, made that %+v",
-				input, body, want, inputs[i+1], next)
+		want, _, _ = k.step(want, input)
+		if !k.equal(next, want) {
+			return snapshot.Sprintf("a step with %+v from %+v made %+v, and another one from there, with %+v, made that %+v",
+				input, body, want, inputs[i+1], next) + difference("body", want, next)
 		}
+		body = next
 	}
 	return ""
 }
@@ -158,14 +167,30 @@ func (k *StepKit[I, ID, B, O]) holds(body B, input I) bool {
 	return slices.Contains(k.Log(body), k.id(input))
 }
 
+// logged returns the IDs in a body as a set.
+func (k *StepKit[I, ID, B, O]) logged(body B) map[ID]bool {
+	log := k.Log(body)
+	set := make(map[ID]bool, len(log))
+	for _, id := range log {
+		set[id] = true
+	}
+	return set
+}
+
+// resubmits reports whether input n is submitted again after stage at. A long history takes the
+// latest input and a sample of the others, in which every age occurs.
+func (k *StepKit[I, ID, B, O]) resubmits(at, n int) bool {
+	return !k.long || n == at || (at+n)%47 == 0
+}
+
 func (k *StepKit[I, ID, B, O]) replay(_ *testing.T, inputs []I) string {
-	for _, s := range k.run(inputs) {
-		for _, input := range inputs { // Later ones too, because one may have the identity of an entry.
-			if !k.holds(s.body, input) {
+	for at, s := range k.run(inputs) {
+		for n, input := range inputs { // Later ones too, because one may have the identity of an entry.
+			if !k.resubmits(at, n) || !k.holds(s.body, input) {
 				continue
 			}
 			if next, _, changed := k.step(s.body, input); changed {
-				return fmt.Sprintf("the record %+v holds the identity of %+v, and a step with it made %+v", s.body, input, next)
+				return snapshot.Sprintf("the record %+v holds the identity of %+v, and a step with it made %+v", s.body, input, next)
 			}
 		}
 	}
@@ -178,10 +203,10 @@ func (k *StepKit[I, ID, B, O]) kept(_ *testing.T, inputs []I) string {
 		if s.changed {
 			before = append(slices.Clip(before), k.id(s.input))
 		}
-		log := k.Log(s.body)
+		log, logged := k.Log(s.body), k.logged(s.body)
 		for _, id := range before {
-			if !slices.Contains(log, id) && !k.forgets(s.body, id) {
-				return fmt.Sprintf("after a step with %+v the record holds %+v, but not %+v", s.input, log, id)
+			if !logged[id] && !k.forgets(s, id) {
+				return snapshot.Sprintf("after a step with %+v the record holds %+v, but not %+v", s.input, log, id)
 			}
 		}
 		before = log
@@ -189,26 +214,33 @@ func (k *StepKit[I, ID, B, O]) kept(_ *testing.T, inputs []I) string {
 	return ""
 }
 
-func (k *StepKit[I, ID, B, O]) forgets(next B, id ID) bool {
-	return k.Forgets != nil && k.Forgets(next, id)
+// forgets reports whether the body of a stage may lack an entry. A long history fills any
+// deduplication window, so by default it asks only for the newest entry.
+func (k *StepKit[I, ID, B, O]) forgets(s stage[I, B, O], id ID) bool {
+	if k.Forgets == nil {
+		return k.long && id != k.id(s.input)
+	}
+	return k.Forgets(s.body, id)
 }
 
 func (k *StepKit[I, ID, B, O]) alike(_ *testing.T, inputs []I) string {
 	same := k.SameOutput
 	if same == nil {
-		same = func(first, again O) bool { return reflect.DeepEqual(first, again) }
+		same = func(first, again O) bool { return k.equal(first, again) }
 	}
-	entries := map[ID]stage[I, B, O]{} // An entry that was removed may be applied again, with another output.
-	for _, s := range k.run(inputs) {
+	stages := k.run(inputs)
+	applied := map[ID]int{} // An entry that was removed may be applied again, with another output.
+	for at, s := range stages {
 		if s.changed {
-			entries[k.id(s.input)] = s
+			applied[k.id(s.input)] = at
 		}
-		for _, entry := range entries {
-			if !k.holds(s.body, entry.input) {
+		for n, entry := range stages[:at+1] {
+			if !entry.changed || !k.resubmits(at, n) || applied[k.id(entry.input)] != n || !k.holds(s.body, entry.input) {
 				continue
 			}
 			if _, again, _ := k.step(s.body, entry.input); !same(entry.output, again) {
-				return fmt.Sprintf("the output for %+v was %+v, and that for its replay %+v", entry.input, entry.output, again)
+				return snapshot.Sprintf("the output for %+v was %+v, and that for its replay %+v", entry.input, entry.output, again) +
+					difference("output", entry.output, again)
 			}
 		}
 	}
@@ -219,14 +251,29 @@ func (k *StepKit[I, ID, B, O]) stored(_ *testing.T, inputs []I) string {
 	for _, s := range k.run(inputs) {
 		text, err := k.Codec.Encode(s.body)
 		if err != nil {
-			return fmt.Sprintf("%+v cannot be stored: %v", s.body, err)
+			return snapshot.Sprintf("%+v cannot be stored: %v", s.body, err)
 		}
 		back, err := k.Codec.Decode(text)
 		if err != nil {
-			return fmt.Sprintf("%+v was stored as %q, which cannot be read: %v", s.body, text, err)
+			return snapshot.Sprintf("%+v was stored as %q, which cannot be read: %v", s.body, text, err)
 		}
-		if !reflect.DeepEqual(back, s.body) {
-			return fmt.Sprintf("%#v was stored as %q, and read back as %#v", s.body, text, back)
+		if !k.equal(back, s.body) {
+			return snapshot.Sprintf("%#v was stored as %q, and read back as %#v", s.body, text, back) + difference("body", s.body, back)
+		}
+	}
+	return ""
+}
+
+func (k *StepKit[I, ID, B, O]) invariant(_ *testing.T, inputs []I) string {
+	var outputs []O
+	for _, s := range k.run(inputs) {
+		if !s.changed {
+			continue
+		}
+
+		outputs = append(outputs, s.output)
+		if err := k.Invariant(s.body, slices.Clone(outputs)); err != nil {
+			return snapshot.Sprintf("%q. After a step with %+v the record is %+v", err, s.input, s.body)
 		}
 	}
 	return ""

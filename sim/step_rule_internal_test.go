@@ -175,6 +175,7 @@ func TestStepLaws(t *testing.T) {
 		got := ""
 		for _, r := range k.rules() {
 			if text := r.check(t, inputs); text != "" {
+				text, _, _ = strings.Cut(text, ".\nThe difference: ")
 				got = r.law.Name + ": " + text
 				break // As Test does, because later rules rely on this one.
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
 	"github.com/goferry/goferry/sim/internal/snapshot"
 )
 
@@ -20,6 +21,7 @@ import (
 type paired[S, Row any] struct {
 	record outbox.Record[S, Row]
 	node   *node
+	rowsAt *node // What was committed when the rows were read.
 }
 
 func (p paired[S, Row]) pending() bool { return p.record.Pending() }
@@ -38,10 +40,20 @@ func answerOf[Row any](result outbox.Result[Row]) answer {
 	return answer{row: snapshot.Of(result.Row), duplicate: result.Duplicate}
 }
 
+func (a answer) verdict() reach.Verdict {
+	switch {
+	case a.rejection != nil:
+		return reach.Rejected
+	case a.duplicate:
+		return reach.Duplicate
+	}
+	return reach.Accepted
+}
+
 func (a answer) String() string {
 	switch {
 	case a.rejection != nil:
-		return "the rejection " + errorText(a.rejection)
+		return "the rejection " + reach.ErrorText(a.rejection)
 	case a.duplicate:
 		return fmt.Sprintf("%v as a duplicate", a.row)
 	}
@@ -49,7 +61,10 @@ func (a answer) String() string {
 }
 
 // answers are those of the pipeline and of the model for one input.
-type answers struct{ got, want answer }
+type answers struct {
+	got, want answer
+	foundAt   *node // It is set for a duplicate that the state does not include yet.
+}
 
 // Call implements [kit.Program]. It runs the user's pipeline on paired records, with the numbers of inputs in their place.
 func (h *history[S, I, Row]) Call(do kit.Do, retry schedule.Schedule, ctx context.Context, batch []int) string {
@@ -67,26 +82,31 @@ func (h *history[S, I, Row]) Call(do kit.Do, retry schedule.Schedule, ctx contex
 
 	outcomes, err := write.Call(ctx, h.key, batch)
 	if isPanic(err) {
-		h.fail(returns, "a call failed with %s", errorText(err))
+		h.fail(reach.Returns, "a call failed with %s", reach.ErrorText(err))
 	}
 	if err != nil || h.broken != nil {
 		return "failed"
 	}
 
+	h.checkOrder(batch, outcomes)
+
 	var texts []string
 	for i, outcome := range outcomes {
 		h.checkOutcome(ctx, batch[i], outcome)
-		texts = append(texts, fmt.Sprintf("%s gets %v", nameOf(batch[i]), outcome.Result.got))
+		texts = append(texts, fmt.Sprintf("%s gets %v", reach.NameOf(batch[i]), outcome.Result.got))
 	}
 	return strings.Join(texts, ", ")
 }
 
 func (h *history[S, I, Row]) checkOutcome(ctx context.Context, n int, outcome projected.Outcome[error, answers]) {
 	got, want := outcome.Result.got, outcome.Result.want
+	h.kinds.Count(h.model.inputs[n].value, got.verdict(), got.rejection)
 
 	switch {
+	case !got.row.Equal(want.row) && got.rejection == nil && want.rejection == nil:
+		h.fail(agrees, "%s got %v, and in the model %v. The %s", reach.NameOf(n), got, want, snapshot.Difference("row", want.row, got.row))
 	case !got.row.Equal(want.row) || got.duplicate != want.duplicate:
-		h.fail(agrees, "%s got %v, and in the model %v", nameOf(n), got, want)
+		h.fail(agrees, "%s got %v, and in the model %v", reach.NameOf(n), got, want)
 	case got.rejection != nil:
 		h.reached.rejections++
 		h.reached.lastRejection = fmt.Sprint(got.rejection)
@@ -103,22 +123,30 @@ func (h *history[S, I, Row]) read(do kit.Do, ctx context.Context, batch []int) (
 	var names []any
 	for _, n := range batch {
 		ids = append(ids, h.model.inputs[n].id)
-		names = append(names, nameOf(n))
+		names = append(names, reach.NameOf(n))
+	}
+
+	table := h.table
+	if h.overtakes(batch) {
+		table = h.overtakenBy(batch[0], &read)
+		names = append(names, "(overtaken by "+reach.NameOf(batch[0])+")")
 	}
 
 	err = do(ctx, h.operation(kit.Read, names, func(ctx context.Context) (err error) {
+		read.node = h.committed
 		if len(ids) == 0 || h.hasWindow() {
 			read.record, err = h.write.Fold.Read(h.table, ctx, h.key)
 		} else {
-			read.record, err = h.write.Fold.ReadFor(h.table, ctx, h.key, ids)
+			read.record, err = h.write.Fold.ReadFor(table, ctx, h.key, ids)
 		}
 		if err != nil {
 			return err
 		}
 
-		read.node = h.committed
+		read.rowsAt = h.committed
 		if state := snapshot.Of(read.record.State); !state.Equal(read.node.stored) {
-			h.fail(agrees, "after %v the stored state is %v, and the model has %v", namesOf(read.node.entries), state, read.node.stored)
+			h.fail(agrees, "after %v the stored state is %v, unlike the model's: %s",
+				namesOf(read.node.entries), state, snapshot.Difference("state", read.node.stored, state))
 		}
 		return nil
 	}))
@@ -130,10 +158,13 @@ func (h *history[S, I, Row]) step(at paired[S, Row], n int) (next paired[S, Row]
 		return at, out, false
 	}
 	in := h.model.inputs[n]
+	next = at
 
 	if row, duplicate := at.node.rowOf(in.id); duplicate {
-		next.node = at.node
 		out.want = answer{row: row, duplicate: true}
+	} else if row, duplicate := at.rowsAt.rowOf(in.id); duplicate {
+		out.want = answer{row: row, duplicate: true}
+		out.foundAt = at.rowsAt
 	} else {
 		v, violation := h.model.move(at.node, n)
 		if violation != nil {
@@ -167,7 +198,7 @@ func (h *history[S, I, Row]) hasLeftWindow(record outbox.Record[S, Row], id stri
 
 func (h *history[S, I, Row]) commit(do kit.Do, ctx context.Context, key string, read, next paired[S, Row]) (paired[S, Row], error) {
 	added := namesOf(next.node.entries[len(read.node.entries):])
-	stored := paired[S, Row]{node: next.node}
+	stored := paired[S, Row]{node: next.node, rowsAt: next.node}
 
 	err := do(ctx, h.operation(kit.Commit, added, func(ctx context.Context) (err error) {
 		stored.record, err = h.write.Fold.Write(h.table, ctx, key, read.record, next.record)
@@ -189,7 +220,7 @@ func (h *history[S, I, Row]) project(do kit.Do, ctx context.Context, key string,
 		failed, err := h.write.Project(h.table, ctx, key, read.record)
 		for _, e := range read.node.entries {
 			if failed[e.id] != nil {
-				return fmt.Errorf("the row of %s: %w", nameOf(e.input), failed[e.id])
+				return fmt.Errorf("the row of %s: %w", reach.NameOf(e.input), failed[e.id])
 			}
 		}
 		return err
@@ -214,7 +245,7 @@ func (h *history[S, I, Row]) operation(kind kit.Kind, names []any, requests func
 		case kind == kit.Commit && isRefusal(err):
 			h.reached.lastRefusal = err.Error()
 		default:
-			h.fail(serves, "the operation %q failed with %s", kind, errorText(err))
+			h.fail(serves, "the operation %q failed with %s", kind, reach.ErrorText(err))
 		}
 		return err
 	}}

@@ -46,6 +46,14 @@ type timed struct {
 	done chan struct{}
 }
 
+// message fills a cache when it is marshalled, as protobuf's do.
+type message struct {
+	deposit
+	sizeCache int32
+}
+
+func (*message) ProtoMessage() {}
+
 func TestCorrectSteps(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -124,10 +132,18 @@ func TestCorrectSteps(t *testing.T) {
 				return c.(timed).at, last, nil
 			}, outbox.Config{}),
 		},
+		"a protobuf input is hashed": stepcheck.Subject[int, *message, int]{
+			Inputs: rapid.Map(deposits(), func(d deposit) *message { return &message{deposit: d} }),
+			Write: outbox.New((*message).id, func(balance int, m *message) (int, int, error) {
+				m.sizeCache = 7
+				return book(balance, m.deposit)
+			}, outbox.Config{}),
+		},
 		"any text as the ID": stepcheck.Subject[int, deposit, int]{Write: outbox.New(deposit.id, book, outbox.Config{}), Inputs: rapid.Make[deposit]()},
 	}
 	for name, s := range tests {
 		t.Run(name, func(t *testing.T) { s.Check(t, t) })
+		t.Run(name+" in long histories", func(t *testing.T) { s.CheckLong(t, t) })
 	}
 }
 

@@ -73,6 +73,7 @@ func addsUp(balance int, rows []int) error {
 
 type subject interface {
 	Check(t *testing.T, tb rapid.TB)
+	CheckLong(t *testing.T, tb rapid.TB)
 }
 
 func of[S, Row any](step func(S, deposit) (S, Row, error)) subject { return holding(nil, step) }

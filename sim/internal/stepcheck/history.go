@@ -5,10 +5,10 @@ import (
 	"context"
 	"testing"
 
-	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
 	"github.com/goferry/goferry/sim/internal/snapshot"
 )
 
@@ -19,6 +19,9 @@ type history[S, I, Row any] struct {
 	key     string
 	model   *model[S, I, Row]
 	reached *tally
+	kinds   *reach.Tally[I]
+
+	earlierAttempts []bool // By input: such an attempt has yet to land.
 
 	// committed is what the table must hold. It follows the table's own answers, also those that no process gets.
 	committed *node
@@ -27,22 +30,22 @@ type history[S, I, Row any] struct {
 }
 
 func (s Subject[S, I, Row]) play(t *testing.T, p plan[I], reached *tally) *history[S, I, Row] {
-	var zero S
+	m := s.newModel(t)
 	h := &history[S, I, Row]{
-		write: s.Write,
-		table: s.Table,
-		key:   s.Key(reached.histories),
-		model: &model[S, I, Row]{
-			t: t, step: s.Write.Fold.Step, invariant: s.Invariant, states: codec.JSON[S](), rows: codec.JSON[[]Row](),
-		},
+		write:     s.Write,
+		table:     s.Table,
+		key:       s.Key(reached.histories),
+		model:     m,
+		kinds:     s.Tally,
 		reached:   reached,
-		committed: &node{stored: snapshot.Of(zero)},
+		committed: m.root(),
 	}
 
 	if err := h.run(t.Context(), p); err != nil {
-		h.fail(returns, "%s", errorText(err))
+		h.fail(reach.Returns, "%s", reach.ErrorText(err))
 	}
 
+	s.Tally.Measure(h.committed.stored, len(h.committed.entries))
 	reached.histories++
 	reached.stored += len(h.committed.entries)
 	reached.longest = max(reached.longest, len(h.committed.entries))
@@ -59,6 +62,7 @@ func (h *history[S, I, Row]) run(ctx context.Context, p plan[I]) (panicked error
 
 	for _, s := range p {
 		h.model.inputs = append(h.model.inputs, input[I]{value: s.input, drawn: snapshot.Of(s.input)})
+		h.earlierAttempts = append(h.earlierAttempts, s.hasEarlierAttempt())
 	}
 	h.identifyInputs()
 	h.checkKeyIsNew(ctx)
@@ -86,10 +90,10 @@ func (h *history[S, I, Row]) identifyInputs() {
 		h.model.inputs[n].id = h.write.Fold.ID(in.value)
 	}
 
-	atOtherTimes(h.model.t, func() {
+	atOtherTimes(h.model.t, func(purpose) {
 		for n, in := range h.model.inputs {
 			if again := h.write.Fold.ID(in.value); again != in.id {
-				h.fail(steadyID, "%s had the ID %q, and at another time %q", nameOf(n), in.id, again)
+				h.fail(steadyID, "%s had the ID %q, and at another time %q", reach.NameOf(n), in.id, again)
 			}
 		}
 	})
@@ -130,12 +134,13 @@ func (h *history[S, I, Row]) checkRow(ctx context.Context, n int) {
 	switch {
 	case !accepted && failure.IsPermanent(err): // No row can have this ID.
 	case err != nil:
-		h.fail(serves, "Find failed for %s with %s", nameOf(n), errorText(err))
+		h.fail(serves, "Find failed for %s with %s", reach.NameOf(n), reach.ErrorText(err))
 	case found && !accepted:
-		h.fail(agrees, "the table has the row %s for %s, which was never committed", snapshot.Text(row), nameOf(n))
+		h.fail(agrees, "the table has the row %s for %s, which was never committed", snapshot.Of(row), reach.NameOf(n))
 	case accepted && !found:
-		h.fail(agrees, "the table has no row for %s, and the model has %v", nameOf(n), want)
+		h.fail(agrees, "the table has no row for %s, and the model has %v", reach.NameOf(n), want)
 	case accepted && !snapshot.Of(row).Equal(want):
-		h.fail(agrees, "the table has the row %s for %s, and the model has %v", snapshot.Text(row), nameOf(n), want)
+		h.fail(agrees, "the table has the row %s for %s, unlike the model: %s",
+			snapshot.Of(row), reach.NameOf(n), snapshot.Difference("row", want, snapshot.Of(row)))
 	}
 }

@@ -4,15 +4,14 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/sim/internal/kit"
-	"github.com/goferry/goferry/sim/internal/stack"
 )
 
 // The laws that the model checks.
 var (
-	returns = kit.Law{
-		Name: "nothing panics",
-		Fix: "Return an error for an input that cannot be applied. " +
-			"The state of a new key is the zero value, whose maps and pointers are nil, and maps.Clone keeps them nil.",
+	realError = kit.Law{
+		Name: "a rejection is not a nil value",
+		Fix: "An error that holds a nil pointer, slice or map is not nil, so it rejects the input. " +
+			"Return a literal nil to accept it, and let helpers return the type error.",
 	}
 	steadyID = kit.Law{
 		Name: "an input always has the same ID",
@@ -37,10 +36,6 @@ var (
 		Name: "what a step accepts can be stored",
 		Fix:  "Reject an input that leads to a value which JSON cannot store, such as a division of floats by zero or a text that is not UTF-8.",
 	}
-	holds = kit.Law{
-		Name: "the invariant holds",
-		Fix:  "The step probably has to reject the last of these inputs. The inputs of different callers can commit in any order.",
-	}
 )
 
 // The laws that a history checks.
@@ -49,6 +44,11 @@ var (
 		Name: "the store and the answers equal the model",
 		Fix: "If the test passes without Table, the table loses or alters something: look for a missing column, and test it with sim.ForOutbox. " +
 			"Otherwise the step modifies a shared default value, or relies on a part of the state that JSON does not preserve.",
+	}
+	oneOrder = kit.Law{
+		Name: "the answers of a batch fit one order",
+		Fix: "The batch has combined a state with rows that were written later. That is no mistake of the step. " +
+			"Unless you have replaced a function of the pipeline, report it as a bug of goferry.",
 	}
 	serves = kit.Law{
 		Name: "the table serves every request",
@@ -63,12 +63,4 @@ var (
 
 func broke(law kit.Law, format string, args ...any) *kit.Violation {
 	return &kit.Violation{Law: law, Text: fmt.Sprintf(format, args...)}
-}
-
-// errorText quotes err, with its place if it is a panic.
-func errorText(err error) string {
-	if place := stack.PlaceOfPanic(err); place != "" {
-		return fmt.Sprintf("%q at %s", err, place)
-	}
-	return fmt.Sprintf("%q", err)
 }

@@ -109,7 +109,7 @@ func TestMistakes(t *testing.T) {
 			}, outbox.Config{}),
 		}},
 
-		{"a field of the state is not stored", lost + "read back as {Kept:0 Lost:0}", of(func(s lossy, _ deposit) (lossy, int, error) {
+		{"a field of the state is not stored", lost + `read back, state.Lost was 1, and is now 0\. .*next.Lost was 2, and is now 1`, of(func(s lossy, _ deposit) (lossy, int, error) {
 			s.Lost++
 			return s, 0, nil
 		})},
@@ -137,6 +137,9 @@ func TestMistakes(t *testing.T) {
 			s.Held[d.Account]++
 			return s, 0, nil
 		})},
+		{"the name of a zone decides", lost + `\(NPT\), and is now \S+ \((a fixed offset|Local)\)`, of(func(at time.Time, _ deposit) (time.Time, string, error) {
+			return time.Unix(0, 0).In(time.FixedZone("NPT", 345*60)), at.Location().String(), nil
+		})},
 		{"divides a float by zero", "can be stored.*Inf", of(func(_ float64, d deposit) (float64, int, error) { return 1 / float64(d.Cents), 0, nil })},
 		{"cuts a character in two", "can be stored.*UTF-8", of(func(int, deposit) (int, string, error) { return 0, "é"[:1], nil })},
 
@@ -160,6 +163,10 @@ func TestMistakes(t *testing.T) {
 
 		{"a late fee has no row", `the invariant holds" broken: "-1 cents have no row"`, holding(addsUp, func(sum int, _ deposit) (int, int, error) {
 			return min(sum+1, 5), 1, nil
+		})},
+		{"a nil pointer as the error", `not a nil value.*a nil \*json.SyntaxError`, of(func(int, deposit) (int, int, error) {
+			var invalid *json.SyntaxError
+			return 0, 0, invalid
 		})},
 		{"accepts nothing", "nothing was tested.*insufficient funds", of(func(int, deposit) (int, int, error) { return 0, 0, errPoor })},
 		{"no row fits", "nothing was tested.*MaxBytes", booking(nil, outbox.Config{MaxBytes: 1})},

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
 	"github.com/goferry/goferry/sim/internal/snapshot"
 )
 
@@ -25,6 +26,21 @@ type model[S, I, Row any] struct {
 	rows      codec.Codec[[]Row, []byte]
 
 	moves []*move // All that were examined.
+
+	// kept is nil unless the model belongs to a [walk], whose nodes have no branches.
+	kept map[purpose]*ledger[S, Row]
+}
+
+func (s Subject[S, I, Row]) newModel(t *testing.T) *model[S, I, Row] {
+	return &model[S, I, Row]{t: t, step: s.Write.Fold.Step, invariant: s.Invariant, states: codec.JSON[S](), rows: codec.JSON[[]Row]()}
+}
+
+func (m *model[S, I, Row]) isWalk() bool { return m.kept != nil }
+
+// root returns the node of a new key.
+func (m *model[S, I, Row]) root() *node {
+	var zero S
+	return &node{stored: snapshot.Of(zero)}
 }
 
 type input[I any] struct {
@@ -65,7 +81,10 @@ type move struct {
 }
 
 func (v *move) String() string {
-	return fmt.Sprintf("given the state %v and %s, the step gave %v", v.given, nameOf(v.input), v.result)
+	if v.result.accepts() {
+		return fmt.Sprintf("given the state %v, the step accepted %s", v.given, reach.NameOf(v.input))
+	}
+	return fmt.Sprintf("given the state %v and %s, the step gave %v", v.given, reach.NameOf(v.input), v.result)
 }
 
 // move returns what the step does with input n, which is no duplicate, or the law that it breaks.
@@ -90,23 +109,30 @@ func (m *model[S, I, Row]) move(from *node, n int) (*move, *kit.Violation) {
 
 // callStep sets the result of v, and checks that the step has changed nothing else.
 func (m *model[S, I, Row]) callStep(v *move) *kit.Violation {
-	l := m.replay(v.from)
+	l := m.ledgerAt(v.from, forDeciding)
 	shared := *l
-	rows := snapshot.Of(l.rows)
+	if m.isWalk() {
+		shared.rows = nil // A walk compares its rows once, at its end.
+	}
+
+	rows := snapshot.Of(shared.rows)
 	v.given = snapshot.Of(l.state)
 	v.result = m.decide(l, v.input)
 
 	if v.result.panicked != nil {
-		return broke(returns, "%v", v)
+		return broke(reach.Returns, "%v", v)
+	}
+	if holdsNil(v.result.rejection) {
+		return broke(realError, "given the state %v and %s, the step's error is a nil %T", v.given, reach.NameOf(v.input), v.result.rejection)
 	}
 	if now := snapshot.Of(shared.state); !now.Equal(v.given) {
-		return broke(pure, "%v, and changed the given state to %v", v, now)
+		return broke(pure, "%v, and changed the given state: %s", v, snapshot.Difference("state", v.given, now))
 	}
 	if now := snapshot.Of(shared.rows); !now.Equal(rows) {
-		return broke(pure, "%v, and changed the earlier rows from %v to %v", v, rows, now)
+		return broke(pure, "%v, and changed the earlier rows: %s", v, snapshot.Difference("rows", rows, now))
 	}
 	if now := snapshot.Of(m.inputs[v.input].value); !now.Equal(m.inputs[v.input].drawn) {
-		return broke(pure, "%v, and changed that input to %v", v, now)
+		return broke(pure, "%v, and changed that input: %s", v, snapshot.Difference("input", m.inputs[v.input].drawn, now))
 	}
 	return nil
 }
@@ -115,22 +141,22 @@ func (m *model[S, I, Row]) callStep(v *move) *kit.Violation {
 const farFuture = (200*365+200)*24*time.Hour + 13*time.Hour + 31*time.Minute + 7*time.Second
 
 // atOtherTimes calls f in the past and in the future, so that a deadline near today is seen from both sides.
-func atOtherTimes(t *testing.T, f func()) {
+func atOtherTimes(t *testing.T, f func(purpose)) {
 	synctest.Test(t, func(*testing.T) {
-		f()
+		f(forThePast)
 		time.Sleep(farFuture)
-		f()
+		f(forTheFuture)
 	})
 }
 
 func (m *model[S, I, Row]) checkAtOtherTimes(v *move) (violation *kit.Violation) {
-	atOtherTimes(m.t, func() { violation = cmp.Or(violation, m.checkRepeats(v)) })
+	atOtherTimes(m.t, func(p purpose) { violation = cmp.Or(violation, m.checkRepeats(v, p)) })
 	return violation
 }
 
-func (m *model[S, I, Row]) checkRepeats(v *move) *kit.Violation {
-	if again := m.decide(m.replay(v.from), v.input); !again.equal(v.result) {
-		return broke(alone, "%v. When the same inputs were applied at another time, it gave %v", v, again)
+func (m *model[S, I, Row]) checkRepeats(v *move, p purpose) *kit.Violation {
+	if again := m.decide(m.ledgerAt(v.from, p), v.input); !again.equal(v.result) {
+		return broke(alone, "%v. When the same inputs were applied at another time, its result changed: %s", v, v.result.contrast(again))
 	}
 	return nil
 }
@@ -145,14 +171,14 @@ func (m *model[S, I, Row]) checkSharedDefault() *kit.Violation {
 	for n := range m.inputs {
 		_, _ = m.apply(&ledger[S, Row]{}, n) // Only its side effects matter.
 	}
-	return m.checkRepeats(m.moves[0])
+	return m.checkRepeats(m.moves[0], forDeciding)
 }
 
 // findRandomness repeats all moves often enough to see the order of a small map change. A step that only rarely
 // differs can pass checkAtOtherTimes and then break another law, whose advice would mislead.
 func (m *model[S, I, Row]) findRandomness() *kit.Violation {
 	for _, v := range slices.Repeat(m.moves, 200) {
-		if violation := m.checkRepeats(v); violation != nil {
+		if violation := m.checkRepeats(v, forDeciding); violation != nil {
 			return violation
 		}
 	}
@@ -166,12 +192,14 @@ func (m *model[S, I, Row]) checkOnStoredState(v *move) *kit.Violation {
 		return nil // The state of a new key is never stored.
 	}
 
-	state, err := readBack(m.states, m.replay(v.from).state)
+	state, err := readBack(m.states, m.ledgerAt(v.from, forStoring).state)
 	if err != nil {
-		return broke(storable, "the state %v: %s", v.given, errorText(err))
+		return broke(storable, "the state %v: %s", v.given, reach.ErrorText(err))
 	}
 	if again := m.decide(&ledger[S, Row]{state: state}, v.input); !again.equal(v.result) {
-		return broke(preserved, "%v. But the given state is read back as %v, and then the step gave %v", v, v.from.stored, again)
+		lost := cmp.Or(snapshot.Difference("state", v.given, v.from.stored), "an unexported field or the sharing of memory is lost")
+		return broke(preserved, "when the state is read back, %s. That changes the step's result for %s: %s",
+			lost, reach.NameOf(v.input), v.result.contrast(again))
 	}
 	return nil
 }
@@ -184,27 +212,37 @@ func (m *model[S, I, Row]) store(v *move) *kit.Violation {
 
 	added := entry{input: v.input, id: m.inputs[v.input].id, row: v.result.row}
 	v.to = &node{entries: append(slices.Clip(v.from.entries), added)}
-	l := m.replay(v.to)
+	l := m.ledgerAt(v.to, forStoring)
+	checked := len(l.storedRows)
 
 	state, stateErr := readBack(m.states, l.state)
-	rows, rowsErr := readBack(m.rows, l.rows)
+	rowsErr := m.readRowsBack(l)
 	if err := cmp.Or(stateErr, rowsErr); err != nil {
-		return broke(storable, "%v, and storing them failed with %s", v, errorText(err))
+		return broke(storable, "%s led to %v, and storing them failed with %s", reach.NameOf(v.input), v.result, reach.ErrorText(err))
 	}
-	if before, after := snapshot.Of(l.rows), snapshot.Of(rows); !after.Equal(before) {
-		return broke(preserved, "the rows %v are read back as %v", before, after)
+	for i := checked; i < len(l.rows); i++ {
+		if before, after := snapshot.Of(l.rows[i]), snapshot.Of(l.storedRows[i]); !after.Equal(before) {
+			return broke(preserved, "when the rows are read back, %s", snapshot.Difference(fmt.Sprintf("rows[%d]", i), before, after))
+		}
 	}
 	v.to.stored = snapshot.Of(state)
 
-	err := m.checkInvariant(state, rows)
+	err := m.checkInvariant(state, slices.Clone(l.storedRows))
+	if err != nil && checked > 0 {
+		// The invariant may have changed the rows that it got before. New copies for each call would make a walk slow.
+		l.storedRows = nil
+		return m.store(v)
+	}
+
 	switch {
 	case err == nil:
 		return nil
 	case !v.to.stored.Equal(v.result.state) && m.checkInvariant(l.state, l.rows) == nil:
-		return broke(preserved, "the state %v is read back as %v, which breaks the invariant: %s", v.result.state, v.to.stored, errorText(err))
+		return broke(preserved, "when the state is read back, %s. That breaks the invariant: %s",
+			snapshot.Difference("state", v.result.state, v.to.stored), reach.ErrorText(err))
 	}
-	return broke(holds, "%s. After %v the state is %v, and the rows are %s",
-		errorText(err), namesOf(v.to.entries), v.to.stored, snapshot.Text(l.rows))
+	return broke(reach.Holds, "%s. After %s the state is %v, and the rows are %v",
+		reach.ErrorText(err), snapshot.Sprintf("%v", namesOf(v.to.entries)), v.to.stored, snapshot.Of(l.rows))
 }
 
 func (m *model[S, I, Row]) checkInvariant(state S, rows []Row) (err error) {

@@ -1,8 +1,6 @@
 package stepcheck
 
 import (
-	"fmt"
-
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/sim/internal/kit"
@@ -29,6 +27,10 @@ type submission[I any] struct {
 
 	choices []int // for the scheduler
 }
+
+// hasEarlierAttempt reports whether a write of the input is already on its way: see [overtakenTable]. It has no draw
+// of its own, so that the fail files of users keep their inputs.
+func (s submission[I]) hasEarlierAttempt() bool { return s.resender.joins }
 
 type sender struct {
 	writer int
@@ -62,9 +64,6 @@ func plansOf[I any](inputs *rapid.Generator[I]) *rapid.Generator[plan[I]] {
 	first, second := rapid.SliceOfN(submissions, 0, maxInputs/2), rapid.SliceOfN(submissions, 1, maxInputs/2)
 	return rapid.Custom(func(t *rapid.T) plan[I] { return append(first.Draw(t, "first"), second.Draw(t, "second")...) })
 }
-
-// GoString is what rapid logs.
-func (p plan[I]) GoString() string { return fmt.Sprintf("of length %d", len(p)) }
 
 func (p plan[I]) cast() kit.Cast {
 	calls := make([][][]int, writers)

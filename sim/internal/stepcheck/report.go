@@ -6,14 +6,16 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry/sim/internal/picture"
+	"github.com/goferry/goferry/sim/internal/reach"
+	"github.com/goferry/goferry/sim/internal/snapshot"
 )
 
-// nameOf returns the name of an input in a report. Its ID would not do, because inputs may share one.
-func nameOf(input int) string { return fmt.Sprint("i", input+1) }
+// A report shows the last steps of a history, and so many bytes of each cell.
+const maxSteps, maxCell = 20, 80
 
 func namesOf(entries []entry) (names []any) {
 	for _, e := range entries {
-		names = append(names, nameOf(e.input))
+		names = append(names, reach.NameOf(e.input))
 	}
 	return names
 }
@@ -28,7 +30,7 @@ func (h *history[S, I, Row]) report() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "sim: %v\n", violation)
 	for n, in := range h.model.inputs {
-		fmt.Fprintf(&text, "%s is %v\n", nameOf(n), in.drawn)
+		fmt.Fprintf(&text, "%s is %v\n", reach.NameOf(n), in.drawn)
 	}
 
 	var lines [][]string
@@ -40,12 +42,13 @@ func (h *history[S, I, Row]) report() string {
 		if step.Event != "" {
 			does += " - " + step.Event
 		}
-		lines = append(lines, []string{step.Who, does, step.Answer, step.Returned})
+		lines = append(lines, []string{step.Who, does, snapshot.Shorten(step.Answer, maxCell), snapshot.Shorten(step.Returned, maxCell)})
 	}
 	if len(lines) > 0 {
-		text.WriteString(picture.Text([]string{"who", "does", "state", ""}, lines))
+		header, rest, _ := strings.Cut(picture.Text([]string{"who", "does", "state", ""}, lines), "\n")
+		fmt.Fprintf(&text, "%s\n%sThe key is %q. ", header, reach.Last(maxSteps, rest), h.key)
 	}
 
-	fmt.Fprintf(&text, "The key is %q. To replay this, pass the -rapid.failfile or -rapid.seed above.", h.key)
+	text.WriteString(reach.ReplayAdvice)
 	return text.String()
 }

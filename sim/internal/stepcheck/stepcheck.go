@@ -4,6 +4,8 @@
 // record that passes through the pipeline is paired with a [node] of the [model], which applies the same inputs
 // without a store. The model examines each call of the step before the pipeline makes it, so that a mistake is
 // reported by its cause, even if this history would have hidden its effect.
+//
+// A [walk] uses the model alone, for long histories and to draw inputs from the state.
 package stepcheck
 
 import (
@@ -11,10 +13,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
 	"github.com/goferry/goferry/sim/internal/snapshot"
 )
 
@@ -25,6 +30,18 @@ type Subject[S, I, Row any] struct {
 	Invariant func(S, []Row) error
 	Table     outbox.Table[Row]
 	Key       func(n int) string
+	InputFor  func(S, []Row) *rapid.Generator[I]
+	Length    int
+	Tally     *reach.Tally[I]
+}
+
+// CheckLong runs long histories, and reports to tb.
+func (s Subject[S, I, Row]) CheckLong(t *testing.T, tb rapid.TB) {
+	tb.Helper()
+	s = s.withDefaults()
+
+	start := func() reach.Walk[I] { return s.newWalk(t) }
+	reach.Long[I]{Length: s.Length, Timeout: 5 * time.Second, Start: start, Tally: s.Tally}.Check(tb)
 }
 
 // Check runs random histories, and reports to tb. That is t, except in the tests of this package.
@@ -42,16 +59,18 @@ func (s Subject[S, I, Row]) Check(t *testing.T, tb rapid.TB) {
 	// An impure step need not fail twice. rapid would call that flaky and stop shrinking, so from the first
 	// failure on, each plan is played only once. One that has passed is nil.
 	failures := map[string]*history[S, I, Row]{}
-	plans := plansOf(s.Inputs)
+	drafts := s.drafts(t)
 	var reached tally
 
 	rapid.Check(tb, func(rt *rapid.T) {
-		drawn := plans.Draw(rt, "history")
-		name := snapshot.Text(drawn)
+		drawn := drafts.Draw(rt, "history")
+		name := snapshot.Text(drawn.plan)
 
 		if _, played := failures[name]; !played || shortest == nil {
 			failures[name] = nil
-			if h := s.play(t, drawn, &reached); h.broken != nil {
+			if drawn.broken != nil {
+				failures[name] = &history[S, I, Row]{model: drawn.model, broken: drawn.broken}
+			} else if h := s.play(t, drawn.plan, &reached); h.broken != nil {
 				failures[name] = h
 			}
 		}
@@ -71,7 +90,32 @@ func (s Subject[S, I, Row]) Check(t *testing.T, tb rapid.TB) {
 	}
 }
 
+// draft is a plan. If its inputs were drawn from the state, it also has the outcome of the walk that made those states.
+type draft[S, I, Row any] struct {
+	plan   plan[I]
+	model  *model[S, I, Row]
+	broken *kit.Violation
+}
+
+// GoString is what rapid logs.
+func (d draft[S, I, Row]) GoString() string { return fmt.Sprintf("of length %d", len(d.plan)) }
+
+func (s Subject[S, I, Row]) drafts(t *testing.T) *rapid.Generator[draft[S, I, Row]] {
+	if s.InputFor == nil {
+		return rapid.Map(plansOf(s.Inputs), func(p plan[I]) draft[S, I, Row] { return draft[S, I, Row]{plan: p} })
+	}
+
+	return rapid.Custom(func(rt *rapid.T) draft[S, I, Row] {
+		w := s.newWalk(t)
+		p := plansOf(reach.Following[I](w)).Draw(rt, "plan")
+		return draft[S, I, Row]{plan: p, model: w.model, broken: w.End()}
+	})
+}
+
 func (s Subject[S, I, Row]) withDefaults() Subject[S, I, Row] {
+	if s.Tally == nil {
+		s.Tally = &reach.Tally[I]{}
+	}
 	if s.Table == nil {
 		s.Table = outbox.InMemory[Row]()
 	}

@@ -1,0 +1,36 @@
+package snapshot
+
+import (
+	"fmt"
+	"strings"
+)
+
+// maxValue is how many bytes a report shows of one value.
+const maxValue = 120
+
+const ellipsis = "..."
+
+// Shorten cuts the middle out of a text that has more than limit bytes.
+func Shorten(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+
+	half := (limit - len(ellipsis)) / 2
+	return strings.ToValidUTF8(text[:half]+ellipsis+text[len(text)-half:], "")
+}
+
+// Sprintf is fmt.Sprintf that shortens the text of each argument.
+func Sprintf(format string, args ...any) string {
+	short := make([]any, len(args))
+	for i, arg := range args {
+		short[i] = shortened{arg}
+	}
+	return fmt.Sprintf(format, short...)
+}
+
+type shortened struct{ value any }
+
+func (s shortened) Format(f fmt.State, verb rune) {
+	fmt.Fprint(f, Shorten(fmt.Sprintf(fmt.FormatString(f, verb), s.value), 2*maxValue))
+}
