@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -13,17 +14,32 @@ func TestBook(t *testing.T) {
 	t.Parallel()
 	steps := sim.ForStep(Entry.id, book)
 	steps.Input = rapid.Custom(func(t *rapid.T) Entry {
-		return Entry{ID: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "id"), Cents: rapid.Int64Range(-5, 5).Draw(t, "cents")}
+		return Entry{ID: rapid.String().Draw(t, "id"), Cents: rapid.Int64Range(-5, 5).Draw(t, "cents")}
 	})
-	steps.Log = func(a Account) []string {
-		var ids []string
-		for id := range rows(a) {
-			ids = append(ids, id)
-		}
-		return ids
-	}
+	steps.Log = func(a Account) []string { return idsOf(a.Outbox) }
 	steps.SameOutput = func(first, again Answer) bool { return first.Receipt == again.Receipt && again.Duplicate }
 	steps.Codec = codec.JSON[Account]()
 	steps.Rows = sim.RowsOf(rows)
+	steps.Invariant = addsUp
+	steps.Length = 50 // Raise it above any cap that you add to the step.
 	steps.Test(t)
+}
+
+func idsOf(rows []Row) (ids []string) {
+	for _, row := range rows {
+		ids = append(ids, row.ID)
+	}
+	return ids
+}
+
+func addsUp(a Account, answers []Answer) error {
+	want := Statement{Entries: len(answers)}
+	for _, answer := range answers {
+		want.Cents += answer.Cents
+	}
+
+	if a.Statement != want {
+		return fmt.Errorf("the statement is %+v, and the receipts add up to %+v", a.Statement, want)
+	}
+	return nil
 }
