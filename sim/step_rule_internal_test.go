@@ -91,17 +91,17 @@ func TestStepLaws(t *testing.T) {
 		{"sound", func(*pageKit) {}, ""},
 		{"a step with a clock", func(k *pageKit) {
 			k.step = after(func(_ page, _ *page, place *int, _ *bool) { *place = is2000() })
-		}, "a step depends on its record and input alone: a step with {ID:a N:1 marks:[]} returned ({lines:[{ID:a N:1 marks:[]}]}, 0, true), and when the same inputs were folded again ({lines:[{ID:a N:1 marks:[]}]}, 1, true)"},
+		}, "a step depends on its record and input alone: a step with {ID:\"a\" N:1 marks:[]} returned ({lines:[{ID:\"a\" N:1 marks:[]}]}, 0, true), and when the same inputs were folded again ({lines:[{ID:\"a\" N:1 marks:[]}]}, 1, true)"},
 		{"a change that is denied", func(k *pageKit) {
 			k.step = after(func(before page, _ *page, _ *int, changed *bool) { *changed = len(before.lines) == 0 })
-		}, "a step that says unchanged has changed nothing: a step with {ID:b N:2 marks:[]} was given {lines:[{ID:a N:1 marks:[]}]} and returned ({lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]}]}, 1, false)"},
+		}, "a step that says unchanged has changed nothing: a step with {ID:\"b\" N:2 marks:[]} was given {lines:[{ID:\"a\" N:1 marks:[]}]} and returned ({lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]}]}, 1, false)"},
 		{"a step that changes its record", func(k *pageKit) {
 			k.step = after(func(before page, _ *page, _ *int, _ *bool) {
 				if len(before.lines) > 0 {
 					before.lines[0].N = 9
 				}
 			})
-		}, "a step changes no record in place: a step with {ID:b N:2 marks:[]} changed the record that it was given from {lines:[{ID:a N:1 marks:[]}]} to {lines:[{ID:a N:9 marks:[]}]}"},
+		}, "a step changes no record in place: a step with {ID:\"b\" N:2 marks:[]} changed the record that it was given from {lines:[{ID:\"a\" N:1 marks:[]}]} to {lines:[{ID:\"a\" N:9 marks:[]}]}"},
 		{"an append in place", func(k *pageKit) {
 			k.step = func(p page, l line) (page, int, bool) {
 				if at := slices.Index(p.ids(), l.ID); at >= 0 {
@@ -109,7 +109,7 @@ func TestStepLaws(t *testing.T) {
 				}
 				return page{append(p.lines, l)}, len(p.lines), true
 			}
-		}, "a step changes no record in place: a step with {ID:b N:2 marks:[]} from {lines:[{ID:a N:1 marks:[]}]} made {lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]}]}, and another one from there, with {ID:c N:4 marks:[]}, made that {lines:[{ID:a N:1 marks:[]} {ID:c N:4 marks:[]}]}"},
+		}, "a step changes no record in place: a step with {ID:\"b\" N:2 marks:[]} from {lines:[{ID:\"a\" N:1 marks:[]}]} made {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]}]}, and another one from there, with {ID:\"c\" N:4 marks:[]}, made that {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"c\" N:4 marks:[]}]}"},
 		{"an append in place, deep inside", func(k *pageKit) {
 			k.step = func(p page, l line) (page, int, bool) {
 				next, place, changed := write(p, l)
@@ -120,7 +120,7 @@ func TestStepLaws(t *testing.T) {
 				}
 				return next, place, changed
 			}
-		}, "a step changes no record in place: a step with {ID:b N:2 marks:[]} from {lines:[{ID:a N:1 marks:[0]}]} made {lines:[{ID:a N:1 marks:[0 2]} {ID:b N:2 marks:[]}]}, and another one from there, with {ID:c N:4 marks:[]}, made that {lines:[{ID:a N:1 marks:[0 4]} {ID:b N:2 marks:[]}]}"},
+		}, "a step changes no record in place: a step with {ID:\"b\" N:2 marks:[]} from {lines:[{ID:\"a\" N:1 marks:[0]}]} made {lines:[{ID:\"a\" N:1 marks:[0 2]} {ID:\"b\" N:2 marks:[]}]}, and another one from there, with {ID:\"c\" N:4 marks:[]}, made that {lines:[{ID:\"a\" N:1 marks:[0 4]} {ID:\"b\" N:2 marks:[]}]}"},
 		{"a replay that is applied", func(k *pageKit) {
 			k.step = func(p page, l line) (page, int, bool) {
 				if slices.ContainsFunc(p.lines, func(o line) bool { return o.ID == l.ID && o.N == l.N }) {
@@ -128,34 +128,34 @@ func TestStepLaws(t *testing.T) {
 				}
 				return page{append(slices.Clip(p.lines), l)}, len(p.lines), true
 			}
-		}, "a step finds what the record already holds: the record {lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]}]} holds the identity of {ID:b N:3 marks:[]}, and a step with it made {lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]} {ID:b N:3 marks:[]}]}"},
+		}, "a step finds what the record already holds: the record {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]}]} holds the identity of {ID:\"b\" N:3 marks:[]}, and a step with it made {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]} {ID:\"b\" N:3 marks:[]}]}"},
 		{"a step that does not keep its input", func(k *pageKit) {
 			k.step = after(func(before page, next *page, _ *int, _ *bool) { next.lines = before.lines })
-		}, "an applied entry stays in the record: after a step with {ID:a N:1 marks:[]} the record holds [], but not a"},
-		{"a step that forgets", func(k *pageKit) { k.step = forgetting }, "an applied entry stays in the record: after a step with {ID:b N:2 marks:[]} the record holds [b], but not a"},
+		}, "an applied entry stays in the record: after a step with {ID:\"a\" N:1 marks:[]} the record holds [], but not \"a\""},
+		{"a step that forgets", func(k *pageKit) { k.step = forgetting }, "an applied entry stays in the record: after a step with {ID:\"b\" N:2 marks:[]} the record holds [\"b\"], but not \"a\""},
 		{"a step that forgets more than it may", func(k *pageKit) {
 			k.step, k.Forgets = forgetting, func(_ page, id string) bool { return id == "a" }
-		}, "an applied entry stays in the record: after a step with {ID:c N:4 marks:[]} the record holds [c], but not b"},
+		}, "an applied entry stays in the record: after a step with {ID:\"c\" N:4 marks:[]} the record holds [\"c\"], but not \"b\""},
 		{"a step that may forget", func(k *pageKit) { k.step, k.Forgets = forgetting, func(page, string) bool { return true } }, ""},
-		{"another output for a replay", func(k *pageKit) { k.step = replays }, "a replay has the output of its entry: the output for {ID:a N:1 marks:[]} was 0, and that for its replay -1"},
+		{"another output for a replay", func(k *pageKit) { k.step = replays }, "a replay has the output of its entry: the output for {ID:\"a\" N:1 marks:[]} was 0, and that for its replay -1"},
 		{"another output for a replay, which means the same", func(k *pageKit) {
 			k.step, k.SameOutput = replays, func(_, again int) bool { return again == -1 }
 		}, ""},
-		{"a body that cannot be encoded", func(k *pageKit) { k.Codec.Encode = func(page) ([]byte, error) { return nil, no } }, "a body is read back as it was stored: {lines:[{ID:a N:1 marks:[]}]} cannot be stored: no"},
-		{"a body that cannot be decoded", func(k *pageKit) { k.Codec.Decode = func([]byte) (page, error) { return page{}, no } }, "a body is read back as it was stored: {lines:[{ID:a N:1 marks:[]}]} was stored as \"a\", which cannot be read: no"},
+		{"a body that cannot be encoded", func(k *pageKit) { k.Codec.Encode = func(page) ([]byte, error) { return nil, no } }, "a body is read back as it was stored: {lines:[{ID:\"a\" N:1 marks:[]}]} cannot be stored: no"},
+		{"a body that cannot be decoded", func(k *pageKit) { k.Codec.Decode = func([]byte) (page, error) { return page{}, no } }, "a body is read back as it was stored: {lines:[{ID:\"a\" N:1 marks:[]}]} was stored as \"a\", which cannot be read: no"},
 		{"a body that is stored in part", func(k *pageKit) {
 			k.Codec.Decode = func(text []byte) (page, error) { return page{[]line{{ID: string(text[:1])}}}, nil }
 		}, "a body is read back as it was stored: sim.page{lines:[]sim.line{sim.line{ID:\"a\", N:1, marks:[]int(nil)}}} was stored as \"a\", and read back as sim.page{lines:[]sim.line{sim.line{ID:\"a\", N:0, marks:[]int(nil)}}}"},
-		{"a view with a clock", func(k *pageKit) { k.View = func(page) any { return is2000() } }, "a view depends on its record alone: the view of {lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]} {ID:c N:4 marks:[]}]} was 0, and made again 1"},
-		{"a view that changes its record", func(k *pageKit) { k.View = func(p page) any { p.lines[0].N = 7; return 0 } }, "a view depends on its record alone: making the view changed the record from {lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]} {ID:c N:4 marks:[]}]} to {lines:[{ID:a N:7 marks:[]} {ID:b N:2 marks:[]} {ID:c N:4 marks:[]}]}"},
-		{"rows with a clock", func(k *pageKit) { k.Rows = rowsAs(func(_ page, l line) (string, int) { return l.ID, is2000() }) }, "rows depend on their record alone: the view of {lines:[{ID:a N:1 marks:[]} {ID:b N:2 marks:[]} {ID:c N:4 marks:[]}]} was map[a:0 b:0 c:0], and made again map[a:1 b:1 c:1]"},
+		{"a view with a clock", func(k *pageKit) { k.View = func(page) any { return is2000() } }, "a view depends on its record alone: the view of {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]} {ID:\"c\" N:4 marks:[]}]} was 0, and made again 1"},
+		{"a view that changes its record", func(k *pageKit) { k.View = func(p page) any { p.lines[0].N = 7; return 0 } }, "a view depends on its record alone: making the view changed the record from {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]} {ID:\"c\" N:4 marks:[]}]} to {lines:[{ID:\"a\" N:7 marks:[]} {ID:\"b\" N:2 marks:[]} {ID:\"c\" N:4 marks:[]}]}"},
+		{"rows with a clock", func(k *pageKit) { k.Rows = rowsAs(func(_ page, l line) (string, int) { return l.ID, is2000() }) }, "rows depend on their record alone: the view of {lines:[{ID:\"a\" N:1 marks:[]} {ID:\"b\" N:2 marks:[]} {ID:\"c\" N:4 marks:[]}]} was map[\"a\":0 \"b\":0 \"c\":0], and made again map[\"a\":1 \"b\":1 \"c\":1]"},
 		{"two rows of an entry", func(k *pageKit) { k.Rows = rowsAs(func(_ page, l line) (string, int) { return "a", l.N }) }, "a row belongs to one entry: the rows 1 and 2 both have the identity \"a\""},
 		{"a row of no entry", func(k *pageKit) { k.Rows = rowsAs(func(_ page, l line) (string, int) { return l.ID + "!", l.N }) }, "a row belongs to one entry: the row 1 has the identity \"a!\", which no input had"},
-		{"a row that changes", func(k *pageKit) { k.Rows = rowsAs(func(p page, l line) (string, int) { return l.ID, len(p.lines) }) }, "the row of an entry never changes: the row of \"a\" was 1, and after a step with {ID:b N:2 marks:[]} 2"},
+		{"a row that changes", func(k *pageKit) { k.Rows = rowsAs(func(p page, l line) (string, int) { return l.ID, len(p.lines) }) }, "the row of an entry never changes: the row of \"a\" was 1, and after a step with {ID:\"b\" N:2 marks:[]} 2"},
 		{"a row that vanishes", func(k *pageKit) {
 			all := k.Rows
 			k.Rows = func(p page) iter.Seq2[string, any] { return all(page{p.lines[max(0, len(p.lines)-2):]}) }
-		}, "the row of an entry never changes: the row of \"a\" was 1, and after a step with {ID:c N:4 marks:[]} <nil>"},
+		}, "the row of an entry never changes: the row of \"a\" was 1, and after a step with {ID:\"c\" N:4 marks:[]} nil"},
 	}
 	for _, test := range tests {
 		k := ForStep(line.ident, write)

@@ -14,7 +14,7 @@ func (s *session) diagnose(v *Violation) *Violation {
 	}
 
 	lostEntries := slices.Contains([]Law{Grows, Follows, AddUp, Durable, Whole}, v.Law)
-	if v.Law == Grows && s.store.Rows != nil && s.store.ReadWithoutIDs != nil {
+	if v.Law == Grows && s.held != nil && s.store.Rows != nil && s.store.ReadWithoutIDs != nil {
 		if gone := without(s.state.View, s.state.Log); len(gone) > 0 {
 			return broke(Dropped, "%s. The view has %q, and the step does not take all of those for duplicates", v.Text, gone)
 		}

@@ -69,17 +69,22 @@ func (l Long[I]) Check(tb rapid.TB) {
 
 	var lastSeed uint64
 	checks := 0
-	seeds := rapid.Custom(drawSeed)
+	seeds, tickets := bits(24), bits(12)
 
 	rapid.Check(tb, func(rt *rapid.T) {
 		seed := seeds.Draw(rt, "long history")
 
-		// The first check has a history, because that is the one with which rapid replays a failure.
-		if last.broken == nil && checks%checksPerHistory == 0 {
+		// A replay must not be skipped. That of a seed is the first check, and in a fail file the ticket has shrunk to 0.
+		due := tickets.Draw(rt, "ticket") == 0
+		if !due {
+			due = checks%checksPerHistory == 0
+			checks++
+		}
+
+		if due && last.broken == nil {
 			last, lastSeed = l.explore(seed), seed
 			tb.Logf("sim: a long history accepted %d of %d inputs. %s", last.accepted, len(last.steps), last.cutShort)
 		}
-		checks++
 
 		if last.broken != nil && seed == lastSeed {
 			rt.FailNow()
@@ -87,14 +92,16 @@ func (l Long[I]) Check(tb rapid.TB) {
 	})
 }
 
-// drawSeed draws single bits, because rapid prefers a few small numbers.
-func drawSeed(t *rapid.T) (seed uint64) {
-	for bit := range 24 {
-		if rapid.Bool().Draw(t, "bit") {
-			seed |= 1 << bit
+// bits draws numbers bit by bit, because rapid prefers a few small ones.
+func bits(width int) *rapid.Generator[uint64] {
+	return rapid.Custom(func(t *rapid.T) (n uint64) {
+		for bit := range width {
+			if rapid.Bool().Draw(t, "bit") {
+				n |= 1 << bit
+			}
 		}
-	}
-	return seed
+		return n
+	})
 }
 
 // explore makes a new history.

@@ -20,7 +20,8 @@ func Shorten(text string, limit int) string {
 	return strings.ToValidUTF8(text[:half]+ellipsis+text[len(text)-half:], "")
 }
 
-// Sprintf is fmt.Sprintf that shortens the text of each argument.
+// Sprintf is fmt.Sprintf that shortens the text of each argument. For %+v it prints a snapshot, which has no
+// addresses and no control characters.
 func Sprintf(format string, args ...any) string {
 	short := make([]any, len(args))
 	for i, arg := range args {
@@ -32,5 +33,9 @@ func Sprintf(format string, args ...any) string {
 type shortened struct{ value any }
 
 func (s shortened) Format(f fmt.State, verb rune) {
+	if verb == 'v' && f.Flag('+') {
+		fmt.Fprint(f, OfHeld(s.value))
+		return
+	}
 	fmt.Fprint(f, Shorten(fmt.Sprintf(fmt.FormatString(f, verb), s.value), 2*maxValue))
 }

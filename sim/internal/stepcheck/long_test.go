@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,10 +20,10 @@ type long struct{ subject }
 func (l long) Check(t *testing.T, tb rapid.TB) { l.CheckLong(t, tb) }
 
 // after50 returns a step that counts its first 50 inputs, and leaves the others to late.
-func after50[Row any](late func(lossy) (lossy, Row, error)) subject {
-	return of(func(s lossy, _ deposit) (next lossy, row Row, rejection error) {
+func after50(late func(lossy) (lossy, int, error)) subject {
+	return of(func(s lossy, _ deposit) (lossy, int, error) {
 		if s.Kept < 50 {
-			return lossy{Kept: s.Kept + 1}, row, nil
+			return lossy{Kept: s.Kept + 1}, 0, nil
 		}
 		return late(s)
 	})
@@ -34,7 +33,7 @@ func TestMistakesInOldStates(t *testing.T) {
 	t.Parallel()
 	tests := map[string]subject{
 		`input alone.*row was 2\d+, and is now 2000`: after50(func(s lossy) (lossy, int, error) { return s, time.Now().UTC().Year(), nil }),
-		`rows\[50\].Lost was 1`:                      after50(func(s lossy) (lossy, lossy, error) { return s, lossy{Lost: 1}, nil }),
+		`rows\[50\].Lost was 1`:                      of(func(n int, _ deposit) (int, lossy, error) { return n + 1, lossy{Lost: n / 50}, nil }),
 		`state.Lost was 1`: after50(func(s lossy) (lossy, int, error) {
 			s.Lost++
 			return s, 0, nil
@@ -68,10 +67,10 @@ func TestLongHistoriesSayWhyTheyEnd(t *testing.T) {
 		{"few IDs", "accepted 3 of.*draw from more IDs", drawing(rapid.IntRange(1, 3))},
 		{"a picky filter", "accepted 300 of", drawing(rapid.Int().Filter(func(n int) bool { return n%10 == 7 }))},
 		{"a generator that gives up", "the generator failed", drawing(rapid.Int().Filter(func(int) bool { return false }))},
-		{"a counter that wraps", "accepted 300 of", of(func(n uint8, _ deposit) (uint8, int, error) { return n + 1, 0, nil })},
+		{"a counter that wraps", "accepted 300 of", of(func(n int, _ deposit) (int, int, error) { return 3*n + 1, 0, nil })},
 		{"a final state", "accepted 50 of.*InputFor", after50(func(s lossy) (lossy, int, error) { return s, 0, errors.New("closed") })},
-		{"a state that grows fast", `accepted \d\d? of.*set Length`, of(func(s []string, _ deposit) ([]string, int, error) {
-			return append(slices.Clip(s), strings.Repeat("x", 10_000)), 0, nil
+		{"a state that grows fast", `accepted \d\d? of.*set Length`, of(func(s accounts, d deposit) (accounts, int, error) {
+			return with(s, deposit{Account: d.ID + strings.Repeat("x", 10_000)}), 0, nil
 		})},
 	}
 	for _, test := range tests {

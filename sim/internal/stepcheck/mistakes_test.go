@@ -137,8 +137,8 @@ func TestMistakes(t *testing.T) {
 			s.Held[d.Account]++
 			return s, 0, nil
 		})},
-		{"the name of a zone decides", lost + `\(NPT\), and is now \S+ \((a fixed offset|Local)\)`, of(func(at time.Time, _ deposit) (time.Time, string, error) {
-			return time.Unix(0, 0).In(time.FixedZone("NPT", 345*60)), at.Location().String(), nil
+		{"the name of a zone decides", lost + `\(NPT\), and is now \S+ \((a fixed offset|Local)\)`, of(func(at time.Time, _ deposit) (time.Time, time.Time, error) {
+			return time.Unix(0, 0).In(time.FixedZone("NPT", 345*60)), time.Unix(int64(len(at.Location().String())), 0), nil
 		})},
 		{"divides a float by zero", "can be stored.*Inf", of(func(_ float64, d deposit) (float64, int, error) { return 1 / float64(d.Cents), 0, nil })},
 		{"cuts a character in two", "can be stored.*UTF-8", of(func(int, deposit) (int, string, error) { return 0, "é"[:1], nil })},

@@ -11,17 +11,17 @@ import (
 )
 
 // turnstile takes a deposit and a withdrawal in turn, so each accepted input changes the verdict on the next.
-func turnstile() stepcheck.Subject[bool, deposit, int] {
-	step := func(paid bool, d deposit) (bool, int, error) {
-		if paid == (d.Cents > 0) {
+func turnstile() stepcheck.Subject[int, deposit, int] {
+	step := func(paid int, d deposit) (int, int, error) {
+		if paid+d.Cents != 1-paid {
 			return paid, 0, errPoor
 		}
-		return !paid, d.Cents, nil
+		return 1 - paid, d.Cents, nil
 	}
 	inputs := rapid.Custom(func(t *rapid.T) deposit {
 		return deposit{ID: rapid.StringN(4, 4, -1).Draw(t, "id"), Cents: rapid.SampledFrom([]int{1, -1}).Draw(t, "cents")}
 	})
-	return stepcheck.Subject[bool, deposit, int]{Write: outbox.New(deposit.id, step, outbox.Config{}), Inputs: inputs}
+	return stepcheck.Subject[int, deposit, int]{Write: outbox.New(deposit.id, step, outbox.Config{}), Inputs: inputs}
 }
 
 func TestAnswersOfAnOvertakenBatchFitOneOrder(t *testing.T) {
@@ -35,7 +35,7 @@ func TestABatchThatMixesTwoMomentsIsReported(t *testing.T) {
 
 	// Without the call's context, the read cannot say that it must be repeated.
 	readFor := s.Write.Fold.ReadFor
-	s.Write.Fold.ReadFor = func(table outbox.Table[int], _ context.Context, key string, ids []string) (outbox.Record[bool, int], error) {
+	s.Write.Fold.ReadFor = func(table outbox.Table[int], _ context.Context, key string, ids []string) (outbox.Record[int, int], error) {
 		return readFor(table, t.Context(), key, ids)
 	}
 	mustFail(t, s, "fit one order.*insufficient funds.*overtaken by")
