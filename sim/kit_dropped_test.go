@@ -24,6 +24,7 @@ type shortRoster struct {
 type dropping struct {
 	inCommit bool // The next commit drops them instead.
 	locks    bool // The store consults its context under a lock.
+	embedded bool // The store ignores its context.
 
 	rowsFirst, ignoresFound, dropsWaiting, clearsUnfenced, putsExtra bool
 }
@@ -85,6 +86,12 @@ func (d dropping) clear(b *bucket, ctx context.Context, key string, r shortRoste
 
 func (d dropping) open(*testing.T) *bucket {
 	b := newBucket()
+	if d.embedded {
+		b.send = func(_ context.Context, apply func()) error {
+			apply()
+			return nil
+		}
+	}
 	if d.locks {
 		var mu sync.Mutex
 		b.send = func(ctx context.Context, apply func()) error {
@@ -139,6 +146,7 @@ func TestRecordsThatDropRowsWronglyFail(t *testing.T) {
 		{"the rows are read first", order, dropping{rowsFirst: true}.kit().Test},
 		{"the rows are read first in real time", order, dropping{rowsFirst: true}.testInRealTime},
 		{"the rows are read first and dropped late", order, dropping{rowsFirst: true, inCommit: true}.kit().Test},
+		{"the rows are read first without a context", order, dropping{rowsFirst: true, embedded: true}.kit().Test},
 		{"the step ignores the rows", "is still a duplicate", dropping{ignoresFound: true}.kit().Test},
 		{"waiting rows are dropped", "the step keeps only 1 IDs", dropping{dropsWaiting: true}.kit().Test},
 		{"clear has no fence", "a stale projection is refused", dropping{clearsUnfenced: true}.kit().Test},

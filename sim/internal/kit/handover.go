@@ -4,9 +4,16 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sourcegraph/conc"
+)
+
+const (
+	raceRounds = 16
+	// maxRaceReads ends a race in virtual time, which stands still while readers run.
+	maxRaceReads = 20_000
 )
 
 // handovers resubmits inputs while their entries move from the record to the view. A ReadFor that reads the rows
@@ -28,12 +35,12 @@ func (c crowd) handovers() *Violation {
 		}
 	}
 
-	return c.often(4, func(c crowd) (v *Violation) {
-		for round := 0; round < each && v == nil; round++ {
-			v = c.handover(2*round, c.race)
+	for round := range raceRounds {
+		if v := c.handover(2*(maxExpiries+round), c.race); v != nil {
+			return v
 		}
-		return v
-	})
+	}
+	return nil
 }
 
 // handover commits input n, and has overlap submit it again during its projection. Only a second commit that succeeds
@@ -111,13 +118,20 @@ func (c crowd) awaitBriefly(finished <-chan struct{}) {
 	}
 }
 
+// race runs project among readers that never pause. They outnumber the processors, so that some are suspended in
+// the middle of a read.
 func (c crowd) race(resubmit func(context.Context), project func()) {
-	together(4, func(i int) {
-		if i == 0 {
+	readers := min(runtime.GOMAXPROCS(0)+3, 16)
+	var arrived, reads atomic.Int64
+	var projected atomic.Bool
+
+	together(readers+1, func(int) {
+		if arrived.Add(1) > int64(readers) {
+			defer projected.Store(true)
 			project()
 			return
 		}
-		for range each {
+		for !projected.Load() && reads.Add(1) < maxRaceReads {
 			resubmit(c.ctx)
 		}
 	})
