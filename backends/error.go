@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/goferry/goferry/failure"
 )
@@ -56,11 +57,16 @@ type Error struct {
 
 // Error returns a text with the operation, the key, the class and the cause.
 func (e *Error) Error() string {
-	at := e.Op + failure.Key(e.Key, e.Err)
-	if e.Err == nil {
-		return fmt.Sprintf("%s: %v", at, e.Class)
+	text := fmt.Sprint(e.Class)
+	if e.Err != nil {
+		text = fmt.Sprintf("%s: %v", text, e.Err)
 	}
-	return fmt.Sprintf("%s: %v: %v", at, e.Class, e.Err)
+
+	at := strings.TrimSpace(e.Op + failure.Key(e.Key, e.Err))
+	if at == "" {
+		return text
+	}
+	return at + ": " + text
 }
 
 // Unwrap returns the class, and the cause if there is one.
