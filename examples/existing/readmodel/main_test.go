@@ -19,6 +19,7 @@ import (
 var schema string
 
 var (
+	server *pgserver.Server
 	pool   *pgxpool.Pool
 	db     *postgres.DB
 	tables atomic.Int64
@@ -26,7 +27,7 @@ var (
 
 func TestMain(m *testing.M) {
 	ctx := context.Background()
-	server := must(pgserver.Start("autovacuum = off")) // The tests decide what the statistics say.
+	server = must(pgserver.Start("autovacuum = off")) // The tests decide what the statistics say.
 	defer server.Close()
 
 	pool = must(pgxpool.New(ctx, server.ConnString("postgres")))

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/goferry/goferry/backends"
 )
 
@@ -22,17 +20,6 @@ const (
 	markErased         = `INSERT INTO erased_account VALUES ($1) ON CONFLICT DO NOTHING`
 	isErased           = `SELECT EXISTS (SELECT FROM erased_account WHERE account = $1)`
 )
-
-func failIfErased(row pgx.Row) error {
-	var erased bool
-	if err := row.Scan(&erased); err != nil {
-		return err
-	}
-	if erased {
-		return ErrErased
-	}
-	return nil
-}
 
 // Erase removes an account's state and its lines, including those that wait. Only its name stays, and cannot be used
 // again. Repeat the call if it fails.

@@ -76,6 +76,20 @@ func appendTo[T any](results *[]T, scan pgx.RowToFunc[T]) func(pgx.Rows) error {
 	}
 }
 
+// failIf returns a callback that fails with cause if the result of a query is true.
+func failIf(cause error) func(pgx.Row) error {
+	return func(row pgx.Row) error {
+		var holds bool
+		if err := row.Scan(&holds); err != nil {
+			return err
+		}
+		if holds {
+			return cause
+		}
+		return nil
+	}
+}
+
 // exec runs one statement as a request, and returns how many rows it has changed.
 func (t *Table) exec(ctx context.Context, sql string, args ...any) (changed int64, err error) {
 	batch := newBatch()

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
 )
@@ -75,7 +76,8 @@ const findLines = `
 		SELECT id, number, booked_at, cents, balance, memo FROM line WHERE account = $1 AND id = asked.id OFFSET 0
 	) AS found`
 
-// Find implements [outbox.Table]. It fails with [ErrErased] for an erased account.
+// Find implements [outbox.Table]. It fails with [ErrErased] for an erased account. It refuses the answer of a standby,
+// which may lack a line, so that its posting would be booked again.
 func (t *Table) Find(ctx context.Context, account string, ids []string) (map[string]Line, error) {
 	if err := checkNames(account, ids...); err != nil {
 		return nil, err
@@ -83,9 +85,10 @@ func (t *Table) Find(ctx context.Context, account string, ids []string) (map[str
 
 	var entries []outbox.Entry[Line]
 	batch := newBatch()
+	batch.Queue(`SELECT pg_is_in_recovery()`).QueryRow(failIf(postgres.ErrStandby))
 	batch.Queue(findSetAside, account, ids).Query(appendTo(&entries, scanSetAside))
 	batch.Queue(findLines, account, ids).Query(appendTo(&entries, scanLine))
-	batch.Queue(isErased, account).QueryRow(failIfErased) // Last, or an erasure in between would make the IDs look new.
+	batch.Queue(isErased, account).QueryRow(failIf(ErrErased)) // Last, or an erasure in between would make the IDs look new.
 	if err := t.send(ctx, batch); err != nil {
 		return nil, err
 	}
