@@ -29,7 +29,8 @@
 // # Cost
 //
 // An attempt is one read and at most one write; an unchanged record is not written. A FoldWrite
-// starts no goroutine.
+// starts no goroutine. An attempt that writes nothing may need further requests to keep its results
+// true: see [FoldWrite].Read and [FoldWrite].ReadFor.
 //
 // # Failures
 //

@@ -28,7 +28,10 @@ type Error struct {
 	Phase Phase
 	// Unknown means that an attempt's write may have happened, or may still happen. To find out,
 	// resubmit the same inputs: Step detects those that are already stored. If Unknown is false,
-	// nothing was or will be written.
+	// this call has written nothing and will write nothing.
+	//
+	// It is also set if the call has found an input from an earlier call but cannot decode what is
+	// stored, or if it could not confirm that what it has read is durable.
 	Unknown bool
 	// Err is the last failure: a typed failure that is no longer retried, a defect such as a
 	// [*failure.PanicError], or the context's error joined with the failure before it.
@@ -36,13 +39,20 @@ type Error struct {
 
 	writeRejected bool // The last write failed with a permanent error.
 	steppingInput int  // The number, from 1, of the input for which Step panicked. 0 if it did not panic.
+	rejectedInput int  // The number, from 1, of the input that the last write's error names. 0 if it names none.
+
+	acceptedBefore bool // The last read found the ID of an input, and then failed.
+	onlyFound      bool // That is the only reason for Unknown.
 }
 
 // Error returns a text with the key, the phase, the number of attempts and the last failure. It
 // adds nothing of inputs or records.
 func (e *Error) Error() string {
 	unknown := ""
-	if e.Unknown {
+	switch {
+	case e.acceptedBefore:
+		unknown = ", an input's ID was accepted before"
+	case e.Unknown:
 		unknown = ", outcome unknown"
 	}
 	return fmt.Sprintf("fold: %s%s (attempts: %d%s): %v", e.Phase, failure.Key(e.Key, e.Err), e.Attempts, unknown, e.Err)
@@ -71,13 +81,16 @@ func (e *Error) Permanent() bool {
 	return failure.IsPermanent(e.Err) && !(e.writeRejected && e.Unknown)
 }
 
-// Divisible reports whether nothing was written and a subset of the inputs may succeed, because
-// Step panicked for one of them or the write failed permanently. It implements [failure.Divisible]:
-// a ferry then splits the batch and retries the parts.
-func (e *Error) Divisible() bool { return !e.Unknown && (e.writeRejected || e.steppingInput > 0) }
+// Divisible reports whether the call wrote nothing and a subset of the inputs may succeed, because
+// Step panicked for one of them, the write failed permanently, or a duplicate cannot be decoded. It
+// implements [failure.Divisible]: a ferry then splits the batch and retries the parts.
+func (e *Error) Divisible() bool {
+	return e.onlyFound || !e.Unknown && (e.writeRejected || e.steppingInput > 0)
+}
 
-// Culprit returns the index of the input for which Step panicked, -1 if it did not panic.
-func (e *Error) Culprit() int { return e.steppingInput - 1 }
+// Culprit returns the index of the input for which Step panicked, or whose row is too large for an
+// outbox. Otherwise it returns -1.
+func (e *Error) Culprit() int { return max(e.steppingInput, e.rejectedInput) - 1 }
 
 // withCause returns a copy of e with its key and its last failure. The key is set only here, because
 // converting it to an any may allocate, which a call that succeeds should not pay for.

@@ -21,6 +21,9 @@ type Config struct {
 	// Window rows, or its last batch if that is larger. A duplicate that is older is applied again, so the
 	// window must cover what all processes commit to the key while a call is retried. Every write of the
 	// record rewrites it. By default there is no window.
+	//
+	// Stop all writers before you add or remove a Window. A commit without one erases the key's window, so
+	// during a rolling deployment inputs are applied twice.
 	Window int
 
 	// WriteThrough stores a batch's state and rows in one transaction, if the table is a [Store] on SQLite,

@@ -121,3 +121,13 @@ func TestLimitASlowInsertBringsBackARowOfADeletedKey(t *testing.T) {
 	clear(table.rows) // The advice: delete the rows again.
 	assert.Equal(t, l.mustCall(payments(0, 1)...)[0].Result.Duplicate, false)
 }
+
+func TestLimitACommitWithoutAWindowErasesIt(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	with, without := newLedger(t, table, outbox.Config{Window: 100}), newLedger(t, table, outbox.Config{})
+	with.mustCall(payIn)
+	without.mustCall(payOut)
+
+	assert.Equal(t, with.mustCall(payIn)[0].Result.Duplicate, false)
+}

@@ -50,11 +50,11 @@ func New[S, I, Row any](
 	}
 
 	p := &pipeline[S, I, Row]{
-		id:      id,
-		step:    step,
-		config:  config.withDefaults(),
-		records: codec.JSON[storedRecord[S, Row]](),
-		entries: codec.JSON[[]Entry[Row]](),
+		id:       id,
+		step:     step,
+		config:   config.withDefaults(),
+		records:  codec.JSON[storedRecord[S, Row]](),
+		outboxes: codec.JSON[storedOutbox[Row]](),
 	}
 
 	commit := fold.New[error](id, p.read, p.apply, p.commit, p.config.Retry.Until(isStuck))
@@ -79,8 +79,8 @@ type pipeline[S, I, Row any] struct {
 	step   func(S, I) (S, Row, error)
 	config Config
 
-	records codec.Codec[storedRecord[S, Row], []byte]
-	entries codec.Codec[[]Entry[Row], []byte]
+	records  codec.Codec[storedRecord[S, Row], []byte]
+	outboxes codec.Codec[storedOutbox[Row], []byte]
 
 	emptyID sync.Once
 }

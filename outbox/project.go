@@ -21,6 +21,10 @@ func (p *pipeline[S, I, Row]) project(
 			return nil, nil
 		}
 	} else {
+		// The rows may be in another database. One that outlived its commit would make a lost input a duplicate.
+		if err := r.confirmations.Wait(ctx); err != nil {
+			return nil, err
+		}
 		failed, err = p.insertAll(table, ctx, key, entries)
 	}
 	if err != nil || len(failed) == len(entries) {

@@ -11,6 +11,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -30,6 +32,9 @@ type Record[S, Row any] struct {
 	// readFor sets one of these, for the IDs of a batch. They are not stored.
 	found   map[string]Row
 	findErr error
+
+	// confirmations is empty unless the record was read, and a failover could still lose its waiting rows.
+	confirmations callctx.Confirmations
 }
 
 // rowsByID is an immutable map that remembers the order of insertion.
@@ -108,15 +113,6 @@ func withoutOutbox(body []byte) []byte {
 
 var errNoToken = failure.New("outbox: Get returned a record without a token")
 
-// read returns the record of key, or the zero record if there is none.
-func (p *pipeline[S, I, Row]) read(table Table[Row], ctx context.Context, key string) (Record[S, Row], error) {
-	body, token, err := table.Get(ctx, key)
-	if err != nil {
-		return Record[S, Row]{}, err
-	}
-	return p.decode(body, token)
-}
-
 func (p *pipeline[S, I, Row]) decode(body []byte, token string) (Record[S, Row], error) {
 	var none Record[S, Row]
 	switch {
@@ -131,7 +127,7 @@ func (p *pipeline[S, I, Row]) decode(body []byte, token string) (Record[S, Row],
 		err = errors.New("it has no version")
 	}
 	if err != nil {
-		return none, fmt.Errorf("outbox: %w: %w", backends.ErrUndecodable, err)
+		return none, blame.Accepted(idsIn(body), fmt.Errorf("outbox: %w: %w", backends.ErrUndecodable, err))
 	}
 
 	record := Record[S, Row]{State: stored.State, token: token, version: stored.Version}
@@ -145,15 +141,6 @@ func (p *pipeline[S, I, Row]) decode(body []byte, token string) (Record[S, Row],
 		record.window = stored.Window
 	}
 	return record, nil
-}
-
-// encode returns the body that replaces r in the store, with these entries as its outbox.
-func (p *pipeline[S, I, Row]) encode(r Record[S, Row], outbox []Entry[Row]) ([]byte, error) {
-	body, err := p.records.Encode(storedRecord[S, Row]{Outbox: outbox, Version: r.version + 1, State: r.State, Window: r.window})
-	if err != nil {
-		return nil, &refusedError{fmt.Errorf("outbox: %w: %w", backends.ErrInvalid, err)}
-	}
-	return body, nil
 }
 
 // swap replaces the record that has this token, and gives a failure its true class.

@@ -34,7 +34,8 @@ type Table[Row any] interface {
 
 	// Find returns the rows of key that have one of ids, by ID. It must see every write that was applied
 	// before it was called, and fail unless it has an answer for every ID. There are at most
-	// [Config].MaxRequest IDs, all different.
+	// [Config].MaxRequest IDs, all different. Wrap backends.ErrUndecodable if, and only if, a row exists but cannot
+	// be decoded. Its caller is then told that the ID was accepted before.
 	//
 	// Reject a key or an ID here if no row can have it. Otherwise its input is committed, and its row waits for ever.
 	// Find is never called if [Config].Window is set, and the step must then reject such IDs.

@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -17,11 +16,11 @@ import (
 // errTwoSteps says that writeThrough has written nothing, and that the batch must pass through the outbox.
 var errTwoSteps = errors.New("outbox: the batch takes two steps")
 
-// writeThrough stores the state of next and the rows of added in one transaction: see [Config].WriteThrough.
+// writeThrough stores body, which has the state of next, and the rows of added in one transaction: see [Config].WriteThrough.
 //
-// It judges no batch. Whatever cannot be encoded, exceeds a bound or is rejected gets its answer from the two steps.
+// It judges no batch. Whatever the store rejects gets its answer from the two steps.
 func (p *pipeline[S, I, Row]) writeThrough(
-	table Table[Row], ctx context.Context, key string, read, next Record[S, Row], added []Entry[Row],
+	table Table[Row], ctx context.Context, key string, read, next Record[S, Row], body []byte, added []Entry[Row],
 ) (Record[S, Row], error) {
 	var none Record[S, Row]
 	swapWithRows := shortcutsOf(table).swapWithRows
@@ -29,15 +28,7 @@ func (p *pipeline[S, I, Row]) writeThrough(
 		return none, errTwoSteps
 	}
 
-	encoded, err := p.entries.Encode(added)
-	if err != nil || p.exceededLimit(added, len(encoded)) != "" {
-		return none, errTwoSteps
-	}
-	body, err := p.encode(next, nil)
-	if err != nil {
-		return none, errTwoSteps
-	}
-
+	var err error
 	next.token, err = swapWithRows(ctx, key, read.token, body, added)
 
 	// Once ctx has ended, a transient refusal tells the caller more than the two steps could. A permanent one would be untrue.
@@ -65,16 +56,6 @@ func (p *pipeline[S, I, Row]) writeThrough(
 func mayBeCausedByRows(err error) bool {
 	refusal, ok := errors.AsType[*backends.Error](err)
 	return ok && errors.Is(refusal.Class, backends.ErrRefused) && failure.After(err) == 0
-}
-
-// confirmDuplicates makes sure that a failover keeps the rows that were read with this stored body. They may be of another
-// process's commit whose outcome was unknown. After two steps, which leave an outbox in the body, there is no such doubt:
-// a row is written only after its commit.
-func (s *Store[Row]) confirmDuplicates(ctx context.Context, key string, body []byte) error {
-	if s.confirmer == nil || bytes.HasPrefix(body, []byte(`{"outbox":`)) {
-		return nil
-	}
-	return enginecall.Error(ctx, "read", key, s.confirmer.ConfirmReads(ctx))
 }
 
 // rowCommitter translates the write of [Config].WriteThrough for an engine. Keys and IDs are stored as they are.

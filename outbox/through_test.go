@@ -155,7 +155,7 @@ func TestWriteThroughReturnsTheStoredRecord(t *testing.T) {
 	assert.Equal(t, result, outbox.Result[int]{Row: 1, Duplicate: true})
 }
 
-func TestOnlyADuplicateOfWriteThroughIsConfirmed(t *testing.T) {
+func TestEveryDuplicateIsConfirmed(t *testing.T) {
 	t.Parallel()
 	row := []durable.StoredRow{{ID: "a", Body: []byte("1")}}
 	for _, test := range []struct {
@@ -165,10 +165,12 @@ func TestOnlyADuplicateOfWriteThroughIsConfirmed(t *testing.T) {
 	}{
 		{`{"version":1,"state":1}`, row, errDown},
 		{`{"version":1,"state":1}`, nil, nil},
-		{`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`, row, nil},
+		{`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`, row, errDown},
+		{`{"version":1,"state":1,"window":{"ids":["a"],"outputs":[1]}}`, nil, errDown},
 	} {
 		engine := &hintedEngine{record: durable.StoredRecord{Fence: 1, Body: []byte(test.body)}, rows: test.rows, confirmErr: errDown}
-		_, err := counter(outbox.Config{}).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), "k", []string{"a"})
+		config := outbox.Config{Window: strings.Count(test.body, "window")}
+		_, err := counter(config).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), "k", []string{"a"})
 		assert.ErrorIs(t, err, test.want)
 	}
 }

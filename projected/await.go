@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -27,6 +28,7 @@ var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Secon
 // It writes nothing. It reads the store whenever this process has projected the key, and otherwise
 // with a backoff of up to two seconds. A failed read is retried unless its error is permanent.
 // Await returns an error only if no read has succeeded. It panics if [ProjectedWrite].Find is nil.
+// On PostgreSQL with a synchronous standby, a read that finds the entry succeeds only once the standby has it.
 func (p Provided[E, K, I, ID, O]) Await(ctx context.Context, key K, id ID) (Status, error) {
 	return p.await(ctx, key, id)
 }
@@ -44,7 +46,7 @@ func (b *bound[R, E, K, I, ID, S, O]) await(ctx context.Context, key K, id ID) (
 	lastKnown := Unknown
 	backoff := awaitBackoff.Start()
 	for {
-		status, err := b.readStatus(ctx, key, id)
+		status, err := b.confirmedStatus(ctx, key, id, lastKnown)
 		if err == nil {
 			lastKnown = status
 		}
@@ -77,6 +79,20 @@ func awaitError(key any, err error) error {
 		return nil
 	}
 	return fmt.Errorf("projected: await%s: %w", failure.Key(key, err), err)
+}
+
+// confirmedStatus is readStatus, but returns an entry's new status only once a failover cannot undo it.
+func (b *bound[R, E, K, I, ID, S, O]) confirmedStatus(ctx context.Context, key K, id ID, lastKnown Status) (Status, error) {
+	readCtx, doubts := callctx.WithDoubts(ctx)
+	status, err := b.readStatus(readCtx, key, id)
+	if err != nil || status == Unknown || status == lastKnown {
+		return status, err
+	}
+
+	if err := doubts.Take().Confirmations.Wait(ctx); err != nil {
+		return Unknown, err
+	}
+	return status, nil
 }
 
 // readStatus reads the record of key, and returns the status of the entry with this ID. A panic is returned

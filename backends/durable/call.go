@@ -2,11 +2,13 @@ package durable
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/pipeline/blame"
 	"github.com/goferry/goferry/internal/pipeline/enginecall"
 )
 
@@ -46,6 +48,22 @@ func engineError(ctx context.Context, op string, key any, err error) error {
 func undecodableError(op string, key any, err error) error {
 	cause := fmt.Errorf("%w: %w", backends.ErrUndecodable, err)
 	return &backends.Error{Op: op, Key: key, Class: backends.ErrRefused, Err: cause}
+}
+
+// withAccepted adds the IDs of the rows or entries that a read has found to its undecodableError. A fold then does not
+// report their inputs as not written.
+func withAccepted[ID comparable, T any](err error, ids codec.Codec[ID, string], found []T, idText func(T) string) error {
+	var accepted []ID
+	for _, stored := range found {
+		if id, err := ids.Decode(idText(stored)); err == nil {
+			accepted = append(accepted, id)
+		}
+	}
+
+	if storeErr, ok := errors.AsType[*backends.Error](err); ok {
+		storeErr.Err = blame.Accepted(accepted, storeErr.Err)
+	}
+	return err
 }
 
 // readLag asks an engine how far a view is behind, by calling the function read. If ctx has ended, it fails instead.

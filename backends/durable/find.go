@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
@@ -23,7 +24,10 @@ func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (ma
 	if err != nil {
 		return nil, engineError(ctx, "find", key, err)
 	}
-	return s.decodeByID(key, rows)
+
+	found, err := s.decodeByID(key, rows)
+	callctx.FoundLater(ctx, found)
+	return found, err
 }
 
 // ReadFor is Read followed by [RowStore.Find], in one request if the database allows that.
@@ -54,10 +58,11 @@ func (s *RowStore[K, B, ID, Row]) ReadFor(ctx context.Context, key K, ids []ID) 
 	if err != nil {
 		return none, nil, engineError(ctx, "read", key, err)
 	}
+	s.confirmLater(ctx, key)
 
 	record, err := s.decodeRecord(key, stored)
 	if err != nil {
-		return none, nil, err
+		return none, nil, withAccepted(err, s.ids, rows, rowID)
 	}
 	found, err := s.decodeByID(key, rows)
 	return record, found, err
@@ -90,11 +95,13 @@ func (s *RowStore[K, B, ID, Row]) decodeByID(key K, rows []StoredRow) (map[ID]Ro
 		}
 		found[id], err = s.rows.Decode(stored.Body)
 		if err != nil {
-			return nil, undecodableError("find", key, err)
+			return nil, withAccepted(undecodableError("find", key, err), s.ids, rows, rowID)
 		}
 	}
 	return found, nil
 }
+
+func rowID(row StoredRow) string { return row.ID }
 
 // findRows does what [RowFinder] describes, on any engine. sortedIDs has no repetitions.
 func findRows(ctx context.Context, engine Engine, key string, sortedIDs []string) ([]StoredRow, error) {

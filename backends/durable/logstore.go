@@ -108,7 +108,8 @@ func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (n
 
 	log, err := s.decodeLog(stored, ids, skipState)
 	if err != nil {
-		return none, undecodableError("read", key, err)
+		entryID := func(entry StoredEntry) string { return entry.ID }
+		return none, withAccepted(undecodableError("read", key, err), s.ids, stored.Found, entryID)
 	}
 	return log, nil
 }

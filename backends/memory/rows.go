@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/compare"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
 var _ backends.RowStore[string, int, string, int] = (*RowStore[string, int, string, int])(nil)
@@ -88,6 +89,7 @@ func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (ma
 			found[id] = view.byID[id]
 		}
 	}
+	callctx.FoundLater(ctx, found)
 	return found, nil
 }
 

@@ -268,3 +268,6 @@ func (d *DB) WriteThroughTogether(
 	}
 	return next, errs
 }
+
+// Barriers returns how many waits for the standby d has begun.
+func (d *DB) Barriers() uint64 { return d.barrierLog.begun.Load() }

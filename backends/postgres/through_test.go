@@ -260,11 +260,11 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 		return assert.Value(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE application_name = 'app' AND "+condition)).RowsAffected() > 0
 	}
 
-	wantWait := func(store *receiptStore, config outbox.Config) {
+	wantWait := func(store *receiptStore, config outbox.Config, key string) {
 		t.Helper()
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
-		go func() { done <- assert.Err(outboxtest.Pay(ctx, store, config, "k", "a")) }()
+		go func() { done <- assert.Err(outboxtest.Pay(ctx, store, config, key, "a")) }()
 
 		storetest.Until(t, "a wait for the standby", func() bool { return len(done) > 0 || hasSession("wait_event = 'SyncRep'") })
 		cancel()
@@ -272,11 +272,11 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 		storetest.Until(t, "the end of its transaction", func() bool { return !hasSession("backend_xid IS NOT NULL") })
 	}
 	withWindow := outbox.Config{WriteThrough: true, Window: 1}
-	wantWait(first, withWindow)
-	wantWait(first, withWindow)
-	wantWait(second, outbox.Config{})
+	wantWait(first, withWindow, "k")
+	wantWait(first, withWindow, "k")
+	wantWait(second, outbox.Config{}, "k")
 
-	// A duplicate of two steps does not wait.
+	// A duplicate of two steps waits too.
 	assert.Value(outboxtest.Pay(t.Context(), newReceipts(open(t, local, postgres.Config{})), outbox.Config{}, "two steps", "a"))
-	assert.Equal(t, assert.Value(outboxtest.Pay(t.Context(), second, outbox.Config{}, "two steps", "a"))[0].Result.Duplicate, true)
+	wantWait(second, outbox.Config{}, "two steps")
 }

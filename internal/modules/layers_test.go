@@ -36,7 +36,7 @@ var layers = []layer{
 	{"contract", "backends internal/pipeline/undecoded", "errors"},
 
 	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy", "retries"},
-	{"retries", "schedule internal/pipeline/callctx", "errors"},
+	{"retries", "schedule internal/pipeline/blame internal/pipeline/callctx", "errors"},
 	{"errors", "failure", ""},
 }
 

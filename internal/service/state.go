@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/blame"
 )
 
 // load reads the log of key, together with any entries whose IDs are in ids, and returns it with its state in this
@@ -33,6 +34,13 @@ func (s *Service) load(store envelope.Store, ctx context.Context, key string, id
 
 	forCommit := len(ids) > 0
 	loaded.state, err = s.stateOf(ctx, key, loaded.Log, forCommit)
+	if errors.Is(err, backends.ErrUndecodable) {
+		isNew := func(id string) bool {
+			_, found := loaded.Find(id)
+			return !found
+		}
+		return loaded, blame.Accepted(slices.DeleteFunc(slices.Clone(wanted), isNew), err)
+	}
 	if err != nil || !forCommit {
 		return loaded, err
 	}

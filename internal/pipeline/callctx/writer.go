@@ -23,6 +23,9 @@ const (
 type Writer struct {
 	context.Context
 
+	// Doubts collects those of the reads. It is a field so that a fold needs only one context.
+	Doubts Doubts
+
 	mu         sync.Mutex
 	conflicted bool        // guarded by mu
 	release    func()      // guarded by mu; may be called repeatedly
@@ -39,8 +42,11 @@ func WriterOf(ctx context.Context) *Writer {
 
 // Value implements [context.Context].
 func (w *Writer) Value(k any) any {
-	if k == (writerKey{}) {
+	switch k.(type) {
+	case writerKey:
 		return w
+	case doubtsKey:
+		return &w.Doubts
 	}
 	return w.Context.Value(k)
 }

@@ -1,8 +1,22 @@
 package hint
 
-import "context"
+import (
+	"context"
 
-// ReadConfirmer is an engine whose reads can see a write that was never acknowledged, and that a failover would lose.
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+)
+
+// ConfirmLater is for an engine whose read with ctx may have seen a write that was never acknowledged, and that a failover
+// would lose. confirm must wait until all that the read has seen is as durable as an acknowledged write, or fail with a
+// *backends.Error. It is called, possibly more than once, if a pipeline relies on the read without a write of its own.
+//
+// ConfirmLater returns false, and confirm is never called, if the read is not one of a pipeline.
+func ConfirmLater(ctx context.Context, confirm func(context.Context) error) bool {
+	return callctx.ConfirmLater(ctx, confirm)
+}
+
+// ReadConfirmer is such an engine that does not call [ConfirmLater], as in older versions of the PostgreSQL module.
+// Package durable calls that for it.
 type ReadConfirmer interface {
 	// ConfirmReads returns once all that earlier reads of records have seen is as durable as an acknowledged write.
 	ConfirmReads(ctx context.Context) error

@@ -1,6 +1,8 @@
 package outboxes
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -25,10 +27,32 @@ func TestL175EveryInterleaving(t *testing.T) {
 	}
 }
 
+// The input B is rejected until b has been applied.
+func TestL180TheAnswersOfABatchFitOneOrder(t *testing.T) {
+	for name, s := range map[string]scenario{
+		"a retry and what depends on it": {batches: []string{"b", "bB"}, faults: 1},
+		"a late write and a sweeper":     {batches: []string{"bB", ""}, faults: 1},
+		"a lookup in several requests":   {batches: []string{"a", "b", "abAB"}, config: outbox.Config{MaxRequest: 2}},
+		"a rejection before the retry":   {batches: []string{"b", "Bb"}, faults: 1},
+	} {
+		s.mayNotRebase = true
+		t.Run(name, s.explore)
+	}
+}
+
+var errTooEarly = errors.New("too early")
+
+// step appends id to the state. It rejects a capital letter unless the state has the small one.
+func step(state, id string) (next, row string, rejection error) {
+	if !strings.Contains(state+id, strings.ToLower(id)) {
+		return state, "", errTooEarly
+	}
+	return state + id, state + id, nil
+}
+
 func (s scenario) explore(t *testing.T) {
 	s.config.Retry = schedule.Recurs(1)
 	itself := func(id string) string { return id }
-	step := func(state, id string) (string, string, error) { return state + id, state + id, nil }
 	write := outbox.New(itself, step, s.config)
 
 	rebased := false
@@ -50,7 +74,7 @@ func (s scenario) explore(t *testing.T) {
 	})
 
 	t.Log(count)
-	if count.Complete && !rebased {
+	if count.Complete && !rebased && !s.mayNotRebase {
 		t.Error("no projection has saved its progress in a newer record")
 	}
 }

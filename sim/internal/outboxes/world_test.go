@@ -20,6 +20,8 @@ type scenario struct {
 	badRow  string   // The ID whose row always fails.
 	faults  int
 	config  outbox.Config
+
+	mayNotRebase bool // The scenario is not about projections that leave rows.
 }
 
 // world is an explore.World with one key.
@@ -89,8 +91,16 @@ func (w *world) run(p *process, ids []string) {
 	}
 
 	outcomes, _ := write.Provide(p).Call(context.Background(), "k", ids) // Nor does a call that fails.
+	acknowledged := ""                                                   // The latest state that the answers so far have shown.
 	for i, outcome := range outcomes {
+		if outcome.Result.Rejection != nil {
+			_, _, rejection := step(acknowledged, ids[i])
+			w.require(rejection != nil, "the answers of a batch fit one order")
+			continue
+		}
+
 		row := outcome.Result.Row
+		acknowledged = max(acknowledged, row)
 		w.require(strings.HasSuffix(row, ids[i]) && strings.HasPrefix(w.record.State, row), "an answer has the committed row")
 		w.require(outcome.Status != projected.Projected || w.rows[ids[i]] == row, "a projected input has its row")
 	}

@@ -1,0 +1,86 @@
+package fold
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+)
+
+// This file keeps the answers of an attempt true if no write of its own stands behind them: see [callctx.Doubts].
+
+// mayMixMoments reports whether Step may have decided an input on a record that lacks the effect of an earlier input of
+// the batch, or of one that it refers to. For example, a deposit was found as a duplicate after the record had been read,
+// and the withdrawal behind it was rejected on the old balance.
+//
+// notes are those of the last read. foundBefore has the IDs that the attempt's earlier reads have found, which the record
+// does include. So a batch is read again at most once per ID, however busy its key is.
+func (f *FoldWrite[R, E, K, I, ID, S, O]) mayMixMoments(inputs []I, notes callctx.Notes, foundBefore []any) bool {
+	if len(notes.FoundLater) == 0 {
+		return false
+	}
+
+	found := setOf[ID](slices.Concat(notes.FoundInRecord, notes.FoundLater))
+	included := setOf[ID](slices.Concat(notes.FoundInRecord, foundBefore))
+	mayBeMissing := func(id ID) bool { return found[id] && !included[id] }
+
+	followsMissing := false
+	for _, input := range inputs {
+		id := f.ID(input)
+		if found[id] {
+			followsMissing = followsMissing || mayBeMissing(id)
+			continue // The result of a duplicate does not depend on the record.
+		}
+
+		refersToMissing := f.Refs != nil && slices.ContainsFunc(f.Refs(input), mayBeMissing)
+		if followsMissing || refersToMissing {
+			return true
+		}
+	}
+	return false
+}
+
+// setOf returns those of values that are IDs.
+func setOf[ID comparable](values []any) map[ID]bool {
+	set := make(map[ID]bool, len(values))
+	for _, value := range values {
+		if id, ok := value.(ID); ok {
+			set[id] = true
+		}
+	}
+	return set
+}
+
+// confirm waits until what the attempt has read is durable. If that fails, the store may hold the inputs from an earlier
+// call, and may or may not keep them, so the outcome is unknown.
+func confirm(ctx context.Context, writer *callctx.Writer, confirmations callctx.Confirmations, status *Error) error {
+	writer.End(false) // The key's other writers need not wait for this.
+	status.Phase = Reading
+
+	err := confirmations.Wait(ctx)
+	if err != nil {
+		status.Unknown = true
+	}
+	return err
+}
+
+// foundAnInput reports whether a read that has failed with err had found the ID of one of inputs in the store.
+func (f *FoldWrite[R, E, K, I, ID, S, O]) foundAnInput(inputs []I, err error) bool {
+	accepted := blame.AcceptedIDs[ID](err)
+	return len(accepted) > 0 && slices.ContainsFunc(inputs, func(input I) bool { return slices.Contains(accepted, f.ID(input)) })
+}
+
+// explain adds to status what the call's last failure says about single inputs.
+func (f *FoldWrite[R, E, K, I, ID, S, O]) explain(status *Error, inputs []I, err error) {
+	if f.foundAnInput(inputs, err) {
+		status.acceptedBefore = true
+		status.onlyFound = !status.Unknown
+		status.Unknown = true
+	}
+
+	if culprit, ok := errors.AsType[*blame.CulpritError[ID]](err); ok {
+		status.rejectedInput = 1 + slices.IndexFunc(inputs, func(input I) bool { return f.ID(input) == culprit.ID })
+	}
+}

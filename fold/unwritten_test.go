@@ -1,0 +1,92 @@
+package fold_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/schedule"
+)
+
+// callOnReads runs a fold whose record is the number of the read. Only the input "write" changes it, and loses its reply.
+// The input "refund" refers to "a".
+func callOnReads(t *testing.T, inputs []string, onRead func(ctx context.Context, n int) error) ([]int, error) {
+	reads := 0
+	read := func(_ struct{}, ctx context.Context, _ string) (int, error) {
+		reads++
+		return reads, onRead(ctx, reads)
+	}
+	step := func(n int, id string) (int, int, bool) { return n, n, id == "write" }
+	write := func(struct{}, context.Context, string, int, int) (int, error) { return 0, errors.New("no reply") }
+
+	f := fold.New[error](func(id string) string { return id }, read, step, write, schedule.Recurs(1))
+	f.Refs = func(id string) []string { return map[string][]string{"refund": {"a"}}[id] }
+	return f.Provide(struct{}{}).Call(t.Context(), "k", inputs)
+}
+
+func TestL180WhichBatchesAreReadAgain(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		inputs []string
+		reads  int
+	}{
+		{[]string{"a", "a"}, 1},
+		{[]string{"rejected", "a"}, 1},
+		{[]string{"a", "rejected"}, 2},
+		{[]string{"refund"}, 2},
+		{[]string{"a", "b", "a", "rejected"}, 3},
+	}
+	for _, test := range tests {
+		outs, err := callOnReads(t, test.inputs, func(ctx context.Context, n int) error {
+			callctx.FoundLater(ctx, map[string]bool{"a": true})
+			if n > 1 {
+				callctx.FoundLater(ctx, map[string]bool{"b": true})
+			}
+			return nil
+		})
+		assert.Must(t, err)
+		assert.Equal(t, outs[0], test.reads)
+	}
+}
+
+func TestL179AReadThatIsNotConfirmedIsRepeated(t *testing.T) {
+	t.Parallel()
+	outs, err := callOnReads(t, []string{"a"}, func(ctx context.Context, n int) error {
+		if n == 1 {
+			callctx.ConfirmLater(ctx, func(context.Context) error { return errors.New("the primary is gone") })
+		}
+		return nil
+	})
+	assert.Must(t, err)
+	assert.Equal(t, outs[0], 2)
+}
+
+func TestWhatAnUndecodableDuplicateSaysAboutItsBatch(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		inputs                []string
+		failingRead           int
+		notWritten, divisible bool
+	}{
+		{inputs: []string{"a", "write"}, failingRead: 1, divisible: true},
+		{inputs: []string{"a", "write"}, failingRead: 2},
+		{inputs: []string{"refund"}, failingRead: 1, notWritten: true},
+	}
+	for _, test := range tests {
+		_, err := callOnReads(t, test.inputs, func(_ context.Context, n int) error {
+			if n < test.failingRead {
+				return nil
+			}
+			return blame.Accepted([]string{"a"}, failure.New("undecodable"))
+		})
+
+		_, divisible := failure.Divide(err)
+		assert.Equal(t, divisible, test.divisible)
+		assert.Equal(t, failure.IsNotWritten(err), test.notWritten)
+	}
+}

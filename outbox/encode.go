@@ -1,0 +1,113 @@
+package outbox
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/blame"
+)
+
+// A commit encodes the outbox and the rest of a [storedRecord] separately, and joins the two. So it learns the size of the
+// rows without encoding them again, and refuses a row that is too large before it makes further copies of it.
+
+// storedOutbox is the first field of a [storedRecord].
+type storedOutbox[Row any] struct {
+	Outbox []Entry[Row] `json:"outbox"`
+}
+
+// encodedOutbox is the JSON of a [storedOutbox].
+type encodedOutbox []byte
+
+// size returns what counts towards [Config].MaxBytes: the size of the array of entries.
+func (o encodedOutbox) size() int { return len(o) - len(`{"outbox":}`) }
+
+// entrySizes returns the size of each entry.
+func (o encodedOutbox) entrySizes() []jsonSize {
+	var sizes struct{ Outbox []jsonSize }
+	_ = json.Unmarshal(o, &sizes) // The codec has just written it.
+	return sizes.Outbox
+}
+
+// joinedWith returns the body of a record with this outbox. rest is a result of encodeRest.
+func (o encodedOutbox) joinedWith(rest []byte) []byte {
+	if o.size() == len("[]") {
+		return rest
+	}
+	return slices.Concat(o[:len(o)-1], []byte(","), rest[1:])
+}
+
+// jsonSize decodes any JSON value to its length, without copying it.
+type jsonSize int
+
+func (s *jsonSize) UnmarshalJSON(value []byte) error {
+	*s = jsonSize(len(value))
+	return nil
+}
+
+// arraySize returns the size of a JSON array whose elements have these sizes.
+func arraySize(sizes ...jsonSize) int {
+	total := len("[")
+	for _, size := range sizes {
+		total += int(size) + 1 // A comma or the closing bracket follows.
+	}
+	return total
+}
+
+func (p *pipeline[S, I, Row]) encodeOutbox(entries []Entry[Row]) (encodedOutbox, error) {
+	encoded, err := p.outboxes.Encode(storedOutbox[Row]{entries})
+	if err != nil {
+		return nil, unencodable(err)
+	}
+	return encoded, nil
+}
+
+// encodeRest returns the body that replaces r in the store, but with an empty outbox.
+func (p *pipeline[S, I, Row]) encodeRest(r Record[S, Row]) ([]byte, error) {
+	body, err := p.records.Encode(storedRecord[S, Row]{Version: r.version + 1, State: r.State, Window: r.window})
+	if err != nil {
+		return nil, unencodable(err)
+	}
+	return body, nil
+}
+
+func unencodable(cause error) error {
+	return &refusedError{fmt.Errorf("outbox: %w: %w", backends.ErrInvalid, cause)}
+}
+
+// exceededLimit describes the bound that an outbox with so many rows and bytes exceeds, or returns "".
+func (c Config) exceededLimit(rows, size int) string {
+	switch {
+	case rows > c.MaxRows:
+		return fmt.Sprintf("MaxRows (%d)", c.MaxRows)
+	case size > c.MaxBytes:
+		return fmt.Sprintf("MaxBytes (%d)", c.MaxBytes)
+	}
+	return ""
+}
+
+// checkFitsAlone fails permanently if added, the last entries of outbox, would not even fit into an empty outbox.
+func (p *pipeline[S, I, Row]) checkFitsAlone(added []Entry[Row], outbox encodedOutbox) error {
+	sizes := outbox.entrySizes()
+	sizes = sizes[len(sizes)-len(added):]
+
+	limit := p.config.exceededLimit(len(added), arraySize(sizes...))
+	if limit == "" {
+		return nil
+	}
+	err := &refusedError{fmt.Errorf("outbox: %w: the new rows alone exceed %s", backends.ErrTooLarge, limit)}
+
+	var oversized []string
+	for i, size := range sizes {
+		if arraySize(size) > p.config.MaxBytes {
+			oversized = append(oversized, added[i].ID)
+		}
+	}
+	if len(oversized) == 0 {
+		return err
+	}
+
+	// A ferry splits the batch around the culprit. With the first one, n such rows would be encoded n²/2 times.
+	return &blame.CulpritError[string]{ID: oversized[len(oversized)/2], Err: err}
+}

@@ -1,0 +1,132 @@
+package outbox
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+)
+
+// read returns the record of key, or the zero record if there is none.
+func (p *pipeline[S, I, Row]) read(table Table[Row], ctx context.Context, key string) (Record[S, Row], error) {
+	getCtx, doubts := callctx.WithDoubts(ctx)
+	body, token, err := table.Get(getCtx, key)
+	if err != nil {
+		return Record[S, Row]{}, err
+	}
+
+	record, err := p.decode(body, token)
+
+	// Both the reader and a projection of the record may need the confirmations.
+	confirmations := doubts.Take().Confirmations
+	if len(confirmations) > 0 {
+		callctx.ConfirmLater(ctx, confirmations.Wait)
+	}
+	if record.Pending() {
+		record.confirmations = confirmations
+	}
+	return record, err
+}
+
+// readFor reads the record of key, and then the rows of ids. In the other order, an entry that leaves the outbox
+// between the two reads would be seen in neither, and be applied again.
+func (p *pipeline[S, I, Row]) readFor(table Table[Row], ctx context.Context, key string, ids []string) (Record[S, Row], error) {
+	// After a permanent error, the separate requests below tell whether the record or an ID is at fault.
+	if fast := shortcutsOf(table); fast.getAndFind != nil {
+		record, err := p.readAtOnce(fast, ctx, key, ids)
+		if !failure.IsPermanent(err) {
+			return record, err
+		}
+	}
+
+	record, err := p.read(table, ctx, key)
+	if errors.Is(err, backends.ErrUndecodable) {
+		return record, p.withAcceptedRows(table, ctx, key, ids, err)
+	}
+	if err != nil {
+		return record, err
+	}
+
+	record.found, err = p.findAll(table, ctx, key, slices.DeleteFunc(slices.Clone(ids), record.waits))
+	if failure.IsPermanent(err) && !errors.Is(err, backends.ErrUndecodable) {
+		// A single ID may be at fault. A ferry splits a batch whose write is rejected, but not one whose read
+		// fails, so the commit reports this error.
+		record.findErr = err
+		return record, nil
+	}
+	if err != nil {
+		return Record[S, Row]{}, err
+	}
+
+	if len(record.found) > 0 {
+		callctx.FoundLater(ctx, record.found)
+		callctx.FoundInRecord(ctx, record.outbox.IDs())
+	}
+	return record, nil
+}
+
+func (p *pipeline[S, I, Row]) readAtOnce(fast shortcuts[Row], ctx context.Context, key string, ids []string) (Record[S, Row], error) {
+	body, token, found, err := fast.getAndFind(ctx, key, ids)
+	if err != nil {
+		return Record[S, Row]{}, err
+	}
+
+	record, err := p.decode(body, token)
+	record.found = found
+	if len(found) > 0 {
+		callctx.FoundInRecord(ctx, record.outbox.IDs())
+	}
+	return record, err
+}
+
+// findAll returns the rows that have one of ids, which it modifies. With an error it returns those that it has found so far.
+func (p *pipeline[S, I, Row]) findAll(table Table[Row], ctx context.Context, key string, ids []string) (map[string]Row, error) {
+	slices.Sort(ids)
+
+	found := map[string]Row{}
+	for request := range slices.Chunk(slices.Compact(ids), p.config.MaxRequest) {
+		rows, err := table.Find(ctx, key, request)
+		if errors.Is(err, backends.ErrUndecodable) {
+			return found, blame.Accepted(request, err)
+		}
+		if err != nil {
+			return found, err
+		}
+		maps.Copy(found, rows)
+	}
+	return found, nil
+}
+
+// withAcceptedRows adds those of ids that have rows to the error of a record that cannot be decoded.
+func (p *pipeline[S, I, Row]) withAcceptedRows(table Table[Row], ctx context.Context, key string, ids []string, recordErr error) error {
+	found, findErr := p.findAll(table, ctx, key, slices.Clone(ids))
+	if isTransient(findErr) {
+		return findErr
+	}
+
+	accepted := slices.Concat(slices.Collect(maps.Keys(found)), blame.AcceptedIDs[string](findErr), blame.AcceptedIDs[string](recordErr))
+	return blame.Accepted(accepted, recordErr)
+}
+
+// idsIn returns the IDs in the outbox and the window of a body, without decoding its state or its rows.
+func idsIn(body []byte) []string {
+	var record struct {
+		Outbox []struct{ ID string }
+		Window struct{ IDs []string }
+	}
+	if json.Unmarshal(body, &record) != nil {
+		return nil
+	}
+
+	ids := record.Window.IDs
+	for _, entry := range record.Outbox {
+		ids = append(ids, entry.ID)
+	}
+	return ids
+}
