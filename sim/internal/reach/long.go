@@ -2,7 +2,6 @@ package reach
 
 import (
 	"cmp"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -191,11 +190,13 @@ func (e *effort) add(verdict Verdict, stateSize int) {
 
 // excess says why the history must end, or returns "".
 func (e *effort) excess(hasDefaultLength bool) string {
+	stuck := max(e.idle[Duplicate], e.idle[Rejected]) >= maxIdle
+
 	switch {
-	case e.idle[Duplicate] >= maxIdle:
-		return "Then it found no new ID. To reach older states, draw from more IDs."
-	case e.idle[Rejected] >= maxIdle:
-		return fmt.Sprintf("The step rejected the last %d. To reach older states, draw inputs that fit the state in InputFor.", maxIdle)
+	case stuck && e.idle[Rejected] < maxIdle/10:
+		return "Then it found hardly any new IDs. To reach older states, draw from more IDs."
+	case stuck:
+		return "Then the step rejected every new input. To reach older states, draw inputs that fit the state in InputFor."
 	case hasDefaultLength && (e.work > maxWork || e.rejections > maxRejections || time.Now().After(e.deadline)):
 		return "More would be slow. To reach older states anyway, set Length."
 	}

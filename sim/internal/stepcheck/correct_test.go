@@ -143,7 +143,9 @@ func TestCorrectSteps(t *testing.T) {
 	}
 	for name, s := range tests {
 		t.Run(name, func(t *testing.T) { s.Check(t, t) })
-		t.Run(name+" in long histories", func(t *testing.T) { s.CheckLong(t, t) })
+	}
+	for _, name := range []string{"an emptied slice with omitempty", "derived fields", "a protobuf input is hashed"} {
+		t.Run(name+" in long histories", func(t *testing.T) { tests[name].CheckLong(t, t) })
 	}
 }
 

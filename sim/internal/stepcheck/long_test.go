@@ -31,6 +31,10 @@ func after50(late func(lossy) (lossy, int, error)) subject {
 
 func TestMistakesInOldStates(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("each mistake takes a long history")
+	}
+
 	tests := map[string]subject{
 		`input alone.*row was 2\d+, and is now 2000`: after50(func(s lossy) (lossy, int, error) { return s, time.Now().UTC().Year(), nil }),
 		`rows\[50\].Lost was 1`:                      of(func(n int, _ deposit) (int, lossy, error) { return n + 1, lossy{Lost: n / 50}, nil }),
@@ -93,4 +97,19 @@ func TestALongHistoryCallsTheStepFiveTimesForEachInput(t *testing.T) {
 	if accepted := 50 * strings.Count(said, "accepted 50 of"); calls == 0 || calls > 5*accepted {
 		t.Errorf("got %d calls for %d inputs", calls, accepted)
 	}
+}
+
+func TestAnInvariantMayChangeTheRowsOfALongHistory(t *testing.T) {
+	t.Parallel()
+	consume := func(_ []int, rows [][]int) error {
+		if rows[0][0] != 1 {
+			return errors.New("the first row is wrong")
+		}
+		clear(rows[0])
+		return nil
+	}
+	step := func([]int, deposit) ([]int, []int, error) { return nil, []int{1}, nil }
+
+	write := outbox.New(deposit.id, step, outbox.Config{})
+	stepcheck.Subject[[]int, deposit, []int]{Write: write, Inputs: deposits(), Invariant: consume, Length: 5}.CheckLong(t, t)
 }
