@@ -32,7 +32,7 @@ func TestL180TheAnswersOfABatchFitOneOrder(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"a retry and what depends on it": {batches: []string{"b", "bB"}, faults: 1},
 		"a late write and a sweeper":     {batches: []string{"bB", ""}, faults: 1},
-		"a lookup in several requests":   {batches: []string{"a", "b", "abAB"}, config: outbox.Config{MaxRequest: 2}},
+		"a lookup in several requests":   {batches: []string{"ab", "abAB"}, config: outbox.Config{MaxRequest: 2}},
 		"a rejection before the retry":   {batches: []string{"b", "Bb"}, faults: 1},
 	} {
 		s.mayNotRebase = true
