@@ -14,3 +14,11 @@ func TestReleaseD5a755d6(t *testing.T) {
 		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
 	})
 }
+
+func TestRelease7337d578(t *testing.T) {
+	t.Parallel()
+	outboxtest.ResumeD5a755d6(t, func(t *testing.T) outbox.Table[outboxtest.Receipt] {
+		db := restored(t, "testdata/7337d578.jsonl")
+		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
+	})
+}

@@ -15,3 +15,11 @@ func TestReleaseD5a755d6(t *testing.T) {
 		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
 	})
 }
+
+func TestRelease7337d578(t *testing.T) {
+	t.Parallel()
+	outboxtest.ResumeD5a755d6(t, func(t *testing.T) outbox.Table[outboxtest.Receipt] {
+		db := open(t, fixture(t, "7337d578", ""), sqlite.Config{})
+		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
+	})
+}

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// releasedRows are the entries of each key in the fixtures of release 0.11. The last two were one batch.
+// releasedRows are the entries of each key in the fixtures of releases 0.11 and 0.12. The last two were one batch.
 var releasedRows = []Receipt{
 	{Payment: Payment{ID: "a", Cents: 100}, After: Account{Entries: 1, Cents: 100}},
 	{Payment: Payment{ID: `b/é"<`, Cents: 20}, After: Account{Entries: 2, Cents: 120}},
@@ -24,7 +24,7 @@ var releasedKeys = []struct {
 	pending  bool
 	inserted []Receipt
 }{
-	{"settled", 0, false, releasedRows}, // On an engine, the body still has the last batch.
+	{"settled", 0, false, releasedRows}, // After two steps on an engine, the body still has the last batch.
 	{"waiting", 0, true, releasedRows[:1]},
 	{"partial", 0, true, []Receipt{releasedRows[0], releasedRows[2]}},
 	{"inserted", 0, true, releasedRows},
@@ -34,6 +34,8 @@ var releasedKeys = []struct {
 
 // ResumeD5a755d6 checks what release 0.11 left in a table, and finishes its work in each way that a program can.
 // restore returns a new copy of the fixture, whose kind on an engine is "accounts".
+//
+// It also checks the fixtures of release 0.12, which has written the same keys with WriteThrough.
 func ResumeD5a755d6(t *testing.T, restore func(t *testing.T) outbox.Table[Receipt]) {
 	for name, resume := range ResumptionsD5a755d6() {
 		t.Run(name, func(t *testing.T) { resume(t, restore(t)) })

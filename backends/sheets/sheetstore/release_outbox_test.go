@@ -12,11 +12,20 @@ import (
 
 func TestReleaseD5a755d6(t *testing.T) {
 	t.Parallel()
+	resumeOutbox(t, "testdata/d5a755d6.json")
+}
+
+func TestRelease7337d578(t *testing.T) {
+	t.Parallel()
+	resumeOutbox(t, "testdata/7337d578.json")
+}
+
+func resumeOutbox(t *testing.T, fixture string) {
 	if testing.Short() {
 		t.Skip("it restores six spreadsheets")
 	}
 
-	dump, err := os.ReadFile("testdata/d5a755d6.json")
+	dump, err := os.ReadFile(fixture)
 	assert.Must(t, err)
 
 	var cells map[string][][]any

@@ -2,7 +2,6 @@ package main
 
 import (
 	"io"
-	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -27,17 +26,25 @@ func edited(t *testing.T, pairs ...string) tree {
 		return tree(dir)
 	}
 	old, root := write(string(text)), write(strings.NewReplacer(pairs...).Replace(string(text)))
-	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com commit --no-gpg-sign -m release"} {
-		_, err := old.run(".", "git", strings.Fields(args)...)
-		assert.Must(t, err)
-	}
+	commitAll(t, old)
 	assert.Must(t, os.Rename(old.path(".git"), root.path(".git")))
 	return root
 }
 
-func wantProblems(t *testing.T, root tree, r release, want ...string) {
+func commitAll(t *testing.T, root tree) {
 	t.Helper()
-	err := check(io.Discard, root, t.TempDir(), []release{r})
+	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com commit --no-gpg-sign -m release"} {
+		_, err := root.run(".", "git", strings.Fields(args)...)
+		assert.Must(t, err)
+	}
+}
+
+// onlyHead lists the release that edited has committed.
+var onlyHead = []string{"HEAD"}
+
+func wantProblems(t *testing.T, root tree, releases []string, want ...string) {
+	t.Helper()
+	err := check(io.Discard, root, t.TempDir(), releases, nil)
 	for _, text := range want {
 		if err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("got %v, want %q", err, text)
@@ -48,7 +55,7 @@ func wantProblems(t *testing.T, root tree, r release, want ...string) {
 func TestCompatibleChangesPass(t *testing.T) {
 	t.Parallel()
 	root := edited(t, "N int", "N, Added int", "Private", "Renamed", "example_test.go", "renamed_test.go")
-	assert.Must(t, check(io.Discard, root, t.TempDir(), []release{{commit: "HEAD", examples: true}}))
+	assert.Must(t, check(io.Discard, root, t.TempDir(), onlyHead, nil))
 }
 
 func TestBreaksFail(t *testing.T) {
@@ -67,7 +74,7 @@ func TestBreaksFail(t *testing.T) {
 	for _, test := range tests {
 		pairs, want = append(pairs, test.old, test.now), append(want, test.want)
 	}
-	wantProblems(t, edited(t, pairs...), release{commit: "HEAD", examples: true}, want...)
+	wantProblems(t, edited(t, pairs...), onlyHead, want...)
 }
 
 func TestMovedTypesAreCompared(t *testing.T) {
@@ -76,38 +83,25 @@ func TestMovedTypesAreCompared(t *testing.T) {
 		"type Moved int // Defined.", "type Moved = impl.Moved", "func (Moved) Method() {}", "",
 		"struct{ Item V } // Defined.", "= impl.Box[V]",
 	}
-	r := release{commit: "HEAD"}
-	assert.Must(t, check(io.Discard, edited(t, move...), t.TempDir(), []release{r}))
+	assert.Must(t, check(io.Discard, edited(t, move...), t.TempDir(), onlyHead, nil))
 	broken := append(move, "(m Moved) Method", "(m Moved) Renamed", "Use(Moved)", "Use(*Moved)", "= 7", "= 8", "Item V } // Target.", "}")
-	wantProblems(t, edited(t, broken...), r, "p: Moved.Method: removed", "p: Use: changed", "p: Value: changed", "p: Box.Item: removed")
+	wantProblems(t, edited(t, broken...), onlyHead, "p: Moved.Method: removed", "p: Use: changed", "p: Value: changed", "p: Box.Item: removed")
 }
 
-func TestExceptionsAreExact(t *testing.T) {
+// The second release renames a function that the example of the first one calls.
+func TestTheLastAPIAndTheFirstExamplesAreChecked(t *testing.T) {
 	t.Parallel()
 	root := edited(t, "Answer", "Renamed")
-	r := release{commit: "HEAD", exceptions: exceptions{"p": {"Answer"}}, examples: true, skipExamples: []string{"p"}}
-	assert.Must(t, check(io.Discard, root, t.TempDir(), []release{r}))
-	r.exceptions = exceptions{"nested": {"Answer"}}
-	wantProblems(t, root, r, "p: Answer: removed", "nested: Answer: compatible")
+	commitAll(t, root)
+	both := []string{"HEAD~1", "HEAD"}
+
+	wantProblems(t, root, both, "undefined: p.Answer")
+	assert.Must(t, check(io.Discard, root, t.TempDir(), both, []string{"p"}))
 }
 
 func TestMissingReleaseFails(t *testing.T) {
 	t.Parallel()
-	wantProblems(t, edited(t), releases[0], "git fetch --unshallow")
-}
-
-func TestOnlyTheFirstReleaseHasExceptions(t *testing.T) {
-	t.Parallel()
-	for i, r := range releases {
-		if i > 0 && len(r.exceptions) > 0 {
-			t.Errorf("%.7s has exceptions", r.commit)
-		}
-		for _, dir := range r.skipExamples {
-			if len(r.exceptions[dir]) == 0 {
-				t.Errorf("%.7s skips the examples of %s, which has no exception", r.commit, dir)
-			}
-		}
-	}
+	wantProblems(t, edited(t), releases, "git fetch --unshallow")
 }
 
 // The table in docs/upgrading.md numbers exactly the commits of releases, and the changelog has a heading for each number.
@@ -123,8 +117,8 @@ func TestReleasesAreDocumented(t *testing.T) {
 	}
 
 	var commits []string
-	for _, r := range releases {
-		commits = append(commits, r.commit[:7])
+	for _, commit := range releases {
+		commits = append(commits, commit[:7])
 	}
 	assert.EqualSlices(t, listed("docs/upgrading.md", "(?m)^\\| \\d\\S* \\| `([0-9a-f]{7})"), commits) // A name may have more digits.
 
@@ -135,20 +129,4 @@ func TestReleasesAreDocumented(t *testing.T) {
 		headings = headings[:len(commits)]
 	}
 	assert.EqualSlices(t, headings, listed("docs/upgrading.md", `(?m)^\| (\d\S*) \| `))
-}
-
-func TestExceptionsAreDocumented(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../../CHANGELOG.md")
-	assert.Must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n## Exceptions\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	documented := exceptions{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\| `(.+?)` \\| \\S.* \\|$").FindAllStringSubmatch(section, -1) {
-		documented[row[1]] = append(documented[row[1]], strings.Split(row[2], "`, `")...)
-		slices.Sort(documented[row[1]])
-	}
-	if !maps.EqualFunc(documented, redefined, slices.Equal) {
-		t.Errorf("CHANGELOG.md has replacements for\n%v\nwant\n%v", documented, redefined)
-	}
 }

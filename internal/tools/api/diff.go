@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"go/types"
 	"maps"
@@ -68,25 +67,4 @@ func constraints(f *types.Func) (all []string) {
 		all = append(all, p.Constraint().String())
 	}
 	return all
-}
-
-// exceptions holds the names that may differ from a release, by the directory of their package.
-type exceptions map[string][]string
-
-// check reports each change without an exception, and each exception without a change.
-func (e exceptions) check(changes []change) error {
-	var problems []error
-	for _, c := range changes {
-		if !slices.Contains(e[c.dir], c.name) {
-			problems = append(problems, fmt.Errorf("%s: %s: %s", c.dir, c.name, c.what))
-		}
-	}
-	for _, dir := range slices.Sorted(maps.Keys(e)) {
-		for _, name := range e[dir] {
-			if !slices.ContainsFunc(changes, func(c change) bool { return c.dir == dir && c.name == name }) {
-				problems = append(problems, fmt.Errorf("%s: %s: compatible, so remove its exception", dir, name))
-			}
-		}
-	}
-	return errors.Join(problems...)
 }

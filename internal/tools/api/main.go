@@ -2,7 +2,7 @@
 //
 //	go -C internal/tools run ./api ROOT
 //
-// It compares every public package with each release by apidiff, and runs the examples of the first
+// It compares every public package with the last release by apidiff, and runs the examples of the first
 // release against the checkout. It needs the git history and PostgreSQL's programs. The releases are
 // extracted into goferry-releases in the user's cache directory, which is safe to delete.
 package main
@@ -39,33 +39,50 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
-	return check(os.Stdout, tree(root), cache, releases)
+	return check(os.Stdout, tree(root), cache, releases, redefined)
 }
 
-// check reports the problems with all releases, and writes its progress to out.
-func check(out io.Writer, root tree, cache string, releases []release) error {
-	current, err := root.load()
+// check compares root with the last of releases, and runs the examples of the first, except those in the directories
+// of skipExamples. It writes its progress to out.
+func check(out io.Writer, root tree, cache string, releases, skipExamples []string) error {
+	firstCommit, lastCommit := releases[0], releases[len(releases)-1]
+	first, err := root.extract(firstCommit, cache)
+	if err != nil {
+		return err
+	}
+	last, err := root.extract(lastCommit, cache)
+	if err != nil {
+		return err
+	}
+
+	fmt.Fprintf(out, "== the API of %.7s\n", lastCommit)
+	changes, err := compare(last, root)
 	if err != nil {
 		return err
 	}
 	var problems []error
-	for _, r := range releases {
-		old, err := root.extract(r.commit, cache)
-		if err != nil {
-			return err
-		}
-		before, err := old.load()
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(out, "== %.7s: %d packages\n", r.commit, len(before))
-		err = r.exceptions.check(incompatible(before, current))
-		if r.examples {
-			err = errors.Join(err, runExamples(out, old, root, r.skipExamples))
-		}
-		if err != nil {
-			problems = append(problems, fmt.Errorf("not compatible with %.7s (see docs/upgrading.md):\n%w", r.commit, err))
-		}
+	for _, c := range changes {
+		problems = append(problems, fmt.Errorf("%s: %s: %s", c.dir, c.name, c.what))
 	}
-	return errors.Join(problems...)
+
+	fmt.Fprintf(out, "== the examples of %.7s\n", firstCommit)
+	problems = append(problems, runExamples(out, first, root, skipExamples))
+
+	if err := errors.Join(problems...); err != nil {
+		return fmt.Errorf("not compatible with earlier releases (see docs/upgrading.md):\n%w", err)
+	}
+	return nil
+}
+
+// compare returns the incompatible changes from the API of old to that of root.
+func compare(old, root tree) ([]change, error) {
+	before, err := old.load()
+	if err != nil {
+		return nil, err
+	}
+	current, err := root.load()
+	if err != nil {
+		return nil, err
+	}
+	return incompatible(before, current), nil
 }
