@@ -24,6 +24,10 @@
 // the server, under the session's lock_timeout. The others poll without holding a connection, and join
 // the group again once their row is free. They are rejected after half of Config.Timeout.
 //
+// The same holds for a locked table, once a write has timed out on it. Until then, a statement that pgx
+// has to prepare first also waits in the server. The write of outbox.Config.WriteThrough does not, unless
+// the application has called DeallocateAll on the connection.
+//
 // Reads are grouped in the same way. A projected.InTx function that takes a [Batch] only queues
 // statements, which share a transaction with the commits of many keys. One that takes a [Tx] runs
 // in a transaction of its own, which takes two round trips plus the function's.

@@ -155,6 +155,11 @@ func MigrateFiles(ctx context.Context, pool *pgxpool.Pool, schema string, files 
 	return migrate(ctx, pool, Config{Schema: schema}, files, storetest.Patience)
 }
 
+// TransactBriefly runs sql as the retry of a blocked write does.
+func (d *DB) TransactBriefly(ctx context.Context, sql string) error {
+	return d.transactOnce(ctx, briefLockTimeout, statement{sql: sql})
+}
+
 // IsLockTimeout reports whether the server gave up waiting for a lock.
 var IsLockTimeout = isLockTimeout
 

@@ -44,6 +44,8 @@ type locks struct {
 	retryGate *share.Gate
 	// lastTimeout is when a write last timed out on a lock, in Unix nanoseconds.
 	lastTimeout atomic.Int64
+	// blockedByTable has the tableLockKey of each statement that has timed out on a locked table, and not succeeded since.
+	blockedByTable sync.Map
 }
 
 // noteTimeout records that a write has timed out on a lock.
@@ -126,7 +128,7 @@ func (d *DB) findLockedRows(ctx context.Context, targets []lockTarget) []error {
 		return nil
 	}}
 	err := d.withConn(ctx, func(conn *pgx.Conn) error {
-		return send(ctx, conn, statement{sql: begin}, pinWithin(briefLockTimeout), find, statement{sql: "ROLLBACK"})
+		return d.sendWithin(ctx, conn, briefLockTimeout, []statement{find}, "ROLLBACK")
 	})
 	if isLockTimeout(err) { // The whole table is locked.
 		errs = slices.Repeat([]error{errRowLocked}, len(targets))

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -37,10 +36,9 @@ const (
 	commit = "COMMIT"
 )
 
-// transactOnce runs statements in a transaction with this lock timeout, in one round trip.
+// transactOnce runs statements in a transaction with this lock timeout, normally in one round trip.
 func (d *DB) transactOnce(ctx context.Context, lockTimeout time.Duration, statements ...statement) error {
-	all := slices.Concat([]statement{{sql: begin}, pinWithin(lockTimeout)}, statements, []statement{{sql: commit}})
-	return d.withTxConn(ctx, func(conn *pgx.Conn) error { return send(ctx, conn, all...) })
+	return d.withTxConn(ctx, func(conn *pgx.Conn) error { return d.sendWithin(ctx, conn, lockTimeout, statements, commit) })
 }
 
 // transact runs the statements of a write that is not batched by a writeGroup. It runs them in one transaction, and
@@ -99,10 +97,22 @@ func send(ctx context.Context, conn *pgx.Conn, statements ...statement) error {
 
 // sendCounting implements send, and also returns the number of statements that have completed.
 func sendCounting(ctx context.Context, conn *pgx.Conn, statements []statement) (int, error) {
+	return sendBatch(ctx, conn, batchOf(statements), statements)
+}
+
+func batchOf(statements []statement) *pgx.Batch {
 	batch := &pgx.Batch{}
-	completed := 0
 	for _, s := range statements {
-		batch.Queue(s.sql, s.args...).Query(func(rows pgx.Rows) error {
+		batch.Queue(s.sql, s.args...)
+	}
+	return batch
+}
+
+// sendBatch implements sendCounting. batch has one query for each of statements.
+func sendBatch(ctx context.Context, conn *pgx.Conn, batch *pgx.Batch, statements []statement) (int, error) {
+	completed := 0
+	for i, s := range statements {
+		batch.QueuedQueries[i].Query(func(rows pgx.Rows) error {
 			for s.each != nil && rows.Next() {
 				if err := s.each(rows); err != nil {
 					return err

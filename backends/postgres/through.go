@@ -103,30 +103,3 @@ func (d *DB) throughStatement(ops []*throughOp) (sql string, args []any) {
 	kinds, keys := kindsAndKeys(ops)
 	return sql, []any{kinds, keys, fences, bodies, rowOps, ids, rowBodies}
 }
-
-var pinBriefly = pinWithin(briefLockTimeout)
-
-// transactOrRefuse runs write in a transaction that fails soon and definitely if a lock or a constraint is in its way.
-//
-// pgx prepares all statements of a round trip before it runs the first, and preparing write waits for the locks on its
-// tables. So until a connection has prepared write, the lock timeout is set in a round trip of its own.
-func (d *DB) transactOrRefuse(ctx context.Context, write statement) error {
-	return d.withTxConn(ctx, func(conn *pgx.Conn) error {
-		memory := conn.PgConn().CustomData()
-		prepared, _ := memory[write.sql].(bool)
-
-		unsent := []statement{{sql: begin}, pinBriefly}
-		if d.knowsTypes() && !prepared {
-			if err := send(ctx, conn, unsent...); err != nil {
-				return err
-			}
-			unsent = nil
-		}
-
-		err := send(ctx, conn, append(unsent, write, statement{sql: checkDeferred}, statement{sql: commit})...)
-
-		// pgx forgets a statement that has failed, and in the mode describe_exec keeps none.
-		memory[write.sql] = err == nil && d.queryMode != pgx.QueryExecModeDescribeExec
-		return err
-	})
-}

@@ -1,0 +1,91 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+)
+
+var pinBriefly = pinWithin(briefLockTimeout)
+
+// transactOrRefuse runs write in a transaction that fails soon and definitely if a lock or a constraint is in its way.
+//
+// Unlike with [DB.sendWithin], even the first attempt must not wait while pgx prepares write. So a connection prepares
+// it under the lock timeout, and keeps it outside pgx's cache, from which the application's statements would evict it.
+func (d *DB) transactOrRefuse(ctx context.Context, write statement) error {
+	return d.withTxConn(ctx, func(conn *pgx.Conn) error {
+		err := d.sendKeeping(ctx, conn, write)
+		if err != nil && !isLockTimeout(err) {
+			d.forgetStatement(ctx, conn, write.sql)
+		}
+
+		d.noteTableLock(write.sql, err)
+		return err
+	})
+}
+
+// sendKeeping runs the transaction of write. The CustomData of conn has an entry for each write that conn has kept.
+func (d *DB) sendKeeping(ctx context.Context, conn *pgx.Conn, write statement) error {
+	memory := conn.PgConn().CustomData()
+	all := []statement{{sql: begin}, pinBriefly, write, {sql: checkDeferred}, {sql: commit}}
+	writeAt := 2
+
+	if memory[write.sql] == nil && d.knowsTypes() {
+		if err := d.beginAndPrepare(ctx, conn, write.sql); err != nil {
+			return err
+		}
+		all = all[writeAt:]
+		writeAt = 0
+	}
+	if d.queryMode != pgx.QueryExecModeCacheDescribe {
+		return send(ctx, conn, all...)
+	}
+
+	// This mode must leave nothing on the server, and pgx has no call that keeps only a description. But it does not
+	// describe a QueuedQuery twice. pgx does not promise that, so TestWriteThroughAfterAnEviction checks it.
+	batch := batchOf(all)
+	query := batch.QueuedQueries[writeAt]
+	if described, ok := memory[write.sql].(pgx.QueuedQuery); ok {
+		*query = described
+		query.Arguments = write.args
+	}
+	if _, err := sendBatch(ctx, conn, batch, all); err != nil {
+		return err
+	}
+
+	// Do not keep the bodies alive.
+	described := *query
+	described.Arguments = nil
+	described.Fn = nil
+	memory[write.sql] = described
+	return nil
+}
+
+// beginAndPrepare begins a transaction with a brief lock timeout. If the query mode has prepared statements, it then
+// prepares sql for the life of conn.
+func (d *DB) beginAndPrepare(ctx context.Context, conn *pgx.Conn, sql string) error {
+	if d.queryMode != pgx.QueryExecModeCacheStatement {
+		return send(ctx, conn, statement{sql: begin}, pinBriefly)
+	}
+
+	// The empty transaction makes pgx prepare the statements that follow sql now, which saves a round trip.
+	empty := []statement{{sql: begin}, {sql: checkDeferred}, {sql: commit}}
+	if err := send(ctx, conn, append(empty, statement{sql: begin}, pinBriefly)...); err != nil {
+		return err
+	}
+	if _, err := conn.Prepare(ctx, sql, sql); err != nil {
+		return err
+	}
+
+	conn.PgConn().CustomData()[sql] = true
+	return nil
+}
+
+// forgetStatement makes conn prepare sql again after a failure, as pgx does for its cache: the server may have lost it.
+func (d *DB) forgetStatement(ctx context.Context, conn *pgx.Conn, sql string) {
+	memory := conn.PgConn().CustomData()
+	if memory[sql] != nil && d.queryMode == pgx.QueryExecModeCacheStatement {
+		conn.Deallocate(ctx, sql) // If it fails, the next failure of sql repeats it.
+	}
+	delete(memory, sql)
+}
