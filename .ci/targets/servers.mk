@@ -3,7 +3,7 @@
 .PHONY: services postgres-rest postgres-oldest postgres-newest mongodb mongodb-rest demo-mongodb recovery clients dynamodb
 
 # The tests of backends/mongodb that CI leaves out. They start clusters of their own, or repeat the kit with WriteThrough.
-CLUSTERS := TestShard|TestDump|TestWriteThroughKit
+CLUSTERS := TestShard|TestDump|TestFailoverOfAnOutbox|TestWriteThroughKit
 
 # The tests of PostgreSQL that CI leaves out: two of the four query modes behind a pooler, a very long
 # log, the largest values, the suites on partitioned tables, and upgrades beside programs of old releases.
@@ -29,7 +29,7 @@ mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and
 	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
 	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
 
-mongodb-rest: ## sharded clusters, dumps, the kit with WriteThrough, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
+mongodb-rest: ## sharded clusters, dumps, failovers of an outbox, the kit with WriteThrough, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
 	go -C backends/mongodb test -count=1 -timeout=20m -run '$(CLUSTERS)' .
 	go -C examples/wallet test -count=1 -run '/^mongodb$$' -skip TestRollingUpgrade ./internal/checks
 	go -C examples/orders test -count=1 -run '/^mongodb$$' .

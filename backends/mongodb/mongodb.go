@@ -22,6 +22,9 @@
 // A process that dies or freezes inside a transaction blocks writes to its keys until a process
 // of the same database user ends that transaction: see Config.ViewTimeout.
 //
+// A batch of an outbox sends about ten commands, one after the other, before it is committed. On a server so
+// overloaded that each takes seconds, every batch can exceed ferry.Config.BatchTimeout until the server recovers.
+//
 // # What is tested
 //
 // The make targets mongodb and mongodb-rest start their own servers with package mongotest. They cover:
@@ -31,6 +34,7 @@
 //   - Two processes that write through killed and frozen primaries, a shard's failover, an added shard
 //     and range migrations. No acknowledged entry may be lost or duplicated, and every key must make
 //     progress.
+//   - An outbox, with and without WriteThrough, through killed and frozen primaries.
 //   - Commits to existing keys on one shard while another shard is down.
 //   - Restoring the dump of a replica set and that of a sharded cluster.
 //   - A readWrite user with two routers, the strict Stable API and load-balanced mode.
