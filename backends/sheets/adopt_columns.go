@@ -72,7 +72,7 @@ func (q *Queue) checkHeader(ctx context.Context, firstRow *grid.Tab, key string,
 
 	ctx, cancel := patient(ctx)
 	defer cancel()
-	view, err := q.client.Read(ctx, grid.Quote(firstRow.Title))
+	view, err := q.client.Read(ctx, unpaged(firstRow.Title))
 	if err != nil || view.Tabs[firstRow.Title] == nil {
 		return unusable
 	}

@@ -23,12 +23,12 @@ type adoption struct {
 
 // begin inspects the visible sheet of a table that has no canonical one yet.
 func (a *adoption) begin(ctx context.Context, q *Queue, t Table) error {
-	view, err := q.client.ReadIn(ctx, grid.Formats, grid.Quote(t.Name))
+	tab, err := q.readSheet(ctx, t.Name, grid.Formats)
 	if err != nil {
 		return err
 	}
 
-	sheet := newTable(tableRef{name: t.Name, keyHeader: t.Key, visible: true}, view.Tabs[t.Name])
+	sheet := newTable(tableRef{name: t.Name, keyHeader: t.Key, visible: true}, tab)
 	sheet.types, sheet.adopting = t.Types, true
 	if err := inspect(t, sheet); err != nil {
 		return err

@@ -437,10 +437,3 @@ func endedRanges(first, last int) []string {
 	}
 	return ranges
 }
-
-// idRanges returns the ranges of all columns of the queue except the payloads, of which they show
-// only the header.
-func idRanges(width int) []string {
-	title := grid.Quote(queueTitle)
-	return []string{title + "!A1:J", title + "!K1:K1", fmt.Sprintf("%s!L1:%s", title, grid.Column(width-1))}
-}

@@ -24,6 +24,9 @@ func chores(q *Queue) []chore {
 			return err
 		}})
 	}
+	all = append(all, chore{"reading the keys of a large table", 5 * time.Minute, func(ctx context.Context) error {
+		return q.renewPositions(ctx, q.backgroundTurn)
+	}})
 	for _, t := range q.config.Tables {
 		if q.config.Sync == SyncSweeper && t.Edits.imports() {
 			all = append(all, chore{"import of edits", time.Minute, func(ctx context.Context) error {

@@ -114,6 +114,7 @@ type Queue struct {
 	pacer   *grid.Pacer
 	upkeep  upkeep
 	size    gauge
+	large   largeTables
 	located map[string]located // guarded by turns: the row positions of visible sheets, by table
 	wrote   bool               // guarded by turns: the call that has the turn has committed something
 	// background, guarded by turns, says that background work has the turn.

@@ -3,14 +3,18 @@ package sheets
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/failure"
 )
 
-// pageRows is how many rows of the queue one response holds: about 8 MB if they are done.
-const pageRows = 10_000
+// How many finished rows of the queue fit a response of 5 MB.
+const (
+	pageRows     = 10_000 // with some of their columns
+	widePageRows = 5_000  // with all
+)
 
 // allRows returns a state and every row of the queue that it has, payloads included. Rows that were
 // open in that state may be newer.
@@ -20,7 +24,7 @@ func (q *Queue) allRows(ctx context.Context) (*state, []queueRow, error) {
 		return nil, nil, err
 	}
 	var all []queueRow
-	err = q.eachPage(ctx, st, func(first, last int) string { return grid.Rows(queueTitle, first, last, len(queueHeader)) },
+	err = q.eachPage(ctx, st, widePageRows, func(first, last int) string { return grid.Rows(queueTitle, first, last, len(queueHeader)) },
 		func(tab *grid.Tab, first int) {
 			rows, _ := decodeRows(tab, first)
 			all = append(all, rows...)
@@ -31,11 +35,11 @@ func (q *Queue) allRows(ctx context.Context) (*state, []queueRow, error) {
 // eachPage reads a range of each page of the rows of st. Other processes may commit meanwhile, because
 // rows that have ended keep their place and status until the layout changes. Then it returns errMoved.
 // Each page may take as long as another operation.
-func (q *Queue) eachPage(ctx context.Context, st *state, of func(first, last int) string, see func(tab *grid.Tab, first int)) (err error) {
+func (q *Queue) eachPage(ctx context.Context, st *state, rows int, of func(first, last int) string, see func(tab *grid.Tab, first int)) (err error) {
 	defer failure.Recover(&err) // In the user's HTTP client.
-	for first := 2; first <= st.tail; first += pageRows {
+	for first := 2; first <= st.tail; first += rows {
 		tab, err := patiently(ctx, func(ctx context.Context) (*grid.Tab, error) {
-			return q.page(ctx, st.fence, of(first, min(st.tail, first+pageRows-1)))
+			return q.page(ctx, st.fence, of(first, min(st.tail, first+rows-1)))
 		})
 		if err != nil {
 			return err
@@ -69,4 +73,47 @@ func (q *Queue) page(ctx context.Context, since fence.State, cells string) (tab 
 		return err
 	})
 	return tab, err
+}
+
+// recallLongQueue reads the finished transactions of a queue that has several pages of them. Unlike
+// [Queue.readWhole], it goes on for as long as pages arrive.
+func (q *Queue) recallLongQueue(ctx context.Context) error {
+	if !q.knownLarge(queueTitle) {
+		return nil
+	}
+
+	st, err := q.read(ctx)
+	if err != nil {
+		return err
+	}
+	for {
+		before := st.index.missing()
+		_, err := q.readWhole(ctx, 0)
+		if err == nil || ctx.Err() != nil || st.index.missing() == before {
+			return err
+		}
+	}
+}
+
+// readWithoutPayloads reads all columns of the queue except the payloads, of which it reads only the header. It is for
+// a queue without a working fence, to which nobody writes.
+func (q *Queue) readWithoutPayloads(ctx context.Context, queue *grid.Tab) (*grid.Tab, error) {
+	title, right := grid.Quote(queueTitle), grid.Column(min(queue.Cols, len(queueHeader))-1)
+
+	var all *grid.Tab
+	for first := 1; all == nil || first <= all.Rows; first += widePageRows {
+		last := first + widePageRows - 1
+		view, err := q.client.Read(ctx,
+			fmt.Sprintf("%s!A%d:J%d", title, first, last), title+"!K1:K1", fmt.Sprintf("%s!L%d:%s%d", title, first, right, last))
+		if err != nil {
+			return nil, err
+		}
+
+		if all == nil {
+			all = view.Tabs[queueTitle]
+		} else {
+			all.Extend(view.Tabs[queueTitle])
+		}
+	}
+	return all, nil
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets/internal/coltype"
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
-	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // maxRowFindings is how many rows of one visible sheet are listed.
@@ -20,20 +19,21 @@ const maxRowFindings = 20
 const cureDisplacedHeader = "delete the rows above the header"
 
 // compare reports where a visible sheet differs from its table. Rows that only wait for a sync are
-// no finding. It reads everything in one response, so that concurrent writers cause none either.
-func (e *examination) compare(ctx context.Context, sheets sheetMapping, key string) error {
+// no finding. pair has what the examination has read already.
+func (e *examination) compare(ctx context.Context, sheets sheetMapping, key string, pair sheetPair) (err error) {
 	if queue := e.tabs.Tabs[queueTitle]; queue == nil || queue.Cols < len(queueHeader) || e.tabs.Tabs[fence.Title] == nil {
 		return nil
 	}
 	title := sheets.shown(e.tabs).Title
-	ranges := []string{fence.Range(), metaRange, changesRange(1), grid.Quote(sheets.Canonical), grid.Quote(title)}
-	view, err := patiently(ctx, func(ctx context.Context) (*grid.View, error) {
-		return e.queue.client.ReadIn(ctx, grid.Formats, ranges...)
-	})
-	if err != nil || view.Tabs[title] == nil {
+	if slices.ContainsFunc([]string{title, sheets.Canonical, queueTitle}, e.queue.needsPages) {
+		pair, err = e.completePair(ctx, pair, sheets, title)
+	} else {
+		pair, err = e.readPair(ctx, sheets, title)
+	}
+	if err != nil || pair.visible == nil {
 		return err
 	}
-	visible := newTable(tableRef{keyHeader: key, visible: true}, view.Tabs[title])
+	visible := newTable(tableRef{keyHeader: key, visible: true}, pair.visible)
 	if drift, ok := errors.AsType[*Error](usable(visible.tab, key, sheets.Columns...)); ok {
 		e.find(title, drift.Row, drift.Detail, cureDisplacedHeader)
 		return nil
@@ -44,11 +44,11 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 	}
 	var state projectionState
 	var policy EditPolicy
-	meta := decodeMeta(view.Tabs[metaTitle])
+	meta := pair.meta
 	_, badState := meta.load(stateKey+sheets.Logical, &state)
 	_, badPolicy := meta.load(editsKey+sheets.Logical, &policy)
 	_, badTypes := meta.load(typesKey+sheets.Logical, &visible.types)
-	canonical, before := newTable(tableRef{keyHeader: key}, view.Tabs[sheets.Canonical]), len(e.findings)
+	canonical, before := newTable(tableRef{keyHeader: key}, pair.canonical), len(e.findings)
 	if problem := importSizeProblem(visible.tab); problem != "" && policy.imports() {
 		e.find(title, 0, problem, importSizeCure)
 	}
@@ -59,10 +59,8 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 		e.find(metaTitle, invalid.Row, invalid.Detail, "copy the row back from a copy of an earlier version (restoring a version undoes later writes)")
 	case policy.imports():
 		e.rejections(visible)
-	case state.Synced >= state.Changed:
-		e.differences(canonical, visible, nil)
-	case state.Cursor.valid(e.queue.fence.Remains(view)):
-		e.differences(canonical, visible, changesIn(view.Tabs[queueTitle], state.Cursor.Row, sheets.Logical))
+	case pair.unsynced != nil:
+		e.differences(canonical, visible, pair.unsynced)
 	}
 	if more := len(e.findings) - before - maxRowFindings; more > 0 {
 		e.findings = e.findings[:before+maxRowFindings]

@@ -133,11 +133,7 @@ func (e *examination) whole(ctx context.Context, title, cure string) (*grid.Tab,
 		e.find(title, 0, "the sheet is gone", cure)
 		return nil, nil
 	}
-	view, err := e.read(ctx, grid.Quote(title))
-	if err != nil {
-		return nil, err
-	}
-	return view.Tabs[title], nil
+	return e.queue.readSheet(ctx, title, grid.Values)
 }
 
 func (e *examination) fence(ctx context.Context) error {
@@ -233,7 +229,7 @@ func (e *examination) tables(ctx context.Context) error {
 			e.table(canonical, key)
 		}
 		if len(e.findings) == before {
-			if err := e.compare(ctx, *sheets, key); err != nil {
+			if err := e.compare(ctx, *sheets, key, sheetPair{meta: meta, canonical: canonical}); err != nil {
 				return err
 			}
 		}

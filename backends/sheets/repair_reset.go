@@ -123,15 +123,13 @@ func (q *Queue) rowsOf(ctx context.Context, st *state, ids []string) (map[string
 		return rows, nil
 	}
 
-	view, err := q.readAt(ctx, st, []string{grid.ColumnRange(queueTitle, columnTransactionID, 1, 0)})
-	if err != nil {
-		return nil, err
-	}
-	tab := view.Tabs[queueTitle]
-	for at, last := 2, tab.Last(); at <= last; at++ {
-		if id, _ := ecma.String(tab.At(at, columnTransactionID)); id != "" {
-			rows[id] = append(rows[id], at)
+	column := func(first, last int) string { return grid.ColumnRange(queueTitle, columnTransactionID, first, last) }
+	err := q.eachPage(ctx, st, maxPageRows, column, func(tab *grid.Tab, first int) {
+		for at, last := first, tab.Last(); at <= last; at++ {
+			if id, _ := ecma.String(tab.At(at, columnTransactionID)); id != "" {
+				rows[id] = append(rows[id], at)
+			}
 		}
-	}
-	return rows, nil
+	})
+	return rows, err
 }

@@ -150,11 +150,10 @@ func (q *Queue) queueRemains(ctx context.Context, tab *grid.Tab) (fence.State, [
 	case tab.Cols < legacyColumns:
 		return s, nil, foreign
 	}
-	shown, err := q.client.Read(ctx, idRanges(min(tab.Cols, len(queueHeader)))...)
+	tab, err := q.readWithoutPayloads(ctx, tab)
 	if err != nil {
 		return s, nil, err
 	}
-	tab = shown.Tabs[queueTitle]
 	width := tab.Width(1)
 	if width != 0 && width < legacyColumns || !slices.Equal(tab.Row(1, width), anyTexts(queueHeader[:min(width, len(queueHeader))])) {
 		return s, nil, foreign

@@ -1,7 +1,6 @@
 package sheets
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -24,6 +23,8 @@ import (
 // A queue written by other software is adopted: Initialize adds the missing columns and
 // fingerprints, and redacts the payloads of completed transactions.
 //
+// Initialize reads the key column of each large table, so that the first write need not wait for that.
+//
 // Initialize also hides and protects internal sheets that users have unhidden or unprotected. If
 // the account lacks permission to protect them, it logs that to the default logger and succeeds.
 //
@@ -37,10 +38,14 @@ func (q *Queue) Initialize(ctx context.Context) error {
 		}
 	}
 	wrote := new(bool)
-	for _, step := range []func(context.Context) error{q.layFirstFence, q.tidyRows} {
-		if err := q.turnOf(ctx, wrote, step); err != nil {
-			return err
-		}
+	if err := q.turnOf(ctx, wrote, q.layFirstFence); err != nil {
+		return err
+	}
+	if err := q.recallLongQueue(ctx); err != nil {
+		return errorAfter(err, *wrote)
+	}
+	if err := q.turnOf(ctx, wrote, q.tidyRows); err != nil {
+		return err
 	}
 	for _, t := range q.config.Tables {
 		adoption := new(adoption)
@@ -63,7 +68,13 @@ func (q *Queue) Initialize(ctx context.Context) error {
 		return err
 	}
 	protector{queue: q, st: st}.run(ctx)
-	return cmp.Or(q.turnOf(ctx, new(true), q.testFence), ctx.Err()) // The protector may have written.
+	if err := q.turnOf(ctx, new(true), q.testFence); err != nil { // The protector may have written.
+		return err
+	}
+	if err := q.renewPositions(ctx, q.turnOf); err != nil {
+		return errorAfter(err, true)
+	}
+	return ctx.Err()
 }
 
 // testFence checks that the service refuses a metadata ID in use, and records that. A test that is
@@ -150,7 +161,7 @@ func (q *Queue) tidyRows(ctx context.Context) error {
 	}
 	unredacted := map[int]bool{}
 	payloads := func(first, last int) string { return grid.ColumnRange(queueTitle, columnPayload, first, last) }
-	err = q.eachPage(ctx, st, payloads, func(tab *grid.Tab, first int) {
+	err = q.eachPage(ctx, st, pageRows, payloads, func(tab *grid.Tab, first int) {
 		for at := first; at < min(first+pageRows, st.tail+1); at++ {
 			if tab.At(at, columnPayload) != redacted {
 				unredacted[at] = true

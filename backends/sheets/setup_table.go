@@ -202,7 +202,7 @@ func (q *Queue) complete(ctx context.Context, v *view, t Table) (done bool, err 
 		return true, nil
 	}
 	if len(requests) > 0 { // Only now are the cells needed.
-		to, from, err := q.twoTables(ctx, v, t.Key, grid.Formats)
+		to, from, err := q.tablesToWiden(ctx, v, canonical, visible)
 		if err != nil {
 			return false, err
 		}

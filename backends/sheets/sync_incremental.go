@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -138,6 +139,16 @@ func (s syncer) remember(from, to *table) {
 // placesAfter returns the row positions once t is written. keys has an element for each row of the
 // sheet, with the keys of the rows that t does not hold. It is overwritten.
 func (t *table) placesAfter(keys []string) *places {
+	p := &places{title: t.tab.Title, keyHeader: t.keyHeader, columns: t.columns, keys: t.keysAfter(keys), disproved: new(atomic.Bool)}
+	p.rows = make(map[string]int, len(p.keys))
+	for i, key := range p.keys {
+		p.rows[key] = i + 1
+	}
+	return p
+}
+
+// keysAfter returns the key of each row once t is written. keys is as for [table.placesAfter].
+func (t *table) keysAfter(keys []string) []string {
 	gone := map[int]bool{}
 	for _, row := range t.order {
 		if row.at == 0 {
@@ -146,14 +157,13 @@ func (t *table) placesAfter(keys []string) *places {
 			keys[row.at-1], gone[row.at-1] = row.key, row.gone
 		}
 	}
-	p := &places{title: t.tab.Title, keyHeader: t.keyHeader, columns: t.columns, rows: make(map[string]int, len(keys))}
+	kept := keys[:0]
 	for i, key := range keys {
 		if !gone[i] {
-			p.keys = append(p.keys, key)
-			p.rows[key] = len(p.keys)
+			kept = append(kept, key)
 		}
 	}
-	return p
+	return kept
 }
 
 // rowReader reads whole rows of one sheet by key, in as many steps as it needs to find them.

@@ -3,6 +3,7 @@ package sheets
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 
 	sheetsv4 "google.golang.org/api/sheets/v4"
@@ -79,29 +80,48 @@ func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
 // sync brings the visible sheet of a table up to date with what had been written at the time asked
 // of q.clock. If it is not behind, sync does that only if it is gone, or forced to.
 func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool, turn turnFunc) error {
+	err := errLargeTable
+	if !q.syncsInPages(sheet) {
+		err = q.syncInOneTurn(ctx, sheet, asked, forced, turn)
+	}
+	if errors.Is(err, errLargeTable) {
+		err = q.syncPaged(ctx, sheet, asked, forced, turn)
+	}
+	q.recordSync(ctx, sheet, err, turn)
+	return err
+}
+
+// syncInOneTurn is [Queue.sync] for a table that is small or imports edits. For others it returns errLargeTable.
+func (q *Queue) syncInOneTurn(ctx context.Context, sheet string, asked int64, forced bool, turn turnFunc) error {
 	var placed placedWrite
-	err := turn(ctx, new(bool), func(ctx context.Context) error {
-		read := (*Queue).readSince
-		if q.config.table(sheet).Edits.imports() {
-			read = (*Queue).drain
-		}
-		st, err := read(q, ctx, asked)
-		if err != nil {
-			return err
-		}
-		sheets, invalid := st.meta.ready(sheet) // Before the import is complete, a sync would remove rows.
-		if invalid != nil {
-			return invalid
-		}
-		v, err := q.viewOf(ctx, st, *sheets)
+	return turn(ctx, new(bool), func(ctx context.Context) error {
+		v, err := q.viewToSync(ctx, sheet, asked)
 		if err != nil || v.tab != nil && !v.behind() && !forced && !v.edits.imports() {
 			return err
+		}
+		if v.large() && !v.edits.imports() {
+			return errLargeTable
 		}
 		placed.recall(v)
 		return syncer{q, v, &placed}.run(ctx, forced)
 	})
-	q.recordSync(ctx, sheet, err, turn)
-	return err
+}
+
+// viewToSync is the first read of a sync's turn.
+func (q *Queue) viewToSync(ctx context.Context, sheet string, asked int64) (*view, error) {
+	read := (*Queue).readSince
+	if q.config.table(sheet).Edits.imports() {
+		read = (*Queue).drain
+	}
+	st, err := read(q, ctx, asked)
+	if err != nil {
+		return nil, err
+	}
+	sheets, invalid := st.meta.ready(sheet) // Before the import is complete, a sync would remove rows.
+	if invalid != nil {
+		return nil, invalid
+	}
+	return q.viewOf(ctx, st, *sheets)
 }
 
 // viewOf finds the sheets of a table. People may have renamed or deleted the visible one.
@@ -169,6 +189,10 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 // In a table of more than 500 rows it reads only the rows that transactions changed, and compares
 // all rows at most every 15 minutes. A table that imports edits ([Table].Edits) is compared in full
 // by every call, and its edits are saved instead of overwritten.
+//
+// Beyond 11,000 rows, a call compares a slice instead, while writers go on: 32 rows for each second since the
+// previous slice, and at most 8,192. All rows are compared only if the queue no longer says which have changed,
+// or if a write may have missed its cells.
 //
 // A renamed visible sheet is still found, and a deleted one is recreated. The error has
 // [CodeSheetNotFound] if the table is not set up.

@@ -54,9 +54,17 @@ func (q *Queue) needTables(ctx context.Context, st *state, refs []tableRef) (*st
 	for range 5 {
 		var missing []tableRef
 		for _, ref := range refs {
-			if t := st.tables[ref.name]; t != nil && t.shows(ref) {
+			switch t := st.tables[ref.name]; {
+			case t != nil && t.shows(ref):
 				tables[ref.name] = t.clone() // Applying groups changes it, and others have st too.
-			} else {
+			case tables[ref.name] != nil:
+			case q.knownLarge(ref.title):
+				var err error
+				st, tables[ref.name], err = q.fetchAt(ctx, st, &rowFetch{ref: ref, neighbours: true, columns: []string{}, mayWrite: true})
+				if err != nil {
+					return nil, nil, err
+				}
+			default:
 				missing = append(missing, ref)
 			}
 		}
@@ -128,9 +136,13 @@ func titles(refs []tableRef) []string {
 // wholeTables reads the given tables with all their fields. A table whose sheet is gone is left
 // out.
 func (q *Queue) wholeTables(ctx context.Context, st *state, detail grid.Detail, refs []tableRef) (map[string]*table, error) {
+	if slices.ContainsFunc(titles(refs), q.knownLarge) {
+		return q.pagedTables(ctx, st, detail, refs)
+	}
+
 	var ranges []string
 	for _, ref := range refs {
-		ranges = append(ranges, grid.Quote(ref.title))
+		ranges = append(ranges, unpaged(ref.title))
 	}
 	view, err := q.readAtIn(ctx, st, detail, ranges)
 	if grid.Rejected(err) {
@@ -148,7 +160,11 @@ func (q *Queue) wholeTables(ctx context.Context, st *state, detail grid.Detail, 
 	}
 	tables := map[string]*table{}
 	for _, ref := range refs {
-		if tab := view.Tabs[ref.title]; tab != nil {
+		tab := view.Tabs[ref.title]
+		if isLarge(tab) {
+			return q.pagedTables(ctx, st, detail, refs)
+		}
+		if tab != nil {
 			tables[ref.name] = newTable(ref, tab)
 		}
 	}

@@ -3,6 +3,8 @@ package sheets
 import (
 	"maps"
 	"slices"
+	"sort"
+	"sync/atomic"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -24,6 +26,9 @@ type places struct {
 	// Both are nil while only the header was read.
 	rows map[string]int
 	keys []string
+	// disproved is shared by all places that follow from one read of the column. It is set once a page has shown
+	// that a large sheet was edited since.
+	disproved *atomic.Bool
 
 	// What has changed since. Rows keep the number that they had before anything was deleted, and
 	// added ones go on from there.
@@ -42,6 +47,12 @@ func (p *places) headerOnly() *places {
 // cost about a kilobyte for each task, however large the table is.
 func (p *places) worn() bool { return p.since > max(1000, len(p.keys)/8) }
 
+// expired reports whether p may no longer be used. A large table gets more time, so that [Queue.Run] can read its
+// column while writers go on.
+func (p *places) expired() bool {
+	return p.worn() && (p.last() < maxUnpaged || p.since > len(p.keys)/2)
+}
+
 func (p *places) number(key string) int {
 	if n, moved := p.moved[key]; moved {
 		return n
@@ -58,12 +69,7 @@ func (p *places) at(key string) int {
 
 // key returns the key in a row, "" if there is none.
 func (p *places) key(at int) string {
-	for _, gone := range p.gone {
-		if gone > at {
-			break
-		}
-		at++
-	}
+	at += sort.Search(len(p.gone), func(i int) bool { return p.gone[i]-i > at })
 	switch added := at - len(p.keys); {
 	case added <= 0:
 		return p.keys[at-1]
@@ -102,7 +108,7 @@ func (p *places) after(tasks []queueRow) *places {
 			next.gone, next.moved[key] = slices.Insert(next.gone, i, n), 0
 		}
 	}
-	if next.worn() {
+	if next.expired() {
 		return p.headerOnly()
 	}
 	return &next
@@ -129,7 +135,7 @@ func (p *places) ranges(keys []string) []string {
 		switch {
 		case !ok:
 		case p.rows == nil:
-			ranges = append(ranges, grid.ColumnRange(p.title, c, 1, 0))
+			ranges = append(ranges, grid.ColumnRange(p.title, c, 1, maxUnpaged))
 		default:
 			for _, run := range runs(p.around(keys)) {
 				ranges = append(ranges, grid.ColumnRange(p.title, c, run[0], run[1]))
@@ -142,10 +148,13 @@ func (p *places) ranges(keys []string) []string {
 
 // runs joins rows, which are in order, to runs from one to another. It puts those into one run that
 // are near each other, because a range costs about as much as eight cells.
-func runs(rows []int) [][2]int {
+func runs(rows []int) [][2]int { return runsWithin(rows, 8) }
+
+// runsWithin joins the rows that are at most gap apart.
+func runsWithin(rows []int, gap int) [][2]int {
 	var joined [][2]int
 	for _, at := range rows {
-		if n := len(joined); n > 0 && at-joined[n-1][1] <= 8 {
+		if n := len(joined); n > 0 && at-joined[n-1][1] <= gap {
 			joined[n-1][1] = at
 			continue
 		}
@@ -158,7 +167,7 @@ func runs(rows []int) [][2]int {
 // nil if more has to be read first, because p knew too little or somebody has edited the sheet.
 func (p *places) see(ref tableRef, tab *grid.Tab) (*places, *table) {
 	columns, _, _ := headerOf(tab)
-	now := &places{title: ref.title, keyHeader: ref.keyHeader, columns: columns}
+	now := &places{title: ref.title, keyHeader: ref.keyHeader, columns: columns, disproved: new(atomic.Bool)}
 	switch {
 	case ref.drift(tab) != "":
 		return now, newTable(ref, tab)
@@ -170,6 +179,8 @@ func (p *places) see(ref tableRef, tab *grid.Tab) (*places, *table) {
 			return p, t
 		}
 		return now, nil
+	case isLarge(tab):
+		return now, nil // The view shows only the first rows.
 	}
 	t := newTable(ref, tab)
 	if t.drift != "" {
@@ -192,7 +203,7 @@ func sameColumn(a, b map[string]int, header string) bool {
 // table returns the rows with ref.keys as tab shows them, with their neighbours. It returns nil if
 // other keys stand there, or something below the last row.
 func (p *places) table(ref tableRef, tab *grid.Tab) *table {
-	if tab.Last() > p.last() {
+	if tab.Last() > p.last() || p.disproved.Load() {
 		return nil
 	}
 	columns, _, _ := headerOf(tab)

@@ -3,11 +3,8 @@ package sheets
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
-
-	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
@@ -18,6 +15,9 @@ type Selection struct {
 	Keys map[string][]string
 	// Tables are returned in full.
 	Tables []string
+	// Columns limits the fields of a table's rows to these, the key and _version. That makes it cheaper to read
+	// all of a large table. Default: all fields.
+	Columns map[string][]string
 	// Linearizable makes the result include everything that any process had applied before the call.
 	// A plain read may lag behind other processes, so the rows are taken from the response to a write
 	// that changes nothing. That needs write access and counts against the write quota.
@@ -35,17 +35,12 @@ const (
 // ReadRows returns the selected rows by table, all as of one commit. Keys without a row are omitted.
 // Values and errors are those of [Queue.ReadCanonical].
 //
-// The first call reads a table in full to locate its rows. Later calls usually make one request,
-// whose size depends on the number of keys and not on the size of the table.
+// The first call locates the rows of a table. It reads a small table in full, and the key column of a large one in
+// pages; if ctx ends first, the next call continues. Later calls usually make one request, whose size depends on the
+// number of keys and not on the size of the table.
 func (q *Queue) ReadRows(ctx context.Context, selection Selection) (rows map[string]Snapshot, err error) {
-	ctx, cancel := patient(ctx)
-	defer cancel()
 	s := selector{queue: q, Selection: selection, misses: map[string]int{}}
-	err = q.settled(ctx, func(ctx context.Context) (err error) {
-		rows, err = s.attempt(ctx)
-		return err
-	})
-	return rows, err
+	return s.read(ctx)
 }
 
 // selector is the state of one call of [Queue.ReadRows].
@@ -54,6 +49,9 @@ type selector struct {
 	queue    *Queue
 	misses   map[string]int // by table: how often its rows were not where they were expected
 	failures int
+
+	fetches          []*selectedFetch // of the tables that are read in pages
+	deletedAtFailure int              // see retryInPages
 }
 
 // attempt reads the rows and the queue's recent tasks in one response. The tasks say where the rows
@@ -63,7 +61,10 @@ func (s *selector) attempt(ctx context.Context) (map[string]Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	ranges, whole := s.ranges(last, refs)
+	ranges, whole, err := s.ranges(last, refs)
+	if err != nil {
+		return nil, err
+	}
 	var view *grid.View
 	st, err := s.queue.loadWarm(ctx, last, func(ctx context.Context, own ...string) (_ *grid.View, err error) {
 		view, err = s.fetch(ctx, last, append(own, ranges...))
@@ -78,7 +79,14 @@ func (s *selector) attempt(ctx context.Context) (map[string]Snapshot, error) {
 	defer s.queue.keep(st)
 	rows := map[string]Snapshot{}
 	for _, ref := range refs {
-		switch t := st.selected(ref, view.Tabs[ref.title], whole[ref.name]); {
+		var t *table
+		if f := s.fetchOf(ref); f != nil {
+			t = f.finish(st, view)
+		} else {
+			t = st.selected(ref, view.Tabs[ref.title], whole[ref.name])
+		}
+
+		switch {
 		case t == nil, st.meta.rows[mappingKey+ref.name] != last.meta.rows[mappingKey+ref.name]:
 			s.misses[ref.name]++
 			return nil, errMoved
@@ -115,23 +123,30 @@ func (s *selector) locate(ctx context.Context) (*state, []tableRef, error) {
 }
 
 // ranges returns what to read, and which tables that covers in full. One miss is normal after another
-// process deleted rows. After two the table is read in full, which cannot miss.
-func (s *selector) ranges(st *state, refs []tableRef) (ranges []string, whole map[string]bool) {
+// process deleted rows. After two the table is read in full, which cannot miss, or in pages if it is large.
+func (s *selector) ranges(st *state, refs []tableRef) (ranges []string, whole map[string]bool, err error) {
 	whole = map[string]bool{}
 	for _, ref := range refs {
 		part := st.places[ref.name].rowRanges(ref)
 		tooLong := !s.Linearizable && len(ranges)+len(part) > maxRanges
-		if part == nil || tooLong || s.misses[ref.name] > 1 || slices.Contains(s.Tables, ref.name) {
-			part, whole[ref.name] = []string{grid.Quote(ref.title)}, true
+		indirect := part == nil || tooLong || s.misses[ref.name] > 1 || slices.Contains(s.Tables, ref.name)
+		switch {
+		case s.fetchOf(ref) != nil, s.queue.knownLarge(ref.title) && (indirect || !st.places[ref.name].fitsDirectRead(ref)):
+			part, err = s.finalRanges(ref)
+			if err != nil {
+				return nil, nil, err
+			}
+		case indirect:
+			part, whole[ref.name] = []string{unpaged(ref.title)}, true
 		}
 		ranges = append(ranges, part...)
 	}
-	return ranges, whole
+	return ranges, whole, nil
 }
 
 // rowRanges is [places.ranges] for all columns. It returns nil if p does not locate the rows.
 func (p *places) rowRanges(ref tableRef) []string {
-	if p == nil || p.rows == nil || p.title != ref.title || p.keyHeader != ref.keyHeader {
+	if !p.locates(ref) {
 		return nil
 	}
 	width := 1 + slices.Max(slices.Collect(maps.Values(p.columns)))
@@ -148,7 +163,7 @@ func (p *places) rowRanges(ref tableRef) []string {
 // selected returns the table that tab shows, or nil if tab lacks some of the wanted cells. It indexes
 // a table that was read in full, so s must not be shared yet.
 func (s *state) selected(ref tableRef, tab *grid.Tab, whole bool) *table {
-	if tab == nil {
+	if tab == nil || whole && isLarge(tab) {
 		return nil
 	}
 	columns, _, drift := headerOf(tab)
@@ -172,6 +187,9 @@ func (s *selector) snapshot(st *state, ref tableRef, t *table) Snapshot {
 			return !wanted
 		})
 	}
+	t.columns = maps.Clone(t.columns)
+	maps.DeleteFunc(t.columns, func(header string, _ int) bool { return !ref.selects(s.Columns[ref.name], header) })
+
 	numbers := make([]int, len(t.order))
 	for i, row := range t.order {
 		numbers[i] = row.at
@@ -179,20 +197,22 @@ func (s *selector) snapshot(st *state, ref tableRef, t *table) Snapshot {
 	return Snapshot{Rows: t.all(), Sheet: ref.title, Numbers: numbers, Settled: st.settled()}
 }
 
-// fetch reads ranges. The write of a linearizable read gives the meta sheet the title that it already
-// has. It takes no commit number, so it conflicts with no writer and may arrive late or twice.
+// fetch reads ranges. The write of a linearizable read takes no commit number, so it conflicts with no writer
+// and may arrive late or twice.
 func (s *selector) fetch(ctx context.Context, st *state, ranges []string) (*grid.View, error) {
 	if !s.Linearizable {
 		return s.queue.client.Read(ctx, ranges...)
 	}
-	return s.queue.client.Repeat(ctx, []*sheetsv4.Request{grid.Rename(st.meta.id, metaTitle)}, ranges...)
+	return s.queue.readByWrite(st.meta)(ctx, ranges...)
 }
 
 // diagnose returns errMoved if a request may have failed because a range no longer exists.
 func (s *selector) diagnose(ctx context.Context, refs []tableRef, err error) error {
-	failure, ok := errors.AsType[*grid.Failure](err)
-	if !ok || failure.Kind == grid.Denied || ctx.Err() != nil {
+	if !mayLackRange(ctx, err) {
 		return err
+	}
+	if s.retryInPages(refs) {
+		return errMoved
 	}
 	s.queue.forget()
 	if s.failures++; s.failures < selectTries {

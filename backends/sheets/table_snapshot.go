@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"context"
+	"errors"
 
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 )
@@ -21,13 +22,15 @@ type Snapshot struct {
 // ReadSnapshot is [Queue.ReadCanonical] that also reports the row numbers, and which transactions
 // the rows include.
 func (q *Queue) ReadSnapshot(ctx context.Context, table string) (Snapshot, error) {
-	ctx, cancel := patient(ctx)
-	defer cancel()
 	st, err := q.read(ctx)
 	if err != nil {
 		return Snapshot{}, err
 	}
 	t, err := q.tableSince(ctx, st, table)
+	if errors.Is(err, errLargeTable) {
+		tables, err := q.ReadRows(ctx, Selection{Tables: []string{table}})
+		return tables[table], err
+	}
 	if err != nil {
 		return Snapshot{}, err
 	}

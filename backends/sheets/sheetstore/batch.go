@@ -82,6 +82,7 @@ func (db *DB) call(ctx context.Context, l lane, ops []operation) ([]result, erro
 // load reads what ops need, in one request.
 func (db *DB) load(ctx context.Context, ops []operation) (snapshot, error) {
 	all := sheets.Selection{Keys: map[string][]string{}, Linearizable: true}
+	all.Columns = ops[0].needs.Columns // Those of one lane are the same.
 	for _, op := range ops {
 		all.Tables = append(all.Tables, op.needs.Tables...)
 		for table, keys := range op.needs.Keys {

@@ -6,14 +6,13 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // removeBefore removes the rows of a service that precede tombstones, which are given by origin. Later
 // rows stay, because a tombstone may be delivered again after its key has started anew.
 func removeBefore[E any](ctx context.Context, db *DB, table, service string, tombstones map[string]goferry.Entry[E]) error {
-	seen, err := db.read(ctx, table, sheets.Selection{Tables: []string{table}})
+	seen, err := db.readTable(ctx, table, table, columnService, columnOrigin)
 	if err != nil {
 		return err
 	}

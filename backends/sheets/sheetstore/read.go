@@ -119,9 +119,9 @@ func (e engine) decodeRows(seen snapshot, key string, ids []string) (rows []dura
 	return rows, nil
 }
 
-// scan returns all rows of a table in the order of the sheet.
-func (e engine) scan(ctx context.Context, table string) ([]sheets.Row, error) {
-	seen, err := e.db.read(ctx, e.records, sheets.Selection{Tables: []string{table}})
+// scan returns all rows of a table in the order of the sheet, with at least the given columns.
+func (e engine) scan(ctx context.Context, table string, columns ...string) ([]sheets.Row, error) {
+	seen, err := e.db.readTable(ctx, e.records, table, columns...)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func (e engine) scan(ctx context.Context, table string) ([]sheets.Row, error) {
 }
 
 func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow, err error) {
-	all, err := e.scan(ctx, e.rows)
+	all, err := e.scan(ctx, e.rows, columnRecord, columnID, columnBody, columnFormat)
 	for _, row := range all {
 		if text(row, columnRecord) != encode(key) {
 			continue
@@ -150,7 +150,7 @@ func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow,
 // List returns all keys in one page. It includes records that cannot be decoded, so that each fails
 // alone when it is read.
 func (e engine) List(ctx context.Context, of durable.Listing, _ string) (keys []string, next string, err error) {
-	all, err := e.scan(ctx, e.records)
+	all, err := e.scan(ctx, e.records, columnState, columnSince)
 	for _, row := range all {
 		state := text(row, columnState)
 		if of == durable.AllKeys && state != stateDeleted || of == durable.PendingKeys && state == statePending ||
@@ -165,7 +165,7 @@ func (e engine) List(ctx context.Context, of durable.Listing, _ string) (keys []
 func (engine) SweepPause() time.Duration { return time.Minute }
 
 func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
-	all, err := e.scan(ctx, e.records)
+	all, err := e.scan(ctx, e.records, columnState, columnSince)
 	for _, row := range all {
 		switch text(row, columnState) {
 		case stateParked:

@@ -87,17 +87,18 @@ func (e engine) RemoveRows(ctx context.Context, key string, fence backends.Fence
 // the last one includes the change that last returns.
 func (e engine) changeRows(ctx context.Context, key string, fence backends.Fence, changes []change, last func(record) change) error {
 	for {
+		window, later := e.db.nextWindow(changes)
 		var rest []change
-		err := e.fenced(ctx, key, fence, e.selectRecord(key, changes...), func(seen snapshot, r record) (chunk []change, _ error) {
-			if chunk, rest = seen.effective(changes); len(rest) > 0 {
+		err := e.fenced(ctx, key, fence, e.selectRecord(key, window...), func(seen snapshot, r record) (chunk []change, _ error) {
+			if chunk, rest = seen.effective(window); len(rest)+len(later) > 0 {
 				return append(chunk, e.touch(key)), nil
 			}
 			return append(chunk, last(r)), nil
 		})
-		if err != nil || len(rest) == 0 {
+		if err != nil || len(rest)+len(later) == 0 {
 			return err
 		}
-		changes = rest
+		changes = changes[len(window)-len(rest):]
 	}
 }
 
@@ -109,22 +110,25 @@ func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) e
 // transactions as they need.
 func (db *DB) changeAll(ctx context.Context, table string, changes []change) error {
 	for len(changes) > 0 {
+		window, later := db.nextWindow(changes)
 		var rest []change
-		err := db.write(ctx, table, selectRows(changes...), func(seen snapshot) (chunk []change, _ error) {
-			chunk, rest = seen.effective(changes)
+		err := db.write(ctx, table, selectRows(window...), func(seen snapshot) (chunk []change, _ error) {
+			chunk, rest = seen.effective(window)
 			return chunk, nil
 		})
 		if err != nil {
 			return err
 		}
-		changes = rest
+		changes = changes[len(window)-len(rest):]
 	}
 	return nil
 }
 
 func (e engine) Delete(ctx context.Context, key string, fence backends.Fence) error {
-	needs := e.selectRecord(key)
-	needs.Tables = []string{e.rows}
+	needs, err := e.selectRecordAndRows(ctx, key)
+	if err != nil {
+		return err
+	}
 	return e.fenced(ctx, key, fence, needs, func(seen snapshot, r record) ([]change, error) {
 		changes := []change{e.advance(key, r, stateDeleted, sheets.Row{columnBody: nil, columnView: nil, columnRefusal: nil})}
 		for at, row := range seen[e.rows].rows {

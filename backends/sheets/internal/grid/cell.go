@@ -3,6 +3,7 @@ package grid
 import (
 	"context"
 	"slices"
+	"time"
 
 	"google.golang.org/api/googleapi"
 	sheetsv4 "google.golang.org/api/sheets/v4"
@@ -54,11 +55,15 @@ var units = map[string]Unit{"PERCENT": Amount, "CURRENCY": Amount, "DATE": Date,
 
 // ReadIn is [Client.Read] with more detail.
 func (c *Client) ReadIn(ctx context.Context, detail Detail, ranges ...string) (*View, error) {
-	got, err := c.read(ctx, detailFields[detail], ranges, c.observe)
+	return c.readIn(ctx, detail, ranges, c.observe)
+}
+
+func (c *Client) readIn(ctx context.Context, detail Detail, ranges []string, observe func(start time.Time)) (*View, error) {
+	got, err := c.read(ctx, detailFields[detail], ranges, observe)
 	if err != nil {
 		return nil, err
 	}
-	view := viewOf(got)
+	view := c.heights.note(viewOf(got))
 	for _, sheet := range got.Sheets {
 		if detail > Values && sheet.Properties != nil && got.Properties != nil {
 			view.Tabs[sheet.Properties.Title].describe(sheet, got.Properties.TimeZone, detail)

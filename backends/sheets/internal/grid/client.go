@@ -22,6 +22,7 @@ type Client struct {
 	service *sheetsv4.Service
 	id      string
 	account string
+	heights heights
 
 	reads, writes quota
 	prepaid       atomic.Bool               // see Prepay
@@ -76,11 +77,7 @@ func (c *Client) Read(ctx context.Context, ranges ...string) (*View, error) {
 // ReadBulk is [Client.Read] for a response of many megabytes. Its duration says nothing about other
 // requests, so it does not count for [Client.Latency].
 func (c *Client) ReadBulk(ctx context.Context, ranges ...string) (*View, error) {
-	got, err := c.read(ctx, dataFields, ranges, func(time.Time) {})
-	if err != nil {
-		return nil, err
-	}
-	return viewOf(got), nil
+	return c.ReadPage(ctx, Values, ranges...)
 }
 
 // Tabs returns every sheet without its cells. It repeats requests as [Client.Read] does.
@@ -89,7 +86,7 @@ func (c *Client) Tabs(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	return viewOf(got), nil
+	return c.heights.note(viewOf(got)), nil
 }
 
 // read calls observe when a request has succeeded.
@@ -198,7 +195,7 @@ func (c *Client) batch(ctx context.Context, requests []*sheetsv4.Request, ranges
 	if got.UpdatedSpreadsheet == nil {
 		return &View{ID: c.id, Tabs: map[string]*Tab{}}, nil
 	}
-	return viewOf(got.UpdatedSpreadsheet), nil
+	return c.heights.note(viewOf(got.UpdatedSpreadsheet)), nil
 }
 
 // Mark is an entry of developer metadata.

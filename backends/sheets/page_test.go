@@ -1,0 +1,312 @@
+// These tests are too slow under the race detector.
+
+//go:build !race
+
+package sheets_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	sheetsv4 "google.golang.org/api/sheets/v4"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// pagedRows is a little more than the first page, which has 500.
+const pagedRows = 620
+
+func nthKey(i int) string { return fmt.Sprintf("k%05d", i) }
+
+// paged returns a queue whose table has n rows in both sheets. Blank rows below them make the sheets large,
+// which costs the fake little.
+func (w world) paged(n int) *sheets.Queue {
+	q := w.start()
+	w.edit(func(e *sheetstest.Editor) {
+		for _, title := range []string{usersTitle, "Users"} {
+			tab := e.Tab(title)
+			tab.InsertRows(1, 12_000)
+			for i := 1; i <= n; i++ {
+				tab.SetRow(i, 0, nthKey(i), "x", 1)
+			}
+		}
+	})
+	return q
+}
+
+func (w world) sortDescending(title string) {
+	tabs := w.server.Tabs(w.id)
+	tab := tabs[slices.IndexFunc(tabs, func(tab *sheetsv4.SheetProperties) bool { return tab.Title == title })]
+	assert.Must(w, w.batch(&sheetsv4.Request{SortRange: &sheetsv4.SortRangeRequest{
+		Range:     &sheetsv4.GridRange{SheetId: tab.SheetId, StartRowIndex: 1},
+		SortSpecs: []*sheetsv4.SortSpec{{SortOrder: "DESCENDING"}},
+	}}))
+}
+
+func (w world) editTable(edit func(*sheetstest.TabEditor)) {
+	w.edit(func(e *sheetstest.Editor) { edit(e.Tab(usersTitle)) })
+}
+
+func (w world) applied(q *sheets.Queue, txs ...sheets.Transaction) {
+	w.Helper()
+	w.enqueue(q, txs...)
+	assert.Equal(w, w.processAll(q).Done, len(txs))
+}
+
+func removals(first, last int) (txs []sheets.Transaction) {
+	for i := first; i <= last; i++ {
+		txs = append(txs, remove(fmt.Sprint("r", i), nthKey(i), "x", 1))
+	}
+	return txs
+}
+
+// beforeRead calls disturb before the nth read from now on. It returns a function that reports whether it did.
+func (w world) beforeRead(nth int, disturb func()) (happened func() bool) {
+	done := false
+	w.server.Inject(sheetstest.OpGet, nth, sheetstest.Fault{Before: func() {
+		done = true
+		disturb()
+	}})
+	return func() bool { return done }
+}
+
+// L183: each disturbance moves the row of one key from the second page to the first, before each read in turn.
+func TestARowThatMovesBetweenPagesIsNotAbsent(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	const moving, blank = 503, 20
+	key := nthKey(moving)
+	tests := map[string]func(world, *sheets.Queue){
+		"sort": func(w world, _ *sheets.Queue) { w.sortDescending(usersTitle) },
+		"delete": func(w world, _ *sheets.Queue) {
+			w.editTable(func(tab *sheetstest.TabEditor) { tab.DeleteRows(30, 10) })
+		},
+		"delete and insert": func(w world, _ *sheets.Queue) {
+			w.editTable(func(tab *sheetstest.TabEditor) {
+				tab.DeleteRows(30, 10)
+				tab.InsertRows(700, 10)
+			})
+		},
+		"swap": func(w world, _ *sheets.Queue) {
+			w.editTable(func(tab *sheetstest.TabEditor) {
+				tab.Set(7, 0, key)
+				tab.Set(moving, 0, nthKey(7))
+			})
+		},
+		"move into a blank row": func(w world, _ *sheets.Queue) {
+			w.editTable(func(tab *sheetstest.TabEditor) {
+				tab.SetRow(blank, 0, key, "x", 1)
+				tab.SetRow(moving, 0, nil, nil, nil)
+			})
+		},
+		"move over a deleted row": func(w world, _ *sheets.Queue) {
+			w.editTable(func(tab *sheetstest.TabEditor) {
+				tab.Set(7, 0, key)
+				tab.DeleteRows(moving, 1)
+			})
+		},
+		"second writer": func(w world, other *sheets.Queue) { w.applied(other, removals(30, 39)...) },
+	}
+	for name, disturb := range tests {
+		for nth := 6; nth <= 9; nth++ {
+			subtest(t, fmt.Sprint(name, "/", nth), one, func(w world) {
+				other := w.paged(pagedRows)
+				w.editTable(func(tab *sheetstest.TabEditor) { tab.SetRow(blank, 0, nil, nil, nil) })
+
+				q := w.process()
+				happened := w.beforeRead(nth, func() { disturb(w, other) })
+				read, err := q.ReadRows(w.Context(), sheets.Selection{Keys: map[string][]string{"Users": {key}}})
+				assert.Must(w, err)
+				assert.Equal(w, happened(), true)
+				assert.Equal(w, len(read["Users"].Rows), 1)
+
+				out, err := q.Submit(w.Context(), insert("again", key, "y"))
+				assert.Must(w, err)
+				assert.Equal(w, out.Result.Verdict.Code, sheets.CodeConflict)
+			})
+		}
+	}
+}
+
+func (w world) wantCanonical(rows []sheets.Row) {
+	w.Helper()
+	same := func(got sheets.Row, want []any) bool {
+		return line([]any{got["id"], got["name"], got["_version"]}) == line(want)
+	}
+	if !slices.EqualFunc(rows, w.server.Rows(w.id, usersTitle)[1:], same) {
+		w.Fatal("the rows that were read differ from the table")
+	}
+}
+
+// L183: a second writer deletes, updates and inserts rows before more pages than a read may start again.
+func TestPagesShowOneCommit(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	each(t, func(w world) {
+		writer, reader := w.paged(pagedRows), w.process()
+		round, writing := 0, false
+		write := func() {
+			round++
+			writing = true
+			id := fmt.Sprint("t", round)
+			w.applied(writer, append(removals(3*round, 3*round+1), update(id+"u", nthKey(200+round), id, 1), insert(id, id, id))...)
+			time.Sleep(5 * time.Second) // Until no read is stale.
+			writing = false
+		}
+		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {
+			if writing || round == 20 {
+				return sheetstest.Fault{}
+			}
+			return sheetstest.Fault{Before: write}
+		})
+
+		rows, err := reader.ReadCanonical(w.Context(), "Users")
+		assert.Must(w, err)
+		w.wantCanonical(rows)
+	})
+}
+
+func TestImpatientCallersShareOneScan(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w.paged(pagedRows)
+		q := w.process(unpaced)
+		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: time.Second} })
+		selection := sheets.Selection{Keys: map[string][]string{"Users": {nthKey(600)}}, Columns: map[string][]string{"Users": {}}}
+		for range 6 {
+			ctx, cancel := context.WithTimeout(w.Context(), 3500*time.Millisecond)
+			read, err := q.ReadRows(ctx, selection)
+			cancel()
+			if err == nil {
+				assert.Equal(w, fmt.Sprint(read["Users"].Rows), "[map[_version:1 id:k00600]]")
+				return
+			}
+		}
+		t.Error("no call got through")
+	})
+}
+
+func TestADamagedLargeTableFailsOnlyItsOwnCalls(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	one(t, func(w world) {
+		w.paged(pagedRows)
+		w.editTable(func(tab *sheetstest.TabEditor) { tab.Set(600, 0, nthKey(1)) })
+		q := w.start()
+		wantFailure := func(code sheets.Code) {
+			w.wantCode(assert.Err(q.ReadCanonical(w.Context(), "Users")), code)
+			out, err := q.Submit(w.Context(), insert(string(code), "new", "y"))
+			assert.Must(w, err)
+			assert.Equal(w, out.Result.Verdict.Code, code)
+		}
+		wantFailure(sheets.CodeSchemaDrift)
+		w.editTable((*sheetstest.TabEditor).Delete)
+		wantFailure(sheets.CodeSheetNotFound)
+	})
+}
+
+func TestSyncsOfALargeSheetFollowPeopleAndProcesses(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	each(t, func(w world) {
+		q, other := w.paged(pagedRows), w.process()
+		visible := func(edit func(*sheetstest.TabEditor)) func() {
+			return func() { w.edit(func(e *sheetstest.Editor) { edit(e.Tab("Users")) }) }
+		}
+		for i, disturb := range []func(){
+			func() {},
+			func() { w.shown(other, insert("o1", "other", "O")) },
+			func() { w.shown(other, removals(100, 110)...) },
+			func() { w.sortDescending("Users") },
+			visible(func(tab *sheetstest.TabEditor) { tab.DeleteRows(5, 3) }),
+			visible(func(tab *sheetstest.TabEditor) { tab.InsertRows(5, 1); tab.SetRow(5, 0, nthKey(300), "copy", 1) }),
+			visible(func(tab *sheetstest.TabEditor) { tab.Set(0, 3, "notes") }),
+			visible((*sheetstest.TabEditor).Delete),
+		} {
+			disturb()
+			id := fmt.Sprint("t", i)
+			w.shown(q, append(removals(1+i, 1+i), insert(id, id, id), update(id+"u", nthKey(550+i), id, 1))...)
+			w.wantSynced()
+		}
+
+		w.typeRow(590, 1, "edited")
+		findings, err := q.Examine(w.Context())
+		if err != nil || len(findings) != 1 || findings[0].Row != 591 {
+			w.Errorf("got %v, %v, want the edit in row 591", findings, err)
+		}
+		assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
+		w.wantSynced()
+	})
+}
+
+func TestASortDuringTheSyncOfALargeSheet(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	for nth := 6; nth <= 20; nth += 2 {
+		subtest(t, fmt.Sprint(nth), one, func(w world) {
+			q := w.paged(pagedRows)
+			w.typeRow(600, 1, "edited")
+			happened := w.beforeRead(nth, func() { w.sortDescending("Users") })
+			assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
+			assert.Equal(w, happened(), true)
+			w.wantSynced()
+		})
+	}
+}
+
+// L184: the slices reach every row within their cycle, although each sync is that of a new process.
+func TestSlicesFindAManualEdit(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	one(t, func(w world) {
+		assert.Must(w, w.paged(pagedRows).ResyncProjection(w.Context(), "Users"))
+		w.typeRow(1, 1, "edited")
+		w.typeRow(pagedRows, 1, "edited")
+		for i := range 6 {
+			time.Sleep(3 * time.Minute)
+			w.shown(w.process(), people(fmt.Sprint(i))...)
+		}
+		w.wantSynced()
+	})
+}
+
+// L184: a write succeeds while a page of a comparison is on its way, and the sync includes it.
+func TestWritersDoNotWaitForAComparison(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.paged(pagedRows)
+		assert.Must(w, q.Initialize(w.Context()))
+		happened := w.beforeRead(10, func() { w.applied(q, update("t", nthKey(1), "y", 1)) })
+		assert.Must(w, q.ResyncProjection(w.Context(), "Users"))
+		assert.Equal(w, happened(), true)
+		w.wantSynced()
+	})
+}
+
+func TestALargeSheetIsAdoptedAndWidened(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	one(t, func(w world) {
+		w.edit(func(e *sheetstest.Editor) {
+			tab := e.AddTab("Users")
+			tab.InsertRows(1, 12_000)
+			tab.SetRow(0, 0, "id", "name", "_version", "city")
+			for i := 1; i <= pagedRows; i++ {
+				tab.SetRow(i, 0, nthKey(i), "x", 1, "Oslo")
+			}
+		})
+		w.start()
+		w.wantSynced()
+
+		for _, column := range []string{"age", "city"} {
+			wider := sheets.Table{Name: "Users", Key: "id", Columns: []string{"id", column}}
+			assert.Must(w, w.process(func(c *sheets.Config) { c.Tables = []sheets.Table{wider} }).Initialize(w.Context()))
+		}
+		assert.Equal(w, line(w.server.Rows(w.id, usersTitle)[pagedRows]), "k00620|x|1||Oslo")
+	})
+}
