@@ -1,6 +1,6 @@
 # The tests that need nothing but Go.
 
-.PHONY: test-full test-root test-modules test-sheets test-others test-examples stress capacity timers metering
+.PHONY: test-full test-root test-modules test-sheets test-others test-examples stress capacity timers metering sheets-month
 
 # The full tests of SQLite need spare CPU, so they wait for those of Sheets.
 test-full: ## the full tests of the modules that need nothing but Go, and the quick tests of the benchmarks
@@ -41,6 +41,9 @@ capacity: ## commands and deliveries on a store of limited capacity, with and wi
 
 timers: ## the idle cost of a million waiting timers
 	go test -count=1 -timeout=20m -run TestL116 . -args -timers=1000000
+
+sheets-month: ## a ledger on Sheets that is a month old: a restart, an hour of deposits, and every reader
+	go -C backends/sheets test -count=1 -timeout=30m -v -run TestAged ./sheetstore -args -rows=259200
 
 metering: ## examples/metering on a million records, killed and restarted
 	go -C examples test -count=1 -timeout=20m -run TestKilledAndRestarted ./metering -args -records=1000000

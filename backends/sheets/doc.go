@@ -73,7 +73,8 @@
 // spreadsheet's batches are applied serially, each response is a consistent snapshot, and a
 // metadata ID cannot be created twice. It does not depend on fresh reads, error messages, or
 // whether a write that got a 429 or 500 was applied. Commits also need the ranges of a response to
-// be resolved after their batch has grown the grid.
+// be resolved after their batch has grown the grid, and reads need a range that ends below the grid
+// to be cut off.
 //
 // Confirm them with sheetsq probe even if only one process writes, because a request can race with
 // its own resend. If the service applies two racing commits, the queue stops with [CodeFenceBroken],

@@ -49,14 +49,10 @@ func (q *Queue) joinPages(ctx context.Context, title string, detail grid.Detail)
 		}
 
 		sizer.learn(page, detail)
-		switch {
-		case tab == nil:
-			tab = page
-		case !sameHeader(tab, page) || !sameEntries(tab, page, first):
+		if tab != nil && (!sameHeader(tab, page) || !sameEntries(tab, page, first)) {
 			return nil, errShifted
-		default:
-			tab.Extend(page)
 		}
+		tab = tab.Extend(page)
 		first = last
 	}
 	return tab, nil

@@ -108,12 +108,7 @@ func (q *Queue) readWithoutPayloads(ctx context.Context, queue *grid.Tab) (*grid
 		if err != nil {
 			return nil, err
 		}
-
-		if all == nil {
-			all = view.Tabs[queueTitle]
-		} else {
-			all.Extend(view.Tabs[queueTitle])
-		}
+		all = all.Extend(view.Tabs[queueTitle])
 	}
 	return all, nil
 }

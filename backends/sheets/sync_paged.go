@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -282,19 +283,23 @@ func changesSpan(first, last int) string { return fmt.Sprint(changesRange(first)
 
 // readVisibleAt reads the header and further ranges of the visible sheet, as of the turn's commit.
 func (c *syncCall) readVisibleAt(ctx context.Context, s syncer, detail grid.Detail, ranges []string) (*grid.Tab, error) {
-	view, err := s.queue.readAtIn(ctx, s.st, detail, append(ranges, grid.RowRange(s.tab.Title, 1)))
-	if grid.Rejected(err) {
-		return nil, errShifted
-	}
-	if err != nil {
-		return nil, err
-	}
+	var all *grid.Tab
+	for some := range slices.Chunk(ranges, maxRanges) {
+		view, err := s.queue.readAtIn(ctx, s.st, detail, append(some, grid.RowRange(s.tab.Title, 1)))
+		if grid.Rejected(err) {
+			return nil, errShifted
+		}
+		if err != nil {
+			return nil, err
+		}
 
-	tab := view.Tabs[s.tab.Title]
-	if tab == nil || tab.ID != s.tab.ID || c.shown.header != nil && !sameHeader(c.shown.header, tab) {
-		return nil, errShifted
+		tab := view.Tabs[s.tab.Title]
+		if tab == nil || tab.ID != s.tab.ID || c.shown.header != nil && !sameHeader(c.shown.header, tab) {
+			return nil, errShifted
+		}
+		all = all.Extend(tab)
 	}
-	return tab, nil
+	return all, nil
 }
 
 func (p *pagedSync) sliceIsDue() bool {

@@ -10,6 +10,9 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
+// maxDueSpans is how many separate spans of the visible sheet one turn reads. That takes three requests.
+const maxDueSpans = 3*maxRanges - 2
+
 // writeDue syncs as many due keys as one turn may.
 func (c *syncCall) writeDue(ctx context.Context, s syncer) (syncStep, error) {
 	if !s.st.places[s.sheets.Logical].locates(c.canonicalRef()) {
@@ -50,21 +53,21 @@ func (c *syncCall) writeDue(ctx context.Context, s syncer) (syncStep, error) {
 	return next, nil
 }
 
-// nextDue returns the due keys of one turn, sorted, and the visible rows to read for them. Keys that the sheet has come
-// first, from the top. The others follow in the order of the table, in which they are appended.
+// nextDue returns the due keys of one turn, sorted, and the visible rows to read for them. New keys come first, in the
+// order of the table, so that they do not wait for a bulk change of old rows. The others follow from the top.
 func (c *syncCall) nextDue(canonical *places) ([]string, rowSpans) {
 	shownAt := c.shown.rowsOf(c.due)
 	last := len(c.shown.keys)
 	ranks := make(map[string]int, len(c.due))
 	for key := range c.due {
-		ranks[key] = last + 1 + canonical.at(key)
+		ranks[key] = canonical.at(key)
 		if rows := shownAt[key]; rows != nil {
-			ranks[key] = rows[0]
+			ranks[key] = canonical.last() + rows[0]
 		}
 	}
 	keys := slices.SortedFunc(maps.Keys(ranks), func(a, b string) int { return cmp.Compare(ranks[a], ranks[b]) })
 
-	// Writers wait for two reads and a write, so each is a third of a page.
+	// Writers wait while the rows of both sheets are read and written, so they are a third of a page.
 	maxRows := max(1, min(c.visibleSizer.rows(), c.canonicalSizer.rows())/3)
 	for n := min(len(keys), maxRows); ; n = n * 3 / 4 {
 		rows := []int{last}
@@ -75,7 +78,7 @@ func (c *syncCall) nextDue(canonical *places) ([]string, rowSpans) {
 		}
 		slices.Sort(rows)
 
-		spans := joinSpans(slices.Compact(rows), maxRanges)
+		spans := joinSpans(slices.Compact(rows), maxDueSpans)
 		if n <= 1 || spans.countAbove(last) <= 2*maxRows {
 			return slices.Sorted(slices.Values(keys[:n])), spans
 		}

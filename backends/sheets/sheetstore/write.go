@@ -110,7 +110,7 @@ func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) e
 // transactions as they need.
 func (db *DB) changeAll(ctx context.Context, table string, changes []change) error {
 	for len(changes) > 0 {
-		window, later := db.nextWindow(changes)
+		window, _ := db.nextWindow(changes)
 		var rest []change
 		err := db.write(ctx, table, selectRows(window...), func(seen snapshot) (chunk []change, _ error) {
 			chunk, rest = seen.effective(window)

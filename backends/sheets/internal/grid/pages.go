@@ -100,14 +100,19 @@ func valueBytes(v any) int {
 	return size
 }
 
-// Extend adds the cells of a later page of the same sheet, which was read in the same detail. t then no longer
-// shows one moment.
-func (t *Tab) Extend(page *Tab) {
+// Extend adds the cells of a later page of the same sheet, which was read in the same detail, and returns t, which
+// then no longer shows one moment. If t is nil it returns page.
+func (t *Tab) Extend(page *Tab) *Tab {
+	if t == nil {
+		return page
+	}
+
 	t.Rows = page.Rows
 	t.blocks = append(t.blocks, page.blocks...)
 	t.merges = append(t.merges, page.merges...)
 	t.tables = append(t.tables, page.tables...)
 	maps.Copy(t.cells, page.cells)
+	return t
 }
 
 // WithRows returns a sheet with the properties of t that shows only the given rows, by their numbers.
