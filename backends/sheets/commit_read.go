@@ -141,7 +141,7 @@ func (q *Queue) load(ctx context.Context) (*state, error) {
 		return err
 	})
 	if err != nil {
-		q.forget()
+		q.forgetAfter(err)
 		return nil, err
 	}
 	q.keep(st)

@@ -110,7 +110,7 @@ func TestAPassReadsWhereItsKeysAre(t *testing.T) {
 			tab.SetRow(i+1, 0, string(key), "x", 1)
 		}
 	})
-	const whole = "1:1, 1:1 A1:A C1:C"
+	const whole = "1:1, 1:1 A1:A11001 C1:C11001"
 	steps := []struct {
 		name string
 		edit func(*sheetstest.TabEditor)
@@ -123,16 +123,16 @@ func TestAPassReadsWhereItsKeysAre(t *testing.T) {
 		{"rows near each other", nil, "ag", "1:1 A2:A15 A15:A C2:C15 C15:C", "2:a@1 3:b@1 7:f@1 8:g@1 9:h@1 15:n@1"},
 		{"the last row", nil, "n", "1:1 A14:A15 A15:A C14:C15 C15:C", "14:m@1 15:n@1"},
 		{"a new row", nil, "z", "1:1 A15:A15 A15:A C15:C15 C15:C", "15:n@1"},
-		{"a row below the last one", func(tab *sheetstest.TabEditor) { tab.SetRow(15, 0, "o", "x", 2) }, "o", "1:1 A15:A15 A15:A C15:C15 C15:C, 1:1 A1:A C1:C", "15:n@1 16:o@2"},
-		{"a row inserted", func(tab *sheetstest.TabEditor) { tab.InsertRows(1, 1) }, "b", "1:1 A2:A4 A16:A16 A16:A C2:C4 C16:C16 C16:C, 1:1 A1:A C1:C", "3:a@1 4:b@1 5:c@1 17:o@2"},
-		{"another column of versions", func(tab *sheetstest.TabEditor) { tab.SetRow(0, 0, "id", "_version", "v") }, "a", "1:1 A2:A4 A17:A17 A17:A C2:C4 C17:C17 C17:C, 1:1 A1:A B1:B", "3:a@x 4:b@x 17:o@x"},
+		{"a row below the last one", func(tab *sheetstest.TabEditor) { tab.SetRow(15, 0, "o", "x", 2) }, "o", "1:1 A15:A15 A15:A C15:C15 C15:C, 1:1 A1:A11001 C1:C11001", "15:n@1 16:o@2"},
+		{"a row inserted", func(tab *sheetstest.TabEditor) { tab.InsertRows(1, 1) }, "b", "1:1 A2:A4 A16:A16 A16:A C2:C4 C16:C16 C16:C, 1:1 A1:A11001 C1:C11001", "3:a@1 4:b@1 5:c@1 17:o@2"},
+		{"another column of versions", func(tab *sheetstest.TabEditor) { tab.SetRow(0, 0, "id", "_version", "v") }, "a", "1:1 A2:A4 A17:A17 A17:A C2:C4 C17:C17 C17:C, 1:1 A1:A11001 B1:B11001", "3:a@x 4:b@x 17:o@x"},
 		{"no key column", func(tab *sheetstest.TabEditor) { tab.SetRow(0, 0, "name", "ID", "_version") }, "x", "1:1 A17:A17 A17:A B17:B17 B17:B", `the header lacks the column "id"`},
 		{"a key twice", func(tab *sheetstest.TabEditor) {
 			tab.SetRow(0, 0, "id", "name", "_version")
 			tab.DeleteRows(4, 14)
 			tab.SetRow(4, 0, "a", "x", 1)
-		}, "a", "1:1 C1:C, 1:1 A1:A C1:C", "3:a@1 4:b@1 5:a@1 rows 3 and 5 have the same key"},
-		{"and not any more", func(tab *sheetstest.TabEditor) { tab.SetRow(4, 0, "c", "x", 1) }, "a", "1:1 A1:A C1:C", "3:a@1 4:b@1 5:c@1"},
+		}, "a", "1:1 C1:C11001, 1:1 A1:A11001 C1:C11001", "3:a@1 4:b@1 5:a@1 rows 3 and 5 have the same key"},
+		{"and not any more", func(tab *sheetstest.TabEditor) { tab.SetRow(4, 0, "c", "x", 1) }, "a", "1:1 A1:A11001 C1:C11001", "3:a@1 4:b@1 5:c@1"},
 	}
 	st := &state{}
 	for _, step := range steps {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -175,6 +176,22 @@ func (q *Queue) renew(ctx context.Context, old *state, ref tableRef, turn turnFu
 		_, _, err = q.fetchAt(ctx, &without, &rowFetch{ref: ref})
 		return err
 	})
+}
+
+// maxWarmAge is the age up to which a state is worth keeping through an outage. The next read has every task since.
+const maxWarmAge = time.Hour
+
+// forgetAfter is [Queue.forget] after a failed read. An outage or a caller's deadline casts no doubt on what is known,
+// so that is kept if reading it again would take pages, for which all writers would wait.
+func (q *Queue) forgetAfter(err error) {
+	failure, failed := errors.AsType[*grid.Failure](err)
+	st := q.lastKnown()
+	harmless := failed && !failure.MayBeRefusal() && st != nil && time.Since(st.receivedAt) < maxWarmAge
+	if harmless && slices.ContainsFunc(st.meta.internalTitles(), q.knownLarge) {
+		q.outdate(st)
+		return
+	}
+	q.forget()
 }
 
 func isDamage(err error) bool {

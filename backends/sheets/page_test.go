@@ -173,6 +173,7 @@ func TestPagesShowOneCommit(t *testing.T) {
 
 func TestImpatientCallersShareOneScan(t *testing.T) {
 	t.Parallel()
+	skipIfShort(t)
 	one(t, func(w world) {
 		w.paged(pagedRows)
 		q := w.process(unpaced)
@@ -188,6 +189,58 @@ func TestImpatientCallersShareOneScan(t *testing.T) {
 			}
 		}
 		t.Error("no call got through")
+	})
+}
+
+// received returns the bytes of the responses during f.
+func (w world) received(f func()) (bytes int64) {
+	w.server.ResetStats()
+	f()
+	for _, stat := range w.server.Stats() {
+		bytes += stat.Received
+	}
+	return bytes
+}
+
+// The keys of this table take 700 kB, and its grid ends just below them.
+func TestALargeTableIsScannedOnlyInTheBackground(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	one(t, func(w world) {
+		const rows, scan = 11_999, 600_000
+		other := w.paged(rows)
+		q := w.start()
+		lookUp := func(after string, limit int64) {
+			if got := w.received(func() { w.wantSelected(q, nthKey(9000), nthKey(rows)) }); got > limit {
+				t.Errorf("after %s: got %d bytes, want at most %d", after, got, limit)
+			}
+		}
+		lookUp("Initialize", scan/10)
+
+		w.applied(other, removals(1, 20)...)
+		lookUp("deletions", scan/10)
+
+		quiet()
+		w.failIf(sheetstest.Unavailable, func(sheetstest.Call) bool { return true })
+		w.wantCode(assert.Err(q.ReadTaskQueueStatus(w.Context())), sheets.CodeInternalError)
+		w.wantCode(assert.Err(q.ReadRows(w.Context(), sheets.Selection{Tables: []string{"Orders"}, Linearizable: true})), sheets.CodeInternalError)
+		w.server.SetFaults(nil)
+		lookUp("an outage", scan/10)
+
+		var updates []sheets.Transaction
+		for i := range 1500 {
+			updates = append(updates, update(fmt.Sprint(i), nthKey(100+7*i), "y", 1))
+		}
+		for some := range slices.Chunk(updates, 500) {
+			w.applied(q, some...)
+		}
+		lookUp("many tasks", scan/5)
+
+		w.editTable(func(tab *sheetstest.TabEditor) { tab.Set(50, 0, "typed") })
+		stop := w.background(func(ctx context.Context) { _ = q.Run(ctx, nil) })
+		time.Sleep(3 * time.Minute)
+		stop()
+		w.wantSelected(q, "typed")
 	})
 }
 

@@ -214,7 +214,7 @@ func (s *selector) diagnose(ctx context.Context, refs []tableRef, err error) err
 	if s.retryInPages(refs) {
 		return errMoved
 	}
-	s.queue.forget()
+	s.queue.forgetAfter(err)
 	if s.failures++; s.failures < selectTries {
 		return errMoved
 	}
