@@ -274,7 +274,11 @@ func (q *Queue) loadOnce(ctx context.Context) (*state, error) {
 // loadWarm reads the fence row, the meta sheet and the rows that may have changed since last.
 func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Context, ...string) (*grid.View, error)) (*state, error) {
 	from := last.firstUnsettled()
-	ranges := []string{fence.Range(), metaRange, grid.Rows(queueTitle, from, 0, len(queueHeader))}
+	ended, rest, err := q.readEnded(ctx, last.fence, from)
+	if err != nil {
+		return nil, err
+	}
+	ranges := []string{fence.Range(), metaRange, grid.Rows(queueTitle, rest, 0, len(queueHeader))}
 	if f := last.fence; f.CheckedFrom > 0 && int(f.CheckedFrom) < from {
 		ranges = append(ranges, grid.Rows(queueTitle, int(f.CheckedFrom), int(f.CheckedTo), len(queueHeader)))
 	}
@@ -292,7 +296,10 @@ func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Con
 		q.forget()
 		return nil, errMoved
 	}
-	tab := view.Tabs[queueTitle]
+	tab, err := joinQueue(ended, view.Tabs[queueTitle], rest)
+	if err != nil {
+		return nil, err
+	}
 	st.index, st.firstRow = last.index, from
 	st.rows, st.tail = decodeRows(tab, from)
 	st.places = last.follow(st.rows)

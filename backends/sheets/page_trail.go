@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/schedule"
 )
 
 // trail is the commit that a reader of pages has got to. Each page includes the end of the queue, and so shows
@@ -103,12 +104,28 @@ func (q *Queue) nextPage(ctx context.Context, t trail, ref tableRef, read rangeR
 	ctx, cancel := patient(ctx)
 	defer cancel()
 
+	// Unless deletions explain a refusal, it may come from a stale view of a grid that has just grown.
+	waits := doubting.Start()
+	for {
+		page, err := q.pageOrHeader(ctx, t, ref, read, ranges)
+		delay, again := waits.Next(nil)
+		if err != nil || !grid.Rejected(page.refusal) || page.count(OpDelete) > 0 || !again {
+			return page, err
+		}
+		if err := schedule.Sleep(ctx, delay); err != nil {
+			return tablePage{}, &grid.Failure{Err: err}
+		}
+	}
+}
+
+// pageOrHeader reads a page. If that is refused, it reads one without ranges to find out why.
+func (q *Queue) pageOrHeader(ctx context.Context, t trail, ref tableRef, read rangeReader, ranges []string) (tablePage, error) {
 	page, refusal := q.settledPage(ctx, t, ref, read, ranges)
 	if !mayLackRange(ctx, refusal) {
 		return page, refusal
 	}
 
-	page, err = q.settledPage(ctx, t, ref, q.client.Read, nil)
+	page, err := q.settledPage(ctx, t, ref, q.client.Read, nil)
 	if !grid.Rejected(err) {
 		page.refusal = refusal
 		return page, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -73,6 +74,41 @@ func (q *Queue) page(ctx context.Context, since fence.State, cells string) (tab 
 		return err
 	})
 	return tab, err
+}
+
+// readEnded reads whole pages of finished rows from the row first on, and returns them with the number of the last
+// one, at which the rest of a load must begin. It reads nothing unless the load begins far above the open rows, as it
+// does after a repair or a manual edit.
+func (q *Queue) readEnded(ctx context.Context, f fence.State, first int) (ended *grid.Tab, rest int, err error) {
+	for ; first+widePageRows < int(f.Head); first += widePageRows {
+		page, err := q.page(ctx, f, grid.Rows(queueTitle, first, first+widePageRows, len(queueHeader)))
+		if err != nil {
+			return nil, 0, err
+		}
+		if page == nil {
+			q.forget()
+			return nil, 0, errMoved
+		}
+
+		rows, tail := decodeRows(page, first)
+		open := slices.ContainsFunc(rows, func(r queueRow) bool { return r.transaction != "" && !r.status.terminal() })
+		if open || tail < first+widePageRows {
+			break // These rows may change, so they must come with the fence.
+		}
+		ended, err = joinQueue(ended, page, first)
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+	return ended, first, nil
+}
+
+// joinQueue adds a page to the earlier ones, which may be nil. Both must have the same task in the row seam.
+func joinQueue(earlier, page *grid.Tab, seam int) (*grid.Tab, error) {
+	if earlier != nil && earlier.At(seam, columnTaskID) != page.At(seam, columnTaskID) {
+		return nil, errMoved
+	}
+	return earlier.Extend(page), nil
 }
 
 // recallLongQueue reads the finished transactions of a queue that has several pages of them. Unlike

@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -287,7 +288,8 @@ func (c *syncCall) readVisibleAt(ctx context.Context, s syncer, detail grid.Deta
 	for some := range slices.Chunk(ranges, maxRanges) {
 		view, err := s.queue.readAtIn(ctx, s.st, detail, append(some, grid.RowRange(s.tab.Title, 1)))
 		if grid.Rejected(err) {
-			return nil, errShifted
+			_, err := s.queue.readAt(ctx, s.st, nil) // A stale view is no reason for a scan.
+			return nil, cmp.Or(err, errShifted)
 		}
 		if err != nil {
 			return nil, err
