@@ -25,7 +25,9 @@ func replacesText(value any) bool {
 	if err != nil || json.Unmarshal(encoded, &written) != nil || !strings.Contains(written, "\ufffd") {
 		return false
 	}
-	return holdsSourceOf(written, textSource(reflect.ValueOf(value)))
+
+	source := textSource(reflect.ValueOf(value))
+	return holdsSourceOf(written, source) && !repairsText(source, encoded)
 }
 
 // textSource returns the text that encoding/json has taken from v, or else the value whose method has made the JSON.
