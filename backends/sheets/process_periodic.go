@@ -17,7 +17,7 @@ type chore struct {
 }
 
 func chores(q *Queue) []chore {
-	var all []chore
+	all := warningChores(q)
 	if opts := q.config.Cleanup; opts != nil {
 		all = append(all, chore{"cleanup", 6 * time.Hour, func(ctx context.Context) error {
 			_, err := q.cleanup(ctx, *opts, q.backgroundTurn)

@@ -81,6 +81,10 @@ func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 // Run also cleans up if [Config].Cleanup is set, and with SyncSweeper imports edits about once a
 // minute ([Table].Edits). Failures of these two always go to the default logger.
 //
+// Two warnings go there too. About a minute after Run starts, and then about every hour, it warns if the
+// spreadsheet is at least half full. About once a minute, it warns if further transactions have failed, unless
+// their code is [CodeConflict], [CodeDependencyFailed] or [CodeDiscarded].
+//
 // Syncs and cleanups give precedence to callers. While Run syncs, a tenth of the write quota and a
 // fifth of the read quota are set aside for them, and beyond that they use only what callers leave.
 func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string, string])) error {
