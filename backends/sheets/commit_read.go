@@ -118,7 +118,7 @@ func (q *Queue) newest(ctx context.Context, good func(*state) bool) (st *state, 
 	ctx, cancel := patient(ctx)
 	defer cancel()
 	if q.reads.Acquire(ctx, 1) != nil {
-		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.Throttling()})
+		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.LastFailure()})
 	}
 	defer q.reads.Release(1)
 	if st := known(); st != nil {

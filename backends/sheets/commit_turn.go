@@ -168,7 +168,7 @@ func (q *Queue) announce(ctx context.Context) error {
 // take blocks until it is the caller's turn. The caller has to release q.turns.
 func (q *Queue) take(ctx context.Context) error {
 	if q.turns.Acquire(ctx, 1) != nil {
-		return &Error{Code: CodeConflict, Detail: cmp.Or(q.client.Throttling(), "other operations of this process came first all the time"), Err: context.Cause(ctx)}
+		return &Error{Code: CodeConflict, Detail: cmp.Or(q.client.LastFailure(), "other operations of this process came first all the time"), Err: context.Cause(ctx)}
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (q *Queue) giveWay(ctx context.Context) error {
 	}
 
 	if err := q.client.Prepay(ctx); err != nil {
-		return quotaError(err)
+		return q.quotaError(err)
 	}
 	return nil
 }
@@ -196,7 +196,7 @@ func (q *Queue) giveWay(ctx context.Context) error {
 var errQuota = errors.New("the API quota is exhausted; allow more time, lower the request rate or raise the quota")
 
 // Congestion returns an error that names the API quota while requests have to wait for it, and otherwise nil.
-// It does no I/O and does not block.
+// Retries use up the quota too, so ask [Queue.Outage] first. It does no I/O and does not block.
 func (q *Queue) Congestion() error {
 	if q.client.OutOfQuota() {
 		return errQuota
@@ -205,8 +205,8 @@ func (q *Queue) Congestion() error {
 }
 
 // quotaError returns the error of a call whose context ended while it waited for the pacer.
-func quotaError(err error) *Error {
-	return &Error{Code: CodeConflict, Detail: errQuota.Error(), Err: err}
+func (q *Queue) quotaError(err error) *Error {
+	return &Error{Code: CodeConflict, Detail: cmp.Or(q.Outage(), errQuota).Error(), Err: err}
 }
 
 // awaitOthers waits while other processes go first. After a turn, that is a slot for each of them:
@@ -224,7 +224,7 @@ func (q *Queue) awaitOthers(ctx context.Context) error {
 	}
 	q.mu.Unlock()
 	if err := schedule.Sleep(ctx, gap); err != nil {
-		return &Error{Code: CodeConflict, Detail: "other processes came first all the time", Err: err}
+		return &Error{Code: CodeConflict, Detail: cmp.Or(q.client.Outage(), "other processes came first all the time"), Err: err}
 	}
 	return nil
 }

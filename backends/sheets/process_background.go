@@ -91,7 +91,7 @@ func (q *Queue) yieldToCallers(ctx context.Context) error {
 		return err
 	}
 	if err := q.pacer.AwaitBackground(ctx); err != nil {
-		return quotaError(err)
+		return q.quotaError(err)
 	}
 	return q.awaitLull(ctx)
 }

@@ -87,7 +87,7 @@ func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 
 	return ferry.PerKeyWeighed(config, laneOf, Transaction.weight,
 		func(ctx context.Context, id string, txs []Transaction) ([]submitted, error) {
-			defer congestion.Announce(ctx, q.Congestion)()
+			defer congestion.Announce(ctx, q.causeOfDelay)()
 
 			if txs[0].isPause() {
 				wait, cancel := patient(closing)

@@ -1,6 +1,7 @@
 package sheetstore
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -50,20 +51,23 @@ func (db *DB) write(ctx context.Context, table string, needs sheets.Selection, p
 	return r.err
 }
 
-// await adds op to a batch and waits for its result. If the time ends behind the quota, the error says so, as does
-// that of a caller who leaves the pipeline's ferry meanwhile.
+// await adds op to a batch and waits for its result. If the time ends in an outage or behind the quota, the error
+// says so, as does that of a caller who leaves the pipeline's ferry meanwhile.
 func (db *DB) await(ctx context.Context, op operation) (result, error) {
-	defer congestion.Announce(ctx, db.queue.Congestion)()
+	defer congestion.Announce(ctx, db.causeOfDelay)()
 
 	if op.lane.writes {
 		db.flights.gather(ctx, op.lane.table)
 	}
 	r, err := db.lanes.Submit(ctx, op)
 	if err != nil {
-		return result{}, congestion.Explain(err, db.queue.Congestion())
+		return result{}, congestion.Explain(settle.WithoutOutcome(err), db.causeOfDelay())
 	}
 	return r, nil
 }
+
+// causeOfDelay prefers an outage, because its retries also use up the quota.
+func (db *DB) causeOfDelay() error { return cmp.Or(db.queue.Outage(), db.queue.Congestion()) }
 
 // call runs a batch, in as many transactions as its size and other processes make necessary.
 func (db *DB) call(ctx context.Context, l lane, ops []operation) ([]result, error) {

@@ -24,9 +24,9 @@ type Client struct {
 	account string
 
 	reads, writes quota
-	prepaid       atomic.Bool               // see Prepay
-	throttled     atomic.Pointer[time.Time] // when the last 429 arrived
-	latency       atomic.Int64              // see Latency
+	prepaid       atomic.Bool // see Prepay
+	health        health
+	latency       atomic.Int64 // see Latency
 }
 
 // NewClient returns the client of the spreadsheet with that id.
@@ -40,8 +40,9 @@ func (c *Client) ID() string { return c.id }
 // Latency returns a moving average of the duration of successful reads and batches.
 func (c *Client) Latency() time.Duration { return time.Duration(c.latency.Load()) }
 
-// observe adds a request to the average. Concurrent calls may drop a sample.
+// observe adds a successful request to the average. Concurrent calls may drop a sample.
 func (c *Client) observe(start time.Time) {
+	c.health.noteSuccess()
 	took := time.Since(start)
 	c.latency.Store(int64((3*cmp.Or(c.Latency(), took) + took) / 4))
 }
@@ -141,7 +142,7 @@ func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op 
 	passing := schedule.WhileFailure(Backoff(), func(f *Failure) bool { return f.Kind == Unclear || f.Kind == Throttled })
 	return schedule.Retry(ctx, passing, func(ctx context.Context) (none T, _ error) {
 		if err := c.reads.await(ctx); err != nil {
-			return none, err
+			return none, c.explainWait(err)
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -171,7 +172,7 @@ func (c *Client) Repeat(ctx context.Context, requests []*sheetsv4.Request, range
 	})
 	return schedule.Retry(ctx, transient, func(ctx context.Context) (*View, error) {
 		if err := c.writes.await(ctx); err != nil {
-			return nil, err
+			return nil, c.explainWait(err)
 		}
 		return c.batch(ctx, requests, ranges)
 	})

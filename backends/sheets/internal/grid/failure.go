@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"cloud.google.com/go/auth"
 	"golang.org/x/oauth2"
@@ -83,32 +82,24 @@ const (
 // failure classifies the error of a read, or of a batch.
 func (c *Client) failure(ctx context.Context, err error, batch ...*sheetsv4.Request) *Failure {
 	if ended := schedule.Sleep(ctx, 0); ended != nil { // With the cause of its end.
-		return &Failure{Kind: Unclear, Err: ended, Cause: c.Throttling()}
+		return &Failure{Kind: Unclear, Err: ended, Cause: c.LastFailure()}
 	}
 	response, ok := errors.AsType[*googleapi.Error](err)
 	if !ok {
-		return transportFailure(err)
+		f := transportFailure(err)
+		c.health.noteFailure(f)
+		return f
 	}
 	f := &Failure{Status: response.Code}
 	f.Kind, f.Cause = classify(response)
+	c.health.noteFailure(f)
 	switch {
-	case f.Kind == Throttled:
-		c.throttled.Store(new(time.Now()))
 	case f.Cause == causeNotShared:
 		f.Cause = c.notShared()
 	case f.Kind == Refused && len(batch) > 0:
 		f.explain(response.Message, batch)
 	}
 	return f
-}
-
-// Throttling names the quota if a request was throttled a moment ago, and is otherwise empty. It
-// explains the timeout of a call that did not see the response itself.
-func (c *Client) Throttling() string {
-	if at := c.throttled.Load(); at != nil && time.Since(*at) < 10*time.Second {
-		return causeQuota
-	}
-	return ""
 }
 
 func classify(e *googleapi.Error) (Kind, string) {

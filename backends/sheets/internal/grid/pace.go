@@ -77,7 +77,7 @@ func (c *Client) Backlog() time.Duration { return c.writes.callers.timeUntil(1) 
 
 // OutOfQuota reports whether a read or a write would have to wait for the pacer, or was throttled a moment ago.
 func (c *Client) OutOfQuota() bool {
-	return c.Backlog() > 0 || c.reads.callers.timeUntil(1) > 0 || c.Throttling() != ""
+	return c.Backlog() > 0 || c.reads.callers.timeUntil(1) > 0 || c.health.isThrottled()
 }
 
 // Prepay blocks until the quota allows a write, and takes its token for the next [Client.Batch].

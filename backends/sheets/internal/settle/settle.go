@@ -32,7 +32,7 @@ func Submit(ctx context.Context, sent bool, submit func(context.Context) (sheets
 			return v, false, err
 		}
 		if delay, again := waits.Next(err); !again || schedule.Sleep(ctx, delay) != nil {
-			return v, true, err
+			return v, true, WithoutOutcome(err)
 		}
 	}
 }

@@ -1,0 +1,83 @@
+package sheets_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// The quota is so low that the retries use it up.
+func TestTimeoutsNameTheLastFailure(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		name         string
+		first, later sheetstest.Kind
+		want, wrong  string
+	}{
+		{"outage", sheetstest.Unavailable, sheetstest.Unavailable, "503", "quota"},
+		{"outage after throttling", sheetstest.TooManyRequests, sheetstest.Unavailable, "503", "quota"},
+		{"throttling after an outage", sheetstest.Unavailable, sheetstest.TooManyRequests, "quota", "last failed"},
+	}
+
+	for _, test := range tests {
+		subtest(t, test.name, one, func(w world) {
+			w.start()
+			q := w.process(func(c *sheets.Config) { c.Quota = 20 })
+			w.enqueue(q, people("a")...)
+			w.failIf(test.first, func(sheetstest.Call) bool { return true })
+			time.AfterFunc(10*time.Second, func() { w.failIf(test.later, func(sheetstest.Call) bool { return true }) })
+
+			calls := []func(ctx) error{
+				func(c ctx) error { return assert.Err(q.Submit(c, people("b")[0])) },
+				func(c ctx) error { return assert.Err(q.EnqueueTasks(c, people("c"), sheets.EnqueueOptions{})) },
+				func(c ctx) error { return assert.Err(q.ReadTaskQueueStatus(c)) },
+				func(c ctx) error { return q.SyncProjection(c, "Users") },
+				func(c ctx) error {
+					return assert.Err(q.ReadRows(c, sheets.Selection{Tables: []string{"Users"}, Linearizable: true}))
+				},
+			}
+			var callers sync.WaitGroup
+			for _, call := range calls {
+				callers.Go(func() {
+					for range 3 {
+						limited, cancel := context.WithTimeout(w.Context(), 40*time.Second)
+						err := call(limited)
+						cancel()
+						assert.ErrorContains(w, err, test.want)
+						assert.NotContains(w, fmt.Sprint(err), test.wrong)
+					}
+				})
+			}
+			callers.Wait()
+		})
+	}
+}
+
+func TestAnOutageIsForgotten(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		q := w.start()
+		quiet()
+		assert.NoError(w, q.Outage())
+
+		w.server.Inject(sheetstest.OpGet, 1, sheetstest.Fault{Kind: sheetstest.CutAnswer})
+		w.status(q)
+		assert.ErrorContains(w, q.Outage(), "without a complete response")
+		assert.NoError(w, q.Congestion())
+		time.Sleep(10 * time.Second)
+		assert.NoError(w, q.Outage())
+
+		w.failIf(sheetstest.Unavailable, func(sheetstest.Call) bool { return true })
+		assert.ErrorContains(w, assert.Err(q.ReadTaskQueueStatus(w.Context())), "503")
+		time.Sleep(30 * time.Second)
+		assert.ErrorContains(w, q.Outage(), "503")
+		time.Sleep(30 * time.Second)
+		assert.NoError(w, q.Outage())
+	})
+}
