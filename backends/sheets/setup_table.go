@@ -29,6 +29,9 @@ type Table struct {
 	// stored ones. The rows of an existing sheet, and imported edits, are checked against them whatever
 	// CheckEdit says. The queue does not check transactions against them.
 	Types map[string]string
+	// Dates lists columns whose numbers are days since 30 December 1899. When this process adds one to the
+	// visible sheet, it formats it as a date with a time of day. People may then change the format.
+	Dates []string
 	// Edits says what happens to manual edits of the visible sheet. Default: the stored policy.
 	Edits EditPolicy
 	// CheckEdit validates a row that a user changed or added, with all its fields. Its error
@@ -59,6 +62,8 @@ func (t Table) check() *Error {
 		return refuse("the table's name is longer than a title")
 	case !slices.Contains(t.Columns, t.Key) || t.Key == versionHeader:
 		return refuse("Key is not one of the columns")
+	case len(union(t.Columns, t.Dates)) > len(t.Columns):
+		return refuse("Dates has a name that is not one of the columns")
 	case t.Edits != "" && t.Edits != OverwriteEdits && !t.Edits.imports():
 		return refuse("Edits is not a known policy")
 	case t.Edits.imports() && (slices.Contains(t.Columns, stampHeader) || slices.Contains(t.Columns, noteHeader)):
@@ -132,6 +137,7 @@ func (q *Queue) addTable(ctx context.Context, st *state, t Table, adoption *adop
 		visible := freeID(view, id+1)
 		sheets.ProjectionID = &visible
 		requests = append(requests, newVisible(visible, t.Name, t.Columns)...)
+		requests = append(requests, t.formatColumns(visible, 0, t.Columns)...)
 	} else {
 		sheets.ProjectionID = &tab.ID
 		m.Status = importing
@@ -209,6 +215,7 @@ func (q *Queue) complete(ctx context.Context, v *view, t Table) (done bool, err 
 		if requests, err = addColumns(to, from, v.sheets.Columns); err != nil {
 			return false, err
 		}
+		requests = append(requests, t.formatMissingColumns(from.tab, v.sheets.Columns)...)
 		v.log.adding(from, v.sheets.Columns)
 	}
 	_, err = q.commit(ctx, v.st, change{requests: requests, meta: v.meta(outdated)})

@@ -88,11 +88,13 @@ func (s syncer) readAll(ctx context.Context, extra ...string) (from, to *table, 
 			return nil, nil, err
 		}
 		s.tab = to.tab
-		missing := missingColumns(to.tab, slices.Concat([]string{s.key()}, s.sheets.Columns, extra))
+		columns := slices.Concat([]string{s.key()}, s.sheets.Columns, extra)
+		missing := missingColumns(to.tab, columns)
 		if len(missing) == 0 {
 			s.Cursor.Compared = time.Now().Unix()
 			return from, to, nil
 		}
+		missing = append(missing, s.queue.config.table(s.sheets.Logical).formatMissingColumns(to.tab, columns)...)
 		s.Synced = outdated
 		s.log.adding(to, s.sheets.Columns)
 		if err := s.commit(ctx, change{requests: missing, meta: s.meta(outdated)}); err != nil {

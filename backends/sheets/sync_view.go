@@ -209,6 +209,7 @@ func (q *Queue) addVisible(ctx context.Context, v *view) error {
 	v.tab = &grid.Tab{ID: freeID(v.tabs, dataSheetID), Title: v.sheets.Projection}
 	v.Synced, v.Cursor, v.log = outdated, cursor{}, syncLog{}
 	ch := change{requests: newVisible(v.tab.ID, v.tab.Title, v.sheets.Columns), meta: v.meta(outdated)}
+	ch.requests = append(ch.requests, q.config.table(v.sheets.Logical).formatColumns(v.tab.ID, 0, v.sheets.Columns)...)
 	st, err := q.commit(ctx, v.st, ch)
 	v.st = st
 	return err

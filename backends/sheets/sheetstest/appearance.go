@@ -32,6 +32,8 @@ var numberFormats = map[string]numberFormat{
 	"hh.mm":            {"TIME", dateIn("15.04")},
 	"yyyy-mm-dd":       {"DATE", dateIn("2006-01-02")},
 	"yyyy-mm-dd hh:mm": {"DATE_TIME", dateIn("2006-01-02 15:04")},
+
+	"yyyy-mm-dd hh:mm:ss": {"DATE_TIME", dateIn("2006-01-02 15:04:05")},
 }
 
 func dateIn(layout string) func(float64) string {
@@ -42,7 +44,7 @@ func dateIn(layout string) func(float64) string {
 }
 
 // Format gives a cell one of the number formats "0%", "00000", "$0.00", "0.00E+00", "hh:mm", "hh.mm",
-// "yyyy-mm-dd" and "yyyy-mm-dd hh:mm".
+// "yyyy-mm-dd", "yyyy-mm-dd hh:mm" and "yyyy-mm-dd hh:mm:ss".
 // Inserted rows inherit formats. Only the methods that return cells apply them, not those of values.
 func (t *TabEditor) Format(row, col int, pattern string) {
 	t.do("format", func() error {

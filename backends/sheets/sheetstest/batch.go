@@ -39,6 +39,7 @@ var kinds = map[string]func(json.RawMessage) (step, error){
 	"deleteProtectedRange":    on(deleteProtectedRange),
 	"deleteSheet":             on(deleteSheet),
 	"insertDimension":         on(insertDimension),
+	"repeatCell":              on(repeatCell),
 	"setBasicFilter":          on(setBasicFilter),
 	"sortRange":               on(sortRange),
 	"updateCells":             on(updateCells),

@@ -15,7 +15,7 @@
 // update, batchUpdate, append, clear and batchClear; and developerMetadata.get and search. A batch
 // may contain addSheet, deleteSheet, updateSheetProperties, updateCells, appendCells, sortRange, setBasicFilter,
 // appendDimension, insertDimension, deleteDimension, addProtectedRange, deleteProtectedRange,
-// createDeveloperMetadata and deleteDeveloperMetadata.
+// createDeveloperMetadata, deleteDeveloperMetadata, and repeatCell for number formats.
 //
 // Batches are atomic and applied in order. Responses honour ranges, includeGridData and field
 // masks, and omit trailing blanks. Errors decode as googleapi.Error. The limits are 10 MiB per

@@ -20,11 +20,13 @@ import (
 type Deposit struct {
 	ID, Account string
 	Cents       int
+	Time        time.Time
 }
 
 type Row struct {
-	ID      string
-	Balance int
+	ID             string
+	Time           time.Time
+	Cents, Balance int
 }
 
 func deposit(balance int, d Deposit) (next int, row Row, rejection error) {
@@ -35,15 +37,19 @@ func deposit(balance int, d Deposit) (next int, row Row, rejection error) {
 	case next < 0:
 		return balance, Row{}, errors.New("insufficient funds")
 	}
-	return next, Row{d.ID, next}, nil
+	return next, Row{d.ID, d.Time, d.Cents, next}, nil
 }
 
 type Lanes = ferry.Ferry[string, Deposit, outbox.Outcome[Row]]
 
 // serveLedger keeps accounts in a spreadsheet while handle submits deposits.
 func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quota int, handle func(*Lanes)) error {
+	layout, err := sheetstore.NewLayout[Row]("accounts", "Time", "Cents", "Balance")
+	if err != nil {
+		return err
+	}
 	queue := sheets.Open(service, id, sheets.Config{
-		Tables:  sheetstore.Tables("accounts"),
+		Tables:  layout.Tables(),
 		Quota:   quota, // 0 is Google's default.
 		Sync:    sheets.SyncSweeper,
 		Cleanup: &sheets.CleanupOptions{DiscardConflictsAfter: time.Hour},
@@ -55,7 +61,7 @@ func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quot
 	db := sheetstore.New(queue)
 	defer db.Close(ctx)
 
-	table := outbox.OnEngine[Row](db.Kind("accounts"))
+	table := outbox.OnEngine[Row](layout.Engine(db))
 	write := outbox.New(func(d Deposit) string { return d.ID }, deposit, outbox.Config{WriteThrough: true})
 
 	background, stop := context.WithCancel(ctx)
@@ -82,16 +88,16 @@ func Example_outbox() {
 	const noQuota = -1
 	err = serveLedger(ctx, service, server.Create("Ledger"), noQuota, func(lanes *Lanes) {
 		for _, id := range []string{"a", "b", "a", ""} {
-			outcome, err := lanes.Submit(ctx, Deposit{id, "ann", 500})
-			fmt.Println(outcome.Result.Row, outcome.Result.Rejection, err)
+			outcome, err := lanes.Submit(ctx, Deposit{id, "ann", 500, time.Now()})
+			fmt.Println(outcome.Result.Row.Balance, outcome.Result.Rejection, err)
 		}
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
 	// Output:
-	// {a 500} <nil> <nil>
-	// {b 1000} <nil> <nil>
-	// {a 500} <nil> <nil>
-	// { 0} the deposit has no ID <nil>
+	// 500 <nil> <nil>
+	// 1000 <nil> <nil>
+	// 500 <nil> <nil>
+	// 0 the deposit has no ID <nil>
 }

@@ -37,7 +37,9 @@ func underQuota(t *testing.T, test func(*testing.T, book, *Lanes)) {
 	})
 }
 
-func nthDeposit(i int) Deposit { return Deposit{fmt.Sprint(i), fmt.Sprint(i % accounts), 1} }
+func nthDeposit(i int) Deposit {
+	return Deposit{fmt.Sprint(i), fmt.Sprint(i % accounts), 1, time.Now()}
+}
 
 // submitSteadily submits n deposits at a fixed rate. Each must be projected, and be applied once.
 func submitSteadily(t *testing.T, b book, lanes *Lanes, n int, every time.Duration) {

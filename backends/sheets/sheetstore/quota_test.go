@@ -87,12 +87,12 @@ func TestTimeoutNamesTheQuota(t *testing.T) {
 			}
 		})
 		run("BatchTimeout", func(t *testing.T, l ledger) {
-			_, err := l.lanes(t, ferry.Config{BatchTimeout: timeout}).Submit(t.Context(), Deposit{"1", "a", 1})
+			_, err := l.lanes(t, ferry.Config{BatchTimeout: timeout}).Submit(t.Context(), Deposit{"1", "a", 1, time.Now()})
 			checkTimeout(t, err, test.named)
 			assert.Equal(t, failure.IsNotWritten(err), !test.unknown)
 		})
 		run("Submit", func(t *testing.T, l ledger) {
-			_, err := l.lanes(t, ferry.Config{}).Submit(within(t, timeout), Deposit{"1", "a", 1})
+			_, err := l.lanes(t, ferry.Config{}).Submit(within(t, timeout), Deposit{"1", "a", 1, time.Now()})
 			checkTimeout(t, err, test.named)
 			assert.Equal(t, failure.IsNotWritten(err), false)
 		})

@@ -24,6 +24,7 @@ var (
 type engine struct {
 	db            *DB
 	records, rows string
+	fields        *rowFields // nil without a Layout
 }
 
 func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {

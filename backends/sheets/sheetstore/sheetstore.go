@@ -7,7 +7,8 @@
 //	store := durable.New[string](db.Kind("accounts"), statement)
 //
 // That store is a [backends.ViewStore], and [durable.NewRows] makes a [backends.RowStore]. Records,
-// views and rows are stored as JSON in the kind's two [Tables].
+// views and rows are stored as JSON in the kind's two [Tables]. A [Layout] also gives fields of the
+// rows columns of their own.
 //
 // # Settings
 //

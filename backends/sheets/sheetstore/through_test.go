@@ -176,7 +176,7 @@ func TestCrashLeavesAllOrNothing(t *testing.T) {
 func TestWriteThroughKeepsWaitingRows(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		l := newLedger(b.engine(t), twoSteps)
-		assert.Must(t, assert.Err(l.write.Fold.Provide(l.table).Call(t.Context(), "a", []Deposit{{"waits", "a", 1}})))
+		assert.Must(t, assert.Err(l.write.Fold.Provide(l.table).Call(t.Context(), "a", []Deposit{{"waits", "a", 1, time.Now()}})))
 
 		newLedger(b.engine(t), writeThrough).mustProject(t, "a", "new")
 		assert.Equal(t, l.audit(t, "a"), 2)

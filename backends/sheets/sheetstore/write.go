@@ -139,9 +139,10 @@ func (e engine) Delete(ctx context.Context, key string, fence backends.Fence) er
 func (e engine) inserts(key string, rows []durable.StoredRow) []change {
 	changes := make([]change, len(rows))
 	for i, row := range rows {
-		changes[i] = change{e.rows, rowKey(key, row.ID), sheets.Row{
+		insert := change{e.rows, rowKey(key, row.ID), sheets.Row{
 			columnRecord: encode(key), columnID: encode(row.ID), columnBody: encode(row.Body), columnFormat: format,
 		}}
+		changes[i] = insert.withCellsThatFit(nil, e.fields.cells(row.Body))
 	}
 	return changes
 }

@@ -38,6 +38,7 @@ var questions = []question{
 	{"Does renaming a sheet to its own title return current data?", yes, (*prober).rename},
 	{"Does a sheet take 1,000 metadata entries, which can be found and go with it?", yes, (*prober).metadata},
 	{"Are rows that a filter hides written and deleted like others?", yes, (*prober).filtered},
+	{"Do inserted rows inherit the date format of their column?", yes, (*prober).dates},
 	{"How many editors does a protection without a list have?", "", (*prober).openProtection},
 }
 

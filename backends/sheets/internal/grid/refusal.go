@@ -89,6 +89,8 @@ func SheetOf(r *sheetsv4.Request) (sheetID int64, ok bool) {
 	switch {
 	case r.UpdateCells != nil && r.UpdateCells.Start != nil:
 		return r.UpdateCells.Start.SheetId, true
+	case r.RepeatCell != nil:
+		return r.RepeatCell.Range.SheetId, true
 	case r.AppendDimension != nil:
 		return r.AppendDimension.SheetId, true
 	case r.InsertDimension != nil:
