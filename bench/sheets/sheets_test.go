@@ -264,5 +264,6 @@ func TestReport(t *testing.T) {
 			}
 		}
 	}
-	publish(t, "sheets-batching", header, table, "submit, steady state", "one append and one process per write")
+	publish(t, "sheets-batching", header, table,
+		"enqueue only, together", "process only, in bulk", "submit, steady state", "one append and one process per write")
 }
