@@ -25,7 +25,7 @@ type Deposit struct {
 
 type Row struct {
 	ID             string
-	Time           time.Time
+	Time           time.Time `json:",omitzero"`
 	Cents, Balance int
 }
 

@@ -106,6 +106,10 @@ func TestTooManyRowsTakeTwoSteps(t *testing.T) {
 	}
 	withBook(t, func(t *testing.T, b book) {
 		l := newLedger(b.engine(t), writeThrough)
+		withoutTime := func(balance int, d Deposit) (int, Row, error) { // With times, the rows would not fit the outbox's cell.
+			return deposit(balance, Deposit{ID: d.ID, Cents: d.Cents})
+		}
+		l.write = outbox.New(func(d Deposit) string { return d.ID }, withoutTime, writeThrough)
 		l.mustProject(t, "a", numbered(501)...)
 		assert.Equal(t, l.audit(t, "a"), 501)
 		assert.Equal(t, b.transactions(t), 3) // The commit, and the rows in two parts.
