@@ -184,10 +184,12 @@ func (c *syncCall) checkSheet(ctx context.Context, s syncer) error {
 		return err
 	}
 
-	missing := missingColumns(top, union([]string{s.key()}, s.sheets.Columns))
+	columns := union([]string{s.key()}, s.sheets.Columns)
+	missing := missingColumns(top, columns)
 	if len(missing) == 0 {
 		return nil
 	}
+	missing = append(missing, s.queue.config.table(s.sheets.Logical).formatMissingColumns(top, columns)...)
 	s.Synced = outdated
 	c.compareAll(s.st)
 	return s.commit(ctx, change{requests: missing, meta: s.meta(outdated)})

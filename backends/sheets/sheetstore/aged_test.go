@@ -48,6 +48,38 @@ func TestAgedLedgerRunsForAnHour(t *testing.T) {
 	})
 }
 
+// The guide's program adds its columns to a file without them. A second process fills some, and removes old rows.
+func TestAgedLedgerIsMaintained(t *testing.T) {
+	withAgedBook(t, func(t *testing.T, b *agedBook) {
+		const filled, removed = 600, 600
+		assert.Must(t, b.process(sheetstore.Tables(kind)...).Initialize(t.Context()))
+		b.fillLedger(*agedRows)
+		cutoff := time.Now().Add(time.Duration(removed*accounts-*agedRows-1) * depositEvery)
+
+		layout, err := sheetstore.NewLayout[Row](kind, "Time", "Cents", "Balance")
+		assert.Must(t, err)
+		db := sheetstore.New(b.process())
+		defer db.Close(t.Context())
+
+		b.serve(func(lanes *Lanes) {
+			b.report("adding the columns")
+			n := b.depositDuring(lanes, func() {
+				if n, err := layout.Backfill(t.Context(), db, filled); n != filled || err != nil {
+					t.Errorf("Backfill: got %d, %v, want %d", n, err, filled)
+				}
+				b.report("Backfill")
+				if err := removeOldRows(t.Context(), layout.Engine(db), "0", cutoff); err != nil {
+					t.Error(err)
+				}
+				b.report("removing old rows")
+			})
+			time.Sleep(5 * time.Minute)
+			b.report("syncing")
+			b.wantLedger(*agedRows + n - removed)
+		})
+	})
+}
+
 func TestAgedLedgerIsExamined(t *testing.T) {
 	withAgedBook(t, func(t *testing.T, b *agedBook) {
 		b.serve(func(*Lanes) {})
