@@ -32,8 +32,15 @@ func (b *agedBook) restart(n int, handle func(*Lanes)) {
 	})
 }
 
+// The 17 minutes include a comparison of all rows.
 func TestAgedRestartAfterADay(t *testing.T) {
-	withAgedBook(t, func(_ *testing.T, b *agedBook) { b.restart(10_000, func(*Lanes) {}) })
+	withAgedBook(t, func(_ *testing.T, b *agedBook) {
+		b.unpaged = true
+		b.restart(10_000, func(lanes *Lanes) {
+			n := b.depositDuring(lanes, func() { time.Sleep(17 * time.Minute) })
+			b.report(fmt.Sprint(n, " deposits"))
+		})
+	})
 }
 
 // L184: the hour includes a cleanup, the first sync and the slices of the comparison.

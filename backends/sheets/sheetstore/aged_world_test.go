@@ -38,6 +38,7 @@ type agedBook struct {
 	book
 	t       *testing.T
 	service *sheetsv4.Service
+	unpaged bool // the table is read at once, so its responses have no bound
 
 	mu                       sync.Mutex
 	requests, bytes, largest int64     // guarded by mu: since the last report
@@ -83,7 +84,7 @@ func (b *agedBook) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if response.ContentLength > maxResponse {
+	if response.ContentLength > maxResponse && !b.unpaged {
 		b.t.Errorf("a response of %d bytes to %s %.300v", response.ContentLength, r.Method, r.URL.Query()["ranges"])
 	}
 
