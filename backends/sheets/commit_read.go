@@ -118,7 +118,7 @@ func (q *Queue) newest(ctx context.Context, good func(*state) bool) (st *state, 
 	ctx, cancel := patient(ctx)
 	defer cancel()
 	if q.reads.Acquire(ctx, 1) != nil {
-		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.Throttling()})
+		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.LastFailure()})
 	}
 	defer q.reads.Release(1)
 	if st := known(); st != nil {
@@ -141,7 +141,7 @@ func (q *Queue) load(ctx context.Context) (*state, error) {
 		return err
 	})
 	if err != nil {
-		q.forget()
+		q.forgetAfter(err)
 		return nil, err
 	}
 	q.keep(st)
@@ -274,7 +274,11 @@ func (q *Queue) loadOnce(ctx context.Context) (*state, error) {
 // loadWarm reads the fence row, the meta sheet and the rows that may have changed since last.
 func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Context, ...string) (*grid.View, error)) (*state, error) {
 	from := last.firstUnsettled()
-	ranges := []string{fence.Range(), metaRange, grid.Rows(queueTitle, from, 0, len(queueHeader))}
+	ended, rest, err := q.readEnded(ctx, last.fence, from)
+	if err != nil {
+		return nil, err
+	}
+	ranges := []string{fence.Range(), metaRange, grid.Rows(queueTitle, rest, 0, len(queueHeader))}
 	if f := last.fence; f.CheckedFrom > 0 && int(f.CheckedFrom) < from {
 		ranges = append(ranges, grid.Rows(queueTitle, int(f.CheckedFrom), int(f.CheckedTo), len(queueHeader)))
 	}
@@ -292,7 +296,10 @@ func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Con
 		q.forget()
 		return nil, errMoved
 	}
-	tab := view.Tabs[queueTitle]
+	tab, err := joinQueue(ended, view.Tabs[queueTitle], rest)
+	if err != nil {
+		return nil, err
+	}
 	st.index, st.firstRow = last.index, from
 	st.rows, st.tail = decodeRows(tab, from)
 	st.places = last.follow(st.rows)
@@ -436,11 +443,4 @@ func endedRanges(first, last int) []string {
 		ranges = append(ranges, fmt.Sprintf("%s!%s%d:%s%d", grid.Quote(queueTitle), columns[0], first, columns[1], last))
 	}
 	return ranges
-}
-
-// idRanges returns the ranges of all columns of the queue except the payloads, of which they show
-// only the header.
-func idRanges(width int) []string {
-	title := grid.Quote(queueTitle)
-	return []string{title + "!A1:J", title + "!K1:K1", fmt.Sprintf("%s!L1:%s", title, grid.Column(width-1))}
 }

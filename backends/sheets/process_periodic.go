@@ -17,13 +17,16 @@ type chore struct {
 }
 
 func chores(q *Queue) []chore {
-	var all []chore
+	all := warningChores(q)
 	if opts := q.config.Cleanup; opts != nil {
 		all = append(all, chore{"cleanup", 6 * time.Hour, func(ctx context.Context) error {
 			_, err := q.cleanup(ctx, *opts, q.backgroundTurn)
 			return err
 		}})
 	}
+	all = append(all, chore{"reading the keys of a large table", 5 * time.Minute, func(ctx context.Context) error {
+		return q.renewPositions(ctx, q.backgroundTurn)
+	}})
 	for _, t := range q.config.Tables {
 		if q.config.Sync == SyncSweeper && t.Edits.imports() {
 			all = append(all, chore{"import of edits", time.Minute, func(ctx context.Context) error {

@@ -35,9 +35,13 @@ var questions = []question{
 	{"Does a read show two sheets at one moment?", yes, (*prober).moments},
 	{"Does the response to a batch show its edits, applied in order and unchanged?", yes, (*prober).values},
 	{"Can the response to a batch show rows that the batch has added to the grid?", yes, (*prober).grownGrid},
+	{"Is a range that ends below the grid cut off at its last row?", yes, (*prober).clipped},
+	{"Does the height of a grid change by exactly the rows inserted and deleted?", yes, (*prober).height},
+	{"Can the response to a batch show 2,600 ranges?", yes, (*prober).manyRanges},
 	{"Does renaming a sheet to its own title return current data?", yes, (*prober).rename},
 	{"Does a sheet take 1,000 metadata entries, which can be found and go with it?", yes, (*prober).metadata},
 	{"Are rows that a filter hides written and deleted like others?", yes, (*prober).filtered},
+	{"Do inserted rows inherit the date format of their column?", yes, (*prober).dates},
 	{"How many editors does a protection without a list have?", "", (*prober).openProtection},
 }
 

@@ -22,11 +22,12 @@ type Client struct {
 	service *sheetsv4.Service
 	id      string
 	account string
+	heights heights
 
 	reads, writes quota
-	prepaid       atomic.Bool               // see Prepay
-	throttled     atomic.Pointer[time.Time] // when the last 429 arrived
-	latency       atomic.Int64              // see Latency
+	prepaid       atomic.Bool // see Prepay
+	health        health
+	latency       atomic.Int64 // see Latency
 }
 
 // NewClient returns the client of the spreadsheet with that id.
@@ -40,8 +41,9 @@ func (c *Client) ID() string { return c.id }
 // Latency returns a moving average of the duration of successful reads and batches.
 func (c *Client) Latency() time.Duration { return time.Duration(c.latency.Load()) }
 
-// observe adds a request to the average. Concurrent calls may drop a sample.
+// observe adds a successful request to the average. Concurrent calls may drop a sample.
 func (c *Client) observe(start time.Time) {
+	c.health.noteSuccess()
 	took := time.Since(start)
 	c.latency.Store(int64((3*cmp.Or(c.Latency(), took) + took) / 4))
 }
@@ -76,11 +78,7 @@ func (c *Client) Read(ctx context.Context, ranges ...string) (*View, error) {
 // ReadBulk is [Client.Read] for a response of many megabytes. Its duration says nothing about other
 // requests, so it does not count for [Client.Latency].
 func (c *Client) ReadBulk(ctx context.Context, ranges ...string) (*View, error) {
-	got, err := c.read(ctx, dataFields, ranges, func(time.Time) {})
-	if err != nil {
-		return nil, err
-	}
-	return viewOf(got), nil
+	return c.ReadPage(ctx, Values, ranges...)
 }
 
 // Tabs returns every sheet without its cells. It repeats requests as [Client.Read] does.
@@ -89,7 +87,7 @@ func (c *Client) Tabs(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	return viewOf(got), nil
+	return c.heights.note(viewOf(got)), nil
 }
 
 // read calls observe when a request has succeeded.
@@ -141,7 +139,7 @@ func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op 
 	passing := schedule.WhileFailure(Backoff(), func(f *Failure) bool { return f.Kind == Unclear || f.Kind == Throttled })
 	return schedule.Retry(ctx, passing, func(ctx context.Context) (none T, _ error) {
 		if err := c.reads.await(ctx); err != nil {
-			return none, err
+			return none, c.explainWait(err)
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -171,7 +169,7 @@ func (c *Client) Repeat(ctx context.Context, requests []*sheetsv4.Request, range
 	})
 	return schedule.Retry(ctx, transient, func(ctx context.Context) (*View, error) {
 		if err := c.writes.await(ctx); err != nil {
-			return nil, err
+			return nil, c.explainWait(err)
 		}
 		return c.batch(ctx, requests, ranges)
 	})
@@ -198,7 +196,7 @@ func (c *Client) batch(ctx context.Context, requests []*sheetsv4.Request, ranges
 	if got.UpdatedSpreadsheet == nil {
 		return &View{ID: c.id, Tabs: map[string]*Tab{}}, nil
 	}
-	return viewOf(got.UpdatedSpreadsheet), nil
+	return c.heights.note(viewOf(got.UpdatedSpreadsheet)), nil
 }
 
 // Mark is an entry of developer metadata.
