@@ -58,7 +58,10 @@ func (w *roundWarnings) onRound(round projected.Round, err error) {
 	switch {
 	case len(round.Stuck) == 0:
 		w.stuck = streak{}
-	case w.stuck.fail():
+	case !w.stuck.fail():
+	case round.Stuck[0].Key == nil: // A listing that has timed out gets more time, so it need not have ignored anything.
+		slog.Warn("outbox: listing the pending keys gets no answer", w.stuck.markWarned())
+	default:
 		slog.Warn("outbox: a request of the sweeper ignores its timeout", "key", round.Stuck[0].Key, w.stuck.markWarned())
 	}
 }
