@@ -138,17 +138,17 @@ func TestTheSweeperWarnsOfARequestThatHangs(t *testing.T) {
 	})
 }
 
-// silent is a table whose listings end only with their context.
-type silent struct{ *table }
+// unanswered is a table whose listings end only with their context.
+type unanswered struct{ *table }
 
-func (silent) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
+func (unanswered) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
 	return func(func(string, error) bool) { <-ctx.Done() }
 }
 
 func TestTheSweeperDoesNotBlameAListingThatObeysItsTimeout(t *testing.T) {
 	withLog(t, func(t *testing.T, log *logLines) {
 		l, table := downLedger(t)
-		defer sweep(t, outbox.NewSweeper(l.write, silent{table}))()
+		defer sweep(t, outbox.NewSweeper(l.write, unanswered{table}))()
 
 		log.wantAfter(t, 9*time.Minute, 2, "listing the pending keys")
 	})
