@@ -95,8 +95,13 @@ func TestWriteThroughPreparesALostStatementAgain(t *testing.T) {
 // More projections are blocked than the pool has connections, and no connection has prepared their statement.
 func TestBlockedProjectionsLeaveConnectionsForCommits(t *testing.T) {
 	t.Parallel()
-	const keys = 4
-	ctx, db := t.Context(), newDB(t, func(c *pgxpool.Config) { c.MaxConns = 2 })
+	const keys = 3
+	ctx, config := t.Context(), newSchema(t)
+	config.Timeout = 2 * storetest.Patience // No deadline frees a connection.
+	db := open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
+		c.ConnConfig.RuntimeParams["statement_timeout"] = "0"
+		c.MaxConns = 2
+	}), config)
 	lock := lockAsCreateIndex(t, db)
 
 	done := make(chan error, keys)
@@ -111,6 +116,9 @@ func TestBlockedProjectionsLeaveConnectionsForCommits(t *testing.T) {
 		storetest.Until(t, "a commit", func() bool {
 			return len(done) > 0 || assert.Value(lock.Exec(ctx, db.In("SELECT FROM SCHEMA.record"))).RowsAffected() > key
 		})
+
+		// Each key has a refused write, a commit and a projection. Only the first projection waits instead of retrying.
+		storetest.Until(t, "a blocked projection", func() bool { return int64(db.Stats().Transactions) >= 3+4*key })
 	}
 
 	assert.Must(t, lock.Rollback(ctx))
