@@ -39,6 +39,8 @@ type Config struct {
 	_ struct{}
 }
 
+const defaultMaxBytes = 256 << 10
+
 // withDefaults panics if a field is negative.
 func (c Config) withDefaults() Config {
 	switch {
@@ -53,7 +55,7 @@ func (c Config) withDefaults() Config {
 	}
 
 	c.MaxRows = cmp.Or(c.MaxRows, 1000)
-	c.MaxBytes = cmp.Or(c.MaxBytes, 256<<10)
+	c.MaxBytes = cmp.Or(c.MaxBytes, defaultMaxBytes)
 	c.MaxRequest = cmp.Or(c.MaxRequest, 100)
 	if c.Retry.IsZero() {
 		c.Retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))

@@ -2,11 +2,15 @@ package outbox
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"math"
+	"reflect"
 	"slices"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
 // A commit encodes the outbox and the rest of a [storedRecord] separately, and joins the two. So it learns the size of the
@@ -96,7 +100,6 @@ func (p *pipeline[S, I, Row]) checkFitsAlone(added []Entry[Row], outbox encodedO
 	if limit == "" {
 		return nil
 	}
-	err := &refusedError{fmt.Errorf("outbox: %w: the new rows alone exceed %s", backends.ErrTooLarge, limit)}
 
 	var oversized []string
 	for i, size := range sizes {
@@ -104,6 +107,32 @@ func (p *pipeline[S, I, Row]) checkFitsAlone(added []Entry[Row], outbox encodedO
 			oversized = append(oversized, added[i].ID)
 		}
 	}
+	return newRowsError(limit, oversized)
+}
+
+// refuseHuge fails permanently if one of added is so far above [Config].MaxBytes that it need not be encoded, which would
+// take several times its size in memory. It cannot see into a type that marshals itself.
+func (p *pipeline[S, I, Row]) refuseHuge(added []Entry[Row]) error {
+	// The margin keeps the estimate from refusing a row that fits, such as raw JSON that loses its indentation.
+	const margin = 16
+	huge := margin * min(max(p.config.MaxBytes, defaultMaxBytes), math.MaxInt/margin)
+
+	var oversized []string
+	for i := range added {
+		err := jsonvalue.CheckBounds(reflect.ValueOf(&added[i]).Elem(), huge)
+		if errors.Is(err, jsonvalue.ErrTooLong) {
+			oversized = append(oversized, added[i].ID)
+		}
+	}
+	if len(oversized) == 0 {
+		return nil
+	}
+	return newRowsError(p.config.exceededLimit(1, huge), oversized)
+}
+
+// newRowsError returns the error of a batch whose new rows exceed limit. oversized has the IDs of those that do so alone.
+func newRowsError(limit string, oversized []string) error {
+	err := &refusedError{fmt.Errorf("outbox: %w: the new rows alone exceed %s", backends.ErrTooLarge, limit)}
 	if len(oversized) == 0 {
 		return err
 	}

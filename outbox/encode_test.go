@@ -1,7 +1,9 @@
 package outbox_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -80,4 +82,29 @@ func TestOnlyARowThatNeverFitsIsTheCulprit(t *testing.T) {
 		assert.Equal(t, divisible, true)
 	}
 	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []memo{{id: "b", size: fitting}})))
+}
+
+func TestAHugeRowIsNeverEncoded(t *testing.T) {
+	t.Parallel()
+	type letter struct {
+		Memo memo
+		Text string
+		Raw  json.RawMessage
+	}
+	call := func(maxBytes int, batch ...letter) error {
+		step := func(n int, l letter) (int, letter, error) { return n + 1, l, nil }
+		write := outbox.New(func(l letter) string { return l.Memo.id }, step, outbox.Config{MaxBytes: maxBytes})
+		return assert.Err(write.Provide(outbox.InMemory[letter]()).Call(t.Context(), "k", batch))
+	}
+
+	huge := letter{Memo: memo{id: "b", encodings: new(int)}, Text: strings.Repeat("x", 5<<20)}
+	err := call(0, letter{Memo: memo{id: "a"}}, huge)
+	culprit, _ := failure.Divide(err)
+	assert.ErrorIs(t, err, backends.ErrTooLarge)
+	assert.ErrorContains(t, err, "MaxBytes (262144)")
+	assert.Equal(t, culprit, 1)
+	assert.Equal(t, *huge.Memo.encodings, 0)
+
+	assert.NoError(t, call(math.MaxInt, huge))
+	assert.NoError(t, call(100, letter{Raw: json.RawMessage(strings.Repeat(" ", 1<<20) + "1")}))
 }
