@@ -13,6 +13,10 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+type noReplyError struct{}
+
+func (noReplyError) Error() string { return "no reply" }
+
 // callOnReads runs a fold whose record is the number of the read. Only the input "write" changes it, and loses its reply.
 // The input "refund" refers to "a".
 func callOnReads(t *testing.T, inputs []string, onRead func(ctx context.Context, n int) error) ([]int, error) {
@@ -22,9 +26,9 @@ func callOnReads(t *testing.T, inputs []string, onRead func(ctx context.Context,
 		return reads, onRead(ctx, reads)
 	}
 	step := func(n int, id string) (int, int, bool) { return n, n, id == "write" }
-	write := func(struct{}, context.Context, string, int, int) (int, error) { return 0, errors.New("no reply") }
+	write := func(struct{}, context.Context, string, int, int) (int, error) { return 0, noReplyError{} }
 
-	f := fold.New[error](func(id string) string { return id }, read, step, write, schedule.Recurs(1))
+	f := fold.New[noReplyError](func(id string) string { return id }, read, step, write, schedule.Recurs(1))
 	f.Refs = func(id string) []string { return map[string][]string{"refund": {"a"}}[id] }
 	return f.Provide(struct{}{}).Call(t.Context(), "k", inputs)
 }

@@ -25,7 +25,7 @@ var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Secon
 // never applied: it may still be in flight, or the record may have forgotten it, as a deduplication
 // window does. So never resubmit an input that was Committed, because it could be applied twice.
 //
-// It writes nothing. It reads the store whenever this process has projected the key, and otherwise
+// It changes no data. It reads the store whenever this process has projected the key, and otherwise
 // with a backoff of up to two seconds. A failed read is retried unless its error is permanent.
 // Await returns an error only if no read has succeeded. It panics if [ProjectedWrite].Find is nil.
 // On PostgreSQL with a synchronous standby, a read that finds the entry succeeds only once the standby has it.

@@ -50,7 +50,7 @@ func retry[E error, T any](ctx context.Context, s Schedule, wait func(context.Co
 		if ctx.Err() != nil {
 			return value, cutShort(ctx, err, last)
 		}
-		if _, typed := errors.AsType[E](err); !typed || failure.IsPermanent(err) {
+		if !isFailure[E](err) || failure.IsPermanent(err) {
 			return value, err
 		}
 		if run == nil {
@@ -71,6 +71,13 @@ func retry[E error, T any](ctx context.Context, s Schedule, wait func(context.Co
 		}
 		last = err
 	}
+}
+
+// isFailure reports whether err is or wraps an E, or stands for one: see [callctx.UnconfirmedError].
+func isFailure[E error](err error) bool {
+	_, typed := errors.AsType[E](err)
+	_, unconfirmed := errors.AsType[*callctx.UnconfirmedError](err)
+	return typed || unconfirmed
 }
 
 // Repeat runs op until it fails, s ends, or ctx ends, and returns what the last run returned.

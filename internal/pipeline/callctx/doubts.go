@@ -25,15 +25,21 @@ type Notes struct {
 // Confirmations each wait until what one read has seen is as durable as an acknowledged write.
 type Confirmations []func(context.Context) error
 
-// Wait runs all confirmations, and returns the first error.
+// Wait runs all confirmations, and returns the first error as an [*UnconfirmedError].
 func (all Confirmations) Wait(ctx context.Context) error {
 	for _, confirm := range all {
 		if err := confirm(ctx); err != nil {
-			return err
+			return &UnconfirmedError{err}
 		}
 	}
 	return nil
 }
+
+// UnconfirmedError is the failure of a confirmation. It has not passed through the user's read function, which would
+// have given it the type of error that the pipeline retries. So package schedule retries it like any such type.
+type UnconfirmedError struct{ error }
+
+func (e *UnconfirmedError) Unwrap() error { return e.error }
 
 type doubtsKey struct{}
 
