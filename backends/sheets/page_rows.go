@@ -35,6 +35,7 @@ type rowFetch struct {
 	latest   *grid.Tab        // the last page
 	rows     map[string][]any // by key
 	missing  map[string]bool
+	slack    int  // how far above its rows a page begins, because transactions are deleting rows
 	complete bool // the last page left nothing missing, and showed the end of the table
 }
 
@@ -180,7 +181,17 @@ func (f *rowFetch) nextRequest() rowRequest {
 	if f.mayWrite {
 		limit = maxBodyRanges
 	}
-	spans, covered := firstSpans(rows, f.sizer.rows(), max(1, limit/len(columns)))
+
+	// The slack may take a quarter of the page for the spans, and another for the end of the table.
+	quarter := f.sizer.rows() / 4
+	maxRows := f.sizer.rows()
+	if f.slack > 0 {
+		maxRows -= 2 * quarter
+	}
+	spans, covered := firstSpans(rows, maxRows, max(1, limit/len(columns)))
+	for i := range spans {
+		spans[i][0] = max(2, spans[i][0]-min(f.slack, quarter/len(spans)))
+	}
 
 	r := rowRequest{spans: spans}
 	title := grid.Quote(f.ref.title)
@@ -190,7 +201,7 @@ func (f *rowFetch) nextRequest() rowRequest {
 			r.ranges = append(r.ranges, fmt.Sprintf("%s!%s%d:%s%d", title, left, span[0], right, span[1]))
 		}
 		if covered == len(rows) {
-			r.end = f.places.last()
+			r.end = max(1, f.places.last()-min(f.slack, quarter))
 			r.ranges = append(r.ranges, fmt.Sprintf("%s!%s%d:%s%d", title, left, r.end, right, r.end+maxCommitRows))
 		}
 	}
@@ -227,6 +238,7 @@ func (f *rowFetch) see(page tablePage, r rowRequest) error {
 
 func (f *rowFetch) absorb(page tablePage, r rowRequest) error {
 	f.places, f.trail, f.latest, f.complete = f.places.after(page.tasks), page.trail, page.tab, false
+	f.slack = min(max(f.slack, 2*page.count(OpDelete)), maxCommitRows/2)
 	columns, _, _ := headerOf(page.tab)
 	last := f.places.last()
 	switch {

@@ -143,7 +143,7 @@ func (w world) wantCanonical(rows []sheets.Row) {
 	}
 }
 
-// L183: a second writer deletes, updates and inserts rows before more pages than a read may start again.
+// L183: a second writer deletes and inserts rows before every request, and also updates one before each of the first.
 func TestPagesShowOneCommit(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -154,12 +154,16 @@ func TestPagesShowOneCommit(t *testing.T) {
 			round++
 			writing = true
 			id := fmt.Sprint("t", round)
-			w.applied(writer, append(removals(3*round, 3*round+1), update(id+"u", nthKey(200+round), id, 1), insert(id, id, id))...)
-			time.Sleep(5 * time.Second) // Until no read is stale.
+			txs := append(removals(3*round, 3*round+1), insert(id, id, id))
+			if round <= 16 {
+				txs = append(txs, update(id+"u", nthKey(300+round), id, 1))
+			}
+			w.applied(writer, txs...)
+			time.Sleep(3 * time.Second) // Until no read is stale.
 			writing = false
 		}
 		w.server.SetFaults(func(sheetstest.Call) sheetstest.Fault {
-			if writing || round == 20 {
+			if writing {
 				return sheetstest.Fault{}
 			}
 			return sheetstest.Fault{Before: write}
