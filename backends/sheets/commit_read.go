@@ -292,7 +292,7 @@ func (q *Queue) loadWarm(ctx context.Context, last *state, read func(context.Con
 		return nil, err
 	}
 	st.sent = sent
-	if st.fence.Layout != last.fence.Layout || st.fence.Epoch != last.fence.Epoch {
+	if st.fence.Layout != last.fence.Layout || !sameFence(last.fence, st.fence) {
 		q.forget()
 		return nil, errMoved
 	}

@@ -248,6 +248,25 @@ func TestALargeTableIsScannedOnlyInTheBackground(t *testing.T) {
 	})
 }
 
+func TestPositionsSurviveARollOfTheFence(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	one(t, func(w world) {
+		writer := w.paged(pagedRows)
+		reader := w.start()
+		for i := 0; w.server.Rows(w.id, fenceTitle+"_prev") == nil; i++ {
+			if i == 500 {
+				w.wantSelected(reader, nthKey(1))
+			}
+			assert.Must(w, writer.ResyncProjection(w.Context(), "Orders"))
+		}
+
+		w.server.ResetStats()
+		w.wantSelected(reader, nthKey(1))
+		assert.Equal(w, w.server.Stats()[sheetstest.OpGet].Calls, 0)
+	})
+}
+
 func TestADamagedLargeTableFailsOnlyItsOwnCalls(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)

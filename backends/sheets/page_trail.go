@@ -42,7 +42,7 @@ func (t trail) tasksRange() string { return fmt.Sprintf("%s!D%d:I", grid.Quote(q
 
 // leadsTo reports whether the rows of the queue are still in their places at the commit f.
 func (t trail) leadsTo(f fence.State) bool {
-	return generation(f) == generation(t.fence) && f.Epoch == t.fence.Epoch
+	return generation(f) == generation(t.fence) && sameFence(t.fence, f)
 }
 
 // tablePage is what one response shows of a table.

@@ -64,7 +64,7 @@ func (c cleanupRecord) matches(x *index) bool { return x.digest(c.rowAfter(c.Hea
 // It reports false unless only that cleanup has moved rows since.
 func (q *Queue) followCleanupLocked(st *state) bool {
 	old := q.previous
-	if old == nil || old.index.missing() > 2 || old.fence.Epoch != st.fence.Epoch {
+	if old == nil || old.index.missing() > 2 || !sameFence(old.fence, st.fence) {
 		return false
 	}
 

@@ -45,6 +45,15 @@ func (q *Queue) layFirstFence(ctx context.Context) error {
 	return err
 }
 
+// repairGap is how many commit numbers a repair skips at least.
+const repairGap = 1000
+
+// sameFence reports whether no repair has come between two commits. The fence also moves to a new sheet after every
+// thousand commits, but that moves no row, and so is no reason to read the queue and the tables' keys again.
+func sameFence(before, after fence.State) bool {
+	return after.Epoch == before.Epoch || after.Epoch == before.Epoch+1 && after.Number-before.Number < repairGap
+}
+
 // RepairFence replaces a fence that was deleted, edited, rewound, or copied from another
 // spreadsheet. Sequences continue where they were. Stop other writers first if you can. Their
 // batches in flight are rejected, because the sheets that they refer to are deleted.
@@ -73,7 +82,7 @@ func (q *Queue) RepairFence(ctx context.Context) error {
 		return errorOf(err)
 	}
 	q.mu.Lock()
-	number := max(m.Number, before.Number, q.seen, q.rivals) + marks + 1000
+	number := max(m.Number, before.Number, q.seen, q.rivals) + marks + repairGap
 	q.mu.Unlock()
 	s, err := q.fence.First(ctx, number-1, max(m.Epoch, before.Epoch)+1)
 	if err != nil {
