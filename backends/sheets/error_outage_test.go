@@ -21,6 +21,7 @@ func TestTimeoutsNameTheLastFailure(t *testing.T) {
 		want, wrong  string
 	}{
 		{"outage", sheetstest.Unavailable, sheetstest.Unavailable, "503", "quota"},
+		{"hanging requests", sheetstest.HangUnapplied, sheetstest.HangUnapplied, "response", "quota"},
 		{"outage after throttling", sheetstest.TooManyRequests, sheetstest.Unavailable, "503", "quota"},
 		{"throttling after an outage", sheetstest.Unavailable, sheetstest.TooManyRequests, "quota", "last failed"},
 	}

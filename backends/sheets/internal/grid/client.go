@@ -98,7 +98,7 @@ func (c *Client) read(ctx context.Context, fields googleapi.Field, ranges []stri
 			call = call.Ranges(ranges...)
 		}
 		start := time.Now()
-		got, err := call.Do()
+		got, err := watched(&c.health, call.Do)
 		if err != nil {
 			return nil, c.failure(ctx, err)
 		}
@@ -185,7 +185,7 @@ func (c *Client) batch(ctx context.Context, requests []*sheetsv4.Request, ranges
 		body.ResponseRanges = ranges
 	}
 	start := time.Now()
-	got, err := c.service.Spreadsheets.BatchUpdate(c.id, body).Context(ctx).Fields(batchFields).Do()
+	got, err := watched(&c.health, c.service.Spreadsheets.BatchUpdate(c.id, body).Context(ctx).Fields(batchFields).Do)
 	switch {
 	case err != nil:
 		return nil, c.failure(ctx, err, requests...)
@@ -210,7 +210,7 @@ type Mark struct {
 // Mark returns the entry of developer metadata with that id, and false if none is visible.
 func (c *Client) Mark(ctx context.Context, id int64) (Mark, bool, error) {
 	got, err := retryRead(ctx, c, func(ctx context.Context) (*sheetsv4.DeveloperMetadata, error) {
-		m, err := c.service.Spreadsheets.DeveloperMetadata.Get(c.id, id).Context(ctx).Do()
+		m, err := watched(&c.health, c.service.Spreadsheets.DeveloperMetadata.Get(c.id, id).Context(ctx).Do)
 		if err != nil {
 			return nil, c.failure(ctx, err)
 		}
@@ -231,7 +231,7 @@ func (c *Client) Marks(ctx context.Context) ([]Mark, error) {
 		DeveloperMetadataLookup: &sheetsv4.DeveloperMetadataLookup{Visibility: "DOCUMENT"},
 	}}}
 	return retryRead(ctx, c, func(ctx context.Context) ([]Mark, error) {
-		got, err := c.service.Spreadsheets.DeveloperMetadata.Search(c.id, everything).Context(ctx).Do()
+		got, err := watched(&c.health, c.service.Spreadsheets.DeveloperMetadata.Search(c.id, everything).Context(ctx).Do)
 		if err != nil {
 			return nil, c.failure(ctx, err)
 		}

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"google.golang.org/api/googleapi"
 )
 
 const (
@@ -13,6 +16,9 @@ const (
 	failureMemory = 10 * time.Second
 	// outageMemory is how long it does so if none succeeds. A failing service may be slow to answer the retry.
 	outageMemory = longest
+	// silenceLimit is how long a request may go unanswered before that explains timeouts. It changes only their text, and
+	// is less than the time that a pipeline's commit has by default.
+	silenceLimit = 20 * time.Second
 )
 
 // health remembers the last transient failure of the service. It explains the timeouts of calls that did not see that
@@ -23,6 +29,8 @@ type health struct {
 	failed    time.Time // guarded by mu: when the last other failure arrived; zero if a 429 came later
 	status    int       // guarded by mu: the HTTP status of that failure, 0 for no response
 	recovered bool      // guarded by mu: a request has succeeded since
+
+	silent atomic.Int64 // the requests that have been waiting for at least silenceLimit
 }
 
 func (h *health) noteFailure(f *Failure) {
@@ -38,6 +46,22 @@ func (h *health) noteFailure(f *Failure) {
 		h.status = f.Status
 		h.recovered = false
 	}
+}
+
+// watched sends a request, and counts it as silent from silenceLimit on.
+func watched[T any](h *health, send func(...googleapi.CallOption) (T, error)) (response T, err error) {
+	timer := time.AfterFunc(silenceLimit, func() { h.silent.Add(1) })
+	defer func() {
+		if timer.Stop() {
+			return
+		}
+		if err != nil { // Client.failure does not note a request whose context has ended.
+			h.noteFailure(&Failure{Kind: Unclear})
+		}
+		h.silent.Add(-1)
+	}()
+
+	return send()
 }
 
 func (h *health) noteSuccess() {
@@ -60,6 +84,8 @@ func (c *Client) Outage() string {
 
 	age := time.Since(h.failed)
 	switch {
+	case h.silent.Load() > 0:
+		return fmt.Sprintf("a request has had no response for over %v", silenceLimit)
 	case age >= outageMemory, age >= failureMemory && h.recovered:
 		return ""
 	case h.status == 0:
