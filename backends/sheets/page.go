@@ -18,6 +18,9 @@ const (
 	// maxUnpaged is the height of a grid up to which a sheet is read at once. It allows for 10,000 rows, the header,
 	// and the 1,000 blank rows of a sheet that a person has added.
 	maxUnpaged = 11_001
+	// maxUnpagedVisible takes its place for the visible sheet of a small table, whose other rows are normally blank.
+	// Pages would only cost requests there, for which writers wait if edits are imported.
+	maxUnpagedVisible = 65_536
 
 	// pageBytes is the size that a page aims at. It leaves room for longer rows below the bound of 5 MB.
 	pageBytes = 3_500_000
@@ -50,6 +53,14 @@ func (q *Queue) knownLarge(title string) bool { return q.client.Height(title) > 
 // unpaged returns a range that covers all of a sheet unless it is large, which the response then shows. Asking for
 // the size first would cost every small table a request.
 func unpaged(title string) string { return grid.RowSpan(title, 1, maxUnpaged) }
+
+// unpagedRows returns the height up to which [Queue.wholeTables] reads the sheet at once.
+func (r tableRef) unpagedRows() int {
+	if r.mirrorsTable {
+		return maxUnpagedVisible
+	}
+	return maxUnpaged
+}
 
 // pageSizer converts pageBytes to rows. The API cannot limit a response by its size, so the rows of the previous
 // page stand for those of the next. The zero value is usable.

@@ -386,3 +386,26 @@ func TestALargeSheetIsAdoptedAndWidened(t *testing.T) {
 		assert.Equal(w, line(w.server.Rows(w.id, usersTitle)[pagedRows]), "k00620|x|1||Oslo")
 	})
 }
+
+func TestBlankRowsBelowASmallTableCostNoRequests(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []sheets.EditPolicy{sheets.OverwriteEdits, sheets.ImportEdits} {
+		one(t, func(w world) {
+			q := w.editable(policy)
+			requestsOfASync := func(key string) (n int) {
+				time.Sleep(time.Hour) // A comparison is then due.
+				w.applied(q, people(key)...)
+				w.failIf(sheetstest.Unavailable, func(sheetstest.Call) bool {
+					n++
+					return false
+				})
+				assert.Must(w, q.SyncProjection(w.Context(), "Users"))
+				return n
+			}
+
+			withoutBlanks := requestsOfASync("d")
+			w.edit(func(e *sheetstest.Editor) { e.Tab("Users").InsertRows(5, 20_000) })
+			assert.Equal(w, requestsOfASync("e"), withoutBlanks)
+		})
+	}
+}

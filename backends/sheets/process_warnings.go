@@ -24,7 +24,7 @@ func (q *Queue) warnIfFilling(ctx context.Context) error {
 
 	if cells >= maxCells/2 {
 		slog.WarnContext(ctx, "sheets: the spreadsheet is filling up, and writes stop when it is full; "+
-			"set Config.Cleanup, shorten its retention, or remove old rows",
+			"remove old rows, or let Config.Cleanup keep fewer tasks",
 			"spreadsheet", q.id, "percent", cells/(maxCells/100))
 	}
 	return nil

@@ -52,7 +52,9 @@ const (
 )
 
 // large reports whether one of the table's sheets must be read in pages.
-func (v *view) large() bool { return isLarge(v.tab) || isLarge(v.tabs.Tabs[v.sheets.Canonical]) }
+func (v *view) large() bool {
+	return isLarge(v.tabs.Tabs[v.sheets.Canonical]) || v.tab != nil && v.tab.Rows > maxUnpagedVisible
+}
 
 // syncsInPages reports whether a table is known to need [Queue.syncPaged].
 func (q *Queue) syncsInPages(name string) bool {

@@ -246,9 +246,10 @@ func newVisible(id int64, title string, header []string) []*sheetsv4.Request {
 
 // twoTables reads the canonical and the visible sheet of a table, whole.
 func (q *Queue) twoTables(ctx context.Context, v *view, key string, detail grid.Detail) (canonical, visible *table, err error) {
+	_, notAdopted := v.st.meta.ready(v.sheets.Logical)
 	refs := []tableRef{
 		{name: v.sheets.Logical, title: v.sheets.Canonical, keyHeader: key},
-		{name: v.sheets.Logical + " (visible)", title: v.tab.Title, keyHeader: key, visible: true},
+		{name: v.sheets.Logical + " (visible)", title: v.tab.Title, keyHeader: key, visible: true, mirrorsTable: notAdopted == nil},
 	}
 	tables, err := q.wholeTables(ctx, v.st, detail, refs)
 	if err != nil {

@@ -136,13 +136,14 @@ func titles(refs []tableRef) []string {
 // wholeTables reads the given tables with all their fields. A table whose sheet is gone is left
 // out.
 func (q *Queue) wholeTables(ctx context.Context, st *state, detail grid.Detail, refs []tableRef) (map[string]*table, error) {
-	if slices.ContainsFunc(titles(refs), q.knownLarge) {
+	needsPages := func(ref tableRef) bool { return q.client.Height(ref.title) > ref.unpagedRows() }
+	if slices.ContainsFunc(refs, needsPages) {
 		return q.pagedTables(ctx, st, detail, refs)
 	}
 
 	var ranges []string
 	for _, ref := range refs {
-		ranges = append(ranges, unpaged(ref.title))
+		ranges = append(ranges, grid.RowSpan(ref.title, 1, ref.unpagedRows()))
 	}
 	view, err := q.readAtIn(ctx, st, detail, ranges)
 	if grid.Rejected(err) {
@@ -161,7 +162,7 @@ func (q *Queue) wholeTables(ctx context.Context, st *state, detail grid.Detail, 
 	tables := map[string]*table{}
 	for _, ref := range refs {
 		tab := view.Tabs[ref.title]
-		if isLarge(tab) {
+		if tab != nil && tab.Rows > ref.unpagedRows() {
 			return q.pagedTables(ctx, st, detail, refs)
 		}
 		if tab != nil {

@@ -16,6 +16,7 @@ type tableRef struct {
 	name, title, keyHeader string
 	keys                   []string
 	visible                bool
+	mirrorsTable           bool // It is a visible sheet whose rows have all been adopted.
 }
 
 // drift returns why the header of tab is not that of the table, or "".

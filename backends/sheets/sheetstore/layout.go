@@ -76,7 +76,8 @@ func (l *Layout) Engine(db *DB) durable.Engine {
 // error it can be called again.
 //
 // It reads the whole table. Each row takes a task, which occupies 19 cells until cleanup, so choose a limit for which
-// the file has space: 50,000 rows take about a tenth of it.
+// the file has space: 50,000 rows take about a tenth of it. It shares the quota with writers, who can wait a
+// minute while it fills thousands of rows.
 func (l *Layout) Backfill(ctx context.Context, db *DB, limit int) (filled int, err error) {
 	if limit < 1 {
 		return 0, fmt.Errorf("sheetstore: Backfill: the limit is %d, but must be positive", limit)
