@@ -213,7 +213,7 @@ func TestHistoryLaws(t *testing.T) {
 		}}, "few operations: s: a call that nobody disturbed took 14 operations and not 8, and returned [], <nil>"},
 		{"marks never move", faulty{move: func(backends.Mark, backends.Move) (backends.Mark, error) {
 			return backends.Mark{}, &backends.Error{Class: backends.ErrConflict}
-		}}, "views go forward: the mark of \"rows\", which is still at 0, does not move: : conflict: the record is not the one that was read"},
+		}}, "views go forward: the mark of \"rows\", which is still at 0, does not move: conflict: the record is not the one that was read"},
 	}
 	for _, test := range tests {
 		var found *explore.Violation
