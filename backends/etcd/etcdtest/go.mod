@@ -13,7 +13,7 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261231065654-d111546090fe
+	github.com/goferry/goferry v0.0.0-20261231125837-121fbd7310d9
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261231033718-df07eb5536be
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
