@@ -32,6 +32,9 @@ type Config struct {
 	// Processes with and without it can share a key. Default false.
 	WriteThrough bool
 
+	// CacheBytes, if positive, saves the read of most batches that WriteThrough stores on PostgreSQL.
+	CacheBytes int
+
 	// Retry is the schedule for failed commits and projections. The default makes ten retries, with
 	// jittered pauses that grow from 10 to 200 ms.
 	Retry schedule.Schedule
@@ -52,6 +55,8 @@ func (c Config) withDefaults() Config {
 		panic("outbox: Config.MaxRequest is negative")
 	case c.Window < 0:
 		panic("outbox: Config.Window is negative")
+	case c.CacheBytes < 0:
+		panic("outbox: Config.CacheBytes is negative")
 	}
 
 	c.MaxRows = cmp.Or(c.MaxRows, 1000)
