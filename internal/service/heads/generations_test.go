@@ -7,7 +7,11 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/lastwrite"
 )
+
+// maxHead is the size of the largest head that is cached.
+const maxHead = maxBytes / lastwrite.MinEntries
 
 // headsPerGeneration is how many heads of the largest size fit into a generation.
 const headsPerGeneration = maxBytes / maxHead

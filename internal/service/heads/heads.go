@@ -12,13 +12,12 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/lastwrite"
 )
 
 const (
-	// maxBytes bounds the total size of the heads in each of the two generations of a [Cache].
+	// maxBytes bounds the total size of the heads in each of the two generations of a [lastwrite.Cache].
 	maxBytes = 8 << 20
-	// maxHead is the size of the largest head that is cached. It keeps a few large states from displacing all others.
-	maxHead = maxBytes / 64
 	// headOverhead estimates the memory of a head, without its key, its state and its checkpoints.
 	headOverhead = 200
 	// checkpointOverhead estimates the memory of one checkpoint.
@@ -29,20 +28,15 @@ const (
 const AnyEpoch uint64 = math.MaxUint64
 
 // Cache is a bounded cache of heads, by key. The zero value is empty. It is safe for concurrent use.
-//
-// It keeps the heads in two maps, the young and the old generation. Put adds to the young one. When that is full, it
-// becomes the old one, and the previous old generation is dropped. A key is in at most one of the two.
 type Cache struct {
 	epoch atomic.Uint64 // the number of calls of Put
 
 	mu         sync.Mutex
-	young, old map[string]*head // guarded by mu
-	bytes      int              // guarded by mu; the size of the heads in young
-	stateBytes int              // guarded by mu; the size of the decoded states in young
+	heads      lastwrite.Cache[backends.Fence, head] // guarded by mu
+	stateBytes int                                   // guarded by mu; the size of the decoded states in the young generation
 }
 
-// head is the last commit of this process to one key. Cache.mu guards usable and decoded, and the other fields
-// do not change.
+// head is the last commit of this process to one key. Cache.mu guards it.
 type head struct {
 	envelope.Head
 	first, length int64
@@ -50,10 +44,8 @@ type head struct {
 	marks         []backends.Mark
 	epoch         uint64 // at least 1; see Cache.Epoch
 
-	// usable says whether Take may return the head. An unusable head stays cached for the next Put, which compares the
-	// head's fence with the fence that its commit has replaced. If they differ, another process writes the key.
-	usable  bool
-	decoded State // zero if there is no copy of the decoded state, or if it has been taken
+	decoded    State  // zero if there is no copy of the decoded state, or if it has been taken
+	generation uint64 // the generation towards whose budget decoded counts
 }
 
 // size estimates the memory of h and its key, without the decoded state.
@@ -76,11 +68,14 @@ func (c *Cache) Take(key string, ids []string, maxEpoch uint64) (log envelope.Lo
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	h := c.findLocked(key)
-	if h == nil || !h.usable || h.epoch > maxEpoch {
+	cached := c.heads.Peek(key)
+	if cached == nil || cached.epoch > maxEpoch {
 		return log, false
 	}
-	h.usable = false
+	h, ok := c.heads.Take(key)
+	if !ok {
+		return log, false
+	}
 
 	log = backends.NewLog[envelope.Head, string, *envelope.Entry](h.Head, h.length, h.fence, h.marks, ids, nil)
 	log.First = h.first
@@ -93,38 +88,26 @@ func (c *Cache) Take(key string, ids []string, maxEpoch uint64) (log envelope.Lo
 // If another process has written the key since the last Put, it will probably do so again. Take then does not
 // return this head.
 func (c *Cache) Put(key string, read backends.Fence, stored envelope.Log, decoded State) {
-	h := &head{
+	h := head{
 		Head:   stored.State,
 		first:  stored.First,
 		length: stored.Len,
 		fence:  stored.Fence,
 		marks:  stored.Marks,
 		epoch:  c.epoch.Add(1),
-		usable: true,
 	}
-	size := h.size(key)
-	if size > maxHead {
-		c.Forget(key)
-		return
-	}
+	write := lastwrite.Write[backends.Fence, head]{Value: h, Bytes: h.size(key), Replaced: read, Fence: stored.Fence}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if last := c.findLocked(key); last != nil {
-		h.usable = last.fence == read
-		c.removeLocked(key)
+	c.removeStateLocked(key)
+	generation := c.heads.Generation()
+	c.heads.Put(key, write, maxBytes)
+	if c.heads.Generation() != generation {
+		c.stateBytes = 0
 	}
-	if c.young == nil || c.bytes+size > maxBytes {
-		c.startGenerationLocked()
-	}
-
-	if c.stateBytes+decoded.Bytes <= maxStateBytes {
-		h.decoded = decoded
-		c.stateBytes += decoded.Bytes
-	}
-	c.young[key] = h
-	c.bytes += size
+	c.addStateLocked(key, decoded)
 }
 
 // Forget removes the head of key. c may be nil.
@@ -136,34 +119,6 @@ func (c *Cache) Forget(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	c.removeLocked(key)
-}
-
-// startGenerationLocked drops the old generation, and starts an empty young one. The caller must hold c.mu.
-func (c *Cache) startGenerationLocked() {
-	c.old = c.young
-	c.young = map[string]*head{}
-	c.bytes = 0
-	c.stateBytes = 0
-}
-
-// findLocked returns the head of key from either generation, or nil. The caller must hold c.mu.
-func (c *Cache) findLocked(key string) *head {
-	if h := c.young[key]; h != nil {
-		return h
-	}
-	return c.old[key]
-}
-
-// removeLocked removes the head of key, if there is one. The caller must hold c.mu.
-func (c *Cache) removeLocked(key string) {
-	h := c.young[key]
-	if h == nil {
-		delete(c.old, key)
-		return
-	}
-
-	c.bytes -= h.size(key)
-	c.stateBytes -= h.decoded.Bytes
-	delete(c.young, key)
+	c.removeStateLocked(key)
+	c.heads.Forget(key)
 }

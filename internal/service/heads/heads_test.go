@@ -40,7 +40,14 @@ func TestBounds(t *testing.T) {
 	for i := range keys {
 		c.Put(fmt.Sprint(i), 0, logAt(1, bytes), State{})
 	}
-	if kept := (len(c.young) + len(c.old)) * bytes; kept > 2*maxBytes || kept < maxBytes*9/10 || !c.has(fmt.Sprint(keys-1)) {
+
+	kept := 0
+	for i := range keys {
+		if c.heads.Peek(fmt.Sprint(i)) != nil {
+			kept += bytes
+		}
+	}
+	if kept > 2*maxBytes || kept < maxBytes*9/10 || !c.has(fmt.Sprint(keys-1)) {
 		t.Errorf("the cache has %d bytes, or lacks the latest head", kept)
 	}
 }

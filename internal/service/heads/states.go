@@ -30,7 +30,7 @@ func (c *Cache) WantsState(key string, encoded envelope.JSON) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	writtenRecently := c.findLocked(key) != nil
+	writtenRecently := c.heads.Peek(key) != nil
 	fits := c.stateBytes+decodedSizeFactor*len(encoded) <= maxStateBytes
 	return writtenRecently && fits
 }
@@ -45,16 +45,33 @@ func (c *Cache) TakeState(key string, encoded envelope.JSON) (value any, ok bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	h := c.findLocked(key)
+	taken := c.removeStateLocked(key)
+	return taken.Value, taken.Value != nil && c.heads.Peek(key).State == encoded
+}
+
+// addStateLocked adds decoded to the head of key that was just put, if there is room. The caller must hold c.mu.
+func (c *Cache) addStateLocked(key string, decoded State) {
+	h := c.heads.Peek(key)
+	if h == nil || c.stateBytes+decoded.Bytes > maxStateBytes {
+		return
+	}
+
+	h.decoded = decoded
+	h.generation = c.heads.Generation()
+	c.stateBytes += decoded.Bytes
+}
+
+// removeStateLocked removes and returns the decoded state of key, which is zero if it has none. The caller must hold c.mu.
+func (c *Cache) removeStateLocked(key string) State {
+	h := c.heads.Peek(key)
 	if h == nil {
-		return nil, false
+		return State{}
 	}
 
-	taken := h.decoded
+	removed := h.decoded
 	h.decoded = State{}
-	if c.young[key] == h { // Only the young generation is counted.
-		c.stateBytes -= taken.Bytes
+	if h.generation == c.heads.Generation() { // Only the young generation is counted.
+		c.stateBytes -= removed.Bytes
 	}
-
-	return taken.Value, taken.Value != nil && h.State == encoded
+	return removed
 }

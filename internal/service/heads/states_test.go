@@ -28,6 +28,7 @@ func TestAStateIsTakenOnceAndOnlyForItsJSON(t *testing.T) {
 
 func TestDecodedStatesAreBounded(t *testing.T) {
 	var c Cache
+	keys := map[string]bool{}
 
 	for i := range 5000 {
 		key, log := fmt.Sprint(i*i%1777), logAt(1, 20_000)
@@ -36,18 +37,25 @@ func TestDecodedStatesAreBounded(t *testing.T) {
 		}
 
 		c.Put(key, 0, log, State{1, 100_000})
+		keys[key] = true
 
-		young, old := decodedBytes(c.young), decodedBytes(c.old)
+		young, old := c.decodedBytes(keys)
 		if young != c.stateBytes || max(young, old) > maxStateBytes {
 			t.Fatalf("got %d and %d bytes, counted as %d", young, old, c.stateBytes)
 		}
 	}
 }
 
-func decodedBytes(generation map[string]*head) (sum int) {
-	for _, h := range generation {
-		sum += h.decoded.Bytes
+func (c *Cache) decodedBytes(keys map[string]bool) (young, old int) {
+	for key := range keys {
+		switch h := c.heads.Peek(key); {
+		case h == nil:
+		case h.generation == c.heads.Generation():
+			young += h.decoded.Bytes
+		default:
+			old += h.decoded.Bytes
+		}
 	}
 
-	return sum
+	return young, old
 }
