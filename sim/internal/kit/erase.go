@@ -205,7 +205,7 @@ func (s *Subject[R, E, K, I, ID, S, O]) openCalls(env R, store *Store) {
 		left, err := project(do, ctx, key.(K), record.(S))
 		return erasedLeft(left), err
 	}
-	bound := func(do Do, retry schedule.Schedule, step func(S, I) (S, O, bool)) projected.Provided[E, K, I, ID, O] {
+	bound := func(do Do, retry schedule.Schedule, step func(S, I) (S, O, bool), guesses bool) projected.Provided[E, K, I, ID, O] {
 		commit := fold.New[E](
 			s.Fold.ID,
 			func(do Do, ctx context.Context, key K) (S, error) {
@@ -222,27 +222,38 @@ func (s *Subject[R, E, K, I, ID, S, O]) openCalls(env R, store *Store) {
 				return recordOf[S](store.readBy(do, ctx, func(ctx context.Context) (any, error) { return s.Fold.ReadFor(env, ctx, key, ids) }))
 			})
 		}
+		if guesses {
+			commit.Guess, do = s.guessing(env, do)
+		}
 		return projected.New(commit, s.Pending, project).Provide(do)
 	}
-	store.Call = func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int) ([]Answer, error) {
+	call := func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int, guesses bool) ([]Answer, error) {
 		inputs := make([]I, len(ns))
 		for i, n := range ns {
 			inputs[i] = s.Input(key.(K), n)
 		}
 		rejected := map[ID]bool{}
-		outcomes, err := bound(do, retry, s.noting(rejected)).Call(ctx, key.(K), inputs)
+		outcomes, err := bound(do, retry, s.noting(rejected), guesses).Call(ctx, key.(K), inputs)
 		answers := AnswersOf(outcomes)
 		for i := range answers {
 			answers[i].Rejected = !s.AcceptsAll && rejected[s.Fold.ID(inputs[i])]
 		}
 		return answers, err
 	}
+	store.Call = func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int) ([]Answer, error) {
+		return call(do, retry, ctx, key, ns, false)
+	}
+	if s.Fold.Guess != nil {
+		store.CallWithGuess = func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int) ([]Answer, error) {
+			return call(do, retry, ctx, key, ns, true)
+		}
+	}
 	store.Submit = func(ctx context.Context, key, inputs any) ([]Answer, error) {
-		outcomes, err := bound(Direct, never, s.Fold.Step).Call(ctx, key.(K), inputs.([]I))
+		outcomes, err := bound(Direct, never, s.Fold.Step, false).Call(ctx, key.(K), inputs.([]I))
 		return AnswersOf(outcomes), err
 	}
 	store.Resume = func(do Do, retry schedule.Schedule, ctx context.Context, key any) (map[any]error, error) {
-		left, err := bound(do, retry, s.Fold.Step).Resume(ctx, key.(K))
+		left, err := bound(do, retry, s.Fold.Step, false).Resume(ctx, key.(K))
 		return erasedLeft(left), err
 	}
 }

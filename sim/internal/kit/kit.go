@@ -65,6 +65,9 @@ type Store struct {
 	// Call and Resume are those of the user's ProjectedWrite, with each operation performed by do.
 	Call   func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int) ([]Answer, error)
 	Resume func(do Do, retry schedule.Schedule, ctx context.Context, key any) (left map[any]error, err error)
+	// CallWithGuess is Call with the user's Guess, and nil if there is none. Call always reads, because a wrong guess may
+	// use up a retry.
+	CallWithGuess func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int) ([]Answer, error)
 	// Submit is a call with inputs that the user has made. It is not retried.
 	Submit func(ctx context.Context, key, inputs any) ([]Answer, error)
 
@@ -137,6 +140,8 @@ type Op struct {
 	// Rows returns the entries that need a row in the record that a commit was given. It is nil for other
 	// operations, and for a store without Rows.
 	Rows func() []any
+	// Unread has the inputs of a commit that follows a guess instead of a read. It is nil for other operations.
+	Unread []any
 }
 
 // Do performs an operation, or makes it fail.

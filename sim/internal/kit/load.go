@@ -189,7 +189,7 @@ func newLoad(ctx context.Context, store *Store, w *Witness) *load {
 		// Calls do not end with writing, because a write that is left in the network could happen
 		// while the witness checks the store.
 		l.err = WriteForever(writing, func(key int, ns []int) ([]Answer, error) {
-			return store.Call(Direct, patient, calls, w.keys[key], ns)
+			return store.callOrGuess(Direct, patient, calls, w.keys[key], ns)
 		}, l.acked)
 	}()
 	return l

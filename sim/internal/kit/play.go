@@ -18,7 +18,7 @@ type Cast struct {
 // Play makes one history on a new key. next chooses one of the options by its index. Play returns
 // the violation of a law, nil if there is none.
 func Play(ctx context.Context, store *Store, c Cast, next func(options []string) int) (*History, *Violation) {
-	w := c.world(ctx, newSession(store))
+	w := c.world(ctx, newSession(store.withoutGuesses())) // Users' scripts name the read of each call.
 	w.play(func(int) int { return next(w.names()) })
 	return w.history, w.broken
 }

@@ -146,6 +146,8 @@ func (s *session) checkAnswer(ctx context.Context, who string, op Op, seen stamp
 	changed := before.stamp != s.state.stamp || !mayLeaveRows && len(before.View) != len(s.state.View)
 	failedRows := op.rowsWith(anyError)
 	switch {
+	case err == nil && op.Unread != nil:
+		s.checkGuessed(who, op, before)
 	case err == nil:
 		s.checkSuccess(who, op, seen, before)
 	case len(failedRows) > 0 && contains(before.View, failedRows[:1]) && ctx.Err() == nil:
@@ -155,6 +157,7 @@ func (s *session) checkAnswer(ctx context.Context, who string, op Op, seen stamp
 	case errors.As(err, new(*countError)):
 		s.broke(PutAnswers, "%s got %s", who, err)
 	case ctx.Err() != nil:
+	case op.Unread != nil && s.store.readsAfter(err): // A guess may be wrong although no other write is in its way.
 	case op.Kind == Put, !op.Kind.writes(), seen == before.stamp:
 		s.broke(Accepted, "the %s of %s failed, although no other write was in its way and no fault was injected: %s", op.Kind, who, firstLine(err))
 	case !s.store.Typed(err):

@@ -48,6 +48,8 @@ type rules struct {
 	deleteIgnoresFence, deleteKeepsView, reusesFences, forgetsMarker, forgetsLog, cachesReads, takesTime, dirtyReads, listsLocked, unsureConflict bool
 
 	firstPage int // If it is not zero, a listing ends after so many keys.
+
+	guess func(s *store, key string, inputs []string) (record, bool) // The Guess of the fold.
 }
 
 // cell is what the store holds for a key.
@@ -447,6 +449,7 @@ func takeDown(ctx context.Context, r rules, rows bool, part func(kit.T, kit.Has)
 		Log:     func(r record) []string { return r.Log },
 		View:    (*store).View, Keys: (*store).PendingKeys, Delete: (*store).Delete,
 	}
+	s.Fold.Guess = r.guess
 	has := kit.Has{View: true, Rows: rows, Delete: true, Reopen: true, Second: true}
 	if rows {
 		s.Of, s.Put = kit.RowsOf(record.rows, (*store).Put)

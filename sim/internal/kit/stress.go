@@ -108,7 +108,7 @@ func (c crowd) increments() *Violation {
 	}
 	together(writers, func(w int) {
 		for n := range each {
-			if _, err := c.store.Call(Direct, patient, c.ctx, c.key, []int{w*each + n}); err != nil {
+			if _, err := c.store.callOrGuess(Direct, patient, c.ctx, c.key, []int{w*each + n}); err != nil {
 				found.broke(AddUp, "a call failed while others wrote to the same key: %v", err)
 				return
 			}
@@ -193,7 +193,7 @@ func (c crowd) readers() *Violation {
 		}
 		together(2, func(w int) {
 			for n := range each {
-				c.store.Call(Direct, patient, c.ctx, c.key, []int{w*each + n}) // The test of increments checks its errors.
+				c.store.callOrGuess(Direct, patient, c.ctx, c.key, []int{w*each + n}) // The test of increments checks its errors.
 			}
 		})
 		done()

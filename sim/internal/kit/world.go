@@ -171,7 +171,7 @@ func (p *proc) live(yield func(struct{}) bool) {
 		case len(c) == 0:
 			p.visit(ctx, retry)
 		default:
-			answers, err := p.w.store.Call(p.do, retry, ctx, p.w.key, c)
+			answers, err := p.w.store.callOrGuess(p.do, retry, ctx, p.w.key, c)
 			p.answered(c, answers, err)
 		}
 		cancel()

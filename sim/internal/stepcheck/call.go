@@ -71,6 +71,9 @@ func (h *history[S, I, Row]) Call(do kit.Do, retry schedule.Schedule, ctx contex
 	id := func(n int) string { return h.model.inputs[n].id }
 	read := func(do kit.Do, ctx context.Context, _ string) (paired[S, Row], error) { return h.read(do, ctx, batch) }
 	commit := fold.New[error](id, read, h.step, h.commit, retry)
+	if h.write.Fold.Guess != nil {
+		commit.Guess = h.guess
+	}
 	write := projected.New(commit, paired[S, Row].pending, h.project).Provide(do)
 
 	if len(batch) == 0 {
@@ -115,6 +118,17 @@ func (h *history[S, I, Row]) checkOutcome(ctx context.Context, n int, outcome pr
 	case outcome.Status == projected.Projected:
 		h.checkRow(ctx, n)
 	}
+}
+
+// guess pairs the pipeline's guess with what is committed. If the two differ, the commit must fail.
+func (h *history[S, I, Row]) guess(_ kit.Do, key string, batch []int) (paired[S, Row], bool) {
+	inputs := make([]I, len(batch))
+	for i, n := range batch {
+		inputs[i] = h.model.inputs[n].value
+	}
+
+	record, ok := h.write.Fold.Guess(h.table, key, inputs)
+	return paired[S, Row]{record: record, node: h.committed, rowsAt: h.committed}, ok
 }
 
 // read reads the record as a call with this batch does.
