@@ -32,7 +32,17 @@ type Config struct {
 	// Processes with and without it can share a key. Default false.
 	WriteThrough bool
 
-	// CacheBytes, if positive, saves the read of most batches that WriteThrough stores on PostgreSQL.
+	// CacheBytes, if positive, saves the read of most batches that WriteThrough stores on PostgreSQL, which then take one
+	// round trip. It bounds the memory in which each [Store] keeps the records that it has last written. 16 << 20 holds
+	// at least 25,000 keys with small states. A record above 1/128 of the bound is not kept. It has no effect on other
+	// stores or without WriteThrough. Processes with and without it can share a key. By default there is no cache.
+	//
+	// No answer comes from the cache. The commit checks that the record is current and that the IDs are new. Otherwise,
+	// or if the step rejects an input, the batch starts again with a read. So the step may run for a duplicate or on an old
+	// state, and that result is discarded. A key that meets duplicates or other writers goes back to reading first.
+	//
+	// A broken connection now meets a write instead of a read, so more of the calls that fail have an unknown outcome.
+	// The state of a deleted key stays in memory until it is evicted. If you edit a record with SQL, stop the writers first.
 	CacheBytes int
 
 	// Retry is the schedule for failed commits and projections. The default makes ten retries, with

@@ -61,6 +61,9 @@ func New[S, I, Row any](
 	if p.config.Window == 0 {
 		commit = commit.For(p.readFor)
 	}
+	if p.config.WriteThrough && p.config.CacheBytes > 0 {
+		commit.Guess = p.guess
+	}
 
 	write := projected.New(commit, Record[S, Row].Pending, p.project)
 	write.Find = func(_ Table[Row], _ context.Context, _ string, r Record[S, Row], id string) (projected.Status, error) {

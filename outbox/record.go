@@ -33,6 +33,9 @@ type Record[S, Row any] struct {
 	found   map[string]Row
 	findErr error
 
+	// unread says that the record is from the cache, so no ID has been looked up.
+	unread bool
+
 	// confirmations is empty unless the record was read, and a failover could still lose its waiting rows.
 	confirmations callctx.Confirmations
 }

@@ -11,12 +11,18 @@ import (
 type shortcuts[Row any] struct {
 	getAndFind   func(ctx context.Context, key string, ids []string) (body []byte, token string, found map[string]Row, err error)
 	settle       func(ctx context.Context, key, token string, entries []Entry[Row]) (projected.Projection[string], error)
-	swapWithRows func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (next string, err error)
+	swapWithRows swapWithRowsFunc[Row]
 	idChecker    hint.IDChecker
+
+	// swapUnread is swapWithRows for a record from cache. A table has both of these or neither.
+	swapUnread swapWithRowsFunc[Row]
+	cache      *recordCache
 
 	// neverResends says that an error of Swap can be trusted if it claims that nothing was written.
 	neverResends bool
 }
+
+type swapWithRowsFunc[Row any] = func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (next string, err error)
 
 // shortcutsOf returns the shortcuts of a [Store], and none for any other table. It asserts the concrete type, so that
 // a wrapper of a Store gets to see every request.

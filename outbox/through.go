@@ -10,7 +10,6 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/enginecall"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // errTwoSteps says that writeThrough has written nothing, and that the batch must pass through the outbox.
@@ -24,6 +23,9 @@ func (p *pipeline[S, I, Row]) writeThrough(
 ) (Record[S, Row], error) {
 	var none Record[S, Row]
 	swapWithRows := shortcutsOf(table).swapWithRows
+	if read.unread {
+		swapWithRows = shortcutsOf(table).swapUnread
+	}
 	if swapWithRows == nil || read.Pending() {
 		return none, errTwoSteps
 	}
@@ -39,6 +41,8 @@ func (p *pipeline[S, I, Row]) writeThrough(
 		return none, err
 	}
 
+	p.remember(table, key, read, cachedRecord{body, next.token})
+
 	// A step on the returned record must still see the batch's IDs as duplicates.
 	next.found = make(map[string]Row, len(read.found)+len(added))
 	maps.Copy(next.found, read.found)
@@ -47,6 +51,7 @@ func (p *pipeline[S, I, Row]) writeThrough(
 	}
 
 	next.outbox = rowsByID[Row]{}
+	next.unread = false
 	next.version++
 	return next, nil
 }
@@ -60,7 +65,7 @@ func mayBeCausedByRows(err error) bool {
 
 // rowCommitter translates the write of [Config].WriteThrough for an engine. Keys and IDs are stored as they are.
 type rowCommitter[Row any] struct {
-	engine hint.RowCommitter[backends.Fence, durable.StoredRow]
+	commit func(ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow) (backends.Fence, error)
 	rows   codec.Codec[Row, []byte]
 }
 
@@ -83,7 +88,7 @@ func (c rowCommitter[Row]) swapWithRows(ctx context.Context, key, token string, 
 		rows[i] = durable.StoredRow{ID: entry.ID, Body: encoded}
 	}
 
-	fence, err := c.engine.CommitWithRows(ctx, key, read.Fence, body, rows)
+	fence, err := c.commit(ctx, key, read.Fence, body, rows)
 	if err != nil {
 		return "", enginecall.Error(ctx, "commit", key, err)
 	}

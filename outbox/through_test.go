@@ -125,6 +125,20 @@ func TestWriteThroughRejectsWhatTwoStepsReject(t *testing.T) {
 	}
 }
 
+type wrappedEngine struct{ durable.Engine }
+
+func (w wrappedEngine) Unwrap() any { return w.Engine }
+
+func TestAWindowOnAWrappedEngineChecksIDs(t *testing.T) {
+	t.Parallel()
+	engine := &hintedEngine{}
+	call := counter(outbox.Config{Window: 1}).Provide(outbox.OnEngine[int](wrappedEngine{engine})).Call
+
+	assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"too long"})), backends.ErrInvalid)
+	assert.Equal(t, len(engine.calls), 0)
+	assert.NoError(t, assert.Err(call(t.Context(), "k", []string{"a"})))
+}
+
 func TestWriteThroughRejectsValuesThatCannotBeEncoded(t *testing.T) {
 	t.Parallel()
 	type input struct{ id, state, row string }

@@ -2,10 +2,12 @@ package durable_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
@@ -43,4 +45,48 @@ func TestOutboxKitWithWriteThrough(t *testing.T) {
 	if history := kit.Play(broken, sim.Scenario{Writers: []string{"a"}}, sim.Script()); history.Err == nil {
 		t.Errorf("a commit without its rows passed:\n%v", history)
 	}
+}
+
+// unreadMaps is an engine on which an outbox can skip its reads.
+type unreadMaps struct{ oneStepMaps }
+
+func newUnreadMaps() unreadMaps { return unreadMaps{oneStepMaps{maps: newMaps()}} }
+
+func (m unreadMaps) FindRows(_ context.Context, key string, ids []string) (found []durable.StoredRow, err error) {
+	err = m.read(func() {
+		for _, row := range m.rows[key] {
+			if slices.Contains(ids, row.ID) {
+				found = append(found, row)
+			}
+		}
+	})
+	return found, err
+}
+
+func (m unreadMaps) CommitUnread(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
+) (backends.Fence, error) {
+	for _, row := range rows {
+		found, err := m.FindRows(ctx, key, []string{row.ID})
+		if err != nil || len(found) > 0 {
+			return 0, &backends.Error{Class: backends.ErrConflict, Err: err}
+		}
+	}
+	return m.CommitWithRows(ctx, key, fence, body, rows)
+}
+
+func TestOutboxKitsWithACache(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("runs the whole kits")
+	}
+
+	guesses := outboxtest.ExpectGuesses(t)
+	open := func(*testing.T) *outbox.Store[string] { return outbox.OnEngine[string](guesses.On(newUnreadMaps())) }
+	kit := sim.ForOutbox(open, outboxtest.Cached, func(id string) string { return id })
+	kit.VirtualTime, kit.Histories = true, 100
+	kit.Test(t)
+
+	outboxtest.CachedStepKit(t, newUnreadMaps())
+	outboxtest.SimulateMixed(t, 100, newUnreadMaps())
 }

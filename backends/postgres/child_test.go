@@ -23,6 +23,7 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"serve and write shown":   serving(writeShown),
 	"serve and write batches": serving(writeBatches),
 	"serve and write through": serving(writeReceipts),
+	"serve and write cached":  serving(writeCachedReceipts),
 	"write long":              childLongLog,
 	"migrate":                 childMigrate,
 	"freeze":                  childFreeze,

@@ -37,6 +37,7 @@ var designs = map[string]design{
 	"window":   numberByOutbox(outbox.Config{Window: 10}, plainTable),
 	"through":  numberByOutbox(outbox.Config{WriteThrough: true}, plainTable),
 	"both":     numberByOutbox(outbox.Config{Window: 10, WriteThrough: true}, plainTable),
+	"cached":   numberByOutbox(outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}, plainTable),
 	"embedded": numberByOutbox(outbox.Config{}, embeddingTable),
 	"wrapped":  numberByOutbox(outbox.Config{}, tableOnWrapper),
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -259,12 +260,14 @@ func (d *DB) ThroughTexts() map[string]string {
 }
 
 // WriteThroughTogether commits one row to each of keys in one batch. The ID of the row becomes the record's body.
+// The writes to the keys in unread have skipped their read.
 func (d *DB) WriteThroughTogether(
-	ctx context.Context, keys []string, fences []backends.Fence, rows []durable.StoredRow,
+	ctx context.Context, keys []string, fences []backends.Fence, rows []durable.StoredRow, unread ...string,
 ) (next []backends.Fence, errs []error) {
 	var ops []*throughOp
 	for i, key := range keys {
 		ops = append(ops, &throughOp{storeKey: storeKey{"test", key}, fence: int64(fences[i]), body: []byte(rows[i].ID), rows: rows[i : i+1]})
+		ops[i].unread = slices.Contains(unread, key)
 	}
 
 	errs = d.writeThrough(ctx, ops)

@@ -58,7 +58,8 @@ func TestPooler(t *testing.T) {
 			t.Run("write through", func(t *testing.T) {
 				t.Parallel()
 				db := open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t))
-				commitsWhileRowsAreLocked(t, db)
+				checksCachedIDs(t, db)
+				commitsWhileRowsAreLocked(t, db, writeThrough)
 				rejectsRows(t, db, addRowCheck, dropRowCheck)
 			})
 			t.Run("witnesses", func(t *testing.T) {

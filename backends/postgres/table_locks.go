@@ -51,7 +51,8 @@ func (d *DB) noteTableLock(sql string, err error) {
 // write that is blocked in one of them continues with another. So do the two forms of a record's update.
 func (d *DB) tableLockKey(sql string) string {
 	switch sql {
-	case d.sql.settle, d.sql.settleOne, d.throughSQL.create, d.throughSQL.update, d.throughSQL.updateOne:
+	case d.sql.settle, d.sql.settleOne, d.throughSQL.create, d.throughSQL.update, d.throughSQL.updateOne,
+		d.throughSQL.updateUnread, d.throughSQL.updateOneUnread:
 		return d.sql.put
 	case d.sql.updateOne:
 		return d.sql.update

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -10,14 +11,18 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-var _ hint.RowCommitter[backends.Fence, durable.StoredRow] = engine{}
+var (
+	_ hint.RowCommitter[backends.Fence, durable.StoredRow]    = engine{}
+	_ hint.UnreadCommitter[backends.Fence, durable.StoredRow] = engine{}
+)
 
 // throughOp is a commit of a record together with its rows.
 type throughOp struct {
 	storeKey
-	fence int64 // The fence that the record must still have, or 0 to create the record.
-	body  []byte
-	rows  []durable.StoredRow
+	fence  int64 // The fence that the record must still have, or 0 to create the record.
+	body   []byte
+	rows   []durable.StoredRow
+	unread bool // The writer has skipped its read.
 
 	newFence backends.Fence
 }
@@ -32,7 +37,19 @@ func (e engine) CommitWithRows(
 	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
 ) (backends.Fence, error) {
 	op := &throughOp{storeKey: storeKey{e.kind, key}, fence: int64(fence), body: body, rows: rows}
-	if err := e.checkWrite(key, op.size(), idsOf(rows)); err != nil {
+	return e.commitThrough(ctx, op)
+}
+
+// CommitUnread implements [hint.UnreadCommitter]. It shares its transactions with CommitWithRows.
+func (e engine) CommitUnread(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
+) (backends.Fence, error) {
+	op := &throughOp{storeKey: storeKey{e.kind, key}, fence: int64(fence), body: body, rows: rows, unread: true}
+	return e.commitThrough(ctx, op)
+}
+
+func (e engine) commitThrough(ctx context.Context, op *throughOp) (backends.Fence, error) {
+	if err := e.checkWrite(op.key, op.size(), idsOf(op.rows)); err != nil {
 		return 0, classify(ctx, err)
 	}
 
@@ -42,12 +59,12 @@ func (e engine) CommitWithRows(
 	}
 
 	group := e.throughUpdates
-	if fence == 0 {
+	if op.fence == 0 {
 		group = e.throughCreates
 	}
 
 	if err := classify(ctx, group.Do(ctx, op)); err != nil {
-		e.unconfirmed.noteFailure(key, err)
+		e.unconfirmed.noteFailure(op.key, err)
 		return 0, err // Do not read op: if ctx has ended, the group may still be writing to it.
 	}
 	return op.newFence, nil
@@ -72,15 +89,31 @@ func (d *DB) writeThrough(ctx context.Context, batch []*throughOp) []error {
 
 // throughStatement returns the SQL and the arguments that write ops.
 func (d *DB) throughStatement(ops []*throughOp) (sql string, args []any) {
-	switch first := ops[0]; {
-	case first.fence == 0:
-		sql = d.throughSQL.create
-	case len(ops) == 1 && len(first.rows) == 1:
-		return d.throughSQL.updateOne, []any{first.kind, first.key, first.fence, first.body, first.rows[0].ID, first.rows[0].Body}
-	default:
-		sql = d.throughSQL.update
+	first := ops[0]
+	if first.fence == 0 {
+		return d.throughSQL.create, throughArrays(ops)
 	}
 
+	if len(ops) == 1 && len(first.rows) == 1 {
+		args = []any{first.kind, first.key, first.fence, first.body, first.rows[0].ID, first.rows[0].Body}
+		if first.unread {
+			return d.throughSQL.updateOneUnread, args
+		}
+		return d.throughSQL.updateOne, args
+	}
+
+	unread := make([]bool, len(ops))
+	for i, op := range ops {
+		unread[i] = op.unread
+	}
+	if slices.Contains(unread, true) {
+		return d.throughSQL.updateUnread, append(throughArrays(ops), unread)
+	}
+	return d.throughSQL.update, throughArrays(ops)
+}
+
+// throughArrays returns the arguments that all statements for several operations have.
+func throughArrays(ops []*throughOp) []any {
 	var (
 		fences []int64
 		bodies [][]byte
@@ -101,5 +134,5 @@ func (d *DB) throughStatement(ops []*throughOp) (sql string, args []any) {
 	}
 
 	kinds, keys := kindsAndKeys(ops)
-	return sql, []any{kinds, keys, fences, bodies, rowOps, ids, rowBodies}
+	return []any{kinds, keys, fences, bodies, rowOps, ids, rowBodies}
 }

@@ -38,15 +38,21 @@ func TestWriteThroughKit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("kills servers")
 	}
-	s := schema[*receiptStore]{of: newReceipts, config: newSchema(t), server: server}
+	testOutboxKit(t, writeThrough, newReceipts, "serve and write through")
+}
 
-	kit := outboxtest.ThroughKit(s.open)
+// testOutboxKit runs the whole kit. child is the role of the process that it kills.
+func testOutboxKit(t *testing.T, config outbox.Config, store func(*postgres.DB) *receiptStore, child string) {
+	t.Helper()
+	s := schema[*receiptStore]{of: store, config: newSchema(t), server: server}
+
+	kit := sim.ForOutbox(s.open, config, outboxtest.ReceiptOf)
 	kit.Histories = 20
 	kit.SecondHandle = func(t *testing.T, _ receiptTable) receiptTable { return s.open(t) }
 	kit.Server.Address = func(*testing.T) string { return server.Socket() }
 	kit.Server.Dial = func(t *testing.T, at string) receiptTable { return s.on(t, connStringOf(at)) }
 	kit.Child = sim.Child[receiptTable]{
-		Start: starts("serve and write through"),
+		Start: starts(child),
 		Open:  func(t *testing.T, dir string) receiptTable { return s.leftByServer(t, dir) },
 	}
 	kit.Test(t)
@@ -160,20 +166,21 @@ func TestWriteThroughInEachQueryMode(t *testing.T) {
 				c.ConnConfig.DefaultQueryExecMode = mode
 				c.MaxConns = 1
 			})
-			commitsWhileRowsAreLocked(t, db)
+			checksCachedIDs(t, db)
+			commitsWhileRowsAreLocked(t, db, writeThrough)
 			rejectsRows(t, db, addRowCheck, dropRowCheck)
 		})
 	}
 }
 
 // commitsWhileRowsAreLocked takes the lock of CREATE INDEX. That meets new statements, a prepared one, and one that has failed.
-func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB) {
+func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB, config outbox.Config) {
 	t.Helper()
 	ctx, store := t.Context(), newReceipts(db)
 
 	for _, id := range []string{"new key", "old key", "free", "prepared", "failed"} {
 		if id == "free" {
-			assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", id))
+			assert.Value(outboxtest.Pay(ctx, store, config, "k", id))
 			continue
 		}
 
@@ -185,7 +192,7 @@ func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB) {
 		done := make(chan error, 1)
 		go func() {
 			var err error
-			outcomes, err = outboxtest.Pay(ctx, store, writeThrough, "k", id)
+			outcomes, err = outboxtest.Pay(ctx, store, config, "k", id)
 			done <- err
 		}()
 		storetest.Until(t, "the commit of "+id, func() bool {

@@ -145,3 +145,17 @@ func (f faultyEngine) CommitWithRows(
 	})
 	return next, err
 }
+
+// faultyUnreadEngine is a faultyEngine on an [UnreadEngine].
+type faultyUnreadEngine struct{ faultyEngine }
+
+func (f faultyUnreadEngine) CommitUnread(
+	_ context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
+) (backends.Fence, error) {
+	var next backends.Fence
+	err := f.write(func(ctx context.Context) (err error) {
+		next, err = f.ThroughEngine.(UnreadEngine).CommitUnread(ctx, key, fence, body, rows)
+		return err
+	})
+	return next, err
+}

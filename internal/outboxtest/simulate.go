@@ -26,6 +26,7 @@ const (
 var (
 	write        = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2)})
 	writeThrough = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2), WriteThrough: true})
+	writeCached  = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, Retry: schedule.Recurs(2), WriteThrough: true, CacheBytes: 1 << 20})
 )
 
 // history is one run of the simulation. Its processes are coroutines, so only one runs at a time, and the seed decides
@@ -56,9 +57,14 @@ func Simulate(t *testing.T, histories int, store *outbox.Store[Receipt]) {
 	}
 }
 
-// SimulateMixed is [Simulate] on a [ThroughEngine], where two processes in three have WriteThrough.
+// SimulateMixed is [Simulate] on a [ThroughEngine], where two processes in three have WriteThrough. On an
+// [UnreadEngine], most of those also have a cache.
 func SimulateMixed(t *testing.T, histories int, engine durable.Engine) {
 	t.Helper()
+	if _, ok := engine.(UnreadEngine); ok {
+		engine = ExpectGuesses(t).On(engine)
+	}
+
 	writesThrough := 0
 	for seed := range uint64(histories) {
 		h := newHistory(t.Context(), outbox.OnEngine[Receipt](engine), seed)
@@ -123,6 +129,11 @@ func (h *history) runProcess(yield func(struct{}) bool) {
 	if h.engine != nil && h.random.IntN(3) > 0 {
 		faulty.neverResends = true
 		pipeline, withFaults = writeThrough, outbox.OnEngine[Receipt](faultyEngine{h.engine, faulty})
+
+		_, canGuess := h.engine.(UnreadEngine)
+		if canGuess && h.random.IntN(3) > 0 {
+			pipeline, withFaults = writeCached, outbox.OnEngine[Receipt](faultyUnreadEngine{faultyEngine{h.engine, faulty}})
+		}
 	}
 
 	for faulty.awaitTurn() {

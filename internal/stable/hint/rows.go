@@ -26,6 +26,14 @@ type RowCommitter[Fence, Row any] interface {
 	CommitWithRows(ctx context.Context, key string, fence Fence, body []byte, rows []Row) (Fence, error)
 }
 
+// UnreadCommitter is a [RowCommitter] that makes up for a skipped read of a record, as a [Checker] does for a log. Find it
+// with a type assertion too.
+type UnreadCommitter[Fence, Row any] interface {
+	// CommitUnread is CommitWithRows with a fence that one of the two has returned. It also fails with backends.ErrConflict
+	// if key already has one of the rows, or if other writers are taking turns on key.
+	CommitUnread(ctx context.Context, key string, fence Fence, body []byte, rows []Row) (Fence, error)
+}
+
 // Rationed is an engine whose requests count towards a small quota.
 type Rationed interface {
 	// SweepPause returns the shortest pause between two listings of pending keys that leaves the quota to the writers.

@@ -40,6 +40,23 @@ func TestL180TheAnswersOfABatchFitOneOrder(t *testing.T) {
 	}
 }
 
+func TestL97EveryInterleavingWithACache(t *testing.T) {
+	if testing.Short() {
+		t.Skip("makes 20,000 runs")
+	}
+
+	for name, s := range map[string]scenario{
+		"its own duplicates":       {cached: []string{"a b ac b"}, faults: 2},
+		"beside the two steps":     {cached: []string{"a b"}, batches: []string{"b"}, faults: 1},
+		"beside another cache":     {cached: []string{"a b", "c a"}, faults: 1},
+		"a rejection in the cache": {cached: []string{"a B", "b"}, faults: 1},
+	} {
+		s.config = outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}
+		s.mayNotRebase = true
+		t.Run(name, s.explore)
+	}
+}
+
 var errTooEarly = errors.New("too early")
 
 // step appends id to the state. It rejects a capital letter unless the state has the small one.
@@ -55,11 +72,14 @@ func (s scenario) explore(t *testing.T) {
 	itself := func(id string) string { return id }
 	write := outbox.New(itself, step, s.config)
 
-	rebased := false
+	rebased, guessed := false, false
 	count := explore.Search{}.Every(func(chooser explore.Chooser) bool {
 		w := &world{scenario: s, write: write, rows: map[string]string{}}
 		for _, batch := range s.batches {
 			w.start(batch)
+		}
+		for _, batches := range s.cached {
+			w.startCached(strings.Fields(batches))
 		}
 		explore.Play(w, chooser, nil)
 		for _, p := range w.processes {
@@ -67,6 +87,7 @@ func (s scenario) explore(t *testing.T) {
 		}
 
 		rebased = rebased || w.rebased
+		guessed = guessed || w.guessed
 		if w.violation != "" {
 			t.Errorf("this history breaks the law that %s: %v", w.violation, w.trace)
 		}
@@ -74,6 +95,9 @@ func (s scenario) explore(t *testing.T) {
 	})
 
 	t.Log(count)
+	if len(s.cached) > 0 && !guessed {
+		t.Error("no commit has skipped its read")
+	}
 	if count.Complete && !rebased && !s.mayNotRebase {
 		t.Error("no projection has saved its progress in a newer record")
 	}

@@ -17,6 +17,7 @@ import (
 // every request, and a process may be left parked until all others have ended.
 type scenario struct {
 	batches []string // One process submits each. The empty batch is a sweep.
+	cached  []string // One process with a cache submits each, as batches that are separated by spaces.
 	badRow  string   // The ID whose row always fails.
 	faults  int
 	config  outbox.Config
@@ -39,6 +40,7 @@ type world struct {
 	trace     []option
 	violation string
 	rebased   bool // A projection has saved its progress in a newer record.
+	guessed   bool // A commit has skipped its read.
 }
 
 type record struct {
@@ -67,12 +69,31 @@ func (o option) String() string {
 	return fmt.Sprintf("\n%s: %s %s", o.process.name, o.request, o.fault)
 }
 
-// start adds a process, and runs it up to its first request.
+// start adds a process that submits batch with the five requests of a table.
 func (w *world) start(batch string) {
+	w.spawn(func(p *process) { w.run(p, strings.Split(batch, "")) })
+}
+
+// idle is the request with which a process lets others write between two of its calls.
+const idle = "idle"
+
+// startCached adds a process that submits batches to an [engine].
+func (w *world) startCached(batches []string) {
+	w.spawn(func(p *process) {
+		call := w.write.Provide(outbox.OnEngine[string](engine{process: p})).Call
+		for _, batch := range batches {
+			_, _ = p.send(idle, func() (string, error) { return "", nil })
+			w.submit(p, call, strings.Split(batch, ""))
+		}
+	})
+}
+
+// spawn adds a process, and runs it up to its first request.
+func (w *world) spawn(run func(*process)) {
 	p := &process{world: w, name: fmt.Sprint("p", len(w.processes)+1)}
 	p.advance, p.crash = iter.Pull(func(yield func(string) bool) {
 		p.yield = yield
-		w.run(p, strings.Split(batch, ""))
+		run(p)
 	})
 
 	p.request, _ = p.advance()
@@ -90,11 +111,21 @@ func (w *world) run(p *process, ids []string) {
 		return
 	}
 
-	outcomes, _ := write.Provide(p).Call(context.Background(), "k", ids) // Nor does a call that fails.
-	acknowledged := ""                                                   // The latest state that the answers so far have shown.
+	w.submit(p, write.Provide(p).Call, ids)
+}
+
+// submit makes one call of p, and checks its answers.
+func (w *world) submit(p *process, call func(context.Context, string, []string) ([]outbox.Outcome[string], error), ids []string) {
+	before := w.record.State
+	p.observed += before // Histories that differ in it are judged differently.
+
+	outcomes, _ := call(context.Background(), "k", ids) // A call that fails promises nothing.
+	acknowledged := ""                                  // The latest state that the answers so far have shown.
 	for i, outcome := range outcomes {
 		if outcome.Result.Rejection != nil {
-			_, _, rejection := step(acknowledged, ids[i])
+			_, _, rejection := step(before, ids[i])
+			w.require(rejection != nil, "a rejection is not from an old state")
+			_, _, rejection = step(acknowledged, ids[i])
 			w.require(rejection != nil, "the answers of a batch fit one order")
 			continue
 		}
@@ -166,7 +197,7 @@ func (w *world) faultsOf(request string) []fault {
 	switch {
 	case request == "":
 		return nil
-	case w.faults == 0:
+	case w.faults == 0, request == idle:
 		return []fault{answered}
 	case strings.HasPrefix(request, "read"):
 		return []fault{answered, refused}

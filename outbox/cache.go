@@ -1,0 +1,74 @@
+package outbox
+
+import (
+	"strings"
+	"sync"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/lastwrite"
+)
+
+// This file saves a batch its read: see [Config].CacheBytes.
+//
+// A cached record may be stale, and cannot tell whether the batch has a duplicate. It therefore leads only to a commit that
+// checks both, and never to an answer. Unless the step accepts every input and that commit succeeds, the fold reads.
+
+// errMustRead ends the commit of a cached record that cannot be written through. The two steps would check no ID. It is a
+// conflict, so that the fold reads at once.
+var errMustRead = &backends.Error{Op: "commit", Class: backends.ErrConflict}
+
+// cachedOverhead estimates the memory of a cached record, without its key and its body.
+const cachedOverhead = 200
+
+// recordCache has the records that a [Store] has last written through.
+type recordCache struct {
+	mu      sync.Mutex
+	records lastwrite.Cache[string, cachedRecord] // guarded by mu
+}
+
+// cachedRecord is encoded, so it shares no memory with a state, and a step gets exactly what it would after a read.
+type cachedRecord struct {
+	body  []byte
+	token string
+}
+
+// guess is the Guess of the fold.
+func (p *pipeline[S, I, Row]) guess(table Table[Row], key string, _ []I) (Record[S, Row], bool) {
+	cache := shortcutsOf(table).cache
+	if cache == nil {
+		return Record[S, Row]{}, false
+	}
+
+	cache.mu.Lock()
+	cached, ok := cache.records.Take(key)
+	cache.mu.Unlock()
+	if !ok {
+		return Record[S, Row]{}, false
+	}
+
+	record, err := p.decode(cached.body, cached.token)
+	record.unread = true
+	return record, err == nil
+}
+
+// remember caches the record that has been written through in place of read.
+func (p *pipeline[S, I, Row]) remember(table Table[Row], key string, read Record[S, Row], stored cachedRecord) {
+	cache := shortcutsOf(table).cache
+	if cache == nil || p.config.CacheBytes == 0 {
+		return
+	}
+
+	key = strings.Clone(key) // It may be a part of a large request.
+	write := lastwrite.Write[string, cachedRecord]{
+		Value:      stored,
+		Bytes:      cachedOverhead + len(key) + cap(stored.body),
+		Replaced:   read.token,
+		Fence:      stored.token,
+		NeededRead: len(read.found) > 0,
+	}
+
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+
+	cache.records.Put(key, write, p.config.CacheBytes/2)
+}

@@ -1,0 +1,146 @@
+package outbox_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
+)
+
+var cached = outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}
+
+// checkingEngine is a hintedEngine on which a batch can skip its read. It also lists its reads.
+type checkingEngine struct {
+	hintedEngine
+	unreadErr error // The result of CommitUnread.
+}
+
+func newCheckingEngine() *checkingEngine {
+	return &checkingEngine{hintedEngine: hintedEngine{through: noFault}}
+}
+
+func (e *checkingEngine) ReadWithRows(context.Context, string, []string) (durable.StoredRecord, []durable.StoredRow, error) {
+	e.calls = append(e.calls, "read")
+	return e.record, e.rows, nil
+}
+
+func (e *checkingEngine) FindRows(context.Context, string, []string) ([]durable.StoredRow, error) {
+	return e.rows, nil
+}
+
+func (e *checkingEngine) CommitUnread(_ context.Context, _ string, fence backends.Fence, _ []byte, _ []durable.StoredRow) (backends.Fence, error) {
+	e.calls = append(e.calls, "unread")
+	return fence + 1, e.unreadErr
+}
+
+// takeCalls returns the calls since the last takeCalls.
+func (e *checkingEngine) takeCalls() string {
+	calls := strings.Join(e.calls, " ")
+	e.calls = nil
+	return calls
+}
+
+func TestL97AFailedGuessLeadsToARead(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		result, want error
+		calls        string
+	}{
+		"a conflict":         {result: &backends.Error{Class: backends.ErrConflict}, calls: "unread read through"},
+		"a lock":             {result: refusal(errDown), calls: "unread read through"},
+		"a bad row":          {result: refusal(backends.ErrInvalid), calls: "unread read through"},
+		"a throttle":         {result: refusal(pauseError{}), want: pauseError{}, calls: "unread"},
+		"an unknown outcome": {result: errDown, want: backends.ErrUnknown, calls: "unread"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			engine := newCheckingEngine()
+			engine.unreadErr = test.result
+			call := counter(cached).Provide(outbox.OnEngine[int](engine)).Call
+			assert.Value(call(t.Context(), "k", []string{"a"}))
+			engine.takeCalls()
+
+			assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"b"})), test.want)
+			assert.Equal(t, engine.takeCalls(), test.calls)
+
+			assert.Value(call(t.Context(), "k", []string{"b"}))
+			assert.Equal(t, engine.takeCalls(), "read through")
+		})
+	}
+}
+
+func TestWhichConfigsSkipReads(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		config outbox.Config
+		calls  string
+	}{
+		{cached, "read through unread"},
+		{outbox.Config{WriteThrough: true}, "read through read through"},
+		{outbox.Config{WriteThrough: true, CacheBytes: 1000}, "read through read through"},
+		{outbox.Config{CacheBytes: 1 << 20}, "read commit settle read commit settle"},
+	} {
+		engine := newCheckingEngine()
+		call := counter(test.config).Provide(outbox.OnEngine[int](engine)).Call
+		assert.Value(call(t.Context(), "k", []string{"a"}))
+		assert.Value(call(t.Context(), "k", []string{"b"}))
+		assert.Equal(t, engine.takeCalls(), test.calls)
+	}
+}
+
+func TestOnlyAStoreThatChecksHasGuesses(t *testing.T) {
+	t.Parallel()
+	write := counter(cached)
+	for _, table := range []outbox.Table[int]{
+		outbox.InMemory[int](),
+		outbox.OnEngine[int](&hintedEngine{through: noFault}),
+		outbox.OnEngine[int](wrappedEngine{newCheckingEngine()}),
+	} {
+		assert.Value(write.Provide(table).Call(t.Context(), "k", []string{"a"}))
+		_, ok := write.Fold.Guess(table, "k", nil)
+		assert.Equal(t, ok, false)
+	}
+}
+
+func TestCachedStatesShareNoMemoryWithCallers(t *testing.T) {
+	t.Parallel()
+	step := func(_ []string, id string) (next, row []string, rejection error) {
+		shared := []string{id}
+		return shared, shared, nil
+	}
+	write := outbox.New(func(id string) string { return id }, step, cached)
+	store := outbox.OnEngine[[]string](newCheckingEngine())
+
+	outcomes := assert.Value(write.Provide(store).Call(t.Context(), "k", []string{"a"}))
+	outcomes[0].Result.Row[0] = "modified"
+
+	record, _ := write.Fold.Guess(store, "k", nil)
+	assert.EqualSlices(t, record.State, []string{"a"})
+}
+
+func TestCacheBytesBoundsKeysAndStates(t *testing.T) {
+	t.Parallel()
+	const keys, keyBytes, stateBytes = 700, 2000, 2000
+	step := func(_, _ string) (string, int, error) { return strings.Repeat("s", stateBytes), 0, nil }
+	write := outbox.New(func(id string) string { return id }, step, cached)
+	store := outbox.OnEngine[int](newCheckingEngine())
+
+	key := func(n int) string { return fmt.Sprintf("%0*d", keyBytes, n) }
+	for n := range keys {
+		assert.Value(write.Provide(store).Call(t.Context(), key(n), []string{"a"}))
+	}
+
+	kept := 0
+	for n := range keys {
+		if _, ok := write.Fold.Guess(store, key(n), nil); ok {
+			kept += keyBytes + stateBytes
+		}
+	}
+	if kept > cached.CacheBytes || kept < cached.CacheBytes/3 {
+		t.Errorf("the cache has %d bytes, and its bound is %d", kept, cached.CacheBytes)
+	}
+}
