@@ -2,7 +2,7 @@ package ferry
 
 // CountDistinct makes Config.MaxBatch of a [Lookup] count each distinct input of a batch once, so that it bounds
 // what the call gets. A thousand queued lookups of ten keys then take one call. The other limits still count
-// duplicates.
+// duplicates. Add a Config.Linger to get nearly as few calls as a GraphQL dataloader: see bench/README.md.
 //
 // CountDistinct returns f. Call it right after the constructor: it panics if f is in use or is not a Lookup.
 func (f *Ferry[K, I, O]) CountDistinct() *Ferry[K, I, O] {

@@ -50,10 +50,20 @@
 // exceed the queue limits temporarily. [Keyless] and [Lookup] also split for a store's permanent errors.
 // A call that knows the outcome of each input returns [InputErrors] instead.
 //
+// Splitting uses the store's capacity. If only 0.2 % of the inputs are bad, a batch of 100 already takes
+// three to four calls on average, and other callers may time out in the queue. Validate such inputs first,
+// or report them with InputErrors.
+//
+// If a permanent error concerns every input, such as a missing table, splitting a batch of n inputs wastes
+// 2n-1 calls. To avoid that, give the error a method Divisible that returns false.
+//
 // # Backpressure
 //
 // When a queue limit is reached, Submit fails or blocks; see [Overflow]. Blocked callers hold no
 // shared capacity, and part of Config.MaxQueued is reserved for keys with small backlogs.
+//
+// A rejected input was never sent, and [BoundError] names the limit. Accepted inputs are never dropped for
+// newer ones.
 //
 // # Cancellation
 //
@@ -62,15 +72,19 @@
 // Config.BatchTimeout. It inherits only context values: read Config.Values if yours carry a
 // principal or tenant. Only a [Lookup] is cancelled when all its callers have left.
 //
-// A batch that overruns fails its callers, but keeps its key until it returns. The key's next
-// batches are smaller. A panic or runtime.Goexit becomes the batch's error.
+// If a batch ignores its deadline, its callers get [ErrStillOut] after Config.CancelGrace, and it keeps
+// its key until it returns. After a timeout, the key's batches are at most half as large, and grow again
+// as they succeed. A panic or runtime.Goexit of the batch function fails the whole batch.
 //
 // # Stuck keys
 //
 // By default a batch keeps its slot and its key until it returns. With a positive Config.StallAfter, a
 // batch that runs for so long gives up its slot, so that stuck keys do not block the others. A view of
-// package projected that hangs then fails no caller and holds up no commit: the batch returns Committed
-// and leaves the projection running. [Ferry.Live] detects a deadlock.
+// package projected that hangs then fails no caller: the batch returns Committed and leaves the projection
+// running. [Ferry.Live] detects a deadlock.
+//
+// Later commits do not wait for that projection, with one exception for records. If those commits have
+// made it conflict, the key's next projection runs while commits wait, even if queued callers then fail.
 //
 // # Backoff
 //
@@ -86,4 +100,8 @@
 // projection has failed: the ferry remembers up to 4,096 such keys, each for five minutes. Workers are
 // shared by all keys and exit after 100 ms without work. An idle ferry can then be garbage-collected,
 // even without Close.
+//
+// Each Submit hands over to a worker goroutine and back, which costs microseconds: see docs/benchmarks.md.
+// For a store faster than that, use a mutex per key. A ferry has one lock. If that shows in profiles, hash
+// keys over several ferries and divide the limits among them.
 package ferry

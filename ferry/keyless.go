@@ -25,12 +25,13 @@ import (
 // It may keep the slice of inputs. Calls run concurrently, so batches may finish in any order, and so may
 // the parts of a split batch. Batches are taken from the front of the queue, except under overload: from
 // the first caller that is about to miss its deadline or expected to cancel, the newest inputs are sent instead.
-// A ferry with ranks keeps their order.
+// A caller with a longer deadline still gets its turn. A ferry with ranks keeps their order.
 //
 // If call fails with an error that is both [failure.Permanent] and [failure.NotWritten], the batch is split
-// until the input at fault fails alone. That sends the other inputs again, and multiplies the calls even if only
-// 0.2 % of the inputs are bad. So a call that may have written some of its inputs, in an earlier request or attempt,
-// should return [InputErrors].
+// until the input at fault fails alone. An example is a backends.Error of class ErrRefused that wraps
+// ErrTooLarge. A split sends the other inputs again, even if call has returned an output for every input.
+// So a call that may have written some of its inputs, in an earlier request or attempt, should return
+// [InputErrors].
 //
 // The batch is not split if call returns outputs for some but not all of its inputs, joined errors, or the [*Error]
 // of another ferry. Every caller then gets the error, even if its input was written. So a call that has rolled back

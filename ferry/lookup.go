@@ -25,14 +25,22 @@ type Found[V any] struct {
 // that finished before it submitted, if the store's reads do.
 //
 // To fail single inputs, call returns [InputErrors] beside its map. If it fails with any other permanent error,
-// the batch is split until the input at fault fails alone, unless the error is a [failure.Divisible] that forbids
-// it. The elements of InputErrors and the culprit of a Divisible refer to the inputs in the order that call got.
+// the batch is split until the input at fault fails alone, unless the error is [ErrClosed], or a
+// [failure.Divisible] that forbids it. The elements of InputErrors and the culprit of a Divisible refer to
+// the inputs in the order that call got.
 //
 // When all callers of a batch have left, the context of call is cancelled. If the last of them had waited in the
 // queue, call first gets that much more time. A call is spared in its first second, unless calls without callers hold all
 // other slots, and one of those has run for half a second. A cancellation can harm later callers: pgx closes the
 // connection of a cancelled query, and a login that is cut short must begin again. So use a connection pool, and give
 // work that must finish [context.WithoutCancel] and a timeout of its own.
+//
+// Observers see a cancelled lookup as a failed batch. If that happens to most batches, they are too slow
+// for their callers, so lower Config.MaxBatch.
+//
+// One lookup can serve all requests. If you make one for each request, it needs no Close. If a fold reads
+// through a lookup whose queue is full, the read fails with [ErrOverloaded]. The fold retries that only if
+// its error type includes it.
 //
 // Limits, [Batch] and [Callers] count duplicates too, but see [Ferry.CountDistinct]. An input that cannot be the
 // key of a map, such as NaN, fails with [ErrKey]. Lookup panics if call is nil or cfg is not valid.

@@ -16,6 +16,11 @@ import "container/heap"
 // batch, after the parts of a split one. Config.Linger still counts from the oldest input. A steady stream of
 // low ranks can starve a high one, and with it a [Ferry.Flush].
 //
+// An input that backpressure blocks takes its place in the order once it is accepted.
+//
+// With ranks, a [Keyless] ferry cannot serve its newest inputs first under overload, and may not recover
+// from a spike. Give it a Config.MaxQueuedPerKey, as docs/lanes.md advises for a hot key.
+//
 // WithRank returns f. Call it right after the constructor: it panics if f is in use or rank is nil.
 func (f *Ferry[K, I, O]) WithRank(rank func(I) int64) *Ferry[K, I, O] {
 	if rank == nil {

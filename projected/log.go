@@ -31,7 +31,19 @@ var ErrBehind = errors.New("projected: the entry is not projected yet")
 // [Projected] means only that no delivery is pending.
 //
 // The function of a view gets a deep copy of its rows or state, which it may modify and keep. Only
-// map keys and what unexported fields refer to stay shared, and must not be modified.
+// map keys and what unexported fields refer to, such as the digits of a big.Int, stay shared, and must not
+// be modified.
+//
+// # Catching up
+//
+// A backlog is delivered in pages of up to 256 entries, and in smaller ones after a failure. Progress is
+// saved after each page, so a crash can repeat the current one. A new batch first delivers a few pages of
+// its key's backlog. If more are left, its callers get [Committed] with [ErrBehind], and a sweeper
+// continues.
+//
+// An entry that cannot be decoded, for example because a newer build wrote it, is never skipped. Those
+// before it are delivered, and the key waits for a build that can decode it. If the key's state cannot be
+// decoded, none of its entries are delivered, and discarding one does not help.
 type LogView[R any, K comparable, ID comparable, L any] struct {
 	// Name is the name of the view in the store.
 	Name string

@@ -10,6 +10,8 @@ import (
 // [InTx] and [Views]. id returns an input's idempotency key, and step and replay are those of
 // [backends.LogStep]. retry is the schedule of both commit and projection.
 //
+// step and replay get no copies, and must not modify their arguments.
+//
 // Rejected inputs are not stored, so the same ID may be accepted later, and inputs that share an ID
 // are not compared: see LogStep. Package goferry handles both.
 func OnLogs[R backends.LogStore[K, S, ID, T], K comparable, I any, ID comparable, S, T, O any](

@@ -59,7 +59,12 @@ func copyTo(ctx context.Context, logs Logs, records Records) error {
 	return nil
 }
 
-// The entries of records are copied to logs, under their identities. A sweeper makes the view.
+// To migrate from records that hold all their entries, commit those to the logs under their original IDs.
+// The sweeper of the log pipeline backfills the views. The copy is idempotent: run it while the old
+// writers work, stop them, run it again, and start the new ones.
+//
+// A record with a deduplication window has lost its old entries. Start its log with one entry that carries
+// the state over.
 func ExampleOnLogs_records() {
 	ctx := context.Background()
 	records, logs := memory.New[string](func(entries []Booking) int { return len(entries) }), memory.NewLogOf[Logs]()

@@ -16,9 +16,12 @@ import (
 
 // Views joins views of the same logs into one that is up to date when all of them are. Each
 // advances independently, in the order given, and one that fails blocks no other. A cause names its
-// view. If the first was made by [InTx], all such views with its transaction type share the
-// transaction of a commit; if one fails there, each gets its own. Views panics without views, and
-// if two have the same name, because they would share one checkpoint.
+// view. Views panics without views, and if two have the same name, because they would share one
+// checkpoint.
+//
+// If the first was made by [InTx], the transaction of a commit runs all such views that are up to date and
+// take the same type of transaction, and checks deferred constraints after the last. If one of them fails,
+// the entries are committed without any view, and each view is then tried in a transaction of its own.
 //
 // If callers need not wait for a view, omit it here and give it its own sweeper.
 func Views[R any, K comparable, ID comparable, L any](views ...LogView[R, K, ID, L]) LogView[R, K, ID, L] {

@@ -23,6 +23,9 @@ import (
 // to 5,000 bytes and a record of 70 KB, each of which the table must either reject or keep exactly. Set Key and Input
 // only if your store takes less, because plain names switch checks off. A prefix before the default Key does not.
 //
+// The Kit notices if a table joins the key and the ID with a common separator, such as a colon. It misses
+// the same mistake with a longer one, as in key + ":row:" + id.
+//
 // If config has a Window, the Kit does not call Find, so set View to a function that returns each delivered ID once.
 //
 // If the table is a fake that can throttle, also set [Kit.RefuseRow], to a function that asserts the table's type:

@@ -58,6 +58,9 @@ func (h *History) String() string { return h.text }
 //		}
 //	})
 //
+// Call rapid.Check in a test of its own, because it panics in one that has already failed. With a Script,
+// check [History].ScriptErr afterwards, which reports a step of the script that never happened.
+//
 // When every call has returned, one more sweeper resumes the key. Writes that are still delayed
 // happen after that. Play checks every operation against the laws of [Kit.Test], and compares the
 // result of every call with what the store holds. In these histories the step may reject inputs.

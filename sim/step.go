@@ -52,6 +52,9 @@ type StepKit[I any, ID comparable, B, O any] struct {
 	SameOutput func(first, again O) bool
 	// Codec is the codec that stores the bodies. The stores of the durable package use [codec.JSON]
 	// unless you give them another one.
+	//
+	// A decoded body is compared exactly with the original, so keep times in UTC. The comparison also fails a
+	// big.Int that has returned to zero.
 	Codec codec.Codec[B, []byte]
 	// Rows yields the rows of a body, each with its entry's ID. Make it with [RowsOf].
 	Rows func(body B) iter.Seq2[ID, any]

@@ -74,7 +74,11 @@ func ForOutboxStep[S, I, Row any](write outbox.Pipeline[S, I, Row], inputs *rapi
 // table or faults. Such a history shrinks by losing inputs, whose values stay as they were drawn.
 //
 // Comparisons ignore what storing may change without harm, such as nil or empty and the zone of a time. They also
-// ignore the text of a rejection. A duplicate is never applied again, even if it has left the pipeline's Window.
+// ignore the caches of a protobuf message and the text of a rejection. The state may hold a cache that is
+// not stored, if the step gives the same results without it. Make such a field unexported, and tag it
+// json:"-".
+//
+// A duplicate is never applied again, even if it has left the pipeline's Window.
 //
 // A failure shows the usual cause, the shrunk inputs and their history. The flags of rapid set the number of
 // histories (-rapid.checks) and replay a failure. Test must not be called from a synctest bubble.

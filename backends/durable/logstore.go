@@ -322,12 +322,19 @@ func (s *LogStore[K, S, ID, T]) Keys(ctx context.Context) iter.Seq2[K, error] {
 // Trim removes the entries of key before the offset before, to free space. It keeps the state and
 // the last entry. It also keeps every offset and ID, so a duplicate submission is still recognized.
 //
+// A duplicate of a trimmed entry has Trimmed set and no content, so a pipeline can tell the client only
+// its offset. If clients need more, keep entries for as long as they retry. A view that is added later
+// starts at the first remaining entry, the log's First. A projected.StateView misses nothing, because it
+// is made from the state.
+//
 // Trim removes only entries that every registered view has projected. If a view lacks one, Trim
 // stops there with a [backends.ErrHeldUp] that names the view. Usually that view was retired and
 // not dropped.
 //
 // It returns the offset of the first retained entry, also with that error. It works page by page,
 // so other writes need not wait for all of it. After any other error, call it again to continue.
+//
+// The database reuses the disk space (PostgreSQL after a vacuum), but an SQLite file does not shrink.
 func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (first int64, err error) {
 	keyText, err := prepareKey(ctx, "trim", s.keys, key)
 	if err != nil {
@@ -351,8 +358,10 @@ func (s *LogStore[K, S, ID, T]) Trim(ctx context.Context, key K, before int64) (
 //
 // Rows in views stay, whether or not the views were behind, and a projection in flight may still
 // write more. The IDs are forgotten: an entry that is submitted again starts a new log. So delete a
-// log only when its key receives no more submissions. Delete its rows in views first, while the log
-// still records what remains to be cleaned up.
+// log only when its key receives no more submissions and its views have caught up. Delete its rows in
+// views first, while the log still records what remains to be cleaned up.
+//
+// For the key of a service, use goferry.Service.Delete instead.
 func (s *LogStore[K, S, ID, T]) Delete(ctx context.Context, key K, read backends.Log[S, ID, T]) error {
 	keyText, err := prepareKey(ctx, "delete", s.keys, key)
 	if err != nil {

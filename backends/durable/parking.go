@@ -168,6 +168,10 @@ func (s *LogStore[K, S, ID, T]) Unpark(ctx context.Context, key K, view string) 
 // does not wait for the result. A blocking entry is retried without waiting for its backoff. Skipped
 // and parked entries are retried on the key's next visit, with a new budget. If no entry has failed,
 // Retry does nothing.
+//
+// Sweepers find the request within seconds for a blocking entry, unless many keys are failing, and within
+// their MaxBackoff for skipped and parked entries. They still honour an error's RetryAfter. Retry and
+// [LogStore.Discard] also work on entries that cannot be decoded.
 func (s *LogStore[K, S, ID, T]) Retry(ctx context.Context, key K, view string) error {
 	return s.redrive(ctx, "retry", key, view, redrive.Retry)
 }

@@ -3,6 +3,16 @@
 // failsafe-go, and stand around the functions of the store: see policies.go.
 //
 //	go run ./policies
+//
+// The outage is simulated in virtual time, with 200 keys that each get one entry per second. The first
+// three figures of each row are calls per second:
+//
+//	Policy           Before  During the outage  Peak afterwards  Caught up after
+//	None                400              1,632            4,480            0.2 s
+//	Circuit breaker     400                  1              940            2.0 s
+//	Retry budget        400                296              850            8.7 s
+//
+// Jitter varies the peaks by about 10 %. Without a policy, only MaxInFlight limits them.
 package main
 
 import (

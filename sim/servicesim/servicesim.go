@@ -4,6 +4,22 @@
 // hanging calls, crashes, retries, trims, version changes, long pauses, outages and clocks that go back.
 // A failure names the broken invariant ("law") and the likely mistake, and prints a shrunk history. [CheckRecorded]
 // tests that a definition still reads what its earlier builds have stored.
+//
+// # Usual mistakes
+//
+//   - "evolve is deterministic" or "evolve does not depend on the time" breaks if evolve uses the order of
+//     a map, a random value or time.Now.
+//   - "JSON preserves the state" breaks for a number in an any, or a field tagged json:"-".
+//   - "a healthy service answers" breaks after a panic, which is reported with its file and line, and for
+//     a state that JSON cannot store, such as a rate of 1/0.
+//   - "background work ends" breaks if decide refuses a message with a plain error instead of a Rejection.
+//   - "work does not loop" breaks if messages form a cycle, or a timer keeps setting another in the past.
+//   - "a state is the result of its events" breaks if Version was not raised, and "Migrate agrees with a
+//     rebuild" if Migrate is wrong.
+//   - "a view equals its log" breaks if a duplicate is counted again, or overwrites a newer value.
+//   - "a view tells entries apart" breaks if the view deduplicates by ID or Time instead of UID.
+//   - "a view has the expected contents" breaks if an event or an entry is omitted. It needs
+//     [Kit].WantView.
 package servicesim
 
 import (
@@ -27,6 +43,10 @@ var replays = 20
 // Check runs random histories of the kits, and fails t with a shrunk one that breaks a law. It must
 // not be called from a synctest bubble. It logs what the histories have reached, and fails if a service
 // with a generator never accepted a command.
+//
+// Pass one kit for each service that a route names, as examples/orders does. An invariant can read all of
+// them. To test a rolling upgrade and a rollback, pass several builds of a service, which may have
+// different state types or rules.
 //
 // Kits with the same name are builds of one service, oldest first. Each process runs any of them, and
 // the last must finish the work; logs are trimmed only if it has Migrate. A service with one kit gets

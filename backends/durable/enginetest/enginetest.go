@@ -18,6 +18,24 @@
 // waits for the database. It can miss a race in an engine that never waits, such as one in memory.
 //
 // The suite injects no crashes or network faults; package sim does. Later releases may add checks.
+//
+// # Writing an engine
+//
+//  1. Start from the in-memory engines in engine_test.go and log_engine_test.go of package durable. Each
+//     locked section becomes one transaction. The engine for logs ends with an example of
+//     [durable.Expirer], which retention needs. Give your database a method that returns the engine of a
+//     namespace, like Kind.
+//  2. Compare the fence and write in one atomic step. A key must never get the same fence twice, so use a
+//     counter that survives deletion, or a nonzero random 63-bit value.
+//  3. Return a *backends.Error of class ErrConflict for a stale fence, and ErrRefused only if nothing was
+//     written. Any other error is an unknown outcome.
+//  4. Return bytes that stay valid and unchanged after the call: copy what the driver reuses or unmaps, as
+//     bbolt does when a transaction ends. You may keep the bytes that you are given, but must not modify
+//     them.
+//  5. Run this suite on an empty database, with -race. If values have a size limit, set
+//     [Options].LargeValue above it.
+//
+// Treat even a rare failure as a defect, because the suite finds races by chance.
 package enginetest
 
 import (
