@@ -29,6 +29,9 @@ type Definition[S, C, E any] struct {
 	// Version identifies the shape of S and the meaning of evolve. Raise it when either changes,
 	// and never reuse a number. A key's state is then rebuilt from its events on first use, and
 	// stored with its next entry. Builds with two versions can run side by side. Default 0.
+	//
+	// If a request times out during a long rebuild, its retry continues that rebuild. A read does not store
+	// the rebuilt state, so a key that is only read is rebuilt separately in each process.
 	Version int
 	// Migrate converts the JSON state of a lower version when the events needed for a rebuild were
 	// trimmed. It must be pure, and accept every lower version, because an idle key keeps its own.

@@ -12,7 +12,8 @@ var (
 	// ErrInvalid means that a request is malformed. Keys, IDs and message destinations must be 1 to
 	// 1,000 bytes of UTF-8 without NUL, an ID must not start with "goferry:", and a command must be
 	// registered. The command, and the events, messages, routed commands and state that it leads to, must
-	// be within the limits for size and nesting, and be decodable once they are encoded.
+	// be within the limits for size and nesting, and be decodable once they are encoded. At least 9,995
+	// levels of nesting are allowed.
 	ErrInvalid = service.ErrInvalid
 	// ErrTooLarge means that a value exceeds [Definition].MaxCommandBytes or MaxStateBytes, and then
 	// comes with [ErrInvalid], or that a commit exceeds the limit of the database.

@@ -12,9 +12,9 @@ import (
 // [backends.ErrHeldUp] at an entry that a view or a message still needs.
 //
 // If the stored state has another version, Trim first stores this build's, by appending an entry
-// without events that views receive like any other. If this build cannot read the state, Trim
-// deletes nothing and returns the reason. Another such entry removes the state of the previous
-// version, if events below before have changed it.
+// without events that views receive like any other. Its ID starts with "goferry:state:". If this build
+// cannot read the state, Trim deletes nothing and returns the reason. Another such entry removes the
+// state of the previous version, if events below before have changed it.
 //
 // A trimmed key cannot be rebuilt, so later versions need [Definition].Migrate, and an earlier one
 // can use the key only while before has passed no event after its last commit.
@@ -28,19 +28,32 @@ const ErrDeleted = Rejection(service.Deleted)
 // Delete erases the state and the entries of key. It leaves a tombstone, an empty entry with Deleted
 // set, on which views remove their own rows. Deleting an unused or deleted key succeeds.
 //
-// The key's name and IDs stay, and its offsets continue, so no request or message is ever applied
-// twice. A message or timer that arrives later is rejected with [ErrDeleted], until a command from
-// [Service.Submit] has events and so starts the key again from the zero state. With [Definition].Finished,
-// all this lasts only until retention removes the key. Views keep the rows of a removed key, so once a
-// service has had Finished, Delete leaves a tombstone even for a key that has no entries.
-//
-// Delete refuses with backends.ErrHeldUp if, after the retries of [Definition].Retry, a view of key
-// is still behind or one of its messages is undelivered or being compensated. A view therefore cannot
-// delete the key that it is handling.
-//
 // It returns nil only once every [TxView] and [AwaitedView] has applied the tombstone. After any error,
 // call it again. If the database fails for any reason to remove its own copies of the data, as when a
 // backup holds SQLite's write-ahead log, Delete succeeds and logs a warning.
+//
+// # Pending work
+//
+// Delete refuses with backends.ErrHeldUp if one of these is still pending after the retries of [Definition].Retry.
+// The error names it.
+//
+//   - A message or routed command of key, or a compensation on its way back. Wait, or give up on the message or
+//     command with [Service.RejectMessages] or ferryctl reject.
+//   - Any other view of key. Fix it and call [Service.Retry], or [Service.Discard] the entry. A view cannot delete
+//     the key that it is handling.
+//   - A view that was removed from the definition. Call [Service.DropView].
+//
+// # After the deletion
+//
+// The key has the zero state, and [Service.Keys] omits it. Its name and IDs stay, and its offsets continue, so no
+// request or message is ever applied twice. A repeated request gets [ErrTrimmed].
+//
+// A new message, routed command, timer or reply is stored as rejected with [ErrDeleted], without its contents, and
+// its sender is compensated. That ends when a command from [Service.Submit] has events, and so starts the key again
+// from the zero state. A reply to a command from before the deletion is rejected even then: see [Send].
+//
+// With [Definition].Finished, all this lasts only until retention removes the key. Views keep the rows of a removed
+// key, so once a service has had Finished, Delete leaves a tombstone even for a key that has no entries.
 func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 	return s.core.Delete(ctx, key)
 }
@@ -49,7 +62,34 @@ func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 //
 // It keeps the entries that a view or a message still needs, and the ID of a message, a routed command or a
 // timer that can be redelivered. The state and the last entry of a key stay, unless [Definition].Finished is set.
-// [Service.Health] reports its failures. A trimmed key cannot be rebuilt: see [Service.Trim].
+// A trimmed key cannot be rebuilt: see [Service.Trim]. An engine of your own needs durable.Expirer, or [Open] fails.
+//
+// # Passes
+//
+// Retention works in passes over the keys. Expired data stays until the next pass, and on SQLite until the one after
+// that. Several passes begin within each period of Entries, and at least one a day. If processes have different
+// policies, the one that keeps data for the shortest time takes effect. If a pass is due, [Service.Close] lets it run
+// for up to five seconds, so short-lived programs make progress too.
+//
+// After you raise [Definition].Version, retention also stores each converted state. Up to 32 of those commits wait in
+// the same queue as your commands, so allow for them if you have set a small MaxQueued.
+//
+// # What Health reports
+//
+// [Service.Health] reports the failures of retention with these errors:
+//
+//   - "the last pass has skipped": retention failed or hung on a key, a view still needs the key's expired entries,
+//     or the key's oldest entry is dated in the future. A delivery that has been stuck for longer than both IDs and
+//     an hour is reported in the same way. The error names the first such key and the cause. Fix that; the next pass
+//     begins within an hour. To remove an entry that is dated in the future, call [Service.Trim].
+//   - "passes are ... behind": the lag exceeds both Entries and the maxLag that you have passed to Health. Rate is
+//     too low, the database is too slow, passes keep failing, or no process has run for long enough. Fix the error
+//     that follows, or take the advice of the warning "retention is behind".
+//   - "no pass has ever begun": the process cannot write to the namespace goferry.retention. Fix the error that follows.
+//   - "the clock of this process differs": this process and the database disagree by more than a minute. Only this
+//     process reports it. Correct the clock.
+//   - "a recent pass is dated ... in the future": the clock of the database or the host was ahead and has been
+//     corrected, or is now behind. Check the clock.
 type Retention struct {
 	// Entries is the age at which an entry is trimmed, at least one second. A retry of its request
 	// then fails with [ErrTrimmed].

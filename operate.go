@@ -25,8 +25,8 @@ func (s *Service[S, C, E]) Health(ctx context.Context, maxLag time.Duration) err
 }
 
 // Lag returns the backlog of each view across all processes, by name. Messages are listed as
-// "goferry:messages". It includes the routes and timers that only other builds have.
-// It is for monitoring: to wait for the views, use [Service.WaitIdle].
+// "goferry:messages". It includes the routes and timers that only other builds have, which a process
+// notices within a minute. It is for monitoring: to wait for the views, use [Service.WaitIdle].
 func (s *Service[S, C, E]) Lag(ctx context.Context) (map[string]backends.Lag, error) {
 	return s.core.Lag(ctx)
 }
@@ -49,7 +49,8 @@ func (s *Service[S, C, E]) Retry(ctx context.Context, key, view string) error {
 // view, and for messages and routes, which would lose commands: use [Service.RejectMessages] or ferryctl reject.
 //
 // A view that gets several entries in one call is at first blocked at the earliest of them. Its retries
-// use fewer, so let them reach the entry that is at fault.
+// use fewer, so let them reach the entry that is at fault. Like RejectMessages, Discard ends the view's backoff
+// within seconds.
 func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset int64) error {
 	return s.core.Discard(ctx, key, view, offset)
 }
@@ -59,9 +60,12 @@ func (s *Service[S, C, E]) Discard(ctx context.Context, key, view string, offset
 // succeeds, and after an error it is safe to repeat the call. Name a route as [Service.Lag] does.
 //
 // It fails with [ErrInvalid] if this service has the view. Call it once no other process has it either.
-// In a running process that does, a subscription stops: it logs a warning and fails [Service.Health], and
-// [Service.WaitIdle] no longer waits for it. The next [Open] with the view registers it again, and so does the next
-// commit for a [TxView] or an [AwaitedView]. The view then gets the whole retained history, unless it has [View.Since].
+// In a running process that does, a subscription stops within seconds, even if it has a backlog, and [Service.WaitIdle]
+// no longer waits for it. From its next commit on, that process logs a warning and fails [Service.Health]. The same
+// happens to subscriptions, messages and timers if their tables are emptied under a running service.
+//
+// The next [Open] with the view registers it again, and so does the next commit for a [TxView] or an [AwaitedView].
+// The view then gets the whole retained history, unless it has [View.Since].
 //
 // A route need not be dropped: keep it with a rule that returns nil. Drop it only when no process or rollback can
 // have its old rule, because a process that has the route may register it again, and then runs its rule for the

@@ -169,7 +169,8 @@ func (s *Service[S, C, E]) Keys(ctx context.Context) iter.Seq2[string, error] {
 // It fails with [ErrInvalid] if after is neither empty nor starts with prefix.
 //
 // The order is fixed for each database: that of the bytes, except on MongoDB. A page reads the states of
-// its own keys and of the deleted keys among them, and no others.
+// its own keys and of the deleted keys among them, and no others. With [Memory] or an engine of your own,
+// each page also lists the names of all keys.
 func (s *Service[S, C, E]) ListKeys(ctx context.Context, prefix, after string, limit int) ([]string, error) {
 	return s.core.ListKeys(ctx, prefix, after, limit)
 }

@@ -11,43 +11,52 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// Code names a kind of failure. The codes below are complete and stable.
+// Code names a kind of failure, in an [Error] and in the verdict of a failed transaction. The codes below
+// are complete and stable.
 type Code string
 
 // The error codes. A failed transaction's code is also stored in the queue's lastErrorCode column.
 const (
-	// CodeInvalidTask: a task or its queue row is malformed or was edited. Not retried.
+	// CodeInvalidTask: a task is malformed or names an unknown column, or its queue row is malformed
+	// or was edited. Not retried: correct the task.
 	CodeInvalidTask Code = "invalid_task"
-	// CodeSchemaDrift: the table cannot be written safely, because of its headers, its versions, or
-	// two rows with the same key. Not retried: repair the table, then call [Queue.Reset].
+	// CodeSchemaDrift: the table cannot be written safely, because of its headers, its versions, a
+	// cell's type, or two rows with the same key. Not retried: repair the table, then call [Queue.Reset].
 	CodeSchemaDrift Code = "schema_drift"
 	// CodeConflict, for a transaction: an insert's key exists, or the row of an update or delete is
-	// missing or at another version. Not retried. For an operation: every attempt lost to a
-	// concurrent writer. Call it again.
+	// missing or at another version. Not retried: read again, and submit a new transaction.
+	// For an operation: every attempt lost to a concurrent writer, or the call ran out of time while it
+	// waited for other writers or the quota. Call it again.
 	CodeConflict Code = "conflict"
 	// CodePartialApply: other software or a user left the transaction unfinished, and the tables do
-	// not reveal whether all of it was applied. Not retried.
+	// not reveal whether all of it was applied. Not retried: check the tables, then call [Queue.Reset]
+	// or [Queue.Discard].
 	CodePartialApply Code = "partial_apply"
 	// CodeProcessorTimeout: [ProcessOptions].MaxRuntime ended before the transaction was applied.
 	// It is found only in old queue rows. Retried, without using an attempt.
 	CodeProcessorTimeout Code = "processor_timeout"
-	// CodeInternalError: an unexpected failure, for example of the service. Retried until the
-	// attempts are used up.
+	// CodeInternalError: an unexpected failure, such as an outage, an exhausted quota or a refused batch.
+	// A transaction is retried until its attempts are used up. Call an operation again, or for a refusal
+	// follow the Detail.
 	CodeInternalError Code = "internal_error"
-	// CodeRetryLimitExceeded: the attempts are used up.
+	// CodeRetryLimitExceeded: the transaction has used up [Config].MaxAttempts. Fix the cause, then call
+	// [Queue.Reset].
 	CodeRetryLimitExceeded Code = "retry_limit_exceeded"
-	// CodeDuplicateTask: the task's id is taken by another task.
+	// CodeDuplicateTask: the task's id is taken by another task. Use a new id.
 	CodeDuplicateTask Code = "duplicate_task"
-	// CodeDuplicateTransaction: the transaction's id is taken by another transaction.
+	// CodeDuplicateTransaction: the transaction's id is taken by another transaction. Use a new id.
 	CodeDuplicateTransaction Code = "duplicate_transaction"
-	// CodeDiscarded: the transaction was abandoned with [Queue.Discard].
+	// CodeDiscarded: the transaction was abandoned with [Queue.Discard], or was a conflict that a cleanup
+	// discarded.
 	CodeDiscarded Code = "discarded"
 	// CodeDependencyFailed: the transaction that this one depends on failed, or is not in the
-	// queue.
+	// queue. Fix that, then call [Queue.Reset].
 	CodeDependencyFailed Code = "dependency_failed"
-	// CodeSheetNotFound: the table is not set up, is still being imported, or its sheet is gone.
+	// CodeSheetNotFound: the table is not set up, is still being imported, or its sheet is gone. Call
+	// [Queue.Initialize], or copy the sheet back from a copy of an earlier version.
 	CodeSheetNotFound Code = "sheet_not_found"
-	// CodeSheetProtected: the caller may not edit a sheet that the transaction needs.
+	// CodeSheetProtected: the caller may not edit a sheet that the transaction needs. Add its account
+	// to [Config].Editors, and initialize from an account that can already write.
 	CodeSheetProtected Code = "sheet_protected"
 	// CodeSystemSheetNameCollision: an unrelated sheet has the title or ID that an internal sheet
 	// needs. Rename or remove it.
@@ -56,13 +65,14 @@ const (
 	// earlier version; restoring a version of the file undoes later transactions.
 	CodeInvalidMeta Code = "invalid_meta"
 	// CodeFenceBroken: the fence sheet is gone or was edited, the spreadsheet is a copy, or the
-	// service applied two racing commits. Call [Queue.RepairFence].
+	// service applied two racing commits. Stop the writers, and call [Queue.RepairFence] and then
+	// [Queue.Initialize].
 	CodeFenceBroken Code = "fence_broken"
 	// CodeFenceRewound: the fence is at an older commit than before, for example because an old
-	// version of the spreadsheet was restored. Call [Queue.RepairFence].
+	// version of the spreadsheet was restored. The remedy is that of [CodeFenceBroken].
 	CodeFenceRewound Code = "fence_rewound"
 	// CodeTooLarge: a value, a task or a transaction exceeds what a cell or a request holds. Or, if
-	// the error names no transaction, the spreadsheet is full.
+	// the error names no transaction, the spreadsheet is full. Split the transaction, or call [Queue.Cleanup].
 	CodeTooLarge Code = "too_large"
 	// CodeUnknownOutcome: the write may have happened, or may still. Submit the same transaction
 	// again.

@@ -29,7 +29,8 @@ const versionHeader = "_version"
 
 // Row holds the fields of a row of a table by header, the key and _version included. Values are
 // strings, bools, nil, or numbers that a float64 holds exactly. A task with text that is not UTF-8
-// is rejected. A type whose MarshalJSON computes its text must check that itself.
+// is rejected. A type whose MarshalJSON computes its text must check that itself, or repair it with
+// [strings.ToValidUTF8].
 type Row = map[string]any
 
 // Task changes one row of a table. Make one with [Insert], [Update] or [Delete]. The queue checks

@@ -134,6 +134,8 @@ func ofPut[K comparable](key K, err error) error {
 //
 // On the tombstone of [goferry.Service.Delete] it removes the earlier rows of that key, and the next sync
 // those of the visible sheet. Rows without an "_origin" stay, and so does the file's version history.
+// That column is blank in rows that a [LogView] wrote, and in rows from before the table had it, so
+// remove those yourself.
 //
 // Services with different names may share a table: each removes only its own rows. A row without a
 // "_service" counts as the service's own, unless the table has rows of another one.

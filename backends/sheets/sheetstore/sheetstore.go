@@ -14,9 +14,29 @@
 //
 // Keep edit import off for both tables, and run [sheets.Queue.Run] with sync and cleanup enabled.
 // Set [sheets.CleanupOptions].DiscardConflictsAfter: a race between processes leaves a failed
-// transaction in the queue, which the store has already retried. Because of the quota, set the
-// ferry's BatchTimeout to several minutes, and run the sweeper about once a minute. With package
-// outbox, set its WriteThrough instead: the other defaults then fit one process.
+// transaction in the queue, which the store has already retried.
+//
+// With package outbox, set its WriteThrough: the other defaults then fit one process. A batch of more
+// than 500 rows is still stored in two steps: the rows are committed to the key's outbox, which must fit
+// one task, and then copied to their table.
+//
+// # Pipelines wired by hand
+//
+// If you build a pipeline from the packages ferry and projected without outbox, their defaults suit a
+// database rather than a spreadsheet. Change these settings:
+//
+//   - Set the sweeper's Every to schedule.Spaced(time.Minute). Each search for pending keys counts as a
+//     write, so by default an idle sweeper uses most of the quota.
+//   - Set the ferry's BatchTimeout to five minutes, because the read, the commit and the projection each
+//     wait for the quota.
+//   - If the read looks up IDs among the rows, use [durable.RowStore.ReadFor]. It takes one request, where
+//     Read and Find take two. It also rejects an ID that is too long, which the step must do otherwise.
+//
+// The first two settings also apply to an outbox.Table of your own that forwards to the store. These
+// examples are wired by hand:
+//
+//	go -C examples run ./projectedwrites -store sheets     # the fake, no account
+//	go -C examples run ./projectedrows -store sheets:ID    # application-default credentials
 //
 // # Cost
 //
@@ -32,8 +52,9 @@
 // # Limits
 //
 // A body, a view or a row must fit one task of the queue: just under 50,000 characters, escaped as a
-// JSON string. A key together with a row's ID may have 999 characters. Larger writes fail permanently,
-// as does Find with a longer ID.
+// JSON string. A key together with a row's ID may have 999 characters, or fewer if they need escaping.
+// Larger writes fail permanently, as does Find with a longer ID. In package outbox, such an ID fails
+// with [backends.ErrInvalid] before the commit.
 //
 // Delete is atomic, so it returns [backends.ErrTooLarge] for a record with more rows than fit one
 // request, about 1,000; call RemoveRows first. It leaves a row that marks the record as deleted.

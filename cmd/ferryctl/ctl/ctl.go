@@ -8,6 +8,68 @@
 //			return audit.WholeRecord(store), store.Keys
 //		}))
 //	}
+//
+// docs/ferryctl.md says how to use each command. The sections below have the details that scripts need.
+//
+// # Addresses
+//
+// If the name of an existing SQLite file looks like a connection string, write "sqlite:" before it. ferryctl never
+// creates a file whose name contains "=" or "://". With "env:", any part of the address that a database repeats in an
+// error is printed as "***".
+//
+// # Quoted keys
+//
+// With -quoted, keys are read as they are printed, in text or in JSON. This prints the second page of keys:
+//
+//	ferryctl keys shop.db -kind orders -quoted -after "$(ferryctl keys shop.db -kind orders | tail -n 1)"
+//
+// JSON cannot hold a key that is not UTF-8, so take such a key from the text form. The error of a view or a store may
+// shorten a long key; the command pending has all of it.
+//
+// The flag -after also understands a printed key without -quoted, with or without its quotes. But if the store has a
+// key with exactly that text, it takes that key.
+//
+// # Entries and commands
+//
+// In the JSON of show and timers, entries and commands have their stored form, which docs/dev/formats.md describes:
+// "time" is in Unix microseconds and "due" in Unix seconds. A command without an "id" is a placeholder: its entry was
+// committed without running the route's rule, so what it sends is not known yet.
+//
+// # Records
+//
+// The JSON of show has those of the following parts that the record has:
+//
+//   - "state" and "version" are the state in a record of package outbox, and how often its body was written.
+//   - "waiting" has the oldest -limit rows in its outbox. A row may be in the table already, if a process stopped
+//     after inserting it.
+//   - "window" has the latest -limit rows of its Window.
+//   - "body" and "view" are the body of any other record, and its whole-record view.
+//   - "table" has the latest -limit rows that the store has for the key.
+//
+// Each list has "rows", and "more" counts those beyond the limit. A row, body or view is in "data", or in "base64" if
+// it is not JSON. Like inspect, show reads all rows of the key. On etcd, each page of keys reads all keys of the kind.
+//
+// The commands delete, trim, drop, discard, reject and timers need logs, and so do -remake and the -view of retry and
+// unpark. On records they say what to use instead.
+//
+// # Retention
+//
+// The second table of status is the list "retention" in JSON. These are its fields, with their columns:
+//
+//   - "kind" (RETENTION) is the service.
+//   - "lagSeconds" (LAG) is how long a pass is overdue. It is null, or "-" in the table, if an older build has run
+//     the latest pass.
+//   - "lastPassSeconds" (LAST PASS) is how long ago the last complete pass began. If no pass has completed, it counts
+//     from the start of the first.
+//   - "skipped" (SKIPPED) counts the keys that this pass has skipped. The service's Health names the first, with the cause.
+//
+// # Copies
+//
+// Logs are copied in pages of up to 4 MiB, or of one larger entry. A page and the log's state must together fit into
+// one write of the target.
+//
+// The JSON of copy lists the remade views that will miss trimmed entries under "incomplete", and those that may miss
+// finished keys under "removed".
 package ctl
 
 import (

@@ -22,6 +22,13 @@ const (
 type order struct{ Cents int64 }
 
 // revenueView keeps the state of every order, even after retention has removed its key. It also needs appliedTable.
+//
+// It keeps one row for each life of a key. Even a late timer that is rejected starts a new life, which must not overwrite
+// the row of the finished one. Such a rejection adds no row to revenue and changes none. A key that is used again gets a
+// second row, so a total counts both lives. Delete removes the rows of all lives.
+//
+// You can add the view after a trim. You may delete its rows from the table applied once they are older than the longest
+// time for which a process can be frozen.
 func revenueView(db *sql.DB, name string) goferry.View[Paid] {
 	handle := func(ctx context.Context, entry goferry.Entry[Paid]) error {
 		state, _, err := goferry.ServiceOf[order, Paid, Paid](ctx).State(ctx, entry.Key)

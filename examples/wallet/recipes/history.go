@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry"
 )
 
-// posting is a command and its event. A live command has only Cents.
+// posting is a command and its event. A live command has only Cents. Do not let clients set Imported.
 type posting struct {
 	Cents    int64
 	At       time.Time `json:",omitzero"`
@@ -44,6 +44,11 @@ type oldPosting struct {
 }
 
 // importPostings takes rows that are sorted by time. After an error or a crash, call it again with the same rows.
+//
+// The ID and the whole command are derived from the row, with the time in UTC, so that a repeated import sends the same
+// requests. It is safe to repeat for as long as retention keeps the IDs. Submit a large history in chunks.
+//
+// Finish the import of a key before it gets live commands, because entries stay in the order of their commits.
 func importPostings(ctx context.Context, ledger *ledgerService, rows []oldPosting) error {
 	var requests []goferry.Request[posting]
 	for _, row := range rows {

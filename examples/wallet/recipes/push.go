@@ -42,6 +42,9 @@ func watchState[S, C, E any](ctx context.Context, s *goferry.Service[S, C, E], k
 }
 
 // pushState returns a handler that streams the state of a key as server-sent events, until server shuts down.
+//
+// It gives each write a deadline, which works only if any middleware that wraps the ResponseWriter has an Unwrap method.
+// Check that the user may see the key before you stream it.
 func pushState[S, C, E any](server *http.Server, s *goferry.Service[S, C, E]) http.HandlerFunc {
 	streams, endStreams := context.WithCancel(context.Background())
 	server.RegisterOnShutdown(endStreams)

@@ -1,5 +1,5 @@
-// Package recipes has the code of docs/recipes.md, docs/deploying.md and docs/retention.md. Copy the functions that you need,
-// but not the tests, which use goferry's internal packages.
+// Package recipes has the code of docs/recipes.md, docs/deploying.md, docs/retention.md and docs/services.md.
+// Copy the functions that you need, but not the tests, which use goferry's internal packages.
 package recipes
 
 import (
@@ -35,7 +35,7 @@ func (p *RepairedPaid) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// Proto stores a protobuf message as JSON.
+// Proto stores a protobuf message as JSON. The message of a new key's state is nil, so read it with its getters.
 type Proto[M proto.Message] struct{ Message M }
 
 // MarshalJSON uses protojson.
@@ -48,6 +48,12 @@ func (p *Proto[M]) UnmarshalJSON(data []byte) error {
 }
 
 // StateAt returns the state of key before its first entry that is later than at.
+//
+// It fails with ErrTrimmed if the entries have been trimmed. A key that retention has removed is like an unused one, and
+// has the zero state at any time.
+//
+// An entry's Time comes from the clock of the process that decided the command, so it is only as exact as your clocks.
+// For an imported history, compare the time in the events instead.
 func StateAt[S, C, E any](ctx context.Context, s *goferry.Service[S, C, E], evolve func(S, E) S, key string, at time.Time) (S, error) {
 	var state, zero S
 
@@ -78,7 +84,8 @@ func StateAt[S, C, E any](ctx context.Context, s *goferry.Service[S, C, E], evol
 	}
 }
 
-// TenantKey returns the key of a tenant's object. TenantKey(tenant, "") is the prefix of all its keys.
+// TenantKey returns the key of a tenant's object. TenantKey(tenant, "") is the prefix of all its keys, for ListKeys.
+// The escape keeps a tenant named acme/eu out of acme.
 func TenantKey(tenant, name string) string {
 	return url.PathEscape(tenant) + "/" + name
 }
@@ -86,6 +93,7 @@ func TenantKey(tenant, name string) string {
 // ErrName rejects text that a read model could not store.
 const ErrName = goferry.Rejection("the name contains a NUL")
 
+// decideName rejects a NUL. It does not see Request.Metadata, so check that before you submit.
 func decideName(_ string, name string) ([]string, error) {
 	if strings.Contains(name, "\x00") {
 		return nil, ErrName
@@ -94,7 +102,8 @@ func decideName(_ string, name string) ([]string, error) {
 	return []string{name}, nil
 }
 
-// storable returns text that PostgreSQL accepts.
+// storable returns text that PostgreSQL accepts. Use it in a view whose events are already stored with a NUL.
+// The view then catches up by itself.
 func storable(text string) string {
 	return strings.ReplaceAll(text, "\x00", "\uFFFD")
 }
@@ -108,6 +117,8 @@ type Buy struct {
 // Sales sells seats.
 type Sales = goferry.Service[int, Buy, Buy]
 
+// buy submits a purchase. If the price has changed since an earlier attempt with this id, it returns the result of that
+// attempt, provided that it was for the same seat.
 func buy(ctx context.Context, sales *Sales, show, id, seat string, price int64) (goferry.Entry[Buy], error) {
 	result, err := sales.Submit(ctx, show, id, Buy{Seat: seat, Cents: price})
 	if !errors.Is(err, goferry.ErrMismatch) {

@@ -2,6 +2,16 @@ package recipes
 
 import "github.com/goferry/goferry"
 
+// This file splits the event edited into renamed and moved. Keep the old variant in Definition.Events, and convert it
+// with upcast wherever you read an event: in evolve, in views, and in the rules of messages and routes. If edited was the
+// service's only event type, and not a variant of an interface, register it under the name "".
+//
+//  1. Deploy the new variants and upcast, while decide still emits edited.
+//  2. Once the previous build has stopped everywhere, let decide emit the new events. After that you can roll back only
+//     as far as step 1.
+//
+// If evolve gives the same states as before, Version stays. History, and the retry of an old request, still return edited.
+
 // profile is a state, and also the command that replaces it.
 type profile struct{ Name, City string }
 

@@ -27,12 +27,17 @@ func openPool(driver, address string, connections int) (*sql.DB, error) {
 type applyFunc[E any] func(context.Context, *sql.Tx, goferry.Entry[E]) error
 
 // sqlView returns a view in any database with a driver for database/sql. It applies each entry once.
+//
+// Submit still waits for the view, at the cost of two more transactions. On SQLite, open db with a busy timeout and
+// immediate transactions: see docs/existing.md.
 func sqlView[E any](db *sql.DB, name string, apply applyFunc[E]) goferry.View[E] {
 	return goferry.AwaitedView(name, func(ctx context.Context, entries []goferry.Entry[E]) error {
 		return applyOnce(ctx, db, name, entries, apply)
 	})
 }
 
+// applyOnce records the view's name and each entry's UID in the transaction that applies the entry. Views that share the
+// table need different names, also across services. With an ORM, do the same inside its transaction function.
 func applyOnce[E any](ctx context.Context, db *sql.DB, view string, entries []goferry.Entry[E], apply applyFunc[E]) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {

@@ -21,6 +21,10 @@ type claim struct {
 }
 
 // defineAddresses returns a service with one key per address. Its state and its event are the owner, or "".
+//
+// Do not Delete the key of an address. A deleted key rejects routed commands, so nobody could claim it until you submit a
+// release to it directly. To remove the keys of released addresses, set Retention with IDs, and let Finished return true
+// for an address without an owner. The address also stays in the log of its user until you trim or delete that log.
 func defineAddresses(name string) goferry.Definition[string, claim, string] {
 	return goferry.Define(name, decideClaim, func(_, owner string) string { return owner })
 }
@@ -60,6 +64,21 @@ const (
 type userService = goferry.Service[user, string, addressChange]
 
 // defineUsers returns a service that claims its values from the service with the name addresses.
+//
+// Open both services in the same process, on the same DB value. The route finishes its work after a crash, and a form that
+// is sent twice claims once. Give up a user's address before you Delete the user, or it stays claimed.
+//
+// # Existing users
+//
+// If you already have users, claim their addresses before you allow new sign-ups. Where two users have the same address,
+// the second gets errTaken. Give that user another address. Do not change the first user's instead, because that would
+// release the address while the second still uses it.
+//
+//   - If the users come from another system, call setAddress for each.
+//   - If their states already have the addresses, setAddress would change nothing. Stop all changes of addresses, and
+//     submit claim{User: name} directly to the addressKey of each. Then add the route as docs/deploying.md says, and
+//     deploy the users' new decide no earlier than the route's rule. A request that is committed without the rule never
+//     gets a reply, so that user's later requests would all be rejected.
 func defineUsers(name, addresses string) goferry.Definition[user, string, addressChange] {
 	users := goferry.Define(name, decideAddress, evolveUser)
 	users.Views = append(users.Views, goferry.Route("claims", addresses, claimsOf))
@@ -68,6 +87,8 @@ func defineUsers(name, addresses string) goferry.Definition[user, string, addres
 }
 
 // addressKey returns the key under which an address is claimed. Addresses with the same key count as equal.
+//
+// Keys appear in logs and errors, so in production return a keyed hash of a personal value.
 func addressKey(address string) string { return strings.ToLower(address) }
 
 func decideAddress(u user, address string) ([]addressChange, error) {
@@ -144,6 +165,9 @@ func setAddress(ctx context.Context, users *userService, name, requestID, addres
 const ownerTable = "CREATE TABLE owner (address text PRIMARY KEY, name text NOT NULL)"
 
 // writeOwner is a TxView of the addresses. Each key writes only its own row, so the order of keys does not matter.
+//
+// If the service has Retention, an owner's claim may have been trimmed, so build the table from the states instead: see
+// docs/retention.md.
 func writeOwner(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[string]) error {
 	const upsert = "INSERT INTO owner VALUES (?, ?) ON CONFLICT (address) DO UPDATE SET name = excluded.name"
 
