@@ -13,6 +13,10 @@
 // the record, so a record stays as small as its state, however long its history is. On a bundled
 // database, [Config].WriteThrough does both in one transaction.
 //
+// Without that option, a batch on a bundled database takes two writes: the commit, and a transaction that
+// inserts the rows and empties the outbox. The rows of the last batch then also stay in the record until
+// the next commit.
+//
 // docs/outbox.md is the manual, and docs/pipelines.md#choosing-a-design compares all designs.
 //
 // # Rejections
@@ -34,6 +38,10 @@
 // tries again. A row is never dropped: one that always fails stays in the outbox, and keeps its key pending.
 // The sweeper of [NewSweeper] then logs a warning.
 //
+// Once a key has [Config].MaxRequest rows that always fail, each of its batches sends about two more
+// requests per bad row. If all rows of a [Table].Insert fail transiently, the key's remaining rows wait
+// for the next attempt.
+//
 // The outbox is bounded. A batch that does not fit fails with [ErrFull], and succeeds once rows have left.
 //
 // A driver may resend any request. A failed [Table].Swap therefore counts as an unknown outcome, which
@@ -43,4 +51,8 @@
 //
 // sim.ForOutboxStep tests your step through faults, and sim.ForOutbox tests your [Table]. To alert on rows that
 // wait, give [projected.Health] the Lag method of the engine that you gave to [OnEngine].
+//
+// To measure the lag of your own Table, let its Swap store the time at which a key became pending, and
+// keep that time until the flag is cleared. Then write a function that returns the number of pending keys
+// and the age of the oldest as a backends.Lag, and pass it in place of the engine's method.
 package outbox

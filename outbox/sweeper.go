@@ -11,8 +11,13 @@ import (
 // NewSweeper returns the sweeper of write on table. Run it in at least one process, or the rows that a crash
 // or an outage has left wait for their key's next batch. Do not set its Park: these records cannot be parked.
 //
-// Its OnVisit warns through package slog about a key whose rows have failed for a minute, and its OnRound about
-// listings that have. Set either to replace its warnings, or call LogTo to see every failure.
+// It warns through package slog when a key's rows have failed for a minute, and names a few of the
+// causes. It also warns when listing the pending keys has failed for a minute. A warning is repeated
+// every ten minutes, and at most 20 keys are named in a minute. To change what is logged:
+//
+//   - Call LogTo to log short failures too, to a logger of your choice.
+//   - Set OnVisit to replace the warnings about keys. It gets the error of each waiting row by ID.
+//   - Set OnRound to replace the warnings about listings and about requests that hang.
 //
 // On Google Sheets its Every is about a minute, because each listing counts towards the quota.
 func NewSweeper[S, I, Row any](write Pipeline[S, I, Row], table Table[Row]) *projected.Sweeper[string, string] {

@@ -10,8 +10,8 @@ import (
 // Its methods must be safe for concurrent use, and return soon after their context ends. They may return
 // the errors of a driver as they are, and the driver may retry. Every error is retried unless it is a
 // failure.Permanent. Wrap backends.ErrTooLarge or backends.ErrInvalid if the store will never take a
-// record, a row or an ID, so that the input at fault fails alone. A key may have any bytes, so reject those
-// that are not UTF-8 if the driver would replace them.
+// record, a row or an ID, so that the input at fault fails alone. Otherwise one bad row can hold up those that
+// share its request. A key may have any bytes, so reject those that are not UTF-8 if the driver would replace them.
 //
 // A table either rejects a key, an ID or a body, or keeps it exactly and apart from all others. So it must not ignore
 // case, shorten a value, or join a key and an ID ambiguously. It may respace and reorder the JSON of a body.

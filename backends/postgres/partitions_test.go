@@ -182,11 +182,11 @@ func TestSuitesOnPartitions(t *testing.T) {
 	})
 }
 
-// lostEntries runs the query of docs/operations.md, and returns those of its rows that meet condition.
+// lostEntries runs the query of lost_entries.sql, and returns those of its rows that meet condition.
 func lostEntries(t *testing.T, db *postgres.DB, condition string) []string {
 	t.Helper()
 
-	query := regexp.MustCompile(`(?m)^SELECT .* AS lost_entries[^;]*`).Find(assert.Value(os.ReadFile("../../docs/operations.md")))
+	query := regexp.MustCompile(`(?m)^SELECT .* AS lost_entries[^;]*`).Find(assert.Value(os.ReadFile("lost_entries.sql")))
 	inSchema := db.In(strings.ReplaceAll(string(query), "goferry.", "SCHEMA."))
 
 	return texts(t, "SELECT found::text FROM ("+inSchema+") AS found WHERE "+condition)

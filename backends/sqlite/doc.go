@@ -92,6 +92,22 @@
 // Never copy an open file with cp, and never restore while a process is running, because either can
 // corrupt data. See docs/operations.md#backup-and-restore for the procedure.
 //
+// If all you have is a complete .dump, load it into a new file. The shell may have cut off any key or ID
+// that contains a NUL.
+//
+// # Erasure
+//
+// SQLite zeroes freed cells and pages (secure_delete). A service's Delete and Trim also empty the -wal
+// file, and other writes wait meanwhile. If they cannot empty it, for example because a backup or
+// Litestream is reading, they log a warning but still succeed. The erased data then stays in that file
+// until SQLite overwrites it, or a later call empties the file.
+//
+// Fragments can also remain in the unused part of a page that SQLite has rebalanced, and in pages that a
+// connection without secure_delete has freed. This command removes them, and blocks writes while it
+// rewrites the file:
+//
+//	sqlite3 FILE 'VACUUM; PRAGMA wal_checkpoint(TRUNCATE)'
+//
 // # Test coverage
 //
 // Tests cover killed writers, cancelled commits, concurrent processes, a full disk and backups

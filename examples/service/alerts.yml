@@ -7,6 +7,11 @@ groups:
         for: 1m
         annotations:
           summary: Statements lag behind postings by more than a minute.
+      - alert: LagUnknown
+        expr: absent(goferry_view_lag_seconds)
+        for: 2m
+        annotations:
+          summary: No instance can read the lag from the database, so ViewLate cannot fire.
       - alert: ViewParked
         expr: max(goferry_view_parked) > 0
         annotations:
@@ -25,3 +30,13 @@ groups:
         for: 1m
         annotations:
           summary: Postings wait for more than five seconds before they are sent to the store.
+      - alert: WorkAbandoned
+        expr: rate(goferry_batch_abandoned_total[1m]) > 0.5 * rate(goferry_batch_size_sum[1m])
+        for: 1m
+        annotations:
+          summary: Most postings finish after their callers have left.
+      - alert: StoreThrottles
+        expr: rate(goferry_batch_throttled_total[1m]) > rate(goferry_batch_size_count[1m])
+        for: 1m
+        annotations:
+          summary: The store rejects most attempts, because it is throttled, busy or down.

@@ -176,8 +176,16 @@ func (l *load) goesOn(t *testing.T) {
 	instances.Await(t, "hundred postings acknowledged", func() bool { return l.Booked() >= want })
 }
 
-// Every metric that an alert is about is there from the start.
+// Every metric that an alert is about is there after the first batch, with which the histograms appear.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	instances.CheckAlerts(t, "alerts.yml")
+	instances.CheckAlerts(t, "alerts.yml", func(url string) {
+		posting, err := http.NewRequest("POST", url+"/accounts/alice/entries", strings.NewReader(`{"cents": 1}`))
+		assert.Must(t, err)
+		posting.Header.Set("Idempotency-Key", "1")
+
+		response, err := http.DefaultClient.Do(posting)
+		assert.Must(t, err)
+		assert.Must(t, response.Body.Close())
+	})
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// The nginx configuration in docs/operations.md hashes all requests of a wallet alike, and different wallets differently.
+// nginx.conf hashes all requests of a wallet alike, and different wallets differently.
 func TestTheProxyHashesTheWallet(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(docsDir + "/operations.md")
+	config, err := os.ReadFile(walletDir + "/nginx.conf")
 	assert.Must(t, err)
 
-	rule := regexp.MustCompile(`(?s)map \$request_uri \$wallet \{\s+~(\S+) +\$1;.*hash \$wallet consistent;`).FindSubmatch(page)
+	rule := regexp.MustCompile(`(?s)map \$request_uri \$wallet \{\s+~(\S+) +\$1;.*hash \$wallet consistent;`).FindSubmatch(config)
 	if rule == nil {
-		t.Fatal("the page does not hash a variable that it maps from the URI")
+		t.Fatal("nginx.conf does not hash a variable that it maps from the URI")
 	}
 
 	pattern := regexp.MustCompile(string(rule[1]))
