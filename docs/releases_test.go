@@ -33,15 +33,14 @@ func mentionsOfReleases(text string) []string {
 	return found
 }
 
-// The manual and the godoc describe the current release. What differs in others is in the two pages on upgrading
-// and the changelog.
+// The manual and the godoc describe the current release. What differs in others is in upgrading.md and the changelog.
 func TestOnlyUpgradingNamesReleases(t *testing.T) {
 	t.Parallel()
 	assert.EqualSlices(t, mentionsOfReleases("An older\nrelease, `c356395`, defaced 1000000 rows."), []string{"older\nrelease", "c356395"})
 	assert.EqualSlices(t, mentionsOfReleases("Release 0.3 took 0.5 s, as do 0.4 and later."), []string{"Release 0.3", "0.4 and later"})
 	texts := map[string]string{}
 	for _, page := range append(pages(t), "../CONTRIBUTING.md", "../examples/README.md") {
-		if page != "upgrading.md" && page != "upgrading-old.md" && filepath.Base(filepath.Dir(page)) != "adr" {
+		if page != "upgrading.md" && filepath.Base(filepath.Dir(page)) != "adr" {
 			texts[page] = read(t, page)
 		}
 	}
@@ -78,11 +77,9 @@ func godoc(t *testing.T, path string) string {
 func TestOneTableHasTheCommitsOfReleases(t *testing.T) {
 	t.Parallel()
 	tableRow := regexp.MustCompile("(?m)^\\| \\d\\S* \\| `[0-9a-f]+` \\|$")
-	anchor := regexp.MustCompile(`<a id="[^"]+">`) // A release has cited one that names a commit.
-	text := tableRow.ReplaceAllString(read(t, "upgrading.md"), "") + read(t, "upgrading-old.md") + read(t, "../CHANGELOG.md")
-	text = anchor.ReplaceAllString(text, "")
+	text := tableRow.ReplaceAllString(read(t, "upgrading.md"), "") + read(t, "../CHANGELOG.md")
 	if found := hexWord.FindAllString(text, -1); len(found) > 0 {
-		t.Errorf("a page on upgrading or the changelog names the commits %q: use the numbers of the releases", found)
+		t.Errorf("upgrading.md or the changelog names the commits %q: use the numbers of the releases", found)
 	}
 }
 
@@ -90,17 +87,11 @@ func TestOneTableHasTheCommitsOfReleases(t *testing.T) {
 func TestAnchorsThatReleasesCiteStay(t *testing.T) {
 	t.Parallel()
 	cited := map[string][]string{
-		"../CHANGELOG.md": {
-			"data", "deprecated-names", "exceptions", "upgrading-from-01-and-02",
-			"from-03-or-earlier", "from-04-or-earlier", "from-06-or-earlier", "from-07-or-earlier",
-		},
-		"operations.md": {"backup-and-restore", "metrics"},
-		"pipelines.md":  {"choosing-a-design"},
-		"stores.md":     {"failover", "pgbouncer", "postgresql-connections", "slow-transactional-views"},
-		"upgrading.md": {
-			"behaviour-changes-since-c356395", "code-that-you-have-copied-from-the-manual", "data", "exceptions",
-			"from-06-or-earlier", "from-09-or-earlier", "keyless-ferries-and-lookups", "releases", "steps",
-		},
+		"../CHANGELOG.md": {"deprecated-names", "exceptions"},
+		"operations.md":   {"backup-and-restore", "metrics"},
+		"pipelines.md":    {"choosing-a-design"},
+		"stores.md":       {"failover", "pgbouncer", "postgresql-connections", "slow-transactional-views"},
+		"upgrading.md":    {"releases", "steps"},
 	}
 
 	for page, anchors := range cited {
