@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,8 @@ import (
 // plan is a node of an executed plan.
 type plan struct {
 	Table   string  `json:"Relation Name"`
+	Index   string  `json:"Index Name"`
+	Cond    string  `json:"Index Cond"`
 	Rows    float64 `json:"Actual Rows"`
 	Removed float64 `json:"Rows Removed by Filter"`
 	Loops   float64 `json:"Actual Loops"`
@@ -42,23 +45,55 @@ func (p plan) cost() (pages, rows float64) {
 	return pages, rows
 }
 
+// scans describes the plan's scans of tables, one in each line.
+func (p plan) scans() (text string) {
+	if p.Table != "" {
+		text = fmt.Sprintf("\n%v times %v rows, %v pages: %s %s", p.Loops, p.Rows+p.Removed, p.Hit+p.Read, cmp.Or(p.Index, p.Table), p.Cond)
+	}
+	for _, child := range p.Plans {
+		text += child.scans()
+	}
+	return text
+}
+
 // items is how many keys or entries a statement handles in this test, if that is not 1 or 2.
 var items = map[string]float64{
 	"log": 100, "keys": 256, "logKeys": 256, "behind": 256, "behindView": 256, "lag": 400, "lagOf": 400,
 	"makeMarks": 1000, "dropSome": 1000, "progress": 8100, "summaries": 1000,
 }
 
-// fill adds records and one-entry logs for the numbers in a range, of which every twentieth is
-// pending, and as many entries and rows to the key "hot".
-const fill = `SET LOCAL search_path = goferry; SET LOCAL auto_explain.log_min_duration = -1;
-CREATE TEMP TABLE ns ON COMMIT DROP AS SELECT generate_series(%d, %d) AS n;
-INSERT INTO record (kind, key, fence, behind, body) SELECT 'test', n, 1, n %% 20 = 0, '' FROM ns;
-INSERT INTO view_row SELECT 'test', key, n, n, '' FROM ns, unnest(ARRAY[n::text, 'hot']) AS key;
-WITH new AS (INSERT INTO log (kind, key, fence, len, state) SELECT 'test', n, 1, 1, '' FROM ns RETURNING id),
-	entries AS (INSERT INTO entry SELECT id, 0, 'first', '' FROM new)
-INSERT INTO mark (log, view, fence, shown, behind) SELECT id, 1, 1, sign(id %% 20), id %% 20 = 0 FROM new;
-INSERT INTO entry SELECT 1, (SELECT len - 1 FROM log WHERE id = 1) + row_number() OVER (), n, '' FROM ns;
-UPDATE log SET len = len + (SELECT count(*) FROM ns) WHERE id = 1`
+// fill adds records and one-entry logs for the numbers in a range, and as many entries and rows to the key "hot". Every
+// twentieth is pending, and has a skipped entry. The log "1" has one for each number. It uses no temporary table, whose
+// schema would discard all plans.
+const fill = `
+WITH ns AS (SELECT generate_series(%d, %d) AS n),
+	records AS (INSERT INTO record (kind, key, fence, behind, body) SELECT 'test', n, 1, n %% 20 = 0, '' FROM ns),
+	rows AS (INSERT INTO view_row SELECT 'test', key, n, n, '' FROM ns, unnest(ARRAY[n::text, 'hot']) AS key),
+	logs AS (INSERT INTO log (kind, key, fence, len, state) SELECT 'test', n, 1, 1, '' FROM ns RETURNING id, key, id %% 20 = 0 AS pending),
+	entries AS (INSERT INTO entry SELECT id, 0, 'first', '' FROM logs),
+	marks AS (INSERT INTO mark (log, view, fence, shown, missed, behind) SELECT logs.id, log_view.id, 1, 1, pending::int, pending FROM logs, log_view),
+	skipped AS (INSERT INTO left_out SELECT logs.id, log_view.id, 0, 0, 1, '', false FROM logs, log_view WHERE pending),
+	backlog AS (INSERT INTO left_out SELECT logs.id, log_view.id, n, 0, 1, '', true FROM logs, log_view, ns WHERE key = '1'),
+	hot AS (UPDATE log SET len = len + (SELECT count(*) FROM ns) WHERE kind = 'test' AND key = 'hot' RETURNING id, len)
+INSERT INTO entry SELECT id, len - row_number() OVER (), n, '' FROM hot, ns`
+
+const (
+	plannedTables = "record, view_row, log, entry, mark, log_view, left_out"
+	analyze       = "ANALYZE " + plannedTables
+
+	addView   = "INSERT INTO log_view (kind, name, next) VALUES ('test', 'v', NULL)"
+	deleteAll = "DELETE FROM record; DELETE FROM view_row; DELETE FROM log; DELETE FROM entry; DELETE FROM mark; DELETE FROM left_out"
+
+	// addOneRow follows addView, and leaves one row in each table.
+	addOneRow = `
+SELECT nextval('fence'), nextval('view_row_seq');
+INSERT INTO record (kind, key, fence, behind, body) VALUES ('test', 'one', 1, false, '');
+INSERT INTO view_row VALUES ('test', 'one', 'first', 0, '');
+INSERT INTO log (kind, key, fence, len, state) VALUES ('test', 'one', 1, 1, '');
+INSERT INTO entry VALUES (1, 0, 'first', '');
+INSERT INTO mark (log, view, fence, shown, missed, behind) VALUES (1, 1, 1, 1, 1, true);
+INSERT INTO left_out VALUES (1, 1, 0, 0, 1, '', false)`
+)
 
 // L49: no statement's cost depends on the size of a table or of a log, whatever the statistics said
 // when it was planned. The server reports the plans of real calls through auto_explain.
@@ -67,30 +102,62 @@ func TestPlans(t *testing.T) {
 	if testing.Short() {
 		t.Skip("fills tables")
 	}
-	database := fmt.Sprint("plans", schemas.Add(1))
+
+	t.Run("growing tables", func(t *testing.T) {
+		database, setup := explainedDatabase(t)
+		pooler := assert.Value(server.Pooler())
+		t.Cleanup(func() { pooler.Close() })
+		direct, pooled := planChecker(t, server.ConnString(database)), planChecker(t, pooler.ConnString(database)+" default_query_exec_mode=exec")
+
+		direct("empty")
+		setup(fmt.Sprintf(fill, 1, 60), analyze)
+		direct("small")
+		setup(fmt.Sprintf(fill, 61, 8000))
+		direct("grown")
+		setup(analyze)
+		direct("skewed")
+		pooled("through PgBouncer")
+	})
+
+	for name, history := range map[string][]string{
+		"empty tables":   {analyze},
+		"one row":        {addView, addOneRow, analyze},
+		"emptied tables": {addView, fmt.Sprintf(fill, 1, 200), analyze, deleteAll, analyze},
+	} {
+		t.Run("statistics of "+name, func(t *testing.T) {
+			database, setup := explainedDatabase(t)
+			setup(history...)
+			early, late := planChecker(t, server.ConnString(database)), planChecker(t, server.ConnString(database))
+
+			early("small")
+			setup(fmt.Sprintf(fill, 1, 1200))
+			early("planned before the growth")
+			late("planned after the growth")
+		})
+	}
+}
+
+// explainedDatabase creates a database that reports its plans, and that autovacuum leaves alone. setup runs statements
+// on its tables.
+func explainedDatabase(t *testing.T) (database string, setup func(statements ...string)) {
+	database = fmt.Sprint("plans", schemas.Add(1))
 	run(t, admin, "CREATE DATABASE "+database)
 	run(t, admin, "ALTER DATABASE "+database+" SET session_preload_libraries = auto_explain")
 	for setting := range strings.FieldsSeq("min_duration=0 analyze=on buffers=on timing=off level=notice format=json") {
 		run(t, admin, "ALTER DATABASE "+database+" SET auto_explain.log_"+setting)
 	}
-	setup := newPool(t, server.ConnString(database), nil)
-	assert.Must(t, postgres.Migrate(t.Context(), setup, postgres.Config{}))
-	for table := range strings.FieldsSeq("record view_row log entry mark") {
-		run(t, setup, "ALTER TABLE goferry."+table+" SET (autovacuum_enabled = false)")
-	}
-	pooler := assert.Value(server.Pooler())
-	t.Cleanup(func() { pooler.Close() })
-	direct, pooled := planChecker(t, server.ConnString(database)), planChecker(t, pooler.ConnString(database)+" default_query_exec_mode=exec")
-	const analyze = ";ANALYZE goferry.record, goferry.view_row, goferry.log, goferry.entry, goferry.mark, goferry.log_view, goferry.left_out"
 
-	direct("empty")
-	run(t, setup, fmt.Sprintf(fill, 1, 60)+analyze)
-	direct("small")
-	run(t, setup, fmt.Sprintf(fill, 61, 8000))
-	direct("grown")
-	run(t, setup, analyze)
-	direct("skewed")
-	pooled("through PgBouncer")
+	pool := newPool(t, server.ConnString(database)+" search_path=goferry auto_explain.log_min_duration=-1", nil)
+	assert.Must(t, postgres.Migrate(t.Context(), pool, postgres.Config{}))
+	for table := range strings.SplitSeq(plannedTables, ", ") {
+		run(t, pool, "ALTER TABLE "+table+" SET (autovacuum_enabled = false)")
+	}
+
+	return database, func(statements ...string) {
+		for _, sql := range statements {
+			run(t, pool, sql)
+		}
+	}
 }
 
 // planChecker returns a function that runs every statement on one connection, and checks its cost.
@@ -120,7 +187,7 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 			}
 			for _, p := range plans[text] {
 				if pages, rows := p.cost(); pages > 60+12*items[name] || rows > 10+2*items[name] {
-					t.Errorf("%s: %s touches %v pages and %v rows", phase, name, pages, rows)
+					t.Errorf("%s: %s touches %v pages and %v rows%s", phase, name, pages, rows, p.scans())
 					break
 				}
 			}
@@ -174,6 +241,8 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	mark := assert.Value(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
 	mark = assert.Value(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
+	assert.Must(t, err)
+	_, _, err = e.TrimLog(ctx, "1", 1)
 	assert.Must(t, err)
 	assert.Value(e.ExpireLog(ctx, "hot", assert.Value(e.Identities(ctx, "hot", log.First, log.First+1))))
 	stamped := assert.Value(e.Identities(ctx, "hot", log.First+1, log.First+2))
