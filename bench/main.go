@@ -1,6 +1,6 @@
-// Bench runs goferry's benchmarks. README.md has their methods, and docs/benchmarks.md their results.
+// Bench runs goferry's benchmarks. README.md has their methods, and docs/benchmarks.md the main results.
 //
-//	go run . -write                          every published section, and updates the page
+//	go run . -write                          every published section, and updates the pages
 //	go run . -quick                          the same, too briefly for the figures to mean anything
 //	go run . -section stores -only sqlite    one section on one database
 //	go run . -against COMMIT -rounds 9       the working tree against another commit

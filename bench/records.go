@@ -55,7 +55,7 @@ var inMemory = engine{"memory", "Memory", true, func(context.Context, string, *c
 }}
 
 var records = suite.Section{
-	Name: "records", Rounds: 3, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 700 * time.Millisecond},
+	Name: "records", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 700 * time.Millisecond},
 	Suites: recordsOn(inMemory, onSQLite, onPostgres, onEtcd, onOneEtcd),
 	Summary: func(t *report.Tables, r suite.Result) {
 		if label := cellOf(r.Workload).label; label != "" {

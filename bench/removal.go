@@ -33,6 +33,7 @@ var entriesPerKey = map[string]int{"1 entry per key": 1, "2 entries per key": 2,
 
 var removal = suite.Section{
 	Name:   "removal",
+	Page:   report.Readme,
 	Rounds: 3,
 	Suites: removalOn(onSQLite, onPostgres, onMongoDB),
 	Summary: func(t *report.Tables, r suite.Result) {

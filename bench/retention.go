@@ -117,6 +117,7 @@ func policyOf(contender string, period time.Duration) goferry.Retention {
 
 var retention = suite.Section{
 	Name:   "retention",
+	Page:   report.Readme,
 	Rounds: 1,
 	Suites: retentionSuites(sizeWorkloads()...),
 	Summary: func(t *report.Tables, r suite.Result) {
@@ -125,9 +126,10 @@ var retention = suite.Section{
 }
 
 var retentionThroughput = suite.Section{
-	Name:   "retention-throughput",
-	Rounds: 1,
-	Suites: retentionSuites(suite.Workload{Name: retentionCost, Contenders: []string{noRetention, oneWindow, twoWindows}}),
+	Name:        "retention-throughput",
+	Unpublished: true,
+	Rounds:      1,
+	Suites:      retentionSuites(suite.Workload{Name: retentionCost, Contenders: []string{noRetention, oneWindow, twoWindows}}),
 	Summary: func(t *report.Tables, r suite.Result) {
 		for _, c := range r.Contenders[1:] {
 			t.Row("throughput, to that with "+r.Contenders[0], c).Set(r.Database, r.Ratio(c))

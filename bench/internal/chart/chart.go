@@ -35,10 +35,15 @@ type drawing struct {
 	bytes.Buffer
 }
 
-// Draw returns the SVG for results, which must have the same contenders.
+// Draw returns the SVG for results.
 func (c Chart) Draw(results []suite.Result) []byte {
+	bars := 0
+	for _, r := range results {
+		bars = max(bars, len(r.Contenders))
+	}
+
 	panelWidth := c.LabelWidth + longestBar + valueWidth
-	panelHeight := (len(results[0].Contenders) + 2) * rowHeight
+	panelHeight := (bars + 2) * rowHeight
 	rows := (len(results) + panelsPerRow - 1) / panelsPerRow
 
 	d := drawing{Chart: c}

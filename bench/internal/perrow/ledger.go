@@ -77,6 +77,16 @@ func (l ledger) preload(ctx context.Context, keys []string, entries int) error {
 	})
 }
 
+// eitherOf sends each entry to a random one of two ledgers on the same database, as a load balancer would.
+func eitherOf(a, b ledger) ledger {
+	both := []ledger{a, b}
+	return ledger{
+		book:  func(ctx context.Context, e entry) error { return both[rand.N(2)].book(ctx, e) },
+		count: a.count,
+		close: func() error { return errors.Join(a.close(), b.close()) },
+	}
+}
+
 // forEachKey calls do for 64 keys at a time. With thousands of keys, one at a time would take longer than the round.
 func forEachKey(keys []string, do func(key string) error) error {
 	for some := range slices.Chunk(keys, 64) {
@@ -130,7 +140,11 @@ func countRows[Row any](rows func(context.Context, string) ([]Row, error)) func(
 
 func withOutbox(db engine, keys []string, config outbox.Config) ledger {
 	store := outbox.OnEngine[receipt](db.Engine)
-	return ledgerOf(db, keys, outbox.New(entry.id, book, config).Provide(store), countRows(store.Rows))
+	l := ledgerOf(db, keys, outbox.New(entry.id, book, config).Provide(store), countRows(store.Rows))
+	if db.pool != nil {
+		l.count = countBy(db.pool, countOutbox) // A request for each of 100,000 keys would take longer than the round.
+	}
+	return l
 }
 
 // account is a record that detects its duplicates with a window.

@@ -5,31 +5,54 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/chart"
+	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// Loads compares an outbox, with and without WriteThrough, with one SQL transaction per entry, from a hot key down to a lone caller.
+// Loads compares the settings of an outbox with one SQL transaction per entry, from a hot key down to a lone caller.
 var Loads = suite.Section{
-	Name: "outbox", Rounds: 5, Window: Section.Window, Summary: summarizeLoad, Chart: drawLoads,
+	Name: "outbox", Rounds: 5, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 750 * time.Millisecond},
+	Summary: summarizeLoad, Chart: drawLoads,
 	Suites: []suite.Suite{
-		suiteOf("sqlite", "SQLite", startSQLite, loadsAt(0, "")...),
-		suiteOf("postgres", "PostgreSQL", startPostgres, slices.Concat(loadsAt(0, ""), loadsAt(time.Millisecond, " at 1 ms"))...),
+		suiteOf("sqlite", "SQLite", startSQLite, loadsAt(0, "", onSQLite)...),
+		suiteOf("postgres", "PostgreSQL", startPostgres,
+			slices.Concat(loadsAt(0, "", onPostgres), loadsAt(time.Millisecond, " at 1 ms", onPostgres), uncacheable)...),
 	},
 }
 
-func loadsAt(delay time.Duration, suffix string) []workload {
-	contenders := []string{transaction, viaOutbox, writeThrough}
+var (
+	onSQLite   = []string{transaction, viaOutbox, writeThrough}
+	onPostgres = []string{transaction, viaOutbox, writeThrough, cached, groupCommit}
+)
+
+func loadsAt(delay time.Duration, suffix string, contenders []string) []workload {
+	of := func(name string, callers, keys int) workload {
+		return workload{name: name + suffix, callers: callers, keys: keys, delay: delay, contenders: contenders}
+	}
 	return []workload{
-		{"64 callers on one key" + suffix, 64, 1, delay, contenders},
-		{"64 callers on 20 keys" + suffix, 64, 20, delay, contenders},
-		{"64 callers on 2000 keys" + suffix, 64, 2000, delay, contenders},
-		{"8 callers on 2000 keys" + suffix, 8, 2000, delay, contenders},
-		{"one caller on 20 keys" + suffix, 1, 20, delay, contenders},
+		of("64 callers on one key", 64, 1),
+		of("64 callers on 20 keys", 64, 20),
+		of("64 callers on 2000 keys", 64, 2000),
+		of("8 callers on 2000 keys", 8, 2000),
+		of("one caller on 20 keys", 1, 20),
 	}
 }
 
-func summarizeLoad(t *report.Tables, r suite.Result) { setRates(t, "entries/s", r.Title(), r) }
+// uncacheable has the loads in which a cached record is missing, insufficient or stale.
+var uncacheable = []workload{
+	{name: "100000 cold keys", callers: 64, keys: 100_000, cold: true, contenders: []string{writeThrough, cached}},
+	{name: "10 % duplicates on 20 keys", callers: 64, keys: 20, duplicates: 0.1, contenders: []string{writeThrough, cached}},
+	{name: "two processes on 20 keys", callers: 64, keys: 20, twoProcesses: true, contenders: []string{writeThrough, cached}},
+}
+
+func summarizeLoad(t *report.Tables, r suite.Result) {
+	table := "entries/s"
+	if slices.ContainsFunc(uncacheable, func(w workload) bool { return w.name == r.Workload }) {
+		table = "entries/s where a cache cannot help"
+	}
+	setRates(t, table, r.Title(), r)
+}
 
 // drawLoads charts a hot key, many keys and a lone caller, on each database without a delay.
 func drawLoads(results []suite.Result) []byte {
@@ -38,7 +61,7 @@ func drawLoads(results []suite.Result) []byte {
 
 	loads := chart.Chart{
 		Title:      "Entries per second, each with a balance and a row",
-		Ours:       []string{viaOutbox, writeThrough},
+		Ours:       []string{viaOutbox, writeThrough, cached},
 		LabelWidth: 90,
 		Heading:    suite.Result.Title,
 	}

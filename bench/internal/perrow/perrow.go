@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,8 @@ const (
 	transaction  = "transaction"
 	viaOutbox    = "outbox"
 	writeThrough = "WriteThrough"
+	cached       = "CacheBytes"
+	groupCommit  = "group commit"
 	windowRows   = "rows with a window"
 	wholeRecord  = "whole record"
 
@@ -36,16 +39,20 @@ type workload struct {
 	keys       int
 	delay      time.Duration
 	contenders []string
+
+	duplicates   float64 // The share of requests that repeat their caller's previous entry.
+	cold         bool    // The accounts exist, but the pipeline has not seen them. It needs PostgreSQL.
+	twoProcesses bool    // Two pipelines share nothing but the database.
 }
 
 var (
-	designs = []string{transaction, viaOutbox, windowRows, wholeRecord}
+	designs = []string{viaOutbox, windowRows, wholeRecord, transaction}
 
-	spread       = workload{"20 keys", 64, 20, 0, designs}
-	hot          = workload{"one hot key", 64, 1, 0, designs}
-	remoteSpread = workload{"20 keys at 1 ms", 64, 20, time.Millisecond, designs}
-	remoteHot    = workload{"one hot key at 1 ms", 64, 1, time.Millisecond, designs}
-	history      = workload{"history", 64, 20, 0, []string{shortHistory, longHistory}}
+	spread       = workload{name: "20 keys", callers: 64, keys: 20, contenders: designs}
+	hot          = workload{name: "one hot key", callers: 64, keys: 1, contenders: designs}
+	remoteSpread = workload{name: "20 keys at 1 ms", callers: 64, keys: 20, delay: time.Millisecond, contenders: designs}
+	remoteHot    = workload{name: "one hot key at 1 ms", callers: 64, keys: 1, delay: time.Millisecond, contenders: designs}
+	history      = workload{name: "history", callers: 64, keys: 20, contenders: []string{shortHistory, longHistory}}
 )
 
 // Section measures each round on a new database, so that all rounds start from the same history.
@@ -57,10 +64,14 @@ var Section = suite.Section{
 	},
 }
 
+// summarize leaves out the transaction, because [Loads] publishes that comparison.
 func summarize(t *report.Tables, r suite.Result) {
 	table, row := "entries/s", r.Title()
 	if r.Workload == history.name {
 		table, row = "outbox's entries/s after", r.Database
+	}
+	if i := slices.Index(r.Contenders, transaction); i > 0 {
+		r.Contenders = r.Contenders[:i]
 	}
 
 	setRates(t, table, row, r)
@@ -135,9 +146,13 @@ func (r round) run(ctx context.Context, contender string) (sample load.Sample, e
 	before, errBefore := l.count(ctx)
 	walBefore, errWAL := r.server.wal(ctx)
 	var booked atomic.Int64
-	sample, err = load.Run(ctx, r.config.Window, load.Group{Callers: r.callers, Request: func(ctx context.Context, _, _ int) error {
-		defer booked.Add(1)
-		return l.book(ctx, newEntry(keys[rand.N(len(keys))]))
+	previous := make([]entry, r.callers)
+	sample, err = load.Run(ctx, r.config.Window, load.Group{Callers: r.callers, Request: func(ctx context.Context, caller, n int) error {
+		if n == 0 || rand.Float64() >= r.duplicates {
+			previous[caller] = newEntry(keys[rand.N(len(keys))])
+			booked.Add(1)
+		}
+		return l.book(ctx, previous[caller])
 	}})
 	if err := errors.Join(errBefore, errWAL, err); err != nil {
 		return sample, err
@@ -153,12 +168,36 @@ func (r round) run(ctx context.Context, contender string) (sample load.Sample, e
 	return sample, errors.Join(errWAL, err)
 }
 
-// open returns the ledger of a contender. Its window, if it has one, is full.
+// open returns the ledger of a contender.
 func (r round) open(ctx context.Context, contender string, keys []string) (ledger, error) {
-	if contender == transaction {
+	switch contender {
+	case transaction:
 		return r.server.openPlain(ctx, r.database, r.delay, keys)
+	case groupCommit:
+		return r.server.openGroupCommit(ctx, r.database, r.delay, keys)
 	}
 
+	first, err := r.openPipeline(ctx, contender, keys)
+	if err != nil || !r.twoProcesses {
+		return first, err
+	}
+
+	second, err := r.openPipeline(ctx, contender, keys)
+	if err != nil {
+		return ledger{}, errors.Join(err, first.close())
+	}
+	return eitherOf(first, second), nil
+}
+
+// outboxConfigs has the settings of the contenders that are an outbox.
+var outboxConfigs = map[string]outbox.Config{
+	viaOutbox:    {},
+	writeThrough: {WriteThrough: true},
+	cached:       {WriteThrough: true, CacheBytes: 16 << 20},
+}
+
+// openPipeline returns a ledger with its own connections. Its window, if it has one, is full.
+func (r round) openPipeline(ctx context.Context, contender string, keys []string) (ledger, error) {
 	db, err := r.server.openEngine(ctx, r.database, r.delay)
 	if err != nil {
 		return ledger{}, err
@@ -177,13 +216,18 @@ func (r round) open(ctx context.Context, contender string, keys []string) (ledge
 		l, earlier = withOutbox(db, keys, outbox.Config{}), 20_000
 	default:
 		// The accounts exist beforehand, as those of the baseline do.
-		l, earlier = withOutbox(db, keys, outbox.Config{WriteThrough: contender == writeThrough}), len(keys)
+		l, earlier = withOutbox(db, keys, outboxConfigs[contender]), len(keys)
 	}
 	if r.config.Quick {
 		earlier /= 100
 	}
 
-	if err := l.preload(ctx, keys, earlier); err != nil {
+	if r.cold {
+		_, err = db.pool.Exec(ctx, insertRecords, keys)
+	} else {
+		err = l.preload(ctx, keys, earlier)
+	}
+	if err != nil {
 		return ledger{}, errors.Join(err, l.close())
 	}
 	return l, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"time"
 
@@ -22,6 +23,8 @@ type server interface {
 	openEngine(ctx context.Context, name string, delay time.Duration) (engine, error)
 	// openPlain opens the baseline, which makes one SQL transaction per entry.
 	openPlain(ctx context.Context, name string, delay time.Duration, keys []string) (ledger, error)
+	// openGroupCommit opens a [groupWriter] on tables like those of the baseline.
+	openGroupCommit(ctx context.Context, name string, delay time.Duration, keys []string) (ledger, error)
 	// wal returns the bytes of write-ahead log so far, or 0 if they are not measured.
 	wal(ctx context.Context) (int64, error)
 	close() error
@@ -30,6 +33,7 @@ type server interface {
 type engine struct {
 	durable.Engine
 	close func() error
+	pool  *pgxpool.Pool // It is nil on SQLite.
 }
 
 // The statements of the baseline. Its primary key would reject a duplicate.
@@ -55,7 +59,7 @@ func (f sqliteFolder) openEngine(ctx context.Context, name string, _ time.Durati
 	if err != nil {
 		return engine{}, err
 	}
-	return engine{db.Kind("accounts"), db.Close}, nil
+	return engine{Engine: db.Kind("accounts"), close: db.Close}, nil
 }
 
 // sqliteSettings are those of goferry's writing connection.
@@ -101,6 +105,10 @@ func (f sqliteFolder) openPlain(ctx context.Context, name string, _ time.Duratio
 		return n, err
 	}
 	return ledger{book: book, count: count, close: db.Close}, nil
+}
+
+func (sqliteFolder) openGroupCommit(context.Context, string, time.Duration, []string) (ledger, error) {
+	return ledger{}, errors.ErrUnsupported
 }
 
 // postgresServer has one schema per database.
@@ -163,13 +171,36 @@ func (s postgresServer) openEngine(ctx context.Context, name string, delay time.
 	if err != nil {
 		return engine{}, errors.Join(err, closePool())
 	}
-	return engine{db.Kind("accounts"), func() error { return errors.Join(db.Close(), closePool()) }}, nil
+	return engine{db.Kind("accounts"), func() error { return errors.Join(db.Close(), closePool()) }, pool}, nil
 }
 
-func (s postgresServer) openPlain(ctx context.Context, name string, delay time.Duration, keys []string) (ledger, error) {
+// insertRecords creates an outbox's accounts without its pipeline.
+const insertRecords = `INSERT INTO record (kind, key, fence, behind, body)
+SELECT 'accounts', key, nextval('fence'), false, '{"version":1,"state":{"entries":0,"cents":0}}' FROM unnest($1::text[]) AS key`
+
+// These queries return the number of rows, and the number of entries that the accounts have booked.
+const (
+	countPlain  = `SELECT (SELECT count(*) FROM entry), sum(entries)::bigint FROM account`
+	countOutbox = `SELECT (SELECT count(*) FROM view_row), coalesce(sum((convert_from(body, 'UTF8')::json #>> '{state,entries}')::int), 0) FROM record`
+)
+
+// countBy returns a ledger's count, which fails unless the two numbers of query agree.
+func countBy(pool *pgxpool.Pool, query string) func(context.Context) (int, error) {
+	return func(ctx context.Context) (int, error) {
+		var rows, booked int
+		err := pool.QueryRow(ctx, query).Scan(&rows, &booked)
+		if err == nil && rows != booked {
+			err = fmt.Errorf("the accounts have booked %d entries, and there are %d rows", booked, rows)
+		}
+		return rows, err
+	}
+}
+
+// createPlain creates the baseline's tables, and returns a ledger on them that lacks book.
+func (s postgresServer) createPlain(ctx context.Context, name string, delay time.Duration, keys []string) (ledger, *pgxpool.Pool, error) {
 	pool, closePool, err := s.connect(ctx, name, delay)
 	if err != nil {
-		return ledger{}, err
+		return ledger{}, nil, err
 	}
 
 	_, err = pool.Exec(ctx, "CREATE SCHEMA "+name+"; "+createTables)
@@ -177,10 +208,31 @@ func (s postgresServer) openPlain(ctx context.Context, name string, delay time.D
 		_, err = pool.Exec(ctx, `INSERT INTO account SELECT unnest($1::text[]), 0, 0`, keys)
 	}
 	if err != nil {
-		return ledger{}, errors.Join(err, closePool())
+		return ledger{}, nil, errors.Join(err, closePool())
+	}
+	return ledger{count: countBy(pool, countPlain), close: closePool}, pool, nil
+}
+
+func (s postgresServer) openGroupCommit(ctx context.Context, name string, delay time.Duration, keys []string) (ledger, error) {
+	plain, pool, err := s.createPlain(ctx, name, delay, keys)
+	if err != nil {
+		return ledger{}, err
 	}
 
-	book := func(ctx context.Context, e entry) error {
+	l, err := withGroupCommit(ctx, plain, pool)
+	if err != nil {
+		return ledger{}, errors.Join(err, plain.close())
+	}
+	return l, nil
+}
+
+func (s postgresServer) openPlain(ctx context.Context, name string, delay time.Duration, keys []string) (ledger, error) {
+	l, pool, err := s.createPlain(ctx, name, delay, keys)
+	if err != nil {
+		return ledger{}, err
+	}
+
+	l.book = func(ctx context.Context, e entry) error {
 		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 			var n int
 			if err := tx.QueryRow(ctx, updateAccount, e.Cents, e.Account).Scan(&n); err != nil {
@@ -190,9 +242,5 @@ func (s postgresServer) openPlain(ctx context.Context, name string, delay time.D
 			return err
 		})
 	}
-	count := func(ctx context.Context) (n int, err error) {
-		err = pool.QueryRow(ctx, countEntries).Scan(&n)
-		return n, err
-	}
-	return ledger{book: book, count: count, close: closePool}, nil
+	return l, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 )
 
@@ -39,22 +40,22 @@ const warm = 250 * time.Millisecond
 // Sections lists the sections that do postings. MongoDB has fewer accounts, because seeding more
 // would take longer than the measurement.
 var Sections = []suite.Section{
-	{Name: "postings", Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostgres, Suites: []suite.Suite{
+	{Name: "postings", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostgres, Suites: []suite.Suite{
 		onPostgres.suite(100_000, remoteThenLocal(uniform, zipf, hot, single, shared, transfers)...),
 	}},
-	{Name: "latency", Rounds: 3, Window: load.Window{Warm: warm, Measure: 3 * time.Second}, Summary: summarizeLatency, Suites: []suite.Suite{
+	{Name: "latency", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: warm, Measure: 3 * time.Second}, Summary: summarizeLatency, Suites: []suite.Suite{
 		onPostgres.suite(10_000, remoteThenLocal(openLoop(100), openLoop(1000))...),
 	}},
-	{Name: "stores", Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostings, Suites: []suite.Suite{
+	{Name: "stores", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostings, Suites: []suite.Suite{
 		onPostgres.suite(100_000, catchUp, besideStuck),
 		onSQLite.suite(100_000, uniform, zipf, hot, single, shared, besideStuck),
 		onMongoDB.suite(10_000, uniform, zipf, hot, single, besideStuck),
 		onShards.suite(10_000, uniform, zipf),
 	}},
-	{Name: "features", Rounds: 7, Window: load.Window{Warm: warm, Measure: 2 * time.Second}, Summary: summarizeFeatures, Suites: []suite.Suite{
+	{Name: "features", Page: report.Readme, Rounds: 7, Window: load.Window{Warm: warm, Measure: 2 * time.Second}, Summary: summarizeFeatures, Suites: []suite.Suite{
 		onPostgres.suite(10_000, deposits, manyViews, subscription, subscriptions),
 	}},
-	{Name: "sustained", Rounds: 8, Summary: summarizeSustained, Suites: []suite.Suite{
+	{Name: "sustained", Page: report.Readme, Rounds: 8, Summary: summarizeSustained, Suites: []suite.Suite{
 		database{"postgres", "defaults", startScaled(128, 1024), nil}.suite(fullScale/32, sustained),
 		database{"postgres-tuned", "tuned", startScaled(2048, 8192, "checkpoint_timeout = 15min"), nil}.suite(fullScale/32, sustained),
 	}},
