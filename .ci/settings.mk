@@ -16,11 +16,17 @@ endif
 lint api: export GOGC := 300
 lint api: export GOMEMLIMIT := 3GiB
 
-# Modules that need nothing but Go, those whose tests need a server or more time, and the rest.
+# Modules that need nothing but Go, and the modules and examples whose tests need a server or more time.
 PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe/otel cmd/ferryctl
 SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/existing examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
-MODULES  := $(PURE) $(SERVICES) backends/mongodb bench bench/peers examples/dynamodb internal/tools
-TOOLS    := $(addprefix bin/,staticcheck go-errorlint godot)
+
+# Modules with large dependencies of their own. Only their long checks build and lint them.
+HEAVY   := bench/peers examples/dynamodb
+MODULES := $(PURE) $(filter-out examples/%,$(SERVICES)) backends/mongodb bench internal/tools $(HEAVY)
+TOOLS   := $(addprefix bin/,staticcheck go-errorlint godot)
+
+# Lints the modules $1. The target must depend on TOOLS.
+linted = set -e; for m in $1; do echo "== $$m"; (cd $$m; go vet ./...; "$(CURDIR)/bin/staticcheck" ./...; "$(CURDIR)/bin/go-errorlint" -errorf -errorf-multi -asserts -comparison ./...); done
 
 # The tests of other modules that need MongoDB. In -skip this must come last, or it hides the patterns after it.
 ON_MONGODB := TestMongoDB|Test/^mongodb$$
@@ -28,8 +34,11 @@ ON_MONGODB := TestMongoDB|Test/^mongodb$$
 # Tests on servers mostly wait, so more of them run at once than there are cores.
 WAITING := -parallel=12
 
-# The packages of the module $m, without the simulators, which have targets of their own.
-PACKAGES = $$(go -C $$m list -e ./... | grep -vE '/sim/internal/')
+# The examples that need nothing but Go. Merely listing ./... would download the dependencies of the others.
+PURE_EXAMPLES := . $(patsubst examples/%/.,./%/...,$(filter-out $(addsuffix /.,$(SERVICES) $(HEAVY)),$(wildcard examples/*/.)))
+
+# The packages in the directory $m, without the simulators and the examples that have targets of their own.
+PACKAGES = $$(go -C $$m list -e $$([ $$m = examples ] && echo $(PURE_EXAMPLES) || echo ./...) | grep -vE '/sim/internal/')
 
 # Lists the Go files of the working tree, including new ones and without deleted ones.
 SOURCES = git ls-files --cached --others --exclude-standard '*.go' | grep -vxF "$$(git ls-files --deleted)"

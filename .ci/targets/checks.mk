@@ -5,7 +5,7 @@
 preflight: gofmt ## the quickest checks: gofmt, the pins, and that every module builds
 	go -C internal/tools run ./release "$(CURDIR)" -check-pins
 	@# Unlike go build, this links nothing.
-	@set -e; for m in $(filter-out bench/peers examples/dynamodb,$(MODULES)); do go -C $$m list -export ./... >/dev/null; done
+	@set -e; for m in $(filter-out $(HEAVY),$(MODULES)); do go -C $$m list -export ./... >/dev/null; done
 
 gofmt: ## fail if a Go file is not formatted
 	@set -e; files=$$($(SOURCES) | xargs gofmt -l); if [ -n "$$files" ]; then echo "not gofmted: $$files"; exit 1; fi

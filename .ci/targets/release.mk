@@ -17,7 +17,7 @@ release: ## commit and tag a release of every module, VERSION=v0.13.0, and publi
 tools-test: ## the tests of the tools behind api, check-changed, mutants-all, pin and release
 	go -C internal/tools test -count=1 -skip 'TestInstallFromGit|TestStrangers' ./affected ./api ./changes ./genmutants ./release
 
-install-test: ## install every module from git and copy the examples dynamodb and wallet, as the manual says
+install-test: ## install every module from git and copy the example wallet, as the manual says
 	go -C internal/tools test -count=1 -timeout=60m -run TestInstallFromGit ./release
 
 release-test: ## release a clone, run the examples of each published module, and copy those that examples/README.md lists

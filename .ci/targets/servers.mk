@@ -17,6 +17,7 @@ services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBo
 postgres-rest: ## the remaining pooler modes, a very long log, the largest values, partitioned tables, the kit with WriteThrough, and upgrades beside old releases
 	go -C backends/postgres test -count=1 $(WAITING) -timeout=20m -run '$(VARIANTS)' .
 	go -C examples/wallet test -count=1 -timeout=20m -run '$(VARIANTS)' ./internal/checks
+	go -C bench test -count=1 ./internal/perrow
 
 postgres-oldest: POSTGRES := 12
 postgres-newest: POSTGRES := 18
@@ -50,7 +51,8 @@ clients: .cache/python/installed ## gspread and Google's client for Python again
 	.cache/python/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
-dynamodb: .cache/moto/installed ## examples/dynamodb on the emulator moto (downloads it and the AWS SDK; needs python3 with venv)
+dynamodb: .cache/moto/installed $(TOOLS) ## examples/dynamodb on the emulator moto (downloads it and the AWS SDK; needs python3 with venv)
+	@$(call linted,examples/dynamodb)
 	go -C examples/dynamodb test -count=1 $(WAITING) -timeout=20m . -args -python="$(CURDIR)/.cache/moto/bin/python"
 
 .cache/moto/installed: examples/dynamodb/emulator/requirements.txt

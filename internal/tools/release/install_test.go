@@ -13,7 +13,7 @@ import (
 )
 
 // TestInstallFromGit runs each install line of the manual in an empty module, against a clone of
-// HEAD, and builds what it installed. Then it copies two examples as their README says.
+// HEAD, and builds what it installed. Then it copies an example as its README says.
 func TestInstallFromGit(t *testing.T) {
 	// Not parallel: TestStrangers would compile the same dependencies at the same time.
 	r := clone(t)
@@ -59,9 +59,7 @@ func TestInstallFromGit(t *testing.T) {
 		}
 		guide.steps = strings.Replace(guide.steps, "go mod tidy", get+"\ngo mod tidy", 1)
 	}
-	for _, example := range []string{"dynamodb", "wallet"} { // TestStrangers has the time to copy all.
-		t.Run("copy_"+example, func(t *testing.T) { guide.follow(t, env, example) })
-	}
+	t.Run("copy_wallet", func(t *testing.T) { guide.follow(t, env, "wallet") }) // TestStrangers has the time to copy all.
 }
 
 // installPages are the pages that say how to install a module or a command.
