@@ -64,6 +64,7 @@ func (h *History) String() string { return h.text }
 // When every call has returned, one more sweeper resumes the key. Writes that are still delayed
 // happen after that. Play checks every operation against the laws of [Kit.Test], and compares the
 // result of every call with what the store holds. In these histories the step may reject inputs.
+// Every call begins with a read, so only [Kit.Test] tries the fold's Guess.
 //
 // Each Kit begins with the same key. So make the Kit outside the property, or give each one an empty store.
 //

@@ -254,9 +254,12 @@ func (d *DB) Engine(kind string) engine { return engine{d, kind} }
 // ConditionNames has the name of each SQLSTATE.
 var ConditionNames = conditionNames
 
-// ThroughTexts returns the statements of CommitWithRows, which Texts omits.
+// ThroughTexts returns the statements of CommitWithRows and CommitUnread, which Texts omits.
 func (d *DB) ThroughTexts() map[string]string {
-	return map[string]string{"createThrough": d.throughSQL.create, "updateThrough": d.throughSQL.update, "updateOneThrough": d.throughSQL.updateOne}
+	return map[string]string{
+		"createThrough": d.throughSQL.create, "updateThrough": d.throughSQL.update, "updateOneThrough": d.throughSQL.updateOne,
+		"updateUnread": d.throughSQL.updateUnread, "updateOneUnread": d.throughSQL.updateOneUnread,
+	}
 }
 
 // WriteThroughTogether commits one row to each of keys in one batch. The ID of the row becomes the record's body.

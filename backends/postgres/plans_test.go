@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
@@ -209,6 +210,8 @@ func useRecords(t *testing.T, db *postgres.DB, key string) {
 	assert.Value(e.CommitWithRows(ctx, "new "+key, 0, body, rows))
 	assert.Value(e.CommitWithRows(ctx, "hot", fence("hot"), body, rows))
 	assert.Value(e.CommitWithRows(ctx, "hot", fence("hot"), body, append(rows, durable.StoredRow{ID: "new " + key, Body: body})))
+	assert.Value(e.CommitUnread(ctx, "hot", fence("hot"), body, outboxtest.StoredRows("alone "+key)))
+	assert.Value(e.CommitUnread(ctx, "hot", fence("hot"), body, outboxtest.StoredRows("first "+key, "second "+key)))
 	assert.Must(t, e.Put(ctx, key, rows))
 	assert.Must(t, e.PutView(ctx, key, fence(key), body))
 	assert.Value(e.View(ctx, key))

@@ -44,6 +44,7 @@ var uncacheable = []workload{
 	{name: "100000 cold keys", callers: 64, keys: 100_000, cold: true, contenders: []string{writeThrough, cached}},
 	{name: "10 % duplicates on 20 keys", callers: 64, keys: 20, duplicates: 0.1, contenders: []string{writeThrough, cached}},
 	{name: "two processes on 20 keys", callers: 64, keys: 20, twoProcesses: true, contenders: []string{writeThrough, cached}},
+	{name: "two processes on 2000 keys", callers: 64, keys: 2000, twoProcesses: true, contenders: []string{writeThrough, cached}},
 }
 
 func summarizeLoad(t *report.Tables, r suite.Result) {
