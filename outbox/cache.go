@@ -32,16 +32,24 @@ type cachedRecord struct {
 	token string
 }
 
-// guess is the Guess of the fold.
-func (p *pipeline[S, I, Row]) guess(table Table[Row], key string, _ []I) (Record[S, Row], bool) {
-	cache := shortcutsOf(table).cache
-	if cache == nil {
-		return Record[S, Row]{}, false
+// take returns the record from which the next batch of key should start. c may be nil.
+func (c *recordCache) take(key string) (cachedRecord, bool) {
+	if c == nil {
+		return cachedRecord{}, false
 	}
 
-	cache.mu.Lock()
-	cached, ok := cache.records.Take(key)
-	cache.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if !c.records.Calm() {
+		return cachedRecord{}, false
+	}
+	return c.records.Take(key)
+}
+
+// guess is the Guess of the fold.
+func (p *pipeline[S, I, Row]) guess(table Table[Row], key string, _ []I) (Record[S, Row], bool) {
+	cached, ok := shortcutsOf(table).cache.take(key)
 	if !ok {
 		return Record[S, Row]{}, false
 	}

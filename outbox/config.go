@@ -39,7 +39,8 @@ type Config struct {
 	//
 	// No answer comes from the cache. The commit checks that the record is current and that the IDs are new. Otherwise,
 	// or if the step rejects an input, the batch starts again with a read. So the step may run for a duplicate or on an old
-	// state, and that result is discarded. A key that meets duplicates or other writers goes back to reading first.
+	// state, and that result is discarded. After a duplicate, the key's next batch reads first. After another process's
+	// commit, all batches of the Store do, until eight writes to cached keys have met no other writer.
 	//
 	// A broken connection now meets a write instead of a read, so more of the calls that fail have an unknown outcome.
 	// The state of a deleted key stays in memory until it is evicted. If you edit a record with SQL, stop the writers first.

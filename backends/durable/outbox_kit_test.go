@@ -2,11 +2,14 @@ package durable_test
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
@@ -89,4 +92,33 @@ func TestOutboxKitsWithACache(t *testing.T) {
 
 	outboxtest.CachedStepKit(t, newUnreadMaps())
 	outboxtest.SimulateMixed(t, 100, newUnreadMaps())
+}
+
+func TestAnOutboxGuessesOnlyWhileRequestsAreRoutedByKey(t *testing.T) {
+	t.Parallel()
+	const keys, batches = 50, 1000
+
+	var guesses outboxtest.Guesses
+	engine := guesses.On(newUnreadMaps())
+	processes := []*outbox.Store[outboxtest.Receipt]{outbox.OnEngine[outboxtest.Receipt](engine), outbox.OnEngine[outboxtest.Receipt](engine)}
+	random := rand.New(rand.NewPCG(1, 1))
+	pay := func(process, key int) {
+		assert.Value(outboxtest.Pay(t.Context(), processes[process], outboxtest.Cached, fmt.Sprint(key), fmt.Sprint(random.Uint64())))
+	}
+
+	for range batches {
+		pay(random.IntN(2), random.IntN(keys))
+	}
+	if guesses.Failed.Load() > batches/50 {
+		t.Errorf("%d of %d batches have guessed wrongly", guesses.Failed.Load(), batches)
+	}
+
+	// Each key needs one write to notice the other process, and one to see that it has left.
+	for range 3 {
+		guesses.Landed.Store(0)
+		for key := range keys {
+			pay(key%2, key)
+		}
+	}
+	assert.Equal(t, guesses.Landed.Load(), keys)
 }

@@ -53,33 +53,30 @@ func TestRoundTripsWithACache(t *testing.T) {
 			c.ConnConfig.Tracer = &sent
 			c.MaxConns = 1
 		}), config)
-		own, other := newReceipts(db), newReceipts(db)
 		synctest.Wait()
 
 		batches := []struct {
 			what  string
-			store *receiptStore
 			ids   []string
 			trips int64
 		}{
-			{"a new key", own, []string{"a"}, 2},
-			{"one input", own, []string{"b"}, 1},
-			{"two inputs", own, []string{"c", "d"}, 1},
-			{"a duplicate and a new input", own, []string{"a", "e"}, 3},
-			{"the same again", own, []string{"a", "f"}, 2},
-			{"no duplicate", own, []string{"g"}, 2},
-			{"no duplicate again", own, []string{"h"}, 1},
-			{"another process", other, []string{"i"}, 2},
-			{"a stale record", own, []string{"j"}, 3},
-			{"a key that was shared", own, []string{"k"}, 2},
-			{"alone again", own, []string{"l"}, 1},
-			{"only a duplicate", own, []string{"a"}, 2},
-			{"that duplicate again", own, []string{"a"}, 1},
+			{"a new key", []string{"a"}, 2},
+			{"one input", []string{"b"}, 1},
+			{"two inputs", []string{"c", "d"}, 1},
+			{"only a duplicate", []string{"a"}, 2},
+			{"that duplicate again", []string{"a"}, 1},
+			{"a new input", []string{"e"}, 2},
+			{"another new input", []string{"f"}, 1},
+			{"a duplicate and a new input", []string{"a", "g"}, 3},
+			{"the same again", []string{"a", "h"}, 2},
+			{"no duplicate", []string{"i"}, 2},
+			{"no duplicate again", []string{"j"}, 1},
 		}
 		for _, key := range []string{"while the connection prepares its statements", "afterwards"} {
+			store := newReceipts(db)
 			for _, batch := range batches {
 				sent.trips.Store(0)
-				assert.Value(outboxtest.Pay(t.Context(), batch.store, outboxtest.Cached, key, batch.ids...))
+				assert.Value(outboxtest.Pay(t.Context(), store, outboxtest.Cached, key, batch.ids...))
 
 				if key == "afterwards" && sent.trips.Load() != batch.trips {
 					t.Errorf("%s: got %d round trips, want %d", batch.what, sent.trips.Load(), batch.trips)

@@ -25,14 +25,14 @@ type UnreadEngine interface {
 }
 
 // Guesses counts the commits that have skipped their read.
-type Guesses struct{ landed, failed atomic.Int64 }
+type Guesses struct{ Landed, Failed atomic.Int64 }
 
 // ExpectGuesses returns a counter, and fails t at its end unless some guesses have landed and some have failed.
 func ExpectGuesses(t *testing.T) *Guesses {
 	g := new(Guesses)
 	t.Cleanup(func() {
-		if g.landed.Load() == 0 || g.failed.Load() == 0 {
-			t.Errorf("%d guesses have landed and %d have failed, want some of each", g.landed.Load(), g.failed.Load())
+		if g.Landed.Load() == 0 || g.Failed.Load() == 0 {
+			t.Errorf("%d guesses have landed and %d have failed, want some of each", g.Landed.Load(), g.Failed.Load())
 		}
 	})
 	return g
@@ -55,11 +55,11 @@ func (c countedEngine) CommitUnread(
 ) (backends.Fence, error) {
 	next, err := c.UnreadEngine.CommitUnread(ctx, key, fence, body, rows)
 	if err != nil {
-		c.guesses.failed.Add(1)
+		c.guesses.Failed.Add(1)
 		return 0, err
 	}
 
-	c.guesses.landed.Add(1)
+	c.guesses.Landed.Add(1)
 	return next, nil
 }
 

@@ -9,6 +9,9 @@ package lastwrite
 // few large values cannot displace all others.
 const MinEntries = 64
 
+// CalmWrites is how many writes [Cache.Calm] looks back.
+const CalmWrites = 8
+
 // Write describes a write that has succeeded. F is the type of the store's fences.
 type Write[F comparable, V any] struct {
 	Value V
@@ -29,6 +32,7 @@ type Cache[F comparable, V any] struct {
 	young, old map[string]*entry[F, V]
 	youngBytes int
 	generation uint64
+	untilCalm  int
 }
 
 type entry[F comparable, V any] struct {
@@ -47,6 +51,12 @@ type entry[F comparable, V any] struct {
 func (c *Cache[F, V]) Put(key string, write Write[F, V], generationBytes int) {
 	last := c.find(key)
 	hasOtherWriter := last != nil && last.fence != write.Replaced
+
+	if hasOtherWriter {
+		c.untilCalm = CalmWrites
+	} else if last != nil && c.untilCalm > 0 {
+		c.untilCalm--
+	}
 
 	c.Forget(key)
 	if write.Bytes > generationBytes/MinEntries {
@@ -76,6 +86,10 @@ func (c *Cache[F, V]) Take(key string) (value V, ok bool) {
 	e.usable = false
 	return e.value, true
 }
+
+// Calm reports whether none of the latest writes to cached keys has followed that of another process. If requests go to
+// random processes, a key's own last write says nothing about its next, and at least half of what Take returns is stale.
+func (c *Cache[F, V]) Calm() bool { return c.untilCalm == 0 }
 
 // Peek returns the cached value of key, whether or not Take would. It returns nil if there is none.
 func (c *Cache[F, V]) Peek(key string) *V {

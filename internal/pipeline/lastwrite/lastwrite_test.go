@@ -76,3 +76,18 @@ func TestATooLargeValueRemovesItsKeyFromEitherGeneration(t *testing.T) {
 		assert.Equal(t, c.Peek(key), nil)
 	}
 }
+
+func TestOnlyWritesToCachedKeysCalmACache(t *testing.T) {
+	var c cache
+	c.Put("k", write{}, generation)
+	c.Put("k", write{NeededRead: true}, generation)
+	assert.Equal(t, c.Calm(), true)
+
+	c.Put("k", write{Replaced: 1}, generation)
+	fill(&c, "new", lastwrite.CalmWrites)
+	fill(&c, "new", lastwrite.CalmWrites-1)
+	assert.Equal(t, c.Calm(), false)
+
+	fill(&c, "new", 1)
+	assert.Equal(t, c.Calm(), true)
+}
