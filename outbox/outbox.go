@@ -35,7 +35,8 @@ type Result[Row any] struct {
 //
 // step gets the state, which is zero for a new key, and an input that is no duplicate. It returns the next
 // state and the input's row, or an error to reject the input. Put into the row whatever the caller must be
-// told, because a duplicate gets that row too. step must be pure, and must not modify the state in place.
+// told, because a duplicate gets that row too. step must be pure, and must not modify the state in place. With
+// [Config].CacheBytes it may also run for a duplicate, whose result is then discarded.
 //
 // States and waiting rows are stored with [codec.JSON]. New panics if that does not support S or Row, if a
 // function is nil, or if config has a negative number.

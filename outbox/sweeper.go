@@ -13,7 +13,8 @@ import (
 //
 // It warns through package slog when a key's rows have failed for a minute, and names a few of the
 // causes. It also warns when listing the pending keys has failed for a minute. A warning is repeated
-// every ten minutes, and at most 20 keys are named in a minute. To change what is logged:
+// every ten minutes, and at most 20 keys are named in a minute. A key must fail in two visits, so with a
+// large backlog the first warning waits for the second round. To change what is logged:
 //
 //   - Call LogTo to log short failures too, to a logger of your choice.
 //   - Set OnVisit to replace the warnings about keys. It gets the error of each waiting row by ID.
