@@ -139,7 +139,7 @@ func (r *run) attempt(n int) error {
 	r.tried[n] = true
 
 	isDown := r.fault == receiverFails && time.Since(r.began) < r.lasts
-	if n == poison || isDown || (r.flaky && isFirst) {
+	if n == poison || r.broken || isDown || (r.flaky && isFirst) {
 		return errUnavailable
 	}
 	return nil

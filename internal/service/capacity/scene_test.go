@@ -44,6 +44,7 @@ type scene struct {
 
 	// The keys that are pending at the start.
 	old      int // healthy ones
+	repaired int // those whose receiver has failed until now
 	poisoned int // those whose handler always fails
 	hanging  int // those whose handler always hangs
 
@@ -66,6 +67,7 @@ type result struct {
 	repeated     int           // calls of the subscriber for an entry that it had accepted, or was handling
 	handlers     int           // the most concurrent calls of the subscriber
 	writes       int           // of the store
+	lastFailure  time.Duration // from the start until the last command that failed had its error
 	lastDelivery time.Duration // since the start
 	caughtUp     time.Duration // since the end of the fault; zero if the backlog outlasted the load
 }
@@ -81,6 +83,7 @@ type run struct {
 
 	mu      sync.Mutex
 	began   time.Time    // zero before the measurement
+	broken  bool         // The receiver fails, before the scene.
 	pending map[int]bool // the commands that have neither failed nor been delivered
 	tried   map[int]bool // the commands whose delivery was attempted
 	handled map[int]bool // the commands for which the subscriber has begun its work
@@ -130,7 +133,13 @@ func (r *run) close(s *service) {
 
 // leavePendingKeys runs the processes that came two days before the scene.
 func (r *run) leavePendingKeys() {
+	r.locked(func() { r.broken = r.repaired > 0 })
+	defer r.locked(func() { r.broken = false })
+
 	earlier := r.open(r.store, r.source())
+	for range r.repaired {
+		r.submit(earlier)
+	}
 	for i := range r.poisoned {
 		r.submitUnmeasured(earlier, fmt.Sprint("bad", i), "id", poison)
 	}
@@ -276,6 +285,7 @@ func (r *run) submit(s *service) {
 	if err := r.send(s, fmt.Sprintf("k%06d", n), "id", n); err != nil {
 		r.locked(func() {
 			r.result.failed++
+			r.result.lastFailure = time.Since(r.began)
 			delete(r.pending, n)
 		})
 	}

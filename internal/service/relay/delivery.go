@@ -29,8 +29,8 @@ type delivery struct {
 	writtenAt time.Time // guarded by lock; when the delivery's last write of the checkpoint succeeded
 }
 
-// run projects the view, with a heartbeat that has ended when run returns. With confirmOwnership it first rewrites
-// the checkpoint, which fails if another process has written it.
+// run projects the view. With confirmOwnership it first rewrites the checkpoint, which fails if another process has
+// written it.
 func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	if confirmOwnership {
 		if err := d.renewFence(ctx); err != nil {
@@ -38,6 +38,16 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 		}
 	}
 
+	// A destination ignores a repeated letter, so a takeover is harmless. Heartbeats are not: those of a backlog would
+	// slow the store down, and so prolong the deliveries that send them.
+	if envelope.Sends(d.relay.view.Name) {
+		return d.project(ctx, d.mark.Shown)
+	}
+	return d.projectWithHeartbeat(ctx)
+}
+
+// projectWithHeartbeat calls project, with a heartbeat that has ended when it returns.
+func (d *delivery) projectWithHeartbeat(ctx context.Context) error {
 	from := d.mark.Shown // Once the heartbeat runs, d.mark needs the lock.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -57,6 +67,11 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 		}
 	}()
 
+	return d.project(ctx, from)
+}
+
+// project waits for a concurrency slot, and passes the view its entries, which begin at the offset from.
+func (d *delivery) project(ctx context.Context, from int64) error {
 	if err := d.awaitSlot(ctx, from); err != nil {
 		return err
 	}

@@ -57,10 +57,6 @@ func (d *delivery) outlastsDeadline() bool {
 // renewFenceIfDue makes one heartbeat, and returns the time until the next. The projection's writes of the checkpoint
 // count as heartbeats. Another write right after one of them would only delay the key's next delivery.
 func (d *delivery) renewFenceIfDue(ctx context.Context) (pause time.Duration, err error) {
-	if d.relay.savesWrites() {
-		return heartbeatInterval, nil
-	}
-
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 

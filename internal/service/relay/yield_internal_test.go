@@ -14,7 +14,6 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/schedule"
 )
 
 // makeLate reports enough late commands to p, and returns it.
@@ -175,17 +174,6 @@ func TestAProcessThatHasYieldedWatchesAFailedKeyBeforeItRetries(t *testing.T) {
 			p.wantVisit(nil, "read move:0 entries handle:0-0 move:1")
 		})
 	}
-}
-
-func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
-		p := newProcess(t, envelope.MessagesView)
-		p.YieldTo(makeLate(new(Pressure)))
-		p.handle = func(ctx context.Context) error { return schedule.Sleep(ctx, 3*heartbeatInterval) }
-
-		p.commit(1)
-		p.wantVisit(nil, "handle:0-0 move:1")
-	})
 }
 
 // L174.
