@@ -29,8 +29,8 @@ type delivery struct {
 	writtenAt time.Time // guarded by lock; when the delivery's last write of the checkpoint succeeded
 }
 
-// run projects the view. With confirmOwnership it first rewrites the checkpoint, which fails if another process has
-// written it.
+// run projects the view. Its heartbeat, if any, has ended when run returns. With confirmOwnership it first rewrites
+// the checkpoint, which fails if another process has written it.
 func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	if confirmOwnership {
 		if err := d.renewFence(ctx); err != nil {
@@ -38,40 +38,19 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 		}
 	}
 
-	// A destination ignores a repeated letter, so a takeover is harmless. Heartbeats are not: those of a backlog would
-	// slow the store down, and so prolong the deliveries that send them.
-	if envelope.Sends(d.relay.view.Name) {
-		return d.project(ctx, d.mark.Shown)
-	}
-	return d.projectWithHeartbeat(ctx)
-}
-
-// projectWithHeartbeat calls project, with a heartbeat that has ended when it returns.
-func (d *delivery) projectWithHeartbeat(ctx context.Context) error {
 	from := d.mark.Shown // Once the heartbeat runs, d.mark needs the lock.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	// Most deliveries end before the first heartbeat is due. Starting the heartbeat from a timer saves them a goroutine.
-	running, finish := context.WithCancel(context.Background())
-	heartbeatEnded := make(chan struct{})
-	firstHeartbeat := time.AfterFunc(heartbeatInterval, func() {
-		defer close(heartbeatEnded)
-		d.heartbeat(ctx, running, cancel)
-	})
-	defer func() {
-		finish()
-		started := !firstHeartbeat.Stop()
-		if started {
-			<-heartbeatEnded
-		}
-	}()
+	startHeartbeat, stopHeartbeat := d.prepareHeartbeat(ctx, cancel)
+	defer stopHeartbeat()
 
-	return d.project(ctx, from)
-}
+	if envelope.Sends(d.relay.view.Name) {
+		ctx = context.WithValue(ctx, startHeartbeatKey{}, startHeartbeat) // See requestHeartbeat.
+	} else {
+		startHeartbeat()
+	}
 
-// project waits for a concurrency slot, and passes the view its entries, which begin at the offset from.
-func (d *delivery) project(ctx context.Context, from int64) error {
 	if err := d.awaitSlot(ctx, from); err != nil {
 		return err
 	}

@@ -281,6 +281,34 @@ func TestASlowDeliveryRenewsItsFenceEverySecond(t *testing.T) {
 	})
 }
 
+func TestMessagesAndRoutesSendHeartbeatsOnlyOnRequest(t *testing.T) {
+	for name, test := range map[string]struct {
+		view     string
+		requests int
+		calls    string
+	}{
+		"messages":         {envelope.MessagesView, 0, "handle:0-0 move:1"},
+		"a route":          {envelope.RoutePrefix + "r", 0, "handle:0-0 move:1"},
+		"two requests":     {envelope.MessagesView, 2, "handle:0-0 move:0 move:0 move:1"},
+		"timers need none": {envelope.TimersView, 0, "handle:0-0 move:0 move:0 move:1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.InBubble(t, func(t *testing.T) {
+				p := newProcess(t, test.view)
+				p.handle = func(ctx context.Context) error {
+					for range test.requests {
+						requestHeartbeat(ctx)
+					}
+					return schedule.Sleep(ctx, 2*heartbeatInterval+1)
+				}
+
+				p.commit(1)
+				p.wantVisit(nil, test.calls)
+			})
+		})
+	}
+}
+
 func TestATakeoverCancelsTheHandler(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, "view")

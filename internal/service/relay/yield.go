@@ -79,8 +79,8 @@ func (r *Relay) YieldTo(pressure *Pressure) {
 // Yielding reports whether visits are waiting at a limiter: see [fair.Slots].Yielding.
 func (r *Relay) Yielding() bool { return r.catchUp.waiting.Load() > 0 }
 
-// savesWrites reports whether the relay does without claims, because commands are late. Only messages and routes can,
-// because a destination ignores a repeated letter.
+// savesWrites reports whether the relay does without heartbeats and claims, because commands are late. Only messages
+// and routes can, because a destination ignores a repeated letter.
 func (r *Relay) savesWrites() bool { return envelope.Sends(r.view.Name) && !r.catchUp.isOpen() }
 
 // YieldTo makes the courier's detours yield the store while commands are late. Call it before Start.

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
 )
 
 // makeLate reports enough late commands to p, and returns it.
@@ -174,6 +175,20 @@ func TestAProcessThatHasYieldedWatchesAFailedKeyBeforeItRetries(t *testing.T) {
 			p.wantVisit(nil, "read move:0 entries handle:0-0 move:1")
 		})
 	}
+}
+
+func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		p := newProcess(t, envelope.MessagesView)
+		p.YieldTo(makeLate(new(Pressure)))
+		p.handle = func(ctx context.Context) error {
+			requestHeartbeat(ctx)
+			return schedule.Sleep(ctx, 3*heartbeatInterval)
+		}
+
+		p.commit(1)
+		p.wantVisit(nil, "handle:0-0 move:1")
+	})
 }
 
 // L174.
