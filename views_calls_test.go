@@ -1,8 +1,10 @@
 package goferry_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -240,6 +242,55 @@ func TestMaxCallsDeliversHealthyKeysBetweenCallsThatHang(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A retry of the ten dead keys makes up to 19 calls.
+func TestMaxCallsDeliversHealthyKeysBetweenTheHalvesOfARetry(t *testing.T) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
+		isDead := func(entry Entry) bool { return strings.HasPrefix(entry.Key, "dead") }
+		p := &partner{serve: func(ctx context.Context, entries []Entry) error {
+			if slices.ContainsFunc(entries, isDead) {
+				return cmp.Or(schedule.Sleep(ctx, 4*time.Second), errBroken)
+			}
+			return nil
+		}}
+		s := open(t, db, bank(p.batched().MaxCalls(1)))
+		depositToKeys(t, s, "dead", 10, 0)
+		time.Sleep(80 * time.Second)
+
+		// Between two halves there are at most five calls. A retry that was queued earlier may add as many.
+		for i := range 10 {
+			before := p.seen().failed
+			depositToKeys(t, s, fmt.Sprint("live", i), 1, 0)
+			for p.delivered("live") <= i {
+				time.Sleep(time.Second)
+				if p.seen().failed-before > 10 {
+					t.Fatalf("entry %d has waited for more than ten calls", i)
+				}
+			}
+		}
+		assert.Equal(t, p.seen().most, 1)
+	})
+}
+
+func TestL178NewEntriesCutOffNoHalfOfABatchThatFailsOnce(t *testing.T) {
+	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
+		var calls atomic.Int64
+		p := &partner{serve: func(ctx context.Context, _ []Entry) error {
+			if calls.Add(1) == 1 {
+				return cmp.Or(schedule.Sleep(ctx, 15*time.Second), errBroken)
+			}
+			return schedule.Sleep(ctx, 20*time.Second)
+		}}
+		s := open(t, db, bank(p.batched().MaxCalls(1)))
+
+		depositToKeys(t, s, "first", 8, 0)
+		depositToKeys(t, s, "later", 10, 10*time.Second)
+		settle(t, s)
+
+		assert.Equal(t, p.seen().failed, 1)
+		assert.Equal(t, p.delivered(""), 18)
+	})
 }
 
 func TestMaxCallsLetsNewEntriesPassABacklog(t *testing.T) {

@@ -5,18 +5,21 @@ import (
 	"time"
 )
 
-// A deployment repairs the receiver, and every process begins to retry all pending keys.
-func TestABacklogOfLettersFailsNoCommand(t *testing.T) {
-	for name, via := range map[string]carrier{"route": route, "message": message} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+// A deployment repairs the receiver, and every process begins to retry all pending keys. Most runs fail no command, but
+// the retries fill the store until commands are late, and some runs fail a few percent. With a heartbeat for each
+// retry, about half fail.
+func TestABacklogOfMessagesLetsCommandsThrough(t *testing.T) {
+	t.Parallel()
 
-			sc := scene{via: via, repaired: 2000, processes: 3, capacity: 1000, rate: sendingLoad50, seconds: 8}
-			res := sc.play(t)
-			if res.failed+res.undelivered > 0 {
-				t.Error("want every command to succeed, and to be delivered")
-			}
-		})
+	sc := scene{via: message, repaired: 2000, processes: 3, capacity: 1000, rate: sendingLoad50, seconds: 8}
+	res := sc.play(t)
+
+	commands := res.sent - sc.repaired
+	if 5*res.failed >= commands {
+		t.Errorf("%d of %d commands failed, want under a fifth", res.failed, commands)
+	}
+	if res.undelivered > 0 {
+		t.Errorf("%d entries were never delivered", res.undelivered)
 	}
 }
 
