@@ -181,7 +181,10 @@ func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, envelope.MessagesView)
 		p.YieldTo(makeLate(new(Pressure)))
-		p.handle = func(ctx context.Context) error { return schedule.Sleep(ctx, 3*heartbeatInterval) }
+		p.handle = func(ctx context.Context) error {
+			requestHeartbeat(ctx)
+			return schedule.Sleep(ctx, 3*heartbeatInterval)
+		}
 
 		p.commit(1)
 		p.wantVisit(nil, "handle:0-0 move:1")
