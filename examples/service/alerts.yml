@@ -6,7 +6,7 @@ groups:
         expr: max(goferry_view_lag_seconds) > 60
         for: 1m
         annotations:
-          summary: Statements lag behind postings by more than a minute.
+          summary: A view lags behind its inputs by more than a minute.
       - alert: LagUnknown
         expr: absent(goferry_view_lag_seconds)
         for: 2m
@@ -15,7 +15,7 @@ groups:
       - alert: ViewParked
         expr: max(goferry_view_parked) > 0
         annotations:
-          summary: Postings are parked after a day of permanent errors. Fix the cause, then unpark them.
+          summary: Inputs are parked after a day of permanent errors. Fix the cause, then unpark them.
       - alert: SweeperStuck
         expr: goferry_sweeper_stuck > 0
         for: 5m
@@ -29,12 +29,12 @@ groups:
         expr: goferry_queue_oldest_wait_seconds > 5
         for: 1m
         annotations:
-          summary: Postings wait for more than five seconds before they are sent to the store.
+          summary: Inputs wait for more than five seconds before they are sent to the store.
       - alert: WorkAbandoned
         expr: rate(goferry_batch_abandoned_total[1m]) > 0.5 * rate(goferry_batch_size_sum[1m])
         for: 1m
         annotations:
-          summary: Most postings finish after their callers have left.
+          summary: Most inputs finish after their callers have left.
       - alert: StoreThrottles
         expr: rate(goferry_batch_throttled_total[1m]) > rate(goferry_batch_size_count[1m])
         for: 1m
