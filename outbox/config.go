@@ -42,7 +42,7 @@ type Config struct {
 	// state, and that result is discarded. After a duplicate, the key's next batch reads first. After another process's
 	// commit, all batches of the Store do, until eight writes to cached keys have met no other writer.
 	//
-	// A broken connection now meets a write instead of a read, so more of the calls that fail have an unknown outcome.
+	// With a cache, a broken connection meets a write instead of a read, so more failed calls have an unknown outcome.
 	// The state of a deleted key stays in memory until it is evicted. If you edit a record with SQL, stop the writers first.
 	CacheBytes int
 
