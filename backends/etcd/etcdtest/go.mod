@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20261231125837-121fbd7310d9
-	github.com/goferry/goferry/backends/etcd v0.0.0-20261231033718-df07eb5536be
+	github.com/goferry/goferry v0.0.0-20261231171145-912a0636633f
+	github.com/goferry/goferry/backends/etcd v0.0.0-20261231171145-912a0636633f
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
