@@ -18,6 +18,13 @@ const (
 	rowHeight  = 21
 )
 
+const (
+	ourColour   = "#0969da"
+	otherColour = "#8c959f"
+
+	legend = `<tspan fill="` + ourColour + `" font-weight="bold">Blue bars are goferry.</tspan> Each panel has its own scale.`
+)
+
 // panelsPerRow is the number of workloads on each network.
 const panelsPerRow = 3
 
@@ -27,6 +34,7 @@ type Chart struct {
 	Ours       []string                  // the contenders whose bars are coloured
 	LabelWidth int                       // the room for the name of a contender, in pixels
 	Heading    func(suite.Result) string // of a panel
+	Relative   bool                      // whether the bars show ratios to the baseline, instead of rates
 }
 
 // drawing is the SVG of a chart, as far as it has been written.
@@ -64,22 +72,32 @@ func (d *drawing) frame(width, height int) {
 	d.add(`<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">`, width, height)
 	d.add(`<rect width="%d" height="%d" rx="6" fill="#fff"/>`, width, height)
 	d.text(margin, 22, `font-size="16" font-weight="bold"`, d.Title)
-	d.text(width-margin, 22, `text-anchor="end" fill="#59636e"`, "Each panel has its own scale.")
+	d.text(width-margin, 22, `text-anchor="end" fill="#59636e"`, legend)
 }
 
 func (d *drawing) panel(r suite.Result, x, y int) {
 	d.text(x, y, `font-weight="bold"`, d.Heading(r))
 
+	figure, unit := r.Rate, ""
+	if d.Relative {
+		figure, unit = r.Ratio, "x"
+	}
+
+	highest := 0.0
+	for _, name := range r.Contenders {
+		highest = max(highest, figure(name).Median())
+	}
+
 	for _, name := range r.Contenders {
 		y += rowHeight
-		length := int(longestBar * r.Rate(name).Median() / r.HighestRate())
-		colour := "#8c959f"
+		length := int(longestBar * figure(name).Median() / highest)
+		colour := otherColour
 		if slices.Contains(d.Ours, name) {
-			colour = "#0969da"
+			colour = ourColour
 		}
 
 		d.text(x, y, "", name)
 		d.add(`<rect x="%d" y="%d" width="%d" height="14" fill="%s"/>`, x+d.LabelWidth, y-7, max(length, 1), colour)
-		d.text(x+d.LabelWidth+length+6, y, "", r.Rate(name).String())
+		d.text(x+d.LabelWidth+length+6, y, "", figure(name).String()+unit)
 	}
 }

@@ -52,19 +52,31 @@ func summarizeLoad(t *report.Tables, r suite.Result) {
 	if slices.ContainsFunc(uncacheable, func(w workload) bool { return w.name == r.Workload }) {
 		table = "entries/s where a cache cannot help"
 	}
-	setRates(t, table, r.Title(), r)
+
+	row, baseline := t.Row(table, r.Title()), r.Contenders[0]
+	row.Set(baseline, r.Rate(baseline))
+	setRatios(row, r, r.Contenders[1:])
 }
 
 // drawLoads charts a hot key, many keys and a lone caller, on each database without a delay.
+// It leaves out the group commit, which does not do the whole job.
 func drawLoads(results []suite.Result) []byte {
 	charted := []string{"64 callers on one key", "64 callers on 2000 keys", "one caller on 20 keys"}
-	isOmitted := func(r suite.Result) bool { return !slices.Contains(charted, r.Workload) }
+
+	var panels []suite.Result
+	for _, r := range results {
+		if slices.Contains(charted, r.Workload) {
+			r.Contenders = slices.DeleteFunc(slices.Clone(r.Contenders), func(name string) bool { return name == groupCommit })
+			panels = append(panels, r)
+		}
+	}
 
 	loads := chart.Chart{
-		Title:      "Entries per second, each with a balance and a row",
+		Title:      "Throughput relative to one SQL transaction per entry",
 		Ours:       []string{viaOutbox, writeThrough, cached},
 		LabelWidth: 90,
 		Heading:    suite.Result.Title,
+		Relative:   true,
 	}
-	return loads.Draw(slices.DeleteFunc(slices.Clone(results), isOmitted))
+	return loads.Draw(panels)
 }

@@ -64,17 +64,17 @@ var Section = suite.Section{
 	},
 }
 
-// summarize leaves out the transaction, because [Loads] publishes that comparison.
+// summarize leaves out the transaction and the rates of outbox, because [Loads] publishes those.
 func summarize(t *report.Tables, r suite.Result) {
-	table, row := "entries/s", r.Title()
+	table, row := "relative throughput", r.Title()
 	if r.Workload == history.name {
-		table, row = "outbox's entries/s after", r.Database
+		table, row = "outbox's throughput after", r.Database
 	}
 	if i := slices.Index(r.Contenders, transaction); i > 0 {
 		r.Contenders = r.Contenders[:i]
 	}
 
-	setRates(t, table, row, r)
+	setRatios(t.Row(table, row), r, r.Contenders)
 
 	if r.Workload == remoteSpread.name || r.Workload == remoteHot.name {
 		return
@@ -86,11 +86,10 @@ func summarize(t *report.Tables, r suite.Result) {
 	}
 }
 
-// setRates fills a row with the rate of the baseline, and the ratios of the other contenders.
-func setRates(t *report.Tables, table, row string, r suite.Result) {
-	t.Row(table, row).Set(r.Contenders[0], r.Rate(r.Contenders[0]))
-	for _, c := range r.Contenders[1:] {
-		t.Row(table, row).Set(c, r.Ratio(c).String()+"x")
+// setRatios fills a row with the throughput of contenders, relative to the baseline.
+func setRatios(row report.Row, r suite.Result, contenders []string) {
+	for _, c := range contenders {
+		row.Set(c, r.Ratio(c).String()+"x")
 	}
 }
 
