@@ -14,11 +14,13 @@ pin: ## commit go.mod files that require the current code of their sibling modul
 release: ## commit and tag a release of every module, VERSION=v0.14.0, and publish nothing
 	go -C internal/tools run ./release "$(CURDIR)" "$(VERSION)"
 
-tools-test: ## the tests of the tools behind api, check-changed, mutants-all, pin and release
-	go -C internal/tools test -count=1 -skip 'TestInstallFromGit|TestStrangers' ./affected ./api ./changes ./genmutants ./release
+INSTALLS := TestUseAClone|TestInstallFromGit
 
-install-test: ## install every module from git and copy the example wallet, as the manual says
-	go -C internal/tools test -count=1 -timeout=60m -run TestInstallFromGit ./release
+tools-test: ## the tests of the tools behind api, mutants-all, pin and release
+	go -C internal/tools test -count=1 -skip '^($(INSTALLS)|TestStrangers)$$' ./api ./changes ./genmutants ./release
+
+install-test: ## use a clone, copy the example wallet and install every module from git, as the manual says
+	go -C internal/tools test -count=1 -timeout=60m -run '^($(INSTALLS))$$' ./release
 
 release-test: ## release a clone, run the examples of each published module, and copy those that examples/README.md lists
 	go -C internal/tools test -count=1 -timeout=20m -run TestStrangers ./release

@@ -18,7 +18,7 @@ var (
 type copyGuide struct {
 	r        repository
 	commands map[string]string // What copies the files of each example.
-	steps    string            // What makes a module of them, and tests it.
+	steps    string            // What makes a module of them.
 }
 
 func readCopyGuide(t *testing.T, r repository) copyGuide {
@@ -39,8 +39,8 @@ func readCopyGuide(t *testing.T, r repository) copyGuide {
 	return copyGuide{r, commands, block[1]}
 }
 
-// follow copies an example to an empty directory, and runs its tests there.
-func (g copyGuide) follow(t *testing.T, env []string, example string) {
+// follow copies an example to an empty directory, adds goferry with the commands in install, and runs its tests there.
+func (g copyGuide) follow(t *testing.T, env []string, install, example string) {
 	command, ok := g.commands[example]
 	if !ok {
 		t.Fatalf("examples/README.md does not say how to copy %s", example)
@@ -49,7 +49,7 @@ func (g copyGuide) follow(t *testing.T, env []string, example string) {
 	// Other stages run the same tests in full. Here they show that a copy lacks no file.
 	const quickly = `export GOFLAGS="$GOFLAGS -short -vet=off" RAPID_CHECKS=5`
 
-	shell := exec.Command("bash", "-euc", quickly+"\n"+command+" || exit\n"+g.steps)
+	shell := exec.Command("bash", "-euc", quickly+"\n"+command+" || exit\n"+g.steps+install+"\ngo test ./...")
 	shell.Dir = t.TempDir()
 	shell.Env = append(slices.Clip(env), "FROM="+filepath.Join(string(g.r), "examples", example))
 

@@ -13,7 +13,7 @@ import (
 )
 
 // TestInstallFromGit runs each install line of the manual in an empty module, against a clone of
-// HEAD, and builds what it installed. Then it copies an example as its README says.
+// HEAD, and builds what it installed. Unlike TestUseAClone, it depends on the pins.
 func TestInstallFromGit(t *testing.T) {
 	// Not parallel: TestStrangers would compile the same dependencies at the same time.
 	r := clone(t)
@@ -50,20 +50,10 @@ func TestInstallFromGit(t *testing.T) {
 			}
 		})
 	}
-
-	guide := readCopyGuide(t, r)
-	if query != "" { // By itself, go mod tidy would take the last release.
-		get := "go get"
-		for _, line := range lines {
-			get += " " + line.pkg + query
-		}
-		guide.steps = strings.Replace(guide.steps, "go mod tidy", get+"\ngo mod tidy", 1)
-	}
-	t.Run("copy_wallet", func(t *testing.T) { guide.follow(t, env, "wallet") }) // TestStrangers has the time to copy all.
 }
 
-// installPages are the pages that say how to install a module or a command.
-var installPages = []string{"README.md", "docs/stores.md", "docs/operations.md", "docs/ferryctl.md", "docs/sheets.md"}
+// installPages are the pages that say how to install a published module or a command.
+var installPages = []string{"docs/tutorial.md", "docs/stores.md", "docs/operations.md", "docs/ferryctl.md", "docs/sheets.md"}
 
 // installLine is a line of a page that begins with go get.
 type installLine struct {

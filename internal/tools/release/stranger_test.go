@@ -47,7 +47,7 @@ func TestStrangers(t *testing.T) {
 
 	guide := readCopyGuide(t, r)
 	for example := range guide.commands {
-		t.Run("copy_"+path.Base(example), func(t *testing.T) { guide.follow(t, env, example) })
+		t.Run("copy_"+path.Base(example), func(t *testing.T) { guide.follow(t, env, "go mod tidy", example) })
 	}
 }
 
