@@ -1,7 +1,17 @@
 # The environment of every target, and the variables that several files in .ci/targets share.
 
-# Every module is tested on its own, as its users get it, also beside a go.work of your own.
+# A go.work of your own never applies.
 export GOWORK := off
+
+# These targets use the workspace in .ci, which compiles the core once instead of once for each version that a module requires.
+# demo does not, because a workspace downloads more.
+IN_WORKSPACE := preflight lint test test-all test-full test-root test-modules test-sheets test-others test-examples \
+	services postgres-rest postgres-oldest postgres-newest mongodb mongodb-rest recovery seeds sheets-month metering \
+	race race-virtual race-build race-sheets race-modules race-servers race-mongodb
+$(IN_WORKSPACE): export GOWORK := $(CURDIR)/.ci/go.work
+
+# The go command compares this path with those of the workspace, without resolving symbolic links.
+export PWD := $(CURDIR)
 
 # With -trimpath, builds in other directories, as in the install test, share the build cache.
 # Tests do not run vet, because lint does.
@@ -21,15 +31,19 @@ PURE     := . examples backends/sheets backends/sqlite observe/otelferry observe
 SERVICES := backends/postgres backends/etcd backends/etcd/etcdtest examples/existing examples/fleet examples/orders examples/service examples/wallet cmd/ferryctl/internal/servers
 
 # Modules with large dependencies of their own. Only their long checks build and lint them.
-HEAVY   := bench/peers examples/dynamodb
-MODULES := $(PURE) $(filter-out examples/%,$(SERVICES)) backends/mongodb bench internal/tools $(HEAVY)
-TOOLS   := $(addprefix bin/,staticcheck go-errorlint godot)
+HEAVY := bench/peers examples/dynamodb
+
+# The modules in .ci/go.work, and all modules.
+MEMBERS := $(PURE) $(filter-out examples/%,$(SERVICES)) backends/mongodb bench
+MODULES := $(MEMBERS) internal/tools $(HEAVY)
+
+TOOLS := $(addprefix bin/,staticcheck go-errorlint godot)
 
 # Lints the modules $1. The target must depend on TOOLS.
 linted = set -e; for m in $1; do echo "== $$m"; (cd $$m; go vet ./...; "$(CURDIR)/bin/staticcheck" ./...; "$(CURDIR)/bin/go-errorlint" -errorf -errorf-multi -asserts -comparison ./...); done
 
 # The tests of other modules that need MongoDB. In -skip this must come last, or it hides the patterns after it.
-ON_MONGODB := TestMongoDB|Test/^mongodb$$
+ON_MONGODB := ^TestMongoDB$$|Test/^mongodb$$
 
 # Tests on servers mostly wait, so more of them run at once than there are cores.
 WAITING := -parallel=12

@@ -48,6 +48,7 @@ func TestDemoNeedsOnlySQLite(t *testing.T) {
 func modulesOf(t *testing.T, args ...string) map[string]bool {
 	t.Helper()
 	list := exec.Command("go", append([]string{"list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}"}, args...)...)
+	list.Env = append(list.Environ(), "GOWORK=off") // As in make demo.
 	list.Stderr = t.Output()
 	out, err := list.Output()
 	assert.Must(t, err)

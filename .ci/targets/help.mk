@@ -3,9 +3,9 @@
 .PHONY: help
 
 # The groups of make help.
-EVERYDAY := demo test lint preflight check check-changed mutants-changed stress tidy pin
+EVERYDAY := demo test test-all lint preflight check check-release mutants-changed stress tidy pin
 STAGES    = $(filter-out $(EVERYDAY),$(call checks,check) $(call checks,background))
-LONG      = $(call checks,long) $(call checks,all)
+LONG      = $(call checks,release) $(call checks,long) $(call checks,all)
 OTHERS    = $(filter-out $(EVERYDAY) $(STAGES) $(LONG),$(shell grep -ho '^[a-z-]*:' $(MAKEFILE_LIST) | tr -d :))
 
 # Prints the heading $1, and the targets $2 with their descriptions.

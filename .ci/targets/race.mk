@@ -6,7 +6,7 @@
 LIBRARIES := . backends/sheets backends/sqlite observe/otelferry
 
 # The tests of package sheets that run in real time. All others use synctest, or have no deadline.
-REAL_TIME := TestMissingCertificatesAreNamed|^Example
+REAL_TIME := ^TestMissingCertificatesAreNamed$$|^Example
 
 # -race also checks each conversion of an unsafe pointer. SQLite is translated from C and full of those, so the checks
 # alone make it four times as slow. It is still instrumented for races.
@@ -39,7 +39,7 @@ race-build:
 race-all: race-root race-sheets race-modules race-servers race-mongodb ## the full tests under the race detector, also on servers
 
 # The full tests of the modules $1 under the race detector. It makes a log of 100,000 entries, or a value of 128 MiB, ten times as slow.
-raced = set -e; for m in $1; do echo "== $$m"; go -C $$m test -count=1 $(RACE) -timeout=30m -skip 'TestLongLog|TestLargestValues|$(ON_MONGODB)' $(PACKAGES); done
+raced = set -e; for m in $1; do echo "== $$m"; go -C $$m test -count=1 $(RACE) -timeout=30m -skip '^(TestLongLog|TestLargestValues)$$|$(ON_MONGODB)' $(PACKAGES); done
 
 race-root: ## the full tests of the root module under the race detector
 	@$(call raced,.)
@@ -59,4 +59,4 @@ race-servers: ## those on PostgreSQL and etcd
 
 race-mongodb: ## those on MongoDB
 	@# It would take the CPU that MongoDB's clusters need.
-	go -C backends/mongodb test -count=1 -race -timeout=30m -skip 'TestKit|TestFailover|TestShard' .
+	go -C backends/mongodb test -count=1 -race -timeout=30m -skip '^(TestKit|TestFailover.*|TestShard.*)$$' .

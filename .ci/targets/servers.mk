@@ -3,12 +3,12 @@
 .PHONY: services postgres-rest postgres-oldest postgres-newest mongodb mongodb-rest demo-mongodb recovery clients dynamodb
 
 # The tests of backends/mongodb that CI leaves out. They start clusters of their own, or repeat the kit with WriteThrough.
-CLUSTERS := TestShard|TestDump|TestFailoverOfAnOutbox|TestWriteThroughKit
+CLUSTERS := ^(TestShard.*|TestDump.*|TestFailoverOfAnOutbox|TestWriteThroughKit)$$
 
 # The tests of PostgreSQL that CI leaves out: two of the four query modes behind a pooler, a very long
 # log, the largest values, the suites on partitioned tables, and upgrades beside programs of old releases.
-# CI runs the newest such upgrade, in examples/orders. It runs the kit with WriteThrough only on SQLite.
-VARIANTS := TestWriteThroughKit|TestLongLog|TestLargestValues|TestSuitesOnPartitions|TestMigrateUnderWriters|TestRollingUpgrade|TestPooler$$/^(simple_protocol|cache_describe)$$
+# CI runs the newest such upgrade, in examples/orders. On PostgreSQL, it runs the kit with WriteThrough only with a cache.
+VARIANTS := ^(TestWriteThroughKit|TestLongLog|TestLargestValues|TestSuitesOnPartitions|TestMigrateUnderWriters|TestRollingUpgrade)$$|^TestPooler$$/^(simple_protocol|cache_describe)$$
 
 services: ## the tests on PostgreSQL and etcd (needs PostgreSQL's programs, PgBouncer and strace)
 	@set -e; for m in $(SERVICES); do echo "== $$m"; go -C $$m test $(WAITING) -timeout=20m -skip '$(VARIANTS)|$(ON_MONGODB)' ./...; done
@@ -28,7 +28,7 @@ postgres-oldest postgres-newest:
 
 mongodb: ## the tests on MongoDB replica sets, with a failover (needs mongod and PostgreSQL's programs)
 	go -C backends/mongodb test -timeout=20m -skip '$(CLUSTERS)' .
-	go -C cmd/ferryctl/internal/servers test -run TestMongoDB .
+	go -C cmd/ferryctl/internal/servers test -run '^TestMongoDB$$' .
 
 mongodb-rest: ## sharded clusters, dumps, failovers of an outbox, the kit with WriteThrough, and the examples on MongoDB (needs mongod, mongos, the dump tools and PostgreSQL's programs)
 	go -C backends/mongodb test -count=1 -timeout=20m -run '$(CLUSTERS)' .

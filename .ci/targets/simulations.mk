@@ -8,7 +8,7 @@ RACED     := 40000
 
 # The tests of the kit have deadlines, so test-full runs them.
 sim: ## the simulators of records and logs: every interleaving of small scenarios, and random histories
-	go test -timeout=60m $$(go list ./sim/internal/... | grep -vE '/sim/internal/(lanes|kit)')
+	go test -timeout=60m $$(go list ./sim/internal/... | grep -vE '/sim/internal/(lanes|kit)(/|$$)')
 
 sim-lanes: ## the simulator of lanes
 	go test -count=1 -timeout=20m ./sim/internal/lanes/...

@@ -11,11 +11,11 @@ test-full: ## the full tests of the modules that need nothing but Go, and the qu
 # Tests the modules $1, one after another.
 tested = set -e; for m in $1; do go -C $$m test $(SHORT) -timeout=20m $(PACKAGES); done
 
-# The parts of test and test-full. One uses the CPU while another waits, or runs its last package.
+# The parts of test-all and test-full. One uses the CPU while another waits, or runs its last package.
 test-root:
 	@$(call tested,.)
 	@# The test cache does not notice changes outside the module, where the mutated files are.
-	@go -C internal/tools test -count=1 ./mutants
+	@GOWORK=off go -C internal/tools test -count=1 ./mutants
 
 test-modules:
 	@$(call tested,$(filter-out .,$(PURE)))

@@ -1,4 +1,4 @@
-# Runs the targets of some kinds in .ci/checks, each in a job of its own, and make test on the last two releases of Go.
+# Runs the targets of some kinds in .ci/checks, each in a job of its own, and make test-all on the last two releases of Go.
 name: Checks
 
 on:
@@ -79,4 +79,4 @@ jobs:
         with:
           go-version: ${{ matrix.go }}
           cache-dependency-path: "**/go.sum"
-      - run: make test
+      - run: make test-all
