@@ -48,6 +48,8 @@ type (
 	idRows   = *durable.RowStore[string, []string, string, string]
 	idLogs   = *durable.LogStore[string, int, string, int]
 	idLogRow = backends.At[string, int]
+	idLog    = backends.Log[int, string, int]
+	idView   = projected.LogView[idLogs, string, string, idLog]
 )
 
 func identity[T any](value T) T { return value }
@@ -102,14 +104,21 @@ func numberByRows(_ *testing.T, db *postgres.DB, kind string) numbering {
 	return numberingOf(write.Provide(durable.NewRows[string](db.Kind(kind), rows, identity)).Call, numberIn)
 }
 
-func numberByLog(t *testing.T, db *postgres.DB, kind string) numbering {
+func numberOnLogs(view idView) projected.ProjectedWrite[idLogs, *backends.Error, string, string, string, idLog, int] {
 	step := func(n int, _ string, _ int64) (int, int, int, bool) { return n + 1, n + 1, n + 1, true }
 	replay := func(at idLogRow) int { return at.Entry }
-	view := projected.Tail("view", func(_ idLogs, _ context.Context, _ string, rows []idLogRow) []error { return make([]error, len(rows)) })
+	return projected.OnLogs(identity[string], step, replay, schedule.Recurs(3), view)
+}
 
+func numberByLog(t *testing.T, db *postgres.DB, kind string) numbering {
+	view := projected.Tail("view", func(_ idLogs, _ context.Context, _ string, rows []idLogRow) []error { return make([]error, len(rows)) })
+	return numberWithView(t, db, kind, view)
+}
+
+func numberWithView(t *testing.T, db *postgres.DB, kind string, view idView) numbering {
 	store := durable.NewLog[string, int, string, int](db.Kind(kind))
 	assert.Must(t, store.Register(t.Context(), "view"))
-	write := projected.OnLogs(identity[string], step, replay, schedule.Recurs(3), view).Provide(store)
+	write := numberOnLogs(view).Provide(store)
 
 	n := numberingOf(write.Call, numberIn)
 	n.await = write.Await
@@ -117,7 +126,12 @@ func numberByLog(t *testing.T, db *postgres.DB, kind string) numbering {
 }
 
 func numberByService(t *testing.T, db *postgres.DB, kind string) numbering {
+	return numberByServiceWith(t, db, kind)
+}
+
+func numberByServiceWith(t *testing.T, db *postgres.DB, kind string, views ...goferry.View[int]) numbering {
 	numbers := goferry.Define(kind, func(n, _ int) ([]int, error) { return []int{n + 1}, nil }, func(_, n int) int { return n })
+	numbers.Views = views
 	service := assert.Value(goferry.Open(t.Context(), db, numbers))
 	t.Cleanup(func() { service.Close(t.Context()) })
 

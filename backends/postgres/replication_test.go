@@ -47,13 +47,18 @@ func (c *cluster) failOver() {
 	c.promote()
 }
 
+// isWaiting reports whether a session with this application name waits for the standby.
+func (c *cluster) isWaiting(name string) bool {
+	return c.has("pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = $1", name)
+}
+
 // startWaiting starts call, and checks that it waits for the standby in a session with this application name.
 func (c *cluster) startWaiting(name string, call func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() { done <- call() }()
 
 	storetest.Until(c.t, "a wait for the standby", func() bool {
-		return len(done) > 0 || c.has("pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = $1", name)
+		return len(done) > 0 || c.isWaiting(name)
 	})
 	if len(done) > 0 {
 		c.t.Errorf("%s has answered without the standby", name)

@@ -129,14 +129,27 @@ func sendBatch(ctx context.Context, conn *pgx.Conn, batch *pgx.Batch, statements
 	}
 
 	err := conn.SendBatch(ctx, batch).Close()
-	if err == nil {
-		return completed, nil
-	}
 
 	last := len(statements) - 1
 	reachedCommit := statements[last].sql == commit && completed >= last
-	if reachedCommit {
+	if !reachedCommit {
+		return completed, err
+	}
+
+	if err := commitError(ctx, err); err != nil {
 		return completed, &backends.Error{Class: backends.ErrUnknown, Err: redact(err)}
 	}
-	return completed, err
+	return completed, nil
+}
+
+// commitError returns the error of a transaction for which pgx has returned err. Every COMMIT of a write must pass through it.
+//
+// A success does not count once ctx has ended, because the pool may then have sent a cancel request, as it does with
+// pgconn.CancelRequestContextWatcherHandler. The server stops waiting for its synchronous standby, and reports success.
+// It also sends a warning, but only the owner of the pool can receive that.
+func commitError(ctx context.Context, err error) error {
+	if err != nil {
+		return err
+	}
+	return ctx.Err()
 }
