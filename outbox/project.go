@@ -22,6 +22,7 @@ func (p *pipeline[S, I, Row]) project(
 		}
 	} else {
 		// The rows may be in another database. One that outlived its commit would make a lost input a duplicate.
+		// If package projected has confirmed r, this costs no request. But makeRoom projects in the middle of a fold.
 		if err := r.confirmations.Wait(ctx); err != nil {
 			return nil, err
 		}

@@ -274,10 +274,30 @@ func (b *bound[R, E, K, I, ID, S, O]) resume(
 // record once. It does not recover from a panic in the read.
 func (b *bound[R, E, K, I, ID, S, O]) readAndProject(ctx context.Context, key K, inputs []I) (Projection[ID], error) {
 	var record S
-	if err := b.w.Fold.ReadAgain(b.env, ctx, key, inputs, &record); err != nil {
+	if err := b.readConfirmed(ctx, key, inputs, &record); err != nil {
 		return nil, err
 	}
 	return b.project(ctx, key, &record)
+}
+
+// readConfirmed reads the record of key for a projection, and waits until a failover cannot lose what it has read. A
+// view in another system would keep the rows of a lost commit.
+//
+// A record that is not pending needs the wait only if there are inputs, which are about to be reported as [Projected].
+func (b *bound[R, E, K, I, ID, S, O]) readConfirmed(ctx context.Context, key K, inputs []I, record *S) error {
+	readCtx, doubts := callctx.WithDoubts(ctx)
+	if err := b.w.Fold.ReadAgain(b.env, readCtx, key, inputs, record); err != nil {
+		return err
+	}
+
+	confirmations := doubts.Take().Confirmations
+	if len(confirmations) == 0 {
+		return nil
+	}
+	if len(inputs) == 0 && !b.isPending(record) {
+		return nil
+	}
+	return confirmations.Wait(ctx)
 }
 
 // project projects record once if it is pending, and wakes the callers of [Provided.Await] for key. A panic
@@ -306,12 +326,13 @@ func reportFailure(ctx context.Context, onFailure func(conflict bool), err error
 
 // isRetryable reports whether a projection that failed with err should be retried, which requires an error of type E.
 // The type alone is not enough, because E may be the interface error, which matches everything. So the end of ctx and
-// permanent errors, which include panics, are excluded separately.
+// permanent errors, which include panics, are excluded separately. A failed confirmation counts as an E.
 func isRetryable[E error](ctx context.Context, err error) bool {
 	if ctx.Err() != nil {
 		return false
 	}
 
 	_, isE := errors.AsType[E](err)
-	return isE && !failure.IsPermanent(err)
+	_, unconfirmed := errors.AsType[*callctx.UnconfirmedError](err)
+	return (isE || unconfirmed) && !failure.IsPermanent(err)
 }

@@ -30,7 +30,7 @@ func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *w
 	}
 
 	var record S
-	if err := b.w.Fold.ReadAgain(b.env, ctx, key, nil, &record); err != nil {
+	if err := b.readConfirmed(ctx, key, nil, &record); err != nil {
 		b.stallIfUndecodable(ctx, key, wired, err)
 		return nil, err
 	}

@@ -82,8 +82,8 @@ func (d *DB) commitBarrier(ctx context.Context, runs []serverRun) []error {
 	return errs
 }
 
-// confirmLater leaves the wait for the standby to the pipeline that has made read, which needs it only if it writes
-// nothing. It returns false if no pipeline has made the read.
+// confirmLater leaves the wait for the standby to the pipeline that has made read, which needs it only if it answers
+// or projects without a write. It returns false if no pipeline has made the read.
 func (d *DB) confirmLater(ctx context.Context, read walPoint) bool {
 	return hint.ConfirmLater(ctx, func(ctx context.Context) error {
 		if err := d.awaitStandby(ctx, read); err != nil {

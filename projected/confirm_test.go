@@ -1,0 +1,78 @@
+package projected_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
+)
+
+var errStandbyDown = errors.New("the standby is down")
+
+// replicatedMarker is a store whose only record is a pending marker, and whose reads are durable once a standby has them.
+type replicatedMarker struct {
+	pending                bool
+	standbyErr, projectErr error
+	waits                  int
+}
+
+func (m *replicatedMarker) read(ctx context.Context, _ string) (bool, error) {
+	hint.ConfirmLater(ctx, func(context.Context) error {
+		m.waits++
+		return m.standbyErr
+	})
+	return m.pending, nil
+}
+
+func (m *replicatedMarker) commit(_ context.Context, _ string, _, next bool) (bool, error) {
+	m.pending = next
+	return next, nil
+}
+
+// project clears the marker even if it fails.
+func (m *replicatedMarker) project(context.Context, string, bool) error {
+	m.pending = false
+	return m.projectErr
+}
+
+func (m *replicatedMarker) pipeline() projected.Provided[*backends.Error, string, int, int, int] {
+	id := func(input int) int { return input }
+	step := func(_ bool, input int) (bool, int, bool) { return true, input, true }
+	commit := fold.New[*backends.Error](id, (*replicatedMarker).read, step, (*replicatedMarker).commit, schedule.Recurs(1))
+	return projected.WholeRecord(commit, func(pending bool) bool { return pending }, (*replicatedMarker).project).Provide(m)
+}
+
+func TestL179ResumeProjectsOnlyAConfirmedRecord(t *testing.T) {
+	t.Parallel()
+	store := &replicatedMarker{pending: true, standbyErr: errStandbyDown}
+	assert.ErrorIs(t, assert.Err(store.pipeline().Resume(t.Context(), "k")), errStandbyDown)
+	assert.Equal(t, store.pending, true)
+
+	store.standbyErr = nil
+	assert.Value(store.pipeline().Resume(t.Context(), "k"))
+	assert.Equal(t, store.pending, false)
+}
+
+func TestOwnCommitsAndProjectedRecordsNeedNoConfirmation(t *testing.T) {
+	t.Parallel()
+	store := new(replicatedMarker)
+	assert.Value(store.pipeline().Call(t.Context(), "k", []int{1}))
+	assert.Value(store.pipeline().Resume(t.Context(), "k"))
+	assert.Equal(t, store.waits, 0)
+}
+
+// The retry finds that the projection has been written, but only the primary has that write.
+func TestL179AnUnconfirmedProjectionIsNotReported(t *testing.T) {
+	t.Parallel()
+	store := &replicatedMarker{standbyErr: errStandbyDown, projectErr: &backends.Error{Class: backends.ErrUnknown}}
+
+	outcome := assert.Value(store.pipeline().Call(t.Context(), "k", []int{1}))[0]
+	assert.Equal(t, outcome.Status, projected.Committed)
+	assert.ErrorIs(t, outcome.Err, errStandbyDown)
+}
