@@ -43,7 +43,10 @@ type Config struct {
 	// commit, all batches of the Store do, until eight writes to cached keys have met no other writer.
 	//
 	// With a cache, a broken connection meets a write instead of a read, so more failed calls have an unknown outcome.
-	// The state of a deleted key stays in memory until it is evicted. If you edit a record with SQL, stop the writers first.
+	// The state of a deleted key stays in memory until it is evicted.
+	//
+	// If you edit a record with SQL, also set fence = nextval('goferry.fence'), with the name of your schema, or the cache
+	// overwrites the edit. Stop the writers before TRUNCATE ... RESTART IDENTITY, which makes old fences valid again.
 	CacheBytes int
 
 	// Retry is the schedule for failed commits and projections. The default makes ten retries, with
