@@ -31,7 +31,8 @@ type OutboxStepKit[S, I, Row any] struct {
 	ExpectRejected []string
 
 	// Length is how many inputs each long history accepts. Make it exceed the largest window or cap of your state.
-	// 0 means 300, or fewer if the state gets large or the step slow. A negative number switches long histories off.
+	// 0 means 300, or fewer if the state gets large or most inputs are rejected. There is no time limit, so lower it
+	// if the step or Invariant is slow. A negative number switches long histories off.
 	// A history also ends after 100 duplicates or 100 rejections without an accepted input. The log says why it ended.
 	Length int
 

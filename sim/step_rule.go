@@ -101,8 +101,12 @@ func (k *StepKit[I, ID, B, O]) alone(t *testing.T, inputs []I) string {
 	var then []stage[I, B, O]
 	inAnotherYear(t, func() { then = k.run(inputs) })
 	for i, s := range now {
+		if k.skipsBodyAt(i) && s.changed == then[i].changed && k.equal(s.output, then[i].output) {
+			continue
+		}
 		if !k.equal(s, then[i]) {
-			return snapshot.Sprintf("a step with %+v returned %v, and when the same inputs were folded again %v", s.input, s, then[i]) +
+			return snapshot.Sprintf("a step with %+v returned %v, and when the same inputs were folded again %v",
+				snapshot.Input(s.input), s, then[i]) +
 				difference("result", s, then[i])
 		}
 	}
@@ -113,7 +117,8 @@ func (k *StepKit[I, ID, B, O]) unchanged(_ *testing.T, inputs []I) string {
 	var before B
 	for _, s := range k.run(inputs) {
 		if !s.changed && !k.equal(before, s.body) {
-			return snapshot.Sprintf("a step with %+v was given %+v and returned %v", s.input, before, s) + difference("body", before, s.body)
+			return snapshot.Sprintf("a step with %+v was given %+v and returned %v",
+				snapshot.Input(s.input), before, s) + difference("body", before, s.body)
 		}
 		before = s.body
 	}
@@ -128,7 +133,7 @@ func (k *StepKit[I, ID, B, O]) pure(_ *testing.T, inputs []I) string {
 		giveRoom(reflect.ValueOf(&body).Elem())
 		next, _, _ := k.step(body, input)
 		if !k.equal(body, want) {
-			return snapshot.Sprintf("a step with %+v changed the record that it was given from %+v to %+v", input, want, body) +
+			return snapshot.Sprintf("a step with %+v changed the record that it was given from %+v to %+v", snapshot.Input(input), want, body) +
 				difference("body", want, body)
 		}
 		if i+1 == len(inputs) {
@@ -137,9 +142,9 @@ func (k *StepKit[I, ID, B, O]) pure(_ *testing.T, inputs []I) string {
 
 		k.step(body, inputs[i+1])
 		want, _, _ = k.step(want, input)
-		if !k.equal(next, want) {
+		if !k.skipsBodyAt(i) && !k.equal(next, want) { // The next turn of the loop compares them too.
 			return snapshot.Sprintf("a step with %+v from %+v made %+v, and another one from there, with %+v, made that %+v",
-				input, body, want, inputs[i+1], next) + difference("body", want, next)
+				snapshot.Input(input), body, want, snapshot.Input(inputs[i+1]), next) + difference("body", want, next)
 		}
 		body = next
 	}
@@ -150,7 +155,11 @@ func (k *StepKit[I, ID, B, O]) pure(_ *testing.T, inputs []I) string {
 func giveRoom(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
-		for _, field := range v.Fields() {
+		for i := range v.NumField() {
+			field := v.Field(i)
+			if field.Kind() != reflect.Struct && field.Kind() != reflect.Slice {
+				continue
+			}
 			giveRoom(reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()) // So that unexported fields can be changed too.
 		}
 	case reflect.Slice:
@@ -161,10 +170,6 @@ func giveRoom(v reflect.Value) {
 			giveRoom(v.Index(i))
 		}
 	}
-}
-
-func (k *StepKit[I, ID, B, O]) holds(body B, input I) bool {
-	return slices.Contains(k.Log(body), k.id(input))
 }
 
 // logged returns the IDs in a body as a set.
@@ -185,12 +190,13 @@ func (k *StepKit[I, ID, B, O]) resubmits(at, n int) bool {
 
 func (k *StepKit[I, ID, B, O]) replay(_ *testing.T, inputs []I) string {
 	for at, s := range k.run(inputs) {
+		log := k.Log(s.body)
 		for n, input := range inputs { // Later ones too, because one may have the identity of an entry.
-			if !k.resubmits(at, n) || !k.holds(s.body, input) {
+			if !k.resubmits(at, n) || !slices.Contains(log, k.id(input)) {
 				continue
 			}
 			if next, _, changed := k.step(s.body, input); changed {
-				return snapshot.Sprintf("the record %+v holds the identity of %+v, and a step with it made %+v", s.body, input, next)
+				return snapshot.Sprintf("the record %+v holds the identity of %+v, and a step with it made %+v", s.body, snapshot.Input(input), next)
 			}
 		}
 	}
@@ -206,7 +212,7 @@ func (k *StepKit[I, ID, B, O]) kept(_ *testing.T, inputs []I) string {
 		log, logged := k.Log(s.body), k.logged(s.body)
 		for _, id := range before {
 			if !logged[id] && !k.forgets(s, id) {
-				return snapshot.Sprintf("after a step with %+v the record holds %+v, but not %+v", s.input, log, id)
+				return snapshot.Sprintf("after a step with %+v the record holds %+v, but not %+v", snapshot.Input(s.input), log, id)
 			}
 		}
 		before = log
@@ -234,12 +240,13 @@ func (k *StepKit[I, ID, B, O]) alike(_ *testing.T, inputs []I) string {
 		if s.changed {
 			applied[k.id(s.input)] = at
 		}
+		log := k.Log(s.body)
 		for n, entry := range stages[:at+1] {
-			if !entry.changed || !k.resubmits(at, n) || applied[k.id(entry.input)] != n || !k.holds(s.body, entry.input) {
+			if !entry.changed || !k.resubmits(at, n) || applied[k.id(entry.input)] != n || !slices.Contains(log, k.id(entry.input)) {
 				continue
 			}
 			if _, again, _ := k.step(s.body, entry.input); !same(entry.output, again) {
-				return snapshot.Sprintf("the output for %+v was %+v, and that for its replay %+v", entry.input, entry.output, again) +
+				return snapshot.Sprintf("the output for %+v was %+v, and that for its replay %+v", snapshot.Input(entry.input), entry.output, again) +
 					difference("output", entry.output, again)
 			}
 		}
@@ -248,7 +255,11 @@ func (k *StepKit[I, ID, B, O]) alike(_ *testing.T, inputs []I) string {
 }
 
 func (k *StepKit[I, ID, B, O]) stored(_ *testing.T, inputs []I) string {
-	for _, s := range k.run(inputs) {
+	for i, s := range k.run(inputs) {
+		if k.skipsBodyAt(i) {
+			continue
+		}
+
 		text, err := k.Codec.Encode(s.body)
 		if err != nil {
 			return snapshot.Sprintf("%+v cannot be stored: %v", s.body, err)
@@ -273,7 +284,7 @@ func (k *StepKit[I, ID, B, O]) invariant(_ *testing.T, inputs []I) string {
 
 		outputs = append(outputs, s.output)
 		if err := k.Invariant(s.body, slices.Clone(outputs)); err != nil {
-			return snapshot.Sprintf("%q. After a step with %+v the record is %+v", err, s.input, s.body)
+			return snapshot.Sprintf("%q. After a step with %+v the record is %+v", err, snapshot.Input(s.input), s.body)
 		}
 	}
 	return ""

@@ -53,7 +53,8 @@ func (k *StepKit[I, ID, B, O]) sameRow(_ *testing.T, inputs []I) string {
 				continue
 			}
 			if logged[id] && !(ok && k.equal(now, row)) {
-				return snapshot.Sprintf("the row of %#v was %+v, and after a step with %+v %+v", id, row, s.input, now) + difference("row", row, now)
+				return snapshot.Sprintf("the row of %#v was %+v, and after a step with %+v %+v",
+					id, row, snapshot.Input(s.input), now) + difference("row", row, now)
 			}
 		}
 		before = rows

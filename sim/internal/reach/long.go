@@ -3,7 +3,6 @@ package reach
 import (
 	"cmp"
 	"math/rand/v2"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -28,13 +27,14 @@ const (
 //
 // rapid draws only a seed for each, from which every input gets a seed of its own. If rapid drew the inputs, it
 // would need minutes to shrink a failure, and one draw that a filter gives up on would discard the whole history.
+//
+// Only counted work ends a history. With a timeout, a busy machine would pass a step that an idle one fails.
 type Long[I any] struct {
 	// Length is how many inputs a history should accept. 0 means the default, and a negative number no histories.
 	Length int
-	// Timeout ends a history of the default length, so that a step which gets slow with age still passes.
-	Timeout time.Duration
-	// Start returns a new walk.
-	Start func() Walk[I]
+	// Start returns a new walk. An earlier history has passed with passedAge accepted inputs. That number is 0 for the
+	// first history, and so for a replay, and while a failure shrinks.
+	Start func(passedAge int) Walk[I]
 	Tally *Tally[I]
 }
 
@@ -67,7 +67,7 @@ func (l Long[I]) Check(tb rapid.TB) {
 	}()
 
 	var lastSeed uint64
-	checks := 0
+	checks, passedAge := 0, 0
 	seeds, tickets := bits(24), bits(12)
 
 	rapid.Check(tb, func(rt *rapid.T) {
@@ -81,7 +81,8 @@ func (l Long[I]) Check(tb rapid.TB) {
 		}
 
 		if due && last.broken == nil {
-			last, lastSeed = l.explore(seed), seed
+			passedAge = max(passedAge, last.accepted)
+			last, lastSeed = l.explore(seed, passedAge), seed
 			tb.Logf("sim: a long history accepted %d of %d inputs. %s", last.accepted, len(last.steps), last.cutShort)
 		}
 
@@ -104,11 +105,11 @@ func bits(width int) *rapid.Generator[uint64] {
 }
 
 // explore makes a new history.
-func (l Long[I]) explore(seed uint64) *history {
+func (l Long[I]) explore(seed uint64, passedAge int) *history {
 	random := rand.New(rand.NewPCG(seed, 0))
-	spent := effort{deadline: time.Now().Add(l.Timeout)}
+	var spent effort
 
-	return l.walk(func(w Walk[I], h *history) {
+	return l.walk(passedAge, func(w Walk[I], h *history) {
 		size := 0
 		for h.accepted < cmp.Or(l.Length, defaultLength) && h.cutShort == "" && l.advance(w, h, random.Int()) {
 			verdict := h.steps[len(h.steps)-1].verdict
@@ -123,10 +124,10 @@ func (l Long[I]) explore(seed uint64) *history {
 }
 
 // walk lets drive apply inputs to a new walk, and ends it.
-func (l Long[I]) walk(drive func(Walk[I], *history)) *history {
+func (l Long[I]) walk(passedAge int, drive func(Walk[I], *history)) *history {
 	h := &history{}
 	panicked := catch(func() {
-		w := l.Start()
+		w := l.Start(passedAge)
 		drive(w, h)
 		h.broken = w.End()
 	})
@@ -169,7 +170,6 @@ func catch(f func()) (panicked error) {
 
 // effort is what a history has cost so far.
 type effort struct {
-	deadline   time.Time
 	work       int
 	rejections int
 	idle       [Duplicate + 1]int // The verdicts since the last accepted input.
@@ -197,7 +197,7 @@ func (e *effort) excess(hasDefaultLength bool) string {
 		return "Then it found hardly any new IDs. To reach older states, draw from more IDs."
 	case stuck:
 		return "Then the step rejected every new input. To reach older states, draw inputs that fit the state in InputFor."
-	case hasDefaultLength && (e.work > maxWork || e.rejections > maxRejections || time.Now().After(e.deadline)):
+	case hasDefaultLength && (e.work > maxWork || e.rejections > maxRejections):
 		return "More would be slow. To reach older states anyway, set Length."
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -50,7 +51,7 @@ func (r *recorder) Error(args ...any)                 { fmt.Fprint(&r.said, args
 func mustSay(t *testing.T, want string, long reach.Long[int], isBad func([]int) bool) {
 	t.Helper()
 	long.Tally = &reach.Tally[int]{}
-	long.Start = func() reach.Walk[int] { return &collector{isBad: isBad} }
+	long.Start = func(int) reach.Walk[int] { return &collector{isBad: isBad} }
 
 	r := &recorder{TB: t}
 	long.Check(r)
@@ -76,8 +77,19 @@ func TestAFailureShrinksAndItsFileIsAnExtraHistory(t *testing.T) {
 	assert.Equal(t, histories, 2)
 }
 
-func TestOnlyTheDefaultLengthHasATimeout(t *testing.T) {
+// slowCollector takes a minute for each input.
+type slowCollector struct{ collector }
+
+func (s *slowCollector) Apply(n int) (reach.Verdict, bool) {
+	time.Sleep(time.Minute)
+	return s.collector.Apply(n)
+}
+
+func TestASlowHistoryReachesItsLength(t *testing.T) {
+	r := &recorder{TB: t}
 	never := func([]int) bool { return false }
-	mustSay(t, "accepted 1 of 1 inputs. More would be slow", reach.Long[int]{Timeout: -time.Second}, never)
-	mustSay(t, "accepted 20 of 20", reach.Long[int]{Timeout: -time.Second, Length: 20}, never)
+	start := func(int) reach.Walk[int] { return &slowCollector{collector{isBad: never}} }
+
+	synctest.Test(t, func(*testing.T) { reach.Long[int]{Start: start, Tally: &reach.Tally[int]{}}.Check(r) })
+	assert.Equal(t, strings.Contains(r.said.String(), "accepted 300 of 300"), true)
 }

@@ -49,7 +49,7 @@ func Last(most int, text string) string {
 func (h *history) report() string {
 	var inputs strings.Builder
 	for n, s := range h.steps {
-		fmt.Fprintf(&inputs, "%s is %v", NameOf(n), s.input)
+		fmt.Fprintf(&inputs, "%s is %v", NameOf(n), s.input.AsInput())
 		if s.verdict != Accepted {
 			fmt.Fprintf(&inputs, " (%v)", s.verdict)
 		}

@@ -3,10 +3,10 @@ package snapshot
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"math/big"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/goferry/goferry/failure"
@@ -37,10 +37,16 @@ func canonicalText(decoded any, arrange func([]string)) string {
 	var parts []string
 
 	switch decoded := decoded.(type) {
-	case bool, string:
-		return fmt.Sprintf("%#v", decoded)
+	case bool:
+		return strconv.FormatBool(decoded)
+
+	case string:
+		return strconv.Quote(decoded)
 
 	case json.Number:
+		if small, err := decoded.Int64(); err == nil {
+			return strconv.FormatInt(small, 10)
+		}
 		if exact, ok := new(big.Rat).SetString(decoded.String()); ok {
 			return exact.RatString()
 		}
@@ -54,7 +60,7 @@ func canonicalText(decoded any, arrange func([]string)) string {
 
 	case map[string]any:
 		for name, member := range decoded {
-			parts = append(parts, fmt.Sprintf("%q:%s", name, canonicalText(member, arrange)))
+			parts = append(parts, strconv.Quote(name)+":"+canonicalText(member, arrange))
 		}
 		slices.Sort(parts)
 	}

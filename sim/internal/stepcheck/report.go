@@ -30,7 +30,7 @@ func (h *history[S, I, Row]) report() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "sim: %v\n", violation)
 	for n, in := range h.model.inputs {
-		fmt.Fprintf(&text, "%s is %v\n", reach.NameOf(n), in.drawn)
+		fmt.Fprintf(&text, "%s is %v\n", reach.NameOf(n), in.drawn.AsInput())
 	}
 
 	var lines [][]string

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
@@ -40,8 +39,8 @@ func (s Subject[S, I, Row]) CheckLong(t *testing.T, tb rapid.TB) {
 	tb.Helper()
 	s = s.withDefaults()
 
-	start := func() reach.Walk[I] { return s.newWalk(t) }
-	reach.Long[I]{Length: s.Length, Timeout: 5 * time.Second, Start: start, Tally: s.Tally}.Check(tb)
+	start := func(int) reach.Walk[I] { return s.newWalk(t) }
+	reach.Long[I]{Length: s.Length, Start: start, Tally: s.Tally}.Check(tb)
 }
 
 // Check runs random histories, and reports to tb. That is t, except in the tests of this package.
