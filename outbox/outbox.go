@@ -39,7 +39,8 @@ type Result[Row any] struct {
 // [Config].CacheBytes it may also run for a duplicate, whose result is then discarded.
 //
 // States and waiting rows are stored with [codec.JSON]. New panics if that does not support S or Row, if a
-// function is nil, or if config has a negative number.
+// function is nil, or if config has a negative number. If the pipeline cannot decode what is stored, it warns
+// through package slog, at most once a minute.
 func New[S, I, Row any](
 	id func(input I) string, step func(state S, input I) (next S, row Row, rejection error), config Config,
 ) Pipeline[S, I, Row] {
@@ -58,9 +59,9 @@ func New[S, I, Row any](
 		outboxes: codec.JSON[storedOutbox[Row]](),
 	}
 
-	commit := fold.New[error](id, p.read, p.apply, p.commit, p.config.Retry.Until(isStuck))
+	commit := fold.New[error](id, p.loggedRead, p.apply, p.commit, p.config.Retry.Until(isStuck))
 	if p.config.Window == 0 {
-		commit = commit.For(p.readFor)
+		commit = commit.For(p.loggedReadFor)
 	}
 	if p.config.WriteThrough && p.config.CacheBytes > 0 {
 		commit.Guess = p.guess
@@ -86,5 +87,6 @@ type pipeline[S, I, Row any] struct {
 	records  codec.Codec[storedRecord[S, Row], []byte]
 	outboxes codec.Codec[storedOutbox[Row], []byte]
 
-	emptyID sync.Once
+	emptyID     sync.Once
+	undecodable undecodableLog
 }

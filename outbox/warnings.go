@@ -14,55 +14,29 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-const (
-	// warnAfter is how long a failure must last before it is logged.
-	warnAfter = time.Minute
-	// warnAgainAfter is the pause between two warnings about the same failure.
-	warnAgainAfter = 10 * time.Minute
-)
-
-// streak is a series of failures without a success.
-type streak struct {
-	since, warned time.Time
-}
-
-// fail counts a failure, and reports whether a warning is due.
-func (s *streak) fail() bool {
-	if s.since.IsZero() {
-		s.since = time.Now()
-	}
-	return time.Since(s.since) >= warnAfter && time.Since(s.warned) >= warnAgainAfter
-}
-
-// markWarned postpones the next warning, and returns the length of the streak for this one.
-func (s *streak) markWarned() slog.Attr {
-	s.warned = time.Now()
-	return slog.Duration("for", time.Since(s.since).Round(time.Second))
-}
-
 // roundWarnings is the default OnRound of a sweeper, whose calls do not overlap.
 type roundWarnings struct {
-	listing, stuck streak
+	listing, stuck sweeplog.Streak
 }
 
 func (w *roundWarnings) onRound(round projected.Round, err error) {
 	switch {
 	case round.Meanwhile: // No listing has ended.
 	case err == nil:
-		w.listing = streak{}
-	case w.listing.fail():
-		slog.Warn("outbox: listing the pending keys keeps failing", w.listing.markWarned(), "error", projected.Redact(err.Error()))
+		w.listing = sweeplog.Streak{}
+	case w.listing.Fail():
+		slog.Warn("outbox: listing the pending keys keeps failing", w.listing.MarkWarned(), "error", projected.Redact(err.Error()))
 	}
 
 	// A request that ignores its context never gets to report a failure.
 	switch {
 	case len(round.Stuck) == 0:
-		w.stuck = streak{}
-	case !w.stuck.fail():
+		w.stuck = sweeplog.Streak{}
+	case !w.stuck.Fail():
 	case round.Stuck[0].Key == nil: // A listing that has timed out gets more time, so it need not have ignored anything.
-		slog.Warn("outbox: listing the pending keys gets no answer", w.stuck.markWarned())
+		slog.Warn("outbox: listing the pending keys gets no answer", w.stuck.MarkWarned())
 	default:
-		slog.Warn("outbox: a request of the sweeper ignores its timeout", "key", round.Stuck[0].Key, w.stuck.markWarned())
+		slog.Warn("outbox: a request of the sweeper ignores its timeout", "key", round.Stuck[0].Key, w.stuck.MarkWarned())
 	}
 }
 
@@ -79,7 +53,7 @@ type keyWarnings[S, Row any] struct {
 
 // pendingKey is what [keyWarnings] remembers of a key that was visited.
 type pendingKey struct {
-	streak
+	sweeplog.Streak
 	waiting []string  // The IDs in the outbox before the streak began. It ends when all of them have left.
 	listed  time.Time // When the key was last known to be pending.
 }
@@ -118,10 +92,10 @@ func (w *keyWarnings[S, Row]) countVisit(key string, failed bool) (attrs []slog.
 	}
 
 	w.quota.Renew()
-	if !pending.fail() || !w.quota.Take() {
+	if !pending.Fail() || !w.quota.Take() {
 		return nil, false
 	}
-	return []slog.Attr{slog.String("key", key), pending.markWarned(), slog.Int("pending_keys", len(w.keys))}, true
+	return []slog.Attr{slog.String("key", key), pending.MarkWarned(), slog.Int("pending_keys", len(w.keys))}, true
 }
 
 // onRecord is called before a visit projects r.

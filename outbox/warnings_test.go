@@ -111,6 +111,27 @@ func TestTheSweeperWarnsOfRowsThatKeepFailing(t *testing.T) {
 	})
 }
 
+// loggingSweeper returns a sweeper whose warnings go to log through LogTo.
+func loggingSweeper(l ledger, log *logLines) *projected.Sweeper[string, string] {
+	sweeper := outbox.NewSweeper(l.write, l.table)
+	sweeper.LogTo(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})))
+	return sweeper
+}
+
+func TestLogToGetsTheWarningOfRowsThatKeepFailing(t *testing.T) {
+	withLog(t, func(t *testing.T, defaultLog *logLines) {
+		l, _ := downLedger(t)
+		log := &logLines{}
+		defer sweep(t, loggingSweeper(l, log))()
+
+		log.wantAfter(t, 59*time.Second, 0)
+		log.wantAfter(t, 70*time.Second, 1, "the rows of a key keep failing", "key=k", "rows=3", "the rows are down")
+		log.wantAfter(t, 8*time.Minute, 0)
+		log.wantAfter(t, 4*time.Minute, 1)
+		defaultLog.wantAfter(t, 0, 0)
+	})
+}
+
 func TestTheSweeperWarnsOfReadsThatKeepFailing(t *testing.T) {
 	quoting := func() error { return errors.New(`ERROR: bad value "secret" (SQLSTATE 22P02)`) }
 

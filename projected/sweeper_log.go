@@ -15,6 +15,10 @@ import (
 // nothing is pending, that lost a race to another write, or that reached their work limit
 // ([ErrBehind]), are logged at debug level.
 //
+// A visit that fails is a warning. One that only leaves entries pending is logged at info level. If the
+// same entries stay pending for a minute, there is also the warning "the rows of a key keep failing".
+// It is repeated every ten minutes, and at most 20 keys are named in a minute.
+//
 // Of the entries that are left, it logs the number and up to three distinct causes, after [Redact].
 // Neither records nor inputs are logged. LogTo panics if log is nil.
 func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
@@ -29,8 +33,9 @@ func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 
 // sweepLogger implements the hooks that [Sweeper.LogTo] sets.
 type sweepLogger[K, ID comparable] struct {
-	log   *slog.Logger
-	quota sweeplog.Quota
+	log     *slog.Logger
+	quota   sweeplog.Quota
+	lasting sweeplog.Lasting[K, ID] // It has its own quota, which lines at info level cannot use up.
 
 	// wasStuck has what was stuck in the previous report. Only onRound uses it, and its calls do not overlap.
 	wasStuck map[Stuck]bool
@@ -53,7 +58,11 @@ func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
 		if l.quota.Take() {
 			l.log.Info("still pending after a sweep", "key", key, "entries", len(pending), "causes", sweeplog.Causes(pending, Redact))
 		}
+		if length, due := l.lasting.Fail(key, pending); due {
+			l.log.Warn("the rows of a key keep failing", "key", key, length, "rows", len(pending), "causes", sweeplog.Causes(pending, Redact))
+		}
 	default:
+		l.lasting.Succeed(key)
 		l.log.Debug("swept", "key", key)
 	}
 }

@@ -49,3 +49,38 @@ func TestLogToGivesAFewDistinctCauses(t *testing.T) {
 	want := `entries=1000 causes="map[000:insert: database error 1406 x:throttled ` + strings.Repeat("y", 100) + ":" + strings.Repeat("long", 75) + `]"`
 	assert.Equal(t, strings.Count(log.String(), want), 1)
 }
+
+func TestLogToWarnsOfEntriesThatStayPending(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		var log bytes.Buffer
+		sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
+		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+
+		// warningsAfter waits, and has visits leave ids pending in each of 30 keys.
+		warningsAfter := func(wait time.Duration, ids ...string) int {
+			time.Sleep(wait)
+			log.Reset()
+
+			pending := projected.Projection[string]{}
+			for _, id := range ids {
+				pending[id] = refused
+			}
+			for key := range 30 {
+				sweeper.OnVisit(fmt.Sprint(key), pending, nil)
+			}
+			return strings.Count(log.String(), `level=WARN msg="the rows of a key keep failing"`)
+		}
+
+		// Other entries, and a success in between, make separate failures.
+		assert.Equal(t, warningsAfter(0, "a"), 0)
+		assert.Equal(t, warningsAfter(time.Minute, "b"), 0)
+		assert.Equal(t, warningsAfter(time.Minute), 0)
+		assert.Equal(t, warningsAfter(time.Minute, "b", "c"), 0)
+
+		assert.Equal(t, warningsAfter(59*time.Second, "c"), 0)
+		assert.Equal(t, warningsAfter(time.Second, "c", "d"), 20)
+		assert.Equal(t, warningsAfter(time.Minute, "c"), 10)
+		assert.Equal(t, warningsAfter(8*time.Minute, "c"), 0)
+		assert.Equal(t, warningsAfter(time.Minute, "c"), 20)
+	})
+}
