@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/badinput"
 )
 
 // The classes of an [Error]. Each error has exactly one, which errors.Is finds.
@@ -30,9 +31,9 @@ var ErrHeldUp = errors.New("held up by a view")
 // define others with [failure.New].
 var (
 	// ErrTooLarge means that a key, body, view or row exceeds the store's size limit.
-	ErrTooLarge = failure.New("too large")
+	ErrTooLarge = badinput.New("too large")
 	// ErrInvalid means that a value cannot be stored, or would not be read back unchanged.
-	ErrInvalid = failure.New("invalid")
+	ErrInvalid = badinput.New("invalid")
 	// ErrUndecodable means that this build cannot decode what another build has stored.
 	ErrUndecodable = failure.New("the record cannot be decoded")
 	// ErrCommitted means that a commit appends an ID that the [Log] already holds, because the step

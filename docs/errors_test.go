@@ -111,13 +111,13 @@ var samples = map[string]error{
 }
 
 // row is a line of a table in errors.md that names an error.
-type row struct{ name, written, again string }
+type row struct{ name, written, again, action string }
 
 func rows(t *testing.T) []row {
 	t.Helper()
 	var rows []row
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+\\.[A-Za-z]+)` \\| ([^|\n]+) \\| ([^|\n]+) \\|").FindAllStringSubmatch(read(t, "errors.md"), -1) {
-		rows = append(rows, row{m[1], m[2], m[3]})
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+\\.[A-Za-z]+)` \\| ([^|\n]+) \\| ([^|\n]+) \\|(.*)").FindAllStringSubmatch(read(t, "errors.md"), -1) {
+		rows = append(rows, row{m[1], m[2], m[3], m[4]})
 	}
 	return rows
 }
@@ -174,6 +174,9 @@ func TestErrorsSayWhatIsDocumented(t *testing.T) {
 				}
 				if got := failure.IsPermanent(err); got != (r.again == "never") {
 					t.Errorf("%v: permanent: %v, documented as again: %s", err, got, r.again)
+				}
+				if got := failure.IsBadInput(err); got != strings.Contains(r.action, "(400)") {
+					t.Errorf("%v: bad input: %v, documented as: %s", err, got, r.action)
 				}
 				if strings.Count(err.Error(), `"k"`) != 1 {
 					t.Errorf("got %q, want the key in it once", err)

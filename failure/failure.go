@@ -6,13 +6,17 @@
 //	NotWritten() bool            whether nothing was written, and nothing will be
 //	Conflict() bool              whether another write came first
 //	Permanent() bool             whether the same operation will never succeed
+//	BadInput() bool              whether the input is at fault, and not the process or the store
 //	RetryAfter() time.Duration   how long to wait before the next try
 //	Divisible() bool             whether nothing was written, and fewer inputs may succeed
 //	Culprit() int                which input is at fault
 //	FailedKey() any              the key that the text of the error names
 //
-// goferry's errors implement these methods, and its packages look for them in yours. Most callers
-// need only [IsPermanent]: if it returns false, the input may be resubmitted.
+// goferry's errors implement these methods, and its packages look for them in yours.
+//
+// Ask [IsPermanent] whether to stop retrying in this process, and [IsBadInput] whether to tell a client
+// that its input is refused. A permanent error alone is no refusal: a process that is shutting down, or
+// that cannot decode a record, also returns one for the retry of an input that is stored.
 //
 // The outermost error that has a method decides. For example, a conflict means that nothing was
 // written, but a wrapper that knows of an earlier unknown outcome overrides that. Each function
@@ -82,12 +86,31 @@ func IsConflict(err error) bool {
 	return ask(err, Conflict.Conflict, both)
 }
 
-func both(a, b bool) bool { return a && b }
+func both(a, b bool) bool   { return a && b }
+func either(a, b bool) bool { return a || b }
 
 // IsPermanent reports whether err says that the same operation will never succeed. If errors were
 // joined, it is enough that one of them says so.
 func IsPermanent(err error) bool {
-	return ask(err, Permanent.Permanent, func(a, b bool) bool { return a || b })
+	return ask(err, Permanent.Permanent, either)
+}
+
+// IsBadInput reports whether err says that the input can never be stored, and was not. That is so if err is
+// permanent, says that nothing was written, and has a cause that blames the input: backends.ErrInvalid,
+// backends.ErrTooLarge, ferry.ErrKey, ferry.ErrWeight, goferry.ErrInvalid, or an error of yours whose
+// method BadInput returns true. If errors were joined, one such cause is enough.
+//
+// It is false if a ferry has failed several inputs together, without finding out which of them is bad.
+// Like [IsNotWritten], it knows nothing of earlier calls, such as one to a build with higher limits.
+func IsBadInput(err error) bool {
+	blamesInput := ask(err, badInput.BadInput, either)
+	return blamesInput && IsPermanent(err) && IsNotWritten(err)
+}
+
+// badInput is an error that says whether the input is at fault.
+type badInput interface {
+	error
+	BadInput() bool
 }
 
 // After returns how long err says to wait before the next try, 0 if it does not say. If errors were

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/badinput"
 )
 
 // batch holds the inputs and the outcome of one call of the user's batch function. The n-th waiter belongs to the n-th
@@ -41,6 +42,7 @@ type batch[K comparable, I, O any] struct {
 	inputErrs []error // the answer for each input, if err is an InputErrors
 	unknown   bool    // err leaves open whether anything was written
 	timedOut  bool    // err is a deadline error
+	badInput  bool    // err blames one of several inputs, so the others must not be refused with it
 	split     bool    // nothing was written, and the inputs are to be retried in parts
 	parts     []uint8 // the part of each input, if split is set
 }
@@ -168,6 +170,7 @@ func (b *batch[K, I, O]) classifyError() {
 	if len(b.inputs) > 1 {
 		b.parts = partsOf(b.err, len(b.inputs))
 		b.split = b.parts != nil
+		b.badInput = failure.IsBadInput(b.err)
 	}
 
 	if b.context.deserted.Load() {
@@ -282,6 +285,9 @@ func (f *Ferry[K, I, O]) answerOverdueLocked(b *batch[K, I, O]) {
 func (b *batch[K, I, O]) answer(waiters list[*waiter[K, I, O]], err error, unknown bool) {
 	if waiters.len == 0 {
 		return // answerOverdueLocked has answered the callers, or the batch was split and its inputs requeued.
+	}
+	if b.badInput {
+		err = badinput.Shared(err)
 	}
 	if err != nil {
 		err = &Error{Key: b.key, Sent: true, Unknown: unknown, Err: err}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/badinput"
 )
 
 // Reasons why an input was not sent. All but ErrOverloaded are permanent: submitting the same input
@@ -21,10 +22,10 @@ var (
 	ErrReentrant = failure.New("ferry: called from inside a call of the same ferry")
 	// ErrKey means that the key cannot be hashed, or is not equal to itself, as NaN is not. In a [Lookup] it
 	// means the same of the input.
-	ErrKey = failure.New("ferry: the key cannot be hashed, or is not equal to itself")
+	ErrKey = badinput.New("ferry: the key cannot be hashed, or is not equal to itself")
 	// ErrWeight means that the weight is negative, or larger than Config.MaxWeight or
 	// MaxQueuedWeight.
-	ErrWeight = failure.New("ferry: the weight is negative, or larger than a bound")
+	ErrWeight = badinput.New("ferry: the weight is negative, or larger than a bound")
 )
 
 // ErrCrowded means that a call was not retried, because Config.MaxPausing calls were already in

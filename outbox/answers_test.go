@@ -139,6 +139,7 @@ func wantUndecodable(t *testing.T, err error, accepted bool) {
 	assert.MustErrorIs(t, err, backends.ErrUndecodable)
 	assert.Equal(t, failure.IsPermanent(err), true)
 	assert.Equal(t, failure.IsNotWritten(err), !accepted)
+	assert.Equal(t, failure.IsBadInput(err), false)
 	assert.Equal(t, strings.Contains(err.Error(), "accepted before"), accepted)
 	assert.Equal(t, strings.Contains(err.Error(), "not written"), !accepted)
 }

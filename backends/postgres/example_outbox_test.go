@@ -15,7 +15,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
@@ -114,9 +113,8 @@ func depositHandler(lanes *ferry.Ferry[string, Deposit, outbox.Outcome[Receipt]]
 		defer cancel()
 
 		outcome, err := lanes.Submit(ctx, Deposit{r.Header.Get("Idempotency-Key"), r.PathValue("account"), cents})
-		badInput := errors.Is(err, backends.ErrInvalid) || errors.Is(err, backends.ErrTooLarge)
 		switch {
-		case badInput && failure.IsPermanent(err) && failure.IsNotWritten(err):
+		case failure.IsBadInput(err):
 			http.Error(w, "the deposit cannot be stored", http.StatusBadRequest)
 		case err != nil: // It may be booked all the same.
 			slog.Warn("deposit failed", "error", err)

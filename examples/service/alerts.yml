@@ -40,3 +40,8 @@ groups:
         for: 1m
         annotations:
           summary: The store rejects most attempts, because it is throttled, busy or down.
+      - alert: BatchesFail
+        expr: rate(goferry_batch_failed_total[2m]) > 0.01 * rate(goferry_batch_size_count[2m])
+        for: 5m
+        annotations:
+          summary: More than one batch in a hundred fails, and not because of a bad input.

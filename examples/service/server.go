@@ -149,12 +149,14 @@ func (s *service) list(w http.ResponseWriter, r *http.Request) {
 // statusOf returns the status for an error. After a 5xx a client sends the same request again, with
 // the same Idempotency-Key: the posting is booked once, whatever became of the first try.
 func statusOf(err error) int {
+	tooLarge := errors.Is(err, ferry.ErrWeight) || errors.Is(err, backends.ErrTooLarge)
+
 	switch {
 	case errors.Is(err, ferry.ErrOverloaded):
 		return http.StatusTooManyRequests
-	case errors.Is(err, ferry.ErrWeight), errors.Is(err, backends.ErrTooLarge):
+	case failure.IsBadInput(err) && tooLarge:
 		return http.StatusRequestEntityTooLarge
-	case errors.Is(err, backends.ErrInvalid):
+	case failure.IsBadInput(err):
 		return http.StatusUnprocessableEntity
 	case errors.Is(err, ferry.ErrClosed), errors.Is(err, sqlite.ErrStopped), !failure.IsPermanent(err):
 		return http.StatusServiceUnavailable // If this instance is stopping another one will take it.

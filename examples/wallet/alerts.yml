@@ -41,6 +41,11 @@ groups:
         for: 1m
         annotations:
           summary: The store rejects most attempts, because it is throttled, busy or down.
+      - alert: BatchesFail
+        expr: rate(goferry_batch_failed_total[2m]) > 0.01 * rate(goferry_batch_size_count[2m])
+        for: 5m
+        annotations:
+          summary: More than one batch in a hundred fails, and not because of a bad input.
       # Only a service with a retention policy has this metric. If Retention.Entries is less than a day, use that instead.
       - alert: RetentionBehind
         expr: max by (goferry_name) (goferry_retention_lag_seconds) > 86400

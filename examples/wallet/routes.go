@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 )
 
@@ -88,13 +89,16 @@ func parse[C Command](body io.Reader) (command C, err error) {
 }
 
 func respond(w http.ResponseWriter, body any, err error) {
+	_, submitted := errors.AsType[*ferry.Error](err)
+	badQuery := !submitted && errors.Is(err, goferry.ErrInvalid)
+
 	switch _, rejected := errors.AsType[goferry.Rejection](err); {
 	case err == nil:
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(body) // It fails only if the client is gone.
 	case rejected:
 		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
-	case errors.Is(err, goferry.ErrInvalid):
+	case failure.IsBadInput(err), badQuery:
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	case errors.Is(err, goferry.ErrMismatch):
 		http.Error(w, err.Error(), http.StatusConflict)

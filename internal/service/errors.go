@@ -8,11 +8,12 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/badinput"
 )
 
 // Package goferry exports and documents these errors. All but ErrSkipped are permanent.
 var (
-	ErrInvalid     = failure.New("goferry: invalid request")
+	ErrInvalid     = badinput.New("goferry: invalid request")
 	ErrMismatch    = failure.New("goferry: the ID was used for a different command")
 	ErrWrongOffset = failure.New("goferry: the next offset is not the expected one")
 	ErrTrimmed     = failure.New("goferry: trimmed")

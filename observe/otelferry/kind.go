@@ -3,6 +3,7 @@ package otelferry
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"go.opentelemetry.io/otel/attribute"
 
@@ -49,6 +50,14 @@ func (c Config) kind(err error) (kind string) {
 		}
 	}
 	return kind
+}
+
+// needsOperator reports whether the error of a batch is a failure that its callers have not caused.
+func needsOperator(err error) bool {
+	if each, ok := any(err).(ferry.InputErrors); ok { // If it is wrapped, it has failed the whole batch.
+		return slices.ContainsFunc(each, needsOperator)
+	}
+	return err != nil && !failure.IsBadInput(err) && !errors.Is(err, context.Canceled)
 }
 
 func is(target error) func(error) bool {

@@ -28,6 +28,7 @@ func Observer(cfg Config) (ferry.Observer, error) {
 		wait:     i.seconds("goferry.batch.wait", "How long the first input of each call had been waiting."),
 		duration: i.seconds("goferry.batch.duration", "How long each call took."),
 		refusals: i.counter("goferry.refusals", "{input}", "Inputs rejected because a queue limit was reached."),
+		failed:   i.counter("goferry.batch.failed", "{batch}", "Calls that failed, except through bad inputs or cancellation."),
 		overdue:  i.counter("goferry.batch.overdue", "{batch}", "Calls that had not returned when their callers stopped waiting."),
 		retries:  i.counter("goferry.retries", "{retry}", "Retries in calls."),
 		waste:    i.waste(),
@@ -36,6 +37,7 @@ func Observer(cfg Config) (ferry.Observer, error) {
 		return ferry.Observer{}, err
 	}
 	o.waste.start(o.plain)
+	o.failed.Add(context.Background(), 0, o.plain) // Otherwise a rate would miss the first failures.
 	return ferry.Observer{BatchStarted: o.started, BatchEnded: o.ended, Overdue: o.late, Overloaded: o.overloaded}, nil
 }
 
@@ -48,6 +50,7 @@ type observer struct {
 	refusals       metric.Int64Counter
 	retries        metric.Int64Counter
 	overdue        metric.Int64Counter
+	failed         metric.Int64Counter
 	waste          waste
 }
 
@@ -85,6 +88,10 @@ func (o *observer) retried(ctx context.Context, c *call, err error, delay time.D
 
 func (o *observer) ended(ctx context.Context, b ferry.Batch, err error) {
 	o.waste.record(ctx, b, o.plain)
+	if !b.Split && needsOperator(err) {
+		o.failed.Add(ctx, 1, o.plain)
+	}
+
 	c, ok := ctx.Value(o).(*call)
 	if !ok {
 		return // A later observer has returned a context that is not derived from that of this one.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/failure"
 )
 
 func submit[C Command](wallets *goferry.Service[Wallet, Command, Event]) http.HandlerFunc {
@@ -30,7 +31,7 @@ func submit[C Command](wallets *goferry.Service[Wallet, Command, Event]) http.Ha
 			_ = json.NewEncoder(w).Encode(receiptOf(result.Entry)) // It fails only if the client is gone.
 		case rejected:
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)
-		case errors.Is(err, goferry.ErrInvalid):
+		case failure.IsBadInput(err):
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		case errors.Is(err, goferry.ErrMismatch):
 			http.Error(w, "this Idempotency-Key was used for another request", http.StatusConflict)
