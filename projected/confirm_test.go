@@ -76,3 +76,11 @@ func TestL179AnUnconfirmedProjectionIsNotReported(t *testing.T) {
 	assert.Equal(t, outcome.Status, projected.Committed)
 	assert.ErrorIs(t, outcome.Err, errStandbyDown)
 }
+
+// The standby's error is not of the pipeline's type E.
+func TestAFailedConfirmationIsRetried(t *testing.T) {
+	t.Parallel()
+	store := &replicatedMarker{pending: true, standbyErr: errStandbyDown}
+	assert.ErrorIs(t, assert.Err(store.pipeline().Resume(t.Context(), "k")), errStandbyDown)
+	assert.Equal(t, store.waits, 2)
+}

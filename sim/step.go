@@ -65,7 +65,6 @@ type StepKit[I any, ID comparable, B, O any] struct {
 	step    func(B, I) (B, O, bool)
 	applied bool // Some step has changed a body.
 	long    bool // This copy of the kit checks long histories.
-	sampled int  // Of so many stages at the start of a history, this copy examines only some bodies: see skipsBodyAt.
 }
 
 // ForStep returns the StepKit of a step. id returns an input's idempotency key, as for fold.New.
@@ -102,9 +101,6 @@ func ViewOf[B, V any](show func(body B) V) func(B) any {
 //
 // The last subtest checks all laws on one long history for every 25 short ones. Those histories
 // apply no ID twice, and compare values as [OutboxStepKit.Test] does.
-//
-// Bodies above 2 kB are slow to examine. At ages that an earlier long history has passed, only every 13th is
-// stored with Codec and compared with one from another time. Set Length to have all of them examined.
 //
 // Inputs are drawn by the rapid module, whose flags set the number of checks (-rapid.checks) and
 // repeat a failure.

@@ -1,10 +1,6 @@
 package sim_test
 
 import (
-	"errors"
-	"flag"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,14 +8,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
 
-// idListKit tests a body that keeps every ID. Its codec first calls encoding with the number of IDs.
-func idListKit(t *testing.T, encoding func(age int) error) *sim.StepKit[string, string, []string, bool] {
-	assert.Must(t, flag.Set("rapid.checks", "100")) // Each of these tests has a process of its own.
-	assert.Must(t, flag.Set("rapid.shrinktime", "1ns"))
+// Log takes longer as the body grows, so a call for each pair of inputs would dominate a long history.
+func TestLongHistoriesListTheIDsOfEachBodyOnlyAFewTimes(t *testing.T) {
+	t.Parallel()
+	const length = 100
 
 	kit := sim.ForStep(strings.Clone, func(ids []string, id string) ([]string, bool, bool) {
 		if slices.Contains(ids, id) {
@@ -28,49 +23,26 @@ func idListKit(t *testing.T, encoding func(age int) error) *sim.StepKit[string, 
 		return append(slices.Clip(ids), id), true, true
 	})
 	kit.Input = rapid.StringMatching("[a-z]{8}")
-	kit.Log = func(ids []string) []string { return ids }
+	kit.Length = length
+
+	var listed, stored [length + 1]int // By the number of IDs in the body.
+	kit.Log = func(ids []string) []string {
+		listed[len(ids)]++
+		return ids
+	}
 	kit.Codec = codec.Codec[[]string, []byte]{
-		Encode: func(ids []string) ([]byte, error) { return []byte(strings.Join(ids, " ")), encoding(len(ids)) },
+		Encode: func(ids []string) ([]byte, error) {
+			stored[len(ids)]++
+			return []byte(strings.Join(ids, " ")), nil
+		},
 		Decode: func(text []byte) ([]string, error) { return strings.Fields(string(text)), nil },
 	}
-	return kit
-}
+	kit.Test(t)
 
-func TestLargeBodiesAreStoredAtEveryAgeButNotInEveryHistory(t *testing.T) {
-	t.Parallel()
-	if os.Getenv(isFailing) == "" {
-		said, err := failElsewhere(t, "-test.v", "-rapid.seed=1")
-		if err != nil || !regexp.MustCompile(`(?s)(accepted 300 of.*){4}`).MatchString(said) {
-			t.Errorf("got %v, want a pass with four whole histories:\n%s", err, said)
+	// Each history stores each of its bodies once. No short history gets this far.
+	for age := length / 2; age <= length; age++ {
+		if stored[age] == 0 || listed[age] > 5*stored[age] {
+			t.Errorf("bodies with %d IDs were stored %d times and listed %d times, want at most five listings each", age, stored[age], listed[age])
 		}
-		return
 	}
-
-	stored := make([]int, 301)
-	idListKit(t, func(age int) error {
-		stored[age]++
-		return nil
-	}).Test(t)
-
-	old := slices.Sorted(slices.Values(stored[21:]))
-	least, median := old[0], old[len(old)/2]
-	assert.Equal(t, least, 1)
-	assert.Equal(t, median, 1)
-}
-
-func TestALaterHistoryNamesTheFirstBodyThatCannotBeStored(t *testing.T) {
-	mustFailWith(t, func(t *testing.T) {
-		firstHistoryEnded := false
-		idListKit(t, func(age int) error {
-			switch {
-			case age == 300:
-				firstHistoryEnded = true
-			case firstHistoryEnded && age == 201:
-				return errors.New("the first")
-			case firstHistoryEnded && age > 201 && age < 220:
-				return errors.New("a later one")
-			}
-			return nil
-		}).Test(t)
-	}, "cannot be stored: the first")
 }

@@ -101,9 +101,6 @@ func (k *StepKit[I, ID, B, O]) alone(t *testing.T, inputs []I) string {
 	var then []stage[I, B, O]
 	inAnotherYear(t, func() { then = k.run(inputs) })
 	for i, s := range now {
-		if k.skipsBodyAt(i) && s.changed == then[i].changed && k.equal(s.output, then[i].output) {
-			continue
-		}
 		if !k.equal(s, then[i]) {
 			return snapshot.Sprintf("a step with %+v returned %v, and when the same inputs were folded again %v",
 				snapshot.Input(s.input), s, then[i]) +
@@ -142,7 +139,7 @@ func (k *StepKit[I, ID, B, O]) pure(_ *testing.T, inputs []I) string {
 
 		k.step(body, inputs[i+1])
 		want, _, _ = k.step(want, input)
-		if !k.skipsBodyAt(i) && !k.equal(next, want) { // The next turn of the loop compares them too.
+		if !k.equal(next, want) {
 			return snapshot.Sprintf("a step with %+v from %+v made %+v, and another one from there, with %+v, made that %+v",
 				snapshot.Input(input), body, want, snapshot.Input(inputs[i+1]), next) + difference("body", want, next)
 		}
@@ -255,11 +252,7 @@ func (k *StepKit[I, ID, B, O]) alike(_ *testing.T, inputs []I) string {
 }
 
 func (k *StepKit[I, ID, B, O]) stored(_ *testing.T, inputs []I) string {
-	for i, s := range k.run(inputs) {
-		if k.skipsBodyAt(i) {
-			continue
-		}
-
+	for _, s := range k.run(inputs) {
 		text, err := k.Codec.Encode(s.body)
 		if err != nil {
 			return snapshot.Sprintf("%+v cannot be stored: %v", s.body, err)

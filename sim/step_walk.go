@@ -15,13 +15,6 @@ import (
 // longHistories is the name of a subtest.
 const longHistories = "long histories"
 
-const (
-	// largeBody is the size above which a history may examine only a sample of its bodies.
-	largeBody = 2048
-	// sampleEvery is prime, so that the sample meets every phase of a body that is emptied after a round number of inputs.
-	sampleEvery = 13
-)
-
 // stepWalk is the [reach.Walk] of a [StepKit]. It collects inputs, and checks the rules at its end.
 type stepWalk[I any, ID comparable, B, O any] struct {
 	t     *testing.T
@@ -32,9 +25,6 @@ type stepWalk[I any, ID comparable, B, O any] struct {
 	inputs  []I
 	outputs []O
 	applied map[ID]bool
-
-	passedAge int // See [reach.Long].
-	repeated  int // How many of inputs have led to ages up to passedAge.
 }
 
 func (k *StepKit[I, ID, B, O]) newWalk(t *testing.T, tally *reach.Tally[I]) *stepWalk[I, ID, B, O] {
@@ -71,11 +61,7 @@ func (k *StepKit[I, ID, B, O]) testLong(t *testing.T, tally *reach.Tally[I]) {
 	t.Helper()
 	long := *k
 	long.long = true
-	start := func(passedAge int) reach.Walk[I] {
-		w := long.newWalk(t, tally)
-		w.passedAge = passedAge
-		return w
-	}
+	start := func() reach.Walk[I] { return long.newWalk(t, tally) }
 
 	reach.Long[I]{Length: k.Length, Start: start, Tally: tally}.Check(t)
 }
@@ -102,9 +88,6 @@ func (w *stepWalk[I, ID, B, O]) decide(input I) reach.Verdict {
 	}
 
 	w.inputs = append(w.inputs, input)
-	if len(w.outputs) < w.passedAge {
-		w.repeated++
-	}
 	next, output, changed := w.kit.step(w.body, input)
 
 	switch {
@@ -124,31 +107,8 @@ func (w *stepWalk[I, ID, B, O]) State() snapshot.Value { return snapshot.Of(w.bo
 
 // End implements [reach.Walk].
 func (w *stepWalk[I, ID, B, O]) End() *kit.Violation {
-	if w.kit.Length != 0 || w.repeated == 0 || w.State().Size() <= largeBody {
-		return w.kit.checkRules(w.t, w.inputs)
-	}
-
-	sampling := *w.kit
-	sampling.sampled = min(w.repeated, len(w.inputs)-1) // The last body is always examined.
-	broken := sampling.checkRules(w.t, w.inputs)
-	if broken == nil {
-		return nil
-	}
-
-	// The sample may have missed the cause, and found only its effect on a later stage or law.
-	return cmp.Or(w.kit.checkRules(w.t, w.inputs), broken)
-}
-
-// skipsBodyAt reports whether a rule may omit a slow check of the body of a stage. Those checks take most of a test's
-// time, which grows with the square of the length if a body keeps its IDs.
-func (k *StepKit[I, ID, B, O]) skipsBodyAt(stage int) bool {
-	return stage < k.sampled && stage%sampleEvery != 0
-}
-
-// checkRules returns the first law that inputs break, or nil.
-func (k *StepKit[I, ID, B, O]) checkRules(t *testing.T, inputs []I) *kit.Violation {
-	for _, r := range k.rules() {
-		if text := r.check(t, inputs); text != "" {
+	for _, r := range w.kit.rules() {
+		if text := r.check(w.t, w.inputs); text != "" {
 			return &kit.Violation{Law: r.law, Text: text}
 		}
 	}

@@ -32,9 +32,8 @@ const (
 type Long[I any] struct {
 	// Length is how many inputs a history should accept. 0 means the default, and a negative number no histories.
 	Length int
-	// Start returns a new walk. An earlier history has passed with passedAge accepted inputs. That number is 0 for the
-	// first history, and so for a replay, and while a failure shrinks.
-	Start func(passedAge int) Walk[I]
+	// Start returns a new walk.
+	Start func() Walk[I]
 	Tally *Tally[I]
 }
 
@@ -67,7 +66,7 @@ func (l Long[I]) Check(tb rapid.TB) {
 	}()
 
 	var lastSeed uint64
-	checks, passedAge := 0, 0
+	checks := 0
 	seeds, tickets := bits(24), bits(12)
 
 	rapid.Check(tb, func(rt *rapid.T) {
@@ -81,8 +80,7 @@ func (l Long[I]) Check(tb rapid.TB) {
 		}
 
 		if due && last.broken == nil {
-			passedAge = max(passedAge, last.accepted)
-			last, lastSeed = l.explore(seed, passedAge), seed
+			last, lastSeed = l.explore(seed), seed
 			tb.Logf("sim: a long history accepted %d of %d inputs. %s", last.accepted, len(last.steps), last.cutShort)
 		}
 
@@ -105,11 +103,11 @@ func bits(width int) *rapid.Generator[uint64] {
 }
 
 // explore makes a new history.
-func (l Long[I]) explore(seed uint64, passedAge int) *history {
+func (l Long[I]) explore(seed uint64) *history {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var spent effort
 
-	return l.walk(passedAge, func(w Walk[I], h *history) {
+	return l.walk(func(w Walk[I], h *history) {
 		size := 0
 		for h.accepted < cmp.Or(l.Length, defaultLength) && h.cutShort == "" && l.advance(w, h, random.Int()) {
 			verdict := h.steps[len(h.steps)-1].verdict
@@ -124,10 +122,10 @@ func (l Long[I]) explore(seed uint64, passedAge int) *history {
 }
 
 // walk lets drive apply inputs to a new walk, and ends it.
-func (l Long[I]) walk(passedAge int, drive func(Walk[I], *history)) *history {
+func (l Long[I]) walk(drive func(Walk[I], *history)) *history {
 	h := &history{}
 	panicked := catch(func() {
-		w := l.Start(passedAge)
+		w := l.Start()
 		drive(w, h)
 		h.broken = w.End()
 	})

@@ -51,7 +51,7 @@ func (r *recorder) Error(args ...any)                 { fmt.Fprint(&r.said, args
 func mustSay(t *testing.T, want string, long reach.Long[int], isBad func([]int) bool) {
 	t.Helper()
 	long.Tally = &reach.Tally[int]{}
-	long.Start = func(int) reach.Walk[int] { return &collector{isBad: isBad} }
+	long.Start = func() reach.Walk[int] { return &collector{isBad: isBad} }
 
 	r := &recorder{TB: t}
 	long.Check(r)
@@ -88,7 +88,7 @@ func (s *slowCollector) Apply(n int) (reach.Verdict, bool) {
 func TestASlowHistoryReachesItsLength(t *testing.T) {
 	r := &recorder{TB: t}
 	never := func([]int) bool { return false }
-	start := func(int) reach.Walk[int] { return &slowCollector{collector{isBad: never}} }
+	start := func() reach.Walk[int] { return &slowCollector{collector{isBad: never}} }
 
 	synctest.Test(t, func(*testing.T) { reach.Long[int]{Start: start, Tally: &reach.Tally[int]{}}.Check(r) })
 	assert.Equal(t, strings.Contains(r.said.String(), "accepted 300 of 300"), true)

@@ -51,7 +51,7 @@ func (s *shrinker[I]) try(steps []step) bool {
 		return false
 	}
 
-	h := s.long.walk(0, func(w Walk[I], h *history) {
+	h := s.long.walk(func(w Walk[I], h *history) {
 		for _, step := range steps {
 			if !s.long.advance(w, h, step.seed) {
 				return

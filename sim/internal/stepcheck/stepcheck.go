@@ -39,7 +39,7 @@ func (s Subject[S, I, Row]) CheckLong(t *testing.T, tb rapid.TB) {
 	tb.Helper()
 	s = s.withDefaults()
 
-	start := func(int) reach.Walk[I] { return s.newWalk(t) }
+	start := func() reach.Walk[I] { return s.newWalk(t) }
 	reach.Long[I]{Length: s.Length, Start: start, Tally: s.Tally}.Check(tb)
 }
 
