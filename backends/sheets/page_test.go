@@ -1,4 +1,4 @@
-// These tests are too slow under the race detector.
+// These tests are too slow under the race detector, which gets page_concurrent_test.go instead.
 
 //go:build !race
 
@@ -18,27 +18,6 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// pagedRows is a little more than the first page, which has 500.
-const pagedRows = 620
-
-func nthKey(i int) string { return fmt.Sprintf("k%05d", i) }
-
-// paged returns a queue whose table has n rows in both sheets. Blank rows below them make the sheets large,
-// which costs the fake little.
-func (w world) paged(n int) *sheets.Queue {
-	q := w.start()
-	w.edit(func(e *sheetstest.Editor) {
-		for _, title := range []string{usersTitle, "Users"} {
-			tab := e.Tab(title)
-			tab.InsertRows(1, 12_000)
-			for i := 1; i <= n; i++ {
-				tab.SetRow(i, 0, nthKey(i), "x", 1)
-			}
-		}
-	})
-	return q
-}
-
 func (w world) sortDescending(title string) {
 	tabs := w.server.Tabs(w.id)
 	tab := tabs[slices.IndexFunc(tabs, func(tab *sheetsv4.SheetProperties) bool { return tab.Title == title })]
@@ -50,12 +29,6 @@ func (w world) sortDescending(title string) {
 
 func (w world) editTable(edit func(*sheetstest.TabEditor)) {
 	w.edit(func(e *sheetstest.Editor) { edit(e.Tab(usersTitle)) })
-}
-
-func (w world) applied(q *sheets.Queue, txs ...sheets.Transaction) {
-	w.Helper()
-	w.enqueue(q, txs...)
-	assert.Equal(w, w.processAll(q).Done, len(txs))
 }
 
 func removals(first, last int) (txs []sheets.Transaction) {
