@@ -130,7 +130,7 @@ func (q *Queue) newest(ctx context.Context, good func(*state) bool) (st *state, 
 		}
 	}()
 	defer failure.Recover(&err)
-	return q.load(ctx)
+	return q.load(grid.WithoutYielding(ctx))
 }
 
 // load reads the state from the spreadsheet, by requests of its own. Its error is an *Error.

@@ -64,7 +64,10 @@ func (r tableRef) unpagedRows() int {
 
 // pageSizer converts pageBytes to rows. The API cannot limit a response by its size, so the rows of the previous
 // page stand for those of the next. The zero value is usable.
-type pageSizer struct{ rowBytes int }
+type pageSizer struct {
+	rowBytes  int
+	firstRows int // how many rows are known to fit the first page
+}
 
 func (s *pageSizer) learn(page *grid.Tab, detail grid.Detail) {
 	// The estimate falls slowly, because a page may have had only a few short rows.
@@ -73,7 +76,7 @@ func (s *pageSizer) learn(page *grid.Tab, detail grid.Detail) {
 
 func (s *pageSizer) rows() int {
 	if s.rowBytes == 0 {
-		return firstPageRows
+		return max(firstPageRows, s.firstRows)
 	}
 	return min(max(2, pageBytes/s.rowBytes), maxPageRows)
 }

@@ -26,8 +26,11 @@ type largeTable struct {
 	scannedAt time.Time // guarded by scanning
 	found     *places   // guarded by scanning: the result of scan, as of its trail; nil until it is done
 
-	syncing *semaphore.Weighted
-	sync    pagedSync // guarded by syncing
+	syncing        *semaphore.Weighted
+	sync           pagedSync    // guarded by syncing
+	requestedSyncs atomic.Int32 // the calls from outside [Queue.Run] that hold syncing or wait for it
+
+	measured atomic.Pointer[pageMeasure] // nil until all rows have been read
 }
 
 // largeTables has the large tables of a queue. The zero value is usable.
@@ -80,7 +83,7 @@ func (q *Queue) scanned(ctx context.Context, st *state, ref tableRef) (*places, 
 		return t.found, t.scan.trail, nil
 	}
 
-	err := q.scanKeys(ctx, &t.scan)
+	err := q.scanKeys(grid.WithoutYielding(ctx), &t.scan)
 	t.scannedAt = time.Now()
 	if err == nil {
 		t.found, err = t.scan.places()

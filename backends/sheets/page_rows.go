@@ -27,6 +27,7 @@ type rowFetch struct {
 	neighbours bool     // the rows around the wanted ones are too, for [table.undisturbed]
 	columns    []string // the headers that are wanted besides the key and the version; nil for all
 	mayWrite   bool     // scattered rows may be read by [Queue.readByWrite]
+	mayBeStale bool     // a row is not read again after an update, so the rows need not be those of one commit
 	sizer      pageSizer
 
 	meta     *metaSheet
@@ -255,6 +256,10 @@ func (f *rowFetch) absorb(page tablePage, r rowRequest) error {
 	}
 
 	for _, task := range page.tasks {
+		if f.mayBeStale && task.task.Operation == OpUpdate {
+			continue
+		}
+
 		key := task.task.KeyValue
 		_, wanted := slices.BinarySearch(f.ref.keys, key)
 		if wanted || f.whole || f.missing[key] || f.rows[key] != nil {

@@ -30,7 +30,7 @@ func chores(q *Queue) []chore {
 	for _, t := range q.config.Tables {
 		if q.config.Sync == SyncSweeper && t.Edits.imports() {
 			all = append(all, chore{"import of edits", time.Minute, func(ctx context.Context) error {
-				return q.sync(ctx, t.Name, q.clock.Add(1), false, q.backgroundTurn)
+				return q.sync(ctx, t.Name, q.clock.Add(1), syncOfRun)
 			}})
 		}
 	}

@@ -87,6 +87,8 @@ func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 //
 // Syncs and cleanups give precedence to callers. While Run syncs, a tenth of the write quota and a
 // fifth of the read quota are set aside for them, and beyond that they use only what callers leave.
+// The exception is the comparison of a large visible sheet, once it has taken a minute or while a call of
+// [Queue.SyncProjection] waits for it.
 func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string, string])) error {
 	if q.config.Sync == SyncSweeper {
 		release := q.pacer.Reserve()

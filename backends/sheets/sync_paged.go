@@ -68,14 +68,23 @@ func (q *Queue) syncsInPages(name string) bool {
 }
 
 // syncPaged is [Queue.sync] for a large table.
-func (q *Queue) syncPaged(ctx context.Context, name string, asked int64, forced bool, turn turnFunc) error {
+func (q *Queue) syncPaged(ctx context.Context, name string, asked int64, origin syncOrigin, turn turnFunc) error {
 	t := q.large.named(name)
+	if origin != syncOfRun {
+		t.requestedSyncs.Add(1)
+		defer t.requestedSyncs.Add(-1)
+	}
+
 	if t.syncing.Acquire(ctx, 1) != nil {
 		return &Error{Code: CodeConflict, Sheet: name, Detail: "another sync of the table is still running", Err: context.Cause(ctx)}
 	}
 	defer t.syncing.Release(1)
 
-	call := syncCall{pagedSync: &t.sync, queue: q, forced: forced}
+	// A comparison leaves the callers their quota, unless one of them is waiting for it.
+	began := time.Now()
+	yields := func() bool { return t.requestedSyncs.Load() == 0 && time.Since(began) < maxYield }
+
+	call := syncCall{pagedSync: &t.sync, queue: q, forced: origin == syncForced}
 	wrote := new(bool)
 	for preparations := 0; preparations <= 2*maxRestarts; {
 		var next syncStep
@@ -96,7 +105,7 @@ func (q *Queue) syncPaged(ctx context.Context, name string, asked int64, forced 
 
 		if next == syncPrepare {
 			preparations++
-			err = call.prepare(ctx)
+			err = call.prepare(grid.Yielding(ctx, yields))
 		}
 		if errors.Is(err, errShifted) {
 			call.forgetSheet()

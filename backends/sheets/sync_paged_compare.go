@@ -17,6 +17,10 @@ const (
 	maxSliceRows = 8192
 	// minCycleRows gives the smallest of the large tables about the compareEvery of a small one.
 	minCycleRows = 32_768
+	// maxYield is how long a sync of [Queue.Run] compares rows without the callers' part of the quota. It writes only
+	// after its comparison, so with a low quota it could otherwise run out of time on every attempt. A page
+	// that has waited this long must have enough of its patience left.
+	maxYield = time.Minute
 )
 
 // prepare does the reads that grow with the table. The caller does not have the turn.
@@ -125,7 +129,8 @@ func (c *syncCall) comparePage(ctx context.Context, first, last int) (int, error
 	return last + 1, nil
 }
 
-// fetchCanonical reads the table's rows with these keys, as of any recent commit.
+// fetchCanonical reads the table's rows with these keys, each as of any recent commit. A row that changes meanwhile
+// becomes due through its task. Reading it again would never end if another changes during each wait for the quota.
 func (c *syncCall) fetchCanonical(ctx context.Context, keys []string) (*rowFetch, error) {
 	st, err := c.queue.newest(ctx, func(st *state) bool { return time.Since(st.receivedAt) < sliceEvery })
 	if err != nil {
@@ -133,6 +138,7 @@ func (c *syncCall) fetchCanonical(ctx context.Context, keys []string) (*rowFetch
 	}
 
 	f := c.newFetch(keys)
+	f.mayBeStale = true
 	err = c.queue.fetch(ctx, st, f, func() bool { return f.complete })
 	c.canonicalSizer = f.sizer
 	return f, err

@@ -61,7 +61,7 @@ var visible = projected.WholeRecord(
 		schedule.Stop()),
 	(*view).behind,
 	func(q *Queue, ctx context.Context, sheet string, _ *view) error {
-		return q.sync(ctx, sheet, 0, false, q.backgroundTurn)
+		return q.sync(ctx, sheet, 0, syncOfRun)
 	},
 )
 
@@ -77,15 +77,29 @@ func (q *Queue) readView(ctx context.Context, sheet string) (*view, error) {
 	return v, nil
 }
 
+// syncOrigin says which call has started a sync.
+type syncOrigin int
+
+const (
+	syncOfRun     syncOrigin = iota // [Queue.Run]
+	syncRequested                   // [Queue.SyncProjection]
+	syncForced                      // [Queue.ResyncProjection]
+)
+
 // sync brings the visible sheet of a table up to date with what had been written at the time asked
 // of q.clock. If it is not behind, sync does that only if it is gone, or forced to.
-func (q *Queue) sync(ctx context.Context, sheet string, asked int64, forced bool, turn turnFunc) error {
+func (q *Queue) sync(ctx context.Context, sheet string, asked int64, origin syncOrigin) error {
+	turn := q.turnOf
+	if origin == syncOfRun {
+		turn = q.backgroundTurn
+	}
+
 	err := errLargeTable
 	if !q.syncsInPages(sheet) {
-		err = q.syncInOneTurn(ctx, sheet, asked, forced, turn)
+		err = q.syncInOneTurn(ctx, sheet, asked, origin == syncForced, turn)
 	}
 	if errors.Is(err, errLargeTable) {
-		err = q.syncPaged(ctx, sheet, asked, forced, turn)
+		err = q.syncPaged(ctx, sheet, asked, origin, turn)
 	}
 	q.recordSync(ctx, sheet, err, turn)
 	return err
@@ -197,13 +211,13 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 // A renamed visible sheet is still found, and a deleted one is recreated. The error has
 // [CodeSheetNotFound] if the table is not set up.
 func (q *Queue) SyncProjection(ctx context.Context, sheet string) error {
-	return q.sync(ctx, sheet, q.clock.Add(1), false, q.turnOf)
+	return q.sync(ctx, sheet, q.clock.Add(1), syncRequested)
 }
 
 // ResyncProjection is [Queue.SyncProjection] that also runs if no transaction has changed the
 // table. Use it to undo manual edits.
 func (q *Queue) ResyncProjection(ctx context.Context, sheet string) error {
-	return q.sync(ctx, sheet, q.clock.Add(1), true, q.turnOf)
+	return q.sync(ctx, sheet, q.clock.Add(1), syncForced)
 }
 
 // whyRefused returns errMoved if the service refused a batch because people have just renamed or

@@ -50,6 +50,9 @@ func (s *selector) readPages(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if f.whole {
+			f.sizer.firstRows = f.large.measured.Load().rowsAt(st)
+		}
 		if err := s.queue.fetch(ctx, st, f.rowFetch, f.nearlyComplete); err != nil {
 			return err
 		}
@@ -60,6 +63,7 @@ func (s *selector) readPages(ctx context.Context) error {
 // selectedFetch is the fetch of one selected table.
 type selectedFetch struct {
 	*rowFetch
+	large *largeTable
 	final rowRequest // its part of the last response
 }
 
@@ -82,7 +86,7 @@ func (s *selector) fetchOf(ref tableRef) *selectedFetch {
 func (s *selector) finalRanges(ref tableRef) ([]string, error) {
 	f := s.fetchOf(ref)
 	if f == nil {
-		f = &selectedFetch{rowFetch: &rowFetch{
+		f = &selectedFetch{large: s.queue.large.named(ref.name), rowFetch: &rowFetch{
 			ref: ref, whole: slices.Contains(s.Tables, ref.name), columns: s.Columns[ref.name], mayWrite: s.Linearizable,
 		}}
 		s.fetches = append(s.fetches, f)
@@ -112,6 +116,9 @@ func (f *selectedFetch) finish(st *state, view *grid.View) *table {
 		return nil
 	}
 
+	if f.whole && f.columns == nil {
+		f.large.measured.Store(f.measureFirstPage(st))
+	}
 	st.setPlaces(f.ref.name, f.places)
 	return f.table()
 }

@@ -144,6 +144,24 @@ func InBackground(ctx context.Context) context.Context {
 	return context.WithValue(ctx, creditKey{}, &credit{background: true})
 }
 
+// yieldKey is the context key of the condition of [Yielding].
+type yieldKey struct{}
+
+// Yielding returns a context for background work that holds nothing that callers need. As long as while reports
+// true, each request waits for the part of the quota that [Pacer.Reserve] has set aside, or for a token that callers
+// leave. Otherwise it waits in line with them.
+func Yielding(ctx context.Context, while func() bool) context.Context {
+	return context.WithValue(ctx, yieldKey{}, while)
+}
+
+// WithoutYielding undoes [Yielding], for requests that callers may be waiting for.
+func WithoutYielding(ctx context.Context) context.Context { return Yielding(ctx, nil) }
+
+func yields(ctx context.Context) bool {
+	while, _ := ctx.Value(yieldKey{}).(func() bool)
+	return while != nil && while()
+}
+
 // quota is the limit on reads, or on writes. While it is divided, background work has a bucket of
 // its own, and also uses the tokens that callers leave. Copies share their tokens. The zero value has
 // no limit.
@@ -189,6 +207,8 @@ func (q quota) await(ctx context.Context) error {
 		q.chargeBackground()
 	case credit != nil && credit.begun.Swap(true):
 		q.callers.charge()
+	case yields(ctx):
+		return q.awaitYielding(ctx)
 	default:
 		return q.callers.await(ctx)
 	}
@@ -209,9 +229,30 @@ func (q quota) awaitBackground(ctx context.Context) error {
 	if !q.isDivided() {
 		return q.callers.await(ctx)
 	}
-	return q.background.waitInLine(ctx, func() time.Duration {
-		return min(q.background.timeUntil(1), q.callers.timeUntil(q.callers.surplus()))
-	}, func() {})
+	return q.background.waitInLine(ctx, q.backgroundDelay, func() {})
+}
+
+// awaitYielding takes the token of a request that yields. Unlike [quota.awaitBackground] it never goes ahead without
+// one, because a long series of such requests would exceed the quota.
+func (q quota) awaitYielding(ctx context.Context) error {
+	for q.isDivided() && yields(ctx) {
+		taken := false
+		err := q.background.waitInLine(ctx, q.backgroundDelay, func() {
+			taken = q.backgroundDelay() == 0
+			if taken {
+				q.chargeBackground()
+			}
+		})
+		if err != nil || taken {
+			return err
+		}
+	}
+	return q.callers.await(ctx)
+}
+
+// backgroundDelay returns how long it takes until chargeBackground finds a token in a divided quota.
+func (q quota) backgroundDelay() time.Duration {
+	return min(q.background.timeUntil(1), q.callers.timeUntil(q.callers.surplus()))
 }
 
 // bucket is a token bucket that can be overdrawn. The zero value has no limit.

@@ -53,9 +53,6 @@ var cellCosts = [...]struct{ frame, copies int }{Values: {38, 1}, Formulas: {60,
 // RowBytes estimates the average size of the rows below the header in the response that t came from. It ignores
 // blank rows, and returns 0 if there are no others.
 func (t *Tab) RowBytes(detail Detail) int {
-	const rowFrame, blankCell = 14, 3
-
-	cost := cellCosts[detail]
 	total := 0
 	rows := map[int]bool{}
 	for _, b := range t.blocks {
@@ -65,20 +62,29 @@ func (t *Tab) RowBytes(detail Detail) int {
 			}
 
 			rows[b.row+r] = true
-			total += rowFrame
-			for _, v := range cells {
-				if v == nil {
-					total += blankCell
-				} else {
-					total += cost.frame + cost.copies*valueBytes(v)
-				}
-			}
+			total += ResponseBytes(cells, detail)
 		}
 	}
 	for _, cell := range t.cells {
 		total += len(cell.Formula)
 	}
 	return total / max(1, len(rows))
+}
+
+// ResponseBytes estimates the size of one row in a response, without its formulas.
+func ResponseBytes(cells []any, detail Detail) int {
+	const rowFrame, blankCell = 14, 3
+
+	cost := cellCosts[detail]
+	total := rowFrame
+	for _, v := range cells {
+		if v == nil {
+			total += blankCell
+		} else {
+			total += cost.frame + cost.copies*valueBytes(v)
+		}
+	}
+	return total
 }
 
 // valueBytes estimates the length of a value in JSON.
