@@ -1,39 +1,30 @@
 package capacity_test
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
-// A deployment repairs the receiver, and every process begins to retry all pending keys. Most runs fail no command, but
-// the retries fill the store until commands are late, and some runs fail a few percent. With a heartbeat for each
-// retry, about half fail.
+// A deployment repairs the receiver, and every process begins to retry all pending keys.
 func TestABacklogOfMessagesLetsCommandsThrough(t *testing.T) {
-	t.Parallel()
-
-	sc := scene{via: message, repaired: 2000, processes: 3, capacity: 1000, rate: sendingLoad50, seconds: 8}
-	res := sc.play(t)
-
-	commands := res.sent - sc.repaired
-	if 5*res.failed >= commands {
-		t.Errorf("%d of %d commands failed, want under a fifth", res.failed, commands)
-	}
-	if res.undelivered > 0 {
-		t.Errorf("%d entries were never delivered", res.undelivered)
-	}
+	scene{via: message, repaired: 2000, processes: 3, capacity: 1000, rate: sendingLoad50, seconds: 8}.checkBacklog(t)
 }
 
-// Each process has its own bound on retries, and six of them together still crowd the commands out for a while. With -v,
-// lastFailure in the log says for how long.
-func TestCommandsRecoverFromABacklogThatSixProcessesRetry(t *testing.T) {
+// Each process has its own bounds, so six of them make the store's queue twice as long.
+func TestABacklogThatSixProcessesRetryLetsCommandsThrough(t *testing.T) {
+	scene{via: message, repaired: 5000, processes: 6, capacity: 1000, rate: sendingLoad50, seconds: 90}.checkBacklog(t)
+}
+
+func (sc scene) checkBacklog(t *testing.T) {
 	t.Parallel()
 
-	sc := scene{via: message, repaired: 5000, processes: 6, capacity: 1000, rate: sendingLoad50, seconds: 90}
 	res := sc.play(t)
-	if res.lastFailure >= time.Duration(sc.seconds)*time.Second {
-		t.Error("commands failed until the load ended")
+	if res.failed > 0 {
+		t.Errorf("%d of %d commands failed, want none", res.failed, res.sent-sc.repaired)
 	}
 	if res.undelivered > 0 {
 		t.Errorf("%d entries were never delivered", res.undelivered)
+	}
+
+	// Whether a flood of calls makes a command fail is partly chance, so the flood itself is checked too.
+	if limit := 1024 * sc.processes; res.storeCalls > limit {
+		t.Errorf("the store had %d calls at once, want at most %d", res.storeCalls, limit)
 	}
 }

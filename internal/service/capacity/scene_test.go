@@ -67,7 +67,7 @@ type result struct {
 	repeated     int           // calls of the subscriber for an entry that it had accepted, or was handling
 	handlers     int           // the most concurrent calls of the subscriber
 	writes       int           // of the store
-	lastFailure  time.Duration // from the start until the last command that failed had its error
+	storeCalls   int           // the most concurrent calls of the store
 	lastDelivery time.Duration // since the start
 	caughtUp     time.Duration // since the end of the fault; zero if the backlog outlasted the load
 }
@@ -221,6 +221,7 @@ func (r *run) measure() (res result) {
 	}
 
 	res.writes = r.store.countWrites() - writesBefore
+	res.storeCalls = r.store.mostCalls()
 	return res
 }
 
@@ -285,7 +286,6 @@ func (r *run) submit(s *service) {
 	if err := r.send(s, fmt.Sprintf("k%06d", n), "id", n); err != nil {
 		r.locked(func() {
 			r.result.failed++
-			r.result.lastFailure = time.Since(r.began)
 			delete(r.pending, n)
 		})
 	}

@@ -30,6 +30,8 @@ type store struct {
 	latency  func(key string) time.Duration // of one call, besides its wait for capacity
 	freeAt   time.Time                      // when all calls so far will have been served
 	writes   int
+
+	inFlight, mostInFlight int // calls
 }
 
 func newStore() *store {
@@ -50,7 +52,10 @@ func (s *store) Kind(name string) durable.Kind {
 
 // connect returns the handle of one process.
 func (s *store) connect() goferry.DB {
-	wait := func(e faults.Event) { time.Sleep(untilTick(s.enqueue(e))) }
+	wait := func(e faults.Event) {
+		time.Sleep(untilTick(s.enqueue(e)))
+		s.dequeue()
+	}
 	return goferry.WithFaults(s, faults.New(faults.Plan{Hook: wait}))
 }
 
@@ -58,6 +63,9 @@ func (s *store) connect() goferry.DB {
 func (s *store) enqueue(e faults.Event) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	s.inFlight++
+	s.mostInFlight = max(s.mostInFlight, s.inFlight)
 
 	var cost time.Duration
 	if s.capacity > 0 {
@@ -76,6 +84,14 @@ func (s *store) enqueue(e faults.Event) time.Duration {
 	return max(wait+s.latency(key), tick)
 }
 
+// dequeue notes that a call has been served.
+func (s *store) dequeue() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.inFlight--
+}
+
 // configure sets the capacity and the latency, which apply after the store has served nothing for the time pause.
 func (s *store) configure(capacity int, latency func(key string) time.Duration, pause time.Duration) {
 	s.mu.Lock()
@@ -91,6 +107,13 @@ func (s *store) countWrites() int {
 	defer s.mu.Unlock()
 
 	return s.writes
+}
+
+func (s *store) mostCalls() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	return s.mostInFlight
 }
 
 // orderedEngine lists keys in a fixed order, as the SQL stores do. A random order would hide that keys starve.

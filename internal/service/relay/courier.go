@@ -119,10 +119,6 @@ func (c *Courier) deliver(ctx context.Context, key string, rows []envelope.Row) 
 	if len(parcels) > 0 {
 		c.deliveryBegan(key, start)
 	}
-	if len(parcels) > maxFanOut {
-		// This takes several rounds. If every process repeated them, that would cost far more than a write a second.
-		requestHeartbeat(ctx)
-	}
 
 	var sends sync.WaitGroup
 	run := sends.Go

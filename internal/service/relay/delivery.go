@@ -29,7 +29,7 @@ type delivery struct {
 	writtenAt time.Time // guarded by lock; when the delivery's last write of the checkpoint succeeded
 }
 
-// run projects the view. Its heartbeat, if any, has ended when run returns. With confirmOwnership it first rewrites
+// run projects the view, with a heartbeat that has ended when run returns. With confirmOwnership it first rewrites
 // the checkpoint, which fails if another process has written it.
 func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	if confirmOwnership {
@@ -42,14 +42,20 @@ func (d *delivery) run(ctx context.Context, confirmOwnership bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	startHeartbeat, stopHeartbeat := d.prepareHeartbeat(ctx, cancel)
-	defer stopHeartbeat()
-
-	if envelope.Sends(d.relay.view.Name) {
-		ctx = context.WithValue(ctx, startHeartbeatKey{}, startHeartbeat) // See requestHeartbeat.
-	} else {
-		startHeartbeat()
-	}
+	// Most deliveries end before the first heartbeat is due. Starting the heartbeat from a timer saves them a goroutine.
+	running, finish := context.WithCancel(context.Background())
+	heartbeatEnded := make(chan struct{})
+	firstHeartbeat := time.AfterFunc(heartbeatInterval, func() {
+		defer close(heartbeatEnded)
+		d.heartbeat(ctx, running, cancel)
+	})
+	defer func() {
+		finish()
+		started := !firstHeartbeat.Stop()
+		if started {
+			<-heartbeatEnded
+		}
+	}()
 
 	if err := d.awaitSlot(ctx, from); err != nil {
 		return err

@@ -18,51 +18,15 @@ const (
 	overdueWriteTime = 5 * time.Second
 )
 
-// startHeartbeatKey is the context key of the function that [requestHeartbeat] calls.
-type startHeartbeatKey struct{}
-
-// requestHeartbeat gives the delivery with this context a heartbeat. Call it from the delivery's goroutine.
-//
-// Messages and routes have none otherwise. Their destinations ignore repeats, and the heartbeats of a backlog would slow
-// the store down, and so prolong the deliveries that send them.
-func requestHeartbeat(ctx context.Context) {
-	start, ok := ctx.Value(startHeartbeatKey{}).(func())
-	if ok {
-		start()
-	}
-}
-
-// prepareHeartbeat returns the functions that start the heartbeat, unless it has been started, and that end it and wait
-// for it. They must not be called concurrently.
-func (d *delivery) prepareHeartbeat(ctx context.Context, onTakeover func()) (start, stop func()) {
-	running, finish := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-
-	// Most deliveries end before the first heartbeat is due. Starting the heartbeat from a timer saves them a goroutine.
-	var first *time.Timer
-	start = func() {
-		if first != nil {
-			return
-		}
-		first = time.AfterFunc(heartbeatInterval, func() {
-			defer close(ended)
-			d.heartbeat(ctx, running, onTakeover)
-		})
-	}
-
-	stop = func() {
-		finish()
-		hasRun := first != nil && !first.Stop()
-		if hasRun {
-			<-ended
-		}
-	}
-	return start, stop
-}
-
 // heartbeat keeps other processes from taking the key over until running ends, which does not cancel a write. If one
 // has taken the key anyway, it calls onTakeover and returns. ctx is that of the visit.
 func (d *delivery) heartbeat(ctx, running context.Context, onTakeover func()) {
+	release, err := d.relay.admitHeartbeat(running, d.key)
+	if err != nil {
+		return
+	}
+	defer release()
+
 	for ctx.Err() == nil || d.keepsKeyOverdue(ctx) {
 		slot, err := d.relay.heartbeats.enter(running)
 		if err != nil {

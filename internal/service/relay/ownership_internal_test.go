@@ -281,29 +281,15 @@ func TestASlowDeliveryRenewsItsFenceEverySecond(t *testing.T) {
 	})
 }
 
-func TestMessagesAndRoutesSendHeartbeatsOnlyOnRequest(t *testing.T) {
-	for name, test := range map[string]struct {
-		view     string
-		requests int
-		calls    string
-	}{
-		"messages":         {envelope.MessagesView, 0, "handle:0-0 move:1"},
-		"a route":          {envelope.RoutePrefix + "r", 0, "handle:0-0 move:1"},
-		"two requests":     {envelope.MessagesView, 2, "handle:0-0 move:0 move:0 move:1"},
-		"timers need none": {envelope.TimersView, 0, "handle:0-0 move:0 move:0 move:1"},
-	} {
-		t.Run(name, func(t *testing.T) {
+func TestMessagesRoutesAndTimersSendHeartbeats(t *testing.T) {
+	for _, view := range []string{envelope.MessagesView, envelope.RoutePrefix + "r", envelope.TimersView} {
+		t.Run(view, func(t *testing.T) {
 			assert.InBubble(t, func(t *testing.T) {
-				p := newProcess(t, test.view)
-				p.handle = func(ctx context.Context) error {
-					for range test.requests {
-						requestHeartbeat(ctx)
-					}
-					return schedule.Sleep(ctx, 2*heartbeatInterval+1)
-				}
+				p := newProcess(t, view)
+				p.handle = func(ctx context.Context) error { return schedule.Sleep(ctx, 2*heartbeatInterval+1) }
 
 				p.commit(1)
-				p.wantVisit(nil, test.calls)
+				p.wantVisit(nil, "handle:0-0 move:0 move:0 move:1")
 			})
 		})
 	}

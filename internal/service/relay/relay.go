@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/pipeline/operator"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -38,6 +39,10 @@ type Relay struct {
 
 	catchUp, heartbeats *limiter // see yield.go
 
+	// See backlog.go.
+	backlogReads      *fair.Pool
+	backlogHeartbeats chan struct{} // a semaphore
+
 	mu     sync.Mutex
 	claims map[string]*claim // guarded by mu; one for each pending key that this process knows
 	handed handover          // guarded by mu; the newest entries of keys that this process owns
@@ -55,6 +60,9 @@ func New(store envelope.Store, view envelope.View) *Relay {
 
 		catchUp:    newLimiter(maxCatchUpCalls),
 		heartbeats: newLimiter(maxHeartbeats),
+
+		backlogReads:      fair.NewPool(maxBacklogReads, maxSlow, LateAfter),
+		backlogHeartbeats: make(chan struct{}, maxBacklogHeartbeats),
 	}
 
 	// NewSweeper requires a complete ProjectedWrite, but the sweeper uses it only to read and to project. So the fold

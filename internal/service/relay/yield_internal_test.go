@@ -182,7 +182,6 @@ func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
 		p := newProcess(t, envelope.MessagesView)
 		p.YieldTo(makeLate(new(Pressure)))
 		p.handle = func(ctx context.Context) error {
-			requestHeartbeat(ctx)
 			return schedule.Sleep(ctx, 3*heartbeatInterval)
 		}
 
