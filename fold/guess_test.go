@@ -1,6 +1,7 @@
 package fold_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -26,6 +27,7 @@ func TestL97Guess(t *testing.T) {
 		"panic":       {record{1, []string{"panic"}}, "b", "read write", "b at 1", nil},
 		"duplicate":   {record{1, nil}, "a", "write read", "a was at 0", &refusal{&storeError{"stored", true}}},
 		"unknown":     {current, "b", "write", "", lost},
+		"throttled":   {current, "b", "write", "", &storeError{"throttled", true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, f := &store{record: current}, write(0)
@@ -85,4 +87,35 @@ func TestAGuessedWriteThatMayHaveHappenedEndsTheAttempt(t *testing.T) {
 
 	wantError(t, err, 1, fold.Writing, true)
 	wantOps(t, s, "write")
+}
+
+func TestAGuessIsNotWrittenAfterTheContextHasEnded(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+
+	s, f := &store{}, write(0)
+	f.Guess = func(*store, string, []string) (record, bool) {
+		cancel()
+		return record{}, true
+	}
+
+	_, err := f.Provide(s).Call(ctx, "k", []string{"a"})
+
+	assert.ErrorIs(t, err, context.Canceled)
+	assert.Equal(t, s.count("write"), 0)
+}
+
+// The guess may have caused the rejection, so a ferry must not split the batch when the read after it fails.
+func TestARejectedGuessDoesNotCountAgainstTheInputs(t *testing.T) {
+	t.Parallel()
+	s := &store{onWrite: inTurn([]error{&refusal{&storeError{"stored", true}}}), onRead: inTurn([]error{lost})}
+	f := write(0)
+	f.Guess = func(*store, string, []string) (record, bool) { return record{}, true }
+
+	_, err := f.Provide(s).Call(t.Context(), "k", []string{"a", "b"})
+
+	wantError(t, err, 1, fold.Reading, false)
+	_, divisible := failure.Divide(err)
+	assert.Equal(t, divisible, false)
 }

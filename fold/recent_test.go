@@ -82,6 +82,13 @@ func TestRecent(t *testing.T) {
 	})
 }
 
+func TestRecentForJSONHasWhatIsStored(t *testing.T) {
+	t.Parallel()
+	r := fold.Recent[int, int]{}.Add(1, 10, 5).Add(2, 20, 5)
+
+	assert.Equal(t, string(assert.Value(json.Marshal(r.ForJSON()))), `{"ids":[1,2],"outputs":[10,20]}`)
+}
+
 func TestRecentIgnoresAnIDThatItHas(t *testing.T) {
 	t.Parallel()
 	var empty fold.Recent[int, int]

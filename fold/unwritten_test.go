@@ -3,6 +3,7 @@ package fold_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/failure"
@@ -92,5 +93,73 @@ func TestWhatAnUndecodableDuplicateSaysAboutItsBatch(t *testing.T) {
 		_, divisible := failure.Divide(err)
 		assert.Equal(t, divisible, test.divisible)
 		assert.Equal(t, failure.IsNotWritten(err), test.notWritten)
+		assert.Equal(t, strings.Contains(err.Error(), "accepted before"), !test.notWritten)
+	}
+}
+
+// noting returns a store that calls onRead with the context of each read, and fails with its error.
+func noting(onRead func(ctx context.Context) error) *store {
+	s := &store{}
+	s.onRead = func(int) error { return onRead(s.contexts[len(s.contexts)-1]) }
+	return s
+}
+
+// The store holds "a", which the call submits again.
+func TestL179AnInputIsReportedAsAcceptedOnlyOnceThatIsConfirmed(t *testing.T) {
+	t.Parallel()
+	errUndecodable, errNoStandby := failure.New("undecodable"), errors.New("the standby is down")
+	undecodable := func(id string) error { return blame.Accepted([]string{id}, errUndecodable) }
+
+	tests := map[string]struct {
+		readErr, confirmErr, want error
+		unknown, accepted         bool
+	}{
+		"unconfirmed":                 {confirmErr: errNoStandby, want: errNoStandby, unknown: true},
+		"undecodable and unconfirmed": {readErr: undecodable("a"), confirmErr: errNoStandby, want: errNoStandby, unknown: true},
+		"undecodable and confirmed":   {readErr: undecodable("a"), want: errUndecodable, unknown: true, accepted: true},
+		"another ID is undecodable":   {readErr: undecodable("b"), confirmErr: errNoStandby, want: errUndecodable},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := noting(func(ctx context.Context) error {
+				callctx.ConfirmLater(ctx, func(context.Context) error { return test.confirmErr })
+				return test.readErr
+			})
+			s.record = record{1, []string{"a"}}
+
+			_, err := call(t, s, 0, "a")
+
+			assert.ErrorIs(t, err, test.want)
+			wantError(t, err, 1, fold.Reading, test.unknown)
+			assert.Equal(t, strings.Contains(err.Error(), "accepted before"), test.accepted)
+		})
+	}
+}
+
+func TestAnInputThatRefersToNoFoundRowIsReadOnce(t *testing.T) {
+	t.Parallel()
+	for _, refs := range []func(string) []string{nil, func(string) []string { return []string{"absent"} }} {
+		s := noting(func(ctx context.Context) error {
+			callctx.FoundLater(ctx, map[string]bool{"a": true})
+			return nil
+		})
+		f := write(0)
+		f.Refs = refs
+
+		assert.NoError(t, assert.Err(f.Provide(s).Call(t.Context(), "k", []string{"bad"})))
+		wantOps(t, s, "read")
+	}
+}
+
+func TestARejectedWriteNamesItsCulpritByID(t *testing.T) {
+	t.Parallel()
+	for id, want := range map[string]int{"a": 0, "b": 1, "absent": -1} {
+		rejection := &blame.CulpritError[string]{ID: id, Err: &refusal{&storeError{"too large", true}}}
+
+		_, err := call(t, &store{onWrite: inTurn([]error{rejection})}, 0, "a", "b")
+
+		culprit, divisible := failure.Divide(err)
+		assert.Equal(t, culprit, want)
+		assert.Equal(t, divisible, true)
 	}
 }
