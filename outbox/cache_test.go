@@ -92,6 +92,30 @@ func TestWhichConfigsSkipReads(t *testing.T) {
 	}
 }
 
+func TestAnotherWriterSuspendsTheGuessesOfAllKeys(t *testing.T) {
+	t.Parallel()
+	write, engine := counter(cached), newStoringEngine()
+	ours, theirs := outbox.OnEngine[int](engine), outbox.OnEngine[int](engine)
+	submit := func(store *outbox.Store[int], key, id string) {
+		assert.Must(t, assert.Err(write.Provide(store).Call(t.Context(), key, []string{id})))
+	}
+	guesses := func() bool {
+		_, ok := write.Fold.Guess(ours, "own", nil)
+		return ok
+	}
+
+	submit(ours, "own", "a")
+	submit(ours, "shared", "a")
+	submit(theirs, "shared", "b")
+	submit(ours, "shared", "c")
+
+	for n := range 8 {
+		assert.Equal(t, guesses(), false)
+		submit(ours, "own", fmt.Sprint(n))
+	}
+	assert.Equal(t, guesses(), true)
+}
+
 func TestOnlyAStoreThatChecksHasGuesses(t *testing.T) {
 	t.Parallel()
 	write := counter(cached)

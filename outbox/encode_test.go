@@ -82,6 +82,7 @@ func TestOnlyARowThatNeverFitsIsTheCulprit(t *testing.T) {
 		assert.Equal(t, divisible, true)
 	}
 	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []memo{{id: "b", size: fitting}})))
+	assert.ErrorIs(t, assert.Err(write.Call(t.Context(), "k", []memo{{id: "c", size: fitting + 1}})), backends.ErrTooLarge)
 }
 
 func TestAHugeRowIsNeverEncoded(t *testing.T) {

@@ -173,6 +173,62 @@ func TestAWindowThatIsTooLargeIsNamed(t *testing.T) {
 	newLedger(t, table, outbox.Config{Window: 2}).mustCall(payments(20, 21)...)
 }
 
+func TestOnlyARecordWithAWindowBlamesIt(t *testing.T) {
+	t.Parallel()
+	for _, window := range []int{0, 1} {
+		table := newTable()
+		table.maxRecord = 10
+
+		_, err := newLedger(t, table, outbox.Config{Window: window}).call(payIn)
+		assert.MustErrorIs(t, err, backends.ErrTooLarge)
+		assert.Equal(t, strings.Contains(err.Error(), "Window"), window > 0)
+	}
+}
+
+func TestEachWriteOfAReturnedRecordHasANewVersion(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	l := newLedger(t, table, outbox.Config{})
+
+	record := l.record()
+	for range 2 {
+		record = assert.Value(l.write.Fold.Write(table, t.Context(), "k", record, record))
+	}
+	assert.Equal(t, string(table.records["k"]), `{"version":2,"state":{"Entries":0,"Cents":0}}`)
+}
+
+func TestAFailedCommitIsRetriedTenTimesByDefault(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		table := newTable()
+		table.swapFault = func() error { return errDown }
+
+		assert.ErrorIs(t, assert.Err(newLedger(t, table, outbox.Config{}).call(payIn)), errDown)
+		assert.Equal(t, table.swaps, 11)
+	})
+}
+
+// miscounting is a table that rejects several entries together, and returns no result for a single one.
+type miscounting struct{ *table }
+
+func (miscounting) Insert(_ context.Context, _ string, entries []Entry) []error {
+	if len(entries) == 1 {
+		return nil
+	}
+	return slices.Repeat([]error{backends.ErrInvalid}, len(entries))
+}
+
+func TestTooFewErrorsDuringABisectionLoseNoRow(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	outcomes := newLedger(t, miscounting{table}, outbox.Config{Retry: noRetries}).mustCall(payIn, payOut)
+
+	_, miscounted := errors.AsType[*projected.CountError](outcomes[0].Err)
+	assert.Equal(t, miscounted, true)
+
+	newLedger(t, table, outbox.Config{}).resume()
+	assert.Equal(t, len(table.rows), 2)
+}
+
 func TestAwait(t *testing.T) {
 	t.Parallel()
 	for _, config := range []outbox.Config{{}, {Window: 5}} {

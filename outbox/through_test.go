@@ -16,7 +16,6 @@ import (
 )
 
 // hintedEngine has every hint that a Store uses, and lists its calls. It always reads the same, and stores nothing.
-// The modules of the real engines test what those store.
 type hintedEngine struct {
 	durable.Engine
 
@@ -110,6 +109,16 @@ func TestWhenWriteThroughTakesTwoSteps(t *testing.T) {
 			assert.Equal(t, strings.Join(engine.calls, " "), test.calls)
 		})
 	}
+}
+
+func TestWriteThroughKeepsTheRowsThatAreWaiting(t *testing.T) {
+	t.Parallel()
+	engine := newStoringEngine()
+	engine.records["k"] = durable.StoredRecord{Fence: 1, Behind: true, Body: []byte(`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`)}
+	call := counter(outbox.Config{WriteThrough: true}).Provide(outbox.OnEngine[int](engine)).Call
+
+	assert.Must(t, assert.Err(call(t.Context(), "k", []string{"b"})))
+	assert.Equal(t, fmt.Sprintf("%s", engine.rows["k"]), "[{a 1} {b 2}]")
 }
 
 func TestWriteThroughRejectsWhatTwoStepsReject(t *testing.T) {
