@@ -73,8 +73,8 @@ func TestL23Weights(t *testing.T) {
 			11:          ferry.ErrWeight, // Over MaxWeight as well.
 			math.MaxInt: ferry.ErrWeight,
 		} {
-			f := quick(t, func(int) string { return "k" }, func(input int) int { return input })
-			_, err := f.Submit(t.Context(), weight)
+			f := quick(t, keyOf, func(string) int { return weight })
+			_, err := f.Submit(t.Context(), "k1")
 			if want == nil {
 				if err != nil {
 					t.Errorf("weight %d: got %v, want nil", weight, err)
@@ -349,7 +349,7 @@ func TestL31KeysThatAreNotEqualToThemselves(t *testing.T) {
 		wantError(t, "NaN", err, ferry.ErrKey, false)
 		_, err = quick(t, func(input float64) pair { return pair{"k", input} }, weightless).Submit(t.Context(), nan)
 		wantError(t, "struct with NaN", err, ferry.ErrKey, false)
-		_, err = quick(t, func(input float64) any { return input }, weightless).Submit(t.Context(), nan)
+		_, err = quick(t, func(input any) any { return input }, func(any) int { return 0 }).Submit(t.Context(), nan)
 		wantError(t, "interface of NaN", err, ferry.ErrKey, false)
 		if out, err := quick(t, func(input float64) pair { return pair{"k", input} }, weightless).Submit(t.Context(), 1); out != 1 || err != nil {
 			t.Errorf("an ordinary key: got %v, %v", out, err)

@@ -162,13 +162,13 @@ func TestL25BusyLanesMoveToTheNewMap(t *testing.T) {
 func TestL25WhatIsKeptForLaterHoldsNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := PerKey(Config{}, func(input *int) int { return *input }, func(_ context.Context, _ int, inputs []*int) ([]*int, error) { return inputs, nil })
+		f := PerKey(Config{}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) { return inputs, nil })
 		for range 10 {
-			assert.Must(t, assert.Err(f.Submit(t.Context(), new(int))))
+			assert.Must(t, assert.Err(f.Submit(t.Context(), 1)))
 		}
 		synctest.Wait()
-		w := f.waiterPool.Get().(*waiter[int, *int, *int])
-		if w.input != nil || w.out != nil || w.ctx != nil || w.lane != nil || w.blockedIn != nil || w.flushers != nil || w.err != nil || w.node.prev != nil || w.node.next != nil {
+		w := f.waiterPool.Get().(*waiter[int, int, int])
+		if w.input != 0 || w.out != 0 || w.ctx != nil || w.lane != nil || w.blockedIn != nil || w.flushers != nil || w.err != nil || w.node.prev != nil || w.node.next != nil {
 			t.Errorf("waiter: got %+v, want an empty one", w)
 		}
 		for _, l := range f.spareLanes {

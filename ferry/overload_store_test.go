@@ -114,24 +114,21 @@ func (b scarceBatch) request(ctx context.Context, name string, key int) error {
 	return b.store.request(ctx, b.inputs)
 }
 
-// keyed is an input.
-type keyed struct{ key, id int }
-
 // scarceWrite retries as a service does by default.
-var scarceWrite = fold.New[*backends.Error](func(input keyed) int { return input.id }, scarceBatch.read,
-	func(count int, _ keyed) (int, int, bool) { return count + 1, count, true }, scarceBatch.commit,
+var scarceWrite = fold.New[*backends.Error](func(input crate) int { return input.n }, scarceBatch.read,
+	func(count int, _ crate) (int, int, bool) { return count + 1, count, true }, scarceBatch.commit,
 	schedule.Exponential(5*ms).Capped(200*ms).Jittered().And(schedule.Recurs(20)))
 
 // open returns lanes in front of a new store, and the function that closes them.
 func (s scarcity) open(cfg ferry.Config) (submit traffic.Submit, closeLanes func()) {
 	store := &scarceStore{scarcity: s, connections: make(chan struct{}, s.Connections), opened: time.Now()}
-	call := func(ctx context.Context, key int, inputs []keyed) ([]int, error) {
+	call := func(ctx context.Context, key int, inputs []crate) ([]int, error) {
 		return scarceWrite.Provide(scarceBatch{store, len(inputs)}).Call(ctx, key, inputs)
 	}
-	lanes := ferry.PerKey(cfg, func(input keyed) int { return input.key }, call)
+	lanes := ferry.PerKey(cfg, func(input crate) int { return input.key }, call)
 
 	submit = func(ctx context.Context, key, id int) error {
-		_, err := lanes.Submit(ctx, keyed{key, id})
+		_, err := lanes.Submit(ctx, crate{key: key, n: id})
 		return err
 	}
 	return submit, func() { _ = lanes.Close(context.Background()) } // It fails only with its context.

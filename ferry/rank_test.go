@@ -77,8 +77,8 @@ func TestL138ALargeBacklogInReverseOrder(t *testing.T) {
 	t.Parallel()
 	const backlog = 200_000
 	var sent []int
-	f := ferry.PerKey(ferry.Config{MaxQueued: -1, MaxQueuedPerKey: -1}, func(int) string { return "k" },
-		func(_ context.Context, _ string, inputs []int) ([]int, error) {
+	f := ferry.PerKey(ferry.Config{MaxQueued: -1, MaxQueuedPerKey: -1}, func(int) int { return 1 },
+		func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			sent = append(sent, inputs...)
 			return inputs, nil
 		}).WithRank(func(n int) int64 { return int64(n) })

@@ -19,7 +19,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// crate is the n-th input that a caller submits for a key.
+// crate is the n-th input that a caller submits for a key. Other tests use it for any input with a key and a number,
+// because each further instantiation of Ferry takes about two seconds to compile.
 type crate struct{ key, caller, n int }
 
 // hold records what the calls of a stress test were given.
@@ -86,10 +87,17 @@ func stress(t *testing.T, cfg ferry.Config) {
 		}
 		return ctx
 	}
-	f := ferry.PerKeyWeighed(cfg, func(input crate) int { return input.key }, func(input crate) int { return input.n % 4 }, func(_ context.Context, key int, inputs []crate) ([]crate, error) {
+	serial := func(input crate) int { return input.caller*each + input.n } // No two inputs have the same.
+	f := ferry.PerKeyWeighed(cfg, func(input crate) int { return input.key }, func(input crate) int { return input.n % 4 }, func(_ context.Context, key int, inputs []crate) ([]int, error) {
 		h.enter(key, inputs)
 		defer h.leave(key)
 		runtime.Gosched()
+
+		outs := make([]int, len(inputs))
+		for i, input := range inputs {
+			outs[i] = serial(input)
+		}
+
 		switch calls.Add(1) % 9 {
 		case 0:
 			return nil, errBoom
@@ -98,9 +106,9 @@ func stress(t *testing.T, cfg ferry.Config) {
 		case 2:
 			runtime.Goexit()
 		case 3:
-			return inputs[1:], nil
+			return outs[1:], nil
 		}
-		return inputs, nil
+		return outs, nil
 	})
 	results := make([][]error, callers)
 	var wg sync.WaitGroup
@@ -118,8 +126,8 @@ func stress(t *testing.T, cfg ferry.Config) {
 				}
 				out, err := f.Submit(ctx, input)
 				cancel()
-				if err == nil && out != input {
-					t.Errorf("seed %d: %+v: got the answer of %+v", seed, input, out)
+				if err == nil && out != serial(input) {
+					t.Errorf("seed %d: %+v: got the answer %d, want %d", seed, input, out, serial(input))
 				}
 				h.mu.Lock()
 				seen := h.seen[input]
@@ -142,7 +150,7 @@ func stress(t *testing.T, cfg ferry.Config) {
 }
 
 // watch checks the bounds again and again by Stats, and flushes now and then.
-func watch(t *testing.T, f *ferry.Ferry[int, crate, crate], cfg ferry.Config, stop chan struct{}) {
+func watch(t *testing.T, f *ferry.Ferry[int, crate, int], cfg ferry.Config, stop chan struct{}) {
 	for {
 		select {
 		case <-stop:
@@ -214,8 +222,8 @@ func TestStressClose(t *testing.T) {
 	}
 }
 
-// addition is an operation on the counter of a key. Its output is the sum before it.
-type addition struct{ key, n int }
+// addition adds n to the counter of a key. Its output is the sum before it.
+type addition = crate
 
 // counters is the model of one key for porcupine.
 var counters = porcupine.Model{
@@ -260,7 +268,7 @@ func TestL16CountersThroughLanesAreLinearizable(t *testing.T) {
 		wg.Go(func() {
 			random := rand.New(rand.NewPCG(2, uint64(c)))
 			for range each {
-				op := porcupine.Operation{ClientId: c, Input: addition{random.IntN(keys), 1 + random.IntN(5)}, Call: step.Add(1)}
+				op := porcupine.Operation{ClientId: c, Input: addition{random.IntN(keys), c, 1 + random.IntN(5)}, Call: step.Add(1)}
 				out, err := f.Submit(t.Context(), op.Input.(addition))
 				assert.NoError(t, err)
 				op.Output, op.Return = out, step.Add(1)
