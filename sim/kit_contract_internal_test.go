@@ -20,6 +20,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 
+// logStore is a pointer, like the stores that wrap it, because the kits of all pointer types share their compiled code.
 type logStore = *memory.LogStore[string, int, string, string]
 
 // Package memory runs these kits in full.
@@ -45,24 +46,24 @@ type torn struct {
 
 var errTorn = errors.New("torn")
 
-func (s torn) err(method string) error {
+func (s *torn) err(method string) error {
 	if s.fails == method {
 		return errTorn
 	}
 	return nil
 }
 
-func (s torn) Read(ctx context.Context, key string) (backends.Log[int, string, string], error) {
+func (s *torn) Read(ctx context.Context, key string) (backends.Log[int, string, string], error) {
 	log, err := s.logStore.Read(ctx, key)
 	return log, errors.Join(err, s.err("read"))
 }
 
-func (s torn) Left(ctx context.Context, key, view string) ([]backends.Left, error) {
+func (s *torn) Left(ctx context.Context, key, view string) ([]backends.Left, error) {
 	left, err := s.logStore.Left(ctx, key, view)
 	return left, errors.Join(err, s.err("left"))
 }
 
-func (s torn) Entries(ctx context.Context, key string, from, until int64) iter.Seq2[backends.At[string, string], error] {
+func (s *torn) Entries(ctx context.Context, key string, from, until int64) iter.Seq2[backends.At[string, string], error] {
 	return func(yield func(backends.At[string, string], error) bool) {
 		for at, err := range s.logStore.Entries(ctx, key, from, until) {
 			if s.fails == "a gap" {
@@ -86,8 +87,8 @@ func TestErrorsOfLogs(t *testing.T) {
 		{"a gap", "[] sim: the entry \"a\" is at 1, after 0 entries", "[] sim: the entry \"a\" is at 1, after 0 entries"},
 	}
 	for _, test := range tests {
-		sound := torn{logStore: memory.NewLog[string, int, string, string]()}
-		k := ForLogStore(func(*testing.T) torn { return sound })
+		sound := &torn{logStore: memory.NewLog[string, int, string, string]()}
+		k := ForLogStore(func(*testing.T) *torn { return sound })
 		assert.Must(t, k.prepare())
 		env := k.Open(t)
 		_, err := k.subject.Fold.Provide(env).Call(t.Context(), "k", []string{"a", "b"})
@@ -114,7 +115,7 @@ type moving struct {
 	fails int
 }
 
-func (s moving) Move(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
+func (s *moving) Move(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
 	var left []int64
 	for _, l := range move.Left {
 		left = append(left, l.Pos)
@@ -132,7 +133,7 @@ func TestLogsAreProjectedInTwoMoves(t *testing.T) {
 	first, second := "shows 3 without [0 2] and with []", "shows 3 without [] and with [0 2]"
 	for fails, want := range map[int][]string{0: {first, second, "<nil>"}, 1: {first, "torn"}, 2: {first, second, "torn"}} {
 		var moves []string
-		k := ForLogStore(func(*testing.T) moving { return moving{memory.NewLog[string, int, string, string](), &moves, fails} })
+		k := ForLogStore(func(*testing.T) *moving { return &moving{memory.NewLog[string, int, string, string](), &moves, fails} })
 		assert.Must(t, k.prepare())
 		env := k.Open(t)
 		_, err := k.subject.Fold.Provide(env).Call(t.Context(), "k", []string{"a", "b", "c"})
@@ -164,12 +165,12 @@ type noting struct {
 	seen *sync.Map
 }
 
-func (s noting) Put(ctx context.Context, key string, rows []string) []error {
+func (s *noting) Put(ctx context.Context, key string, rows []string) []error {
 	s.seen.Store(s.part+": put", true)
 	return s.rowStore.Put(ctx, key, rows)
 }
 
-func (s noting) ProjectRows(ctx context.Context, key string, read backends.Record[[]string]) (projected.Projection[string], error) {
+func (s *noting) ProjectRows(ctx context.Context, key string, read backends.Record[[]string]) (projected.Projection[string], error) {
 	s.seen.Store(s.part+": project rows", true)
 	return s.rowStore.ProjectRows(ctx, key, read)
 }
@@ -180,11 +181,11 @@ func TestEachWayIsTested(t *testing.T) {
 	var seen sync.Map
 	part := func(t *testing.T) string { return strings.Split(t.Name(), "/")[2] }
 	t.Run("kit", func(t *testing.T) {
-		k := ForRowStore(func(t *testing.T) noting {
-			return noting{memory.NewRows[string](EachName, func(name string) string { return name }), part(t), &seen}
-		}, func(s noting, ctx context.Context, key string) ([]string, error) { return s.Rows(ctx, key) })
-		k.Reopen = func(t *testing.T, s noting) noting { seen.Store(part(t)+": reopen", true); return s }
-		k.SecondHandle = func(t *testing.T, s noting) noting { seen.Store(part(t)+": second handle", true); return s }
+		k := ForRowStore(func(t *testing.T) *noting {
+			return &noting{memory.NewRows[string](EachName, func(name string) string { return name }), part(t), &seen}
+		}, func(s *noting, ctx context.Context, key string) ([]string, error) { return s.Rows(ctx, key) })
+		k.Reopen = func(t *testing.T, s *noting) *noting { seen.Store(part(t)+": reopen", true); return s }
+		k.SecondHandle = func(t *testing.T, s *noting) *noting { seen.Store(part(t)+": second handle", true); return s }
 		k.VirtualTime, k.Histories = true, 2
 		k.Test(t)
 	})
@@ -213,10 +214,10 @@ func results[E error](outcomes []projected.Outcome[E, int]) (all []string) {
 func TestCallsOfAChild(t *testing.T) {
 	t.Parallel()
 	var seen sync.Map
-	rows := noting{memory.NewRows[string](EachName, func(name string) string { return name }), "child", &seen}
+	rows := &noting{memory.NewRows[string](EachName, func(name string) string { return name }), "child", &seen}
 	logs := memory.NewLog[string, int, string, string]()
 	assert.Must(t, logs.Register(t.Context(), "kit"))
-	toRows := ForRowStore(func(*testing.T) noting { return rows }, nil).write.Provide(rows)
+	toRows := ForRowStore(func(*testing.T) *noting { return rows }, nil).write.Provide(rows)
 	toLogs := ForLogStore(func(*testing.T) logStore { return logs }).write.Provide(logs)
 	for _, call := range []struct {
 		names, want []string

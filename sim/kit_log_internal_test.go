@@ -17,14 +17,14 @@ type unread struct {
 	down bool
 }
 
-func (s unread) ReadFor(ctx context.Context, key string, ids []string) (backends.Log[int, string, string], error) {
+func (s *unread) ReadFor(ctx context.Context, key string, ids []string) (backends.Log[int, string, string], error) {
 	if s.down {
 		return backends.Log[int, string, string]{}, errTorn
 	}
 	return s.LogStore.ReadFor(ctx, key, ids)
 }
 
-func (unread) Entries(context.Context, string, int64, int64) iter.Seq2[backends.At[string, string], error] {
+func (*unread) Entries(context.Context, string, int64, int64) iter.Seq2[backends.At[string, string], error] {
 	return func(yield func(backends.At[string, string], error) bool) {
 		yield(backends.At[string, string]{}, errors.New("somebody reads the entries"))
 	}
@@ -33,8 +33,8 @@ func (unread) Entries(context.Context, string, int64, int64) iter.Seq2[backends.
 // Otherwise the calls of a process that writes for ever would become slower and slower.
 func TestWriteForeverReadsNoEntriesOfLogs(t *testing.T) {
 	t.Parallel()
-	store := unread{LogStore: memory.NewLog[string, int, string, string]()}
-	writer := ForLogStore(func(*testing.T) unread { return store }).write.Provide(store)
+	store := &unread{LogStore: memory.NewLog[string, int, string, string]()}
+	writer := ForLogStore(func(*testing.T) *unread { return store }).write.Provide(store)
 	for _, name := range []string{"a", "b", "c"} {
 		got, err := writer.Call(t.Context(), "k", []string{name})
 		if err != nil || got[0].Status != projected.Projected {
@@ -45,7 +45,7 @@ func TestWriteForeverReadsNoEntriesOfLogs(t *testing.T) {
 		t.Errorf("got %+v, %v, want all of it in the view", log, err)
 	}
 	store.down = true
-	if got, err := ForLogStore(func(*testing.T) unread { return store }).write.Provide(store).Call(t.Context(), "k", []string{"d"}); !errors.Is(err, errTorn) {
+	if got, err := ForLogStore(func(*testing.T) *unread { return store }).write.Provide(store).Call(t.Context(), "k", []string{"d"}); !errors.Is(err, errTorn) {
 		t.Errorf("got %v, %v, want the error of the store", got, err)
 	}
 }

@@ -17,14 +17,14 @@ type taped struct {
 	tape *[]string
 }
 
-func (s taped) Commit(ctx context.Context, key string, read, next backends.Record[[]string]) (backends.Record[[]string], error) {
+func (s *taped) Commit(ctx context.Context, key string, read, next backends.Record[[]string]) (backends.Record[[]string], error) {
 	if s.tape != nil {
 		*s.tape = append(*s.tape, key+": "+strings.Join(next.Body, " "))
 	}
 	return s.Store.Commit(ctx, key, read, next)
 }
 
-func (s taped) View(ctx context.Context, key string) ([]string, bool, error) {
+func (s *taped) View(ctx context.Context, key string) ([]string, bool, error) {
 	return s.Store.View(ctx, key)
 }
 
@@ -33,13 +33,13 @@ func TestSeed(t *testing.T) {
 	t.Parallel()
 	histories := func(name string, seed uint64) (tape []string) {
 		t.Run(name, func(t *testing.T) {
-			kit := sim.ForViewStore(func(t *testing.T) taped {
-				store := taped{Store: memory.New[string](slices.Clone[[]string])}
+			kit := sim.ForViewStore(func(t *testing.T) *taped {
+				store := &taped{Store: memory.New[string](slices.Clone[[]string])}
 				if strings.HasSuffix(t.Name(), "/simulation") { // The only part without concurrency.
 					store.tape = &tape
 				}
 				return store
-			}, taped.View)
+			}, (*taped).View)
 			kit.VirtualTime, kit.Histories, kit.Seed = true, 100, seed
 			kit.Test(t)
 		})
