@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/etcd
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261231171145-912a0636633f
+	github.com/goferry/goferry v0.0.0-20261231232817-eb2cd07de871
 	go.etcd.io/etcd/api/v3 v3.7.3
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/zap v1.28.0

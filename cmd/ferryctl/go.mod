@@ -3,9 +3,9 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261231171145-912a0636633f
+	github.com/goferry/goferry v0.0.0-20261231232817-eb2cd07de871
 	github.com/goferry/goferry/backends/etcd v0.0.0-20261231171145-912a0636633f
-	github.com/goferry/goferry/backends/postgres v0.0.0-20261231171145-912a0636633f
+	github.com/goferry/goferry/backends/postgres v0.0.0-20261231232817-eb2cd07de871
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20261231171145-912a0636633f
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0

@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261231171145-912a0636633f
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261231065654-d111546090fe
+	github.com/goferry/goferry v0.0.0-20261231232817-eb2cd07de871
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20261231232817-eb2cd07de871
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
