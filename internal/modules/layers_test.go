@@ -24,7 +24,7 @@ var layers = []layer{
 
 	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/admin internal/stable/erase internal/stable/listing internal/stable/stuck",
 		"faults projected ferry fold stores contract helpers retries errors"},
-	{"outbox", "outbox", "projected fold stores contract helpers retries errors"},
+	{"outbox", "outbox/", "projected fold stores contract helpers retries errors"},
 	{"faults", "backends/faults", "projected contract retries"},
 	{"projected", "projected", "fold contract helpers retries errors"},
 	{"ferry", "ferry", "helpers retries errors"},
@@ -35,7 +35,7 @@ var layers = []layer{
 		"contract helpers retries errors"},
 	{"contract", "backends internal/pipeline/undecoded", "errors"},
 
-	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy", "retries"},
+	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy internal/stable/rowstore", "retries"},
 	{"retries", "schedule internal/pipeline/blame internal/pipeline/callctx", "errors"},
 	{"errors", "failure internal/pipeline/badinput", ""},
 }

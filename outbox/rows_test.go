@@ -1,0 +1,17 @@
+package outbox_test
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+)
+
+func TestPagesAndExpiryInMemory(t *testing.T) {
+	for name, test := range outboxtest.RowsTests(50) {
+		t.Run(name, func(t *testing.T) {
+			store := outbox.InMemory[Receipt]()
+			test(t, outboxtest.RowsStore{Store: store, Other: store})
+		})
+	}
+}
