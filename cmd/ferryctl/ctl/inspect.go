@@ -145,9 +145,9 @@ func (out *inspectJSON) addRecord(ctx context.Context, kind string, e durable.En
 	if err != nil {
 		return err
 	}
-	rows, err := e.Rows(ctx, out.Key)
+	rows, err := countRows(ctx, e, out.Key)
 	record := recordJSON{
-		Kind: kind, Fence: uint64(held.Fence), Pending: held.Behind, BodyBytes: len(held.Body), ViewBytes: len(view), Rows: len(rows), Parked: held.Parked,
+		Kind: kind, Fence: uint64(held.Fence), Pending: held.Behind, BodyBytes: len(held.Body), ViewBytes: len(view), Rows: rows, Parked: held.Parked,
 	}
 	if why := held.Refused(); why != nil {
 		record.refusalJSON = refusal(*why)

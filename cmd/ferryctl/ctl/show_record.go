@@ -98,12 +98,12 @@ func (s *session) readRecord(ctx context.Context, kind string) (*showRecordJSON,
 	if err != nil {
 		return nil, err
 	}
-	rows, err := engine.Rows(ctx, key)
+	rows, err := readLatestRows(ctx, engine, key, limit)
 	if err != nil {
 		return nil, err
 	}
 
-	out := &showRecordJSON{Kind: kind, Pending: record.Behind, Parked: record.Parked, Table: latestRows(rows, limit)}
+	out := &showRecordJSON{Kind: kind, Pending: record.Behind, Parked: record.Parked, Table: rows}
 	out.setBody(record.Body, limit)
 	if len(view) > 0 {
 		out.View = payloadOf(view)
