@@ -20,7 +20,8 @@ import (
 var program = command.Program{
 	Root: "..",
 	Sections: append(slices.Clip(postings.Sections),
-		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, perrow.Loads, perrow.Section, growth, states),
+		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, perrow.Loads, perrow.Section, growth, states,
+		pages, perrow.Index),
 	Against:      against,
 	BuildWorkers: buildWorkers,
 }

@@ -193,6 +193,8 @@ var outboxConfigs = map[string]outbox.Config{
 	viaOutbox:    {},
 	writeThrough: {WriteThrough: true},
 	cached:       {WriteThrough: true, CacheBytes: 16 << 20},
+	unindexed:    {WriteThrough: true, CacheBytes: 16 << 20},
+	indexed:      {WriteThrough: true, CacheBytes: 16 << 20},
 }
 
 // openPipeline returns a ledger with its own connections. Its window, if it has one, is full.
@@ -200,6 +202,12 @@ func (r round) openPipeline(ctx context.Context, contender string, keys []string
 	db, err := r.server.openEngine(ctx, r.database, r.delay)
 	if err != nil {
 		return ledger{}, err
+	}
+
+	if contender == indexed {
+		if err := outbox.OnEngine[receipt](db.Engine).CreateIndex(ctx); err != nil {
+			return ledger{}, errors.Join(err, db.close())
+		}
 	}
 
 	var l ledger
