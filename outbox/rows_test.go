@@ -7,7 +7,7 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-func TestPagesAndExpiryInMemory(t *testing.T) {
+func TestL186AndL187InMemory(t *testing.T) {
 	for name, test := range outboxtest.RowsTests(50) {
 		t.Run(name, func(t *testing.T) {
 			store := outbox.InMemory[Receipt]()
