@@ -74,7 +74,7 @@
 //
 // Records use the tables record, view, row and deleted; logs use log, entry, log_view, mark, mark_stall
 // and left_out. They are not an interface, and a later release may change them. To query the events of
-// services, use the view in events.sql, which docs/sql.md describes.
+// services or the rows of an outbox, use the views in events.sql and rows.sql, which docs/sql.md describes.
 //
 // Open migrates the schema in one transaction, and rejects a newer schema ([ErrNewerSchema]) or
 // another application's file ([ErrForeignFile]).
